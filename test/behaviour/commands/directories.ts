@@ -1,4 +1,4 @@
-import { mkdirSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import * as assert from "uvu/assert";
 import { SkippedKeys } from "../../../src/cli/kv-client/bulk/skipped-keys.ts";
@@ -62,13 +62,34 @@ export const DIRECTORIES: CommandTests = {
     assert.equal(await contents(site.client(), "d3/"), ["port=80"]);
   },
 
-  async "import of a directory needs a separator, and warns of stray files and newlines"(site) {
+  async "import of a directory needs a separator to delete, and warns of stray files and newlines"(site) {
     const tree = directory({ port: "80\n", "port~": "", ".idea/x": "" });
-    await exitsWith(2, site, `import ${tree} --prefix d4`);
+    await exitsWith(2, site, `import ${tree} --prefix d4 --delete-others`);
+    const joined = await exitsWith(0, site, `import ${tree} --prefix joined-d4 --exclude .* --exclude *~`);
+    assert.match(joined.stderr, /warning: .*"joined-d4port"/);
+    assert.equal(await contents(site.client(), "joined-d4"), ["port=80\n"]);
     const { stderr } = await exitsWith(0, site, `import ${tree} --prefix d4/ --dry-run`);
     assert.match(stderr, /--exclude.*"d4\/.idea\/x", "d4\/port~"\n.*--trim-newline.*"d4\/port"/);
     await output(site, `import ${tree} --prefix d4/ --exclude .* --exclude *~ --trim-newline`);
     assert.equal(await contents(site.client(), "d4/"), ["port=80"]);
+  },
+
+  async "export --dir writes an empty folder key as a directory, and import keeps that key"(site) {
+    const kv = site.client();
+    await fill(kv, "folders/", { "": "", "empty/": "", "full/": "", "full/x": "1" });
+    const tree = directory({});
+    await output(site, `export --prefix folders/ --dir ${tree}`);
+    assert.equal(readdirSync(tree, { recursive: true }).sort(), ["empty", "full", "full/x"]);
+    await output(site, `import ${tree} --prefix folders/ --delete-others`);
+    assert.equal(await contents(kv, "folders/"), ["=", "empty/=", "full/=", "full/x=1"]);
+    await output(site, `export --prefix folders/empty/ --dir ${directory({})}`);
+
+    await kv.put("folders/empty/", "a value that no directory can hold");
+    await exitsWith(6, site, `export --prefix folders/empty --dir ${directory({})}`);
+    await fill(kv, "folders/full/", { "x/": "" });
+    const withClash = directory({});
+    await exitsWith(6, site, `export --prefix folders/full/ --dir ${withClash}`);
+    assert.is(readFileSync(join(withClash, "x"), "utf8"), "1");
   },
 
   async "an --exclude pattern may start with the path of the imported directory"(site) {

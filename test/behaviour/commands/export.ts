@@ -4,13 +4,39 @@ import { type CommandTests, contents, EXPIRING, exitsWith, file, fill, output } 
 export const EXPORT: CommandTests = {
   async "export marks its first and last lines, unless --plain is given"(site) {
     await fill(site.client(), "x1/", { a: "1", b: "2", c: "3" });
-    assert.equal((await output(site, "export --prefix x1/")).split("\n"), [
-      '{"key":"x1/a","value":"1","export":{"prefix":"x1/","first":true}}',
-      '{"key":"x1/b","value":"2"}',
-      '{"key":"x1/c","value":"3","export":{"prefix":"x1/","last":true}}',
-      "",
-    ]);
+    const lines = (await output(site, "export --prefix x1/")).trimEnd().split("\n");
+    assert.equal(
+      lines.map((line) => JSON.stringify(JSON.parse(line))),
+      [
+        '{"key":"x1/a","value":"1","export":{"prefix":"x1/","first":true}}',
+        '{"key":"x1/b","value":"2"}',
+        '{"key":"x1/c","value":"3","export":{"prefix":"x1/","last":true}}',
+      ],
+    );
     assert.is(await output(site, "export --prefix x1/a --plain"), '{"key":"x1/a","value":"1"}\n');
+  },
+
+  async "a text filter does not find the words of the marks"(site) {
+    await fill(site.client(), "x3/", { db: "x", host: "db1", port: "80", user: "ann" });
+    const lines = (await output(site, "export --prefix x3/ --exclude *.b\u00e4k")).trimEnd().split("\n");
+    const keysWith = (word: string) =>
+      lines.filter((line) => line.includes(word)).map((line) => JSON.parse(line).key);
+    assert.equal(keysWith("port"), ["x3/port"]);
+    for (const word of ["export", "prefix", "first", "last", "exclude", "b\u00e4k", '"x3/"'])
+      assert.equal(keysWith(word), [], word);
+    assert.equal(JSON.parse(lines[0]!).export.exclude, ["*.b\u00e4k"]);
+    await output(
+      site,
+      `import ${file(lines.filter((line) => !line.includes("port")).join("\n"))} --add-prefix a/`,
+    );
+    assert.equal(await contents(site.client(), "a/x3/"), ["db=x", "host=db1", "user=ann"]);
+  },
+
+  async "export warns if its data has the only word that the marks cannot hide"(site) {
+    await fill(site.client(), "x4/", { a: "false", b: "true" });
+    assert.match((await exitsWith(0, site, "export --prefix x4/")).stderr, "use --plain");
+    for (const line of ["export --prefix x4/ --plain", "export --prefix x4/a"])
+      assert.not.match((await exitsWith(0, site, line)).stderr, "--plain");
   },
 
   async "export of an earlier revision knows which keys had a lease, and locks are never imported"(site) {

@@ -96,6 +96,10 @@ class Export {
       return write(lines.add(entries));
     });
     await write(lines.end());
+    if (lines.sharesWordWithMarks)
+      await context.note(
+        'a text filter for "true" also matches the first and last lines of this export; use --plain for such a filter',
+      );
   }
 
   async writeTree(directory: string): Promise<void> {
@@ -105,7 +109,11 @@ class Export {
         for (const entry of entries) tree.add(entry);
       });
       tree.finish();
-      this.keys = tree.files;
+      this.keys = tree.files + tree.folders;
+      if (tree.folders > 0)
+        await this.context.note(
+          `directories represent ${keysText(tree.folders)} with a final slash and no value; import does not recreate such keys`,
+        );
     } catch (error) {
       if (!(error instanceof Error && "syscall" in error)) throw error;
       throw new CommandFailure(

@@ -62,7 +62,7 @@ export async function importPairs(
       throw usage(
         "--delete-others needs a file or a directory, because a broken pipe looks like a shorter list",
       );
-    if (source.tree !== undefined && !context.options.hex) requireSeparator(options);
+    if (source.tree !== undefined && !context.options.hex) await checkDirectoryPrefix(context, options);
     if (options.deleteOthers && !context.options.hex) await checkDeletionPrefix(context, options);
     await importInput(context, { reader, revision }, new ImportInput(source, selection), selection, options);
   } catch (error) {
@@ -100,11 +100,19 @@ function selectionOf(options: ImportOptions, isHex: boolean): Selection {
 }
 
 /** With the prefix `cfg`, the file `port` would become `cfgport`, and `--delete-others` would reach `cfg-dev/`. */
-function requireSeparator({ prefix, addPrefix, deleteOthers }: ImportOptions): void {
+async function checkDirectoryPrefix(
+  { note }: CommandContext,
+  { prefix, addPrefix, deleteOthers }: ImportOptions,
+): Promise<void> {
   const text = prefix ?? (deleteOthers ? addPrefix : undefined) ?? "";
   if (!ENDS_IN_NAME.test(text)) return;
-  throw usage(
-    `the prefix of a directory must end with a separator, as in ${quoteData(Buffer.from(`${text}/`), false)}; to join it to the file names, use --add-prefix without --delete-others`,
+  const quote = (key: string): string => quoteData(Buffer.from(key), false);
+  if (deleteOthers)
+    throw usage(
+      `with --delete-others, the prefix of a directory must end with a separator, as in ${quote(`${text}/`)}`,
+    );
+  await note(
+    `warning: the prefix ${quote(text)} does not end with a separator, so a file named port becomes the key ${quote(`${text}port`)}`,
   );
 }
 

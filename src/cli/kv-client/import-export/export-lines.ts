@@ -19,10 +19,14 @@ export interface ExportMarker extends ExportRange {
 /** Characters that editors and terminals would hide or change. U+FFFD would look like a byte that is not UTF-8. */
 const ESCAPED = /[\x7f-\x9f\u2028\u2029\ufeff\ufffd\p{Bidi_Control}]/gu;
 
+const JSON_STRING = /"(?:[^"\\]|\\.)*"/g;
+
 /** Formats an export as JSON lines. It holds one entry back, because the last line needs a marker. */
 export class ExportLines {
   private readonly range: ExportRange | undefined;
   private readonly isHex: boolean;
+  /** Whether the data has the word `true`, which JSON cannot escape in the marks. A filter for it also matches them. */
+  sharesWordWithMarks = false;
   private held: KvEntry | undefined;
   private isFirst = true;
 
@@ -37,6 +41,8 @@ export class ExportLines {
     for (const entry of entries) {
       if (this.held !== undefined) text += this.lineOf(this.held, false);
       this.held = entry;
+      this.sharesWordWithMarks ||=
+        this.range !== undefined && (entry.value.includes("true") || entry.key.includes("true"));
     }
     return text;
   }
@@ -49,8 +55,7 @@ export class ExportLines {
   private lineOf(entry: KvEntry, last: boolean): string {
     const { range, isHex, isFirst: first } = this;
     this.isFirst = false;
-    const marker =
-      range !== undefined && (first || last) ? `,"export":${markerText({ ...range, first, last })}` : "";
+    const marker = range !== undefined && (first || last) ? `,${markerField({ ...range, first, last })}` : "";
     return `{${fieldOf("key", entry.key, isHex)},${fieldOf("value", entry.value, isHex)}${this.expiryFields(entry)}${marker}}\n`;
   }
 
@@ -62,6 +67,17 @@ export class ExportLines {
     const lock = !isPlain && (isLock || looksLikePlace(entry.key)) ? `,"isLock":${isLock}` : "";
     return `,"ttlMs":${entry.lease.ttlMs}${lock}`;
   }
+}
+
+/**
+ * Returns the field `export`, with every character of its strings escaped. A JSON parser reads the field as usual, but a
+ * text filter such as `grep -v port` finds none of its words, and so judges the line by its key and value (ADR 39).
+ */
+function markerField(marker: ExportMarker): string {
+  return `"export":${markerText(marker)}`.replace(JSON_STRING, (literal) => {
+    const text: string = JSON.parse(literal);
+    return `"${text.split("").map(escaped).join("")}"`;
+  });
 }
 
 export function markerText({ prefix, exclude, first, last }: ExportMarker): string {

@@ -7,6 +7,8 @@ import { LOCK_KEY, type SkippedKeys, type SkipReason } from "../bulk/skipped-key
 import { type ExportRange, markerText } from "./export-lines.ts";
 import { isGitDirectory, isPath, MARKER_FILE } from "./tree-paths.ts";
 
+const SLASH = 0x2f;
+
 const NOT_A_PATH: SkipReason = { message: "skipped keys that are not valid file paths", isFailure: true };
 const LEADING_SLASH: SkipReason = {
   message: "skipped keys whose path would start with a slash (end --prefix with that slash)",
@@ -30,6 +32,8 @@ const NOT_PERMANENT: Partial<Record<Expiry, SkipReason>> = {
 /** Writes keys as files. The directory must be empty at first, so that no link leads out of it. */
 export class TreeWriter {
   files = 0;
+  /** The number of empty keys that end with a slash. Consul uses such keys for folders. */
+  folders = 0;
   private readonly root: string;
   private readonly range: ExportRange;
   private readonly skipped: SkippedKeys;
@@ -52,9 +56,8 @@ export class TreeWriter {
 
   /** Keys must be added in sorted order. */
   add(entry: KvEntry): void {
-    const reason = NOT_PERMANENT[expiryOf(entry)] ?? this.writeFile(entry);
-    if (reason === undefined) this.files += 1;
-    else this.skipped.add(reason, entry.key);
+    const reason = NOT_PERMANENT[expiryOf(entry)] ?? this.write(entry);
+    if (reason !== undefined) this.skipped.add(reason, entry.key);
   }
 
   /** Marks the export as complete, unless it lacks keys that an import would take for deleted. */
@@ -74,19 +77,37 @@ export class TreeWriter {
   }
 
   /** Returns the reason if the key cannot be written. */
-  private writeFile({ key, value }: KvEntry): SkipReason | undefined {
+  private write({ key, value }: KvEntry): SkipReason | undefined {
     const rest = key.subarray(this.range.prefix.length);
-    const names = rest.toString().split("/");
-    if (!isPath(rest)) return rest[0] === 0x2f ? LEADING_SLASH : NOT_A_PATH;
+    const isFolder = key.at(-1) === SLASH && value.length === 0;
+    if (isFolder && rest.length <= 1) {
+      // The root directory represents this key.
+      this.folders += 1;
+      return undefined;
+    }
+    const path = isFolder ? rest.subarray(0, -1) : rest;
+    if (!isPath(path)) return rest[0] === SLASH ? LEADING_SLASH : NOT_A_PATH;
+    const names = path.toString().split("/");
     try {
       for (let depth = 1; depth < names.length; depth++) this.makeDirectory(names.slice(0, depth).join("/"));
-      writeFileSync(`${this.root}/${rest}`, value, { flag: "wx" });
+      if (isFolder) this.writeFolder(`${this.root}/${path}`);
+      else this.writeFile(`${this.root}/${path}`, value);
       return undefined;
     } catch (error) {
-      // EEXIST occurs on file systems that ignore case.
+      // EEXIST occurs on file systems that ignore case, and for a folder that has the name of a file.
       if (["ENAMETOOLONG", "EEXIST", "EILSEQ"].includes(errnoOf(error) ?? "")) return NOT_A_PATH;
       throw error;
     }
+  }
+
+  private writeFolder(path: string): void {
+    mkdirSync(path);
+    this.folders += 1;
+  }
+
+  private writeFile(path: string, value: Buffer): void {
+    writeFileSync(path, value, { flag: "wx" });
+    this.files += 1;
   }
 
   private makeDirectory(relativePath: string): void {
