@@ -1,3 +1,4 @@
+import { isOneSlipApart, plainSpelling } from "../../base/spelling.ts";
 import { copyKey } from "./argument-copies.ts";
 import { kindOf } from "./key-value-bytes.ts";
 
@@ -118,19 +119,10 @@ function isOptionsObject(options: unknown): boolean {
 
 function isMeant(known: string, given: string): boolean {
   const right = known.toLowerCase();
-  const typed = given.toLowerCase().replaceAll(/(?<=.)[_-]/g, "");
+  const typed = plainSpelling(given);
   if (typed === right || `${typed}ms` === right || OTHER_NAMES[known]?.includes(typed) === true) return true;
-  // Plurals, and short words with another letter, are too often words of their own.
-  return typed !== `${right}s` && isOneSlipApart(right, typed, right.length <= 4);
-}
-
-/** A letter is missing, added, wrong, or has changed places with the next. */
-function isOneSlipApart(a: string, b: string, onlySwapped: boolean): boolean {
-  let at = 0;
-  while (at < a.length && a[at] === b[at]) at += 1;
-  const sameFrom = (inA: number, inB: number): boolean => a.slice(at + inA) === b.slice(at + inB);
-  const isSwapped = a[at] === b[at + 1] && a[at + 1] === b[at] && sameFrom(2, 2);
-  return isSwapped || (!onlySwapped && (sameFrom(1, 0) || sameFrom(0, 1) || sameFrom(1, 1)));
+  // Plurals are too often words of their own.
+  return typed !== `${right}s` && isOneSlipApart(right, typed);
 }
 
 export const CLIENT_OPTIONS: KnownOptions = new KnownOptions([
