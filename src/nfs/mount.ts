@@ -4,6 +4,7 @@ import { opendir, readlink, realpath } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { isUnderNohup } from "../base/nohup.ts";
 import { errnoOf } from "../base/system-error.ts";
+import { withInherited } from "../base/with-inherited.ts";
 import { localRootOf } from "./adapter/adapter.ts";
 import { enableFileThreads } from "./adapter/file-threads.ts";
 import { type FileSystem, fileError } from "./file-system.ts";
@@ -66,7 +67,7 @@ export async function mountNfs(
   path: string,
   options: NfsMountOptions = {},
 ): Promise<NfsMount> {
-  const { cacheLookups = true, ...serverOptions } = options;
+  const { cacheLookups = true, ...serverOptions } = withInherited(options, ["squash", "anonymous"]);
   requireBooleans({ cacheLookups });
   const directory = await mountPointOf(path);
   requireVisibleExport(files, directory);

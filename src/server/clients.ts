@@ -1,3 +1,4 @@
+import { withInherited } from "../base/with-inherited.ts";
 import { KvClient, type KvClientOptions } from "../kv/client/kv-client.ts";
 import { EmbeddedServerError } from "./errors.ts";
 
@@ -10,7 +11,7 @@ export class Clients {
 
   create(servers: readonly string[], options: EmbeddedClientOptions | undefined): KvClient {
     if (this.isClosed) throw new EmbeddedServerError("CLOSED", "cannot create a client after close()");
-    const client = new KvClient({ ...options, servers });
+    const client = new KvClient({ ...withInherited(options ?? {}, ["transport"]), servers });
     this.clients.push(client);
     return client;
   }

@@ -1,5 +1,6 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
+import { withInherited } from "../base/with-inherited.ts";
 import type { KvClient } from "../kv/client/kv-client.ts";
 import { formatAddress, parseAddress } from "../oncrpc/address.ts";
 import { Clients, type EmbeddedClientOptions } from "./clients.ts";
@@ -9,6 +10,16 @@ import type { ServerOptions } from "./options.ts";
 import { LOOPBACK, type ReservedPort, reservePort } from "./reserved-port.ts";
 import { type ProcessOptions, ServerProcess, stoppedWhileStarting } from "./server-process.ts";
 
+const SECURITY_OPTION_NAMES = [
+  "certs",
+  "audit",
+  "etcdCacert",
+  "etcdCert",
+  "etcdKey",
+  "etcdUser",
+  "etcdPassword",
+] as const;
+
 /**
  * Starts a durable server, as `kv_server` does. Resolves when the server listens, without waiting for its peers.
  * @throws EmbeddedServerError if an option is invalid or the server cannot start
@@ -17,7 +28,8 @@ export async function startServer(options: ServerOptions = {}): Promise<Embedded
   checkOptions(options, SERVER_OPTIONS);
   const isSingleMember =
     options.peers === undefined && options.join === undefined && options.engine !== "etcd";
-  const settings = { ...options, id: options.id ?? (isSingleMember ? 1 : undefined) };
+  const id = options.id ?? (isSingleMember ? 1 : undefined);
+  const settings = { ...withInherited(options, SECURITY_OPTION_NAMES), id };
   const server = new EmbeddedServer(settings, await choosePort(settings));
   try {
     await server.restart();

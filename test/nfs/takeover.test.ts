@@ -8,7 +8,7 @@ import { memfs } from "memfs";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { errnoOf } from "../../src/base/system-error.ts";
-import { fromPromises, mountNfs, type NfsMount } from "../../src/nfs/index.ts";
+import { fromPromises, mountNfs, type NfsMount, type NfsMountOptions } from "../../src/nfs/index.ts";
 import { eventually } from "../support/eventually.ts";
 import { freePorts } from "../support/free-ports.ts";
 import { testThatNeeds } from "../support/needs.ts";
@@ -21,6 +21,7 @@ async function takeOver(
   flags: string,
   failures: Record<string, string> = {},
   whileMounted?: () => Promise<unknown>,
+  options?: NfsMountOptions,
 ): Promise<NfsMount & { programs: string[] }> {
   const directory = fs.realpathSync(scratchDirectory());
   const files = await fromPromises(memfs().fs.promises, "/");
@@ -39,7 +40,7 @@ async function takeOver(
   );
   syncBuiltinESMExports();
   try {
-    const mount = await mountNfs(files, directory);
+    const mount = await mountNfs(files, directory, options);
     const result = { ...mount, programs: [...programs] };
     await whileMounted?.();
     await mount.close();
@@ -52,6 +53,11 @@ async function takeOver(
 
 test("a working mount is reused", async () => {
   assert.equal((await takeOver("rw")).programs, ["stat"]);
+});
+
+test("squash reaches the server even if the options inherit it", async () => {
+  const error = await takeOver("rw", {}, undefined, Object.create({ squash: "everyone" })).catch(String);
+  assert.match(String(error), /squash must be/);
 });
 
 test("a mount of another export, or a read-only mount of a writable export, is replaced", async () => {

@@ -1,10 +1,12 @@
 // test-limit-ms: 300000
+
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { buildServerProgram } from "../../src/cli/kv-server/program.ts";
 import { KvClient } from "../../src/kv/index.ts";
+import { type HostPort, tcpTransport } from "../../src/oncrpc/index.ts";
 import { SERVER_OPTIONS } from "../../src/server/flags.ts";
 import {
   EmbeddedServerError,
@@ -149,6 +151,27 @@ test("the system does not choose a reserved port again", async () => {
   for (let count = 0; count < 400; count++) reserved.push(await reservePort());
   for (const { release } of reserved) release();
   assert.is(new Set(reserved.map(({ port }) => port)).size, reserved.length);
+});
+
+test("certs and transport apply even if the options inherit them, as an instance of a class does", async () => {
+  const certs = join(scratchDirectory(), "missing");
+  const inheriting = Object.assign(Object.create({ certs }), { dataDir: scratchDirectory() });
+  assert.match(
+    (await failureOfClass(EmbeddedServerError, closedAfterTest(startServer(inheriting)))).message,
+    certs,
+  );
+
+  const server = await closedAfterTest(startServer({ dataDir: scratchDirectory() }));
+  class Options {
+    readonly timeoutMs = PATIENT.timeoutMs;
+    static transports = 0;
+    transport(address: HostPort) {
+      Options.transports += 1;
+      return tcpTransport(address);
+    }
+  }
+  await server.client(new Options()).put("a", "b");
+  assert.ok(Options.transports > 0);
 });
 
 test.run();
