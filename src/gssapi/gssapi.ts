@@ -1,4 +1,5 @@
 import { stat } from "node:fs/promises";
+import { warnOfIgnoredOptions } from "../oncrpc/ignored-options.ts";
 import { type GssContext, GssError, type GssStep } from "../oncrpc/index.ts";
 import {
   type Koffi,
@@ -108,6 +109,7 @@ export class Gssapi {
    * @throws GssError
    */
   initiate(service: string, options: GssInitiateOptions = {}): GssContext {
+    warnOfIgnoredOptions("Gssapi.initiate", options, { reads: ["cache", "keytab"] });
     const { functions, memory } = this;
     const name = place();
     const type = memory.describe(service.includes("/") ? PRINCIPAL : HOST_BASED_SERVICE);
@@ -183,6 +185,8 @@ export class Gssapi {
 
   /** Creates the server's side of a security context, for any service whose key is in the keytab. */
   accept(): GssContext {
+    // biome-ignore lint/complexity/noArguments: untyped callers can pass options, but the type must not invite them
+    warnOfIgnoredOptions("Gssapi.accept", arguments[0]);
     const { functions } = this;
     const client = place();
     const lifetime = place();

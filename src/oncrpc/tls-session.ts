@@ -9,9 +9,10 @@ export interface TlsSession {
   /** For example `TLS_AES_256_GCM_SHA384`. */
   readonly cipher: string;
   /**
-   * The peer's verified certificate, or undefined if a client presented none. It identifies a host rather than a
-   * user (RFC 9289 §4.2), by its issuer and serial number (§5.2.1). If the subject is empty, `subject` is
-   * undefined, although Node's types declare a string.
+   * The peer's verified certificate, or undefined if a client presented none. It is also undefined if
+   * `rejectUnauthorized: false` let an invalid certificate pass. It identifies a host rather than a user (RFC 9289
+   * §4.2), by its issuer and serial number (§5.2.1). If the subject is empty, `subject` is undefined,
+   * although Node's types declare a string.
    */
   readonly peerCertificate: X509Certificate | undefined;
 }
@@ -59,14 +60,11 @@ export type AlpnRule = "required" | "optional";
 /** RFC 9289 §5: no older version may be negotiated. */
 export const TLS_VERSION_MIN = "TLSv1.3";
 
-/**
- * What is known of the session of a socket whose handshake is done, and whose peer's certificate, if any, was
- * found to be good.
- */
+/** Describes the session of a socket whose handshake is done. A certificate that failed verification is left out. */
 export function tlsSessionOf(socket: TLSSocket): TlsSession {
   return {
     protocol: socket.getProtocol() ?? "unknown",
     cipher: socket.getCipher().name,
-    peerCertificate: socket.getPeerX509Certificate(),
+    peerCertificate: socket.authorized ? socket.getPeerX509Certificate() : undefined,
   };
 }

@@ -127,6 +127,15 @@ export class Authority implements Certified {
     };
   }
 
+  /** Revokes certificates, and returns the list of all that this authority has revoked so far. */
+  revocationList(revoked: readonly Certified[] = [], valid: keyof typeof VALIDITY = "now"): string {
+    const ca = ["ca", "-config", "config", "-cert", "ca.pem", "-keyfile", "ca.key"];
+    for (const { certFile } of revoked) this.openssl(...ca, "-revoke", certFile);
+    const [from, to] = VALIDITY[valid];
+    this.openssl(...ca, "-gencrl", "-crl_lastupdate", from, "-crl_nextupdate", to, "-out", "crl.pem");
+    return readFileSync(join(this.directory, "crl.pem"), "utf8");
+  }
+
   private openssl(...args: readonly string[]): void {
     execFileSync("openssl", args, { cwd: this.directory, stdio: "pipe" });
   }

@@ -97,10 +97,11 @@ export async function connect(
 }
 
 function overTcp({ host, port }: HostPort, program: Program & CallFlags, isTls: boolean): ClientTransport {
+  const { ca, cert, key, tls, ...target } = program;
   const plain =
-    port === BY_RPCBIND ? boundTransport({ ...program, host }) : tcpTransport({ host, port }, program);
+    port === BY_RPCBIND ? boundTransport({ ...target, host }) : tcpTransport({ host, port }, target);
   if (!isTls) return plain;
-  const { prog, vers, ca, cert, key, reservedPort, localAddress } = program;
+  const { prog, vers, reservedPort, localAddress } = target;
   const files = {
     ...(ca && { ca: read(ca) }),
     ...(cert && { cert: read(cert) }),

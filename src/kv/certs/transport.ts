@@ -1,5 +1,6 @@
 import type { HostPort } from "../../oncrpc/address.ts";
 import { RpcTransportError } from "../../oncrpc/errors.ts";
+import { warnOfIgnoredOptions } from "../../oncrpc/ignored-options.ts";
 import type { ClientTransport } from "../../oncrpc/stream/byte-stream.ts";
 import { type TlsClientOptions, tlsTransport } from "../../oncrpc/tls/tls-transport.ts";
 import { KV_NULL } from "../gen/kv.ts";
@@ -54,6 +55,8 @@ export function directoryTransport(
  * @throws CertificateError if the files cannot be used
  */
 export function certificates(directory: string): (server: HostPort) => ClientTransport {
+  // biome-ignore lint/complexity/noArguments: untyped callers can pass options, but the type must not invite them
+  warnOfIgnoredOptions("certificates", arguments[1]);
   const opened = new CertificateDirectory(directory, "client");
   let lastLoaded = opened.read();
   const current = (): Identity => {

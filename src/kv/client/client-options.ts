@@ -1,3 +1,4 @@
+import { warnOfIgnoredOptions } from "../../oncrpc/ignored-options.ts";
 import type { ClientWorld, TransportFactory } from "./client-world.ts";
 import { kindOf } from "./key-value-bytes.ts";
 import { CLIENT_OPTIONS } from "./known-options.ts";
@@ -43,6 +44,11 @@ export function checkClientOptions(options: KvClientOptions): void {
   if (typeof options !== "object" || options === null || Array.isArray(options))
     throw new TypeError('options: expected an object, such as { servers: ["localhost:9001"] }');
   CLIENT_OPTIONS.check(options);
+  // A program may keep the settings from which it has made its transport in the same object.
+  warnOfIgnoredOptions("KvClient", options, {
+    reads: options.transport ? ["certs", "tls"] : [],
+    advice: "for TLS, set transport: certificates(directory)",
+  });
   if (options.preferNearest !== undefined && typeof options.preferNearest !== "boolean")
     throw new TypeError(`preferNearest must be true or false; got ${kindOf(options.preferNearest)}`);
   for (const name of ["transport", "onOutage"] as const) {

@@ -3,6 +3,7 @@ import type { HostPort } from "../address.ts";
 import type { CallCredential } from "../call-credential.ts";
 import { contain, type OnConnectionError, reporter } from "../contain.ts";
 import { RpcCancelledError, RpcTransportError } from "../errors.ts";
+import { appliedOptionsOf, warnOfIgnoredOptions } from "../ignored-options.ts";
 import { DEFAULT_RECORD_LIMIT_BYTES, type RecordReaderOptions } from "../message/record-reader.ts";
 import type { CallOptions, Credential, Procedure, RpcCaller, RpcSender, SendOptions } from "../procedure.ts";
 import type { ClientTransport } from "../stream/byte-stream.ts";
@@ -122,6 +123,10 @@ export class RpcClient implements RpcCaller, RpcSender {
 
   /** Creates a client. It does not connect until the first call. */
   constructor(transport: ClientTransport, options: RpcClientOptions = {}) {
+    warnOfIgnoredOptions("RpcClient", options, {
+      reads: ["credential"],
+      applied: appliedOptionsOf(transport),
+    });
     this.target = transport.target;
     this.options = options;
     this.silenceTimeoutMs = options.silenceTimeoutMs ?? Number.POSITIVE_INFINITY;

@@ -53,6 +53,8 @@ export interface DispatcherOptions {
   readonly gss?: GssServerOptions | undefined;
   /** True: in plaintext only the TLS probe is answered. */
   readonly requireTls?: boolean | undefined;
+  /** Denies calls in a TLS session without a verified certificate. A stream can bring such a session to `serve`. */
+  readonly requireCertificate?: boolean | undefined;
   /** Told of what `onHandlerError` throws. */
   readonly onError: OnConnectionError;
 }
@@ -106,7 +108,7 @@ export class Dispatcher {
       this.answerProbe(message, origin);
       return true;
     }
-    if (this.options.requireTls === true && origin.tls === undefined) {
+    if (this.isTooWeak(origin)) {
       // RFC 9289 §4.1 leaves to policy whether to go on without TLS; RFC 5531 §9 defines the status for
       // refusing.
       denyAuth(header.xid, AuthStat.AUTH_TOOWEAK, origin);
@@ -131,6 +133,11 @@ export class Dispatcher {
     const { header } = this;
     if (header.read(message) === CallStatus.OK)
       fail({ origin, xid: header.xid, verifier: undefined }, SYSTEM_ERR);
+  }
+
+  private isTooWeak({ tls }: CallOrigin): boolean {
+    if (tls === undefined) return this.options.requireTls === true;
+    return this.options.requireCertificate === true && tls.peerCertificate === undefined;
   }
 
   /**

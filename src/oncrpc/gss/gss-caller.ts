@@ -1,6 +1,7 @@
 import { withCapturedArgs } from "../client/captured-args.ts";
 import { synchronous } from "../contain.ts";
 import type { GssContext, GssProtection } from "../gss-context.ts";
+import { warnOfIgnoredOptions } from "../ignored-options.ts";
 import type { CallOptions, Procedure, RpcCaller, RpcSender, SendOptions } from "../procedure.ts";
 import { CallTime } from "./call-time.ts";
 import { type GssProgram, GssSession, isForgotten } from "./gss-session.ts";
@@ -37,6 +38,7 @@ export class GssCaller implements RpcCaller, RpcSender {
   private readonly starting = new Set<Promise<unknown>>();
 
   constructor(rpc: RpcCaller & RpcSender, options: GssCallerOptions) {
+    warnOfIgnoredOptions("GssCaller", options, { reads: ["protection"] });
     this.rpc = rpc;
     this.options = options;
   }

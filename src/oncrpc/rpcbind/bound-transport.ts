@@ -4,6 +4,7 @@ import { parseAddress } from "../address.ts";
 import { RpcClient } from "../client/client.ts";
 import { RpcBindingError, RpcTransportError } from "../errors.ts";
 import { RPCB_PORT } from "../gen/rpcbind.ts";
+import { warnOfIgnoredOptions } from "../ignored-options.ts";
 import type { ByteStream, ClientTransport } from "../stream/byte-stream.ts";
 import { streamTransport } from "../stream/duplex-stream.ts";
 import type { LocalEnd } from "../stream/local-end.ts";
@@ -38,6 +39,7 @@ export interface BoundTarget extends LocalEnd {
  * `RpcBindingError`.
  */
 export function boundTransport(target: BoundTarget): ClientTransport {
+  warnOfIgnoredOptions("boundTransport", target);
   const { rpcbindPort = RPCB_PORT, rpcbindSocket = RPCBIND_SOCKET } = target;
   const isNamedByPort = rpcbindPort !== RPCB_PORT && rpcbindSocket === RPCBIND_SOCKET;
   const host = target.host ?? (isNamedByPort ? "localhost" : undefined);
@@ -83,7 +85,8 @@ async function connectOverTcp(
   asked.push(address);
   const found = await ask(rpcbind, target, isIPv6(address) ? "tcp6" : "tcp", signal);
   if (!("port" in found)) throw notThere(target, rpcbind.peer);
-  const service = tcpTransport({ host: address, port: found.port }, target);
+  const { localAddress, reservedPort } = target;
+  const service = tcpTransport({ host: address, port: found.port }, { localAddress, reservedPort });
   return connect(service, `at ${service.target}, the port registered with rpcbind`, target, signal);
 }
 

@@ -2,6 +2,7 @@ import { isIPv6 } from "node:net";
 import type { HostPort } from "../address.ts";
 import { RpcBindingError } from "../errors.ts";
 import { RPCB_PORT } from "../gen/rpcbind.ts";
+import { warnOfIgnoredOptions } from "../ignored-options.ts";
 import { RpcUdpClient } from "../udp/udp-client.ts";
 import { hostAddresses, type UdpOrigin, type UdpTarget } from "../udp/udp-target.ts";
 import { AS_DEVICES_ANSWER, findAddress } from "./find-port.ts";
@@ -28,6 +29,7 @@ const LOOKUP_TIMEOUT_MS = 10_000;
  * is an `RpcBindingError`.
  */
 export function boundUdp(target: BoundUdpTarget): UdpTarget {
+  warnOfIgnoredOptions("boundUdp", target);
   const { prog, vers, host = "localhost" } = target;
   return {
     target: `program ${prog} version ${vers} on ${host}`,

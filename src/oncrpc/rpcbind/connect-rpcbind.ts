@@ -2,6 +2,7 @@ import { describeSystemError } from "../../base/system-error.ts";
 import { RpcClient, type RpcClientOptions } from "../client/client.ts";
 import { RpcTransportError } from "../errors.ts";
 import { RPCB_PORT } from "../gen/rpcbind.ts";
+import { warnOfIgnoredOptions } from "../ignored-options.ts";
 import type { ByteStream, ClientTransport } from "../stream/byte-stream.ts";
 import { tcpTransport } from "../stream/tcp-stream.ts";
 import { unixTransport } from "../stream/unix-stream.ts";
@@ -62,6 +63,7 @@ export async function connectRpcbind(
 
 /** Returns the transport that {@link connectRpcbind} uses. */
 export function rpcbindTransport(address: RpcbindAddress = {}): ClientTransport {
+  warnOfIgnoredOptions("the address of an rpcbind", address);
   const { host = "localhost", port = RPCB_PORT, socketPath = RPCBIND_SOCKET } = address;
   const overTcp = tcpTransport({ host, port });
   if (!isThisMachine(host)) return overTcp;

@@ -1,6 +1,7 @@
 import { logFor } from "../../base/debug-log.ts";
 import { timerDelay } from "../../base/timer-delay.ts";
 import { withDefaults } from "../../base/with-defaults.ts";
+import { withInherited } from "../../base/with-inherited.ts";
 import type { XdrReaderOptions } from "../../xdr/index.ts";
 import type { HostPort } from "../address.ts";
 import { contain, type OnConnectionError, reporter, synchronous } from "../contain.ts";
@@ -9,6 +10,7 @@ import { DispatchTable } from "../dispatch/dispatch-table.ts";
 import { Dispatcher, type FailedCall } from "../dispatch/dispatcher.ts";
 import type { GssServerOptions } from "../dispatch/gss-gate.ts";
 import { RpcTransportError } from "../errors.ts";
+import { warnOfIgnoredOptions } from "../ignored-options.ts";
 import { encodeCredential } from "../message/credential.ts";
 import type { Credential, RpcService } from "../procedure.ts";
 import type { ByteStream } from "../stream/byte-stream.ts";
@@ -41,6 +43,12 @@ import { UnreadReplies } from "./unread-replies.ts";
 const log = logFor("oncrpc:server");
 
 const DEFAULT_ADDRESS: ListenAddress = { host: "127.0.0.1", port: 0 };
+const SECURITY_OPTION_NAMES: readonly (keyof RpcServerOptions)[] = [
+  "tls",
+  "authenticate",
+  "gss",
+  "credential",
+];
 
 export interface RpcServerOptions {
   /** The programs and versions to serve. */
@@ -114,6 +122,7 @@ export interface RpcServerStats {
  * pin a large buffer.
  */
 export class RpcServer {
+  private readonly options: RpcServerOptions;
   private readonly limits: ServerLimits;
   private readonly owner: ServerConnectionOwner<ServerConnection>;
   private readonly tls: TlsOffer | undefined;
@@ -136,14 +145,18 @@ export class RpcServer {
    */
   constructor(options: RpcServerOptions) {
     const { tls, credential } = options;
+    this.options = withInherited(options, ["tls", "authenticate", "gss"]);
+    warnOfIgnoredOptions("RpcServer", options, { reads: SECURITY_OPTION_NAMES, applied: tls });
+    warnOfIgnoredOptions("gss", options.gss);
     if (credential !== undefined) encodeCredential(credential);
     const onError = reporter(options.onConnectionError);
     this.tls = tls === undefined ? undefined : new TlsOffer(tls, onError);
     this.limits = withDefaults(DEFAULT_SERVER_LIMITS, options.limits);
     this.connections = new ConnectionSlots(this.limits);
     const dispatcher = new Dispatcher(new DispatchTable(options.services), {
-      ...options,
-      requireTls: tls?.require === true,
+      ...this.options,
+      requireTls: this.tls?.isRequired,
+      requireCertificate: this.tls?.policy === "required",
       onError,
     });
     this.owner = {
@@ -189,8 +202,8 @@ export class RpcServer {
   }
 
   /**
-   * Replaces the certificate and the trusted CAs for future TLS handshakes, for example after a renewal. Existing
-   * TLS connections are not affected.
+   * Replaces the certificate and the trusted CAs for future TLS handshakes, for example after a renewal. Without
+   * `crl`, the current revocation lists stay in use. Existing TLS connections are not affected.
    *
    * @throws RpcTlsOptionsError if the identity is invalid; the previous identity stays in use
    * @throws TypeError if the server was created without the `tls` option
@@ -219,6 +232,7 @@ export class RpcServer {
    * @throws RpcTransportError `LISTEN_FAILED`, also if the server has been closed
    */
   async listen(address: Partial<ListenAddress> | InheritedSocket = {}): Promise<HostPort> {
+    warnOfIgnoredOptions("listen", address, { applied: this.options });
     const bound = await this.keep(() => {
       if (isInherited(address)) return listenInheritedTcp(address, this.accept, this.owner.onError);
       const place = withDefaults(DEFAULT_ADDRESS, address);
@@ -241,6 +255,8 @@ export class RpcServer {
     address: Partial<ListenAddress> | InheritedSocket = {},
     options: UdpListenOptions = {},
   ): Promise<HostPort> {
+    for (const given of [address, options])
+      warnOfIgnoredOptions("listenUdp", given, { applied: this.options });
     const place = isInherited(address) ? address : withDefaults(DEFAULT_ADDRESS, address);
     return this.keep(async () => {
       const listener = await listenUdp(place, udpSettings(options), this.udpOwner);
@@ -256,6 +272,7 @@ export class RpcServer {
    * @throws RpcTransportError `LISTEN_FAILED`, also if the server has been closed
    */
   async listenUnix(path: string | InheritedSocket): Promise<void> {
+    warnOfIgnoredOptions("listenUnix", path, { applied: this.options });
     await this.keep(() =>
       typeof path === "string"
         ? listenUnix(path, this.accept, this.owner.onError)
@@ -269,7 +286,9 @@ export class RpcServer {
    * @returns the connection, or undefined if the server is closed or has too many connections
    * @throws XdrError if `credential` exceeds the limits of RFC 5531 appendix A
    */
-  serve(stream: ByteStream, { credential }: ServeOptions = {}): RpcConnection | undefined {
+  serve(stream: ByteStream, options: ServeOptions = {}): RpcConnection | undefined {
+    warnOfIgnoredOptions("serve", options, { reads: ["credential"], applied: this.options });
+    const { credential } = options;
     if (credential !== undefined) encodeCredential(credential);
     const slot = this.closing === undefined ? this.connections.find() : null;
     if (slot === null) {

@@ -1,5 +1,6 @@
 import { isIP, type Socket } from "node:net";
 import { formatAddress, type HostPort, plainIp } from "../address.ts";
+import { warnOfIgnoredOptions } from "../ignored-options.ts";
 import { inPreferredOrder, raceAddresses } from "./address-race.ts";
 import type { ByteStream, ClientTransport } from "./byte-stream.ts";
 import { connectSocket } from "./connect-socket.ts";
@@ -26,6 +27,7 @@ export function prepareTcp(socket: Socket): string {
 
 /** Connects to a server over TCP. If the host name has several addresses, all of them are tried. */
 export function tcpTransport(server: HostPort, local: LocalEnd = {}): ClientTransport {
+  for (const given of [server, local]) warnOfIgnoredOptions("tcpTransport", given);
   return {
     target: formatAddress(server.host, server.port),
     connect: async (signal, timeoutMs) => tcpStream(await connectTcp(server, signal, timeoutMs, true, local)),

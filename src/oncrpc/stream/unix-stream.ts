@@ -1,4 +1,5 @@
 import type { Socket } from "node:net";
+import { warnOfIgnoredOptions } from "../ignored-options.ts";
 import type { ByteStream, ClientTransport } from "./byte-stream.ts";
 import { connectSocket } from "./connect-socket.ts";
 import { DuplexStream } from "./duplex-stream.ts";
@@ -11,6 +12,8 @@ export function unixStream(socket: Socket, path: string): ByteStream {
 
 /** Connects to a local server over the Unix-domain socket at `path`. */
 export function unixTransport(path: string): ClientTransport {
+  // biome-ignore lint/complexity/noArguments: untyped callers can pass options, but the type must not invite them
+  warnOfIgnoredOptions("unixTransport", arguments[1]);
   return {
     target: showPath(path),
     connect: async (signal) => {

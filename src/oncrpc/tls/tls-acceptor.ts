@@ -12,19 +12,14 @@ import {
   type TlsUpgradeEvents,
   tlsSessionOf,
 } from "../tls-session.ts";
+import type { ClientPolicy } from "./client-policy.ts";
 import type { Semaphore } from "./semaphore.ts";
 import { certificateProblem, describeTlsError } from "./tls-failure.ts";
-import { type TlsIdentity, tlsContextOptions } from "./tls-identity.ts";
+import { type TlsCommonOptions, type TlsIdentity, tlsContextOptions } from "./tls-identity.ts";
 
-export interface TlsAcceptorOptions extends TlsIdentity {
-  /**
-   * Whether TLS clients must present a certificate. The server always requests one (RFC 9289 §4.2). With `optional`, a
-   * client may stay anonymous, but a certificate that it presents must be valid and signed by a CA in `ca`.
-   * Plaintext calls are denied only by `require: true`. Default: `optional`.
-   */
-  readonly clientCertificates?: "optional" | "required" | undefined;
-  /** Whether clients must negotiate the ALPN protocol `sunrpc`. Default: `required`. */
-  readonly alpn?: AlpnRule | undefined;
+export interface TlsAcceptorOptions extends TlsCommonOptions {
+  readonly policy: ClientPolicy;
+  readonly alpn: AlpnRule;
 }
 
 /** The connection's owner enforces the timeout, but Node needs a number. */
@@ -43,41 +38,26 @@ const TURN_MS = 250;
  * gets a view of the server with its own `emit`. The certificates, which can take megabytes, are parsed once.
  */
 export class TlsAcceptor {
-  private readonly server: Server;
-  /** Counts for all `tls.Server`s, before and after a renewal. */
+  private server: Server;
+  private options: TlsAcceptorOptions;
   private readonly semaphore: Semaphore;
-  private readonly alpn: AlpnRule;
-  /** Added to why a client's certificate is not accepted. */
-  private readonly hint: string;
 
   /** @throws RpcTlsOptionsError */
   constructor(options: TlsAcceptorOptions, semaphore: Semaphore) {
-    const { cert, key, ca, clientCertificates } = options;
-    if (cert === undefined || key === undefined)
-      throw new RpcTlsOptionsError("tls: a server needs cert and key");
-    if (clientCertificates === "required" && ca === undefined)
-      throw new RpcTlsOptionsError(
-        "tls: clientCertificates is `required`, so the ca option must contain the CA that signs them",
-      );
-    this.hint = ca === undefined ? "; set the ca option to the CA that signs client certificates" : "";
-    this.alpn = options.alpn ?? "required";
+    this.server = serverFor(options);
+    this.options = options;
     this.semaphore = semaphore;
-    const context = {
-      // Without `ca` Node would take any certificate of a public authority for a good one.
-      ...tlsContextOptions({ ...options, ca: ca ?? [] }),
-      ALPNProtocols: [ALPN_SUNRPC],
-      // Session tickets cost a fifth of a handshake, as OpenSSL parses the client's certificate again for each.
-      // Our clients never resume, and a resumed session would skip the certificate check.
-      secureOptions: constants.SSL_OP_NO_TICKET,
-      requestCert: true,
-      rejectUnauthorized: clientCertificates === "required",
-      handshakeTimeout: NEVER_MS,
-    };
-    try {
-      this.server = createServer(context);
-    } catch (error) {
-      throw new RpcTlsOptionsError(`tls: ${isError(error) ? error.message : String(error)}`, error);
-    }
+  }
+
+  /**
+   * Uses another identity for all handshakes that have not started, even if their clients have sent the probe. The
+   * revocation lists stay in use if `identity` has none.
+   * @throws RpcTlsOptionsError  everything stays as it was
+   */
+  renew({ cert, key, passphrase, ca, crl }: TlsIdentity): void {
+    const options = { ...this.options, cert, key, passphrase, ca, crl: crl || this.options.crl };
+    this.server = serverFor(options);
+    this.options = options;
   }
 
   /**
@@ -167,10 +147,11 @@ export class TlsAcceptor {
   private problemOf(socket: TLSSocket): Error | undefined {
     // RFC 9289 §5: the client must send the extension. OpenSSL does not insist, but refuses one that wants
     // something else.
-    if (socket.alpnProtocol !== ALPN_SUNRPC && this.alpn === "required")
+    if (socket.alpnProtocol !== ALPN_SUNRPC && this.options.alpn === "required")
       return new Error(
         'the client did not negotiate RPC over TLS (ALPN `sunrpc`); set the option alpn: "optional" to allow this',
       );
+    if (this.options.policy === "lenient") return undefined;
     // RFC 9289 §4.2: a certificate that is not good is not the same as none.
     if (!socket.authorized && socket.getPeerX509Certificate() !== undefined) return this.rejection(socket);
     return undefined;
@@ -185,7 +166,32 @@ export class TlsAcceptor {
     // Node's typings say Error, but it is a code.
     const code = String(socket.authorizationError);
     const problem = certificateProblem(code, "clientAuth") ?? code;
-    return new TlsFailure(`the client's certificate is not accepted: ${problem}${this.hint}`, code);
+    const hint =
+      this.options.ca === undefined ? "; set the ca option to the CA that signs client certificates" : "";
+    return new TlsFailure(`the client's certificate is not accepted: ${problem}${hint}`, code);
+  }
+}
+
+/** @throws RpcTlsOptionsError */
+function serverFor(options: TlsAcceptorOptions): Server {
+  const { cert, key, ca, policy } = options;
+  if (cert === undefined || key === undefined)
+    throw new RpcTlsOptionsError("tls: a server needs cert and key");
+  const context = {
+    // Without `ca` Node would take any certificate of a public authority for a good one.
+    ...tlsContextOptions({ ...options, ca: ca ?? [] }),
+    ALPNProtocols: [ALPN_SUNRPC],
+    // Session tickets cost a fifth of a handshake, as OpenSSL parses the client's certificate again for each.
+    // Our clients never resume, and a resumed session would skip the certificate check.
+    secureOptions: constants.SSL_OP_NO_TICKET,
+    requestCert: policy !== "unrequested",
+    rejectUnauthorized: policy === "required",
+    handshakeTimeout: NEVER_MS,
+  };
+  try {
+    return createServer(context);
+  } catch (error) {
+    throw new RpcTlsOptionsError(`tls: ${isError(error) ? error.message : String(error)}`, error);
   }
 }
 

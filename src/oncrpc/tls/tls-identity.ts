@@ -1,12 +1,13 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import { createSecureContext, type SecureContext, type SecureContextOptions } from "node:tls";
 import { RpcTlsOptionsError } from "../errors.ts";
+import { warnOfOption } from "../ignored-options.ts";
 import { TLS_VERSION_MIN } from "../tls-session.ts";
 
 /** The contents of a PEM file with certificates or a key. A file name is not accepted. */
 export type Pem = string | Buffer;
 
-/** The certificate, private key and trusted CAs of one side of a TLS connection. */
+/** The certificate, private key, trusted CAs and revocation lists of one side of a TLS connection. */
 export interface TlsIdentity {
   /** The certificate to present, followed by any intermediate CA certificates. */
   readonly cert?: Pem | undefined;
@@ -16,16 +17,53 @@ export interface TlsIdentity {
   readonly passphrase?: string | undefined;
   /** The CAs that are trusted to sign the peer's certificate. */
   readonly ca?: Pem | readonly Pem[] | undefined;
+  /**
+   * Certificate revocation lists. As in `node:tls`, every CA in the peer's chain then needs a list that has not
+   * expired.
+   */
+  readonly crl?: Pem | readonly Pem[] | undefined;
 }
 
+/** The options of `node:tls` that servers and clients share. */
+export interface TlsCommonOptions extends TlsIdentity {
+  /** The allowed cipher suites, as in `node:tls`. The names of TLS 1.3 suites start with `TLS_`. */
+  readonly ciphers?: string | undefined;
+  /** RPC always uses TLS 1.3 (RFC 9289 §5). Any value other than `TLSv1.3` only causes a process warning. */
+  readonly minVersion?: string | undefined;
+  /** See `minVersion`. */
+  readonly maxVersion?: string | undefined;
+}
+
+export const IDENTITY_OPTION_NAMES: readonly (keyof TlsIdentity)[] = [
+  "cert",
+  "key",
+  "passphrase",
+  "ca",
+  "crl",
+];
+export const COMMON_OPTION_NAMES: readonly (keyof TlsCommonOptions)[] = [
+  ...IDENTITY_OPTION_NAMES,
+  "ciphers",
+  "minVersion",
+  "maxVersion",
+];
+/** See `OptionUse.unsupported`. */
+export const UNSUPPORTED_OPTION_NAMES: readonly string[] = [
+  "enableTrace",
+  "handshakeTimeout",
+  "session",
+  "sessionTimeout",
+];
+
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
+const REVOCATION_LIST = /-----BEGIN X509 CRL-----[^-]*-----END X509 CRL-----/g;
 
 /**
- * Builds Node's secure context from an identity.
- * @throws RpcTlsOptionsError that says which of its parts is not what it should be
+ * Builds Node's secure context from the options.
+ * @throws RpcTlsOptionsError that says which option is invalid
  */
-export function tlsContext(identity: TlsIdentity): SecureContext {
-  const options = tlsContextOptions(identity);
+export function tlsContext(given: TlsCommonOptions): SecureContext {
+  const options = tlsContextOptions(given);
   try {
     return createSecureContext(options);
   } catch (error) {
@@ -41,9 +79,15 @@ export function tlsContext(identity: TlsIdentity): SecureContext {
  *
  * @throws RpcTlsOptionsError
  */
-export function tlsContextOptions({ cert, key, passphrase, ca }: TlsIdentity): SecureContextOptions {
+export function tlsContextOptions(given: TlsCommonOptions): SecureContextOptions {
+  const { cert, key, passphrase, ca, crl, ciphers } = given;
+  for (const name of ["minVersion", "maxVersion"] as const)
+    if (given[name] && given[name] !== TLS_VERSION_MIN)
+      warnOfOption(`tls ignores ${name}: ${given[name]}; RPC always uses TLS 1.3 (RFC 9289)`);
   const options: SecureContextOptions = { minVersion: TLS_VERSION_MIN, maxVersion: "TLSv1.3" };
   if (ca !== undefined) options.ca = authoritiesOf(ca);
+  if (crl) options.crl = revocationListsOf(crl);
+  if (ciphers) options.ciphers = checkedCiphers(ciphers);
   if (cert === undefined && key === undefined) return options;
   if (cert === undefined) throw new RpcTlsOptionsError("tls: the key option requires the cert option");
   if (key === undefined) throw new RpcTlsOptionsError("tls: the cert option requires the key option");
@@ -57,6 +101,35 @@ function authoritiesOf(ca: Pem | readonly Pem[]): string[] {
   const texts = typeof ca === "string" || Buffer.isBuffer(ca) ? [ca] : ca;
   for (const text of texts) certificatesOf(text, "ca");
   return texts.map((text) => text.toString());
+}
+
+/** Returns each list separately, because Node reads only the first list of a text. */
+function revocationListsOf(crl: Pem | readonly Pem[]): string[] {
+  return [crl].flat().flatMap((pem) => {
+    const text = pem instanceof Uint8Array ? Buffer.from(pem).toString() : String(pem);
+    const blocks = text.match(REVOCATION_LIST);
+    if (blocks === null)
+      throw new RpcTlsOptionsError(
+        "tls: crl has no revocation list in PEM form; pass the contents of the file, not its name",
+      );
+    // A file that is still being written must not lose its last list unnoticed.
+    if (blocks.length !== text.split("-----BEGIN X509 CRL").length - 1)
+      throw new RpcTlsOptionsError("tls: crl has an incomplete revocation list");
+    return blocks;
+  });
+}
+
+function checkedCiphers(ciphers: string): string {
+  try {
+    createSecureContext({ ciphers });
+  } catch (error) {
+    throw new RpcTlsOptionsError(`tls: ciphers cannot be used: ${messageOf(error)}; got ${ciphers}`, error);
+  }
+  if (!/(^|:)TLS_/.test(ciphers))
+    warnOfOption(
+      "tls: ciphers names no TLS 1.3 suite, such as TLS_AES_256_GCM_SHA384, so the default suites are allowed",
+    );
+  return ciphers;
 }
 
 /** @returns one or more */

@@ -1,20 +1,37 @@
 import { logFor } from "../../base/debug-log.ts";
 import { errnoOf } from "../../base/system-error.ts";
+import { withInherited } from "../../base/with-inherited.ts";
 import { contain, type OnConnectionError } from "../contain.ts";
 import { RpcTlsOptionsError } from "../errors.ts";
+import { warnOfIgnoredOptions, warnOfOption } from "../ignored-options.ts";
 import { isPromise } from "../late-result.ts";
-import { TLS_HANDSHAKE_BYTE, type TlsOutcome, type TlsSession, type TlsUpgrade } from "../tls-session.ts";
+import {
+  type AlpnRule,
+  TLS_HANDSHAKE_BYTE,
+  type TlsOutcome,
+  type TlsSession,
+  type TlsUpgrade,
+} from "../tls-session.ts";
 import { nameOf } from "./certificate-host.ts";
+import { type ClientPolicy, type ClientPolicyOptions, clientPolicyOf } from "./client-policy.ts";
 import { Semaphore } from "./semaphore.ts";
-import { TlsAcceptor, type TlsAcceptorOptions } from "./tls-acceptor.ts";
-import type { TlsIdentity } from "./tls-identity.ts";
+import { TlsAcceptor } from "./tls-acceptor.ts";
+import {
+  COMMON_OPTION_NAMES,
+  IDENTITY_OPTION_NAMES,
+  type TlsCommonOptions,
+  type TlsIdentity,
+  UNSUPPORTED_OPTION_NAMES,
+} from "./tls-identity.ts";
 
 const log = logFor("oncrpc:server");
 
-export interface TlsServerOptions extends TlsAcceptorOptions {
+export interface TlsServerOptions extends TlsCommonOptions, ClientPolicyOptions {
+  /** Whether clients must negotiate the ALPN protocol `sunrpc`. Default: `required`. */
+  readonly alpn?: AlpnRule | undefined;
   /**
    * Deny plaintext calls with AUTH_TOOWEAK, including calls of procedure 0. Only the AUTH_TLS probe is answered.
-   * Default: false.
+   * Default: true if client certificates are required, and otherwise false.
    */
   readonly require?: boolean | undefined;
   /**
@@ -37,6 +54,17 @@ export interface TlsServerOptions extends TlsAcceptorOptions {
   readonly onOutcome?: ((outcome: TlsOutcome) => void) | undefined;
 }
 
+const OPTION_NAMES: readonly (keyof TlsServerOptions)[] = [
+  ...COMMON_OPTION_NAMES,
+  "clientCertificates",
+  "requestCert",
+  "rejectUnauthorized",
+  "require",
+  "renewal",
+];
+
+const CA_MISSING =
+  "tls: client certificates are required, so the ca option must contain the CA that signs them";
 const DEFAULT_HANDSHAKES_LIMIT = 256;
 /**
  * Starting a handshake blocks the thread for milliseconds. Hundreds in one pass of the event loop would stall all
@@ -46,9 +74,12 @@ const STARTS_PER_PASS = 4;
 
 /** What a server offers to clients that ask for TLS, and what became of it. */
 export class TlsOffer {
+  /** Whether plaintext calls are denied. */
+  readonly isRequired: boolean;
+  readonly policy: ClientPolicy;
   private readonly options: TlsServerOptions;
   private readonly onError: OnConnectionError;
-  private acceptor: TlsAcceptor;
+  private readonly acceptor: TlsAcceptor;
   private readonly semaphore: Semaphore;
   private handshakesDone = 0;
   private handshakesFailed = 0;
@@ -70,8 +101,20 @@ export class TlsOffer {
         `tls: handshakesLimit is ${handshakesLimit}; it must be an integer, and at least 1`,
       );
     this.semaphore = new Semaphore(handshakesLimit, STARTS_PER_PASS);
-    this.acceptor = new TlsAcceptor(options, this.semaphore);
     checkAccessOptions(options);
+    warnOfIgnoredOptions("tls", options, { reads: OPTION_NAMES, unsupported: UNSUPPORTED_OPTION_NAMES });
+    this.policy = clientPolicyOf(options);
+    this.isRequired = options.require === true || (this.policy === "required" && options.require !== false);
+    const alpn = options.alpn ?? "required";
+    this.acceptor = new TlsAcceptor(
+      { ...withInherited(options, COMMON_OPTION_NAMES), alpn, policy: this.policy },
+      this.semaphore,
+    );
+    if (this.policy === "required" && options.ca === undefined) {
+      if (options.clientCertificates === "required") throw new RpcTlsOptionsError(CA_MISSING);
+      // With Node's options alone, the server must start. Node would trust public CAs, which sign for anybody.
+      warnOfOption("tls has requestCert: true without the ca option, so every client is rejected");
+    }
   }
 
   get stats(): { readonly done: number; readonly failed: number; readonly waiting: number } {
@@ -93,12 +136,17 @@ export class TlsOffer {
   }
 
   /**
-   * Later handshakes use another certificate, and trust other authorities.
+   * Later handshakes use another certificate, and trust other authorities. The server's other options stay.
    * @throws RpcTlsOptionsError  everything stays as it was
    */
   renew(identity: TlsIdentity, sequence: number = ++this.lastStarted): void {
-    const { clientCertificates = "optional", alpn = "required" } = this.options;
-    this.acceptor = new TlsAcceptor({ ...identity, clientCertificates, alpn }, this.semaphore);
+    warnOfIgnoredOptions("a TLS renewal", identity, {
+      reads: IDENTITY_OPTION_NAMES,
+      unsupported: UNSUPPORTED_OPTION_NAMES,
+      applied: this.options,
+    });
+    if (this.policy === "required" && identity.ca === undefined) throw new RpcTlsOptionsError(CA_MISSING);
+    this.acceptor.renew(identity);
     this.lastApplied = sequence;
     this.lastWarning = undefined;
   }
@@ -129,7 +177,7 @@ export class TlsOffer {
 
   /** A client has called in plaintext. */
   wentWithout(peer: string): unknown {
-    const fate = this.options.require === true ? ", and is denied" : "";
+    const fate = this.isRequired ? ", and is denied" : "";
     const reason = `the client made a call without requesting TLS${fate}`;
     log("%s: no TLS: %s", peer, reason);
     return this.options.onOutcome?.({ outcome: "plaintext", peer, reason });
@@ -161,9 +209,4 @@ function checkAccessOptions(options: TlsServerOptions): void {
     if (value && value !== "required" && value !== "optional")
       throw invalid(name, '"required" or "optional"');
   }
-  if (options.clientCertificates === "required" && options.require === undefined)
-    process.emitWarning(
-      'tls: clientCertificates is "required", but plaintext calls are still served without a certificate; ' +
-        "set require: true to deny them, or require: false to allow them",
-    );
 }

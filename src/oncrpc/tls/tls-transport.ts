@@ -6,6 +6,7 @@ import { describeSystemError } from "../../base/system-error.ts";
 import { formatAddress, type HostPort } from "../address.ts";
 import { warn } from "../contain.ts";
 import { RpcTransportError, type RpcTransportErrorCode } from "../errors.ts";
+import { recordAppliedOptions, warnOfIgnoredOptions, warnOfOption } from "../ignored-options.ts";
 import { isPromise } from "../late-result.ts";
 import { DEFAULT_RECORD_LIMIT_BYTES } from "../message/record-reader.ts";
 import { RecordSearch } from "../message/record-search.ts";
@@ -24,12 +25,17 @@ import {
 } from "../tls-session.ts";
 import { isForHost } from "./certificate-host.ts";
 import { certificateProblem, describeTlsError, isTlsError, isUntrustedIssuer } from "./tls-failure.ts";
-import { type TlsIdentity, tlsContext } from "./tls-identity.ts";
+import {
+  COMMON_OPTION_NAMES,
+  type TlsCommonOptions,
+  tlsContext,
+  UNSUPPORTED_OPTION_NAMES,
+} from "./tls-identity.ts";
 import { encodeNullCall, encodeTlsProbe, refusalOfTls } from "./tls-probe.ts";
 
 const log = logFor("oncrpc:client");
 
-export interface TlsClientOptions extends TlsIdentity, LocalEnd {
+export interface TlsClientOptions extends TlsCommonOptions, LocalEnd {
   /** The program that the client will call. The AUTH_TLS probe is addressed to it. */
   readonly prog: number;
   readonly vers: number;
@@ -47,6 +53,14 @@ export interface TlsClientOptions extends TlsIdentity, LocalEnd {
   readonly probe?: "first" | "fallback" | undefined;
   /** The host name or IP address that the server's certificate must match. Default: the server's `host`. */
   readonly servername?: string | undefined;
+  /**
+   * As in `node:tls`: with false, the client accepts any server certificate, so an attacker on the network can
+   * impersonate the server. It emits a process warning, and reports no `peerCertificate` for an invalid certificate.
+   * Default: true.
+   */
+  readonly rejectUnauthorized?: boolean | undefined;
+  /** As in `node:tls`, a client always requests the server's certificate, whatever this option is. */
+  readonly requestCert?: boolean | undefined;
   /** Whether the server must negotiate the ALPN protocol `sunrpc`. Default: `required`. */
   readonly alpn?: AlpnRule | undefined;
   /** Reports for each connection whether it uses TLS, uses plaintext, or failed to negotiate TLS. */
@@ -67,6 +81,16 @@ export class TlsRefusedError extends RpcTransportError {
 /** The server did not complete a handshake that began without the probe. */
 class ProbeNeededError extends Error {}
 
+const OPTION_NAMES: readonly (keyof TlsClientOptions)[] = [
+  ...COMMON_OPTION_NAMES,
+  "mode",
+  "servername",
+  "rejectUnauthorized",
+  "requestCert",
+];
+/** The options with which `tls.connect` opens its socket. */
+const SOCKET_OPTION_NAMES = ["host", "port", "path", "socket", "lookup", "timeout"];
+
 /** A reply without results has at most 436 bytes (RFC 5531 §9). */
 const REPLY_LIMIT_BYTES = 512;
 
@@ -85,6 +109,7 @@ const REPLY_LIMIT_BYTES = 512;
 export function tlsTransport(server: HostPort, options: TlsClientOptions): ClientTransport {
   const target = formatAddress(server.host, server.port);
   const context = tlsContext(options);
+  warnOfClientOptions(server, options);
   const connectWith =
     (sendsProbe: boolean): ClientTransport["connect"] =>
     async (signal, timeoutMs, onStep = () => {}) => {
@@ -108,7 +133,22 @@ export function tlsTransport(server: HostPort, options: TlsClientOptions): Clien
         signal.removeEventListener("abort", giveUp);
       }
     };
-  return { target, connect: connectWith(options.probe !== "fallback") };
+  const transport = { target, connect: connectWith(options.probe !== "fallback") };
+  recordAppliedOptions(transport, options);
+  return transport;
+}
+
+function warnOfClientOptions(server: HostPort, options: TlsClientOptions): void {
+  warnOfIgnoredOptions("the address of tlsTransport", server, { applied: options });
+  warnOfIgnoredOptions("tlsTransport", options, {
+    reads: OPTION_NAMES,
+    unsupported: [...UNSUPPORTED_OPTION_NAMES, ...SOCKET_OPTION_NAMES],
+    applied: { host: server.host, port: server.port },
+  });
+  if (options.rejectUnauthorized === false)
+    warnOfOption(
+      "tlsTransport has rejectUnauthorized: false, so it accepts any server, including an impostor",
+    );
 }
 
 /** Takes one connected socket through the probe and the handshake. */
@@ -195,7 +235,7 @@ class TlsAttempt {
       secureContext: this.context,
       ALPNProtocols: [ALPN_SUNRPC],
       // Not left to the environment variable NODE_TLS_REJECT_UNAUTHORIZED.
-      rejectUnauthorized: true,
+      rejectUnauthorized: this.options.rejectUnauthorized !== false,
       host: expected,
       // An IP address is not sent (RFC 6066 §3).
       ...(isIP(expected) === 0 ? { servername: expected } : {}),

@@ -4,6 +4,7 @@ import { describeSystemError } from "../../base/system-error.ts";
 import { XdrReader, type XdrReaderOptions, XdrWriter } from "../../xdr/index.ts";
 import { formatAddress, type HostPort } from "../address.ts";
 import { RpcError, RpcProtocolError, RpcTransportError } from "../errors.ts";
+import { warnOfIgnoredOptions } from "../ignored-options.ts";
 import { encodeCallHeader } from "../message/call-header.ts";
 import { encodeCredential } from "../message/credential.ts";
 import { decodeReply, replyXid } from "../message/reply.ts";
@@ -53,6 +54,7 @@ export async function* broadcastCall<Args, Result>(
   port: number,
   options: BroadcastOptions = {},
 ): AsyncGenerator<BroadcastReply<Result>, void, undefined> {
+  warnOfIgnoredOptions("a broadcast", options, { reads: ["credential"] });
   const { timeoutMs = DEFAULT_TIMEOUT_MS, retransmission = {}, xdr } = options;
   const addresses = options.addresses ?? broadcastAddresses();
   const xid = Math.floor(Math.random() * 0x1_0000_0000);

@@ -7,6 +7,7 @@ import { abortedError, CallTable } from "../client/call-table.ts";
 import { ClientCredential } from "../client/client-credential.ts";
 import type { PendingCall } from "../client/pending-calls.ts";
 import { RpcCancelledError, RpcProtocolError, RpcTransportError } from "../errors.ts";
+import { warnOfIgnoredOptions } from "../ignored-options.ts";
 import type { CallOptions, Credential, Procedure, RpcCaller, RpcSender, SendOptions } from "../procedure.ts";
 import { type RetransmissionOptions, retransmissionDelayMs } from "./retransmission.ts";
 import { UdpLink, type UdpLinkOwner } from "./udp-link.ts";
@@ -79,6 +80,8 @@ export class RpcUdpClient implements RpcCaller, RpcSender {
 
   /** @param server  the server's address, or a target that looks it up, such as `boundUdp` */
   constructor(server: HostPort | UdpTarget, options: RpcUdpClientOptions = {}) {
+    for (const given of [server, options])
+      warnOfIgnoredOptions("RpcUdpClient", given, { reads: ["credential"] });
     this.retransmission = options.retransmission ?? {};
     const messageLimitBytes = Math.min(options.callLimitBytes ?? UDP_MESSAGE_STOCK, UDP_MESSAGE_MAX);
     const owner: UdpLinkOwner = {

@@ -4,7 +4,7 @@ import * as assert from "uvu/assert";
 import {
   RpcServer,
   RpcTlsOptionsError,
-  type TlsIdentity,
+  type TlsCommonOptions,
   type TlsServerOptions,
   tlsTransport,
 } from "../../../src/oncrpc/index.ts";
@@ -39,13 +39,13 @@ function serverRefuses(tls: TlsServerOptions, expected: RegExp): void {
   isRefused(() => server(tls), expected);
 }
 
-function clientRefuses(identity: TlsIdentity, expected: RegExp): void {
+function clientRefuses(identity: TlsCommonOptions, expected: RegExp): void {
   const address = { host: "localhost", port: 1 };
   isRefused(() => tlsTransport(address, { prog: ECHO.prog, vers: ECHO.vers, ...identity }), expected);
 }
 
 /** Both take the same identities. */
-function bothRefuse(identity: TlsIdentity, expected: RegExp): void {
+function bothRefuse(identity: TlsCommonOptions, expected: RegExp): void {
   serverRefuses(identity, expected);
   clientRefuses(identity, expected);
 }
@@ -141,21 +141,15 @@ testThatNeeds(LACK, "a misspelled value does not turn a check off", () => {
       serverRefuses({ ...loopback(), [name]: value }, new RegExp(`${name} must be`));
 });
 
-testThatNeeds(LACK, "mutual TLS warns about plaintext calls unless `require` is set", async () => {
-  const warnings: string[] = [];
-  const record = ({ message }: Error): void => void warnings.push(message);
-  process.on("warning", record);
-  for (const require of [true, false, undefined]) {
-    await TlsEcho.serve(async (echo) => echo.client(loopback()).connect(), {
-      clientCertificates: "required",
-      require,
-    });
-    assert.is(
-      warnings.filter((text) => text.includes("require: true")).length,
-      require === undefined ? 1 : 0,
-    );
-  }
-  process.off("warning", record);
+testThatNeeds(LACK, "a revocation list or a cipher list that cannot be used is not dropped", () => {
+  const { cert, key } = loopback();
+  const list = trusted().revocationList();
+  bothRefuse({ cert, key, crl: "ca.crl" }, /crl has no revocation list in PEM form.*contents/);
+  bothRefuse({ cert, key, crl: Buffer.alloc(0) }, /crl has no revocation list/);
+  bothRefuse({ cert, key, crl: [list, cert] }, /crl has no revocation list/);
+  bothRefuse({ cert, key, crl: list + list.slice(0, 100) }, /crl has an incomplete revocation list/);
+  bothRefuse({ cert, key, crl: PEM("X509 CRL", "AAAA") }, /CRL/);
+  bothRefuse({ cert, key, ciphers: "TLS_NONE" }, /ciphers cannot be used: .*TLS_NONE/);
 });
 
 test.run();
