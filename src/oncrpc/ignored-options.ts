@@ -7,7 +7,7 @@ import { isOneSlipApart, plainSpelling } from "../base/spelling.ts";
 
 /** Describes what a function does with its options. */
 export interface OptionUse {
-  /** The security options that the function reads. */
+  /** The options that the function reads, and whose misspellings are reported. */
   readonly reads?: readonly string[];
   /** Options of `node:tls` whose names are too common to be reported by other functions. */
   readonly unsupported?: readonly string[];

@@ -1,4 +1,5 @@
 import { isIP } from "node:net";
+import { warnOfIgnoredOptions } from "../oncrpc/ignored-options.ts";
 
 /** The options of `RpcbindServer.start`. */
 export interface RpcbindServerOptions {
@@ -31,12 +32,9 @@ const OPTION_NAMES: readonly string[] = [
   "onWarning",
 ] satisfies (keyof RpcbindServerOptions)[];
 
-/** Rejects unknown options and invalid addresses. */
+/** Rejects invalid addresses. Unknown fields may be the program's own, so only likely mistakes cause a warning. */
 export function checkOptions(options: RpcbindServerOptions): void {
-  for (const [name, value] of Object.entries(options)) {
-    if (value !== undefined && !OPTION_NAMES.includes(name))
-      throw new TypeError(`unknown option "${name}"; the options are ${OPTION_NAMES.join(", ")}`);
-  }
+  warnOfIgnoredOptions("RpcbindServer.start", options, { reads: OPTION_NAMES });
   if (!Array.isArray(options.hosts ?? []))
     throw new TypeError(`hosts must be an array of IP addresses; got ${JSON.stringify(options.hosts)}`);
   const invalid = requestedHosts(options).find((host) => isIP(host) === 0);

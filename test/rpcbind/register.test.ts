@@ -13,10 +13,10 @@ import {
   type ServedProgram,
   tcpTransport,
 } from "../../src/oncrpc/index.ts";
-import { RpcbindServer } from "../../src/rpcbind/index.ts";
 import { ECHO_PROG, ECHO_VERS, echoService } from "../support/echo-service.ts";
 import { failureOfClass } from "../support/failure.ts";
 import { freePorts } from "../support/free-ports.ts";
+import { optionWarningsOf } from "../support/option-warnings.ts";
 import { type TestRpcbind, withRpcbind } from "../support/rpcbind-server.ts";
 import { scratchDirectory } from "../support/scratch-directory.ts";
 
@@ -185,12 +185,14 @@ test("a successor in the same process keeps its registration even at the same ad
     }
   }));
 
-test("RpcbindServer.start listens on host, and rejects unknown options", async () => {
-  await withRpcbind({ host: "127.0.0.2" }, async ({ server, port }) => {
-    assert.ok(server.listensOn.includes(`127.0.0.2:${port}`));
-  });
-  const misspelled = { port: 0, socket: "/tmp/rpcbind.sock" };
-  assert.match((await failureOfClass(TypeError, RpcbindServer.start(misspelled))).message, '"socket"');
+test("RpcbindServer.start listens on host, accepts a program's own fields, and warns of a misspelling", async () => {
+  const options = { host: "127.0.0.2", name: "simulator", statefile: "registrations.json" };
+  const warnings = await optionWarningsOf(() =>
+    withRpcbind(options, async ({ server, port }) => {
+      assert.ok(server.listensOn.includes(`127.0.0.2:${port}`));
+    }),
+  );
+  assert.equal(warnings, ["RpcbindServer.start ignores the option statefile; did you mean stateFile?"]);
 });
 
 test("a failed registration keeps an identical entry that existed before", () =>
