@@ -112,9 +112,9 @@ async function revoke({ kv, idempotency, name }: ApiRequest): Promise<Reply> {
     if (code !== "NO_SPACE" && code !== "BUSY") throw error;
   });
   const deleted = await kv.leases.revoke(id);
-  // A missing lease is no failure, because an earlier attempt may have revoked it.
-  if (deleted === undefined) return { json: { deleted: (await idempotency?.markedCount(countName)) ?? 0 } };
-  if (deleted > 0) await idempotency?.markCount(countName, deleted);
+  // A missing or empty lease is no failure, because an earlier attempt may have revoked it and deleted its keys.
+  if (!deleted) return { json: { deleted: (await idempotency?.markedCount(countName)) ?? 0 } };
+  await idempotency?.markCount(countName, deleted);
   return { json: { deleted } };
 }
 
