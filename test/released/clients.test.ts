@@ -1,5 +1,5 @@
 // test-limit-ms: 300000
-// test-budget-s: 35
+// test-budget-s: 75
 /** A `kv_client` and a server of different versions understand each other, and the user sees no difference. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";

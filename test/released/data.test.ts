@@ -1,5 +1,5 @@
 // test-limit-ms: 300000
-// test-budget-s: 55
+// test-budget-s: 75
 /**
  * What a release has written opens whole: with all keys as they can be read, sessions, members and hash; and with its
  * leases, locks, rights and settings.

@@ -1,4 +1,5 @@
 // test-limit-ms: 300000
+// test-budget-s: 45
 /**
  * The Python and Go clients work across versions. The program in each test is the driver that was written for the release,
  * so it also checks that today's libraries keep their interfaces.

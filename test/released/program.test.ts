@@ -1,3 +1,4 @@
+// test-budget-s: 25
 /** A program that was written for a release, with code that its `rpcgen-ts` made, compiles and runs with today's package. */
 import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, symlinkSync } from "node:fs";
 import { basename, join } from "node:path";
@@ -76,7 +77,8 @@ for (const release of RELEASED) {
 
   test(`a program for ${release.version} compiles with today's package, and runs`, async () => {
     const project = await projectOf(release, ROOT);
-    assert.is(await compileProject(project, true), "");
+    assert.is(await compileProject(project, { exactOptionalPropertyTypes: false }), "");
+    assert.is(await compileProject(project, { exactOptionalPropertyTypes: true, emit: true }), "");
     await requireCodecs(project);
     await withCluster({ size: 1 }, async ({ addresses }) => {
       for (const { version } of upTo(release)) {

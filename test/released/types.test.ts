@@ -15,6 +15,9 @@ export type Fits<Released, Today> = [Today] extends [Released] ? true : [Release
 /** Without its constructor. */
 export type Rest<Class> = Pick<Class, keyof Class>;
 export type KeysOf<T> = T extends unknown ? keyof T : never;
+export type MayBeUndefined<T> = { [K in keyof T]-?: undefined extends Required<T>[K] ? K : never }[keyof T];
+/** The released options that accept undefined only today. */
+export type NewlyUndefined<Released, Today> = Exclude<MayBeUndefined<Today> & keyof Released, MayBeUndefined<Released>>;
 `;
 
 /** Classes whose constructor takes what no program can have: `KvClient` makes them. */
@@ -26,6 +29,9 @@ const NOT_MADE_BY_PROGRAMS: ReadonlySet<string> = new Set(["KvCluster", "KvAcces
  */
 const ADDED_MEMBERS =
   /^ *(?:readonly allowsUnknownEnums: |enumValue: |get local\(\)|readonly timeoutMs: number;(?=\s*constructor\(transport)).*$/gm;
+
+/** The options of these releases did not accept an explicit `undefined`. docs/upgrading.md lists the difference. */
+const BEFORE_EXPLICIT_UNDEFINED: ReadonlySet<string> = new Set(["0.1.0", "0.2.0", "0.3.0"]);
 
 type Edit = (declarations: string) => string;
 
@@ -67,14 +73,33 @@ function checksOf(name: string, exports: ReadonlyMap<string, Export>, isClass: b
   return checks;
 }
 
-function moduleOf(exports: ReadonlyMap<string, Export>, values: object, folder: string): string {
+/**
+ * A program that fills in defaults reads its options through `Required`. With `exactOptionalPropertyTypes`, that type keeps
+ * an explicit `undefined`, so an option must not begin to accept it.
+ */
+function checksOfRequired(release: Release, exports: ReadonlyMap<string, Export>): string[] {
+  if (BEFORE_EXPLICIT_UNDEFINED.has(release.version)) return [];
+  return [...exports]
+    .filter(([, { typeParameters }]) => typeParameters === "")
+    .map(
+      ([name]) =>
+        `export const required_${name} = (key: NewlyUndefined<r.${name}, t.${name}>): never => key;`,
+    );
+}
+
+function moduleOf(
+  release: Release,
+  exports: ReadonlyMap<string, Export>,
+  values: object,
+  folder: string,
+): string {
   const imports = ["released", "today"].map(
     (version) => `import type * as ${version[0]} from "./${version}/${folder}/index.ts";`,
   );
   const checks = [...exports.keys()].flatMap((name) =>
     checksOf(name, exports, /^class /.test(String(Reflect.get(values, name)))),
   );
-  return [...imports, HELPERS, ...checks, ""].join("\n");
+  return [...imports, HELPERS, ...checks, ...checksOfRequired(release, exports), ""].join("\n");
 }
 
 /**
@@ -99,7 +124,7 @@ async function misfits(release: Release, edit: Edit = (text) => text): Promise<s
     const exports = exportsOf(join(dist, folder, "index.d.ts"));
     const valueNames = [...exports].filter(([, { isValue }]) => isValue).map(([name]) => name);
     assert.equal(valueNames.sort(), Object.keys(values).sort(), `the values that ${entry} exports are known`);
-    writeFileSync(join(directory, `${folder}.ts`), moduleOf(exports, values, folder));
+    writeFileSync(join(directory, `${folder}.ts`), moduleOf(release, exports, values, folder));
   }
   const complaints = (await compileProject(directory)).split(/\n(?! )/).filter((one) => one !== "");
   return complaints.map((one) => named(one, directory));
@@ -144,6 +169,14 @@ test("a type that cannot stand for the released one is noticed", async () => {
       found.some((one) => one.startsWith(`${noticed}:`)),
       `${noticed}: ${found.join("\n")}`,
     );
+});
+
+test("an option that begins to accept undefined is noticed", async () => {
+  const found = await misfits(
+    RELEASED.at(-1)!,
+    replacing([[/readonly ipv6\?: boolean;/, "readonly ipv6?: boolean | undefined;"]]),
+  );
+  assert.match(found.join("\n"), /^required_InheritedSocket:/m);
 });
 
 test("more options, more of a result and more codes are no break", async () => {

@@ -1,0 +1,47 @@
+/** How today's build may differ from the previous release, as edits to that release's tests. */
+
+export const PREVIOUS_RELEASE = { version: "0.4.0", commit: "881a863" } as const;
+
+/** An edit changes only the assertion that differs, so that the rest of its test still runs. */
+export interface Difference {
+  /** Why no correct program breaks, or else the entry in docs/upgrading.md. */
+  readonly reason: string;
+  readonly file: string;
+  /** A text that occurs once in the release's file. */
+  readonly released: string;
+  readonly today: string;
+}
+
+export const DIFFERENCES: readonly Difference[] = [
+  {
+    reason: "the field export is escaped, and is the same for a JSON parser",
+    file: "test/behaviour/commands/export.ts",
+    released: '(await output(site, "export --prefix x1/")).split("\\n")',
+    today:
+      '(await output(site, "export --prefix x1/")).split("\\n").map((line) => line && JSON.stringify(JSON.parse(line)))',
+  },
+  {
+    reason: "a directory's prefix needs a separator only for --delete-others",
+    file: "test/behaviour/commands/directories.ts",
+    released: "--prefix d4`",
+    today: "--prefix d4 --delete-others`",
+  },
+  {
+    reason: "a repeated grant returns a lease that exists",
+    file: "test/behaviour/http-edge-cases.ts",
+    released: '{lease.id}`), "410 GONE");',
+    today: '{lease.id}`), "200");',
+  },
+  {
+    reason: "a thread may nest with blocks on its own lock",
+    file: "test/clients/python/test_blocking.py",
+    released: "self.assertRaises(RuntimeError, enter)",
+    today: "pass",
+  },
+  {
+    reason: "a task may nest with blocks on its own lock",
+    file: "test/clients/python/test_asyncio.py",
+    released: "await shared.__aenter__()",
+    today: "await asyncio.create_task(shared.__aenter__())",
+  },
+];
