@@ -158,7 +158,7 @@ testThatNeeds(
     const shared = await server.listenUdp({ host: "0.0.0.0" }, { oneSocket: false });
     for (const { port } of [privileged, shared]) {
       for (const address of addresses)
-        await ping(new RpcUdpClient({ host: address, port }, { localAddress: host }));
+        await ping(new RpcUdpClient({ host: address, port }, { localAddress: host, anyAddress: false }));
       await failureOfClass(RpcTransportError, server.listenUdp({ host: "0.0.0.0", port }));
     }
 

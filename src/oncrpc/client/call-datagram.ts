@@ -1,4 +1,8 @@
-import type { Socket } from "node:dgram";
+/** Sends datagrams to one address of a server. */
+export interface DatagramSocket {
+  send(message: Uint8Array, onSent: (error: Error | null) => void): void;
+  close(): void;
+}
 
 /** The message of a call over UDP, which is sent again, the very same bytes, until there is a reply. */
 export interface CallDatagram {
@@ -10,5 +14,5 @@ export interface CallDatagram {
   /** When to send it again, on the clock of `performance.now()`. */
   nextMs: number;
   /** The socket that last sent the message. */
-  via: Socket | undefined;
+  via: DatagramSocket | undefined;
 }

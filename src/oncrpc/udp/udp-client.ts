@@ -30,7 +30,7 @@ export interface RpcUdpClientOptions extends UdpOrigin {
   readonly xdr?: XdrReaderOptions | undefined;
 }
 
-const ANY_ADDRESS_HINT = "; if the server replies from another of its addresses, set anyAddress";
+const ANY_ADDRESS_HINT = "; if the server replies from another of its addresses, remove anyAddress: false";
 const DEFAULT_TIMEOUT_MS = 30_000;
 /** Calls that have to be sent again within this time are sent together. */
 const GRAIN_MS = 10;
@@ -60,8 +60,8 @@ interface Waiter {
  * Makes concurrent calls to one server over UDP.
  *
  * A call is retransmitted unchanged until its reply arrives or it times out. A server without a duplicate request
- * cache may therefore execute it several times. By default, replies are accepted only from the address that was
- * called. After timeouts, the client looks the server up again and tries its other addresses.
+ * cache may therefore execute it several times. A reply may come from another address of the server; see
+ * `anyAddress`. After timeouts, the client looks the server up again and tries its other addresses.
  *
  * Calls fail with the same errors as those of `RpcClient`. They fail with `RpcTransportError` as soon as the
  * operating system reports that the server is unreachable. An idle client does not keep the process running.
@@ -216,12 +216,13 @@ export class RpcUdpClient implements RpcCaller, RpcSender {
     return Math.max(nextMs, nowMs + GRAIN_MS);
   }
 
-  private receive(message: Uint8Array): void {
+  private receive(message: Uint8Array): boolean {
     try {
-      this.calls.receive(message);
+      return this.calls.receive(message) !== undefined;
     } catch (error) {
       if (!(error instanceof RpcProtocolError)) throw error;
       this.garbage += 1;
+      return false;
     }
   }
 

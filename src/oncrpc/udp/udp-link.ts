@@ -1,11 +1,10 @@
-import type { RemoteInfo, Socket } from "node:dgram";
 import { logFor } from "../../base/debug-log.ts";
 import { isLoopbackHost } from "../../base/loopback-host.ts";
 import { describeSystemError } from "../../base/system-error.ts";
-import { type HostPort, PORT_MAX } from "../address.ts";
+import type { HostPort } from "../address.ts";
+import type { DatagramSocket } from "../client/call-datagram.ts";
 import { RpcTransportError } from "../errors.ts";
-import { fromLocalPort } from "../stream/local-end.ts";
-import { bindUdp, createUdpSocket, setReceiveBuffer } from "./udp-socket.ts";
+import { ClientSocket } from "./client-socket.ts";
 import type { UdpOrigin, UdpTarget } from "./udp-target.ts";
 
 const log = logFor("oncrpc:client");
@@ -17,22 +16,20 @@ export interface UdpLinkOwner {
    * nobody was.
    */
   onLinkUp(): void;
-  /** A datagram of the server. */
-  onMessage(message: Uint8Array): void;
+  /** @returns whether the datagram was the reply to a waiting call */
+  onMessage(message: Uint8Array): boolean;
   /** The server cannot be reached. */
   onLinkDown(error: RpcTransportError): void;
 }
 
 /**
- * The way to one server over UDP: its addresses, and a socket that is connected to one of them, so that
- * datagrams of others never come in, and the system tells when nobody is there (ICMP). It does not know what
- * a call is.
+ * The way to one server over UDP: its addresses, and a socket for one of them. It does not know what a call is.
  *
  * | state | is left by |
  * |---|---|
  * | idle: there is no socket | `open` → opening |
  * | opening: the server is looked up, or a socket made | success → up; failure → opening with the next address, or else idle |
- * | up | an error of the system → as there, if nothing was heard from this address yet; or else idle. Timeouts → opening, if there is another address |
+ * | up | an error of the system → as there, if nothing was heard from this address yet; or else idle. Timeouts → opening, if another address or a new socket could help |
  * | closed | nothing; every state goes there by `close` |
  */
 export class UdpLink {
@@ -40,10 +37,8 @@ export class UdpLink {
   private readonly server: UdpTarget;
   private readonly owner: UdpLinkOwner;
   private readonly origin: UdpOrigin;
-  /** Otherwise datagrams of others come in, too. */
-  private readonly connects: boolean;
   private state: "idle" | "opening" | "up" | "closed" = "idle";
-  private socket: Socket | undefined;
+  private socket: ClientSocket | undefined;
   /** Addresses of the server that were not tried yet. */
   private untried: HostPort[] = [];
   /** What was wrong with the first address. */
@@ -54,7 +49,7 @@ export class UdpLink {
   /** All addresses from the last lookup. */
   private places: readonly HostPort[] = [];
   /** Sockets for previous addresses. Calls stay on their socket, so that the server recognises retransmissions. */
-  private readonly retired = new Map<Socket, HostPort>();
+  private readonly retired = new Set<DatagramSocket>();
   /** Since when the address has been under suspicion: it is new, or a call has timed out. Any reply clears this. */
   private silentSinceMs: number | undefined;
   private shouldMove = false;
@@ -67,12 +62,10 @@ export class UdpLink {
     this.server = server;
     this.owner = owner;
     this.origin = origin;
-    this.connects = origin.anyPort !== true && origin.anyAddress !== true;
   }
 
   get local(): HostPort | undefined {
-    const bound = this.isUp ? this.socket?.address() : undefined;
-    return bound && { host: bound.address, port: bound.port };
+    return this.isUp ? this.socket?.local : undefined;
   }
 
   get isUp(): boolean {
@@ -82,7 +75,7 @@ export class UdpLink {
   /** Whether the silence of the server could be explained by replies from another of its addresses. */
   get mayMissReplies(): boolean {
     const isRemote = this.place !== undefined && !isLoopbackHost(this.place.host);
-    return isRemote && !this.hasHeard && this.origin.anyAddress !== true;
+    return isRemote && !this.hasHeard && this.origin.anyAddress === false;
   }
 
   get isClosed(): boolean {
@@ -107,7 +100,7 @@ export class UdpLink {
    * Counts a timeout against the current address. An address that has replied before is left only after a second call
    * in a row has timed out, because the first may merely have been slow.
    */
-  timedOut(socket: Socket | undefined, callStartMs: number): void {
+  timedOut(socket: DatagramSocket | undefined, callStartMs: number): void {
     if (socket === undefined || socket !== this.socket) return;
     this.shouldLookUp = true;
     if (this.silentSinceMs === undefined) this.silentSinceMs = performance.now();
@@ -118,7 +111,8 @@ export class UdpLink {
   reviewAddress(): void {
     if (!this.shouldLookUp || !this.isUp) return;
     this.shouldLookUp = false;
-    if (this.shouldMove && this.places.length > 1) {
+    // With one address, a new socket helps if the server has begun to reply from another address.
+    if (this.shouldMove && (this.places.length > 1 || this.socket!.hasLearnedAddress)) {
       const next = this.places.findIndex((place) => this.isCurrent(place)) + 1;
       this.retireSocket();
       this.tryInOrder([...this.places.slice(next), ...this.places.slice(0, next)]);
@@ -126,13 +120,13 @@ export class UdpLink {
     if (!this.isLookingUp) void this.lookUpAgain();
   }
 
-  isRetired(socket: Socket | undefined): socket is Socket {
+  isRetired(socket: DatagramSocket | undefined): socket is DatagramSocket {
     return socket !== undefined && this.retired.has(socket);
   }
 
   /** Closes the sockets for previous addresses that no call needs any more. */
-  closeRetired(isNeeded: (socket: Socket) => boolean): void {
-    for (const socket of this.retired.keys()) {
+  closeRetired(isNeeded: (socket: DatagramSocket) => boolean): void {
+    for (const socket of this.retired) {
       if (isNeeded(socket)) continue;
       this.retired.delete(socket);
       socket.close();
@@ -145,18 +139,19 @@ export class UdpLink {
    * @param previous  for a retransmission, the socket that sent the datagram before
    * @returns the socket that was used, for {@link abandon}
    */
-  send(message: Uint8Array, onSent: (error: Error | null) => void, previous?: Socket): Socket {
-    const staysBehind = this.isRetired(previous);
-    const socket = staysBehind ? previous : this.socket;
-    const place = staysBehind ? this.retired.get(previous) : this.place;
-    if (socket === undefined || place === undefined) throw new RangeError("the link is not up");
-    if (this.connects) socket.send(message, onSent);
-    else socket.send(message, place.port, place.host, onSent);
+  send(
+    message: Uint8Array,
+    onSent: (error: Error | null) => void,
+    previous?: DatagramSocket,
+  ): DatagramSocket {
+    const socket = this.isRetired(previous) ? previous : this.socket;
+    if (socket === undefined) throw new RangeError("the link is not up");
+    socket.send(message, onSent);
     return socket;
   }
 
   /** The system says that `socket` does not reach the server. */
-  abandon(socket: Socket | undefined, error: Error): void {
+  abandon(socket: DatagramSocket | undefined, error: Error): void {
     if (this.socket !== undefined && this.socket === socket) this.failed(error);
   }
 
@@ -194,7 +189,7 @@ export class UdpLink {
   }
 
   private retireSocket(): void {
-    this.retired.set(this.socket!, this.place!);
+    this.retired.add(this.socket!);
   }
 
   private tryInOrder(places: readonly HostPort[]): void {
@@ -207,7 +202,11 @@ export class UdpLink {
   private next(): void {
     const place = this.untried.shift()!;
     const { host, port } = place;
-    const socket = createUdpSocket(host);
+    const socket: ClientSocket = new ClientSocket(place, this.origin, {
+      onMessage: (message) => this.owner.onMessage(message),
+      onHeard: () => this.heard(socket),
+      onError: (error) => this.abandon(socket, error),
+    });
     this.socket = socket;
     this.place = place;
     this.hasHeard = false;
@@ -215,42 +214,23 @@ export class UdpLink {
     this.shouldMove = false;
     this.state = "opening";
     log("%s: at %s port %d", this.target, host, port);
-    this.prepare(socket, place).then(
-      () => this.socket === socket && this.connected(socket, host),
+    socket.open().then(
+      () => this.opened(socket),
       (error: Error) => this.abandon(socket, error),
     );
-    // Calls that wait have a timer, which keeps the process running. The socket must not do that when nobody
-    // waits.
-    socket.unref();
   }
 
-  private async prepare(socket: Socket, { host, port }: HostPort): Promise<void> {
-    if (!this.connects && !(port > 0 && port <= PORT_MAX)) throw new RangeError(`${port} is not a port`);
-    await fromLocalPort(this.origin, (local) => bindUdp(socket, local, this.origin.localAddress));
-    socket.on("error", (error) => this.abandon(socket, error));
-    if (!this.connects) return;
-    await new Promise<void>((resolve, reject) =>
-      // Node's typings omit the error that the callback receives.
-      socket.connect(port, host, (error?: Error) => (error === undefined ? resolve() : reject(error))),
-    );
-  }
-
-  private connected(socket: Socket, host: string): void {
-    const { address, port } = this.connects ? socket.remoteAddress() : { address: host, port: undefined };
-    setReceiveBuffer(socket);
-    socket.on("message", (message: Uint8Array, from: RemoteInfo) => {
-      // In the moment before it was connected anybody could send to it.
-      const isOfOther = from.address !== address || (port !== undefined && from.port !== port);
-      if (isOfOther && this.origin.anyAddress !== true) return;
-      if (socket === this.socket) {
-        this.hasHeard = true;
-        this.silentSinceMs = undefined;
-        this.shouldMove = false;
-      }
-      this.owner.onMessage(message);
-    });
+  private opened(socket: ClientSocket): void {
+    if (socket !== this.socket) return;
     this.state = "up";
     this.owner.onLinkUp();
+  }
+
+  private heard(socket: ClientSocket): void {
+    if (socket !== this.socket) return;
+    this.hasHeard = true;
+    this.silentSinceMs = undefined;
+    this.shouldMove = false;
   }
 
   private failed(error: Error): void {

@@ -12,8 +12,9 @@ export interface UdpOrigin extends LocalEnd {
    */
   readonly anyPort?: boolean | undefined;
   /**
-   * Accept replies from any address, as libtirpc does. A server with several addresses may reply from a different
-   * one. Default: false.
+   * Which replies to accept from a server with several addresses. `true` accepts any address and port, as libtirpc
+   * does, and `false` only the address that was called. By default, the client accepts any address with the server's
+   * port, until a reply has come from the address that was called.
    */
   readonly anyAddress?: boolean | undefined;
 }

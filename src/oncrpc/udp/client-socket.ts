@@ -1,0 +1,173 @@
+import type { RemoteInfo, Socket } from "node:dgram";
+import type { HostPort } from "../address.ts";
+import { fromLocalPort } from "../stream/local-end.ts";
+import { bindUdp, createUdpSocket, setReceiveBuffer } from "./udp-socket.ts";
+import type { UdpOrigin } from "./udp-target.ts";
+
+/** How long a datagram may go unanswered before a probe follows it. The delay doubles until there is a reply. */
+const PROBE_DELAY_MIN_MS = 100;
+const PROBE_DELAY_MAX_MS = 10_000;
+/** The start of every call: xid, mtype, rpcvers, prog and vers (RFC 5531 §9). */
+const CALL_PREFIX_BYTES = 20;
+/** A call of procedure 0 with AUTH_NONE. All its words after the prefix are 0. */
+const NULL_CALL_BYTES = 40;
+
+/** Receives the events of a {@link ClientSocket}. */
+export interface ClientSocketOwner {
+  /** @returns whether the datagram was the reply to a waiting call */
+  onMessage(message: Uint8Array): boolean;
+  /** The server has sent a datagram. */
+  onHeard(): void;
+  /** The operating system reports that the server is unreachable. */
+  onError(error: Error): void;
+}
+
+/**
+ * A client's socket for one address of a server.
+ *
+ * A server on 0.0.0.0 or `::` may reply from another of its addresses, and a connected socket would drop that reply.
+ * But Node reports ICMP errors only on a connected socket. So the socket starts unconnected, and connects as soon as a
+ * reply comes from the address that was called. Until then, an unanswered datagram is followed by a probe: a call of
+ * procedure 0 from a second, connected socket, which receives the ICMP error if nothing listens on the port.
+ */
+export class ClientSocket {
+  private readonly origin: UdpOrigin;
+  private readonly owner: ClientSocketOwner;
+  private readonly socket: Socket;
+  /** Exists only while `socket` has yet to connect. */
+  private probe: Socket | undefined;
+  private probeTimer: NodeJS.Timeout | undefined;
+  private probeDelayMs = PROBE_DELAY_MIN_MS;
+  private server: HostPort;
+  /** Which source addresses are accepted. "learned" is the server's address, after a reply came from it. */
+  private accepted: "any" | "learned" | "called" = "any";
+  private isConnected = false;
+
+  constructor(server: HostPort, origin: UdpOrigin, owner: ClientSocketOwner) {
+    this.server = server;
+    this.origin = origin;
+    this.owner = owner;
+    this.socket = this.createSocket();
+  }
+
+  get local(): HostPort {
+    const { address, port } = this.socket.address();
+    return { host: address, port };
+  }
+
+  /** Whether this socket now ignores replies that a new socket would accept. */
+  get hasLearnedAddress(): boolean {
+    return this.accepted === "learned";
+  }
+
+  /** @throws Error of the system (the promise); the caller must still close the socket */
+  async open(): Promise<void> {
+    const { localAddress, anyAddress } = this.origin;
+    const probe = this.createSocket();
+    this.probe = probe;
+    await bindUdp(probe, 0, localAddress);
+    await connectUdp(probe, this.server);
+    // Connecting has selected the source address, and has put the server's address into its canonical form.
+    const source = probe.address().address;
+    this.server = { host: probe.remoteAddress().address, port: this.server.port };
+    const bindAddress = this.acceptsAnyPort ? localAddress : source;
+    await fromLocalPort(this.origin, (port) => bindUdp(this.socket, port, bindAddress));
+    setReceiveBuffer(this.socket);
+    this.socket.on("error", (error) => this.owner.onError(error));
+    this.socket.on("message", (message: Uint8Array, from: RemoteInfo) => this.receive(message, from));
+    probe.on("error", (error) => this.owner.onError(error));
+    probe.on("message", () => this.acceptOnly("learned"));
+
+    // If the system routes a call from an address to itself, it routes the reply in the same way.
+    const isToItself = localAddress === undefined && source === this.server.host;
+    if (this.acceptsAnyPort) this.closeProbe();
+    if (anyAddress === false || (anyAddress !== true && isToItself)) this.acceptOnly("called");
+  }
+
+  /** @param onSent  receives the error or null, always asynchronously */
+  send(message: Uint8Array, onSent: (error: Error | null) => void): void {
+    if (this.isConnected) {
+      this.socket.send(message, onSent);
+      return;
+    }
+    this.socket.send(message, this.server.port, this.server.host, onSent);
+    if (this.probe !== undefined)
+      this.probeTimer ??= setTimeout(() => this.sendProbe(message), this.probeDelayMs).unref();
+  }
+
+  close(): void {
+    this.closeProbe();
+    this.socket.close();
+  }
+
+  private get acceptsAnyPort(): boolean {
+    return this.origin.anyPort === true || this.origin.anyAddress === true;
+  }
+
+  private createSocket(): Socket {
+    // Waiting calls have a timer that keeps the process running. An idle socket must not do so.
+    return createUdpSocket(this.server.host).unref();
+  }
+
+  /** Checks the source even on a connected socket, because datagrams may have been queued before it connected. */
+  private receive(message: Uint8Array, from: RemoteInfo): void {
+    if (from.port !== this.server.port && !this.acceptsAnyPort) return;
+    if (from.address === this.server.host) {
+      if (this.origin.anyAddress !== true) this.acceptOnly("learned");
+      this.owner.onHeard();
+      this.owner.onMessage(message);
+    } else if (this.accepted === "any" && this.owner.onMessage(message)) {
+      // Only the xid shows that this datagram came from the server.
+      this.cancelProbe();
+      this.owner.onHeard();
+    }
+  }
+
+  private acceptOnly(accepted: "learned" | "called"): void {
+    if (this.accepted !== "any") return;
+    this.accepted = accepted;
+    this.closeProbe();
+    if (this.acceptsAnyPort) return;
+    // This connects synchronously, because the socket needs no look-up. A failure becomes an `error` event later.
+    this.socket.connect(this.server.port, this.server.host);
+    this.isConnected = hasRemoteAddress(this.socket);
+  }
+
+  private sendProbe(call: Uint8Array): void {
+    this.probeTimer = undefined;
+    this.probeDelayMs = Math.min(2 * this.probeDelayMs, PROBE_DELAY_MAX_MS);
+    const nullCall = new Uint8Array(NULL_CALL_BYTES);
+    nullCall.set(call.subarray(0, CALL_PREFIX_BYTES));
+    // A server's duplicate request cache must not confuse the probe with the call, so it gets another xid.
+    nullCall[0]! ^= 0x80;
+    this.probe?.send(nullCall);
+  }
+
+  private cancelProbe(): void {
+    clearTimeout(this.probeTimer);
+    this.probeTimer = undefined;
+    this.probeDelayMs = PROBE_DELAY_MIN_MS;
+  }
+
+  private closeProbe(): void {
+    this.cancelProbe();
+    this.probe?.close();
+    this.probe = undefined;
+  }
+}
+
+function hasRemoteAddress(socket: Socket): boolean {
+  try {
+    socket.remoteAddress();
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+function connectUdp(socket: Socket, { host, port }: HostPort): Promise<void> {
+  return new Promise((resolve, reject) =>
+    // Node's typings omit the error that the callback receives.
+    socket.connect(port, host, (error?: Error) => (error === undefined ? resolve() : reject(error))),
+  );
+}

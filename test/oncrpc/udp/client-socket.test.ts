@@ -1,0 +1,111 @@
+/** Which replies a UDP client accepts from a server with several addresses. */
+import { createSocket, type RemoteInfo, type Socket } from "node:dgram";
+import { once } from "node:events";
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import {
+  RpcTimeoutError,
+  RpcTransportError,
+  RpcUdpClient,
+  type RpcUdpClientOptions,
+} from "../../../src/oncrpc/index.ts";
+import { hex, words } from "../../support/bytes.ts";
+import { ECHO, NULL } from "../../support/echo-service.ts";
+import { failureOfClass } from "../../support/failure.ts";
+import { until } from "../../support/until.ts";
+
+const CALLED = "127.0.0.2";
+const SEND_ONCE = { minMs: 600_000, maxMs: 600_000 };
+const SHORT = { timeoutMs: 50 };
+
+interface Server {
+  readonly called: Socket;
+  readonly otherAddress: Socket;
+  readonly otherPort: Socket;
+  readonly received: Buffer[];
+  /** The socket that sends the replies. Without one, the server is silent. */
+  replier: Socket | undefined;
+}
+
+async function bound(host: string, port: number): Promise<Socket> {
+  const socket = createSocket("udp4");
+  await once(socket.bind(port, host), "listening");
+  return socket;
+}
+
+async function withServer(
+  options: RpcUdpClientOptions,
+  use: (client: RpcUdpClient, server: Server) => Promise<void>,
+) {
+  const called = await bound(CALLED, 0);
+  const { port } = called.address();
+  const otherAddress = await bound("127.0.0.3", port);
+  const otherPort = await bound("127.0.0.3", 0);
+  const server: Server = { called, otherAddress, otherPort, received: [], replier: undefined };
+  called.on("message", (message: Buffer, from: RemoteInfo) => {
+    server.received.push(message);
+    server.replier?.send(words(message.readUInt32BE(0), 1, 0, 0, 0, 0), from.port, from.address);
+  });
+  const client = new RpcUdpClient({ host: CALLED, port }, { retransmission: SEND_ONCE, ...options });
+  try {
+    await use(client, server);
+  } finally {
+    client.close();
+    for (const socket of [called, otherAddress, otherPort]) await socket[Symbol.asyncDispose]();
+  }
+}
+
+const timesOut = (client: RpcUdpClient) =>
+  failureOfClass(RpcTimeoutError, client.call(NULL, undefined, SHORT));
+
+test("a reply from another address counts if it has the server's port", () =>
+  withServer({}, async (client, server) => {
+    server.replier = server.otherPort;
+    await timesOut(client);
+    server.replier = server.otherAddress;
+    await client.call(NULL, undefined);
+    assert.is(client.local?.host, "127.0.0.1");
+  }));
+
+test("anyAddress: false accepts only the address that was called", () =>
+  withServer({ anyAddress: false }, async (client, server) => {
+    server.replier = server.otherAddress;
+    await timesOut(client);
+    server.replier = server.called;
+    await client.call(NULL, undefined);
+  }));
+
+test("anyAddress: true always accepts any address and port", () =>
+  withServer({ anyAddress: true }, async (client, server) => {
+    for (const replier of [server.called, server.otherAddress, server.otherPort]) {
+      server.replier = replier;
+      await client.call(NULL, undefined);
+    }
+  }));
+
+test("after a reply from the called address, other addresses are ignored until two calls have timed out", () =>
+  withServer({}, async (client, server) => {
+    server.replier = server.called;
+    await client.call(NULL, undefined);
+    server.replier = server.otherAddress;
+    await timesOut(client);
+    await timesOut(client);
+    await client.call(NULL, undefined);
+  }));
+
+test("an unanswered call is followed by a call of procedure 0", () =>
+  withServer({}, async (client, { received }) => {
+    client.call(ECHO, Uint8Array.of(1)).catch(() => {});
+    await until(() => received.length === 2, "the probe arrives");
+    assert.is(hex(received[1]!.subarray(4)), hex(words(0, 2, ECHO.prog, ECHO.vers, 0, 0, 0, 0, 0)));
+  }));
+
+test("a call fails without a retransmission if a server that replied from another address has stopped", () =>
+  withServer({}, async (client, server) => {
+    server.replier = server.otherAddress;
+    await client.call(NULL, undefined);
+    server.called.close();
+    assert.is((await failureOfClass(RpcTransportError, client.call(NULL, undefined))).code, "CONNECT_FAILED");
+  }));
+
+test.run();
