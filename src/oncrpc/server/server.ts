@@ -26,13 +26,8 @@ import { listenUnix } from "../stream/unix-listener.ts";
 import type { TlsIdentity } from "../tls/tls-identity.ts";
 import { TlsOffer, type TlsServerOptions } from "../tls/tls-offer.ts";
 import { type UdpListenOptions, udpSettings } from "../udp/udp-limits.ts";
-import {
-  listenUdp,
-  noUdpStats,
-  type UdpListener,
-  type UdpListenerOwner,
-  type UdpServerStats,
-} from "../udp/udp-listener.ts";
+import { noUdpStats, type UdpPort, type UdpServerStats } from "../udp/udp-listener.ts";
+import { listenUdpWithWorkers, type WorkerPortOwner } from "../udp/worker-port.ts";
 import { ConnectionSlots } from "./connection-slots.ts";
 import type { BudgetFactory, RpcConnection, ServeOptions, ServerConnectionOwner } from "./rpc-connection.ts";
 import { ServerConnection } from "./server-connection.ts";
@@ -126,9 +121,9 @@ export class RpcServer {
   private readonly limits: ServerLimits;
   private readonly owner: ServerConnectionOwner<ServerConnection>;
   private readonly tls: TlsOffer | undefined;
-  private readonly udpOwner: UdpListenerOwner;
+  private readonly udpOwner: WorkerPortOwner;
   private readonly connections: ConnectionSlots;
-  private readonly udpListeners = new Set<UdpListener>();
+  private readonly udpListeners = new Set<UdpPort>();
   private readonly sweeper: NodeJS.Timeout;
   private tcpAddress: HostPort | undefined;
   private readonly listeners = new Set<Listener<unknown>>();
@@ -173,6 +168,8 @@ export class RpcServer {
     };
     this.udpOwner = {
       dispatcher,
+      programs: options.services.map(({ prog }) => prog),
+      closeTimeoutMs: this.limits.closeTimeoutMs,
       stats: noUdpStats(),
       onError,
       onClosed: (listener) => this.forgetUdp(listener),
@@ -245,8 +242,7 @@ export class RpcServer {
 
   /**
    * Listens on a UDP port, or on an inherited socket given as `{ fd }`. Each port has its own limits and duplicate
-   * request cache, so `node:cluster` workers cannot share a port. For 0.0.0.0 and `::`, see
-   * `UdpListenOptions.oneSocket`.
+   * request cache. If several `node:cluster` workers listen on a port, one serves it and the others stand by.
    * @param address  the host defaults to 127.0.0.1, and the port to 0, which selects a free port
    * @returns the bound address and port
    * @throws RpcTransportError `LISTEN_FAILED`, also if the server has been closed
@@ -259,7 +255,7 @@ export class RpcServer {
       warnOfIgnoredOptions("listenUdp", given, { applied: this.options });
     const place = isInherited(address) ? address : withDefaults(DEFAULT_ADDRESS, address);
     return this.keep(async () => {
-      const listener = await listenUdp(place, udpSettings(options), this.udpOwner);
+      const listener = await listenUdpWithWorkers(place, udpSettings(options), this.udpOwner);
       this.udpListeners.add(listener);
       return listener;
     });
@@ -360,7 +356,7 @@ export class RpcServer {
     if (this.isEmpty) this.whenEmpty?.();
   }
 
-  private forgetUdp(listener: UdpListener): void {
+  private forgetUdp(listener: UdpPort): void {
     this.udpListeners.delete(listener);
     if (this.isEmpty) this.whenEmpty?.();
   }

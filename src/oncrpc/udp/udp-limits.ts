@@ -36,6 +36,12 @@ export interface UdpListenOptions extends Partial<UdpLimits> {
    */
   readonly oneSocket?: boolean | undefined;
   /**
+   * In a `node:cluster` worker, whether this worker wants the port for itself. By default, workers that listen on the
+   * same address share its port, also with port 0: one worker serves all calls, and another takes over when it stops.
+   * Default: false.
+   */
+  readonly exclusive?: boolean | undefined;
+  /**
    * Limits for the duplicate request cache, which prevents a retransmitted call from running twice. A duplicate of
    * a finished call gets the cached reply. A duplicate is dropped if the call is still in progress, was one-way,
    * or had a reply larger than `bytesLimit`. Procedure 0 is never cached. `false` disables the cache, which is
@@ -45,7 +51,7 @@ export interface UdpListenOptions extends Partial<UdpLimits> {
 }
 
 /** The options with all defaults filled in. */
-export interface UdpSettings extends UdpLimits, Pick<UdpListenOptions, "oneSocket"> {
+export interface UdpSettings extends UdpLimits, Pick<UdpListenOptions, "oneSocket" | "exclusive"> {
   readonly duplicateCache: DuplicateCacheLimits | undefined;
 }
 

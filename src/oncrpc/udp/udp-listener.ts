@@ -11,7 +11,7 @@ import { DuplicateCache } from "./duplicate-cache.ts";
 
 import { UdpCall, type UdpCallOwner } from "./udp-call.ts";
 import type { UdpSettings } from "./udp-limits.ts";
-import { inheritedUdpSocket, serverSockets, setReceiveBuffer } from "./udp-socket.ts";
+import { closeServerUdp, inheritedUdpSocket, serverSockets, setReceiveBuffer } from "./udp-socket.ts";
 import { hostAddresses } from "./udp-target.ts";
 
 const log = logFor("oncrpc:server");
@@ -50,6 +50,14 @@ export function noUdpStats(): UdpServerStats {
   };
 }
 
+/** A UDP port that a server listens on. */
+export interface UdpPort extends Listener<HostPort> {
+  /** Removes expired entries from the duplicate request cache. */
+  sweep(nowMs: number): void;
+  /** Closes the port without waiting for the calls in flight. */
+  abandon(): void;
+}
+
 /** What the UDP sockets of a server share. */
 export interface UdpListenerOwner {
   readonly dispatcher: Dispatcher;
@@ -57,7 +65,7 @@ export interface UdpListenerOwner {
   /** Never throws. */
   readonly onError: OnConnectionError;
   /** Called once for each, when it is closed for whatever reason. */
-  onClosed(listener: UdpListener): void;
+  onClosed(listener: UdpPort): void;
 }
 
 /**
@@ -109,7 +117,7 @@ function adopt(inherited: InheritedSocket): Socket {
  *
  * What is not a call is never answered, so that two servers cannot be made to answer each other.
  */
-export class UdpListener implements Listener<HostPort>, UdpCallOwner {
+export class UdpListener implements UdpPort, UdpCallOwner {
   readonly address: HostPort;
   readonly credentials: CredentialReader = new CredentialReader();
   readonly writer: XdrWriter = new XdrWriter(NEW_BUFFER_BYTES);
@@ -141,6 +149,7 @@ export class UdpListener implements Listener<HostPort>, UdpCallOwner {
       socket.on("message", (message: Uint8Array, from: RemoteInfo) =>
         this.receive(new UdpCall(this, message, from.address, from.port, socket)),
       );
+      socket.on("close", () => this.abandon());
       socket.on("error", (error) => log("%s: %s", formatAddress(address, port), error.message));
     }
   }
@@ -165,7 +174,7 @@ export class UdpListener implements Listener<HostPort>, UdpCallOwner {
   abandon(): void {
     if (this.state === "closed") return;
     this.state = "closed";
-    for (const socket of this.sockets) socket.close();
+    for (const socket of this.sockets) closeServerUdp(socket);
     this.owner.onClosed(this);
     for (const call of this.inFlight) call.tellGone();
     this.inFlight.clear();

@@ -3,6 +3,8 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { isIPv6 } from "node:net";
 import { networkInterfaces } from "node:os";
+import { loadBuiltin } from "../../base/load-builtin.ts";
+import { errnoOf } from "../../base/system-error.ts";
 import type { InheritedSocket } from "../stream/inherited-socket.ts";
 
 /**
@@ -40,6 +42,28 @@ export async function bindUdp(socket: Socket, port: number, address?: string): P
   await bound;
 }
 
+/**
+ * Binds a server's socket. A `node:cluster` worker that lacks the privilege for the port asks its primary to bind it.
+ * That is safe only for such ports, because Node sets SO_REUSEADDR on every UDP socket that it passes to a worker.
+ */
+async function bindServerUdp(socket: Socket, port: number, address: string): Promise<void> {
+  try {
+    await bindUdp(socket, port, address);
+  } catch (error) {
+    if (errnoOf(error) !== "EACCES" || !loadBuiltin("node:cluster").isWorker) throw error;
+    await once(socket.bind({ port, address }), "listening");
+  }
+}
+
+/** Closes a server's socket, which `node:cluster` may have closed already if the primary had bound it. */
+export function closeServerUdp(socket: Socket): void {
+  try {
+    socket.close();
+  } catch (error) {
+    if (errnoOf(error) !== "ERR_SOCKET_DGRAM_NOT_RUNNING") throw error;
+  }
+}
+
 /** Takes over a socket that another process has bound. */
 export function inheritedUdpSocket({ fd, ipv6 = false }: InheritedSocket): Socket {
   // Node would ignore descriptor 0 and bind a random port instead.
@@ -70,7 +94,7 @@ export async function serverSockets(
 ): Promise<Socket[]> {
   const open = async (address: string, at: number, isShared: boolean): Promise<Socket> => {
     const socket = createUdpSocket(address, ipv6Only, isShared);
-    await bindUdp(socket, at, address).catch((error: unknown) => {
+    await bindServerUdp(socket, at, address).catch((error: unknown) => {
       socket.close();
       throw error;
     });

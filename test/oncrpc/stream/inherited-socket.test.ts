@@ -16,17 +16,12 @@ import {
   tcpTransport,
   unixTransport,
 } from "../../../src/oncrpc/index.ts";
+import { descriptorOf } from "../../support/descriptor.ts";
 import { NULL } from "../../support/echo-service.ts";
 import { failureOfClass } from "../../support/failure.ts";
 import { loaderFlags } from "../../support/loader-flags.ts";
 
 const PROGRAM = new URL("./inheriting-program.ts", import.meta.url);
-
-/** Node has no public way to get the descriptor of a socket. */
-function descriptorOf(socket: object): number {
-  const udpState = Object.getOwnPropertySymbols(socket).find((key) => key.description === "state symbol");
-  return (udpState === undefined ? Reflect.get(socket, "_handle") : Reflect.get(socket, udpState).handle).fd;
-}
 
 test("a server listens on inherited TCP, UDP and Unix-domain sockets", async () => {
   const directory = mkdtempSync(join(tmpdir(), "inherited-"));

@@ -1,4 +1,4 @@
-/** Starts two node:cluster workers, which each call over UDP and try to serve the same port. Prints what they report. */
+/** Starts two node:cluster workers, which each make a call and a broadcast. Prints how many sockets they used. */
 import cluster from "node:cluster";
 import { once } from "node:events";
 import { RpcServer, RpcUdpClient } from "../../../src/oncrpc/index.ts";
@@ -12,9 +12,8 @@ if (cluster.isPrimary) {
     return data;
   });
   const { port } = await new RpcServer({ services: [service] }).listenUdp();
-  const [first] = await once(cluster.fork({ CALL_PORT: port, SERVE_PORT: 0 }), "message");
-  const [second] = await once(cluster.fork({ CALL_PORT: port, SERVE_PORT: first }), "message");
-  console.log(JSON.stringify({ clientSockets: peers.size, second }));
+  for (let i = 0; i < 2; i++) await once(cluster.fork({ CALL_PORT: port }), "message");
+  console.log(peers.size);
   // Workers exit when their primary does.
   process.exit();
 } else {
@@ -22,11 +21,5 @@ if (cluster.isPrimary) {
   const port = Number(process.env["CALL_PORT"]);
   await new RpcUdpClient({ host, port }).call(ECHO, Uint8Array.of(1));
   await broadcastCall(ECHO, Uint8Array.of(1), port, { addresses: [host], timeoutMs: 30_000 }).next();
-  const listening = new RpcServer({ services: [] }).listenUdp({ port: Number(process.env["SERVE_PORT"]) });
-  process.send!(
-    await listening.then(
-      (address) => address.port,
-      (error) => error.cause.code,
-    ),
-  );
+  process.send!("done");
 }

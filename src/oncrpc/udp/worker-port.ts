@@ -1,0 +1,208 @@
+import { closeSync, fstatSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
+import { describeSystemError } from "../../base/system-error.ts";
+import { timerDelay } from "../../base/timer-delay.ts";
+import { formatAddress, type HostPort } from "../address.ts";
+import { type InheritedSocket, inheritedName, isInherited } from "../stream/inherited-socket.ts";
+import { type ListenAddress, listenFailed } from "../stream/listener.ts";
+import type { UdpSettings } from "./udp-limits.ts";
+import { listenUdp, type UdpListener, type UdpListenerOwner, type UdpPort } from "./udp-listener.ts";
+import { reportListening, type WorkerGroup, workerGroup } from "./worker-group.ts";
+import { type AwaitedLock, type HeldLock, WorkerLock } from "./worker-lock.ts";
+
+/** The pause after a failed takeover. It doubles, and the program gets a warning when it reaches the maximum. */
+const RETRY_MIN_MS = 2;
+const RETRY_MAX_MS = 512;
+
+type Place = ListenAddress | InheritedSocket;
+
+export interface WorkerPortOwner extends UdpListenerOwner {
+  /** The numbers of the programs that the server serves. */
+  readonly programs: readonly number[];
+  /** How long a disconnecting worker waits for its calls in flight. */
+  readonly closeTimeoutMs: number;
+}
+
+/** The names of the open ports of this worker. */
+const namesInUse = new Set<string>();
+
+/**
+ * Listens on a UDP port, together with the other workers if this process is a `node:cluster` worker.
+ * @throws RpcTransportError `LISTEN_FAILED`
+ */
+export async function listenUdpWithWorkers(
+  place: Place,
+  settings: UdpSettings,
+  owner: WorkerPortOwner,
+): Promise<UdpPort> {
+  const group = settings.exclusive === true ? undefined : await workerGroup();
+  if (group === undefined) return listenUdp(place, settings, owner);
+  return new WorkerPort(group, place, settings, owner).open();
+}
+
+/**
+ * A UDP port that several workers listen on. Only the worker that holds the port's lock has a socket, so all calls meet one
+ * duplicate request cache, and the socket need not allow other sockets on its port. The other workers stand by, and
+ * contend for the lock again when it is released.
+ */
+class WorkerPort implements UdpPort {
+  address!: HostPort;
+  private readonly group: WorkerGroup;
+  private readonly settings: UdpSettings;
+  private readonly owner: WorkerPortOwner;
+  private readonly name: string;
+  private readonly closing = new AbortController();
+  /** After `open`, it has the real port instead of 0. */
+  private place: Place;
+  private lock: WorkerLock;
+  /** Defined while this worker serves the port. */
+  private listener: UdpListener | undefined;
+
+  constructor(group: WorkerGroup, place: Place, settings: UdpSettings, owner: WorkerPortOwner) {
+    this.group = group;
+    this.place = place;
+    this.settings = settings;
+    this.owner = owner;
+    this.name = portName(place, owner.programs);
+    this.lock = new WorkerLock(group.secret, this.name);
+  }
+
+  async open(): Promise<this> {
+    namesInUse.add(this.name);
+    const role = await this.serveOrStandBy().catch((error: unknown) => {
+      namesInUse.delete(this.name);
+      throw error;
+    });
+    this.address = role === undefined ? this.listener!.address : announcedAddress(role);
+    if (!isInherited(this.place)) this.place = { ...this.place, ...this.address };
+    if (role !== undefined) void this.standBy(role);
+    const { disconnecting } = this.group;
+    // The server must receive this port before the port can close.
+    if (disconnecting.aborted) setImmediate(this.disconnect);
+    else disconnecting.addEventListener("abort", this.disconnect);
+    reportListening(this.address.host, this.address.port);
+    return this;
+  }
+
+  sweep(nowMs: number): void {
+    this.listener?.sweep(nowMs);
+  }
+
+  close(): void {
+    if (this.listener === undefined) this.ended();
+    else this.listener.close();
+  }
+
+  abandon(): void {
+    if (this.listener === undefined) this.ended();
+    else this.listener.abandon();
+  }
+
+  /** A disconnecting worker must let go of the port, or it would neither exit nor let another worker serve. */
+  private readonly disconnect = (): void => {
+    setTimeout(() => this.abandon(), timerDelay(this.owner.closeTimeoutMs)).unref();
+    this.close();
+  };
+
+  /** @returns the lock to wait for, or undefined if this worker now serves the port */
+  private async serveOrStandBy(): Promise<AwaitedLock | undefined> {
+    const lock = await this.lock.contend(this.closing.signal).catch((error: unknown) => {
+      throw listenFailed(describePlace(this.place), error);
+    });
+    if (lock !== undefined && "released" in lock) return lock;
+    // If a stranger has taken the lock's name, binding the port still admits only one worker.
+    try {
+      await this.serve(lock);
+    } catch (error) {
+      lock?.release();
+      throw error;
+    }
+    return undefined;
+  }
+
+  private async serve(lock: HeldLock | undefined): Promise<void> {
+    this.closing.signal.throwIfAborted();
+    const onClosed = (): void => {
+      lock?.release();
+      this.ended();
+    };
+    this.listener = await listenUdp(this.place, this.settings, { ...this.owner, onClosed });
+    lock?.announce(JSON.stringify(this.listener.address));
+    if (this.closing.signal.aborted) this.listener.abandon();
+  }
+
+  /** Waits until this worker serves the port, or has closed it. */
+  private async standBy(first: AwaitedLock): Promise<void> {
+    let awaited: AwaitedLock | undefined = first;
+    while (awaited !== undefined) {
+      if (announcedAddress(awaited).port !== this.address.port) {
+        // A new worker acquired the lock for port 0 during a takeover, and got another port. Keep serving the old one.
+        this.lock = new WorkerLock(this.group.secret, `${this.name} ${this.address.port}`);
+        awaited.stopWaiting();
+      }
+      await awaited.released;
+      awaited = await this.takeOver();
+    }
+    // No socket has adopted the descriptor, so none will close it.
+    if (this.listener === undefined && isInherited(this.place)) closeSync(this.place.fd);
+  }
+
+  /** Retries, because the port can outlast the lock of a dying worker by a moment, or another program can take it. */
+  private async takeOver(): Promise<AwaitedLock | undefined> {
+    const { signal } = this.closing;
+    for (let pauseMs = RETRY_MIN_MS; !signal.aborted; pauseMs *= 2) {
+      try {
+        return await this.serveOrStandBy();
+      } catch (error) {
+        if (pauseMs === RETRY_MAX_MS && !signal.aborted)
+          process.emitWarning(
+            `this worker keeps trying to take over a UDP port: ${describeSystemError(error)}`,
+          );
+        await sleep(Math.min(pauseMs, RETRY_MAX_MS), undefined, { signal }).catch(() => {});
+      }
+    }
+    return undefined;
+  }
+
+  private ended(): void {
+    if (this.closing.signal.aborted) return;
+    this.closing.abort();
+    this.group.disconnecting.removeEventListener("abort", this.disconnect);
+    namesInUse.delete(this.name);
+    this.owner.onClosed(this);
+  }
+}
+
+/**
+ * Returns a name that is the same in all workers that are to share a port. As with TCP, a worker's second listener on an
+ * address is paired with the second listener of the other workers.
+ */
+function portName(place: Place, programs: readonly number[]): string {
+  const parts = isInherited(place)
+    ? [inodeOf(place), place.ipv6 === true]
+    : [place.host, place.port, place.ipv6Only === true];
+  // Workers that ask for any free port to serve different programs must not get the same port.
+  if (!isInherited(place) && place.port === 0) parts.push(...[...new Set(programs)].sort());
+  for (let index = 0; ; index++) {
+    const name = `${parts.join(" ")} #${index}`;
+    if (!namesInUse.has(name)) return name;
+  }
+}
+
+/** The inode identifies a socket, whichever descriptor it has in each worker. */
+function inodeOf(inherited: InheritedSocket): number {
+  const description = describePlace(inherited);
+  try {
+    return fstatSync(inherited.fd).ino;
+  } catch (error) {
+    throw listenFailed(description, error);
+  }
+}
+
+function describePlace(place: Place): string {
+  return `${isInherited(place) ? inheritedName(place) : formatAddress(place.host, place.port)} (UDP)`;
+}
+
+function announcedAddress({ text }: AwaitedLock): HostPort {
+  return JSON.parse(text);
+}
