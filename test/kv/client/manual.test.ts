@@ -25,7 +25,7 @@ test("docs/client.md: its code is one program, which prints what its comments sa
   await withCluster({}, async ({ addresses }) => {
     const named = program.replace(/localhost:900([123])/g, (_, id: string) => addresses[Number(id) - 1]!);
     writeFileSync(join(directory, "page.ts"), named);
-    assert.is(await compileProject(directory, true), "");
+    assert.is(await compileProject(directory, { emit: true }), "");
     const { code, stdout, stderr } = await run([process.execPath, "page.js"], { cwd: directory });
     assert.equal([code, stderr, stdout], [0, "", expected]);
   });
