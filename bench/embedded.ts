@@ -1,6 +1,6 @@
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { EmbeddedCluster, startCluster } from "../src/server/index.ts";
+import type { EmbeddedCluster, startCluster } from "../src/embedded/index.ts";
 import type { Comparison } from "./harness/comparison.ts";
 import { KEY_SPACE, type Load, SERVERS } from "./harness/kv-cluster.ts";
 import type { Part, PartContext, PartReport } from "./harness/part.ts";

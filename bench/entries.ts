@@ -20,11 +20,11 @@ import {
   KvRelation,
   KvStatus,
 } from "../src/kv/gen/kv.ts";
-import { type ArgsOf, type KvProcedure, PROCEDURES, type WriteName } from "../src/kv/procedures.ts";
-import { encodeCommand } from "../src/kv/state/command.ts";
-import { openStateMachine } from "../src/kv/state/open-state-machine.ts";
-import type { StateMachine } from "../src/kv/state/state-machine.ts";
-import { LmdbRecordStore } from "../src/kv/store/lmdb/lmdb-record-store.ts";
+import { encodeCommand } from "../src/kv/native/state/command.ts";
+import { openStateMachine } from "../src/kv/native/state/open-state-machine.ts";
+import type { StateMachine } from "../src/kv/native/state/state-machine.ts";
+import { LmdbRecordStore } from "../src/kv/native/store/lmdb/lmdb-record-store.ts";
+import { type ArgsOf, type KvProcedure, PROCEDURES, type WriteName } from "../src/kv/protocol/procedures.ts";
 import { EntryKind, EntryRun } from "../src/raft/index.ts";
 import { decodeXdr, encodeXdr } from "../src/xdr/index.ts";
 import { Workspace } from "./harness/workspace.ts";

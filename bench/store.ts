@@ -12,10 +12,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { setImmediate as turn } from "node:timers/promises";
-import { Log } from "../src/kv/log/log.ts";
-import { RealDisk } from "../src/kv/server/real-disk.ts";
-import { LmdbRecordStore } from "../src/kv/store/lmdb/lmdb-record-store.ts";
-import { MvccStore } from "../src/kv/store/mvcc-store.ts";
+import { Log } from "../src/kv/native/log/log.ts";
+import { RealDisk } from "../src/kv/native/process/real-disk.ts";
+import { LmdbRecordStore } from "../src/kv/native/store/lmdb/lmdb-record-store.ts";
+import { MvccStore } from "../src/kv/native/store/mvcc-store.ts";
 import { EntryRun } from "../src/raft/index.ts";
 import { MemoryRecordStore } from "../test/support/memory-record-store.ts";
 

@@ -381,7 +381,7 @@ default:
  * also compare what clients would read. Releases 0.1.0 and 0.2.0 do not have these two procedures.
  *
  * RAFT_STATE_HASH returns, as of an entry of the log: the number of keys; a hash of the revisions of their records; one
- * of the leases; one of rights and settings (src/kv/state/recent-states.ts). Later versions may append more.
+ * of the leases; one of rights and settings (src/kv/native/state/recent-states.ts). Later versions may append more.
  */
 const RAFT_HASHES_MAX = 16;
 
@@ -390,7 +390,7 @@ struct raft_state_hash_args {
     unsigned hyper index;               /* 0: the latest that is applied */
 };
 
-/* RAFT_RECORDS_HASH returns one hash of some records as they are on the disk (src/kv/store/record-check.ts). */
+/* RAFT_RECORDS_HASH returns one hash of some records as they are on the disk (src/kv/native/store/record-check.ts). */
 struct raft_records_hash_args {
     raft_header header;
     unsigned hyper first;

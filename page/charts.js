@@ -1,7 +1,7 @@
 import { byId, element } from "./elements.js";
 import { nameOf, scale, time } from "./words.js";
 
-/** @typedef {import("../src/kv/monitor/page-data.ts").PageData} PageData */
+/** @typedef {import("../src/kv/front/monitor/page-data.ts").PageData} PageData */
 /** @typedef {keyof PageData["charts"]} Figure */
 
 /** `top`: the minimum height of the scale. @type {readonly { figure: Figure, title: string, format: (value: number) => string, top: number }[]} */

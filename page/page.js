@@ -3,8 +3,8 @@ import { drawAnew, drawCharts, knownMs, resizeCharts } from "./charts.js";
 import { bar, byId, element, show } from "./elements.js";
 import { clock, count, memory, nameOf, size, span, time } from "./words.js";
 
-/** @typedef {import("../src/kv/monitor/page-data.ts").PageData} PageData */
-/** @typedef {import("../src/kv/monitor/page-data.ts").ServerData} ServerData */
+/** @typedef {import("../src/kv/front/monitor/page-data.ts").PageData} PageData */
+/** @typedef {import("../src/kv/front/monitor/page-data.ts").ServerData} ServerData */
 
 const LOOK_MS = 5_000;
 /** A hung server accepts the request but never answers. */

@@ -12,16 +12,17 @@ const FILE_LINES_LIMIT = 400;
 const FUNCTION_LINES_LIMIT = 70;
 /** Files of one concept that may be half as long again, and why. */
 const LONGER_FILES: Readonly<Record<string, string>> = {
-  "src/kv/store/mvcc-store.ts":
+  "src/kv/native/store/mvcc-store.ts":
     "reads, writes, checkpoints and snapshots all move the same revision and index",
-  "src/kv/node/node.ts": "the order of all that happens in a turn is to be seen in one place",
-  "src/kv/node/peer.ts": "a method for each procedure between servers, over connections that they share",
+  "src/kv/native/node/node.ts": "the order of all that happens in a turn is to be seen in one place",
+  "src/kv/native/node/peers/peer.ts":
+    "a method for each procedure between servers, over connections that they share",
   "src/kv/client/kv-client.ts": "all that programs can call, each method with its description",
-  "src/kv/log/log.ts": "appending, cutting and restarting all move the same segments and indexes",
-  "src/kv/node/write-queue.ts": "each state of a waiting write, and each way from one to the next",
+  "src/kv/native/log/log.ts": "appending, cutting and restarting all move the same segments and indexes",
+  "src/kv/native/node/write-queue.ts": "each state of a waiting write, and each way from one to the next",
   "src/oncrpc/server/server-connection.ts": "one state machine, whose table stands at its top",
   "src/xdr/reader.ts": "a method for each type of RFC 4506, all on one position",
-  "src/kv/server/member.ts": "the one place that knows all parts of a member",
+  "src/kv/native/process/member.ts": "the one place that knows all parts of a member",
 };
 
 /** Which module may import which, at run time or for types. */
@@ -37,66 +38,89 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   raft: [],
   kv: ["base", "xdr", "oncrpc", "raft"],
   cli: ["base", "xdr", "oncrpc", "rpcgen", "rpcbind", "nfs", "gssapi", "json", "raft", "kv"],
-  server: ["base", "oncrpc", "kv", "cli"],
+  embedded: ["base", "oncrpc", "kv", "cli"],
 };
 
 /** Folders each of which may import those before it. */
 const tower = (...folders: readonly string[]): Record<string, readonly string[]> =>
   Object.fromEntries(folders.map((folder, at) => [folder, folders.slice(0, at)]));
 
-const STORE = ["store", "store/format", "store/index", "store/lmdb"];
-const MEMBER = ["model", ...STORE, "log", "state", "members", "node", "snapshots"];
+/** Groups of folders in `src/kv`. */
+const PROTOCOL = ["protocol", "protocol/model"];
+const PLATFORM = ["platform", "platform/certs", "platform/liveness"];
+const SHARED = [...PROTOCOL, ...PLATFORM];
+const CLIENT = [
+  "client",
+  ...["arguments", "calls", "keys", "locks", "watches", "admin"].map((job) => `client/${job}`),
+];
+const STORE = ["native/store", "native/store/format", "native/store/index", "native/store/lmdb"];
+const NODE = ["native/node", "native/node/peers", "native/node/background"];
+const BELOW_NODE = [...SHARED, ...STORE, "native/log", "native/state", "native/members"];
+const BELOW_HANDLERS = [...BELOW_NODE, ...NODE, "native/snapshots", "front"];
+
+const each = (folders: readonly string[], imports: readonly string[]): Record<string, readonly string[]> =>
+  Object.fromEntries(folders.map((folder) => [folder, imports]));
 
 /** Which folders of its module a folder may import, besides the files at the top and generated ones. */
 const FOLDERS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>>> = {
   oncrpc: tower("message", "stream", "tls", "client", "gss", "dispatch", "udp", "server", "rpcbind"),
   rpcgen: tower("syntax", "preprocess", "parse", "resolve", "emit", "targets", "project"),
   kv: {
-    model: [],
-    certs: [],
-    liveness: [],
-    log: [],
-    "store/format": [],
-    "store/index": ["store/format"],
-    "store/lmdb": ["store/format", "model"],
-    store: ["model", "store/format", "store/index"],
-    "snapshot-file": ["store", "store/format", "store/index"],
-    client: ["liveness", "model", "certs", "snapshot-file", "store/format"],
-    monitor: ["liveness", "certs", "client"],
-    fairness: ["model", "certs", "monitor"],
-    front: ["liveness", "model", "certs", "monitor", "fairness"],
-    http: ["model", "certs", "client", "monitor", "fairness", "front"],
-    etcd: ["model", "front"],
-    state: ["model", "store", "store/format", "store/index"],
-    members: ["liveness", "log", "client"],
-    node: ["liveness", "model", ...STORE, "log", "state", "members"],
-    snapshots: MEMBER,
-    service: [...MEMBER, "front", "certs"],
-    server: [...MEMBER, "front", "service", "certs", "monitor", "snapshot-file"],
+    platform: [],
+    "platform/certs": ["platform"],
+    "platform/liveness": ["platform"],
+    protocol: ["platform"],
+    "protocol/model": ["platform", "protocol"],
+    ...each(CLIENT, [...SHARED, ...CLIENT]),
+    "client/admin": [...SHARED, ...CLIENT, "native/snapshot-file", "native/store/format"],
+    "front/diagnosis": [...SHARED, ...CLIENT],
+    "front/monitor": [...SHARED, ...CLIENT, "front/diagnosis"],
+    "front/fairness": [...SHARED, "front/monitor"],
+    front: [...SHARED, "front/monitor", "front/fairness"],
+    "front/http": [...SHARED, ...CLIENT, "front", "front/monitor", "front/fairness"],
+    etcd: ["platform", ...PROTOCOL, "front"],
+    "native/log": ["platform", "protocol"],
+    "native/store/format": ["platform", "protocol"],
+    "native/store/index": ["platform", "protocol", "native/store/format"],
+    "native/store/lmdb": ["platform", ...PROTOCOL, "native/store/format"],
+    "native/store": ["platform", ...PROTOCOL, "native/store/format", "native/store/index"],
+    "native/snapshot-file": [
+      "platform",
+      "protocol",
+      "native/store",
+      "native/store/format",
+      "native/store/index",
+    ],
+    "native/state": ["platform", ...PROTOCOL, "native/store", "native/store/format", "native/store/index"],
+    "native/members": [...SHARED, "native/log", "client/calls"],
+    ...each(NODE, [...BELOW_NODE, ...NODE]),
+    "native/snapshots": [...BELOW_NODE, ...NODE],
+    "native/handlers": BELOW_HANDLERS,
+    "native/process": [...BELOW_HANDLERS, "native/handlers", "native/snapshot-file", "front/monitor"],
   },
 };
 
-/** The real implementations of the ports of `src/kv/ports.ts`, and what composes a real server out of them. */
+/** The real implementations of the ports of `src/kv/platform/ports.ts`, and what composes a real server out of them. */
 const MAY_TOUCH_THE_WORLD: readonly string[] = [
-  "src/kv/server/real-disk.ts",
-  "src/kv/server/file-on-disk.ts",
-  "src/kv/server/salvage.ts",
-  "src/kv/server/directory-copy.ts",
+  "src/kv/native/process/real-disk.ts",
+  "src/kv/native/process/file-on-disk.ts",
+  "src/kv/native/process/salvage.ts",
+  "src/kv/native/process/directory-copy.ts",
   "src/kv/front/real-ports.ts",
-  "src/kv/server/directory-lock.ts",
-  "src/kv/server/file-system.ts",
+  "src/kv/native/process/directory-lock.ts",
+  "src/kv/native/process/file-system.ts",
   "src/kv/front/open-files.ts",
-  "src/kv/http/assets.ts",
-  "src/kv/store/lmdb/lmdb-file.ts",
-  "src/kv/store/lmdb/lmdb-record-store.ts",
-  "src/kv/store/lmdb/lmdb-writer.ts",
-  "src/kv/store/lmdb/make-lmdb-file.ts",
-  "src/kv/store/lmdb/store-directory.ts",
-  "src/kv/store/lmdb/process-limits.ts",
+  "src/kv/front/http/assets.ts",
+  "src/kv/native/store/lmdb/lmdb-file.ts",
+  "src/kv/native/store/lmdb/lmdb-record-store.ts",
+  "src/kv/native/store/lmdb/lmdb-writer.ts",
+  "src/kv/native/store/lmdb/make-lmdb-file.ts",
+  "src/kv/native/store/lmdb/store-directory.ts",
+  "src/kv/native/store/lmdb/process-limits.ts",
   "src/kv/client/client-world.ts",
-  "src/kv/liveness/rpc-links.ts",
-  "src/kv/certs/directory.ts",
-  "src/kv/certs/validity.ts",
+  "src/kv/platform/liveness/rpc-links.ts",
+  "src/kv/platform/certs/directory.ts",
+  "src/kv/platform/certs/validity.ts",
 ];
 
 const SOURCES = filesUnder("src");
@@ -114,7 +138,7 @@ test("arrows between modules point one way: base, xdr ← oncrpc ← kv ← cli,
   assert.equal(wrong, []);
 });
 
-/** Of `src/kv/store/index/arena.ts` it is `store/index`; of `src/kv/ports.ts` and of generated files nothing. */
+/** Of `src/kv/native/store/index/arena.ts` it is `store/index`; of `src/kv/platform/ports.ts` and of generated files nothing. */
 const folderOf = (path: string): string => /^src\/\w+\/(?!gen\/)(.+)\//.exec(path)?.[1] ?? "";
 
 test("a folder of a module imports only the folders on its list", () => {
@@ -137,7 +161,7 @@ test("the gateway to etcd reaches no file of the store, the state, the log or Ra
   for (const path of reached) for (const target of graph.get(path) ?? []) reached.add(target);
   assert.ok(reached.has("src/kv/front/client-port.ts"));
   assert.equal(
-    [...reached].filter((path) => /^src\/(raft|kv\/(store|state|log))\//.test(path)),
+    [...reached].filter((path) => /^src\/(raft|kv\/native)\//.test(path)),
     [],
   );
 });

@@ -4,7 +4,7 @@
  * Node takes longer to find and load hundreds of small modules than a command takes to do what it is for, or a server to be ready.
  */
 
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { basename, isAbsolute, join } from "node:path";
 import { setFlagsFromString } from "node:v8";
 import { Script } from "node:vm";
@@ -168,6 +168,14 @@ async function bundleServer(): Promise<void> {
   rmSync(joined, { recursive: true });
 }
 
+/** `src/embedded` is released as `dist/server`. No other module imports it, so renaming its folder is enough. */
+function placeEmbeddingApi(): void {
+  const released = join(ROOT, "dist", "server");
+  rmSync(released, { recursive: true, force: true });
+  renameSync(join(ROOT, "dist", "embedded"), released);
+}
+
+placeEmbeddingApi();
 // This step reads the compiled modules, some of which the bundles replace.
 await buildCommonJs();
 writeManPages();

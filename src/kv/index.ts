@@ -14,8 +14,14 @@
  * ```
  */
 export { RpcAddressError } from "../oncrpc/errors.ts";
-export { CertificateError } from "./certs/errors.ts";
-export { certificates } from "./certs/transport.ts";
+export { KvAccess, type KvAccessChange } from "./client/admin/kv-access.ts";
+export {
+  type KvAddMemberOptions,
+  KvCluster,
+  type KvMembersOptions,
+} from "./client/admin/kv-cluster.ts";
+export type { KvSnapshot } from "./client/admin/kv-snapshot.ts";
+export type { KvLimit, KvSettingChanges, KvSettings } from "./client/admin/settings.ts";
 export type {
   KvAddOptions,
   KvCallOptions,
@@ -26,9 +32,12 @@ export type {
   KvReadOptions,
   KvReplicasOptions,
   KvWriteOptions,
-} from "./client/call-options.ts";
+} from "./client/arguments/call-options.ts";
+export type { KvBytes } from "./client/arguments/key-value-bytes.ts";
+export type { OnOutage } from "./client/calls/outages.ts";
 export type { TransportFactory } from "./client/client-world.ts";
-export type { KvKeyCondition, KvRangeCondition } from "./client/conditions.ts";
+export * from "./client/errors.ts";
+export type { KvKeyCondition, KvRangeCondition } from "./client/keys/conditions.ts";
 export type {
   KvEntriesOptions,
   KvEntry,
@@ -37,30 +46,19 @@ export type {
   KvHistoryOptions,
   KvHistoryPage,
   KvVersion,
-} from "./client/entries.ts";
-export * from "./client/errors.ts";
-export type { KvHolder } from "./client/holders.ts";
-export type { KvBytes } from "./client/key-value-bytes.ts";
-export { KvAccess, type KvAccessChange } from "./client/kv-access.ts";
-export { KvClient, type KvClientOptions } from "./client/kv-client.ts";
-export {
-  type KvAddMemberOptions,
-  KvCluster,
-  type KvMembersOptions,
-} from "./client/kv-cluster.ts";
-export type { KvSnapshot } from "./client/kv-snapshot.ts";
-export type { KvLease, KvLeaseOptions, KvLeaseState, KvLeases } from "./client/leases.ts";
-export type { KvLock, KvLockOptions } from "./client/locks.ts";
-export type { OnOutage } from "./client/outages.ts";
-export type { KvKeyEntry, KvKeyList, KvPair, KvRange, KvServerReport } from "./client/results.ts";
-export type { KvLimit, KvSettingChanges, KvSettings } from "./client/settings.ts";
+} from "./client/keys/entries.ts";
+export type { KvKeyEntry, KvKeyList, KvPair, KvRange, KvServerReport } from "./client/keys/results.ts";
 export type {
   KvSpanOptions,
   KvTransaction,
   KvTransactionOutcome,
   KvTransactionRange,
-} from "./client/transaction.ts";
-export type { KvBatch, KvChange, KvWatchOptions } from "./client/watch.ts";
+} from "./client/keys/transaction.ts";
+export { KvClient, type KvClientOptions } from "./client/kv-client.ts";
+export type { KvHolder } from "./client/locks/holders.ts";
+export type { KvLease, KvLeaseOptions, KvLeaseState, KvLeases } from "./client/locks/leases.ts";
+export type { KvLock, KvLockOptions } from "./client/locks/locks.ts";
+export type { KvBatch, KvChange, KvWatchOptions } from "./client/watches/watch.ts";
 export {
   KV_KEY_MAX,
   KV_MAY_ADMINISTER,
@@ -84,3 +82,5 @@ export {
   KvStatus,
   type KvWhoamiOk,
 } from "./gen/kv.ts";
+export { CertificateError } from "./platform/certs/errors.ts";
+export { certificates } from "./platform/certs/transport.ts";

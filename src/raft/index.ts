@@ -8,7 +8,7 @@
  * ## Driving the core
  *
  * The core performs no I/O and reads no clock. Its owner passes inputs to it, and then does the work that
- * `takeReady` returns. `src/kv/node/node.ts` is the real owner. This is its loop in outline:
+ * `takeReady` returns. `src/kv/native/node/node.ts` is the real owner. This is its loop in outline:
  *
  * ```ts
  * const raft = new Raft(config, hardState, logPositions, configurations); // as found on disk

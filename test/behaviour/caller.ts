@@ -23,7 +23,7 @@ import {
   type KvWatchResult,
   KvWhen,
 } from "../../src/kv/gen/kv.ts";
-import { endOfPrefix } from "../../src/kv/key-prefix.ts";
+import { endOfPrefix } from "../../src/kv/protocol/key-prefix.ts";
 import { type BranchText, op, txnArgs } from "../support/transactions.ts";
 
 export const B = (text: string): Buffer => Buffer.from(text, "latin1");

@@ -4,7 +4,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import type { KvClient } from "../../src/kv/client/kv-client.ts";
-import { ROUTES } from "../../src/kv/http/routes.ts";
+import { ROUTES } from "../../src/kv/front/http/routes.ts";
 import { eventually } from "../support/eventually.ts";
 import { freePorts } from "../support/free-ports.ts";
 import { HttpCaller, type Json, PATHS } from "../support/http-api.ts";

@@ -1,10 +1,10 @@
 import { join } from "node:path";
 import { realRandom } from "../../src/kv/front/real-ports.ts";
-import { Log } from "../../src/kv/log/log.ts";
-import { loadIdentity, renewIdentity } from "../../src/kv/members/identity.ts";
-import { type OpenState, openState } from "../../src/kv/server/open-state.ts";
-import { RealDisk } from "../../src/kv/server/real-disk.ts";
-import { LmdbRecordStore } from "../../src/kv/store/lmdb/lmdb-record-store.ts";
+import { Log } from "../../src/kv/native/log/log.ts";
+import { loadIdentity, renewIdentity } from "../../src/kv/native/members/identity.ts";
+import { type OpenState, openState } from "../../src/kv/native/process/open-state.ts";
+import { RealDisk } from "../../src/kv/native/process/real-disk.ts";
+import { LmdbRecordStore } from "../../src/kv/native/store/lmdb/lmdb-record-store.ts";
 import type { Entry } from "../../src/raft/index.ts";
 import { entriesIn } from "../support/entries.ts";
 

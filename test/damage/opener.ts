@@ -5,11 +5,11 @@
 
 import { cpSync, mkdirSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
-import { snapshotFileAt } from "../../src/kv/server/file-on-disk.ts";
-import type { OpenState } from "../../src/kv/server/open-state.ts";
-import { toServerError } from "../../src/kv/server/to-server-error.ts";
-import { SnapshotFileError } from "../../src/kv/snapshot-file/errors.ts";
-import { SnapshotFileReader } from "../../src/kv/snapshot-file/reader.ts";
+import { snapshotFileAt } from "../../src/kv/native/process/file-on-disk.ts";
+import type { OpenState } from "../../src/kv/native/process/open-state.ts";
+import { toServerError } from "../../src/kv/native/process/to-server-error.ts";
+import { SnapshotFileError } from "../../src/kv/native/snapshot-file/errors.ts";
+import { SnapshotFileReader } from "../../src/kv/native/snapshot-file/reader.ts";
 import { serveParent } from "../fuzz/worker.ts";
 import { applyEntry } from "../support/entries.ts";
 import { type Damage, damageOf, describeDamage, inflict } from "./damage-case.ts";

@@ -1,8 +1,8 @@
-import { fromLatin1, toLatin1 } from "../../src/kv/model/latin1.ts";
-import type { Pair } from "../../src/kv/model/pairs.ts";
-import { openStateMachine } from "../../src/kv/state/open-state-machine.ts";
-import { itemCodec } from "../../src/kv/state/section.ts";
-import type { StateMachine } from "../../src/kv/state/state-machine.ts";
+import { openStateMachine } from "../../src/kv/native/state/open-state-machine.ts";
+import { itemCodec } from "../../src/kv/native/state/section.ts";
+import type { StateMachine } from "../../src/kv/native/state/state-machine.ts";
+import { fromLatin1, toLatin1 } from "../../src/kv/protocol/model/latin1.ts";
+import type { Pair } from "../../src/kv/protocol/model/pairs.ts";
 import { type Entry, EntryKind, type HardState } from "../../src/raft/index.ts";
 import { encodeXdr } from "../../src/xdr/index.ts";
 import { applyEntry, commandIn } from "../support/entries.ts";

@@ -13,7 +13,7 @@ import {
   KvStatus,
   KvV1Client,
 } from "../../src/kv/gen/kv.ts";
-import { type KvName, PROCEDURES } from "../../src/kv/procedures.ts";
+import { type KvName, PROCEDURES } from "../../src/kv/protocol/procedures.ts";
 import type { Procedure } from "../../src/oncrpc/procedure.ts";
 import { certify, clientOf } from "../released/certified.ts";
 import { Dice } from "../simulation/dice.ts";

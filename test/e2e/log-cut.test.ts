@@ -8,12 +8,12 @@ import { cpSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:
 import { basename, join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { SPARE_NAME } from "../../src/kv/log/spare-segment.ts";
+import { SPARE_NAME } from "../../src/kv/native/log/spare-segment.ts";
 import { DAY, inTurn } from "../support/day.ts";
 import { readSegments } from "../support/log-files.ts";
 import { type RealCluster, withCluster } from "../support/real-cluster.ts";
 
-/** Others each day. `test/kv/log/log-recovery.test.ts` cuts at each byte of the last record. */
+/** Others each day. `test/kv/native/log/log-recovery.test.ts` cuts at each byte of the last record. */
 const CUTS = [1, 2 + (DAY % 31), 33 + ((DAY >> 1) % 32)];
 const KEYS = 30;
 const IDENTITY = "identity.json";

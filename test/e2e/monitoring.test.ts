@@ -2,7 +2,7 @@
 /** What an operator gets from real servers over HTTP. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import type { PageData } from "../../src/kv/monitor/page-data.ts";
+import type { PageData } from "../../src/kv/front/monitor/page-data.ts";
 import { BROWSER_LACK, withPage } from "../support/browser.ts";
 import { eventually } from "../support/eventually.ts";
 import { freePorts } from "../support/free-ports.ts";

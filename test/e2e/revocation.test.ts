@@ -4,12 +4,12 @@ import { execFileSync } from "node:child_process";
 import { X509Certificate } from "node:crypto";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { serialName } from "../../src/kv/certs/certificate.ts";
-import { PeerChains } from "../../src/kv/certs/peer-chains.ts";
 import { KV_MAY_ADMINISTER, KV_MAY_READ, KV_MAY_WRITE, KV_NULL } from "../../src/kv/gen/kv.ts";
 import { RAFT_HELLO } from "../../src/kv/gen/raft.ts";
 import { KvClient, KvDeniedError, KvRefusedError } from "../../src/kv/index.ts";
-import { introduce } from "../../src/kv/members/agreement.ts";
+import { introduce } from "../../src/kv/native/members/agreement.ts";
+import { serialName } from "../../src/kv/platform/certs/certificate.ts";
+import { PeerChains } from "../../src/kv/platform/certs/peer-chains.ts";
 import { type HostPort, parseAddress, RpcClient, tlsTransport } from "../../src/oncrpc/index.ts";
 import {
   Authority,

@@ -6,7 +6,7 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import type { KvListOptions } from "../../src/kv/client/call-options.ts";
+import type { KvListOptions } from "../../src/kv/client/arguments/call-options.ts";
 import { KvConditionsError } from "../../src/kv/client/errors.ts";
 import { KvClient } from "../../src/kv/client/kv-client.ts";
 import {

@@ -1,9 +1,9 @@
 // test-limit-ms: 300000
-/** A new command waits until every server understands it, and works from then on (src/kv/feature-level.ts). */
+/** A new command waits until every server understands it, and works from then on (src/kv/protocol/feature-level.ts). */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { FEATURE_LEVEL } from "../../src/kv/feature-level.ts";
 import { KV_ALARM_OLDER_MEMBER, type KvPutRes, KvStatus, KvWhen } from "../../src/kv/gen/kv.ts";
+import { FEATURE_LEVEL } from "../../src/kv/protocol/feature-level.ts";
 import { KV_SERVER } from "../support/child-programs.ts";
 import { eventually } from "../support/eventually.ts";
 import { KV_PLANTED, NEXT_SOFTWARE, nextVersion } from "../support/next-version.ts";

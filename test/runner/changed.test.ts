@@ -46,7 +46,7 @@ const reach = new Reach();
 const testsFor = (...changed: string[]): string[] => reach.testsFor(changed, TESTS);
 
 test("a change of a module concerns the tests that import it, directly or not, and those that start it", () => {
-  const tests = testsFor("src/kv/node/outbox.ts");
+  const tests = testsFor("src/kv/native/node/outbox.ts");
   for (const name of ["kv/node/outbox", "simulation/seeds", "simulation/planted/planted", "e2e/transcript"])
     assert.ok(tests.includes(`test/${name}.test.ts`), name);
   for (const name of ["rpcgen/lexer", "xdr/writer", "raft/election"])
@@ -54,7 +54,11 @@ test("a change of a module concerns the tests that import it, directly or not, a
 });
 
 test("a program that another one starts by its URL is reached", () => {
-  assert.ok(testsFor("test/kv/store/killed-writer.ts").includes("test/kv/store/killed-checkpoint.test.ts"));
+  assert.ok(
+    testsFor("test/kv/native/store/killed-writer.ts").includes(
+      "test/kv/native/store/killed-checkpoint.test.ts",
+    ),
+  );
   assert.ok(testsFor("src/cli/end-with-parent.ts").includes("test/e2e/npm-start.test.ts"));
   assert.ok(testsFor("test/fuzz/honest-client.ts").includes("test/fuzz/fuzz.test.ts"));
 });
@@ -63,7 +67,7 @@ test("a change of a file that is read concerns those that name it, or its direct
   assert.ok(testsFor("test/raft/transcripts/figure-8.txt").includes("test/raft/transcripts.test.ts"));
   assert.ok(testsFor("test/interop/c/no-such-file.c").includes("test/interop/c-server.test.ts"));
   assert.ok(testsFor("page/charts.js").includes("test/e2e/monitoring.test.ts"));
-  assert.ok(testsFor("idl/log.x").includes("test/kv/log/log-from-c.test.ts"));
+  assert.ok(testsFor("idl/log.x").includes("test/kv/native/log/log-from-c.test.ts"));
 });
 
 test("a change of what all tests run with concerns all of them, and no change none", () => {

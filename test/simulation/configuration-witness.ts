@@ -1,5 +1,5 @@
 import { type RaftConfiguration, RaftStanding, raftConfigurationCodec } from "../../src/kv/gen/raft.ts";
-import { votersOf } from "../../src/kv/members/cluster.ts";
+import { votersOf } from "../../src/kv/native/members/cluster.ts";
 import {
   type Entry,
   EntryKind,

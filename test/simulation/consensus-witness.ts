@@ -1,5 +1,5 @@
 import { crc32 } from "node:zlib";
-import type { OpenState } from "../../src/kv/server/open-state.ts";
+import type { OpenState } from "../../src/kv/native/process/open-state.ts";
 import type {
   Configuration,
   LogIndex,

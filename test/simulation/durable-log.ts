@@ -7,7 +7,7 @@ import {
   recordAt,
   segmentName,
   segmentNumber,
-} from "../../src/kv/log/format.ts";
+} from "../../src/kv/native/log/format.ts";
 import type { HardState, LogIndex, Term } from "../../src/raft/index.ts";
 import { decodeXdr } from "../../src/xdr/index.ts";
 import type { SimulatedDisk } from "../support/simulated/disk.ts";

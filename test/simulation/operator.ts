@@ -1,7 +1,7 @@
 import { errnoOf } from "../../src/base/system-error.ts";
 import { RaftStanding } from "../../src/kv/gen/raft.ts";
-import { LogDamagedError } from "../../src/kv/log/errors.ts";
-import { toServerError } from "../../src/kv/server/to-server-error.ts";
+import { LogDamagedError } from "../../src/kv/native/log/errors.ts";
+import { toServerError } from "../../src/kv/native/process/to-server-error.ts";
 import type { ServerId } from "../../src/raft/index.ts";
 import { majorityOf } from "../../src/raft/quorum.ts";
 import type { SimulatedCluster } from "../support/simulated/cluster.ts";

@@ -1,5 +1,5 @@
+import { KvSnapshot } from "../../src/kv/client/admin/kv-snapshot.ts";
 import type { KvClient } from "../../src/kv/client/kv-client.ts";
-import { KvSnapshot } from "../../src/kv/client/kv-snapshot.ts";
 import { KV_SNAPSHOT_OPEN, KvConsistency } from "../../src/kv/gen/kv.ts";
 import type { HistoryRecorder } from "../support/histories/recorder.ts";
 import { RecordedClient } from "../support/recorded-client.ts";

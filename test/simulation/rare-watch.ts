@@ -1,7 +1,7 @@
 import { KV_COMPACT, KvStatus } from "../../src/kv/gen/kv.ts";
-import type { MemberNode } from "../../src/kv/server/member.ts";
-import type { OpenState } from "../../src/kv/server/open-state.ts";
-import type { SessionArchive } from "../../src/kv/state/session-archive.ts";
+import type { MemberNode } from "../../src/kv/native/process/member.ts";
+import type { OpenState } from "../../src/kv/native/process/open-state.ts";
+import type { SessionArchive } from "../../src/kv/native/state/session-archive.ts";
 import type { Message, Raft, Role, VoteRequest } from "../../src/raft/index.ts";
 import type { SimulatedServer } from "../support/simulated/server.ts";
 import type { Sightings } from "./sightings.ts";

@@ -1,5 +1,5 @@
-import { FEATURE_LEVEL } from "../../src/kv/feature-level.ts";
 import { LOG_ENTRY_MAX } from "../../src/kv/gen/log.ts";
+import { FEATURE_LEVEL } from "../../src/kv/protocol/feature-level.ts";
 import type { SimulatedClusterOptions } from "../support/simulated/cluster.ts";
 import { Dice } from "./dice.ts";
 import { CHAIN_FAULTS, FAULT_NAMES, type FaultName, MEMBER_FAULTS } from "./faults/names.ts";

@@ -2,7 +2,7 @@
 /** The simulator itself: its runs can be repeated, and it does find what is wrong (issue 4). */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { Outbox } from "../../src/kv/node/outbox.ts";
+import { Outbox } from "../../src/kv/native/node/outbox.ts";
 import { parseCommandLine, replayCommand } from "./command-line.ts";
 import { runSeed } from "./run-seed.ts";
 import { drawScenario } from "./scenario.ts";

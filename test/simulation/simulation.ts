@@ -1,8 +1,8 @@
-import { endOfPrefix } from "../../src/kv/key-prefix.ts";
-import type { MemberNode } from "../../src/kv/server/member.ts";
-import type { OpenState } from "../../src/kv/server/open-state.ts";
-import { openStateMachine } from "../../src/kv/state/open-state-machine.ts";
-import type { StateMachine } from "../../src/kv/state/state-machine.ts";
+import type { MemberNode } from "../../src/kv/native/process/member.ts";
+import type { OpenState } from "../../src/kv/native/process/open-state.ts";
+import { openStateMachine } from "../../src/kv/native/state/open-state-machine.ts";
+import type { StateMachine } from "../../src/kv/native/state/state-machine.ts";
+import { endOfPrefix } from "../../src/kv/protocol/key-prefix.ts";
 import { checkLinearizability } from "../support/histories/check-linearizability.ts";
 import { checkRevisions } from "../support/histories/check-revisions.ts";
 import { LeadershipWatch } from "../support/leadership-watch.ts";

@@ -29,7 +29,7 @@ import {
   type RaftVoteArgs,
   type RaftVoteRes,
 } from "../../src/kv/gen/raft.ts";
-import { APPEND, type AppendArgs } from "../../src/kv/node/append-call.ts";
+import { APPEND, type AppendArgs } from "../../src/kv/native/node/peers/append-call.ts";
 import type { LogIndex } from "../../src/raft/index.ts";
 import { decodeXdr } from "../../src/xdr/index.ts";
 import type { AnyProcedure, NetworkObserver, SeenCall } from "../support/simulated/network.ts";

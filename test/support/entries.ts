@@ -1,11 +1,11 @@
 /** The product has entries in runs of bytes; tests mostly speak of single ones. */
 
 import type { KvTxnArgs } from "../../src/kv/gen/kv.ts";
-import { type Command, CommandDecoder } from "../../src/kv/state/command.ts";
-import { Replay } from "../../src/kv/state/replay.ts";
-import type { StateMachine } from "../../src/kv/state/state-machine.ts";
-import type { UnreadResult } from "../../src/kv/state/transactions.ts";
-import type { WriteResult } from "../../src/kv/state/writes.ts";
+import { type Command, CommandDecoder } from "../../src/kv/native/state/command.ts";
+import { Replay } from "../../src/kv/native/state/replay.ts";
+import type { StateMachine } from "../../src/kv/native/state/state-machine.ts";
+import type { UnreadResult } from "../../src/kv/native/state/transactions.ts";
+import type { WriteResult } from "../../src/kv/native/state/writes.ts";
 import { type Entry, EntryKind, EntryRun } from "../../src/raft/index.ts";
 
 /** Returns what the client gets: for a transaction that is sent again, with the results of its replay. */

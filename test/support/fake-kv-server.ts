@@ -1,4 +1,3 @@
-import { conditionOf, withoutCondition } from "../../src/kv/access-condition.ts";
 import {
   KV_RANGE_MAX,
   type KvAccessRes,
@@ -42,11 +41,12 @@ import {
   type KvWatchRes,
   kvV1Service,
 } from "../../src/kv/gen/kv.ts";
-import { callHandler, type KvHandlers } from "../../src/kv/handlers.ts";
-import { Access } from "../../src/kv/model/access.ts";
-import { spanMatcher } from "../../src/kv/model/span-index.ts";
-import { SETTINGS } from "../../src/kv/procedures.ts";
-import { unformedKvHandlers } from "../../src/kv/service/unformed.ts";
+import { unformedKvHandlers } from "../../src/kv/native/handlers/unformed.ts";
+import { conditionOf, withoutCondition } from "../../src/kv/protocol/access-condition.ts";
+import { callHandler, type KvHandlers } from "../../src/kv/protocol/handlers.ts";
+import { Access } from "../../src/kv/protocol/model/access.ts";
+import { spanMatcher } from "../../src/kv/protocol/model/span-index.ts";
+import { SETTINGS } from "../../src/kv/protocol/procedures.ts";
 import type { ByteStream, ClientTransport, HostPort } from "../../src/oncrpc/index.ts";
 import { AuthStat, CallRefusal, memoryTransport, RpcServer } from "../../src/oncrpc/index.ts";
 import type { CallContext } from "../../src/oncrpc/procedure.ts";

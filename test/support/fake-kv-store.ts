@@ -10,10 +10,10 @@ import {
   type KvV1Handlers,
   KvWhen,
 } from "../../src/kv/gen/kv.ts";
-import { carryOut } from "../../src/kv/model/decision.ts";
-import { LeaseTable } from "../../src/kv/state/leases.ts";
-import { decideTransaction } from "../../src/kv/state/transactions.ts";
-import { MvccStore } from "../../src/kv/store/mvcc-store.ts";
+import { LeaseTable } from "../../src/kv/native/state/leases.ts";
+import { decideTransaction } from "../../src/kv/native/state/transactions.ts";
+import { MvccStore } from "../../src/kv/native/store/mvcc-store.ts";
+import { carryOut } from "../../src/kv/protocol/model/decision.ts";
 import { MemoryRecordStore } from "./memory-record-store.ts";
 
 type Put = Parameters<KvV1Handlers["put"]>[0];

@@ -6,8 +6,8 @@ import {
   KvStatus,
 } from "../../src/kv/gen/kv.ts";
 import type { RaftConfiguration } from "../../src/kv/gen/raft.ts";
-import { foundingCluster } from "../../src/kv/members/cluster.ts";
-import { planChange } from "../../src/kv/members/plan-change.ts";
+import { foundingCluster } from "../../src/kv/native/members/cluster.ts";
+import { planChange } from "../../src/kv/native/members/plan-change.ts";
 
 /** Who takes part in a cluster of fake servers. Nobody catches up with anything: who joins goes on joining. */
 export class FakeMembers {

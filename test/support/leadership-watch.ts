@@ -1,6 +1,6 @@
 import { RAFT_HELLO, RAFT_VERSION } from "../../src/kv/gen/raft.ts";
-import { TICK_MS } from "../../src/kv/node/ticker.ts";
-import type { MemberNode } from "../../src/kv/server/member.ts";
+import { TICK_MS } from "../../src/kv/native/node/ticker.ts";
+import type { MemberNode } from "../../src/kv/native/process/member.ts";
 import { majorityOf } from "../../src/raft/quorum.ts";
 import type { SimulatedCluster } from "./simulated/cluster.ts";
 import type { SimulatedServer } from "./simulated/server.ts";

@@ -1,6 +1,6 @@
 import { KV_VALUE_MAX } from "../../src/kv/gen/kv.ts";
 import { KvClient } from "../../src/kv/index.ts";
-import { KvServer } from "../../src/kv/server/server.ts";
+import { KvServer } from "../../src/kv/native/process/server.ts";
 import { freePorts } from "./free-ports.ts";
 import { scratchDirectory } from "./scratch-directory.ts";
 

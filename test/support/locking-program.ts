@@ -1,7 +1,7 @@
 import { KvError } from "../../src/kv/client/errors.ts";
 import type { KvClient } from "../../src/kv/client/kv-client.ts";
-import type { KvLock } from "../../src/kv/client/locks.ts";
-import type { MvccStore } from "../../src/kv/store/mvcc-store.ts";
+import type { KvLock } from "../../src/kv/client/locks/locks.ts";
+import type { MvccStore } from "../../src/kv/native/store/mvcc-store.ts";
 import type { WriteEvent } from "./histories/event.ts";
 import { shortValue } from "./histories/recorder.ts";
 

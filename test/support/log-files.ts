@@ -6,7 +6,7 @@ import {
   HEADER_BYTES,
   recordAt,
   segmentNumber,
-} from "../../src/kv/log/format.ts";
+} from "../../src/kv/native/log/format.ts";
 import type { RealServer } from "./real-server.ts";
 
 /** A segment of a server's log, as it lies on the disk. */

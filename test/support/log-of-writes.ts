@@ -1,7 +1,7 @@
-import { type KvName, PROCEDURES, type WriteName } from "../../src/kv/procedures.ts";
-import { encodeCommand, stampCommand } from "../../src/kv/state/command.ts";
-import { openStateMachine } from "../../src/kv/state/open-state-machine.ts";
-import type { StateMachine } from "../../src/kv/state/state-machine.ts";
+import { encodeCommand, stampCommand } from "../../src/kv/native/state/command.ts";
+import { openStateMachine } from "../../src/kv/native/state/open-state-machine.ts";
+import type { StateMachine } from "../../src/kv/native/state/state-machine.ts";
+import { type KvName, PROCEDURES, type WriteName } from "../../src/kv/protocol/procedures.ts";
 import { EntryKind } from "../../src/raft/index.ts";
 import { encodeXdr } from "../../src/xdr/index.ts";
 import { applyEntry } from "./entries.ts";

@@ -1,11 +1,11 @@
-import { LEAP_MIN } from "../../src/kv/store/format/leap.ts";
+import { LEAP_MIN } from "../../src/kv/native/store/format/leap.ts";
 import type {
   CheckpointContent,
   CheckpointWrites,
   RecordCopy,
   RecordStore,
   StagedRecord,
-} from "../../src/kv/store/format/record-store.ts";
+} from "../../src/kv/native/store/format/record-store.ts";
 
 interface Durable {
   records: Map<number, Uint8Array>;

@@ -2,8 +2,8 @@ import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { build } from "esbuild";
 import { VERSION } from "../../src/base/version.ts";
-import { FEATURE_LEVEL } from "../../src/kv/feature-level.ts";
 import { KV_DELETE, KV_PUT, type KvDeleteArgs, type KvPutRes } from "../../src/kv/gen/kv.ts";
+import { FEATURE_LEVEL } from "../../src/kv/protocol/feature-level.ts";
 import type { Procedure } from "../../src/oncrpc/procedure.ts";
 import { ROOT } from "./child-programs.ts";
 
@@ -25,15 +25,15 @@ const ADDITIONS: Readonly<Record<string, readonly (readonly [before: string, add
       `export const KV_PLANTED = { name: "KV_PLANTED", prog: 0x20004b56, vers: 1, proc: 99, args: kvDeleteArgsCodec, result: kvPutResCodec };\n`,
     ],
   ],
-  "src/kv/procedures.ts": [
+  "src/kv/protocol/procedures.ts": [
     ["KV_PUT,\n  KV_QUOTA_BYTES", "KV_PLANTED,\n"],
     [
       "null: { call: KV_NULL",
       `planted: { call: KV_PLANTED, route: "log", touches: writesKey, again: "inSession", since: ${FEATURE_LEVEL + 1} },\n`,
     ],
   ],
-  "src/kv/fairness/call-costs.ts": [["put: none,", "planted: none,\n"]],
-  "src/kv/state/writes.ts": [
+  "src/kv/front/fairness/call-costs.ts": [["put: none,", "planted: none,\n"]],
+  "src/kv/native/state/writes.ts": [
     [
       "put: {\n    decide",
       `planted: {
@@ -45,7 +45,7 @@ const ADDITIONS: Readonly<Record<string, readonly (readonly [before: string, add
 };
 
 const REPLACEMENTS: Readonly<Record<string, readonly [find: string, replacement: string]>> = {
-  "src/kv/feature-level.ts": [
+  "src/kv/protocol/feature-level.ts": [
     `const FEATURE_LEVEL = ${FEATURE_LEVEL};`,
     `const FEATURE_LEVEL = ${FEATURE_LEVEL + 1};`,
   ],
@@ -53,7 +53,7 @@ const REPLACEMENTS: Readonly<Record<string, readonly [find: string, replacement:
 };
 
 /**
- * Builds the `kv_server` of a version to come, which has one more write, and with it the next level (`src/kv/feature-level.ts`).
+ * Builds the `kv_server` of a version to come, which has one more write, and with it the next level (`src/kv/protocol/feature-level.ts`).
  * @returns the program, in `directory`
  */
 export async function nextVersion(directory: string): Promise<string> {

@@ -1,4 +1,4 @@
-import type { KvSnapshot } from "../../src/kv/client/kv-snapshot.ts";
+import type { KvSnapshot } from "../../src/kv/client/admin/kv-snapshot.ts";
 import {
   KvCancelledError,
   type KvClient,

@@ -1,7 +1,7 @@
 import { kvPairCodec } from "../../src/kv/gen/kv.ts";
-import type { ListQuery } from "../../src/kv/model/list-query.ts";
-import type { Pair } from "../../src/kv/model/pairs.ts";
-import type { MvccStore } from "../../src/kv/store/mvcc-store.ts";
+import type { MvccStore } from "../../src/kv/native/store/mvcc-store.ts";
+import type { ListQuery } from "../../src/kv/protocol/model/list-query.ts";
+import type { Pair } from "../../src/kv/protocol/model/pairs.ts";
 import { XdrReader, XdrWriter } from "../../src/xdr/index.ts";
 
 /** Its `revision` may be 0, for the current one. */

@@ -1,9 +1,9 @@
 import { KvRefusedError, KvUnavailableError } from "../../src/kv/client/errors.ts";
 import type { KvClient } from "../../src/kv/client/kv-client.ts";
-import type { KvChange } from "../../src/kv/client/watch.ts";
+import type { KvChange } from "../../src/kv/client/watches/watch.ts";
 import { StoreRecordKind } from "../../src/kv/gen/store.ts";
-import { revisionFor } from "../../src/kv/store/change.ts";
-import type { MvccStore } from "../../src/kv/store/mvcc-store.ts";
+import { revisionFor } from "../../src/kv/native/store/change.ts";
+import type { MvccStore } from "../../src/kv/native/store/mvcc-store.ts";
 import { rangeOf } from "./store-calls.ts";
 
 /** What was heard without a gap that would be allowed. */

@@ -1,6 +1,6 @@
-import type { KeyChange, Pair } from "../../src/kv/model/pairs.ts";
-import { isLast, revisionFor } from "../../src/kv/store/change.ts";
-import { MvccStore } from "../../src/kv/store/mvcc-store.ts";
+import { isLast, revisionFor } from "../../src/kv/native/store/change.ts";
+import { MvccStore } from "../../src/kv/native/store/mvcc-store.ts";
+import type { KeyChange, Pair } from "../../src/kv/protocol/model/pairs.ts";
 import type { FinalStore } from "./histories/check-store.ts";
 import { MemoryRecordStore } from "./memory-record-store.ts";
 import { rangeOf } from "./store-calls.ts";

@@ -1,6 +1,6 @@
 import { type KvDeleteOk, type KvPutOk, KvStatus } from "../../src/kv/gen/kv.ts";
-import { refusal } from "../../src/kv/refusal.ts";
-import type { WriteResult } from "../../src/kv/state/writes.ts";
+import type { WriteResult } from "../../src/kv/native/state/writes.ts";
+import { refusal } from "../../src/kv/protocol/refusal.ts";
 
 /** What a put came to that was carried out. */
 export function putDone(revision: number, prevRevision: number, keyVersion: number): WriteResult {

@@ -68,14 +68,18 @@ testThatNeeds(lack, `servers lose their power, and nothing else (SUNDIAL_SEED=${
 const MISTAKES = [
   {
     name: "a log without its fdatasync loses acknowledged writes",
-    mutation: { file: "src/kv/log/segment-writer.ts", find: "await segment.file.sync();", replace: "" },
+    mutation: {
+      file: "src/kv/native/log/segment-writer.ts",
+      find: "await segment.file.sync();",
+      replace: "",
+    },
     kind: BLACKOUT,
     failure: /^ *#\d+ .* → revision \d+/m,
   },
   {
     name: "LMDB without its syncs loses the store",
     mutation: {
-      file: "src/kv/store/lmdb/lmdb-environment.ts",
+      file: "src/kv/native/store/lmdb/lmdb-environment.ts",
       find: "overlappingSync: false,",
       replace: "overlappingSync: false, noSync: true,",
     },

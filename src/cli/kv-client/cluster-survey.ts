@@ -1,3 +1,5 @@
+import { KvUnavailableError } from "../../kv/client/errors.ts";
+import type { KvClient } from "../../kv/client/kv-client.ts";
 import {
   byNewestLog,
   isGateway,
@@ -6,11 +8,9 @@ import {
   mainCluster,
   type ServerReport,
   viewOf,
-} from "../../kv/client/cluster-view.ts";
-import { diagnose } from "../../kv/client/diagnosis.ts";
-import { KvUnavailableError } from "../../kv/client/errors.ts";
-import type { KvClient } from "../../kv/client/kv-client.ts";
-import type { Diagnosis } from "../../kv/client/problems.ts";
+} from "../../kv/front/diagnosis/cluster-view.ts";
+import { diagnose } from "../../kv/front/diagnosis/diagnosis.ts";
+import type { Diagnosis } from "../../kv/front/diagnosis/problems.ts";
 import { parseAddress } from "../../oncrpc/address.ts";
 import type { CommandContext } from "./command-context.ts";
 

@@ -1,4 +1,5 @@
 import type { Command } from "commander";
+import type { OnOutage } from "../../kv/client/calls/outages.ts";
 import {
   type ClientWorld,
   realWorld,
@@ -6,7 +7,6 @@ import {
   type TransportFactory,
 } from "../../kv/client/client-world.ts";
 import { KvClient } from "../../kv/client/kv-client.ts";
-import type { OnOutage } from "../../kv/client/outages.ts";
 import { parseAddress } from "../../oncrpc/address.ts";
 import { tcpTransport } from "../../oncrpc/stream/tcp-stream.ts";
 import { durationText, UNIX_PLACE } from "./arguments/option-values.ts";
@@ -109,7 +109,8 @@ export async function runCommand(
   const { certs, preferNearest } = options;
   const isRelay = UNIX_PLACE.test(options.server[0]!);
   // TLS is loaded only where it is wanted. A relay has the certificate itself.
-  const tls = certs === undefined || isRelay ? undefined : await import("../../kv/certs/transport.ts");
+  const tls =
+    certs === undefined || isRelay ? undefined : await import("../../kv/platform/certs/transport.ts");
   const plain = isRelay ? await relayTransport(options.server[0]!) : tcpTransport;
   let world: ClientWorld | undefined;
   const clients: (KvClient | ServerLink)[] = [];

@@ -1,4 +1,4 @@
-import type { KvWriteOptions } from "../../kv/client/call-options.ts";
+import type { KvWriteOptions } from "../../kv/client/arguments/call-options.ts";
 import { KvConflictError } from "../../kv/client/errors.ts";
 import { CommandFailure, ExitCode } from "../exit-codes.ts";
 import { quoteData } from "./data-text.ts";

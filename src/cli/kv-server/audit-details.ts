@@ -1,5 +1,4 @@
 import { isUtf8 } from "node:buffer";
-import { withoutCondition } from "../../kv/access-condition.ts";
 import {
   KV_HISTORY_BYTES,
   KV_HISTORY_CHANGES,
@@ -11,11 +10,12 @@ import {
   type KvTxnArgs,
   type KvTxnOk,
 } from "../../kv/gen/kv.ts";
-import { toLatin1 } from "../../kv/model/latin1.ts";
-import { type ArgsOf, type KvName, PROCEDURES, type ResOf } from "../../kv/procedures.ts";
-import { rightText } from "../../kv/right-text.ts";
-import { spanText } from "../../kv/span-text.ts";
-import { ADDING, numberedKey } from "../../kv/transaction.ts";
+import { withoutCondition } from "../../kv/protocol/access-condition.ts";
+import { toLatin1 } from "../../kv/protocol/model/latin1.ts";
+import { type ArgsOf, type KvName, PROCEDURES, type ResOf } from "../../kv/protocol/procedures.ts";
+import { rightText } from "../../kv/protocol/right-text.ts";
+import { spanText } from "../../kv/protocol/span-text.ts";
+import { ADDING, numberedKey } from "../../kv/protocol/transaction.ts";
 
 /* What a line of the audit says of each procedure, beside who called and how it ended. */
 

@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { holderOf } from "../../kv/certs/certificate.ts";
 import type { ClientPort } from "../../kv/front/client-port.ts";
 import type { CallEnd, Guard } from "../../kv/front/guard.ts";
+import type { HttpDenial } from "../../kv/front/http/server.ts";
 import { KV_LEASE_REVOKE, KvEventKind, type KvHeader, KvStatus } from "../../kv/gen/kv.ts";
-import type { HttpDenial } from "../../kv/http/server.ts";
-import type { ExpiredLeases } from "../../kv/node/lease-keeper.ts";
-import { isWrite, type KvName, PROCEDURES, type Touched } from "../../kv/procedures.ts";
-import { spanText } from "../../kv/span-text.ts";
+import type { ExpiredLeases } from "../../kv/native/node/background/lease-keeper.ts";
+import { holderOf } from "../../kv/platform/certs/certificate.ts";
+import { isWrite, type KvName, PROCEDURES, type Touched } from "../../kv/protocol/procedures.ts";
+import { spanText } from "../../kv/protocol/span-text.ts";
 import { CallRefusal } from "../../oncrpc/dispatch/call-refusal.ts";
 import type { CallContext } from "../../oncrpc/procedure.ts";
 import { decodeXdr } from "../../xdr/codec.ts";

@@ -1,9 +1,9 @@
 import { logFor } from "../../base/debug-log.ts";
 import type { Guard } from "../../kv/front/guard.ts";
+import type { SlowCall } from "../../kv/front/monitor/slow-calls.ts";
 import { KvStatus } from "../../kv/gen/kv.ts";
-import type { SlowCall } from "../../kv/monitor/slow-calls.ts";
-import type { KvName, Touched } from "../../kv/procedures.ts";
-import { spanText } from "../../kv/span-text.ts";
+import type { KvName, Touched } from "../../kv/protocol/procedures.ts";
+import { spanText } from "../../kv/protocol/span-text.ts";
 
 /** Of a call with many keys. */
 const SPANS_SHOWN = 3;

@@ -2,12 +2,12 @@ import { inspect } from "node:util";
 import type { Shortage } from "../../base/shortage.ts";
 import type { EtcdEvent } from "../../kv/etcd/health.ts";
 import type { CertificateEvent } from "../../kv/front/events.ts";
+import type { ThrottleReason } from "../../kv/front/monitor/meters.ts";
 import { KvSeverity } from "../../kv/gen/kv.ts";
 import { type RaftSeat, RaftStanding } from "../../kv/gen/raft.ts";
-import type { Awaited } from "../../kv/members/formation.ts";
-import type { ThrottleReason } from "../../kv/monitor/meters.ts";
-import type { ServerEvent } from "../../kv/server/events.ts";
-import type { FileSystemKind } from "../../kv/server/file-system.ts";
+import type { Awaited } from "../../kv/native/members/formation.ts";
+import type { ServerEvent } from "../../kv/native/process/events.ts";
+import type { FileSystemKind } from "../../kv/native/process/file-system.ts";
 
 /** One line for the operator. */
 export function describeEvent(

@@ -1,4 +1,4 @@
-import type { KvServerError, KvServerErrorCode } from "../../kv/errors.ts";
+import type { KvServerError, KvServerErrorCode } from "../../kv/platform/server-error.ts";
 import { sayLine } from "../operator-output.ts";
 
 /** Exit codes of `kv_server`; `docs/kv_server.md` lists them for operators. */

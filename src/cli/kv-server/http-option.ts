@@ -1,14 +1,14 @@
 import { hostname } from "node:os";
 import { isLoopbackHost } from "../../base/loopback-host.ts";
-import { CertificateDirectory } from "../../kv/certs/directory.ts";
-import { KvServerError } from "../../kv/errors.ts";
 import type { ClientPort, PortOptions } from "../../kv/front/client-port.ts";
+import type { HttpApi } from "../../kv/front/http/api.ts";
+import type { HttpDenial } from "../../kv/front/http/server.ts";
+import type { Site } from "../../kv/front/http/site.ts";
 import { openFilesLimit } from "../../kv/front/open-files.ts";
 import { realClock } from "../../kv/front/real-ports.ts";
-import type { HttpApi } from "../../kv/http/api.ts";
-import type { HttpDenial } from "../../kv/http/server.ts";
-import type { Site } from "../../kv/http/site.ts";
-import type { ServerEvent } from "../../kv/server/events.ts";
+import type { ServerEvent } from "../../kv/native/process/events.ts";
+import { CertificateDirectory } from "../../kv/platform/certs/directory.ts";
+import { KvServerError } from "../../kv/platform/server-error.ts";
 import { formatAddress, type HostPort, parseAddress, RpcAddressError } from "../../oncrpc/index.ts";
 import type { ServerFlags } from "./server-options.ts";
 
@@ -92,7 +92,7 @@ export async function openSite(
   onDenied: (denial: HttpDenial) => void,
   rpcPort: () => ClientPort | undefined,
 ): Promise<Site> {
-  const { Site } = await import("../../kv/http/site.ts");
+  const { Site } = await import("../../kv/front/http/site.ts");
   const directory = certs && new CertificateDirectory(certs.directory, "server");
   const certificates = directory && { read: () => rpcPort()?.certificates?.current() ?? directory.read() };
   const own = isLoopbackHost(address.host) ? [] : [address.host, parseAddress(advertise).host, hostname()];
@@ -110,7 +110,7 @@ const FILES_SHARE = 1 / 3;
 
 /** @param wanted  the value of `--max-connections` */
 export async function newApi(wanted: number, onEvent: (event: ServerEvent) => void): Promise<HttpApi> {
-  const { HttpApi } = await import("../../kv/http/api.ts");
+  const { HttpApi } = await import("../../kv/front/http/api.ts");
   const openFiles = openFilesLimit();
   const connections = Math.max(CONNECTIONS_MIN, Math.min(wanted, Math.floor(openFiles * FILES_SHARE)));
   if (connections < wanted) onEvent({ kind: "fewerConnections", connections, openFiles, isHttp: true });

@@ -1,6 +1,6 @@
-import { KvServerError } from "../../kv/errors.ts";
-import { memberAddress } from "../../kv/members/address.ts";
-import type { PeerList } from "../../kv/members/cluster-search.ts";
+import { memberAddress } from "../../kv/native/members/address.ts";
+import type { PeerList } from "../../kv/native/members/cluster-search.ts";
+import { KvServerError } from "../../kv/platform/server-error.ts";
 import { RpcAddressError } from "../../oncrpc/index.ts";
 
 type Flag = "--peers" | "--join";

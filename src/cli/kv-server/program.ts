@@ -1,9 +1,9 @@
 import { Command, CommanderError, Option } from "commander";
 import { SOFTWARE } from "../../base/version.ts";
-import { KvServerError } from "../../kv/errors.ts";
 import { KV_VALUE_MAX } from "../../kv/gen/kv.ts";
-import { toServerError } from "../../kv/server/to-server-error.ts";
-import { ARENA_LIMIT_BYTES } from "../../kv/store/index/ref.ts";
+import { toServerError } from "../../kv/native/process/to-server-error.ts";
+import { ARENA_LIMIT_BYTES } from "../../kv/native/store/index/ref.ts";
+import { KvServerError } from "../../kv/platform/server-error.ts";
 import { integerParser, parseCommandLine } from "../command-line.ts";
 import { endWithHelpReader } from "../help-output.ts";
 import { usageText, withSuggestion } from "../usage-text.ts";

@@ -1,6 +1,6 @@
+import type { Journal } from "../../kv/front/monitor/journal.ts";
 import { KvSeverity } from "../../kv/gen/kv.ts";
-import type { Journal } from "../../kv/monitor/journal.ts";
-import type { Clock } from "../../kv/ports.ts";
+import type { Clock } from "../../kv/platform/ports.ts";
 
 /** `text`: as it is said; `timed`: with time and level; `json`: an object a line. */
 export const LOG_FORMATS = ["text", "timed", "json"] as const;

@@ -1,6 +1,6 @@
 import { isIPv6 } from "node:net";
-import { KvServerError } from "../../kv/errors.ts";
 import { KV_PROGRAM, KV_V1 } from "../../kv/gen/kv.ts";
+import { KvServerError } from "../../kv/platform/server-error.ts";
 import {
   type HostPort,
   RpcBindingError,

@@ -1,29 +1,29 @@
 import type { Procedure } from "../../oncrpc/procedure.ts";
 import { tcpTransport } from "../../oncrpc/stream/tcp-stream.ts";
 import { KV_TXN, type KvBranch, type KvTxnOk } from "../gen/kv.ts";
-import { type KvCall, nameOf, PROCEDURES } from "../procedures.ts";
-import type { KvCallOptions } from "./call-options.ts";
-import { bypassesQueue, CallQueue } from "./call-queue.ts";
-import { checkClientOptions, type KvClientOptions } from "./client-options.ts";
-import { type ClientWorld, realWorld } from "./client-world.ts";
-import { Connections } from "./connections.ts";
-import { Delivery, type StatusResult } from "./delivery.ts";
-import type { DeliveryLimits } from "./delivery-limits.ts";
-import { endpointsOf } from "./endpoint.ts";
-import type { KeepAlive } from "./keep-alive.ts";
-import { Lifecycle } from "./lifecycle.ts";
-import { Outages } from "./outages.ts";
-import { checkedTimeout, signalOf } from "./read-arguments.ts";
-import { ServerList } from "./server-list.ts";
-import { SessionPool } from "./session-pool.ts";
+import { type KvCall, nameOf, PROCEDURES } from "../protocol/procedures.ts";
+import type { KvCallOptions } from "./arguments/call-options.ts";
+import { checkedTimeout, signalOf } from "./arguments/read-arguments.ts";
+import { bypassesQueue, CallQueue } from "./calls/call-queue.ts";
+import { Connections } from "./calls/connections.ts";
+import { Delivery, type StatusResult } from "./calls/delivery.ts";
+import type { DeliveryLimits } from "./calls/delivery-limits.ts";
+import { endpointsOf } from "./calls/endpoint.ts";
+import { Lifecycle } from "./calls/lifecycle.ts";
+import { Outages } from "./calls/outages.ts";
+import { ServerList } from "./calls/server-list.ts";
+import { SessionPool } from "./calls/session-pool.ts";
 import {
   NO_SESSION,
   type REFUSED,
   type SessionArgs,
   transactionOutcome,
   writeInSession,
-} from "./session-writes.ts";
-import { onlyReads } from "./transaction.ts";
+} from "./calls/session-writes.ts";
+import { checkClientOptions, type KvClientOptions } from "./client-options.ts";
+import { type ClientWorld, realWorld } from "./client-world.ts";
+import { onlyReads } from "./keys/transaction.ts";
+import type { KeepAlive } from "./locks/keep-alive.ts";
 
 const DEFAULT_TIMEOUT_MS = 10_000;
 const DEFAULT_TRY_TIMEOUT_MS = 3_500;

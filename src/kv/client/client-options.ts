@@ -1,8 +1,8 @@
 import { warnOfIgnoredOptions } from "../../oncrpc/ignored-options.ts";
+import { kindOf } from "./arguments/key-value-bytes.ts";
+import { CLIENT_OPTIONS } from "./arguments/known-options.ts";
+import type { OnOutage } from "./calls/outages.ts";
 import type { ClientWorld, TransportFactory } from "./client-world.ts";
-import { kindOf } from "./key-value-bytes.ts";
-import { CLIENT_OPTIONS } from "./known-options.ts";
-import type { OnOutage } from "./outages.ts";
 
 export interface KvClientOptions {
   /**

@@ -5,9 +5,9 @@ import { avoidAddress } from "../../oncrpc/stream/address-race.ts";
 import type { ClientTransport } from "../../oncrpc/stream/byte-stream.ts";
 import { addressesOf, hasSeveralServers, pendingLookup } from "../../oncrpc/stream/look-up.ts";
 import { tcpTransport } from "../../oncrpc/stream/tcp-stream.ts";
-import { processClock, RpcLinks } from "../liveness/rpc-links.ts";
-import type { LivenessClock } from "../liveness/watched-link.ts";
-import type { Clock, Link } from "../ports.ts";
+import { processClock, RpcLinks } from "../platform/liveness/rpc-links.ts";
+import type { LivenessClock } from "../platform/liveness/watched-link.ts";
+import type { Clock, Link } from "../platform/ports.ts";
 
 /** Creates the transport for one server. The default transport is TCP. */
 export type TransportFactory = (server: HostPort) => ClientTransport;

@@ -1,8 +1,11 @@
 import { KV_GET, KV_TXN, type KvLockOk, KvStatus } from "../gen/kv.ts";
-import type { KvReadOptions } from "./call-options.ts";
-import { type Held, isFresh, now } from "./keep-alive.ts";
-import { keyBytes } from "./key-value-bytes.ts";
+import type { KvReadOptions } from "./arguments/call-options.ts";
+import { keyBytes } from "./arguments/key-value-bytes.ts";
+import { consistencyOf, revisionOf } from "./arguments/read-arguments.ts";
+import type { SessionPool } from "./calls/session-pool.ts";
+import { type KvPair, ownPair } from "./keys/results.ts";
 import { KvClient } from "./kv-client.ts";
+import { type Held, isFresh, now } from "./locks/keep-alive.ts";
 import {
   joinQueue,
   type LockRequest,
@@ -10,10 +13,7 @@ import {
   leaveQueue,
   renewPlace,
   waitForTurn,
-} from "./lock-queue.ts";
-import { consistencyOf, revisionOf } from "./read-arguments.ts";
-import { type KvPair, ownPair } from "./results.ts";
-import type { SessionPool } from "./session-pool.ts";
+} from "./locks/lock-queue.ts";
 
 /** An entry in a lock's queue. Its `validMs` counts from `since`. */
 export type QueueEntry = Pick<KvLockOk, "place" | "ticket" | "held"> & Held;

@@ -1,3 +1,4 @@
+import type { ServerReport } from "../front/diagnosis/cluster-view.ts";
 import {
   KV_CHANGE_SETTINGS,
   KV_COMPACT,
@@ -19,9 +20,14 @@ import {
   KvStatus,
   type KvTxnOk,
 } from "../gen/kv.ts";
-import type { KvCall } from "../procedures.ts";
-import { copyKey } from "./argument-copies.ts";
-import { ArgumentError } from "./argument-error.ts";
+import type { KvCall } from "../protocol/procedures.ts";
+import { KvAccess } from "./admin/kv-access.ts";
+import { KvCluster } from "./admin/kv-cluster.ts";
+import type { KvSnapshot } from "./admin/kv-snapshot.ts";
+import { reportOf, reportWithStorage } from "./admin/server-report.ts";
+import { type KvSettingChanges, type KvSettings, readSettings, settingsArgs } from "./admin/settings.ts";
+import { copyKey } from "./arguments/argument-copies.ts";
+import { ArgumentError } from "./arguments/argument-error.ts";
 import type {
   KvAddOptions,
   KvCallOptions,
@@ -32,24 +38,8 @@ import type {
   KvReadOptions,
   KvReplicasOptions,
   KvWriteOptions,
-} from "./call-options.ts";
-import { ClientCore } from "./client-core.ts";
-import type { KvClientOptions } from "./client-options.ts";
-import type { ServerReport } from "./cluster-view.ts";
-import type { Delivery } from "./delivery.ts";
-import {
-  type KvEntriesOptions,
-  type KvEntry,
-  type KvEntryList,
-  type KvEntryOptions,
-  type KvHistoryOptions,
-  type KvHistoryPage,
-  listEntries,
-  listHistory,
-  readEntry,
-} from "./entries.ts";
-import { type HolderParts, holdersOf, type KvHolder } from "./holders.ts";
-import { type KvBytes, keyBytes, valueBytes } from "./key-value-bytes.ts";
+} from "./arguments/call-options.ts";
+import { type KvBytes, keyBytes, valueBytes } from "./arguments/key-value-bytes.ts";
 import {
   ADD_OPTIONS,
   CALL_OPTIONS,
@@ -64,16 +54,7 @@ import {
   REPLICAS_OPTIONS,
   TRANSACTION_OPTIONS,
   WATCH_OPTIONS,
-} from "./known-options.ts";
-import { KvAccess } from "./kv-access.ts";
-import { KvCluster } from "./kv-cluster.ts";
-import type { KvSnapshot } from "./kv-snapshot.ts";
-import { addExpiring, putWithOptions } from "./leased-put.ts";
-import { KvLeases } from "./leases.ts";
-import { countKeys, listKeys, pagesBackwards, pagesForwards, pairsOf } from "./lists.ts";
-import { LockWaiter } from "./lock-waiter.ts";
-import type { KvLock, KvLockOptions } from "./locks.ts";
-import { PairRecipient } from "./pair-recipient.ts";
+} from "./arguments/known-options.ts";
 import {
   boundsOf,
   checkedInteger,
@@ -84,13 +65,32 @@ import {
   millisecondsOf,
   revisionOf,
   signalOf,
-} from "./read-arguments.ts";
-import { type KvKeyList, type KvPair, type KvRange, type KvServerReport, ownPair } from "./results.ts";
-import { reportOf, reportWithStorage } from "./server-report.ts";
-import type { SessionPool } from "./session-pool.ts";
-import { conditionOf, deleteOutcome, emptyOutcome, NO_SESSION, putOutcome } from "./session-writes.ts";
-import { type KvSettingChanges, type KvSettings, readSettings, settingsArgs } from "./settings.ts";
-import { deleteKeys, type KvKeysDeleted, type KvSpanOptions, KvTransaction } from "./transaction.ts";
+} from "./arguments/read-arguments.ts";
+import type { Delivery } from "./calls/delivery.ts";
+import type { SessionPool } from "./calls/session-pool.ts";
+import { conditionOf, deleteOutcome, emptyOutcome, NO_SESSION, putOutcome } from "./calls/session-writes.ts";
+import { ClientCore } from "./client-core.ts";
+import type { KvClientOptions } from "./client-options.ts";
+import {
+  type KvEntriesOptions,
+  type KvEntry,
+  type KvEntryList,
+  type KvEntryOptions,
+  type KvHistoryOptions,
+  type KvHistoryPage,
+  listEntries,
+  listHistory,
+  readEntry,
+} from "./keys/entries.ts";
+import { countKeys, listKeys, pagesBackwards, pagesForwards, pairsOf } from "./keys/lists.ts";
+import { PairRecipient } from "./keys/pair-recipient.ts";
+import { type KvKeyList, type KvPair, type KvRange, type KvServerReport, ownPair } from "./keys/results.ts";
+import { deleteKeys, type KvKeysDeleted, type KvSpanOptions, KvTransaction } from "./keys/transaction.ts";
+import { type HolderParts, holdersOf, type KvHolder } from "./locks/holders.ts";
+import { addExpiring, putWithOptions } from "./locks/leased-put.ts";
+import { KvLeases } from "./locks/leases.ts";
+import { LockWaiter } from "./locks/lock-waiter.ts";
+import type { KvLock, KvLockOptions } from "./locks/locks.ts";
 import {
   type KvBatch,
   type KvChange,
@@ -98,8 +98,8 @@ import {
   Watch,
   watchBatches,
   watchChanges,
-} from "./watch.ts";
-import type { WatchLines } from "./watch-lines.ts";
+} from "./watches/watch.ts";
+import type { WatchLines } from "./watches/watch-lines.ts";
 
 export type { KvClientOptions };
 
@@ -436,7 +436,7 @@ export class KvClient {
    */
   async snapshot(options: Omit<KvReadOptions, "revision"> = NO_OPTIONS): Promise<KvSnapshot> {
     return this.core.lifecycle.run(async () => {
-      const { KvSnapshot } = await import("./kv-snapshot.ts");
+      const { KvSnapshot } = await import("./admin/kv-snapshot.ts");
       return KvSnapshot.open(() => this.delivery(KV_SNAPSHOT_OPEN, options), consistencyOf(options));
     });
   }

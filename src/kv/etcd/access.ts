@@ -1,5 +1,5 @@
 import { type KvRight, KvStatus } from "../gen/kv.ts";
-import { Access, RIGHTS_CHANGED } from "../model/access.ts";
+import { Access, RIGHTS_CHANGED } from "../protocol/model/access.ts";
 import { type EtcdAnswers, okWith } from "./answer.ts";
 import { isAt } from "./compares.ts";
 import { Refused } from "./errors.ts";

@@ -1,7 +1,7 @@
 import type { Header__Output } from "../gen/etcd.ts";
 import { type KvHeader, KvStatus } from "../gen/kv.ts";
-import type { KvContext } from "../handlers.ts";
-import type { ArgsOf, KvName, ResOf } from "../procedures.ts";
+import type { KvContext } from "../protocol/handlers.ts";
+import type { ArgsOf, KvName, ResOf } from "../protocol/procedures.ts";
 import type { EtcdClient } from "./client.ts";
 import type { EtcdCall } from "./etcd-call.ts";
 

@@ -1,7 +1,7 @@
-import type { KeySpan } from "../arguments.ts";
 import { KV_ITEM_MAX, KV_OPS_MAX, type KvBranch, KvOpKind, type KvTxnResult } from "../gen/kv.ts";
-import { keyAfter } from "../key-prefix.ts";
-import type { Clock } from "../ports.ts";
+import type { Clock } from "../platform/ports.ts";
+import type { KeySpan } from "../protocol/arguments.ts";
+import { keyAfter } from "../protocol/key-prefix.ts";
 import { okWith } from "./answer.ts";
 import { noneCreatedSince } from "./compares.ts";
 import { rangesOf, spanName } from "./keys.ts";

@@ -1,6 +1,6 @@
-import type { KeySpan } from "../arguments.ts";
-import { bytesOf } from "../model/pairs.ts";
-import { SpanIndex } from "../model/span-index.ts";
+import type { KeySpan } from "../protocol/arguments.ts";
+import { bytesOf } from "../protocol/model/pairs.ts";
+import { SpanIndex } from "../protocol/model/span-index.ts";
 import { EtcdError } from "./errors.ts";
 import { type EtcdRevision, revisionsFrom, type WatchParts } from "./revisions.ts";
 

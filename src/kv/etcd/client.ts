@@ -1,5 +1,5 @@
 import type { Done__Output, Header__Output } from "../gen/etcd.ts";
-import type { Clock } from "../ports.ts";
+import type { Clock } from "../platform/ports.ts";
 import { ClusterPin } from "./cluster-pin.ts";
 import type { Envelope, EtcdConnection, EtcdTls } from "./connection.ts";
 import { type EndpointOptions, EtcdEndpoint, type EtcdUser } from "./endpoint.ts";

@@ -1,6 +1,6 @@
 import { type KvReplicasOk, KvStanding, KvStatus } from "../gen/kv.ts";
-import { PROCEDURES } from "../procedures.ts";
-import { refusal } from "../refusal.ts";
+import { PROCEDURES } from "../protocol/procedures.ts";
+import { refusal } from "../protocol/refusal.ts";
 import { confirmRights } from "./access.ts";
 import { type EtcdAnswers, okWith } from "./answer.ts";
 import { Refused, unless } from "./errors.ts";

@@ -1,5 +1,5 @@
 import { KvStatus } from "../gen/kv.ts";
-import type { Clock } from "../ports.ts";
+import type { Clock } from "../platform/ports.ts";
 import { belongsTo, type ClusterIdentity, firstCluster, replacementOf } from "./cluster-choice.ts";
 import type { EtcdConnection } from "./connection.ts";
 import type { EtcdEndpoint, MemberReport } from "./endpoint.ts";

@@ -1,5 +1,5 @@
-import type { KeySpan } from "../arguments.ts";
 import type { Compare } from "../gen/etcd.ts";
+import type { KeySpan } from "../protocol/arguments.ts";
 import { rangesOf } from "./keys.ts";
 
 /* Checks that etcd makes in the transaction that writes: what the gateway has read before must still be so. */

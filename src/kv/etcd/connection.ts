@@ -2,7 +2,7 @@ import { checkServerIdentity } from "node:tls";
 import type { Client, ClientDuplexStream, Metadata, ServiceError } from "@grpc/grpc-js";
 import type { Done__Output } from "../gen/etcd.ts";
 import { KvStatus } from "../gen/kv.ts";
-import type { Clock } from "../ports.ts";
+import type { Clock } from "../platform/ports.ts";
 import { EtcdError, etcdErrorOf, isFromLearner, strayText } from "./errors.ts";
 import { grpc, type Method } from "./protocol.ts";
 import { ROTATING_SCHEME, ROTATION_OPTION } from "./rotating-resolver.ts";

@@ -1,6 +1,6 @@
 import type { Compare, RequestOp } from "../gen/etcd.ts";
 import type { KvPair } from "../gen/kv.ts";
-import { toLatin1 } from "../model/latin1.ts";
+import { toLatin1 } from "../protocol/model/latin1.ts";
 import { isAt } from "./compares.ts";
 import { NO_KEY } from "./keys.ts";
 import { pairsIn } from "./pair.ts";

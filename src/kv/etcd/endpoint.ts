@@ -1,5 +1,5 @@
 import type { Header__Output, Member__Output, RangeRequest, StatusResponse__Output } from "../gen/etcd.ts";
-import type { Clock } from "../ports.ts";
+import type { Clock } from "../platform/ports.ts";
 import type { ReportedCluster } from "./cluster-choice.ts";
 import { type Envelope, EtcdConnection, type EtcdTls } from "./connection.ts";
 import { hasCode, isFromLearner, unless } from "./errors.ts";

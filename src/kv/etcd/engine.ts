@@ -1,12 +1,12 @@
-import type { KvLimits } from "../arguments.ts";
 import { type Reports, reportAnswers } from "../front/reports.ts";
 import type { KnownRights } from "../front/rights-guard.ts";
 import { type KvHeader, KvStatus } from "../gen/kv.ts";
-import { handlersFrom, type KvContext, type KvHandlers } from "../handlers.ts";
-import type { Access } from "../model/access.ts";
-import type { Clock, Random } from "../ports.ts";
-import { type ArgsOf, PROCEDURES } from "../procedures.ts";
-import { refusal } from "../refusal.ts";
+import type { Clock, Random } from "../platform/ports.ts";
+import type { KvLimits } from "../protocol/arguments.ts";
+import { handlersFrom, type KvContext, type KvHandlers } from "../protocol/handlers.ts";
+import type { Access } from "../protocol/model/access.ts";
+import { type ArgsOf, PROCEDURES } from "../protocol/procedures.ts";
+import { refusal } from "../protocol/refusal.ts";
 import { etcdAccessAnswers } from "./access.ts";
 import { type EtcdAnswers, gatewayHeader, type RefusableName } from "./answer.ts";
 import { EtcdClient, type EtcdOptions } from "./client.ts";

@@ -14,8 +14,8 @@ import {
   PAST_LEASE,
   pairEntry,
   weightOf,
-} from "../model/entries.ts";
-import { levelOf } from "../model/list-query.ts";
+} from "../protocol/model/entries.ts";
+import { levelOf } from "../protocol/model/list-query.ts";
 import type { EtcdClient } from "./client.ts";
 import type { EtcdCall } from "./etcd-call.ts";
 import { NO_KEY } from "./keys.ts";

@@ -1,5 +1,5 @@
 import { KvStatus } from "../gen/kv.ts";
-import { HISTORY_COMPACTED, statusText } from "../refusal.ts";
+import { HISTORY_COMPACTED, statusText } from "../protocol/refusal.ts";
 
 export type EtcdErrorCode =
   /** This member cannot serve now; another one may, or this one later. */

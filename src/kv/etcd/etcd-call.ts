@@ -1,4 +1,4 @@
-import type { Clock } from "../ports.ts";
+import type { Clock } from "../platform/ports.ts";
 
 /** One call of a client, over all the requests to etcd that it takes. */
 export class EtcdCall {

@@ -1,10 +1,10 @@
-import type { KeySpan } from "../arguments.ts";
 import { KV_VALUE_MAX, type KvPair } from "../gen/kv.ts";
-import { keyAfter } from "../key-prefix.ts";
-import type { CheckedStore } from "../model/checks.ts";
-import type { DraftBase, FirstKeys } from "../model/draft.ts";
-import { toLatin1 } from "../model/latin1.ts";
-import type { LocatedKey } from "../model/pairs.ts";
+import type { KeySpan } from "../protocol/arguments.ts";
+import { keyAfter } from "../protocol/key-prefix.ts";
+import type { CheckedStore } from "../protocol/model/checks.ts";
+import type { DraftBase, FirstKeys } from "../protocol/model/draft.ts";
+import { toLatin1 } from "../protocol/model/latin1.ts";
+import type { LocatedKey } from "../protocol/model/pairs.ts";
 import { unless } from "./errors.ts";
 import { rangesOf, spanName } from "./keys.ts";
 import { leaseIdOf } from "./leases.ts";

@@ -1,6 +1,6 @@
 import { SOFTWARE } from "../../base/version.ts";
-import { KvServerError } from "../errors.ts";
 import { KV_MEMBERS_MAX, KvConsistency, KvRole, type KvServerStatus } from "../gen/kv.ts";
+import { KvServerError } from "../platform/server-error.ts";
 import type { ClusterParts } from "./cluster-answers.ts";
 import { EtcdError, strayText } from "./errors.ts";
 import { NO_KEY } from "./keys.ts";

@@ -1,5 +1,5 @@
 import { KV_EVENTS_MAX, type KvEvent, KvEventKind, type KvHistoryArgs, type KvHistoryOk } from "../gen/kv.ts";
-import { bytesOf } from "../model/pairs.ts";
+import { bytesOf } from "../protocol/model/pairs.ts";
 import { EtcdError, unless } from "./errors.ts";
 import type { EtcdCall } from "./etcd-call.ts";
 import { READS_AT_ONCE } from "./gathered-reads.ts";

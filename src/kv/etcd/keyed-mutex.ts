@@ -1,4 +1,4 @@
-import { toLatin1 } from "../model/latin1.ts";
+import { toLatin1 } from "../protocol/model/latin1.ts";
 
 /**
  * Lets writes that depend on the same keys go one after the other. Side by side all but one would fail their

@@ -1,9 +1,9 @@
 import { crc32 } from "node:zlib";
-import type { KeySpan } from "../arguments.ts";
 import { KV_KEY_MAX, KvStatus } from "../gen/kv.ts";
-import { endOfPrefix } from "../key-prefix.ts";
-import { toLatin1 } from "../model/latin1.ts";
-import type { Random } from "../ports.ts";
+import type { Random } from "../platform/ports.ts";
+import type { KeySpan } from "../protocol/arguments.ts";
+import { endOfPrefix } from "../protocol/key-prefix.ts";
+import { toLatin1 } from "../protocol/model/latin1.ts";
 import { Refused } from "./errors.ts";
 
 /*

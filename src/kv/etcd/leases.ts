@@ -1,6 +1,6 @@
 import { type KvLeaseState, KvStatus } from "../gen/kv.ts";
-import { cappedTime } from "../lease.ts";
-import { refusal } from "../refusal.ts";
+import { cappedTime } from "../protocol/lease.ts";
+import { refusal } from "../protocol/refusal.ts";
 import { confirmRights } from "./access.ts";
 import { type EtcdAnswers, okWith } from "./answer.ts";
 import type { EtcdClient } from "./client.ts";

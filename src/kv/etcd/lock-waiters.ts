@@ -1,6 +1,6 @@
 import type { KvLockOk } from "../gen/kv.ts";
-import { lockOf, queueOf } from "../lease.ts";
-import { toLatin1 } from "../model/latin1.ts";
+import { lockOf, queueOf } from "../protocol/lease.ts";
+import { toLatin1 } from "../protocol/model/latin1.ts";
 import { requireRights } from "./access.ts";
 import { orTimeout, sleep } from "./etcd-call.ts";
 import { keepAlive } from "./leases.ts";

@@ -8,10 +8,10 @@ import {
   KvStatus,
   kvLockResultCodec,
 } from "../gen/kv.ts";
-import { lockOf, looksLikePlace, placeOf, queueOf, startOfPlaces } from "../lease.ts";
-import { toLatin1 } from "../model/latin1.ts";
-import { PLACE_LOST, patienceOf, refusalOfPlace } from "../model/locks.ts";
-import { refusal } from "../refusal.ts";
+import { lockOf, looksLikePlace, placeOf, queueOf, startOfPlaces } from "../protocol/lease.ts";
+import { toLatin1 } from "../protocol/model/latin1.ts";
+import { PLACE_LOST, patienceOf, refusalOfPlace } from "../protocol/model/locks.ts";
+import { refusal } from "../protocol/refusal.ts";
 import { requireRights } from "./access.ts";
 import { type EtcdAnswers, okWith } from "./answer.ts";
 import { Counters } from "./counters.ts";

@@ -1,5 +1,5 @@
 import { KV_SESSION_MIN_MS } from "../gen/kv.ts";
-import type { Random } from "../ports.ts";
+import type { Random } from "../platform/ports.ts";
 import type { EtcdClient } from "./client.ts";
 import { unless } from "./errors.ts";
 import type { EtcdCall } from "./etcd-call.ts";

@@ -12,8 +12,8 @@ import {
   kvDeleteResultCodec,
   kvPutResultCodec,
 } from "../gen/kv.ts";
-import { looksLikePlace } from "../lease.ts";
-import { refusal } from "../refusal.ts";
+import { looksLikePlace } from "../protocol/lease.ts";
+import { refusal } from "../protocol/refusal.ts";
 import { type EtcdAnswers, okWith } from "./answer.ts";
 import { isAt, isPresent } from "./compares.ts";
 import { unless } from "./errors.ts";

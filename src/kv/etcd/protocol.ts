@@ -1,16 +1,16 @@
 import { createRequire } from "node:module";
-import { fileURLToPath } from "node:url";
 import type * as Grpc from "@grpc/grpc-js";
 import type * as Loader from "@grpc/proto-loader";
 import type * as pb from "../gen/etcd.ts";
+import { packageFile } from "../platform/package-files.ts";
 
 // In the one file of kv_server an import would come first, and servers without etcd would load gRPC too.
 const load = createRequire(import.meta.url);
 export const grpc: typeof Grpc = load("@grpc/grpc-js");
 const loader: typeof Loader = load("@grpc/proto-loader");
 
-/** `idl/` lies beside `src/` and `dist/`. Ids have 64 bits, so such numbers come as text. */
-const SERVICES = loader.loadSync(fileURLToPath(new URL("../../../idl/etcd.proto", import.meta.url)), {
+/** Ids have 64 bits, so such numbers are decoded as text. */
+const SERVICES = loader.loadSync(packageFile("idl/etcd.proto"), {
   longs: String,
   enums: String,
   defaults: true,

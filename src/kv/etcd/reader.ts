@@ -1,9 +1,9 @@
-import type { KeySpan } from "../arguments.ts";
 import type { RangeRequest, ResponseOp__Output } from "../gen/etcd.ts";
 import { KV_VALUE_MAX, KvConsistency, KvStatus } from "../gen/kv.ts";
-import { keyAfter } from "../key-prefix.ts";
-import { bytesOf } from "../model/pairs.ts";
-import type { Clock } from "../ports.ts";
+import type { Clock } from "../platform/ports.ts";
+import type { KeySpan } from "../protocol/arguments.ts";
+import { keyAfter } from "../protocol/key-prefix.ts";
+import { bytesOf } from "../protocol/model/pairs.ts";
 import type { EtcdClient } from "./client.ts";
 import { hasCode, Refused, unless } from "./errors.ts";
 import { type EtcdCall, orTimeout } from "./etcd-call.ts";

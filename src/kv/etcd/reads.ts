@@ -1,4 +1,3 @@
-import type { KeySpan, KvLimits } from "../arguments.ts";
 import {
   KV_RANGE_MAX,
   type KvEntriesArgs,
@@ -10,11 +9,12 @@ import {
   type KvRangeArgs,
   KvStatus,
 } from "../gen/kv.ts";
-import { endOfPrefix, keyAfter } from "../key-prefix.ts";
-import { listOf } from "../model/entries.ts";
-import { keysLeft, levelOf } from "../model/list-query.ts";
-import { bytesOf } from "../model/pairs.ts";
-import { refusal } from "../refusal.ts";
+import type { KeySpan, KvLimits } from "../protocol/arguments.ts";
+import { endOfPrefix, keyAfter } from "../protocol/key-prefix.ts";
+import { listOf } from "../protocol/model/entries.ts";
+import { keysLeft, levelOf } from "../protocol/model/list-query.ts";
+import { bytesOf } from "../protocol/model/pairs.ts";
+import { refusal } from "../protocol/refusal.ts";
 import { type EtcdAnswers, okWith, type ResultOf } from "./answer.ts";
 import { entriesOf, type Listed } from "./entries.ts";
 import { compactedAt, Refused, unless } from "./errors.ts";

@@ -1,5 +1,5 @@
 import { type KvEvent, KvEventKind, type KvPair } from "../gen/kv.ts";
-import type { Random } from "../ports.ts";
+import type { Random } from "../platform/ports.ts";
 import type { Envelope, EtcdConnection } from "./connection.ts";
 import { compactedAt, etcdErrorOf, hasCode } from "./errors.ts";
 import { ACCESS_KEY, isReserved, uniqueRangeOfAllKeys } from "./keys.ts";

@@ -1,6 +1,6 @@
-import type { KeySpan } from "../arguments.ts";
-import { toLatin1 } from "../model/latin1.ts";
-import type { Clock } from "../ports.ts";
+import type { Clock } from "../platform/ports.ts";
+import type { KeySpan } from "../protocol/arguments.ts";
+import { toLatin1 } from "../protocol/model/latin1.ts";
 
 /** A window with more keys than this is worth splitting. */
 export const WINDOW_KEYS_MAX = 4_000;

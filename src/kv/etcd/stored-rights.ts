@@ -1,7 +1,7 @@
 import { decodeXdr, encodeXdr, XdrError } from "../../xdr/index.ts";
 import type { RangeRequest, ResponseOp__Output } from "../gen/etcd.ts";
 import { KV_MAY_ADMINISTER, type KvPair, type KvRight, kvAccessOkCodec } from "../gen/kv.ts";
-import { Access } from "../model/access.ts";
+import { Access } from "../protocol/model/access.ts";
 import { ACCESS_KEY, NO_KEY } from "./keys.ts";
 import { pairsIn } from "./pair.ts";
 

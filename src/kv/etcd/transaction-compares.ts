@@ -1,4 +1,3 @@
-import type { KeySpan } from "../arguments.ts";
 import type { Compare } from "../gen/etcd.ts";
 import {
   KV_LOOKS_MAX,
@@ -10,11 +9,12 @@ import {
   type KvOpResult,
   KvStatus,
 } from "../gen/kv.ts";
-import { keyAfter } from "../key-prefix.ts";
-import { looksLikePlace } from "../lease.ts";
-import { compares } from "../model/checks.ts";
-import { type Drafted, TransactionRefusal } from "../model/draft.ts";
-import { toLatin1 } from "../model/latin1.ts";
+import type { KeySpan } from "../protocol/arguments.ts";
+import { keyAfter } from "../protocol/key-prefix.ts";
+import { looksLikePlace } from "../protocol/lease.ts";
+import { compares } from "../protocol/model/checks.ts";
+import { type Drafted, TransactionRefusal } from "../protocol/model/draft.ts";
+import { toLatin1 } from "../protocol/model/latin1.ts";
 import { isAt, isPresent, noneCreatedSince, nonePutSince } from "./compares.ts";
 import type { FetchedStore } from "./fetched-store.ts";
 

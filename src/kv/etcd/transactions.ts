@@ -1,4 +1,3 @@
-import type { KeySpan } from "../arguments.ts";
 import type { RequestOp } from "../gen/etcd.ts";
 import {
   KV_TXN,
@@ -12,14 +11,15 @@ import {
   type KvTxnResult,
   kvTxnResultCodec,
 } from "../gen/kv.ts";
-import { keyAfter } from "../key-prefix.ts";
-import { amongPlaces, looksLikePlace, queuesMetBy } from "../lease.ts";
-import { failedChecks } from "../model/checks.ts";
-import { Draft, type Drafted, SAME_LEASE, TransactionRefusal } from "../model/draft.ts";
-import { toLatin1 } from "../model/latin1.ts";
-import { runOperations, withRevision } from "../model/operations.ts";
-import { refusal } from "../refusal.ts";
-import { numberedKey } from "../transaction.ts";
+import type { KeySpan } from "../protocol/arguments.ts";
+import { keyAfter } from "../protocol/key-prefix.ts";
+import { amongPlaces, looksLikePlace, queuesMetBy } from "../protocol/lease.ts";
+import { failedChecks } from "../protocol/model/checks.ts";
+import { Draft, type Drafted, SAME_LEASE, TransactionRefusal } from "../protocol/model/draft.ts";
+import { toLatin1 } from "../protocol/model/latin1.ts";
+import { runOperations, withRevision } from "../protocol/model/operations.ts";
+import { refusal } from "../protocol/refusal.ts";
+import { numberedKey } from "../protocol/transaction.ts";
 import { type EtcdAnswers, okWith } from "./answer.ts";
 import { BulkDeletions, spanToEmpty } from "./bulk-deletion.ts";
 import { Counters } from "./counters.ts";

@@ -1,6 +1,6 @@
 import { WatcherSlots } from "../front/watcher-slots.ts";
 import { KvStatus } from "../gen/kv.ts";
-import type { KvContext } from "../handlers.ts";
+import type { KvContext } from "../protocol/handlers.ts";
 import { Refused } from "./errors.ts";
 
 /** The calls that wait for something to happen. They end early when their caller hangs up or the gateway stops. */

@@ -1,8 +1,8 @@
-import { RESULT_BYTES_MAX } from "../arguments.ts";
 import { KV_EVENTS_MAX, type KvEvent, KvEventKind, KvStatus, type KvWatchArgs } from "../gen/kv.ts";
-import { isWanted, PAIR_BYTES, shownPair } from "../model/events.ts";
-import { bytesOf } from "../model/pairs.ts";
-import { spanMatcher } from "../model/span-index.ts";
+import { RESULT_BYTES_MAX } from "../protocol/arguments.ts";
+import { isWanted, PAIR_BYTES, shownPair } from "../protocol/model/events.ts";
+import { bytesOf } from "../protocol/model/pairs.ts";
+import { spanMatcher } from "../protocol/model/span-index.ts";
 import { okWith, type ResultOf } from "./answer.ts";
 import { Refused } from "./errors.ts";
 import { isCarriable, requireCarriable } from "./pair.ts";

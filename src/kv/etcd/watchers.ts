@@ -1,7 +1,7 @@
 import { KV_WAIT_MAX_MS, KV_WATCH_PREVIOUS, KvStatus, type KvWatchArgs } from "../gen/kv.ts";
-import type { KvContext } from "../handlers.ts";
-import { PROCEDURES } from "../procedures.ts";
-import { refusal } from "../refusal.ts";
+import type { KvContext } from "../protocol/handlers.ts";
+import { PROCEDURES } from "../protocol/procedures.ts";
+import { refusal } from "../protocol/refusal.ts";
 import { clusterOf, okWith, type ResultOf } from "./answer.ts";
 import { ChangeFeed } from "./change-feed.ts";
 import { hasCode, Refused } from "./errors.ts";

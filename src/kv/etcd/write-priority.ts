@@ -1,5 +1,5 @@
 import type { Compare, RequestOp } from "../gen/etcd.ts";
-import { toLatin1 } from "../model/latin1.ts";
+import { toLatin1 } from "../protocol/model/latin1.ts";
 import type { EtcdClient } from "./client.ts";
 import { isAt } from "./compares.ts";
 import { unless } from "./errors.ts";

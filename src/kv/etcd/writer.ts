@@ -1,12 +1,12 @@
 import { crc32 } from "node:zlib";
 import { type Codec, decodeXdr, encodeXdr, XdrError } from "../../xdr/index.ts";
-import { hasSession } from "../arguments.ts";
 import type { Compare, RequestOp, ResponseOp__Output, TxnResponse__Output } from "../gen/etcd.ts";
 import { type GatewayWrite, gatewayWriteCodec } from "../gen/gateway.ts";
 import { type KvRight, KvStatus } from "../gen/kv.ts";
-import type { KvContext } from "../handlers.ts";
-import type { Random } from "../ports.ts";
-import { OTHER_CALL, refusal } from "../refusal.ts";
+import type { Random } from "../platform/ports.ts";
+import { hasSession } from "../protocol/arguments.ts";
+import type { KvContext } from "../protocol/handlers.ts";
+import { OTHER_CALL, refusal } from "../protocol/refusal.ts";
 import { requireRights } from "./access.ts";
 import { isAt } from "./compares.ts";
 import { hasCode, Refused, unless } from "./errors.ts";

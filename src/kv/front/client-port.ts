@@ -4,8 +4,6 @@ import type { RpcService } from "../../oncrpc/procedure.ts";
 import { RpcServer } from "../../oncrpc/server/server.ts";
 import type { ByteStream, ClientTransport } from "../../oncrpc/stream/byte-stream.ts";
 import { memoryTransport } from "../../oncrpc/stream/memory-stream.ts";
-import type { KvLimits } from "../arguments.ts";
-import { Fairness } from "../fairness/fairness.ts";
 import {
   KV_ALARM_CERTIFICATE,
   KV_ALARM_TLS_OFF,
@@ -14,17 +12,19 @@ import {
   type KvHeader,
   KvStatus,
 } from "../gen/kv.ts";
-import { callHandler, handlersFrom, kvService } from "../handlers.ts";
-import type { ProcessHoldings } from "../monitor/families.ts";
-import { Journal } from "../monitor/journal.ts";
-import { Meters } from "../monitor/meters.ts";
-import { Monitor, type MonitoredEngine } from "../monitor/monitor.ts";
-import { type SlowCall, SlowCalls } from "../monitor/slow-calls.ts";
-import { TimeSpent } from "../monitor/time-spent.ts";
-import type { Network } from "../ports.ts";
-import { nameOf } from "../procedures.ts";
+import type { Network } from "../platform/ports.ts";
+import type { KvLimits } from "../protocol/arguments.ts";
+import { callHandler, handlersFrom, kvService } from "../protocol/handlers.ts";
+import { nameOf } from "../protocol/procedures.ts";
 import type { PortEvent } from "./events.ts";
+import { Fairness } from "./fairness/fairness.ts";
 import { following, type Guard, guarded, observed, withHandlers } from "./guard.ts";
+import type { ProcessHoldings } from "./monitor/families.ts";
+import { Journal } from "./monitor/journal.ts";
+import { Meters } from "./monitor/meters.ts";
+import { Monitor, type MonitoredEngine } from "./monitor/monitor.ts";
+import { type SlowCall, SlowCalls } from "./monitor/slow-calls.ts";
+import { TimeSpent } from "./monitor/time-spent.ts";
 import { connectionsWithin, openFilesLimit } from "./open-files.ts";
 import { busyMs, realClock } from "./real-ports.ts";
 import { type KnownRights, withRights } from "./rights-guard.ts";

@@ -1,4 +1,4 @@
-import type { ThrottleReason } from "../monitor/meters.ts";
+import type { ThrottleReason } from "./monitor/meters.ts";
 
 /** What concerns certificates, see `--certs`. */
 export type CertificateEvent =

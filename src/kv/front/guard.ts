@@ -1,8 +1,8 @@
 import { seeResult } from "../../oncrpc/late-result.ts";
 import type { CallContext, CallObserver, RpcService, ServiceProcedure } from "../../oncrpc/procedure.ts";
 import type { KvStatus } from "../gen/kv.ts";
-import { type KvName, nameOf, PROCEDURES, type Touched } from "../procedures.ts";
-import { statusOfAnswer } from "../refusal.ts";
+import { type KvName, nameOf, PROCEDURES, type Touched } from "../protocol/procedures.ts";
+import { statusOfAnswer } from "../protocol/refusal.ts";
 
 /**
  * Called once with the outcome of a call, whether or not the caller is still waiting.

@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import type { Clock, Random } from "../ports.ts";
+import type { Clock, Random } from "../platform/ports.ts";
 
 const TWO_32 = 0x1_0000_0000;
 

@@ -1,6 +1,6 @@
 import type { KvHeader, KvLine, KvMetric, KvRoundTrip, KvStorage } from "../gen/kv.ts";
-import type { KvHandlers } from "../handlers.ts";
-import { NO_STORAGE } from "../monitor/monitor.ts";
+import type { KvHandlers } from "../protocol/handlers.ts";
+import { NO_STORAGE } from "./monitor/monitor.ts";
 
 /** What a server tells of itself, whether it takes part in a cluster or not. */
 export interface Reports {

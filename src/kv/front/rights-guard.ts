@@ -4,8 +4,6 @@ import { AuthStat } from "../../oncrpc/gen/rpc.ts";
 import { isPromise, seeResult } from "../../oncrpc/late-result.ts";
 import type { CallContext, RpcService } from "../../oncrpc/procedure.ts";
 import { encodeXdr } from "../../xdr/index.ts";
-import { conditionOf, withoutCondition } from "../access-condition.ts";
-import { holderOf } from "../certs/certificate.ts";
 import {
   KV_MAY_READ,
   KV_MAY_WRITE,
@@ -17,10 +15,12 @@ import {
   type KvWhoamiRes,
   kvChangeAccessArgsCodec,
 } from "../gen/kv.ts";
-import type { AnyHandler } from "../handlers.ts";
-import { type Access, type Names, RIGHTS_CHANGED } from "../model/access.ts";
-import { isWrite, type KvName, nameOf, PROCEDURES, type Touched } from "../procedures.ts";
-import { refusal, statusOfAnswer } from "../refusal.ts";
+import { holderOf } from "../platform/certs/certificate.ts";
+import { conditionOf, withoutCondition } from "../protocol/access-condition.ts";
+import type { AnyHandler } from "../protocol/handlers.ts";
+import { type Access, type Names, RIGHTS_CHANGED } from "../protocol/model/access.ts";
+import { isWrite, type KvName, nameOf, PROCEDURES, type Touched } from "../protocol/procedures.ts";
+import { refusal, statusOfAnswer } from "../protocol/refusal.ts";
 import { withHandlers } from "./guard.ts";
 import { rightsForTransaction } from "./transaction-rights.ts";
 

@@ -1,7 +1,7 @@
 import type { OnConnectionError } from "../../oncrpc/contain.ts";
 import { type ClientTransport, parseAddress, RpcAddressError, tcpTransport } from "../../oncrpc/index.ts";
-import { RpcLinks } from "../liveness/rpc-links.ts";
-import type { Network } from "../ports.ts";
+import { RpcLinks } from "../platform/liveness/rpc-links.ts";
+import type { Network } from "../platform/ports.ts";
 import type { ServerCertificates } from "./server-certificates.ts";
 
 /** The other servers, over TCP. */

@@ -1,7 +1,7 @@
 import { type KvBranch, type KvCheck, KvField, KvOpKind, KvRelation, type KvTxnArgs } from "../gen/kv.ts";
-import { lockOf, looksLikePlace, queueOf, startOfPlaces } from "../lease.ts";
-import type { Touched } from "../procedures.ts";
-import { touchedByTransaction } from "../transaction.ts";
+import { lockOf, looksLikePlace, queueOf, startOfPlaces } from "../protocol/lease.ts";
+import type { Touched } from "../protocol/procedures.ts";
+import { touchedByTransaction } from "../protocol/transaction.ts";
 
 const SINGLE_KEY_WRITES: readonly KvOpKind[] = [
   KvOpKind.KV_OP_PUT,

@@ -482,7 +482,7 @@ export const storeHistoryCodec: Codec<StoreHistory> = {
 };
 
 /**
- * The file store.keys is an image of the in-memory key index (src/kv/store/index/key-image.ts), which saves
+ * The file store.keys is an image of the in-memory key index (src/kv/native/store/index/key-image.ts), which saves
  * reading all
  * records at start-up. It can be removed at any time. It holds, in order: pieces of memory of up to 1 MiB
  * each; the

@@ -1,7 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as assert from "uvu/assert";
-import { KvTransaction } from "../../../src/kv/client/transaction.ts";
+import { KvTransaction } from "../../../src/kv/client/keys/transaction.ts";
 import type { KvClient } from "../../../src/kv/index.ts";
 import { type CommandResult, runKvClient } from "../../support/run-kv-client.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";

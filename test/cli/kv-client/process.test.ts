@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { KvServiceBench } from "../../kv/support/kv-service-bench.ts";
+import { KvServiceBench } from "../../kv/native/support/kv-service-bench.ts";
 import { FakeKvServer } from "../../support/fake-kv-server.ts";
 import { loaderFlags } from "../../support/loader-flags.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";

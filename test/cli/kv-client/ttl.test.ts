@@ -1,6 +1,6 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { KvLeases } from "../../../src/kv/client/leases.ts";
+import { KvLeases } from "../../../src/kv/client/locks/leases.ts";
 import { withLocalServer } from "../../support/local-server.ts";
 import { runKvClient } from "../../support/run-kv-client.ts";
 

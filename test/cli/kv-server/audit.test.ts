@@ -7,7 +7,7 @@ import * as assert from "uvu/assert";
 import { Audit } from "../../../src/cli/kv-server/audit.ts";
 import { DONE } from "../../../src/cli/kv-server/audit-details.ts";
 import { AuditFile } from "../../../src/cli/kv-server/audit-file.ts";
-import { opOf } from "../../../src/kv/client/transaction.ts";
+import { opOf } from "../../../src/kv/client/keys/transaction.ts";
 import { KV_MAY_READ, KV_MAY_WRITE, KvOpKind, KvStatus } from "../../../src/kv/gen/kv.ts";
 import { callContext } from "../../support/call-context.ts";
 import { eventually } from "../../support/eventually.ts";

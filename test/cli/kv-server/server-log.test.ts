@@ -2,8 +2,8 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { type LogFormat, ServerLog } from "../../../src/cli/kv-server/server-log.ts";
+import { Journal } from "../../../src/kv/front/monitor/journal.ts";
 import { KvSeverity } from "../../../src/kv/gen/kv.ts";
-import { Journal } from "../../../src/kv/monitor/journal.ts";
 
 class Bench {
   ms = 0;

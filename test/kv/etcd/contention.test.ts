@@ -9,7 +9,7 @@ import { lockAnswers } from "../../../src/kv/etcd/locks.ts";
 import { OwnLeases } from "../../../src/kv/etcd/own-leases.ts";
 import { TXN } from "../../../src/kv/etcd/protocol.ts";
 import { transactionAnswers } from "../../../src/kv/etcd/transactions.ts";
-import { placeOf } from "../../../src/kv/lease.ts";
+import { placeOf } from "../../../src/kv/protocol/lease.ts";
 import type { CallContext } from "../../../src/oncrpc/procedure.ts";
 import { assertStatus, B, firstTurn, granted, T } from "../../behaviour/caller.ts";
 import { eventually } from "../../support/eventually.ts";

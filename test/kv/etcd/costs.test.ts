@@ -10,7 +10,7 @@ import { LEASE_GRANT } from "../../../src/kv/etcd/protocol.ts";
 import { transactionAnswers } from "../../../src/kv/etcd/transactions.ts";
 import { realRandom } from "../../../src/kv/front/real-ports.ts";
 import { KvConsistency } from "../../../src/kv/gen/kv.ts";
-import { placeOf } from "../../../src/kv/lease.ts";
+import { placeOf } from "../../../src/kv/protocol/lease.ts";
 import type { CallContext } from "../../../src/oncrpc/procedure.ts";
 import { assertStatus, B, Caller, firstTurn, granted, T, under } from "../../behaviour/caller.ts";
 import { testWithEtcd } from "../../support/real-etcd.ts";

@@ -9,7 +9,7 @@ import { OwnLeases } from "../../../src/kv/etcd/own-leases.ts";
 import { TXN } from "../../../src/kv/etcd/protocol.ts";
 import { transactionAnswers } from "../../../src/kv/etcd/transactions.ts";
 import { KV_MAY_READ, type KvPair, kvAccessOkCodec } from "../../../src/kv/gen/kv.ts";
-import { RIGHTS_CHANGED } from "../../../src/kv/model/access.ts";
+import { RIGHTS_CHANGED } from "../../../src/kv/protocol/model/access.ts";
 import type { CallContext } from "../../../src/oncrpc/procedure.ts";
 import { encodeXdr } from "../../../src/xdr/index.ts";
 import { B, firstTurn, under } from "../../behaviour/caller.ts";

@@ -1,12 +1,12 @@
 import { createHash } from "node:crypto";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import type { KeySpan } from "../../../src/kv/arguments.ts";
 import { EtcdClient } from "../../../src/kv/etcd/client.ts";
 import { EtcdReader, partsFor } from "../../../src/kv/etcd/reader.ts";
 import { realClock } from "../../../src/kv/front/real-ports.ts";
 import type { RangeRequest } from "../../../src/kv/gen/etcd.ts";
-import { keyAfter } from "../../../src/kv/key-prefix.ts";
+import type { KeySpan } from "../../../src/kv/protocol/arguments.ts";
+import { keyAfter } from "../../../src/kv/protocol/key-prefix.ts";
 import { B, T } from "../../behaviour/caller.ts";
 
 const hash = (number: number): string => createHash("md5").update(String(number)).digest("hex");

@@ -10,7 +10,6 @@ import { openSite } from "../../../src/cli/kv-server/http-option.ts";
 import { ClientPort, type PortOptions } from "../../../src/kv/front/client-port.ts";
 import type { Guard } from "../../../src/kv/front/guard.ts";
 import { KV_ALARM_TLS_OFF, type KvHeader } from "../../../src/kv/gen/kv.ts";
-import { handlersFrom } from "../../../src/kv/handlers.ts";
 import {
   KV_MAY_ADMINISTER,
   KV_MAY_READ,
@@ -18,8 +17,9 @@ import {
   KvClient,
   KvDeniedError,
 } from "../../../src/kv/index.ts";
-import { Access } from "../../../src/kv/model/access.ts";
-import { KvServer } from "../../../src/kv/server/server.ts";
+import { KvServer } from "../../../src/kv/native/process/server.ts";
+import { handlersFrom } from "../../../src/kv/protocol/handlers.ts";
+import { Access } from "../../../src/kv/protocol/model/access.ts";
 import { Authority, CERTIFICATE_TOOLS_MISSING, certificateFolder } from "../../support/certificates.ts";
 import { freePorts } from "../../support/free-ports.ts";
 import { lackOf, testThatNeeds } from "../../support/needs.ts";

@@ -3,8 +3,8 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { type Guard, guarded } from "../../../src/kv/front/guard.ts";
 import { KV_PUT, KvConsistency, KvStatus, KvV1Client } from "../../../src/kv/gen/kv.ts";
-import { kvService } from "../../../src/kv/handlers.ts";
-import type { Touched } from "../../../src/kv/procedures.ts";
+import { kvService } from "../../../src/kv/protocol/handlers.ts";
+import type { Touched } from "../../../src/kv/protocol/procedures.ts";
 import { AcceptStat } from "../../../src/oncrpc/gen/rpc.ts";
 import {
   CallRefusal,
@@ -15,7 +15,7 @@ import {
 } from "../../../src/oncrpc/index.ts";
 import { callContext } from "../../support/call-context.ts";
 import { putDone } from "../../support/write-results.ts";
-import { DELETE_ARGS, KvServiceBench } from "../support/kv-service-bench.ts";
+import { DELETE_ARGS, KvServiceBench } from "../native/support/kv-service-bench.ts";
 
 interface Seen {
   readonly name: string;

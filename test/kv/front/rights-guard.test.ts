@@ -3,8 +3,7 @@ import { X509Certificate } from "node:crypto";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { makeCertificate } from "../../../src/cli/kv-client/certs/make-certificate.ts";
-import { withCondition } from "../../../src/kv/access-condition.ts";
-import { missingRight } from "../../../src/kv/client/missing-right.ts";
+import { missingRight } from "../../../src/kv/client/calls/missing-right.ts";
 import { withRights } from "../../../src/kv/front/rights-guard.ts";
 import {
   KV_GET,
@@ -21,10 +20,11 @@ import {
   KvStatus,
   KvWhen,
 } from "../../../src/kv/gen/kv.ts";
-import { handlersFrom, kvService } from "../../../src/kv/handlers.ts";
-import { Access } from "../../../src/kv/model/access.ts";
-import { type ArgsOf, type KeySpan, type KvName, PROCEDURES } from "../../../src/kv/procedures.ts";
-import { routed } from "../../../src/kv/service/routes.ts";
+import { routed } from "../../../src/kv/native/handlers/routes.ts";
+import { withCondition } from "../../../src/kv/protocol/access-condition.ts";
+import { handlersFrom, kvService } from "../../../src/kv/protocol/handlers.ts";
+import { Access } from "../../../src/kv/protocol/model/access.ts";
+import { type ArgsOf, type KeySpan, type KvName, PROCEDURES } from "../../../src/kv/protocol/procedures.ts";
 import { AuthStat } from "../../../src/oncrpc/gen/rpc.ts";
 import { type CallContext, CallRefusal } from "../../../src/oncrpc/index.ts";
 import { EncodedResult, encodeResult, LateResult } from "../../../src/oncrpc/late-result.ts";

@@ -8,9 +8,9 @@
 import { join } from "node:path";
 import { KV_LEASE_MAX_MS, KV_MAY_ADMINISTER, KV_MAY_READ, KV_MAY_WRITE } from "../../../src/kv/gen/kv.ts";
 import type { KvClient, KvRight } from "../../../src/kv/index.ts";
-import { metaItemCodec } from "../../../src/kv/store/format/meta-item.ts";
-import { unseal } from "../../../src/kv/store/format/record-codec.ts";
-import { LmdbRecordStore } from "../../../src/kv/store/lmdb/lmdb-record-store.ts";
+import { metaItemCodec } from "../../../src/kv/native/store/format/meta-item.ts";
+import { unseal } from "../../../src/kv/native/store/format/record-codec.ts";
+import { LmdbRecordStore } from "../../../src/kv/native/store/lmdb/lmdb-record-store.ts";
 import type { RpcClient } from "../../../src/oncrpc/index.ts";
 import { type RealCluster, seatsFrom9001, withServers } from "../../support/real-cluster.ts";
 import type { RealServer } from "../../support/real-server.ts";

@@ -5,7 +5,7 @@ import {
   KV_TEXT_MAX,
   KV_WHO_MAX,
 } from "../../../src/kv/gen/kv.ts";
-import type { KvName } from "../../../src/kv/procedures.ts";
+import type { KvName } from "../../../src/kv/protocol/procedures.ts";
 import type { Type } from "../../../src/rpcgen/resolve/model.ts";
 import { CallDrawer, type Fields } from "./call-drawer.ts";
 

@@ -18,9 +18,9 @@ import {
   type KvRight,
   type KvSetting,
 } from "../../../src/kv/gen/kv.ts";
-import { endOfPrefix } from "../../../src/kv/key-prefix.ts";
-import { type KvName, PROCEDURES } from "../../../src/kv/procedures.ts";
-import { CHECK_MEMBERS, OPERATION_MEMBERS } from "../../../src/kv/transaction.ts";
+import { endOfPrefix } from "../../../src/kv/protocol/key-prefix.ts";
+import { type KvName, PROCEDURES } from "../../../src/kv/protocol/procedures.ts";
+import { CHECK_MEMBERS, OPERATION_MEMBERS } from "../../../src/kv/protocol/transaction.ts";
 import { Names } from "../../../src/rpcgen/emit/names.ts";
 import type { FieldModel, ProgramModel, Type, UnionModel } from "../../../src/rpcgen/resolve/model.ts";
 import { type Codec, encodeXdr } from "../../../src/xdr/index.ts";

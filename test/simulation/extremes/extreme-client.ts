@@ -1,6 +1,6 @@
-import { RESULT_BYTES_MAX } from "../../../src/kv/arguments.ts";
 import { KvStatus } from "../../../src/kv/gen/kv.ts";
-import { type ArgsOf, type KvName, PROCEDURES, type ResOf } from "../../../src/kv/procedures.ts";
+import { RESULT_BYTES_MAX } from "../../../src/kv/protocol/arguments.ts";
+import { type ArgsOf, type KvName, PROCEDURES, type ResOf } from "../../../src/kv/protocol/procedures.ts";
 import { RpcError } from "../../../src/oncrpc/errors.ts";
 import type { Procedure } from "../../../src/oncrpc/procedure.ts";
 import { encodeXdr } from "../../../src/xdr/index.ts";

@@ -8,10 +8,10 @@ import {
   KV_WATCH_PREVIOUS,
   KvStatus,
 } from "../../../src/kv/gen/kv.ts";
-import type { ArgsOf, KvName, ResOf } from "../../../src/kv/procedures.ts";
-import { limitOf } from "../../../src/kv/state/limits.ts";
-import { openStateMachine } from "../../../src/kv/state/open-state-machine.ts";
-import type { StateMachine } from "../../../src/kv/state/state-machine.ts";
+import { limitOf } from "../../../src/kv/native/state/limits.ts";
+import { openStateMachine } from "../../../src/kv/native/state/open-state-machine.ts";
+import type { StateMachine } from "../../../src/kv/native/state/state-machine.ts";
+import type { ArgsOf, KvName, ResOf } from "../../../src/kv/protocol/procedures.ts";
 import type { SimulatedCluster } from "../../support/simulated/cluster.ts";
 import type { SimulatedServer } from "../../support/simulated/server.ts";
 import { compactNowAndThen } from "../compactions.ts";

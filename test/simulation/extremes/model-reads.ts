@@ -9,7 +9,7 @@ import {
   type KvPair,
   KvStatus,
 } from "../../../src/kv/gen/kv.ts";
-import type { ArgsOf, KvName, ResOf } from "../../../src/kv/procedures.ts";
+import type { ArgsOf, KvName, ResOf } from "../../../src/kv/protocol/procedures.ts";
 import type { Model } from "./model.ts";
 import { text, within } from "./model-state.ts";
 

@@ -1,6 +1,5 @@
 /** What the writes of `idl/kv.x` mean, in the plainest way, with all of the past kept. */
 
-import { LATE_TWINS_LEVEL } from "../../../src/kv/feature-level.ts";
 import {
   KV_MAY_ADMINISTER,
   KV_OPS_MAX,
@@ -13,9 +12,10 @@ import {
   kvAccessOkCodec,
 } from "../../../src/kv/gen/kv.ts";
 import { StoreLeaseKind } from "../../../src/kv/gen/store.ts";
-import type { ArgsOf, WriteName } from "../../../src/kv/procedures.ts";
-import type { Command } from "../../../src/kv/state/command.ts";
-import type { WriteResult } from "../../../src/kv/state/writes.ts";
+import type { Command } from "../../../src/kv/native/state/command.ts";
+import type { WriteResult } from "../../../src/kv/native/state/writes.ts";
+import { LATE_TWINS_LEVEL } from "../../../src/kv/protocol/feature-level.ts";
+import type { ArgsOf, WriteName } from "../../../src/kv/protocol/procedures.ts";
 import { encodeXdr } from "../../../src/xdr/index.ts";
 import {
   bytes,

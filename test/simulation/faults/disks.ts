@@ -1,5 +1,5 @@
-import { HEADER_BYTES } from "../../../src/kv/log/format.ts";
-import { CheckpointError } from "../../../src/kv/store/format/errors.ts";
+import { HEADER_BYTES } from "../../../src/kv/native/log/format.ts";
+import { CheckpointError } from "../../../src/kv/native/store/format/errors.ts";
 import type { SimulatedServer } from "../../support/simulated/server.ts";
 import type { Dice } from "../dice.ts";
 import type { Operator } from "../operator.ts";

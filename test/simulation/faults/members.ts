@@ -1,4 +1,4 @@
-import { FEATURE_LEVEL } from "../../../src/kv/feature-level.ts";
+import { FEATURE_LEVEL } from "../../../src/kv/protocol/feature-level.ts";
 import { interruptedPromotion } from "./interrupted-promotion.ts";
 import { leaveMinority } from "./leaders.ts";
 import { lurk } from "./lurk.ts";

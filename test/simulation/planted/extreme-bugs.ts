@@ -4,25 +4,25 @@ import type { PlantedBug } from "./planted-bug.ts";
 const BUGS: readonly PlantedBug[] = [
   {
     name: "a snapshot takes away a record that only the key index knows, and what it replaced stays",
-    file: "src/kv/store/mvcc-store.ts",
+    file: "src/kv/native/store/mvcc-store.ts",
     find: "    await snapshot.keepOwn(this.recent, this.currentRevision);\n",
     replace: "",
   },
   {
     name: "the records of a snapshot are counted twice",
-    file: "src/kv/store/mvcc-store.ts",
+    file: "src/kv/native/store/mvcc-store.ts",
     find: "    this.nextCounted = revision + 1;\n    this.currentRevision",
     replace: "    this.currentRevision",
   },
   {
     name: "a message is longer than the wire and a session allow",
-    file: "src/kv/refusal.ts",
+    file: "src/kv/protocol/refusal.ts",
     find: "  if (Buffer.byteLength(text) <= KV_TEXT_MAX) return text;",
     replace: '  if (!text.startsWith("address") || Buffer.byteLength(text) <= KV_TEXT_MAX) return text;',
   },
   {
     name: "a lease that is about to get keys has one that its page does not count",
-    file: "src/kv/state/new-bindings.ts",
+    file: "src/kv/native/state/new-bindings.ts",
     find: "    this.leases.keeping(this.bound, change);\n",
     replace: `for (const { keys } of this.bound) keys.push(0);
       change();
@@ -30,19 +30,19 @@ const BUGS: readonly PlantedBug[] = [
   },
   {
     name: "a call with the sequence and the checksum of the one before is taken for that",
-    file: "src/kv/state/replay.ts",
+    file: "src/kv/native/state/replay.ts",
     find: "if (error instanceof TransactionRefusal) this.end",
     replace: "if (false) this.end",
   },
   {
     name: "a check of a span visits all of its deleted keys",
-    file: "src/kv/store/span-changes.ts",
+    file: "src/kv/native/store/span-changes.ts",
     find: "index.walk(span.start, end, latest, (ref) => {\n      isChanged = ",
     replace: "index.walk(span.start, end, 0, (ref) => {\n      isChanged = index.exists(ref) && ",
   },
   {
     name: "a transaction that is sent again is read again while it is applied",
-    file: "src/kv/state/writes.ts",
+    file: "src/kv/native/state/writes.ts",
     find: "export function writeOf(",
     replace: `import { Replay } from "./replay.ts";
       WRITES.txn.again.answer = ({ store }, args, argBytes, remembered) => {
@@ -56,13 +56,13 @@ const BUGS: readonly PlantedBug[] = [
   },
   {
     name: "the end of a lease, with the pairs before it, is more than a reply may be",
-    file: "src/kv/service/watch-events.ts",
+    file: "src/kv/native/handlers/watch-events.ts",
     find: "return room >= 0 ? event : { ...event, previous: null };",
     replace: "return event;",
   },
   {
     name: "compaction waits to reach the revision that the leader saw first, which may be 1",
-    file: "src/kv/node/history-budget.ts",
+    file: "src/kv/native/node/background/history-budget.ts",
     find: "    if (!isClean || !this.isExceeded) return 0;\n",
     replace: `const { oldestRevision } = this.machine.store;
       if (isClean && oldestRevision >= (this.awaited ?? 0)) this.awaited = revision;
@@ -71,25 +71,25 @@ const BUGS: readonly PlantedBug[] = [
   },
   {
     name: "compaction aims at the middle of a transaction, and stays where it was",
-    file: "src/kv/node/history-budget.ts",
+    file: "src/kv/native/node/background/history-budget.ts",
     find: "revisionFor(changes.glance(goal));",
     replace: "goal;",
   },
   {
     name: "a put with a lease, and then an add of that key, drops the lease",
-    file: "src/kv/model/draft.ts",
+    file: "src/kv/protocol/model/draft.ts",
     find: "if (lease !== SAME_LEASE) drafted.lease = lease;",
     replace: "drafted.lease = lease;",
   },
   {
     name: "the purge forgets a key that was put and deleted again while it waited for the disk",
-    file: "src/kv/store/index/key-index.ts",
+    file: "src/kv/native/store/index/key-index.ts",
     find: "if (this.exists(ref) || entries.modRevision(ref) !== revision) return;",
     replace: "if (this.exists(ref)) return;",
   },
   {
     name: "a session whose id begins like that of a page of the archive is taken for one",
-    file: "src/kv/state/sessions.ts",
+    file: "src/kv/native/state/sessions.ts",
     find: "if (id.length > KV_SESSION_SIZE) return this.archive.page(",
     replace: "if (id.startsWith(PAGE_ID)) return this.archive.page(",
   },

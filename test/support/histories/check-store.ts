@@ -1,5 +1,5 @@
-import type { Pair } from "../../../src/kv/model/pairs.ts";
-import type { MvccStore } from "../../../src/kv/store/mvcc-store.ts";
+import type { MvccStore } from "../../../src/kv/native/store/mvcc-store.ts";
+import type { Pair } from "../../../src/kv/protocol/model/pairs.ts";
 import { rangeOf } from "../store-calls.ts";
 import { type HistoryEvent, isWrite, type RangeEvent, type SeenPair, type WriteEvent } from "./event.ts";
 import { shortValue } from "./recorder.ts";

@@ -1,4 +1,4 @@
-import type { Clock } from "../../../src/kv/ports.ts";
+import type { Clock } from "../../../src/kv/platform/ports.ts";
 
 interface Timer {
   readonly atMs: number;

@@ -1,9 +1,9 @@
 import { KvClient, type KvClientOptions } from "../../../src/kv/client/kv-client.ts";
 import { KvChangeKind, type KvChangeMembersOk } from "../../../src/kv/gen/kv.ts";
 import type { RaftMember } from "../../../src/kv/gen/raft.ts";
-import type { LogOptions } from "../../../src/kv/log/log-options.ts";
-import type { KvLimits } from "../../../src/kv/procedures.ts";
-import type { SessionLimits } from "../../../src/kv/state/sessions.ts";
+import type { LogOptions } from "../../../src/kv/native/log/log-options.ts";
+import type { SessionLimits } from "../../../src/kv/native/state/sessions.ts";
+import type { KvLimits } from "../../../src/kv/protocol/procedures.ts";
 import { seededRandom } from "../seeded-random.ts";
 import { SimulatedClient } from "./client.ts";
 import { SimulatedClientWorld } from "./client-world.ts";
@@ -25,7 +25,7 @@ export interface SimulatedClusterOptions {
   readonly startEveryMs?: number;
   /** How fast the clock of each server goes; 1 is right, and the default. */
   readonly clockSpeeds?: readonly number[];
-  /** What the first servers understand (`src/kv/feature-level.ts`). Default: what release 0.1.0 does. */
+  /** What the first servers understand (`src/kv/protocol/feature-level.ts`). Default: what release 0.1.0 does. */
   readonly level?: number;
   readonly sessionLimits?: SessionLimits;
   /** Reads of the past look at so many keys at a time, and then pause for a moment. Default: the pace of a real server. */

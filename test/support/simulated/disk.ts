@@ -1,4 +1,4 @@
-import type { Disk, DiskFile } from "../../../src/kv/ports.ts";
+import type { Disk, DiskFile } from "../../../src/kv/platform/ports.ts";
 import { SimulatedFile } from "./file.ts";
 
 export interface SimulatedDiskOptions {

@@ -2,8 +2,8 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KV_SESSION_MIN_MS, KvStatus } from "../../../src/kv/gen/kv.ts";
-import { APPLY } from "../../../src/kv/state/sessions.ts";
-import { MvccStore } from "../../../src/kv/store/mvcc-store.ts";
+import { APPLY } from "../../../src/kv/native/state/sessions.ts";
+import { MvccStore } from "../../../src/kv/native/store/mvcc-store.ts";
 import { MemoryRecordStore } from "../memory-record-store.ts";
 import { SimulatedCluster } from "./cluster.ts";
 import { type ReadEnd, SimulatedHistory, type WriteEnd } from "./history.ts";

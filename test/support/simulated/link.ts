@@ -1,4 +1,4 @@
-import type { RawLink, RawLinkEvents } from "../../../src/kv/liveness/watched-link.ts";
+import type { RawLink, RawLinkEvents } from "../../../src/kv/platform/liveness/watched-link.ts";
 import type { ExtendableCallOptions } from "../../../src/oncrpc/client/pending-calls.ts";
 import { RpcCancelledError, RpcTimeoutError, RpcTransportError } from "../../../src/oncrpc/errors.ts";
 import type { Procedure } from "../../../src/oncrpc/procedure.ts";

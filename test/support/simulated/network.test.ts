@@ -2,8 +2,8 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KvV1Client } from "../../../src/kv/gen/kv.ts";
-import { callHandler, kvService } from "../../../src/kv/handlers.ts";
-import { unformedKvHandlers } from "../../../src/kv/service/unformed.ts";
+import { unformedKvHandlers } from "../../../src/kv/native/handlers/unformed.ts";
+import { callHandler, kvService } from "../../../src/kv/protocol/handlers.ts";
 import { RpcTimeoutError, RpcTransportError } from "../../../src/oncrpc/errors.ts";
 import { seededRandom } from "../seeded-random.ts";
 import { ProcessClock, SimulatedClock } from "./clock.ts";

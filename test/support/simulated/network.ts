@@ -1,6 +1,6 @@
-import { PeerPath } from "../../../src/kv/liveness/peer-path.ts";
-import { type RawLinkEvents, WatchedLink } from "../../../src/kv/liveness/watched-link.ts";
-import type { LinkEvents, Network } from "../../../src/kv/ports.ts";
+import { PeerPath } from "../../../src/kv/platform/liveness/peer-path.ts";
+import { type RawLinkEvents, WatchedLink } from "../../../src/kv/platform/liveness/watched-link.ts";
+import type { LinkEvents, Network } from "../../../src/kv/platform/ports.ts";
 import { RpcAcceptedError } from "../../../src/oncrpc/errors.ts";
 import { AcceptStat } from "../../../src/oncrpc/gen/rpc.ts";
 import { CallRefusal } from "../../../src/oncrpc/index.ts";

@@ -1,30 +1,30 @@
 import type { RaftCluster, RaftMember } from "../../../src/kv/gen/raft.ts";
-import { kvService } from "../../../src/kv/handlers.ts";
-import { Log } from "../../../src/kv/log/log.ts";
-import type { LogOptions } from "../../../src/kv/log/log-options.ts";
-import { introduce } from "../../../src/kv/members/agreement.ts";
-import { foundingCluster, hasLeft } from "../../../src/kv/members/cluster.ts";
-import { ClusterSearch } from "../../../src/kv/members/cluster-search.ts";
+import type { SearchPace } from "../../../src/kv/native/handlers/searches.ts";
+import { unformedRaftHandlers } from "../../../src/kv/native/handlers/unformed.ts";
+import { Log } from "../../../src/kv/native/log/log.ts";
+import type { LogOptions } from "../../../src/kv/native/log/log-options.ts";
+import { introduce } from "../../../src/kv/native/members/agreement.ts";
+import { foundingCluster, hasLeft } from "../../../src/kv/native/members/cluster.ts";
+import { ClusterSearch } from "../../../src/kv/native/members/cluster-search.ts";
 import {
   type Identity,
   loadIdentity,
   renewIdentity,
   saveIdentity,
-} from "../../../src/kv/members/identity.ts";
-import { Membership } from "../../../src/kv/members/membership.ts";
-import { Readmission, settleReadmission } from "../../../src/kv/members/readmission.ts";
-import { raftService } from "../../../src/kv/node/append-call.ts";
-import { openImage } from "../../../src/kv/node/image-keeper.ts";
-import type { Clock, Disk, Random } from "../../../src/kv/ports.ts";
-import type { KvLimits } from "../../../src/kv/procedures.ts";
-import { MemberNode } from "../../../src/kv/server/member.ts";
-import { type OpenState, openState } from "../../../src/kv/server/open-state.ts";
-import { toServerError } from "../../../src/kv/server/to-server-error.ts";
-import type { SearchPace } from "../../../src/kv/service/searches.ts";
-import { unformedRaftHandlers } from "../../../src/kv/service/unformed.ts";
-import type { StateLimits } from "../../../src/kv/state/open-state-machine.ts";
-import type { SessionLimits } from "../../../src/kv/state/sessions.ts";
-import type { StateMachine } from "../../../src/kv/state/state-machine.ts";
+} from "../../../src/kv/native/members/identity.ts";
+import { Membership } from "../../../src/kv/native/members/membership.ts";
+import { Readmission, settleReadmission } from "../../../src/kv/native/members/readmission.ts";
+import { openImage } from "../../../src/kv/native/node/background/image-keeper.ts";
+import { raftService } from "../../../src/kv/native/node/peers/append-call.ts";
+import { MemberNode } from "../../../src/kv/native/process/member.ts";
+import { type OpenState, openState } from "../../../src/kv/native/process/open-state.ts";
+import { toServerError } from "../../../src/kv/native/process/to-server-error.ts";
+import type { StateLimits } from "../../../src/kv/native/state/open-state-machine.ts";
+import type { SessionLimits } from "../../../src/kv/native/state/sessions.ts";
+import type { StateMachine } from "../../../src/kv/native/state/state-machine.ts";
+import type { Clock, Disk, Random } from "../../../src/kv/platform/ports.ts";
+import { kvService } from "../../../src/kv/protocol/handlers.ts";
+import type { KvLimits } from "../../../src/kv/protocol/procedures.ts";
 import type { RpcService } from "../../../src/oncrpc/procedure.ts";
 import type { Raft, Role } from "../../../src/raft/index.ts";
 import { MemoryRecordStore } from "../memory-record-store.ts";
@@ -112,7 +112,7 @@ export class SimulatedServer {
   onFinding: (message: string) => void = () => {};
   /** Members that it asks at its first start, since it was added to their cluster; none: it is one of the founders. */
   join: readonly string[] = [];
-  /** The level of its version (`src/kv/feature-level.ts`), from its next start on. */
+  /** The level of its version (`src/kv/protocol/feature-level.ts`), from its next start on. */
   level = 1;
   /** What its keys may take is a part of this. */
   keyMemoryBytes: number = Number.POSITIVE_INFINITY;

@@ -1,9 +1,9 @@
 import { crc32 } from "node:zlib";
-import { type Command, CommandDecoder } from "../../../src/kv/state/command.ts";
-import { type Item, itemCodec } from "../../../src/kv/state/section.ts";
-import type { ArchivedWrite } from "../../../src/kv/state/session-archive.ts";
-import type { StateMachine } from "../../../src/kv/state/state-machine.ts";
-import { type WriteResult, writeOf } from "../../../src/kv/state/writes.ts";
+import { type Command, CommandDecoder } from "../../../src/kv/native/state/command.ts";
+import { type Item, itemCodec } from "../../../src/kv/native/state/section.ts";
+import type { ArchivedWrite } from "../../../src/kv/native/state/session-archive.ts";
+import type { StateMachine } from "../../../src/kv/native/state/state-machine.ts";
+import { type WriteResult, writeOf } from "../../../src/kv/native/state/writes.ts";
 import { type Entry, EntryKind } from "../../../src/raft/index.ts";
 import { encodeXdr } from "../../../src/xdr/index.ts";
 import { WholeHistory } from "../whole-history.ts";

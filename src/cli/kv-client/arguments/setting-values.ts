@@ -1,5 +1,5 @@
-import { type KvSettings, SETTING_NUMBERS } from "../../../kv/client/settings.ts";
-import { DEFAULT_LIMITS } from "../../../kv/model/default-limits.ts";
+import { type KvSettings, SETTING_NUMBERS } from "../../../kv/client/admin/settings.ts";
+import { DEFAULT_LIMITS } from "../../../kv/protocol/model/default-limits.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 
 type Kind = "size" | "time" | "number";

@@ -1,4 +1,4 @@
-import type { KvRangeOptions } from "../../../kv/client/call-options.ts";
+import type { KvRangeOptions } from "../../../kv/client/arguments/call-options.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { parseData } from "../data-text.ts";

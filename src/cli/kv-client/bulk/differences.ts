@@ -1,7 +1,7 @@
-import type { KvEntry } from "../../../kv/client/entries.ts";
+import { boundsOf } from "../../../kv/client/arguments/read-arguments.ts";
+import type { KvEntry } from "../../../kv/client/keys/entries.ts";
+import type { KvSpanOptions } from "../../../kv/client/keys/transaction.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
-import { boundsOf } from "../../../kv/client/read-arguments.ts";
-import type { KvSpanOptions } from "../../../kv/client/transaction.ts";
 import { KV_WATCH, KV_WATCH_NO_VALUES, KvStatus } from "../../../kv/gen/kv.ts";
 import type { RevisionCheck } from "./plan.ts";
 import { type EntryPage, hasCode, type StoreReader, spanAround } from "./store-reader.ts";

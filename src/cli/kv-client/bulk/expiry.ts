@@ -1,5 +1,5 @@
-import type { KvEntry } from "../../../kv/client/entries.ts";
-import { looksLikePlace } from "../../../kv/lease.ts";
+import type { KvEntry } from "../../../kv/client/keys/entries.ts";
+import { looksLikePlace } from "../../../kv/protocol/lease.ts";
 
 /** How long a key lives. */
 export type Expiry =

@@ -1,5 +1,5 @@
 import { randomInt } from "node:crypto";
-import { type HashKey, keyHash } from "../../../kv/store/index/key-hash.ts";
+import { type HashKey, keyHash } from "../../../kv/native/store/index/key-hash.ts";
 
 const secret = (): HashKey => ({ low: randomInt(2 ** 32), high: randomInt(2 ** 32) });
 

@@ -1,10 +1,11 @@
 /** Other etcd clients can write keys and values that are too large for a gateway's responses. */
-import type { KeySpan } from "../../../kv/arguments.ts";
-import { keyAfter } from "../../../kv/client/key-value-bytes.ts";
+
+import { keyAfter } from "../../../kv/client/arguments/key-value-bytes.ts";
+import { boundsOf } from "../../../kv/client/arguments/read-arguments.ts";
+import type { KvKeysDeleted, KvSpanOptions } from "../../../kv/client/keys/transaction.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
-import { boundsOf } from "../../../kv/client/read-arguments.ts";
-import type { KvKeysDeleted, KvSpanOptions } from "../../../kv/client/transaction.ts";
 import { KV_LIST, KvConsistency, KvListWhat, KvStatus } from "../../../kv/gen/kv.ts";
+import type { KeySpan } from "../../../kv/protocol/arguments.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { hasCode } from "./store-reader.ts";
 

@@ -1,4 +1,4 @@
-import type { KvEntry } from "../../../kv/client/entries.ts";
+import type { KvEntry } from "../../../kv/client/keys/entries.ts";
 import { type Expiry, expiryOf } from "./expiry.ts";
 import { LOCK_KEY, SkippedKeys, type SkipReason } from "./skipped-keys.ts";
 import { hasValue, type Target } from "./store-reader.ts";

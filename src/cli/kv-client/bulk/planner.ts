@@ -4,7 +4,7 @@
  * transaction is atomic. A larger plan is streamed in batches.
  */
 import { KvRefusedError } from "../../../kv/client/errors.ts";
-import type { KvSpanOptions } from "../../../kv/client/transaction.ts";
+import type { KvSpanOptions } from "../../../kv/client/keys/transaction.ts";
 import { KV_ITEM_MAX, KV_OPS_MAX } from "../../../kv/gen/kv.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";

@@ -1,6 +1,6 @@
 import { KvConditionsError } from "../../../kv/client/errors.ts";
+import type { KvKeysDeleted, KvSpanOptions } from "../../../kv/client/keys/transaction.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
-import type { KvKeysDeleted, KvSpanOptions } from "../../../kv/client/transaction.ts";
 import { KV_OPS_MAX } from "../../../kv/gen/kv.ts";
 import type { AnyTransaction } from "../txn/statements.ts";
 import { expiryOf, mayBeLock } from "./expiry.ts";

@@ -1,5 +1,5 @@
 import { KvConditionsError, KvUncertainError } from "../../../kv/client/errors.ts";
-import type { KvSpanOptions } from "../../../kv/client/transaction.ts";
+import type { KvSpanOptions } from "../../../kv/client/keys/transaction.ts";
 import { KV_LEASE_MIN_MS, KV_OPS_MAX } from "../../../kv/gen/kv.ts";
 import type { AnyTransaction } from "../txn/statements.ts";
 import type { Plan, PlannedWrite, Step } from "./plan.ts";

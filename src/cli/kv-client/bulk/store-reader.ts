@@ -1,10 +1,10 @@
-import type { KvRangeOptions } from "../../../kv/client/call-options.ts";
-import type { KvEntry } from "../../../kv/client/entries.ts";
+import type { KvRangeOptions } from "../../../kv/client/arguments/call-options.ts";
+import { keyAfter } from "../../../kv/client/arguments/key-value-bytes.ts";
+import { areTooOld } from "../../../kv/client/calls/try-failure.ts";
 import { KvError } from "../../../kv/client/errors.ts";
-import { keyAfter } from "../../../kv/client/key-value-bytes.ts";
+import type { KvEntry } from "../../../kv/client/keys/entries.ts";
+import type { KvSpanOptions } from "../../../kv/client/keys/transaction.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
-import type { KvSpanOptions } from "../../../kv/client/transaction.ts";
-import { areTooOld } from "../../../kv/client/try-failure.ts";
 import { KV_WHOAMI, KvConsistency, type KvHeader } from "../../../kv/gen/kv.ts";
 import type { CommandContext } from "../command-context.ts";
 import { type BulkEntry, leaseIdInName } from "./expiry.ts";

@@ -1,7 +1,7 @@
 import { createPrivateKey, generateKeyPairSync, type KeyObject, randomBytes, webcrypto } from "node:crypto";
 import { isIP } from "node:net";
 import type { Extension, JsonNameParams, X509Certificate } from "@peculiar/x509";
-import { certificatesIn } from "../../../kv/certs/pem.ts";
+import { certificatesIn } from "../../../kv/platform/certs/pem.ts";
 
 const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
 const DAY_MS = 86_400_000;

@@ -2,10 +2,10 @@ import type { X509Certificate } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describeSystemError } from "../../../base/system-error.ts";
-import { holderOf, hostsOf } from "../../../kv/certs/certificate.ts";
-import { CertificateError } from "../../../kv/certs/errors.ts";
-import { certificatesIn } from "../../../kv/certs/pem.ts";
-import { hasExpired } from "../../../kv/certs/validity.ts";
+import { holderOf, hostsOf } from "../../../kv/platform/certs/certificate.ts";
+import { CertificateError } from "../../../kv/platform/certs/errors.ts";
+import { certificatesIn } from "../../../kv/platform/certs/pem.ts";
+import { hasExpired } from "../../../kv/platform/certs/validity.ts";
 import { replaceFile } from "../../replace-file.ts";
 
 /** The certificates that renewals have replaced. They remain valid, so they are kept for `cert revoke`. */

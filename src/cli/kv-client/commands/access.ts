@@ -1,9 +1,9 @@
 import type { Command } from "commander";
-import { isRevocation } from "../../../kv/arguments.ts";
 import { KV_MAY_ADMINISTER, KV_MAY_READ, KV_MAY_WRITE, type KvRight } from "../../../kv/gen/kv.ts";
-import { endOfPrefix, keyAfter } from "../../../kv/key-prefix.ts";
-import { Access } from "../../../kv/model/access.ts";
-import { RIGHTS, rightText } from "../../../kv/right-text.ts";
+import { isRevocation } from "../../../kv/protocol/arguments.ts";
+import { endOfPrefix, keyAfter } from "../../../kv/protocol/key-prefix.ts";
+import { Access } from "../../../kv/protocol/model/access.ts";
+import { RIGHTS, rightText } from "../../../kv/protocol/right-text.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { parseData } from "../data-text.ts";

@@ -1,4 +1,4 @@
-import type { KvServerReport } from "../../../kv/client/results.ts";
+import type { KvServerReport } from "../../../kv/client/keys/results.ts";
 import { KvRole } from "../../../kv/gen/kv.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { Load, type LoadOperation, type LoadPlan } from "../bench/load.ts";

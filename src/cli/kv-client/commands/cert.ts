@@ -4,16 +4,16 @@ import { isIP } from "node:net";
 import { join } from "node:path";
 import { makeDirectory } from "../../../base/make-directory.ts";
 import { describeSystemError } from "../../../base/system-error.ts";
-import { isRoot, signersOf } from "../../../kv/certs/chain.ts";
+import { isRoot, signersOf } from "../../../kv/platform/certs/chain.ts";
 import {
   AUTHORITY_FILE,
   AUTHORITY_KEY_FILE,
   type CertificateRole,
   certificateFile,
   keyFile,
-} from "../../../kv/certs/directory.ts";
-import { certificatesIn, privateKeyIn } from "../../../kv/certs/pem.ts";
-import { hasExpired, lastDay } from "../../../kv/certs/validity.ts";
+} from "../../../kv/platform/certs/directory.ts";
+import { certificatesIn, privateKeyIn } from "../../../kv/platform/certs/pem.ts";
+import { hasExpired, lastDay } from "../../../kv/platform/certs/validity.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { replaceFile } from "../../replace-file.ts";
 import { type MadeCertificate, makeCertificate, NAME_MAX, type Subject } from "../certs/make-certificate.ts";

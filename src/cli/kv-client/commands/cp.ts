@@ -1,8 +1,8 @@
 import type { Command } from "commander";
-import type { KvEntry } from "../../../kv/client/entries.ts";
-import type { KvSpanOptions } from "../../../kv/client/transaction.ts";
+import type { KvEntry } from "../../../kv/client/keys/entries.ts";
+import type { KvSpanOptions } from "../../../kv/client/keys/transaction.ts";
 import { KV_KEY_MAX } from "../../../kv/gen/kv.ts";
-import { looksLikePlace } from "../../../kv/lease.ts";
+import { looksLikePlace } from "../../../kv/protocol/lease.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { expiryOf } from "../bulk/expiry.ts";
 import { type PrefixChange, startsWith, withPrefixChanged } from "../bulk/key-prefix.ts";

@@ -1,5 +1,5 @@
-import type { KvKeyEntry } from "../../../kv/client/results.ts";
-import type { KvKeysDeleted, KvSpanOptions } from "../../../kv/client/transaction.ts";
+import type { KvKeyEntry } from "../../../kv/client/keys/results.ts";
+import type { KvKeysDeleted, KvSpanOptions } from "../../../kv/client/keys/transaction.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { deleteOversized } from "../bulk/oversized-keys.ts";
 import { adviceToFinish } from "../bulk/planner.ts";

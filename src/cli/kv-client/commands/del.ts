@@ -1,5 +1,5 @@
-import { keyAfter } from "../../../kv/client/key-value-bytes.ts";
-import type { KvSpanOptions } from "../../../kv/client/transaction.ts";
+import { keyAfter } from "../../../kv/client/arguments/key-value-bytes.ts";
+import type { KvSpanOptions } from "../../../kv/client/keys/transaction.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { formatData, keyNotFound, parseData } from "../data-text.ts";

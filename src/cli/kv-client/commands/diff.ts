@@ -1,8 +1,8 @@
 import { structuredPatch } from "diff";
-import { keyAfter } from "../../../kv/client/key-value-bytes.ts";
+import { keyAfter } from "../../../kv/client/arguments/key-value-bytes.ts";
+import type { KvPair } from "../../../kv/client/keys/results.ts";
+import type { KvSpanOptions } from "../../../kv/client/keys/transaction.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
-import type { KvPair } from "../../../kv/client/results.ts";
-import type { KvSpanOptions } from "../../../kv/client/transaction.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { formatData, isPrintable, jsonData, keyNotFound, parseData } from "../data-text.ts";

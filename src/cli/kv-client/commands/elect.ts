@@ -1,5 +1,5 @@
 import type { Command } from "commander";
-import type { KvHolder } from "../../../kv/client/holders.ts";
+import type { KvHolder } from "../../../kv/client/locks/holders.ts";
 import { CommandEnd, CommandFailure, EXIT_INTERRUPTED, ExitCode } from "../../exit-codes.ts";
 import { commandAfterDashes } from "../arguments/dashes.ts";
 import type { CommandContext, GlobalOptions } from "../command-context.ts";

@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { open, stat } from "node:fs/promises";
 import { describeSystemError } from "../../../base/system-error.ts";
-import type { KvEntry } from "../../../kv/client/entries.ts";
+import type { KvEntry } from "../../../kv/client/keys/entries.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { writeOutputFile } from "../../replace-file.ts";
 import { keysText, SkippedKeys } from "../bulk/skipped-keys.ts";

@@ -1,5 +1,5 @@
-import type { KvReadOptions } from "../../../kv/client/call-options.ts";
-import { keyAfter } from "../../../kv/client/key-value-bytes.ts";
+import type { KvReadOptions } from "../../../kv/client/arguments/call-options.ts";
+import { keyAfter } from "../../../kv/client/arguments/key-value-bytes.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { keyNotFound, parseData } from "../data-text.ts";

@@ -1,9 +1,9 @@
-import type { KvReadOptions } from "../../../kv/client/call-options.ts";
-import type { KvEntry } from "../../../kv/client/entries.ts";
-import { pairJson } from "../../../kv/client/json-views.ts";
+import type { KvReadOptions } from "../../../kv/client/arguments/call-options.ts";
+import { areTooOld } from "../../../kv/client/calls/try-failure.ts";
+import type { KvEntry } from "../../../kv/client/keys/entries.ts";
+import { pairJson } from "../../../kv/client/keys/json-views.ts";
+import type { KvPair } from "../../../kv/client/keys/results.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
-import type { KvPair } from "../../../kv/client/results.ts";
-import { areTooOld } from "../../../kv/client/try-failure.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { formatData, isPrintable, keyNotFound, parseData } from "../data-text.ts";

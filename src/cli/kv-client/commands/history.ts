@@ -1,5 +1,5 @@
-import type { KvHistoryOptions, KvVersion } from "../../../kv/client/entries.ts";
-import { changeJson } from "../../../kv/client/json-views.ts";
+import type { KvHistoryOptions, KvVersion } from "../../../kv/client/keys/entries.ts";
+import { changeJson } from "../../../kv/client/keys/json-views.ts";
 import type { CommandContext } from "../command-context.ts";
 import { formatData, keyNotFound, parseData } from "../data-text.ts";
 import { printList } from "../output/listing.ts";

@@ -1,14 +1,14 @@
 import { existsSync } from "node:fs";
 import { realpath, rename } from "node:fs/promises";
 import { describeSystemError, errnoOf } from "../../../base/system-error.ts";
-import { snapshotFileAt } from "../../../kv/server/file-on-disk.ts";
-import { SnapshotPartError } from "../../../kv/snapshot-file/errors.ts";
+import { snapshotFileAt } from "../../../kv/native/process/file-on-disk.ts";
+import { SnapshotPartError } from "../../../kv/native/snapshot-file/errors.ts";
 import {
   decodeHeader,
   HEADER_BYTES,
   hasMagic,
   type SnapshotAbout,
-} from "../../../kv/snapshot-file/header.ts";
+} from "../../../kv/native/snapshot-file/header.ts";
 import { replaceFile } from "../../replace-file.ts";
 
 /**

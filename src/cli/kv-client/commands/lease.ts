@@ -1,5 +1,5 @@
 import { KvLostError } from "../../../kv/client/errors.ts";
-import type { KvLeaseState } from "../../../kv/client/leases.ts";
+import type { KvLeaseState } from "../../../kv/client/locks/leases.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { render } from "../output/output-format.ts";

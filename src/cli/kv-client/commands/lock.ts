@@ -1,6 +1,6 @@
 import type { Command } from "commander";
 import { KvTakenError } from "../../../kv/client/errors.ts";
-import type { KvLock, KvLockOptions } from "../../../kv/client/locks.ts";
+import type { KvLock, KvLockOptions } from "../../../kv/client/locks/locks.ts";
 import { CommandEnd, CommandFailure, EXIT_INTERRUPTED, ExitCode } from "../../exit-codes.ts";
 import { atDashes, typedWords } from "../arguments/dashes.ts";
 import type { CommandContext } from "../command-context.ts";

@@ -1,9 +1,9 @@
 import type { Command } from "commander";
-import type { KvListOptions } from "../../../kv/client/call-options.ts";
-import type { KvEntry } from "../../../kv/client/entries.ts";
-import { entryJson } from "../../../kv/client/json-views.ts";
+import type { KvListOptions } from "../../../kv/client/arguments/call-options.ts";
+import type { KvEntry } from "../../../kv/client/keys/entries.ts";
+import { entryJson } from "../../../kv/client/keys/json-views.ts";
+import type { KvKeyEntry } from "../../../kv/client/keys/results.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
-import type { KvKeyEntry } from "../../../kv/client/results.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { formatData, jsonData, parseData } from "../data-text.ts";

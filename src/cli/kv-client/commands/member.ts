@@ -1,6 +1,6 @@
 import { isLoopbackHost } from "../../../base/loopback-host.ts";
+import type { KvCluster } from "../../../kv/client/admin/kv-cluster.ts";
 import { KvRefusedError, KvUncertainError } from "../../../kv/client/errors.ts";
-import type { KvCluster } from "../../../kv/client/kv-cluster.ts";
 import {
   type KvChangeMembersOk,
   type KvMembersOk,

@@ -1,7 +1,7 @@
 import { isUtf8 } from "node:buffer";
 import { describeSystemError, errnoOf } from "../../../base/system-error.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
-import { parsePosition } from "../../../kv/client/watch-position.ts";
+import { parsePosition } from "../../../kv/client/watches/watch-position.ts";
 import { mountNfs, type NfsMount } from "../../../nfs/index.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { StoreReader } from "../bulk/store-reader.ts";

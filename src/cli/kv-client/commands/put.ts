@@ -1,8 +1,8 @@
 import type { Command } from "commander";
-import type { KvPutOptions } from "../../../kv/client/call-options.ts";
+import type { KvPutOptions } from "../../../kv/client/arguments/call-options.ts";
 import { KvError } from "../../../kv/client/errors.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
-import type { KvLease } from "../../../kv/client/leases.ts";
+import type { KvLease } from "../../../kv/client/locks/leases.ts";
 import { KV_VALUE_MAX, type KvPutOk, type KvReplicasOk } from "../../../kv/gen/kv.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { commandAfterDashes } from "../arguments/dashes.ts";

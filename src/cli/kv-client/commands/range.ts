@@ -1,7 +1,7 @@
-import type { KvRangeOptions } from "../../../kv/client/call-options.ts";
+import type { KvRangeOptions } from "../../../kv/client/arguments/call-options.ts";
+import { areTooOld } from "../../../kv/client/calls/try-failure.ts";
+import type { KvPair } from "../../../kv/client/keys/results.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
-import type { KvPair } from "../../../kv/client/results.ts";
-import { areTooOld } from "../../../kv/client/try-failure.ts";
 import { parseSpan } from "../arguments/span-arguments.ts";
 import type { CommandContext } from "../command-context.ts";
 import { formatData, jsonData } from "../data-text.ts";

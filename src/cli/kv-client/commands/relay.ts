@@ -1,5 +1,5 @@
 import { isLoopbackHost } from "../../../base/loopback-host.ts";
-import { certificates } from "../../../kv/certs/transport.ts";
+import { certificates } from "../../../kv/platform/certs/transport.ts";
 import { formatAddress, type HostPort, parseAddress } from "../../../oncrpc/address.ts";
 import { RpcTransportError } from "../../../oncrpc/errors.ts";
 import type { Listener } from "../../../oncrpc/stream/listener.ts";

@@ -1,6 +1,6 @@
-import type { KvEntry } from "../../../kv/client/entries.ts";
 import { KvError } from "../../../kv/client/errors.ts";
-import type { KvSpanOptions } from "../../../kv/client/transaction.ts";
+import type { KvEntry } from "../../../kv/client/keys/entries.ts";
+import type { KvSpanOptions } from "../../../kv/client/keys/transaction.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { changesAround, joinByKey, type KeyVersions, keysChangedAt } from "../bulk/differences.ts";
 import { expiryOf } from "../bulk/expiry.ts";

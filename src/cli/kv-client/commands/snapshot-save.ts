@@ -1,10 +1,10 @@
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
+import type { KvSnapshot } from "../../../kv/client/admin/kv-snapshot.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
-import type { KvSnapshot } from "../../../kv/client/kv-snapshot.ts";
 import { KV_ALARM_DISK_FULL } from "../../../kv/gen/kv.ts";
-import { snapshotFileAt } from "../../../kv/server/file-on-disk.ts";
-import { withoutHistory } from "../../../kv/snapshot-file/without-history.ts";
+import { snapshotFileAt } from "../../../kv/native/process/file-on-disk.ts";
+import { withoutHistory } from "../../../kv/native/snapshot-file/without-history.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { replaceFile, type Write, withScratchFile } from "../../replace-file.ts";
 import type { CommandContext } from "../command-context.ts";

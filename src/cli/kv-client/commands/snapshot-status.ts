@@ -1,7 +1,7 @@
 import { describeSystemError, errnoOf } from "../../../base/system-error.ts";
-import { snapshotFileAt } from "../../../kv/server/file-on-disk.ts";
-import { SnapshotFileError } from "../../../kv/snapshot-file/errors.ts";
-import { SnapshotFileReader } from "../../../kv/snapshot-file/reader.ts";
+import { snapshotFileAt } from "../../../kv/native/process/file-on-disk.ts";
+import { SnapshotFileError } from "../../../kv/native/snapshot-file/errors.ts";
+import { SnapshotFileReader } from "../../../kv/native/snapshot-file/reader.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { type OutputFormat, render } from "../output/output-format.ts";

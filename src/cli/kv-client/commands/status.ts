@@ -1,6 +1,6 @@
 import type { Command } from "commander";
-import type { ServerReport } from "../../../kv/client/cluster-view.ts";
-import { isCertificateFailure } from "../../../kv/client/problems.ts";
+import type { ServerReport } from "../../../kv/front/diagnosis/cluster-view.ts";
+import { isCertificateFailure } from "../../../kv/front/diagnosis/problems.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { ClusterSurvey, type Survey } from "../cluster-survey.ts";
 import type { CommandContext } from "../command-context.ts";

@@ -1,4 +1,4 @@
-import { entryJson } from "../../../kv/client/json-views.ts";
+import { entryJson } from "../../../kv/client/keys/json-views.ts";
 import type { CommandContext } from "../command-context.ts";
 import { formatData, keyNotFound, parseData } from "../data-text.ts";
 import { render } from "../output/output-format.ts";

@@ -1,10 +1,10 @@
 import { readFile } from "node:fs/promises";
 import { describeSystemError } from "../../../base/system-error.ts";
 import { KvConditionsError } from "../../../kv/client/errors.ts";
-import { pairJson } from "../../../kv/client/json-views.ts";
-import type { KvLease } from "../../../kv/client/leases.ts";
-import type { KvPair } from "../../../kv/client/results.ts";
-import type { KvTransactionOutcome, KvTransactionRange } from "../../../kv/client/transaction.ts";
+import { pairJson } from "../../../kv/client/keys/json-views.ts";
+import type { KvPair } from "../../../kv/client/keys/results.ts";
+import type { KvTransactionOutcome, KvTransactionRange } from "../../../kv/client/keys/transaction.ts";
+import type { KvLease } from "../../../kv/client/locks/leases.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import type { CommandIo } from "../command-io.ts";

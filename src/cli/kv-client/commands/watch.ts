@@ -1,8 +1,8 @@
 import type { Command } from "commander";
 import { KvRefusedError } from "../../../kv/client/errors.ts";
-import { changeJson } from "../../../kv/client/json-views.ts";
-import type { KvBatch, KvChange, KvWatchOptions } from "../../../kv/client/watch.ts";
-import { parsePosition } from "../../../kv/client/watch-position.ts";
+import { changeJson } from "../../../kv/client/keys/json-views.ts";
+import type { KvBatch, KvChange, KvWatchOptions } from "../../../kv/client/watches/watch.ts";
+import { parsePosition } from "../../../kv/client/watches/watch-position.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { atDashes, typedWords } from "../arguments/dashes.ts";
 import type { CommandContext, GlobalOptions } from "../command-context.ts";

@@ -1,7 +1,7 @@
 import { isUtf8 } from "node:buffer";
-import type { KvEntry } from "../../../kv/client/entries.ts";
+import type { KvEntry } from "../../../kv/client/keys/entries.ts";
 import { KV_LEASE_MIN_MS } from "../../../kv/gen/kv.ts";
-import { looksLikePlace } from "../../../kv/lease.ts";
+import { looksLikePlace } from "../../../kv/protocol/lease.ts";
 import { expiryOf } from "../bulk/expiry.ts";
 
 /** The keys that an export covers. */

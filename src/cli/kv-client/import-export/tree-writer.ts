@@ -1,6 +1,6 @@
 import { lstatSync, mkdirSync, readdirSync, unlinkSync, writeFileSync } from "node:fs";
 import { errnoOf } from "../../../base/system-error.ts";
-import type { KvEntry } from "../../../kv/client/entries.ts";
+import type { KvEntry } from "../../../kv/client/keys/entries.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { type Expiry, expiryOf } from "../bulk/expiry.ts";
 import { LOCK_KEY, type SkippedKeys, type SkipReason } from "../bulk/skipped-keys.ts";

@@ -1,5 +1,5 @@
 import { isUtf8 } from "node:buffer";
-import type { KvChange } from "../../../kv/client/watch.ts";
+import type { KvChange } from "../../../kv/client/watches/watch.ts";
 
 /** Linux lets a variable have 128 KiB with its name, and base64 makes four bytes of three. */
 const VARIABLE_MAX_BYTES = 1 << 16;

@@ -1,4 +1,4 @@
-import type { KvBatch } from "../../../kv/client/watch.ts";
+import type { KvBatch } from "../../../kv/client/watches/watch.ts";
 
 /** Changes that never pause are still delivered after this many quiet periods. */
 const MAX_PERIODS = 10;

@@ -1,9 +1,9 @@
 import { hash } from "node:crypto";
 import { LruCache } from "../../../base/lru-cache.ts";
 import { errnoOf } from "../../../base/system-error.ts";
-import type { KvEntriesOptions, KvEntry, KvEntryList } from "../../../kv/client/entries.ts";
+import { keyAfter } from "../../../kv/client/arguments/key-value-bytes.ts";
 import { KvError, type KvErrorCode } from "../../../kv/client/errors.ts";
-import { keyAfter } from "../../../kv/client/key-value-bytes.ts";
+import type { KvEntriesOptions, KvEntry, KvEntryList } from "../../../kv/client/keys/entries.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
 import { KV_KEY_MAX } from "../../../kv/gen/kv.ts";
 import { fileError } from "../../../nfs/index.ts";

@@ -1,6 +1,6 @@
 import { hash } from "node:crypto";
 import { LruCache } from "../../../base/lru-cache.ts";
-import type { KvEntry, KvEntryList } from "../../../kv/client/entries.ts";
+import type { KvEntry, KvEntryList } from "../../../kv/client/keys/entries.ts";
 import { type DirectoryEntry, type FileInfo, type FileSystem, fileError } from "../../../nfs/index.ts";
 import { type HandleTarget, handleOf, isRoot, Kind, ROOT, targetOf } from "./handles.ts";
 import { ENTRY_BYTES, ifCompacted, ifTooLarge, type Keys, MIB } from "./keys.ts";

@@ -1,4 +1,4 @@
-import type { MemberView } from "../../../kv/client/cluster-view.ts";
+import type { MemberView } from "../../../kv/front/diagnosis/cluster-view.ts";
 import { KvStanding } from "../../../kv/gen/kv.ts";
 import { reportJson, statusTable } from "./status-table.ts";
 import type { Table } from "./table.ts";

@@ -1,5 +1,5 @@
 import type { Command } from "commander";
-import { CertificateError } from "../../../kv/certs/errors.ts";
+import { areTooOld, isOfCertificates } from "../../../kv/client/calls/try-failure.ts";
 import {
   KvError,
   KvLostError,
@@ -8,8 +8,8 @@ import {
   KvUnavailableError,
   KvUncertainError,
 } from "../../../kv/client/errors.ts";
-import { areTooOld, isOfCertificates } from "../../../kv/client/try-failure.ts";
 import { KvStatus } from "../../../kv/gen/kv.ts";
+import { CertificateError } from "../../../kv/platform/certs/errors.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { usageAdvice } from "../arguments/usage-advice.ts";
 import { UsageError } from "../arguments/usage-error.ts";

@@ -1,6 +1,6 @@
-import type { KvEntry } from "../../../kv/client/entries.ts";
-import { pairJson } from "../../../kv/client/json-views.ts";
-import type { KvPair } from "../../../kv/client/results.ts";
+import type { KvEntry } from "../../../kv/client/keys/entries.ts";
+import { pairJson } from "../../../kv/client/keys/json-views.ts";
+import type { KvPair } from "../../../kv/client/keys/results.ts";
 import { formatData } from "../data-text.ts";
 import type { Look } from "./listing.ts";
 import type { Table } from "./table.ts";

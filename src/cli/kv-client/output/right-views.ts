@@ -1,6 +1,6 @@
 import type { KvRight } from "../../../kv/gen/kv.ts";
-import { isOfCluster, namesOfRights } from "../../../kv/right-text.ts";
-import { spanText } from "../../../kv/span-text.ts";
+import { isOfCluster, namesOfRights } from "../../../kv/protocol/right-text.ts";
+import { spanText } from "../../../kv/protocol/span-text.ts";
 import { formatData, jsonData } from "../data-text.ts";
 import type { Table } from "./table.ts";
 

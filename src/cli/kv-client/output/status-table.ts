@@ -5,7 +5,7 @@ import {
   isUnformed,
   type ServerReport,
   type UpReport,
-} from "../../../kv/client/cluster-view.ts";
+} from "../../../kv/front/diagnosis/cluster-view.ts";
 import {
   KV_ALARM_CERTIFICATE,
   KV_ALARM_DIFFERS,

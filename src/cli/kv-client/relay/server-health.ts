@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { canServe } from "../../../kv/client/can-serve.ts";
+import { canServe } from "../../../kv/client/calls/can-serve.ts";
 import { KV_STATUS } from "../../../kv/gen/kv.ts";
-import { DeadConnectionError } from "../../../kv/liveness/watched-link.ts";
+import { DeadConnectionError } from "../../../kv/platform/liveness/watched-link.ts";
 import { RpcError } from "../../../oncrpc/errors.ts";
 import type { RpcCaller } from "../../../oncrpc/procedure.ts";
 

@@ -1,4 +1,4 @@
-import type { KvSpanOptions, KvTransaction } from "../../../kv/client/transaction.ts";
+import type { KvSpanOptions, KvTransaction } from "../../../kv/client/keys/transaction.ts";
 import { parseLease } from "../arguments/option-values.ts";
 import { parseTtl } from "../definitions/shared-options.ts";
 import { TextError, type TextPosition, type Word } from "./words.ts";

@@ -1,0 +1,124 @@
+import {
+  KV_ACCESS,
+  KV_CHANGE_ACCESS,
+  KV_WHOAMI,
+  type KvAccessOk,
+  type KvChangeAccessArgs,
+  KvConsistency,
+  type KvRight,
+  KvStatus,
+  type KvWhoamiOk,
+} from "../../gen/kv.ts";
+import { CONDITION_PREFIX, withCondition } from "../../protocol/access-condition.ts";
+import { ACCESS_LEVEL } from "../../protocol/feature-level.ts";
+import type { KvCall } from "../../protocol/procedures.ts";
+import { copyKey } from "../arguments/argument-copies.ts";
+import type { KvCallOptions } from "../arguments/call-options.ts";
+import type { Delivery } from "../calls/delivery.ts";
+import { KvDeniedError, KvUnavailableError } from "../errors.ts";
+
+/** The permissions (rights) to grant and to revoke. See KV_CHANGE_ACCESS in `idl/kv.x`. */
+export interface KvAccessChange {
+  /** The permissions to grant. */
+  readonly granted?: readonly KvRight[] | undefined;
+  /** The permissions to revoke. */
+  readonly revoked?: readonly KvRight[] | undefined;
+}
+
+/**
+ * Access control for a cluster whose servers require certificates. Once there is an administrator, only
+ * administrators may use it.
+ */
+export class KvAccess {
+  private readonly deliver: (call: KvCall, options: KvCallOptions) => Delivery;
+  private readonly run: (operation: () => Promise<void>) => Promise<void>;
+
+  /** @param run  runs an operation that makes several calls, so that a shutdown waits for all of them */
+  constructor(
+    deliver: (call: KvCall, options: KvCallOptions) => Delivery,
+    run: (operation: () => Promise<void>) => Promise<void> = (operation) => operation(),
+  ) {
+    this.deliver = deliver;
+    this.run = run;
+  }
+
+  /** Returns the permissions of all users and groups. */
+  async list(options: KvCallOptions = {}): Promise<KvAccessOk> {
+    const delivery = this.deliver(KV_ACCESS, options);
+    const { result } = await delivery.carryOut(KV_ACCESS, { consistency: KvConsistency.KV_LINEARIZABLE });
+    if (result.status === KvStatus.KV_OK) return result.ok;
+    throw delivery.refusal(result);
+  }
+
+  /** Returns the caller's identity and permissions. Any user may call this method. */
+  async whoami(options: KvCallOptions = {}): Promise<KvWhoamiOk> {
+    const delivery = this.deliver(KV_WHOAMI, options);
+    const { result } = await delivery.carryOut(KV_WHOAMI, { consistency: KvConsistency.KV_LINEARIZABLE });
+    if (result.status === KvStatus.KV_OK) return result.ok;
+    throw delivery.refusal(result);
+  }
+
+  /** Grants and revokes permissions atomically. A retry or a delayed request does not undo a later change. */
+  async change({ granted = [], revoked = [] }: KvAccessChange, options: KvCallOptions = {}): Promise<void> {
+    const change = { granted: granted.map(copyRight), revoked: revoked.map(copyRight) };
+    await this.run(() => this.sendChange(change, options));
+  }
+
+  private async sendChange(change: KvChangeAccessArgs, options: KvCallOptions): Promise<void> {
+    let args = withCondition(change, await this.version(options));
+    const delivery = this.deliver({ ...KV_CHANGE_ACCESS, since: ACCESS_LEVEL }, options);
+    for (;;) {
+      const { result } = await delivery.carryOut(KV_CHANGE_ACCESS, args);
+      if (result.status === KvStatus.KV_OK) return;
+      if (
+        result.status === KvStatus.KV_INVALID &&
+        args !== change &&
+        result.message.includes(`"${CONDITION_PREFIX}`)
+      ) {
+        // This server is too old for conditions.
+        args = change;
+      } else if (result.status !== KvStatus.KV_CONFLICT) {
+        throw delivery.refusal(result);
+      } else if (delivery.mayBeApplied) {
+        // An earlier try may be what changed the version, so the change must not be sent again.
+        const current = await this.list(options).catch(() => undefined);
+        if (current !== undefined && isInEffect(change, current.rights)) return;
+        throw delivery.noAnswer();
+      } else if (delivery.remainingMs() <= 0) {
+        throw new KvUnavailableError("other calls kept changing the permissions; try again", []);
+      } else {
+        args = withCondition(change, await this.version(options));
+      }
+    }
+  }
+
+  private async version(options: KvCallOptions): Promise<number> {
+    try {
+      return (await this.list(options)).rightsVersion;
+    } catch (error) {
+      // The change is sent anyway, so that the audit log shows what was attempted.
+      if (error instanceof KvDeniedError) return 0;
+      throw error;
+    }
+  }
+}
+
+/** Whether applying the change to `rights` would leave them as they are. */
+function isInEffect({ granted, revoked }: KvChangeAccessArgs, rights: readonly KvRight[]): boolean {
+  return [...granted, ...revoked].every((right) => {
+    const flags = flagsOf(right, rights);
+    return flags === ((flags & ~flagsOf(right, revoked)) | flagsOf(right, granted));
+  });
+}
+
+/** Combines the flags of all `rights` that have the same holder, kind and key range as the first argument. */
+function flagsOf({ who, denied, start, end }: KvRight, rights: readonly KvRight[]): number {
+  return rights
+    .filter((right) => right.who === who && right.denied === denied)
+    .filter((right) => Buffer.compare(right.start, start) === 0 && Buffer.compare(right.end, end) === 0)
+    .reduce((flags, { may }) => flags | may, 0);
+}
+
+function copyRight({ who, denied, may, start, end }: KvRight): KvRight {
+  return { who, denied, may, start: copyKey(start), end: copyKey(end) };
+}

@@ -1,0 +1,151 @@
+import {
+  KV_CHANGE_MEMBERS,
+  KV_CHANGE_SETTINGS,
+  KV_MEMBERS,
+  KV_MOVE_LEADER,
+  KV_PREFERRED_LEADER,
+  KV_SESSION_SIZE,
+  KV_SETTINGS,
+  type KvChange,
+  KvChangeKind,
+  type KvChangeMembersOk,
+  KvConsistency,
+  type KvMembersOk,
+  KvStatus,
+} from "../../gen/kv.ts";
+import type { KvCall } from "../../protocol/procedures.ts";
+import type { KvCallOptions } from "../arguments/call-options.ts";
+import { NEW_MEMBER_OPTIONS } from "../arguments/known-options.ts";
+import type { Delivery } from "../calls/delivery.ts";
+
+export interface KvMembersOptions extends KvCallOptions {
+  /** If true, one server returns the members that it knows, without contacting a quorum. Default: false. */
+  readonly serializable?: boolean | undefined;
+}
+
+export interface KvAddMemberOptions extends KvCallOptions {
+  /**
+   * If true, the server is a learner: it receives the data, but does not vote until it is promoted. Default:
+   * false.
+   */
+  readonly learner?: boolean | undefined;
+}
+
+/**
+ * Manages the members and the leader of a cluster. Servers are identified by their ids.
+ *
+ * Every call is safe to retry, and can fail in the same ways as the calls of `KvClient`. A rejected change
+ * throws `KvRefusedError`. Its code is `NOT_FOUND` if the server is not a member, `UNSAFE` if the cluster
+ * could lose its quorum, and `INVALID` for other invalid changes.
+ */
+export class KvCluster {
+  private readonly deliver: (call: KvCall, options: KvCallOptions) => Delivery;
+  private readonly run: (operation: () => Promise<void>) => Promise<void>;
+
+  /** @param run  runs an operation that makes several calls, so that a shutdown waits for all of them */
+  constructor(
+    deliver: (call: KvCall, options: KvCallOptions) => Delivery,
+    run: (operation: () => Promise<void>) => Promise<void> = (operation) => operation(),
+  ) {
+    this.deliver = deliver;
+    this.run = run;
+  }
+
+  /** Returns the members of the cluster and the current leader. */
+  async members(options: KvMembersOptions = {}): Promise<KvMembersOk> {
+    const consistency =
+      options.serializable === true ? KvConsistency.KV_SERIALIZABLE : KvConsistency.KV_LINEARIZABLE;
+    const delivery = this.deliver(KV_MEMBERS, options);
+    const { result } = await delivery.carryOut(KV_MEMBERS, { consistency });
+    if (result.status === KvStatus.KV_OK) return result.ok;
+    throw delivery.refusal(result);
+  }
+
+  /**
+   * Adds a server. Start the server with the returned id. Unless it is a learner, it becomes a voter once it
+   * has caught up.
+   * @param address  the `host:port` at which the other servers will reach it
+   */
+  async addMember(address: string, options: KvAddMemberOptions = {}): Promise<KvChangeMembersOk> {
+    const add = { address, learner: NEW_MEMBER_OPTIONS.check(options).learner === true };
+    return this.change({ kind: KvChangeKind.KV_ADD_MEMBER, add }, options);
+  }
+
+  /** Promotes a learner to a voter once it has caught up. */
+  promoteMember(server: number, options: KvCallOptions = {}): Promise<KvChangeMembersOk> {
+    return this.change({ kind: KvChangeKind.KV_PROMOTE_MEMBER, promote: server }, options);
+  }
+
+  /** Permanently removes a server. The server stops, and its id is never reused. */
+  removeMember(server: number, options: KvCallOptions = {}): Promise<KvChangeMembersOk> {
+    return this.change({ kind: KvChangeKind.KV_REMOVE_MEMBER, remove: server }, options);
+  }
+
+  /** Changes the address of a server. Restart the server at the new address afterwards. */
+  updateMember(server: number, address: string, options: KvCallOptions = {}): Promise<KvChangeMembersOk> {
+    return this.change({ kind: KvChangeKind.KV_UPDATE_MEMBER, update: { server, address } }, options);
+  }
+
+  /**
+   * Transfers leadership to another server.
+   * @param server  the id of the new leader, or 0 for the server that is ready first
+   * @returns the id of the new leader
+   */
+  async moveLeader(server: number = 0, options: KvCallOptions = {}): Promise<number> {
+    const delivery = this.deliver(KV_MOVE_LEADER, options);
+    const { result } = await delivery.carryOut(KV_MOVE_LEADER, { server });
+    if (result.status === KvStatus.KV_OK) return result.leader;
+    throw delivery.refusal(result);
+  }
+
+  /** Returns the ids of the servers that should lead, or an empty list if any server may. */
+  async preferredLeaders(options: KvCallOptions = {}): Promise<number[]> {
+    const delivery = this.deliver(KV_SETTINGS, options);
+    const { result } = await delivery.carryOut(KV_SETTINGS, { consistency: KvConsistency.KV_LINEARIZABLE });
+    if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
+    return result.ok.settings
+      .filter(({ setting }) => setting.name === KV_PREFERRED_LEADER)
+      .map(({ setting }) => setting.limit);
+  }
+
+  /**
+   * Sets the servers that should lead. Any other leader hands over to one of them that has been healthy for 10 s.
+   * @param servers  the ids of members; an empty list removes the preference
+   */
+  async preferLeaders(servers: readonly number[], options: KvCallOptions = {}): Promise<void> {
+    const ids = [...new Set(servers)];
+    if (!ids.every(Number.isInteger))
+      throw new TypeError("servers must be an array of server ids, such as [1, 2]");
+    await this.run(() => this.sendPreference(ids, options));
+  }
+
+  private async sendPreference(ids: readonly number[], options: KvCallOptions): Promise<void> {
+    const { members } = await this.members(options);
+    const delivery = this.deliver(KV_CHANGE_SETTINGS, options);
+    const unknown = ids.find((id) => !members.some(({ server }) => server === id));
+    if (unknown !== undefined)
+      throw delivery.refusal({
+        status: KvStatus.KV_NOT_FOUND,
+        message: `there is no server ${unknown} in the cluster`,
+      });
+    const changes = (ids.length === 0 ? [0] : ids).map((limit) => ({ name: KV_PREFERRED_LEADER, limit }));
+    const { result } = await delivery.carryOut(KV_CHANGE_SETTINGS, {
+      session: new Uint8Array(KV_SESSION_SIZE),
+      sequence: 0,
+      changes,
+    });
+    if (result.status === KvStatus.KV_INVALID && result.message.includes(`setting ${KV_PREFERRED_LEADER}`))
+      throw delivery.refusal({
+        ...result,
+        message: "the server is too old for preferred leaders: upgrade it",
+      });
+    if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
+  }
+
+  private async change(change: KvChange, options: KvCallOptions): Promise<KvChangeMembersOk> {
+    const delivery = this.deliver(KV_CHANGE_MEMBERS, options);
+    const { result } = await delivery.carryOut(KV_CHANGE_MEMBERS, { change });
+    if (result.status === KvStatus.KV_OK) return result.ok;
+    throw delivery.refusal(result);
+  }
+}

@@ -1,0 +1,90 @@
+import { isGateway, type ServerReport } from "../../front/diagnosis/cluster-view.ts";
+import { KV_ROUND_TRIPS, KV_STATUS, KV_STORAGE } from "../../gen/kv.ts";
+import { distantTimeout } from "../../platform/liveness/distant-timeout.ts";
+import { LOOKUP_ALLOWANCE_MS } from "../../platform/liveness/timeouts.ts";
+import type { Endpoint } from "../calls/endpoint.ts";
+import type { ServerList } from "../calls/server-list.ts";
+import { settlesInTime } from "../calls/tasks.ts";
+import { failureOfError, LOOKUP_PENDING } from "../calls/try-failure.ts";
+import { KvCancelledError, KvUnavailableError } from "../errors.ts";
+import type { KvServerReport } from "../keys/results.ts";
+
+const CLOSE_CHECK_MS = 100;
+
+/** Only the first report on a server gets extra time for DNS, so that a stalled name does not delay every refresh. */
+const reported = new WeakSet<Endpoint>();
+
+/**
+ * Asks one server for its own state, once.
+ * @param totalMs  the time limit including a slow DNS lookup
+ * @throws KvCancelledError (the promise) when the call is taken back
+ */
+export async function reportOf(
+  servers: Pick<ServerList, "isClosed" | "world">,
+  endpoint: Endpoint,
+  timeoutMs: number,
+  signal: AbortSignal | undefined,
+  totalMs: number = timeoutMs,
+): Promise<KvServerReport> {
+  const { address } = endpoint;
+  const lookupMs =
+    servers.world.extendsTimeouts === true && !reported.has(endpoint) ? LOOKUP_ALLOWANCE_MS : 0;
+  reported.add(endpoint);
+  const deadlineMs = servers.world.nowMs() + totalMs + lookupMs;
+  if (servers.isClosed) throw new KvCancelledError("CLOSED", false);
+  try {
+    const timeout =
+      servers.world.extendsTimeouts === true ? distantTimeout(endpoint.rpc, timeoutMs) : { timeoutMs };
+    const limits = signal === undefined ? timeout : { ...timeout, signal };
+    const res = await endpoint.rpc.call(KV_STATUS, undefined, limits);
+    return { up: true, address, ...res };
+  } catch (error) {
+    if (await awaitLookup(servers, endpoint, deadlineMs, signal)) {
+      const leftMs = Math.max(1, deadlineMs - servers.world.nowMs());
+      return reportOf(servers, endpoint, Math.min(timeoutMs, leftMs), signal, 0);
+    }
+    if (servers.isClosed) throw new KvCancelledError("CLOSED", false);
+    if (signal?.aborted === true) throw new KvCancelledError("ABORTED", false, signal.reason);
+    const failure = failureOfError(error);
+    const reason = endpoint.pendingLookup === undefined ? failure.reason : LOOKUP_PENDING;
+    const failures = [{ server: address, reason }];
+    return {
+      up: false,
+      address,
+      reason,
+      error: new KvUnavailableError(`${address}: ${reason}`, failures, undefined, failure.error),
+    };
+  }
+}
+
+/** Returns true if a DNS lookup was delaying the connection, and has finished before the deadline. */
+async function awaitLookup(
+  servers: Pick<ServerList, "isClosed" | "world">,
+  { pendingLookup }: Endpoint,
+  deadlineMs: number,
+  signal: AbortSignal | undefined,
+): Promise<boolean> {
+  if (pendingLookup === undefined) return false;
+  const { world } = servers;
+  while (!servers.isClosed && signal?.aborted !== true && world.nowMs() < deadlineMs) {
+    const waitMs = Math.min(CLOSE_CHECK_MS, deadlineMs - world.nowMs());
+    if (await settlesInTime(world, pendingLookup, waitMs, signal)) return true;
+  }
+  return false;
+}
+
+/** Like `reportOf`, and adds the data directory and the round-trip times if the server can report them. */
+export async function reportWithStorage(
+  servers: Pick<ServerList, "isClosed" | "world">,
+  endpoint: Endpoint,
+  timeoutMs: number,
+  totalMs: number = timeoutMs,
+): Promise<ServerReport> {
+  const report = await reportOf(servers, endpoint, timeoutMs, undefined, totalMs);
+  if (!report.up || isGateway(report)) return report;
+  const [directory, network] = await Promise.all([
+    endpoint.rpc.call(KV_STORAGE, undefined, { timeoutMs }).catch(() => undefined),
+    endpoint.rpc.call(KV_ROUND_TRIPS, undefined, { timeoutMs }).catch(() => undefined),
+  ]);
+  return { ...report, storage: directory?.storage, roundTrips: network?.roundTrips };
+}

@@ -1,0 +1,60 @@
+import { Buffer } from "node:buffer";
+import { isUint8Array } from "../../../xdr/typed-array.ts";
+import { KV_KEY_MAX, KV_VALUE_MAX } from "../../gen/kv.ts";
+import { endOfPrefix } from "../../protocol/key-prefix.ts";
+import { KvLimitError } from "../errors.ts";
+import { copyBytes } from "./argument-copies.ts";
+
+export { endOfPrefix };
+
+/** A key or a value. Strings are encoded as UTF-8, and bytes are sent unchanged. */
+export type KvBytes = string | Uint8Array;
+
+/** @throws TypeError, KvLimitError */
+export function keyBytes(key: KvBytes): Uint8Array {
+  const bytes = boundBytes("key", key);
+  if (bytes.length === 0) throw new KvLimitError("the key is empty; a key must have at least 1 byte");
+  return bytes;
+}
+
+/**
+ * A key as the bound of a range, where an empty one means that there is no bound.
+ * @param name  of the argument, for the error
+ * @throws TypeError, KvLimitError
+ */
+export function boundBytes(name: string, key: KvBytes): Uint8Array {
+  const bytes = toBytes(name, key);
+  if (bytes.length <= KV_KEY_MAX) return bytes;
+  throw new KvLimitError(`the key has ${bytes.length} bytes; the limit is ${KV_KEY_MAX}`);
+}
+
+/** @throws TypeError, KvLimitError */
+export function valueBytes(value: KvBytes): Uint8Array {
+  const bytes = toBytes("value", value);
+  if (bytes.length <= KV_VALUE_MAX) return bytes;
+  throw new KvLimitError(`the value has ${bytes.length} bytes; the limit is ${KV_VALUE_MAX}`);
+}
+
+/** The first key that can come after `key`; empty: there is none. */
+export function keyAfter(key: Uint8Array): Uint8Array {
+  // A key of full length has no room for another byte, so no longer key begins with it.
+  return key.length < KV_KEY_MAX ? Buffer.concat([key, Buffer.alloc(1)]) : endOfPrefix(key);
+}
+
+/**
+ * Encodes text as UTF-8, and copies bytes so that the caller can reuse its buffer.
+ * @param name  of the argument, for the error
+ * @throws TypeError for what programs in JavaScript may give instead
+ */
+export function toBytes(name: string, data: KvBytes): Uint8Array {
+  if (typeof data === "string") return Buffer.from(data);
+  if (isUint8Array(data)) return copyBytes(data);
+  throw new TypeError(`${name} must be a string or a Uint8Array; got ${kindOf(data)}`);
+}
+
+/** What a value is, for people: `undefined`, `a number`, `an Object`, `a Promise`. */
+export function kindOf(value: unknown): string {
+  if (value === undefined || value === null) return String(value);
+  const kind = typeof value === "object" ? Object.prototype.toString.call(value).slice(8, -1) : typeof value;
+  return `${/^[aeio]/i.test(kind) ? "an" : "a"} ${kind}`;
+}

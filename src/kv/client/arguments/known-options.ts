@@ -1,0 +1,223 @@
+import { isOneSlipApart, plainSpelling } from "../../../base/spelling.ts";
+import { copyKey } from "./argument-copies.ts";
+import { kindOf } from "./key-value-bytes.ts";
+
+/*
+ * Programs in JavaScript can give anything as options. Fields of their own are ignored, since an object often serves
+ * several purposes. A field is taken for a mistake where it looks like an option of the method, or is known to ask for
+ * something that the method would not do.
+ */
+
+const CALL_OPTION_NAMES = ["timeoutMs", "signal"];
+const READ_OPTION_NAMES = [...CALL_OPTION_NAMES, "revision", "serializable"];
+const SPAN_OPTION_NAMES = ["prefix", "start", "end"];
+const EXTENDED_PUT_OPTION_NAMES = ["ifAbsent", "ifExists", "lease", "ttlMs", "keepLease"];
+const FLAGS: ReadonlySet<string> = new Set([
+  "serializable",
+  "reverse",
+  "acrossCompaction",
+  "ifAbsent",
+  "ifExists",
+  "keepLease",
+  "values",
+  "withState",
+  "keepAlive",
+  "endsWithKeys",
+  "learner",
+]);
+
+/** What other stores, or other methods, call an option; in lower case. */
+const OTHER_NAMES: Readonly<Record<string, readonly string[]>> = {
+  ifRevision: [
+    "ifmatch",
+    "ifversion",
+    "ifmodrevision",
+    "cas",
+    "previndex",
+    "expectedrevision",
+    "prevrevision",
+    "revision",
+  ],
+  ifAbsent: ["nx", "ifnotexists", "ifmissing", "ifnonematch", "createonly"],
+  ifExists: ["xx", "ifpresent", "mustexist"],
+  ttlMs: ["ex", "px", "expiresin", "expireafter", "ttlseconds"],
+  lease: ["leaseid"],
+  keepLease: ["keepttl", "ignorelease"],
+  values: ["value", "withvalues"],
+  prefix: ["startswith", "withprefix", "keyprefix", "match", "pattern", "prefixes"],
+  key: ["keys"],
+  start: ["gt", "gte", "startkey", "from"],
+  end: ["lt", "lte", "endkey", "rangeend", "to", "stop"],
+  revision: ["rev", "atrevision"],
+  from: ["revision", "rev", "since", "fromrevision", "startrevision"],
+  servers: ["server", "endpoints", "hosts"],
+  quotaBytes: ["quota"],
+  historyBytes: ["historysize"],
+  historyMs: ["historyage"],
+};
+
+const CONDITION = "this method does not accept conditions; use txn().if(…)";
+const NO_CONDITIONS = { ifRevision: CONDITION, ifAbsent: CONDITION };
+const NO_KEY = { key: "specify a range as { prefix } or { start, end }" };
+
+/** The options of a method. */
+export class KnownOptions {
+  private readonly names: readonly string[];
+  private readonly refused: Readonly<Record<string, string>>;
+
+  /** @param refused  options of other methods that must not be ignored here, with the reason */
+  constructor(names: readonly string[], refused: Readonly<Record<string, string>> = {}) {
+    this.names = names;
+    this.refused = refused;
+  }
+
+  /** @throws TypeError */
+  check<Options extends object>(options: Options): Options {
+    if (!isOptionsObject(options))
+      throw new TypeError(
+        `options must be an object, such as { ${this.names[0]}: … }; got ${kindOf(options)}`,
+      );
+    for (const name in options) {
+      const value = options[name];
+      const problem = value === undefined ? undefined : this.problemOf(name, value, options);
+      if (problem !== undefined) throw new TypeError(`${name}: ${problem}`);
+    }
+    return options;
+  }
+
+  /** Copies options that are read later, including buffers and the values of inherited getters. It does not check them. */
+  copy<Options extends object>(options: Options): Options {
+    if (!isOptionsObject(options)) return options;
+    const copy = {} as Options;
+    for (const name in options) copy[name] = options[name];
+    for (const name of this.names as readonly (keyof Options)[])
+      if (name in options) copy[name] = copyKey(options[name]);
+    return copy;
+  }
+
+  private problemOf(name: string, value: unknown, options: object): string | undefined {
+    if (this.names.includes(name))
+      return FLAGS.has(name) && value && value !== true
+        ? `must be true or false; got ${kindOf(value)}`
+        : undefined;
+    // Beside the real option, a field that looks like it is the caller's own.
+    const meant = this.names.find((known) => !(known in options) && isMeant(known, name));
+    if (meant !== undefined) return `unknown option; did you mean ${meant}?`;
+    if (/^if[A-Z_]/.test(name) && this.names.includes("ifRevision")) return "unknown condition";
+    if (name === "key" && SPAN_OPTION_NAMES.some((bound) => bound in options)) return undefined;
+    return value === false || (name === "revision" && value === 0)
+      ? undefined
+      : Object.entries(this.refused).find(([known]) => isMeant(known, name))?.[1];
+  }
+}
+
+function isOptionsObject(options: unknown): boolean {
+  return (
+    typeof options === "object" && options !== null && !("then" in options || Symbol.iterator in options)
+  );
+}
+
+function isMeant(known: string, given: string): boolean {
+  const right = known.toLowerCase();
+  const typed = plainSpelling(given);
+  if (typed === right || `${typed}ms` === right || OTHER_NAMES[known]?.includes(typed) === true) return true;
+  // Plurals are too often words of their own.
+  return typed !== `${right}s` && isOneSlipApart(right, typed);
+}
+
+export const CLIENT_OPTIONS: KnownOptions = new KnownOptions([
+  "servers",
+  "preferNearest",
+  "timeoutMs",
+  "tryTimeoutMs",
+  "transport",
+  "onOutage",
+]);
+export const CALL_OPTIONS: KnownOptions = new KnownOptions(CALL_OPTION_NAMES);
+export const PUT_OPTIONS: KnownOptions = new KnownOptions([
+  "ifRevision",
+  ...EXTENDED_PUT_OPTION_NAMES,
+  ...CALL_OPTION_NAMES,
+]);
+export const DELETE_OPTIONS: KnownOptions = new KnownOptions(["ifRevision", ...CALL_OPTION_NAMES], {
+  ifAbsent: "only put accepts this condition",
+});
+export const TRANSACTION_OPTIONS: KnownOptions = new KnownOptions(CALL_OPTION_NAMES, NO_CONDITIONS);
+export const ADD_OPTIONS: KnownOptions = new KnownOptions([...CALL_OPTION_NAMES, "ttlMs", "ifExists"], {
+  ...NO_CONDITIONS,
+  lease: "only put can attach a key to a lease",
+});
+const NOT_IN_TRANSACTION = "not supported in a transaction";
+/** For the operations of a transaction that take no options. */
+export const STEP_OPTIONS: KnownOptions = new KnownOptions([], NO_CONDITIONS);
+export const ADD_IN_TRANSACTION_OPTIONS: KnownOptions = new KnownOptions([], {
+  ...NO_CONDITIONS,
+  ifExists: CONDITION,
+  ttlMs: NOT_IN_TRANSACTION,
+  lease: "only put can attach a key to a lease",
+});
+export const GET_IN_TRANSACTION_OPTIONS: KnownOptions = new KnownOptions([], {
+  revision: NOT_IN_TRANSACTION,
+});
+export const RANGE_IN_TRANSACTION_OPTIONS: KnownOptions = new KnownOptions([...SPAN_OPTION_NAMES, "limit"], {
+  ...NO_KEY,
+  reverse: NOT_IN_TRANSACTION,
+  revision: NOT_IN_TRANSACTION,
+});
+export const PUT_IN_TRANSACTION_OPTIONS: KnownOptions = new KnownOptions(["lease", "keepLease"], {
+  ...NO_CONDITIONS,
+  ifExists: CONDITION,
+  ttlMs: "not supported in a transaction; pass a lease from leases.grant instead",
+});
+export const GET_OPTIONS: KnownOptions = new KnownOptions(READ_OPTION_NAMES);
+export const RANGE_OPTIONS: KnownOptions = new KnownOptions(
+  [...SPAN_OPTION_NAMES, "limit", "reverse", "separator", "acrossCompaction", ...READ_OPTION_NAMES],
+  NO_KEY,
+);
+export const ENTRY_OPTIONS: KnownOptions = new KnownOptions(["values", ...READ_OPTION_NAMES]);
+export const ENTRIES_OPTIONS: KnownOptions = new KnownOptions(
+  [...SPAN_OPTION_NAMES, "limit", "reverse", "separator", "from", "values", ...READ_OPTION_NAMES],
+  NO_KEY,
+);
+export const HISTORY_OPTIONS: KnownOptions = new KnownOptions(["limit", ...READ_OPTION_NAMES]);
+export const SPAN_OPTIONS: KnownOptions = new KnownOptions([...SPAN_OPTION_NAMES, "limit"], NO_KEY);
+export const DELETED_SPAN_OPTIONS: KnownOptions = new KnownOptions(SPAN_OPTION_NAMES, {
+  ...NO_KEY,
+  ...NO_CONDITIONS,
+  limit: "not supported; every key in the range would be deleted",
+});
+export const WATCH_OPTIONS: KnownOptions = new KnownOptions([
+  ...SPAN_OPTION_NAMES,
+  "key",
+  "from",
+  "after",
+  "withState",
+  ...CALL_OPTION_NAMES,
+]);
+export const LOCK_OPTIONS: KnownOptions = new KnownOptions([
+  "ttlMs",
+  "waitMs",
+  "value",
+  ...CALL_OPTION_NAMES,
+]);
+export const LEASE_OPTIONS: KnownOptions = new KnownOptions([
+  "keepAlive",
+  "endsWithKeys",
+  ...CALL_OPTION_NAMES,
+]);
+export const REPLICAS_OPTIONS: KnownOptions = new KnownOptions(["waitMs", ...CALL_OPTION_NAMES]);
+export const NEW_MEMBER_OPTIONS: KnownOptions = new KnownOptions(["learner", ...CALL_OPTION_NAMES]);
+export const SETTINGS_OPTIONS: KnownOptions = new KnownOptions([
+  "quotaBytes",
+  "historyBytes",
+  "historyMs",
+  "historyChanges",
+]);
+
+/** Whether KV_PUT alone can carry out a put with these options. */
+export function isPlainPut(options: object): boolean {
+  for (const name in options)
+    if (name !== "ifRevision" && name !== "timeoutMs" && name !== "signal") return false;
+  // The loop does not see the getters of a class.
+  return isOptionsObject(options) && !EXTENDED_PUT_OPTION_NAMES.some((name) => name in options);
+}

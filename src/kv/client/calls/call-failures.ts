@@ -1,0 +1,77 @@
+import { KvStatus } from "../../gen/kv.ts";
+import {
+  KvDeniedError,
+  KvRefusedError,
+  KvUnavailableError,
+  KvUncertainError,
+  type ServerFailure,
+} from "../errors.ts";
+import type { Endpoint } from "./endpoint.ts";
+import {
+  failuresText,
+  HOPELESS,
+  isDenial,
+  isOfRevocation,
+  isOfRevoked,
+  isOfRights,
+  OTHER_CLUSTER,
+  REVOKED,
+  type TryFailure,
+} from "./try-failure.ts";
+
+/** The latest failure of one call on each server, and the error that they amount to. */
+export class CallFailures {
+  /** The permission that the call lacks, if a server has denied it. */
+  missing: string | undefined;
+  private readonly failures = new Map<Endpoint, TryFailure>();
+  private readonly serverCount: number;
+
+  constructor(serverCount: number) {
+    this.serverCount = serverCount;
+  }
+
+  add(endpoint: Endpoint, failure: TryFailure): void {
+    if (!failure.isPremature || !this.failures.has(endpoint)) this.failures.set(endpoint, failure);
+  }
+
+  toError(
+    mayBeApplied: boolean,
+    elapsedMs: number,
+  ): KvUnavailableError | KvUncertainError | KvDeniedError | KvRefusedError {
+    const failures: ServerFailure[] = [];
+    for (const [{ address }, { reason }] of this.failures) failures.push({ server: address, reason });
+    const all = [...this.failures.values()];
+    const status = all.find((failure) => failure.status !== undefined)?.status;
+    // A denial explains most, followed by any other error that every try would repeat.
+    const withError = all.filter((failure) => failure.error !== undefined);
+    const cause = (
+      withError.find(isOfRevocation) ??
+      withError.find((failure) => this.missing !== undefined && isOfRights(failure)) ??
+      withError.find((failure) => failure.isLasting) ??
+      withError[0]
+    )?.error;
+    if (this.missing !== undefined && !mayBeApplied && isDenial(cause))
+      return new KvDeniedError(this.missing, cause);
+    if (!mayBeApplied && isOfRevoked(cause)) return new KvDeniedError(REVOKED, cause);
+    const stranger = failures.find(({ reason }) => reason === OTHER_CLUSTER);
+    if (stranger !== undefined && status === undefined && !mayBeApplied)
+      return new KvRefusedError(stranger.server, KvStatus.KV_OTHER_CLUSTER, OTHER_CLUSTER);
+    const areRefusals = all.length > 0 && all.every(({ isLasting }) => isLasting);
+    const why = `${areRefusals ? "every server rejected the request" : `no answer within ${elapsedMs} ms`} (${failuresText(failures)})`;
+    if (mayBeApplied) {
+      const message = `the write may or may not have been applied: ${why}`;
+      return new KvUncertainError(message, failures, status, cause);
+    }
+    const error = new KvUnavailableError(why, failures, status, cause);
+    if (this.isHopeless()) HOPELESS.add(error);
+    return error;
+  }
+
+  /** None of the servers will ever answer; or all were asked, and one knows that the caller has no right to it. */
+  isHopeless(): boolean {
+    if (this.failures.size !== this.serverCount) return false;
+    const all = [...this.failures.values()];
+    if (all.some(isOfRevocation)) return true;
+    return all.every((failure) => failure.isLasting) || (this.missing !== undefined && all.some(isOfRights));
+  }
+}

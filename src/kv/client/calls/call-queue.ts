@@ -1,0 +1,91 @@
+import { onAbort } from "../../../oncrpc/client/abort-watch.ts";
+import { KV_LEASE_RENEW, KV_LOCK_WAIT, KV_REPLICAS, KV_WATCH } from "../../gen/kv.ts";
+import type { ClientWorld } from "../client-world.ts";
+import { Tasks } from "./tasks.ts";
+
+/** A server reads 1,024 calls per connection at a time. The rest are left for calls that bypass the queue. */
+export const CALLS_IN_FLIGHT_MAX = 1_000;
+/** The last admitted call may exceed this limit, so that a call of any size can be sent. */
+export const BYTES_IN_FLIGHT_MAX: number = 8 << 20;
+/** The share of its timeout that a call may spend queued. A write sent any later would probably end as uncertain. */
+export const QUEUE_SHARE = 0.9;
+
+/** Renewals must not be late, and long polls would occupy their slots for too long. */
+export function bypassesQueue(proc: number): boolean {
+  return (
+    proc === KV_LEASE_RENEW.proc ||
+    proc === KV_LOCK_WAIT.proc ||
+    proc === KV_WATCH.proc ||
+    proc === KV_REPLICAS.proc
+  );
+}
+
+interface QueuedCall {
+  readonly bytes: number;
+  readonly deadlineMs: number;
+  readonly finish: (isAdmitted: boolean) => void;
+}
+
+/** Limits a client's calls in flight. Further calls wait here, and are admitted in order. */
+export class CallQueue {
+  /** The calls in flight. While calls are queued, there is at least one. */
+  readonly admitted: Tasks = new Tasks();
+  private readonly clock: Pick<ClientWorld, "nowMs" | "after">;
+  private readonly queued = new Set<QueuedCall>();
+  /** A new iterator would have to skip all deleted entries each time, which takes quadratic time. */
+  private readonly oldest = this.queued.values();
+  private readonly callsLimit: number;
+  private bytes = 0;
+
+  constructor(clock: Pick<ClientWorld, "nowMs" | "after">, callsLimit: number = CALLS_IN_FLIGHT_MAX) {
+    this.callsLimit = callsLimit;
+    this.clock = clock;
+  }
+
+  /** Admits a call if it need not wait. Each admitted call must be released. */
+  tryAdmit(bytes: number): boolean {
+    if (this.isFull) return false;
+    this.admitted.begin();
+    this.bytes += bytes;
+    return true;
+  }
+
+  /** Queues a call that `tryAdmit` rejected. Resolves to false after a timeout, an abort or `rejectAll`. */
+  wait(bytes: number, timeoutMs: number, signal: AbortSignal | undefined): Promise<boolean> {
+    if (signal?.aborted) return Promise.resolve(false);
+    return new Promise((resolve) => {
+      const finish = (isAdmitted: boolean): void => {
+        this.queued.delete(call);
+        cancelTimer();
+        stopListening?.();
+        resolve(isAdmitted);
+      };
+      const call = { bytes, deadlineMs: this.clock.nowMs() + timeoutMs, finish };
+      const cancelTimer = this.clock.after(timeoutMs, () => finish(false));
+      const stopListening = signal && onAbort(signal, () => finish(false));
+      this.queued.add(call);
+    });
+  }
+
+  release(bytes: number): void {
+    this.admitted.end();
+    this.bytes -= bytes;
+    while (this.queued.size > 0 && !this.isFull) {
+      const call = this.oldest.next().value!;
+      // In a busy process, a call can be overdue before its timer fires.
+      call.finish(this.clock.nowMs() < call.deadlineMs && this.tryAdmit(call.bytes));
+    }
+  }
+
+  rejectAll(): void {
+    for (const call of this.queued) call.finish(false);
+  }
+
+  get bytesInFlight(): number {
+    return this.bytes;
+  }
+
+  get isFull(): boolean {
+    return this.admitted.count >= this.callsLimit || this.bytes >= BYTES_IN_FLIGHT_MAX;
+  }
+}

@@ -1,0 +1,144 @@
+import { formatAddress, type HostPort, parseAddress } from "../../../oncrpc/address.ts";
+import type { CallOptions } from "../../../oncrpc/procedure.ts";
+import { KV_STATUS } from "../../gen/kv.ts";
+import { FIRST_CALL_ROUND_TRIPS } from "../../platform/liveness/timeouts.ts";
+import { ArgumentError } from "../arguments/argument-error.ts";
+import { kindOf } from "../arguments/key-value-bytes.ts";
+import type { ClientWorld, ServerLink } from "../client-world.ts";
+
+/** A server that has completed no call for this long, while callers gave up on it, is stalled. */
+const STALLED_MS = 500;
+/** TCP needs about eight round trips to send 1 MB after a pause, and a value crosses up to three connections. */
+const SLOW_START_ROUND_TRIPS = 24;
+const DRAIN_CHECK_MS = 250;
+
+/** One server of the cluster, and the connection to it. */
+export class Endpoint {
+  /** `host:port` */
+  readonly address: string;
+  /** When the most recently completed call was sent and answered. Renewals and long polls do not count. */
+  readonly lastCompleted: { sentMs: number; answeredMs: number } = {
+    sentMs: Number.NEGATIVE_INFINITY,
+    answeredMs: Number.NEGATIVE_INFINITY,
+  };
+  /** The cluster that has answered on the current connection; 0: there was no answer yet. */
+  private met = 0;
+  /** When the first call was sent that was cancelled since the last completed call. */
+  private stalledSinceMs = Number.NEGATIVE_INFINITY;
+  private asking: Promise<number> | undefined;
+  private readonly server: HostPort;
+  private readonly world: ClientWorld;
+  private client: ServerLink | undefined;
+  /** Links to addresses that were left. Each is closed when its calls have finished. */
+  private readonly draining = new Set<ServerLink>();
+  private isClosed = false;
+
+  constructor(server: HostPort, world: ClientWorld) {
+    this.address = formatAddress(server.host, server.port);
+    this.server = server;
+    this.world = world;
+  }
+
+  /** The same server, over a separate connection. */
+  patient(): Endpoint {
+    return new Endpoint(this.server, this.world);
+  }
+
+  /**
+   * The link to the server, which connects with its first call. Calls in flight fail with `CONNECTION_LOST` when
+   * the server hangs or the connection is dead.
+   */
+  get rpc(): ServerLink {
+    this.client ??= this.world.link(this.server, () => {
+      this.met = 0;
+    });
+    return this.client;
+  }
+
+  /** The time that the distance adds to a large call. It is rounded down to seconds, so it is 0 on a local network. */
+  get slowStartMs(): number {
+    return Math.floor((SLOW_START_ROUND_TRIPS * (this.client?.roundTripMs ?? 0)) / 1_000) * 1_000;
+  }
+
+  /** Records that a call sent at `sentMs` was cancelled. Returns true if new calls should try another server. */
+  isStalledAfterCancel(sentMs: number): boolean {
+    const { answeredMs } = this.lastCompleted;
+    if (answeredMs >= this.stalledSinceMs) this.stalledSinceMs = sentMs;
+    const stalledMs = this.world.nowMs() - Math.max(this.stalledSinceMs, answeredMs);
+    if (stalledMs < STALLED_MS + FIRST_CALL_ROUND_TRIPS * this.rpc.roundTripMs) return false;
+    this.stalledSinceMs = Number.NEGATIVE_INFINITY;
+    return true;
+  }
+
+  /** Whether it was `cluster` that answered on the connection of now. */
+  hasMet(cluster: number): boolean {
+    return this.met === cluster && this.client?.connected === true;
+  }
+
+  /** Notes which cluster has answered on `link`. */
+  heardOf(cluster: number, link: ServerLink): void {
+    if (link === this.client) this.met = cluster;
+  }
+
+  /** Asks which cluster answers at the address; 0: none was formed yet. @throws RpcError (the promise) */
+  ask(options: CallOptions): Promise<number> {
+    this.asking ??= this.askNow(options).finally(() => {
+      this.asking = undefined;
+    });
+    return this.asking;
+  }
+
+  /** The DNS lookup that connecting is waiting for, if any. */
+  get pendingLookup(): Promise<unknown> | undefined {
+    return this.world.names?.pendingLookup(this.server.host);
+  }
+
+  get hasSeveralServers(): boolean {
+    return this.world.names?.hasSeveralServers(this.server.host) === true;
+  }
+
+  /** Looks up the host name now, so that a later failover to it does not depend on the name servers. */
+  resolveAhead(): void {
+    this.world.names?.resolveAhead(this.server.host);
+  }
+
+  /** Moves new calls from `link` to another server of the same host name, if any. */
+  leaveAddress(link: ServerLink): void {
+    if (this.isClosed || link !== this.client || link.peer === undefined || !this.hasSeveralServers) return;
+    this.world.names?.avoidAddress(link.peer);
+    this.client = undefined;
+    this.asking = undefined;
+    this.draining.add(link);
+    const stop = this.world.every(DRAIN_CHECK_MS, () => {
+      if (link.callsInFlight > 0) return;
+      stop();
+      link.close();
+      this.draining.delete(link);
+    });
+  }
+
+  close(): void {
+    this.isClosed = true;
+    for (const link of this.draining) link.close();
+    this.client?.close();
+  }
+
+  private async askNow(options: CallOptions): Promise<number> {
+    const { header } = await this.rpc.call(KV_STATUS, undefined, options);
+    return header.cluster;
+  }
+}
+
+/**
+ * The servers that a program names.
+ * @throws TypeError, RangeError, RpcAddressError for what names none
+ */
+export function endpointsOf(servers: readonly string[], world: ClientWorld): Endpoint[] {
+  if (!Array.isArray(servers))
+    throw new TypeError(`servers must be an array, such as ["localhost:9001"]; got ${kindOf(servers)}`);
+  if (servers.length === 0) throw new ArgumentError("servers must contain at least one address");
+  return servers.map((text: unknown) => {
+    if (typeof text === "string") return new Endpoint(parseAddress(text), world);
+    throw new TypeError(`servers must contain strings, such as "localhost:9001"; got ${kindOf(text)}`);
+  });
+}

@@ -1,0 +1,95 @@
+import type { ClientWorld } from "../client-world.ts";
+import { KvCancelledError } from "../errors.ts";
+import type { KeepAlive } from "../locks/keep-alive.ts";
+import type { Connections } from "./connections.ts";
+import { settlesInTime, Tasks } from "./tasks.ts";
+
+/** How long to wait for the removal of a lease or queue entry that is not needed. Otherwise, it expires. */
+export const CLEANUP_WAIT_MS = 2_000;
+
+/** Tracks a client's work in progress, and ends it when the client is closed or shut down. */
+export class Lifecycle {
+  /** The locks and leases that are being renewed. */
+  readonly kept: Set<KeepAlive> = new Set();
+  /** The callbacks of `withLock` that are running. */
+  readonly criticalSections: Tasks = new Tasks();
+  /** Lock waits and releases. They need the control connection to finish, even after `close`. */
+  readonly cleanups: Tasks = new Tasks();
+  private readonly operations = new Tasks();
+  private readonly stopping = new AbortController();
+  private readonly world: ClientWorld;
+  private readonly connections: Connections;
+  private acceptsOperations = true;
+  private acceptsCalls = true;
+  private drained: Promise<void> | undefined;
+
+  constructor(world: ClientWorld, connections: Connections) {
+    this.world = world;
+    this.connections = connections;
+  }
+
+  /** Aborted when the client starts to close or shut down. */
+  get signal(): AbortSignal {
+    return this.stopping.signal;
+  }
+
+  /** @throws KvCancelledError if the client does not accept calls */
+  requireOpen(): void {
+    if (!this.acceptsCalls) throw new KvCancelledError("CLOSED", false);
+  }
+
+  /** Runs an operation that makes several calls. A shutdown lets it make all of them. */
+  async run<Result>(operation: () => Promise<Result>): Promise<Result> {
+    if (!this.acceptsOperations) throw new KvCancelledError("CLOSED", false);
+    this.operations.begin();
+    try {
+      return await operation();
+    } finally {
+      this.operations.end();
+    }
+  }
+
+  /** Waits up to `waitMs` for a release, which then continues in the background. Its errors are ignored. */
+  async cleanUp(release: Promise<unknown>, waitMs: number = CLEANUP_WAIT_MS): Promise<void> {
+    await settlesInTime(this.world, this.cleanups.track(release), waitMs);
+  }
+
+  close(): void {
+    const { connections, cleanups } = this;
+    if (connections.data.isClosed) return;
+    this.acceptsCalls = false;
+    this.stopWaits();
+    for (const alive of this.kept) alive.close();
+    connections.data.close();
+    if (cleanups.isIdle) connections.closeControl();
+    else
+      void settlesInTime(this.world, cleanups.idle(), CLEANUP_WAIT_MS).then(() => connections.closeControl());
+  }
+
+  async shutdown(timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
+    this.drained ??= this.drain();
+    await settlesInTime(this.world, this.drained, timeoutMs, signal);
+    this.close();
+    this.connections.closeControl();
+  }
+
+  private stopWaits(): void {
+    this.stopping.abort();
+    this.connections.closeLongPolls();
+  }
+
+  /** Each kind of work needs the next kind to finish. Without an `await`, the very next call is rejected. */
+  private async drain(): Promise<void> {
+    this.stopWaits();
+    if (!this.criticalSections.isIdle) await this.criticalSections.idle();
+    this.acceptsOperations = false;
+    if (!this.operations.isIdle) await this.operations.idle();
+    this.acceptsCalls = false;
+    await this.connections.data.queue.admitted.idle();
+    for (const alive of this.kept) {
+      alive.close();
+      alive.releaseAtShutdown?.();
+    }
+    await this.cleanups.idle();
+  }
+}

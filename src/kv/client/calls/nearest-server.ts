@@ -1,0 +1,108 @@
+import { KV_STATUS } from "../../gen/kv.ts";
+import type { ClientWorld } from "../client-world.ts";
+import { canServe } from "./can-serve.ts";
+import type { Endpoint } from "./endpoint.ts";
+
+/** The minimum time between a survey or a failover and the next survey. */
+const SURVEY_INTERVAL_MS = 5_000;
+const SURVEY_TIMEOUT_MS = 5_000;
+/** A distance is the shortest of this many samples, because handshakes and queues only add time. */
+const SAMPLES = 3;
+/** A client leaves a healthy server only for a clearly nearer one, so that it does not flap. */
+const NEARER_FACTOR = 0.8;
+const NEARER_MARGIN_MS = 2;
+const UNHEALTHY = Number.POSITIVE_INFINITY;
+
+/** The result of a survey: each server's response time in milliseconds, or infinity if it is not healthy. */
+export type Distances = readonly number[];
+
+interface SurveyedServers {
+  readonly endpoints: readonly Endpoint[];
+  readonly world: ClientWorld;
+  /** The id of the client's cluster, or 0 before the first response. */
+  readonly cluster: number;
+  readonly isClosed: boolean;
+}
+
+/** Returns the index of the server that a client should use, given the index of its current server. */
+export function chooseNearest(distances: Distances, current: number): number {
+  const nearestMs = Math.min(...distances);
+  const isClearlyNearer = nearestMs < NEARER_FACTOR * distances[current]! - NEARER_MARGIN_MS;
+  return isClearlyNearer ? distances.indexOf(nearestMs) : current;
+}
+
+/** Measures the distance and health of all servers for `preferNearest`, as long as the client makes calls. */
+export class DistanceSurvey {
+  /** The latest result. Each survey creates a new array. */
+  distances: Distances | undefined;
+  private readonly servers: SurveyedServers;
+  private readonly samplesMs: number[][];
+  private firstResult: Promise<void> | undefined;
+  private isRunning = false;
+  private dueMs = Number.NEGATIVE_INFINITY;
+  private failovers = 0;
+  /** The highest revision in the surveys so far. A server that has not reached it by the next survey is lagging. */
+  private newestRevision = 0;
+
+  constructor(servers: SurveyedServers) {
+    this.servers = servers;
+    this.samplesMs = servers.endpoints.map(() => []);
+  }
+
+  /**
+   * Starts a survey if one is due.
+   * @returns a promise for the first result, or undefined if a call has nothing to wait for
+   */
+  refresh(): Promise<void> | undefined {
+    const { world, isClosed } = this.servers;
+    if (!this.isRunning && !isClosed && world.nowMs() >= this.dueMs)
+      this.firstResult = new Promise((resolve) => void this.run(resolve));
+    return this.distances === undefined && this.failovers === 0 ? this.firstResult : undefined;
+  }
+
+  /** Postpones the return to the server that a call has left. */
+  noteFailover(): void {
+    this.failovers += 1;
+    this.dueMs = this.servers.world.nowMs() + SURVEY_INTERVAL_MS;
+  }
+
+  private async run(onResult: () => void): Promise<void> {
+    const { servers, failovers } = this;
+    const distances = servers.endpoints.map(() => UNHEALTHY);
+    const publish = (): void => {
+      // A failover during the survey is more recent than the responses.
+      if (this.failovers === failovers) this.distances = [...distances];
+      onResult();
+    };
+    this.isRunning = true;
+    await Promise.all(
+      servers.endpoints.map(async (endpoint, index) => {
+        distances[index] = await this.measure(endpoint, this.samplesMs[index]!);
+        // The first calls need not wait for the more distant servers.
+        if (this.distances === undefined && distances[index] !== UNHEALTHY) publish();
+      }),
+    );
+    publish();
+    this.isRunning = false;
+    this.dueMs = servers.world.nowMs() + SURVEY_INTERVAL_MS;
+  }
+
+  private async measure(endpoint: Endpoint, samplesMs: number[]): Promise<number> {
+    const { servers, newestRevision } = this;
+    const startMs = servers.world.nowMs();
+    try {
+      const report = await endpoint.rpc.call(KV_STATUS, undefined, { timeoutMs: SURVEY_TIMEOUT_MS });
+      samplesMs.push(servers.world.nowMs() - startMs);
+      if (samplesMs.length > SAMPLES) samplesMs.shift();
+      const isOwnCluster = servers.cluster === 0 || servers.cluster === report.header.cluster;
+      const { cluster, revision } = report.header;
+      if (cluster === servers.cluster) this.newestRevision = Math.max(this.newestRevision, revision);
+      return isOwnCluster && canServe(report) && revision >= newestRevision
+        ? Math.min(...samplesMs)
+        : UNHEALTHY;
+    } catch {
+      // If no server works, the caller's own call reports the reason.
+      return UNHEALTHY;
+    }
+  }
+}

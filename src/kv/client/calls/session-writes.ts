@@ -1,0 +1,134 @@
+import type { Procedure } from "../../../oncrpc/procedure.ts";
+import {
+  type KvCondition,
+  type KvDeleteOk,
+  type KvDeleteRes,
+  type KvPutOk,
+  type KvPutRes,
+  KvStatus,
+  type KvTxnOk,
+  type KvTxnRes,
+  KvWhen,
+} from "../../gen/kv.ts";
+import type { KvWriteOptions } from "../arguments/call-options.ts";
+import { checkedInteger } from "../arguments/read-arguments.ts";
+import { KvConditionsError, KvConflictError } from "../errors.ts";
+import type { Delivery, StatusResult } from "./delivery.ts";
+import { AGAIN, type Recipient } from "./recipient.ts";
+import type { SessionSource, WriteSession } from "./session-pool.ts";
+
+/** The part of a write's arguments that makes it happen exactly once. */
+export interface SessionArgs {
+  session: Uint8Array;
+  sequence: number;
+}
+
+/** Stands for the session until one is taken. */
+export const NO_SESSION: Uint8Array = new Uint8Array(0);
+
+/** Says that a result is a refusal, and no outcome of the write. */
+export const REFUSED: unique symbol = Symbol("refused");
+
+/**
+ * Carries out a write within a session, see `idl/kv.x`.
+ *
+ * @param args  with any session
+ * @param outcomeOf  what a result means; REFUSED: it is none of those that this write is about
+ */
+export function writeInSession<Args extends SessionArgs, Res extends StatusResult, Outcome>(
+  sessions: SessionSource,
+  delivery: Delivery,
+  procedure: Procedure<Args, Res>,
+  args: Args,
+  outcomeOf: (result: Res["result"]) => Outcome | typeof REFUSED,
+): Promise<Outcome> {
+  return delivery.carryOutFor(new SessionWrite(sessions, delivery, outcomeOf), procedure, args);
+}
+
+/** Holds a session for as long as its write is under way. */
+class SessionWrite<Res extends StatusResult, Outcome> implements Recipient<SessionArgs, Res, Outcome> {
+  private readonly sessions: SessionSource;
+  private readonly delivery: Delivery;
+  private readonly outcomeOf: (result: Res["result"]) => Outcome | typeof REFUSED;
+  /** `begin` sets these two, so a queued write holds no session. */
+  private args!: SessionArgs;
+  private session!: WriteSession;
+  private hasOutcome = false;
+
+  constructor(
+    sessions: SessionSource,
+    delivery: Delivery,
+    outcomeOf: (result: Res["result"]) => Outcome | typeof REFUSED,
+  ) {
+    this.sessions = sessions;
+    this.delivery = delivery;
+    this.outcomeOf = outcomeOf;
+  }
+
+  begin(args: SessionArgs): void {
+    this.args = args;
+    this.session = this.enter(this.sessions.take(this.delivery.startedMs));
+  }
+
+  take({ result }: Res): Outcome | typeof AGAIN {
+    const { delivery } = this;
+    const isLost = isSessionLost(result.status);
+    // Where an earlier try may have been applied, a new session could apply the write again.
+    if (isLost && delivery.mayBeApplied) throw delivery.noAnswer();
+    if (isLost && this.args.sequence !== 1) {
+      this.session = this.enter(this.sessions.draw());
+      return AGAIN;
+    }
+    this.hasOutcome = true;
+    const outcome = this.outcomeOf(result);
+    if (outcome === REFUSED) throw delivery.refusal(result);
+    return outcome;
+  }
+
+  end(): void {
+    // A first write that was given up may open its session at any time. Servers of release 0.1.0 could then
+    // apply the second one, after they have refused it for want of a session.
+    if (this.args.sequence === 1 && !this.hasOutcome) return;
+    this.sessions.giveBack(this.session, this.delivery.startedMs);
+  }
+
+  private enter(session: WriteSession): WriteSession {
+    this.args.session = session.id;
+    this.args.sequence = session.nextSequence();
+    return session;
+  }
+}
+
+export function putOutcome(result: KvPutRes["result"]): KvPutOk | typeof REFUSED {
+  if (result.status === KvStatus.KV_OK) return result.ok;
+  if (result.status === KvStatus.KV_CONFLICT) throw new KvConflictError(result.modRevision);
+  return REFUSED;
+}
+
+export function deleteOutcome(result: KvDeleteRes["result"]): KvDeleteOk | undefined | typeof REFUSED {
+  if (result.status === KvStatus.KV_OK) return result.ok;
+  if (result.status === KvStatus.KV_NOT_FOUND) return undefined;
+  if (result.status === KvStatus.KV_CONFLICT) throw new KvConflictError(result.modRevision);
+  return REFUSED;
+}
+
+export function transactionOutcome(result: KvTxnRes["result"]): KvTxnOk | typeof REFUSED {
+  if (result.status === KvStatus.KV_OK) return result.ok;
+  if (result.status === KvStatus.KV_CONFLICT) throw new KvConditionsError(result.failed);
+  return REFUSED;
+}
+
+export function emptyOutcome({ status }: StatusResult["result"]): undefined | typeof REFUSED {
+  return status === KvStatus.KV_OK ? undefined : REFUSED;
+}
+
+function isSessionLost(status: KvStatus): boolean {
+  return status === KvStatus.KV_SESSION_EXPIRED || status === KvStatus.KV_SEQUENCE_OLD;
+}
+
+const ALWAYS: KvCondition = { when: KvWhen.KV_ALWAYS };
+
+export function conditionOf({ ifRevision }: KvWriteOptions): KvCondition {
+  if (ifRevision === undefined) return ALWAYS;
+  return { when: KvWhen.KV_IF_REVISION, modRevision: checkedInteger("ifRevision", ifRevision) };
+}

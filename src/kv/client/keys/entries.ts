@@ -1,0 +1,252 @@
+import {
+  KV_BACKWARDS,
+  KV_BY_LEVEL,
+  KV_ENTRIES,
+  KV_HISTORY,
+  KV_MARK_UNKNOWN_TTL,
+  KV_TIMES_IN_SECONDS,
+  KV_TTL_UNKNOWN,
+  KV_WITH_LEASE_NAMES,
+  KV_WITH_VALUES,
+  type KvEntriesArgs,
+  type KvEntriesOk,
+  KvEventKind,
+  KvStatus,
+  type KvEntry as WireEntry,
+} from "../../gen/kv.ts";
+import { LEASE_TIME_MAX } from "../../protocol/lease.ts";
+import type { KvListOptions, KvReadOptions } from "../arguments/call-options.ts";
+import { boundBytes, type KvBytes, keyBytes } from "../arguments/key-value-bytes.ts";
+import { ENTRIES_OPTIONS, ENTRY_OPTIONS, HISTORY_OPTIONS } from "../arguments/known-options.ts";
+import { boundsOf, consistencyOf, limitOf, revisionOf } from "../arguments/read-arguments.ts";
+import type { Delivery } from "../calls/delivery.ts";
+import { KvRefusedError } from "../errors.ts";
+import { separatorOf } from "./lists.ts";
+import { type KvPair, ownBytes, ownPair } from "./results.ts";
+
+/** A key with its metadata. For a level (a common prefix, like a directory), all numbers are 0. */
+export interface KvEntry extends KvPair {
+  /** The value. It is empty unless the option `values` is set. */
+  readonly value: Buffer;
+  /** The size of the value, in bytes. */
+  readonly size: number;
+  /** True if the entry is a level and not a key. */
+  readonly isLevel: boolean;
+  /**
+   * The key's lease, or undefined if it has none. Only administrators receive the `id`, and lock keys have no `id`.
+   * If the value has expired or been replaced since the revision that was read, the times may no longer be known.
+   * Then `ttlMs` is the minimum of 2000, and `leftMs` is 0.
+   */
+  readonly lease:
+    | { readonly id: string | undefined; readonly ttlMs: number; readonly leftMs: number }
+    | undefined;
+  /** Set if the value may have had a lease. This applies to values that release 0.3.0 or earlier replaced or deleted. */
+  readonly isExpiryUnknown?: true;
+}
+
+export interface KvEntryOptions extends KvReadOptions {
+  /** Whether to return values. Default: false. */
+  readonly values?: boolean | undefined;
+}
+
+export interface KvEntriesOptions extends KvEntryOptions, Omit<KvListOptions, "acrossCompaction"> {
+  /** The `next` of an earlier page, to continue there. */
+  readonly from?: KvBytes | undefined;
+}
+
+/** One page of entries. */
+export interface KvEntryList {
+  readonly entries: readonly KvEntry[];
+  /** The key at which the list continues, or undefined if the list is complete. */
+  readonly next: Buffer | undefined;
+  /** The revision at which the store was read. */
+  readonly revision: number;
+}
+
+export interface KvHistoryOptions extends KvReadOptions {
+  /** The maximum number of changes to return. Default: all. */
+  readonly limit?: number | undefined;
+}
+
+/** A change of a key. For a deletion, only `key` and `modRevision` are set. */
+export interface KvVersion extends KvPair {
+  readonly kind: "put" | "delete";
+}
+
+/** One page of changes, newest first. */
+export interface KvHistoryPage {
+  readonly changes: readonly KvVersion[];
+  /** The `revision` at which the history continues, or undefined on the last page. */
+  readonly next: number | undefined;
+  /** True on the last page if older changes may have been compacted. */
+  readonly isCutOff: boolean;
+}
+
+/** Each page is a separate call with its own full timeout. */
+type Deliver = () => Delivery;
+
+export async function readEntry(
+  deliver: Deliver,
+  key: KvBytes,
+  options: KvEntryOptions,
+): Promise<KvEntry | undefined> {
+  const start = keyBytes(key);
+  const { values = false } = ENTRY_OPTIONS.check(options);
+  const reading = { revision: revisionOf(options), serializable: options.serializable === true, values };
+  const [entry] = (await ask(deliver, { ...reading, start, end: start }, true)).entries;
+  return entry && ownEntry(entry);
+}
+
+export async function* listEntries(
+  deliver: Deliver,
+  options: KvEntriesOptions,
+): AsyncGenerator<KvEntryList, void> {
+  let left = ENTRIES_OPTIONS.check(options).limit ?? Number.POSITIVE_INFINITY;
+  for (let asked = options; ; ) {
+    const { entries, next: from, revision } = await ask(deliver, asked, false);
+    const next = from.length === 0 ? undefined : ownBytes(from);
+    left -= entries.length;
+    const isLast = next === undefined || left <= 0;
+    if (entries.length > 0 || isLast) yield { entries: entries.map(ownEntry), next, revision };
+    if (isLast) return;
+    asked = { ...options, from, revision, ...(Number.isFinite(left) && { limit: left }) };
+  }
+}
+
+async function ask(deliver: Deliver, options: KvEntriesOptions, isOneKey: boolean): Promise<KvEntriesOk> {
+  const { values, separator, reverse, from = "" } = options;
+  const span = boundsOf(options);
+  // On the wire, an empty span would mean its start.
+  const isEmpty = !isOneKey && span.end.length > 0 && Buffer.compare(span.start, span.end) === 0;
+  const args = {
+    span: isEmpty ? { start: Uint8Array.of(1), end: Uint8Array.of(0) } : span,
+    flags:
+      KV_WITH_LEASE_NAMES |
+      (values === true ? KV_WITH_VALUES : 0) |
+      (separator === undefined ? 0 : KV_BY_LEVEL) |
+      (reverse === true ? KV_BACKWARDS : 0),
+    separator: separator === undefined ? 0 : separatorOf(separator),
+    limit: limitOf(options),
+    revision: revisionOf(options),
+    consistency: consistencyOf(options),
+    from: boundBytes("from", from),
+  };
+  const page = await readPage(deliver, args);
+  return page.entries.some(hasCappedTime) ? withLongLeases(deliver, args, page) : page;
+}
+
+function hasCappedTime({ ttlMs }: WireEntry): boolean {
+  return ttlMs === LEASE_TIME_MAX;
+}
+
+/** Reads a page again in seconds, because an etcd lease is too long for milliseconds. etcd counts whole seconds anyway. */
+async function withLongLeases(
+  deliver: Deliver,
+  args: KvEntriesArgs,
+  capped: KvEntriesOk,
+): Promise<KvEntriesOk> {
+  try {
+    const page = await send(deliver(), { ...args, flags: args.flags | KV_TIMES_IN_SECONDS });
+    const entries = page.entries.map((entry) => ({
+      ...entry,
+      ttlMs: entry.ttlMs * 1_000,
+      leftMs: entry.leftMs * 1_000,
+    }));
+    return { ...page, entries };
+  } catch (error) {
+    // Release 0.3.0 rejects the flag.
+    if (error instanceof KvRefusedError && error.code === "INVALID") return capped;
+    throw error;
+  }
+}
+
+async function readPage(deliver: Deliver, args: KvEntriesArgs): Promise<KvEntriesOk> {
+  if (args.revision === 0) return send(deliver(), args);
+  try {
+    return await send(deliver(), { ...args, flags: args.flags | KV_MARK_UNKNOWN_TTL });
+  } catch (error) {
+    if (error instanceof KvRefusedError && error.code === "INVALID") return askOlderServer(deliver, args);
+    throw error;
+  }
+}
+
+/** Release 0.3.0 rejects KV_MARK_UNKNOWN_TTL. It knows the lease of a value only if that value is still current. */
+async function askOlderServer(deliver: Deliver, args: KvEntriesArgs): Promise<KvEntriesOk> {
+  const page = await send(deliver(), args);
+  const last = page.entries.at(-1)?.pair.key;
+  if (last === undefined) return page;
+  const versionOf = ({ pair }: WireEntry): string =>
+    `${pair.modRevision} ${Buffer.from(pair.key).toString("hex")}`;
+  const unknown = new Set(
+    page.entries.filter(({ pair, ttlMs }) => pair.modRevision > 0 && ttlMs === 0).map(versionOf),
+  );
+  const direction = args.flags & KV_BACKWARDS ? -1 : 1;
+  let { from } = args;
+  while (unknown.size > 0) {
+    const current = await send(deliver(), {
+      ...args,
+      flags: args.flags & ~KV_WITH_VALUES,
+      revision: 0,
+      from,
+    });
+    for (const entry of current.entries) unknown.delete(versionOf(entry));
+    from = current.next;
+    if (from.length === 0 || direction * Buffer.compare(from, last) > 0) break;
+  }
+  const entries = page.entries.map((entry) =>
+    unknown.has(versionOf(entry)) ? { ...entry, ttlMs: KV_TTL_UNKNOWN } : entry,
+  );
+  return { ...page, entries };
+}
+
+async function send(delivery: Delivery, args: KvEntriesArgs): Promise<KvEntriesOk> {
+  const { result } = await delivery.carryOut(KV_ENTRIES, args);
+  if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
+  return result.ok;
+}
+
+function ownEntry({ pair, valueSize: size, lease: name, ttlMs, leftMs }: WireEntry): KvEntry {
+  const { key, value, createRevision, modRevision, keyVersion } = ownPair(pair);
+  const lease = ttlMs === 0 ? undefined : { id: leaseId(name), ttlMs, leftMs };
+  const entry = {
+    key,
+    value,
+    createRevision,
+    modRevision,
+    keyVersion,
+    size,
+    isLevel: modRevision === 0,
+    lease,
+  };
+  return ttlMs === KV_TTL_UNKNOWN ? { ...entry, lease: undefined, isExpiryUnknown: true } : entry;
+}
+
+function leaseId(name: Uint8Array): string | undefined {
+  return name.some((byte) => byte !== 0) ? Buffer.from(name).toString("hex") : undefined;
+}
+
+export async function* listHistory(
+  deliver: Deliver,
+  key: KvBytes,
+  options: KvHistoryOptions,
+): AsyncGenerator<KvHistoryPage, void> {
+  let left = HISTORY_OPTIONS.check(options).limit ?? Number.POSITIVE_INFINITY;
+  const asked = { key: keyBytes(key), consistency: consistencyOf(options) };
+  for (let revision = revisionOf(options); ; ) {
+    const delivery = deliver();
+    const limit = Number.isFinite(left) ? limitOf({ limit: left }) : 0;
+    const { result } = await delivery.carryOut(KV_HISTORY, { ...asked, limit, revision });
+    if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
+    const { events, next, cutOff: isCutOff } = result.ok;
+    const changes = events.map(
+      ({ kind, pair }): KvVersion => ({
+        kind: kind === KvEventKind.KV_EVENT_PUT ? "put" : "delete",
+        ...ownPair(pair),
+      }),
+    );
+    yield { changes, next: next || undefined, isCutOff };
+    left -= events.length;
+    if (next === 0 || left <= 0) return;
+    revision = next;
+  }
+}

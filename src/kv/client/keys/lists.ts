@@ -1,0 +1,114 @@
+import { KV_LIST, type KvListOk, KvListWhat, KvStatus } from "../../gen/kv.ts";
+import { ArgumentError } from "../arguments/argument-error.ts";
+import type { KvCountOptions, KvListOptions, KvRangeOptions } from "../arguments/call-options.ts";
+import { type KvBytes, keyAfter, toBytes } from "../arguments/key-value-bytes.ts";
+import { RANGE_OPTIONS } from "../arguments/known-options.ts";
+import { boundsOf, consistencyOf, limitOf, revisionOf, throwIfAborted } from "../arguments/read-arguments.ts";
+import type { Delivery } from "../calls/delivery.ts";
+import { type KvKeyList, type KvPair, type KvRange, ownPair } from "./results.ts";
+
+/** Each page is a separate call with its own full time-out. */
+type Deliver = () => Delivery;
+
+const START = new Uint8Array(0);
+const LIMIT_MAX = 2 ** 32 - 1;
+
+export async function* listKeys(deliver: Deliver, options: KvListOptions): AsyncGenerator<KvKeyList, void> {
+  const { separator } = RANGE_OPTIONS.check(options);
+  const byte = separator === undefined ? undefined : separatorOf(separator);
+  const what = byte === undefined ? KvListWhat.KV_LIST_KEYS : KvListWhat.KV_LIST_LEVELS;
+  const { start } = boundsOf(options);
+  const isLevel = (key: Buffer): boolean => key.at(-1) === byte && !key.equals(start);
+  for await (const { keys, next, revision } of answers(deliver, options, what, byte)) {
+    const entries = keys.map((bytes) => {
+      const key = Buffer.from(bytes);
+      return { key, isLevel: isLevel(key) };
+    });
+    yield { entries, more: next.length > 0, revision };
+  }
+}
+
+/** @param range  reads one answer */
+export async function* pagesForwards(
+  range: (options: KvRangeOptions) => Promise<KvRange>,
+  options: KvRangeOptions,
+): AsyncGenerator<KvRange, void> {
+  const { prefix: _, ...rest } = { ...options, ...boundsOf(options) };
+  let left = options.limit ?? Number.POSITIVE_INFINITY;
+  let page = await range(rest);
+  while (true) {
+    // The caller may modify the page, so the position is read from it first.
+    const { more, revision } = page;
+    const last = page.pairs.at(-1);
+    left -= page.pairs.length;
+    const start = more && last !== undefined && left > 0 ? keyAfter(last.key) : undefined;
+    yield page;
+    if (start === undefined || start.length === 0) return;
+    const limit = Number.isFinite(left) ? { limit: left } : {};
+    page = await range({ ...rest, ...limit, start, revision });
+  }
+}
+
+export async function* pagesBackwards(
+  deliver: Deliver,
+  options: KvRangeOptions,
+): AsyncGenerator<KvRange, void> {
+  for await (const { pairs, next, revision } of answers(deliver, options, KvListWhat.KV_LIST_PAIRS))
+    yield { pairs: pairs.map(ownPair), more: next.length > 0, revision };
+}
+
+export async function* pairsOf(
+  pages: AsyncIterable<KvRange>,
+  options: KvRangeOptions,
+): AsyncGenerator<KvPair, void> {
+  for await (const { pairs } of pages) {
+    for (const pair of pairs) {
+      throwIfAborted(options);
+      yield pair;
+    }
+  }
+}
+
+export async function countKeys(deliver: Deliver, options: KvCountOptions): Promise<number> {
+  RANGE_OPTIONS.check(options);
+  let sum = 0;
+  for await (const { count } of answers(deliver, options, KvListWhat.KV_LIST_COUNT)) sum += count;
+  return sum;
+}
+
+/** Yields answers up to the limit; only the last one can be empty. */
+async function* answers(
+  deliver: Deliver,
+  options: KvListOptions,
+  what: KvListWhat,
+  separator: number = 0,
+): AsyncGenerator<KvListOk, void> {
+  const { acrossCompaction = false, reverse: backwards = false } = options;
+  let left = limitOf(options) === 0 ? Number.POSITIVE_INFINITY : options.limit!;
+  const consistency = consistencyOf(options);
+  const asked = { span: boundsOf(options), what, backwards, separator, consistency };
+  let at = { revision: revisionOf(options), from: START };
+  for (;;) {
+    const delivery = deliver();
+    const limit = Number.isFinite(left) ? Math.min(left, LIMIT_MAX) : 0;
+    const { result } = await delivery.carryOut(KV_LIST, { ...asked, ...at, limit });
+    if (result.status === KvStatus.KV_COMPACTED && acrossCompaction && at.from.length > 0) {
+      at = { ...at, revision: 0 };
+      continue;
+    }
+    if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
+    const { ok } = result;
+    left -= ok.count;
+    const isLast = ok.next.length === 0 || left <= 0;
+    if (ok.count > 0 || isLast) yield ok;
+    if (isLast) return;
+    at = { revision: ok.revision, from: Uint8Array.from(ok.next) };
+  }
+}
+
+/** @throws RangeError */
+export function separatorOf(separator: KvBytes): number {
+  const bytes = toBytes("separator", separator);
+  if (bytes.length === 1) return bytes[0]!;
+  throw new ArgumentError(`separator: must be one byte, not ${bytes.length}`);
+}

@@ -1,0 +1,23 @@
+import { type KvGetArgs, type KvGetRes, KvStatus } from "../../gen/kv.ts";
+import type { Delivery } from "../calls/delivery.ts";
+import type { Recipient } from "../calls/recipient.ts";
+import { type KvPair, ownPair } from "./results.ts";
+
+/** Turns the response to a get into its result. This is cheaper than a second async function for each call. */
+export class PairRecipient implements Recipient<KvGetArgs, KvGetRes, KvPair | undefined> {
+  private readonly delivery: Delivery;
+
+  constructor(delivery: Delivery) {
+    this.delivery = delivery;
+  }
+
+  begin(): void {}
+
+  take({ result }: KvGetRes): KvPair | undefined {
+    if (result.status === KvStatus.KV_OK) return ownPair(result.pair);
+    if (result.status === KvStatus.KV_NOT_FOUND) return undefined;
+    throw this.delivery.refusal(result);
+  }
+
+  end(): void {}
+}

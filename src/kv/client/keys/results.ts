@@ -1,0 +1,66 @@
+// The global `Buffer` is a getter, which is slow enough to matter for each pair of a range.
+import { Buffer } from "node:buffer";
+import { copyInto } from "../../../xdr/typed-array.ts";
+import type { KvHeader, KvServerStatus, KvPair as WirePair } from "../../gen/kv.ts";
+import type { KvError } from "../errors.ts";
+
+/** A key with its value and revisions. The buffers are copies that the caller may keep or modify. */
+export interface KvPair extends WirePair {
+  readonly key: Buffer;
+  readonly value: Buffer;
+}
+
+/** One page of pairs, sorted by the bytes of their keys. */
+export interface KvRange {
+  readonly pairs: readonly KvPair[];
+  /** True if the range has more pairs than were returned. */
+  readonly more: boolean;
+  /** The revision at which the store was read. */
+  readonly revision: number;
+}
+
+/** A key, or a level: a common prefix that stands for all keys that begin with it. */
+export interface KvKeyEntry {
+  /** The key. For a level, this is the prefix including the trailing separator. */
+  readonly key: Buffer;
+  readonly isLevel: boolean;
+}
+
+/** One page of keys, sorted by their bytes in ascending or descending order. */
+export interface KvKeyList {
+  readonly entries: readonly KvKeyEntry[];
+  /** True if the range has more entries than were returned. */
+  readonly more: boolean;
+  /** The revision at which the store was read. */
+  readonly revision: number;
+}
+
+/** The status of one server, or the reason why it did not respond. */
+export type KvServerReport =
+  | {
+      readonly up: true;
+      /** The server's `host:port`, as it was passed to the client. */
+      readonly address: string;
+      readonly header: KvHeader;
+      readonly status: KvServerStatus;
+    }
+  | {
+      readonly up: false;
+      readonly address: string;
+      /** A one-line description of the failure. */
+      readonly reason: string;
+      readonly error: KvError;
+    };
+
+/** A pair with bytes of its own. Those from the wire are views that would keep the whole answer in memory. */
+export function ownPair(pair: WirePair): KvPair {
+  const { key, value, createRevision, modRevision, keyVersion } = pair;
+  return { key: ownBytes(key), value: ownBytes(value), createRevision, modRevision, keyVersion };
+}
+
+/** As `Buffer.from`, which first has to find out what it was given. */
+export function ownBytes(bytes: Uint8Array): Buffer {
+  const copy = Buffer.allocUnsafe(bytes.length);
+  copyInto(copy, bytes, 0);
+  return copy;
+}

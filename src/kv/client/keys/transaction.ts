@@ -1,0 +1,388 @@
+import {
+  KV_BRANCHES_MAX,
+  KV_ITEM_MAX,
+  KV_KEY_MAX,
+  KV_OPS_MAX,
+  type KvBranch,
+  type KvCheck,
+  type KvOp,
+  KvOpKind,
+  type KvOpResult,
+  type KvTxnOk,
+} from "../../gen/kv.ts";
+import { numberedKey } from "../../protocol/transaction.ts";
+import { ArgumentError } from "../arguments/argument-error.ts";
+import type { KvCallOptions, KvPutOptions, KvRangeOptions } from "../arguments/call-options.ts";
+import { type KvBytes, keyBytes, kindOf, valueBytes } from "../arguments/key-value-bytes.ts";
+import {
+  ADD_IN_TRANSACTION_OPTIONS,
+  DELETED_SPAN_OPTIONS,
+  GET_IN_TRANSACTION_OPTIONS,
+  type KnownOptions,
+  PUT_IN_TRANSACTION_OPTIONS,
+  RANGE_IN_TRANSACTION_OPTIONS,
+  SPAN_OPTIONS,
+  STEP_OPTIONS,
+  TRANSACTION_OPTIONS,
+} from "../arguments/known-options.ts";
+import { boundsOf, limitOf, limitsOf } from "../arguments/read-arguments.ts";
+import { KvLimitError, KvUncertainError } from "../errors.ts";
+import { leaseBytes } from "../locks/lease-id.ts";
+import { KvKeyCondition, KvRangeCondition, wholeNumber } from "./conditions.ts";
+import { type KvPair, ownPair } from "./results.ts";
+
+/** A key range: either all keys with `prefix`, or the keys from `start` (inclusive) to `end` (exclusive). */
+export type KvSpanOptions = Pick<KvRangeOptions, "prefix" | "start" | "end">;
+
+/** The lease options of a put in a transaction. */
+export type Binding = Pick<KvPutOptions, "lease" | "keepLease">;
+
+/** The outcome of a transaction: the branch that was executed, counted from 0, and its results. */
+export interface KvTransactionOutcome<Branch extends number, Results extends readonly unknown[]> {
+  readonly branch: Branch;
+  /** The revision that the transaction created. If it changed nothing, this is the revision that it read. */
+  readonly revision: number;
+  /**
+   * One result for each `get`, `range`, `delete`, `deleteRange`, `add` and `putNumbered` of the branch, in
+   * order.
+   */
+  readonly results: Results;
+}
+
+/** The pairs that a transaction has read. */
+export interface KvTransactionRange {
+  readonly pairs: readonly KvPair[];
+  /** True if the range has more pairs than were returned. */
+  readonly more: boolean;
+}
+
+/** The wire operations for one method call, and how to convert their results; undefined: no result. */
+interface Step {
+  readonly ops: readonly KvOp[];
+  readonly resultOf: ((results: readonly KvOpResult[]) => unknown) | undefined;
+}
+
+interface Branch {
+  readonly checks: KvCheck[];
+  readonly ops: KvOp[];
+  readonly steps: Step[];
+}
+
+/** Sends a transaction; rejects with a `KvError`. */
+export type SendTransaction = (branches: readonly KvBranch[], limits?: KvCallOptions) => Promise<KvTxnOk>;
+
+const EMPTY = new Uint8Array(0);
+const NO_LEASE = new Uint8Array(8);
+const LAST_KEY = Buffer.alloc(KV_KEY_MAX, 0xff);
+
+/**
+ * A builder for a transaction, whose operations are applied atomically and exactly once.
+ *
+ * ```ts
+ * const taken = await kv.txn()
+ *   .if("seat/12").isMissing()
+ *   .put("seat/12", "Ann").add("sold", 1)
+ *   .else()
+ *   .get("seat/12")
+ *   .commit();
+ * console.log(taken.branch === 0 ? `${taken.results[0]} are sold` : `taken by ${taken.results[0]?.value}`);
+ * ```
+ *
+ * The methods can also be called in a loop. Nothing is sent until `commit` is called.
+ */
+export class KvTransaction<
+  Outcome = never,
+  Earlier extends readonly unknown[] = [],
+  Results extends readonly unknown[] = [],
+> {
+  private readonly send: SendTransaction;
+  private readonly branches: Branch[] = [{ checks: [], ops: [], steps: [] }];
+  /** `if` was called, but its condition has not been completed. */
+  private isHalfSaid = false;
+
+  constructor(send: SendTransaction) {
+    this.send = send;
+  }
+
+  /** Adds a condition on a key. The branch's operations run only if all of its conditions hold. */
+  if(key: KvBytes): KvKeyCondition<this>;
+  /** Adds a condition on a key range. */
+  if(range: KvSpanOptions): KvRangeCondition<this>;
+  if(what: KvBytes | KvSpanOptions): KvKeyCondition<this> | KvRangeCondition<this> {
+    this.requireWhole();
+    const { checks, steps } = this.branch;
+    if (steps.length > 0)
+      throw new ArgumentError("if: conditions must come before operations; start another branch with else()");
+    const isKey = typeof what === "string" || ArrayBuffer.isView(what);
+    const { start: key, end } = isKey
+      ? { start: keyBytes(what), end: EMPTY }
+      : boundsOf(SPAN_OPTIONS.check(what));
+    const add = ({ field, relation, number, value }: Omit<KvCheck, "key" | "end">): this => {
+      checks.push({ field, relation, key, end, number, value });
+      this.isHalfSaid = false;
+      return this;
+    };
+    this.isHalfSaid = true;
+    return isKey ? new KvKeyCondition(add) : new KvRangeCondition(add);
+  }
+
+  /** Adds another condition on a key. This is an alias of `if`. */
+  and(key: KvBytes): KvKeyCondition<this>;
+  /** Adds another condition on a key range. This is an alias of `if`. */
+  and(range: KvSpanOptions): KvRangeCondition<this>;
+  and(what: KvBytes | KvSpanOptions): KvKeyCondition<this> | KvRangeCondition<this> {
+    return this.if(what as KvBytes);
+  }
+
+  /**
+   * Starts a new branch, which is tried if a condition of the previous branch fails. It can have its own
+   * conditions.
+   */
+  else(): KvTransaction<
+    Outcome | KvTransactionOutcome<Earlier["length"], Results>,
+    [...Earlier, unknown],
+    []
+  > {
+    this.requireWhole();
+    if (this.branch.checks.length === 0)
+      throw new ArgumentError("else: the previous branch has no condition, so this branch would never run");
+    this.branches.push({ checks: [], ops: [], steps: [] });
+    return this as never;
+  }
+
+  /** Sets `key` to `value`. This operation adds no entry to `results`. */
+  put(key: KvBytes, value: KvBytes, options: Binding = {}): this {
+    return this.step([putOf(KvOpKind.KV_OP_PUT, key, value, options)], undefined);
+  }
+
+  /**
+   * Creates a key that consists of `key` and an increasing number in 16 hex digits. This lets many clients
+   * append to one queue. The result is the new key.
+   */
+  putNumbered(
+    key: KvBytes,
+    value: KvBytes,
+    options: Pick<KvPutOptions, "lease"> = {},
+  ): KvTransaction<Outcome, Earlier, [...Results, Buffer]> {
+    const op = putOf(KvOpKind.KV_OP_PUT_NUMBERED, key, value, options);
+    return this.step([op], ([result]) => numberedKey(op.key, result!.number));
+  }
+
+  /** Deletes `key`. The result is true if the key existed. */
+  delete(key: KvBytes, ...mistaken: never[]): KvTransaction<Outcome, Earlier, [...Results, boolean]> {
+    checkOptions(STEP_OPTIONS, mistaken[0]);
+    return this.step([opOf(KvOpKind.KV_OP_DELETE, keyBytes(key))], ([result]) => result!.number === 1);
+  }
+
+  /** Deletes a range of at most 1,000 keys. The result is the number of deleted keys. */
+  deleteRange(
+    range: KvSpanOptions,
+    ...mistaken: unknown[]
+  ): KvTransaction<Outcome, Earlier, [...Results, number]> {
+    checkOptions(STEP_OPTIONS, mistaken[0]);
+    return this.step(deletionsOf(range), keysGone);
+  }
+
+  /** @internal Deletes the first `limit` keys of a range. In the result, `more` is true if keys remain. */
+  deleteBatch(
+    range: KvSpanOptions,
+    limit: number,
+  ): KvTransaction<Outcome, Earlier, [...Results, { deleted: number; more: boolean }]> {
+    if (limit < 1 || limit > KV_OPS_MAX)
+      throw new ArgumentError(`limit must be between 1 and ${KV_OPS_MAX}; got ${limit}`);
+    const [span, ...last] = deletionsOf(range);
+    return this.step([{ ...span!, number: limit }, ...last], (results) => ({
+      deleted: keysGone(results),
+      more: results[0]!.more,
+    }));
+  }
+
+  /**
+   * Adds `number` to the key's value, a decimal integer. A missing key counts as 0. The result is the new
+   * value.
+   */
+  add(
+    key: KvBytes,
+    number: number = 1,
+    ...mistaken: never[]
+  ): KvTransaction<Outcome, Earlier, [...Results, number]> {
+    checkOptions(ADD_IN_TRANSACTION_OPTIONS, mistaken[0]);
+    const op = { ...opOf(KvOpKind.KV_OP_ADD, keyBytes(key)), number: wholeNumber(number) };
+    return this.step([op], ([result]) => result!.number);
+  }
+
+  /**
+   * Reads `key`, including the effects of earlier operations. The result is the pair, or undefined if the key
+   * does not exist.
+   */
+  get(
+    key: KvBytes,
+    ...mistaken: unknown[]
+  ): KvTransaction<Outcome, Earlier, [...Results, KvPair | undefined]> {
+    checkOptions(GET_IN_TRANSACTION_OPTIONS, mistaken[0]);
+    return this.step([opOf(KvOpKind.KV_OP_GET, keyBytes(key))], ([result]) => {
+      const pair = result!.pairs[0];
+      return pair === undefined ? undefined : ownPair(pair);
+    });
+  }
+
+  /** Reads a key range. The result has at most `limit` pairs. */
+  range(
+    range: KvSpanOptions & Pick<KvRangeOptions, "limit">,
+  ): KvTransaction<Outcome, Earlier, [...Results, KvTransactionRange]> {
+    const { start, end } = boundsOf(RANGE_IN_TRANSACTION_OPTIONS.check(range));
+    const op = { ...opOf(KvOpKind.KV_OP_RANGE, start), end, number: limitOf(range) };
+    return this.step([op], ([result]) => ({ pairs: result!.pairs.map(ownPair), more: result!.more }));
+  }
+
+  /**
+   * Atomically executes the first branch whose conditions all hold. It can fail in the same ways as
+   * `KvClient.put`.
+   * @param options  overrides the options that were passed to `KvClient.txn`
+   * @throws KvConditionsError if a condition fails in every branch
+   */
+  async commit(options?: KvCallOptions): Promise<Outcome | KvTransactionOutcome<Earlier["length"], Results>> {
+    checkOptions(TRANSACTION_OPTIONS, options);
+    const limits = options ? limitsOf(options) : undefined;
+    this.requireWhole();
+    const branches = this.branches.map(({ checks, ops }) => ({ checks: [...checks], ops: [...ops] }));
+    const stepsByBranch = this.branches.map(({ steps }) => [...steps]);
+    requireLimits(branches);
+    const { branch, revision, results } = await carryOut(this.send, branches, limits);
+    const told: unknown[] = [];
+    let next = 0;
+    for (const { ops, resultOf } of stepsByBranch[branch]!) {
+      if (resultOf !== undefined) told.push(resultOf(results.slice(next, next + ops.length)));
+      next += ops.length;
+    }
+    return { branch, revision, results: told } as never;
+  }
+
+  private get branch(): Branch {
+    return this.branches[this.branches.length - 1]!;
+  }
+
+  /** Without this check, operations after an incomplete condition would run unconditionally. */
+  private requireWhole(): void {
+    if (this.isHalfSaid)
+      throw new ArgumentError("if: complete the condition, such as if(key).exists(), before anything else");
+  }
+
+  /** Adds a step, and returns this builder with the type that the chain has at that point. */
+  private step(ops: Step["ops"], resultOf: Step["resultOf"]): never {
+    this.requireWhole();
+    this.branch.ops.push(...ops);
+    this.branch.steps.push({ ops, resultOf });
+    return this as never;
+  }
+}
+
+/** @throws KvLimitError */
+function requireLimits(branches: readonly KvBranch[]): void {
+  const limits: readonly (readonly [what: string, count: number, most: number])[] = [
+    ["branches", branches.length, KV_BRANCHES_MAX],
+    ["conditions", branches.reduce((sum, { checks }) => sum + checks.length, 0), KV_OPS_MAX],
+    ["operations", branches.reduce((sum, { ops }) => sum + ops.length, 0), KV_OPS_MAX],
+    [
+      "bytes",
+      branches.reduce((sum, { checks, ops }) => sum + bytesOf(checks) + bytesOf(ops), 0),
+      KV_ITEM_MAX,
+    ],
+  ];
+  for (const [what, count, most] of limits)
+    if (count > most)
+      throw new KvLimitError(
+        `the transaction has ${count} ${what}, but the limit is ${most}; split it into several transactions`,
+      );
+}
+
+/**
+ * The results of a resent transaction may no longer be available.
+ * @throws KvUncertainError (the promise); else as `send`
+ */
+async function carryOut(
+  send: SendTransaction,
+  branches: readonly KvBranch[],
+  limits?: KvCallOptions,
+): Promise<KvTxnOk> {
+  const ok = await send(branches, limits);
+  const { ops } = branches[ok.branch]!;
+  // A put has no result.
+  const isPut = ({ kind }: KvOp): boolean =>
+    kind === KvOpKind.KV_OP_PUT || kind === KvOpKind.KV_OP_PUT_KEEP_LEASE;
+  if (ok.results.length === ops.length || ops.every(isPut)) return ok;
+  throw new KvUncertainError(
+    `the transaction was applied at revision ${ok.revision}, but its results are unavailable: history was compacted or has grown too much since then`,
+    [],
+  );
+}
+
+/** The total size of the keys and values. */
+function bytesOf(items: readonly (KvCheck | KvOp)[]): number {
+  return items.reduce((sum, { key, end, value }) => sum + key.length + end.length + value.length, 0);
+}
+
+/** JavaScript lets a caller pass options to any method. Other extra arguments, such as an index, are ignored. */
+function checkOptions(known: KnownOptions, options: unknown): void {
+  if (kindOf(options) === "an Object") known.check(options as object);
+}
+
+export function opOf(kind: KvOpKind, key: Uint8Array, value: Uint8Array = EMPTY): KvOp {
+  return { kind, key, end: EMPTY, value, number: 0, lease: NO_LEASE };
+}
+
+export function putOf(kind: KvOpKind, key: KvBytes, value: KvBytes, options: Binding): KvOp {
+  const { lease, keepLease = false } = PUT_IN_TRANSACTION_OPTIONS.check(options);
+  if (keepLease && (lease !== undefined || kind !== KvOpKind.KV_OP_PUT))
+    throw new ArgumentError("keepLease cannot be combined with lease or used for a new key");
+  const op = opOf(keepLease ? KvOpKind.KV_OP_PUT_KEEP_LEASE : kind, keyBytes(key), valueBytes(value));
+  return lease === undefined ? op : { ...op, lease: leaseBytes(lease) };
+}
+
+/** On the wire a deletion needs an explicit end, and no key sorts after the greatest possible one. */
+function deletionsOf(range: KvSpanOptions): KvOp[] {
+  // A string is refused as a range without keys.
+  const { start, end } = boundsOf(typeof range === "string" ? {} : DELETED_SPAN_OPTIONS.check(range));
+  // An unset variable in the caller's program must not empty the store.
+  if (start.length === 0 && end.length === 0)
+    throw new ArgumentError(String.raw`deleteRange: name the keys; { start: "\0" } means all keys`);
+  const op = opOf(KvOpKind.KV_OP_DELETE_SPAN, start);
+  if (end.length > 0) return [{ ...op, end }];
+  return [{ ...op, end: LAST_KEY }, opOf(KvOpKind.KV_OP_DELETE, LAST_KEY)];
+}
+
+function keysGone(results: readonly KvOpResult[]): number {
+  return results.reduce((sum, { number }) => sum + number, 0);
+}
+
+/** What one transaction of `deleteKeys` did. */
+export interface KvKeysDeleted {
+  readonly keys: number;
+  readonly revision: number;
+}
+
+/** Deletes a range of any size, in as many transactions as it takes. */
+export async function* deleteKeys(
+  send: SendTransaction,
+  range: KvSpanOptions,
+): AsyncGenerator<KvKeysDeleted, void> {
+  const [span, ...last] = deletionsOf(range) as [KvOp, ...KvOp[]];
+  let isWhole = false;
+  while (!isWhole) {
+    const { revision, results } = await carryOut(send, [
+      { checks: [], ops: [{ ...span, number: KV_OPS_MAX }] },
+    ]);
+    isWhole = !results[0]!.more;
+    yield { keys: keysGone(results), revision };
+  }
+  if (last.length === 0) return;
+  const { revision, results } = await carryOut(send, [{ checks: [], ops: last }]);
+  if (keysGone(results) > 0) yield { keys: keysGone(results), revision };
+}
+
+/** Whether a transaction changes nothing, whichever branch runs. */
+export function onlyReads(branches: readonly KvBranch[]): boolean {
+  return branches.every(({ ops }) =>
+    ops.every(({ kind }) => kind === KvOpKind.KV_OP_GET || kind === KvOpKind.KV_OP_RANGE),
+  );
+}

@@ -1,0 +1,93 @@
+import { type KvBranch, KvField, KvRelation, KvStatus, type KvTxnOk } from "../../gen/kv.ts";
+import { lockOf, looksLikePlace, queueOf, strangerIn } from "../../protocol/lease.ts";
+import type { KvCallOptions } from "../arguments/call-options.ts";
+import { type KvBytes, keyBytes } from "../arguments/key-value-bytes.ts";
+import { limitsOf } from "../arguments/read-arguments.ts";
+import { KvRefusedError } from "../errors.ts";
+import type { KvPair } from "../keys/results.ts";
+import { leavable } from "../watches/leavable.ts";
+import { type WatchParts, watchChanges } from "../watches/watch.ts";
+
+/** The holder of a lock, or the leader of an election. */
+export interface KvHolder {
+  /** The fencing token, which is greater than that of every earlier holder. */
+  readonly ticket: number;
+  /** The value that the holder supplied, see `KvLockOptions.value`. */
+  readonly value: Buffer;
+}
+
+export interface HolderParts extends WatchParts {
+  readonly transact: (branches: readonly KvBranch[], options: KvCallOptions) => Promise<KvTxnOk>;
+}
+
+/** Yields the current holder of the lock, then each successor. It yields undefined when the lock is free. */
+export function holdersOf(
+  parts: HolderParts,
+  name: KvBytes,
+  options: KvCallOptions,
+): AsyncGenerator<KvHolder | undefined, void> {
+  return leavable(options, (signal) => holders(parts, name, { ...limitsOf(options), signal }));
+}
+
+async function* holders(
+  parts: HolderParts,
+  name: KvBytes,
+  limits: KvCallOptions,
+): AsyncGenerator<KvHolder | undefined, void> {
+  const { outages, range } = parts;
+  const span = { ...limits, ...queueOf(keyBytes(name)) };
+  let last: KvHolder | undefined | null = null;
+  // A numbered key cannot be added behind a place, so the lease of a holder's successor needs no check.
+  const isPlace = async (pair: KvPair): Promise<boolean> =>
+    looksLikePlace(pair.key) &&
+    Buffer.compare(lockOf(pair.key), keyBytes(name)) === 0 &&
+    (Boolean(last) || !(await outages.outlast(limits, () => isPermanent(parts, pair, limits))));
+  for (;;) {
+    const { pairs, revision } = await outages.outlast(limits, () => range({ ...span, limit: 1 }));
+    const first = pairs[0];
+    if (first !== undefined && !(await isPlace(first)))
+      throw new KvRefusedError("the client", KvStatus.KV_INVALID, strangerIn(span.start, first.key));
+    const holder = first && { ticket: first.createRevision, value: first.value };
+    if (last === null || !isSame(last, holder))
+      yield holder && { ...holder, value: Buffer.from(holder.value) };
+    last = holder;
+    // Only the first place matters: the end of any other one changes nothing.
+    const watched = first === undefined ? span : { ...limits, key: first.key };
+    try {
+      for await (const _ of watchChanges(parts, { ...watched, from: revision + 1 })) break;
+    } catch (error) {
+      // It needs no history: the next read says who holds the lock.
+      if (!(error instanceof KvRefusedError && error.code === "COMPACTED")) throw error;
+    }
+  }
+}
+
+/** A place has a lease. A numbered key, such as a job in a queue, looks the same otherwise. */
+async function isPermanent(
+  { transact }: HolderParts,
+  { key }: KvPair,
+  limits: KvCallOptions,
+): Promise<boolean> {
+  const none = new Uint8Array(0);
+  const check = {
+    field: KvField.KV_KEY_LEASE,
+    relation: KvRelation.KV_EQUAL,
+    key,
+    end: none,
+    number: 0,
+    value: none,
+  };
+  const { branch } = await transact(
+    [
+      { checks: [check], ops: [] },
+      { checks: [], ops: [] },
+    ],
+    limits,
+  );
+  return branch === 0;
+}
+
+function isSame(a: KvHolder | undefined, b: KvHolder | undefined): boolean {
+  if (a === undefined || b === undefined) return a === b;
+  return a.ticket === b.ticket && a.value.equals(b.value);
+}

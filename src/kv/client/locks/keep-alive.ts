@@ -1,0 +1,205 @@
+import type { ClientWorld } from "../client-world.ts";
+import { KvDeniedError, KvLostError } from "../errors.ts";
+
+/** Renew after this fraction of the time to live, so that one lost answer does no harm. */
+const RENEW_PART = 1 / 3;
+/** A lease or lock counts as lost slightly before the servers may reassign it, because clocks drift. */
+const MARGIN_PART = 1 / 20;
+/** The owner is warned when this fraction is left: several renewals have failed by then. */
+const WARNING_PART = 1 / 5;
+/** Check often, because the clock for time-outs stops while the machine sleeps. */
+const LOOK_MAX_MS = 500;
+/** For one renewal; the next is tried at once. */
+const RENEWAL_MAX_MS = 10_000;
+/** A renewal moves to the next server after this time, or after the following fraction of the TTL if that is less. */
+const TRY_MAX_MS = 5_000;
+const TRY_PART = 1 / 5;
+/** See `isFresh`. */
+const FRESH_PART = 1 / 2;
+
+/**
+ * Asks the servers for a renewal. Resolves with the time to live, counted from before the call; undefined:
+ * the lease or lock is gone.
+ */
+export type Renew = (timeoutMs: number, signal: AbortSignal) => Promise<number | undefined>;
+
+interface Moment {
+  readonly ms: number;
+  readonly timeOfDayMs: number;
+}
+
+export interface Held {
+  /** Taken before the request was sent. */
+  readonly since: Moment;
+  /** No other client can get the lease or lock for this long after `since`. */
+  readonly validMs: number;
+}
+
+/** What a client renews. */
+export interface Keeping {
+  readonly world: ClientWorld;
+  /** Those that have not ended. */
+  readonly kept: Set<KeepAlive>;
+  /** Called when renewing starts. */
+  readonly prepareFailover?: () => void;
+}
+
+/** Keeps renewing a lease or lock, and signals when it can no longer be relied on. */
+export class KeepAlive {
+  /** Releases the lease or lock, if this client created it. */
+  releaseAtShutdown: (() => void) | undefined;
+  private readonly world: ClientWorld;
+  private readonly kept: Set<KeepAlive>;
+  private readonly what: string;
+  private readonly renew: Renew;
+  private readonly lost = new AbortController();
+  private readonly ended = new AbortController();
+  private readonly warned = new AbortController();
+  private since: Moment;
+  private validMs: number;
+  private isRenewing = false;
+  private isClosed = false;
+  /** The latest denial since the last successful renewal. */
+  private denial: KvDeniedError | undefined;
+  private cancelLook: () => void = () => {};
+
+  /**
+   * @param what  for people: "the lock jobs"
+   */
+  constructor(
+    { world, kept, prepareFailover }: Keeping,
+    what: string,
+    { since, validMs }: Held,
+    renew: Renew,
+  ) {
+    this.world = world;
+    this.kept = kept.add(this);
+    this.what = what;
+    this.renew = renew;
+    prepareFailover?.();
+    this.since = since;
+    this.validMs = validMs;
+    checkBeforeReads(this.lost.signal, () => this.checkClock());
+    this.look();
+  }
+
+  /** Aborted with a `KvLostError` when the lease or lock is lost. */
+  get signal(): AbortSignal {
+    this.checkClock();
+    return this.lost.signal;
+  }
+
+  /** Aborted when the loss is imminent unless a renewal succeeds. */
+  get warning(): AbortSignal {
+    return this.warned.signal;
+  }
+
+  /** True while no other client can hold the lease or lock. */
+  get isHeld(): boolean {
+    this.checkClock();
+    return !this.ended.signal.aborted;
+  }
+
+  /** Explains an overdue renewal, as the rest of a sentence about the lease or lock. */
+  get renewalProblem(): string {
+    const cause = this.denial === undefined ? "" : ` (${this.denial.message})`;
+    return `could not be renewed in time${cause}`;
+  }
+
+  /** Stops renewing. No signal is aborted after this. */
+  end(): void {
+    this.ended.abort();
+    this.kept.delete(this);
+    this.cancelLook();
+  }
+
+  /** For how long nobody else can have it, unless it has ended. */
+  get leftMs(): number {
+    return this.validMs * (1 - MARGIN_PART) - (this.world.bootMs() - this.since.ms);
+  }
+
+  /** Reports the lease or lock as lost, because its client is closing. */
+  close(): void {
+    this.isClosed = true;
+    this.lose("the client is closed");
+  }
+
+  /** Throws a `KvLostError` if another client may have it. Closing the client does not shorten its validity. */
+  throwIfExpired(): void {
+    if (!this.isClosed || this.leftMs <= 0) this.signal.throwIfAborted();
+  }
+
+  /** Timers do not run during synchronous work, so every check of the state also reads the clock. */
+  private checkClock(): void {
+    if (!this.ended.signal.aborted && this.leftMs <= 0) this.lose(`it ${this.renewalProblem}`);
+  }
+
+  private look(): void {
+    const { leftMs } = this;
+    if (!this.isHeld) return;
+    if (leftMs <= this.validMs * WARNING_PART) this.warned.abort();
+    const toRenewalMs = this.validMs * RENEW_PART - passedSince(this.world, this.since);
+    if (toRenewalMs <= 0 && !this.isRenewing) void this.ask(Math.min(leftMs, RENEWAL_MAX_MS));
+    const nextMs = this.isRenewing ? leftMs : Math.min(leftMs, toRenewalMs);
+    this.cancelLook = this.world.after(Math.min(nextMs, LOOK_MAX_MS), () => this.look());
+  }
+
+  private async ask(timeoutMs: number): Promise<void> {
+    this.isRenewing = true;
+    const since = now(this.world);
+    try {
+      const validMs = await this.renew(timeoutMs, this.ended.signal);
+      if (!this.isHeld) return;
+      if (validMs === undefined) {
+        this.lose("it has expired or was revoked");
+        return;
+      }
+      this.since = since;
+      this.validMs = validMs;
+      this.denial = undefined;
+    } catch (error) {
+      if (error instanceof KvDeniedError) this.denial = error;
+      // There may be time for another try; otherwise the loss is signalled soon.
+    } finally {
+      this.isRenewing = false;
+    }
+  }
+
+  private lose(why: string): void {
+    this.end();
+    this.warned.abort();
+    this.lost.abort(new KvLostError(`${this.what} is lost: ${why}`));
+  }
+}
+
+/** Runs `check` whenever the state of `signal` is read, because the application may keep the signal in a variable. */
+function checkBeforeReads(signal: AbortSignal, check: () => void): void {
+  for (const name of ["aborted", "reason", "throwIfAborted"]) {
+    Object.defineProperty(signal, name, {
+      configurable: true,
+      get: (): unknown => {
+        check();
+        return Reflect.get(AbortSignal.prototype, name, signal);
+      },
+    });
+  }
+}
+
+/** A slow response, as after an outage, grants a lease or lock that is about to be lost. It must be renewed first. */
+export function isFresh(world: ClientWorld, { since, validMs }: Held): boolean {
+  return world.bootMs() - since.ms < validMs * FRESH_PART;
+}
+
+/** The timeout for one attempt to renew. It leaves time to try the other servers. */
+export function renewalTryMs(ttlMs: number): number {
+  return Math.min(TRY_MAX_MS, ttlMs * TRY_PART);
+}
+
+export function now(world: ClientWorld): Moment {
+  return { ms: world.bootMs(), timeOfDayMs: world.timeOfDayMs() };
+}
+
+/** A step of the time of day loses nothing, but is a reason to ask: a virtual machine that was paused has no other sign of it. */
+function passedSince(world: ClientWorld, { ms, timeOfDayMs }: Moment): number {
+  return Math.max(world.bootMs() - ms, world.timeOfDayMs() - timeOfDayMs);
+}

@@ -1,0 +1,214 @@
+import { KV_LEASE_MAX_MS, KV_LEASE_MIN_MS, type KvPutOk } from "../../gen/kv.ts";
+import { copyKey } from "../arguments/argument-copies.ts";
+import { ArgumentError } from "../arguments/argument-error.ts";
+import type { KvAddOptions, KvCallOptions, KvPutOptions, KvWriteOptions } from "../arguments/call-options.ts";
+import { type KvBytes, keyBytes, valueBytes } from "../arguments/key-value-bytes.ts";
+import { PUT_OPTIONS } from "../arguments/known-options.ts";
+import { limitsOf, millisecondsOf, throwIfAborted } from "../arguments/read-arguments.ts";
+import { QUEUE_SHARE } from "../calls/call-queue.ts";
+import { Deadline } from "../calls/deadline.ts";
+import { settlesInTime } from "../calls/tasks.ts";
+import { failuresText } from "../calls/try-failure.ts";
+import type { ClientCore } from "../client-core.ts";
+import {
+  KvCancelledError,
+  KvConditionsError,
+  KvConflictError,
+  KvDeniedError,
+  KvRefusedError,
+  KvUnavailableError,
+  KvUncertainError,
+} from "../errors.ts";
+import type { Binding, KvTransaction } from "../keys/transaction.ts";
+import { KvLease, type KvLeases, requireTime } from "./leases.ts";
+
+/** The part of `KvClient` that these writes use. */
+interface Writer {
+  readonly core: ClientCore;
+  readonly leases: KvLeases;
+  txn(options: KvCallOptions): KvTransaction;
+  put(key: KvBytes, value: KvBytes, options: KvWriteOptions): Promise<KvPutOk>;
+}
+
+/** A put that KV_PUT cannot express, because it involves a lease or requires that the key exists. */
+interface LeasedPut {
+  readonly key: KvBytes;
+  readonly value: KvBytes;
+  readonly binding: Binding;
+  /** The revision that the key must have, or "exists" for any revision. */
+  readonly condition: number | "exists" | undefined;
+}
+
+/** No key ever has this revision. */
+const IMPOSSIBLE_REVISION = Number.MAX_SAFE_INTEGER;
+
+/** A put with any options. */
+export async function putWithOptions(
+  kv: Writer,
+  key: KvBytes,
+  value: KvBytes,
+  options: KvPutOptions,
+): Promise<KvPutOk> {
+  const {
+    lease,
+    ttlMs,
+    keepLease,
+    ifAbsent,
+    ifExists,
+    ifRevision = ifAbsent ? 0 : undefined,
+  } = PUT_OPTIONS.check(options);
+  if (ifAbsent && ifRevision !== 0) throw new ArgumentError("ifAbsent cannot be combined with ifRevision");
+  if (options instanceof KvLease) throw new TypeError("options: pass a lease as { lease }");
+  const limits = limitsOf(options);
+  if (keepLease && (lease ?? ttlMs) !== undefined)
+    throw new ArgumentError("keepLease cannot be combined with lease or ttlMs");
+  if (ifExists && ifRevision !== undefined)
+    throw new ArgumentError("ifExists cannot be combined with ifAbsent or ifRevision");
+  const condition = ifExists ? "exists" : ifRevision;
+  const write = { key: keyBytes(key), value: valueBytes(value), condition } as const;
+  const put = (binding: Binding, rest: KvCallOptions = limits): Promise<KvPutOk> =>
+    leasedPut(kv, { ...write, binding }, rest);
+  if (keepLease) return put({ keepLease });
+  if (lease !== undefined) return put({ lease });
+  if (ttlMs !== undefined) {
+    const deadline = new Deadline(kv.core, limits);
+    const bytes = write.value.length;
+    return expiringWrite(kv, { ttlMs, deadline, bytes }, (own) => put({ lease: own }, deadline.limits));
+  }
+  if (ifExists) return put({});
+  return kv.put(key, value, { ...limits, ifRevision });
+}
+
+/**
+ * Sends a put as a transaction, and returns the result in the form of KV_PUT's.
+ * @throws KvConflictError (the promise)
+ */
+async function leasedPut(kv: Writer, put: LeasedPut, limits: KvCallOptions): Promise<KvPutOk> {
+  const { key, value, binding, condition } = put;
+  const txn = withCondition(kv.txn(limits), put).get(key).put(key, value, binding);
+  try {
+    const { branch, revision, results } = await (condition === undefined
+      ? txn
+      : txn.else().get(key)
+    ).commit();
+    const { modRevision: prevRevision = 0, keyVersion = 0 } = results[0] ?? {};
+    if (branch === 1) throw new KvConflictError(prevRevision);
+    return { revision, prevRevision, keyVersion: keyVersion + 1 };
+  } catch (error) {
+    if (!(error instanceof KvDeniedError)) throw error;
+    return putWithoutReading(kv, put, limits);
+  }
+}
+
+/** For a caller that may write the key but not read it. The numbers that only a read would reveal are NaN. */
+async function putWithoutReading(kv: Writer, put: LeasedPut, limits: KvCallOptions): Promise<KvPutOk> {
+  const { key, value, binding, condition } = put;
+  try {
+    const { revision } = await withCondition(kv.txn(limits), put).put(key, value, binding).commit();
+    const prevRevision = typeof condition === "number" ? condition : Number.NaN;
+    return { revision, prevRevision, keyVersion: condition === 0 ? 1 : Number.NaN };
+  } catch (error) {
+    if (!(error instanceof KvConditionsError)) throw error;
+    if (condition === "exists") throw new KvConflictError(0);
+    // This always fails, with a KvConflictError that has the key's revision.
+    return kv.put(key, "", { ...limits, ifRevision: IMPOSSIBLE_REVISION });
+  }
+}
+
+function withCondition(txn: KvTransaction, { key, condition }: LeasedPut): KvTransaction {
+  if (condition === undefined) return txn;
+  return condition === "exists" ? txn.if(key).exists() : txn.if(key).hasRevision(condition);
+}
+
+interface ExpiringWrite {
+  readonly ttlMs: number;
+  readonly deadline: Deadline;
+  /** The size of the value. */
+  readonly bytes: number;
+}
+
+/** Makes a write with a lease of its own, which is not renewed. A lease that expires before the write is replaced. */
+async function expiringWrite<Result>(
+  { core, leases }: Writer,
+  { ttlMs, deadline, bytes }: ExpiringWrite,
+  write: (lease: KvLease) => Promise<Result>,
+): Promise<Result> {
+  const queue = core.expiringWrites;
+  if (!queue.tryAdmit(bytes) && !(await queue.wait(bytes, deadline.leftMs * QUEUE_SHARE, deadline.signal))) {
+    throwIfAborted(deadline);
+    throw new KvUnavailableError(
+      "the write was not sent, because it waited too long behind earlier writes; make fewer calls at a time, or allow a longer timeout",
+      [],
+    );
+  }
+  try {
+    for (;;) {
+      const lease = await leases
+        .grant(ttlMs, { ...deadline.limits, keepAlive: false, endsWithKeys: true })
+        .catch(throwAsNotApplied);
+      try {
+        return await write(lease);
+      } catch (error) {
+        const isExpired = error instanceof KvRefusedError && error.code === "GONE";
+        // If the write may have been applied, revoking the lease would delete the key early.
+        if (!isExpired && !mayBeApplied(error)) await discard(core, lease, deadline);
+        if (!isExpired) throw error;
+      }
+      requireTime(deadline, ttlMs);
+    }
+  } finally {
+    queue.release(bytes);
+  }
+}
+
+/** Revokes an unused lease. After the deadline, this continues in the background. */
+async function discard({ world }: ClientCore, lease: KvLease, { leftMs, signal }: Deadline): Promise<void> {
+  await settlesInTime(world, lease.end(), Math.max(leftMs, 0), signal);
+}
+
+function mayBeApplied(error: unknown): boolean {
+  return error instanceof KvUncertainError || (error instanceof KvCancelledError && error.uncertain);
+}
+
+/** Even if the outcome of creating the lease is uncertain, the write itself was never sent. */
+function throwAsNotApplied(error: unknown): never {
+  if (error instanceof KvCancelledError) throw new KvCancelledError(error.code, false, error.cause);
+  if (!(error instanceof KvUncertainError)) throw error;
+  const { failures, status, cause } = error;
+  throw new KvUnavailableError(
+    `no answer to the request for a lease (${failuresText(failures)})`,
+    failures,
+    status,
+    cause,
+  );
+}
+
+/** Adds to a counter. A missing key is created with its own lease (`ttlMs`), is an error (`ifExists`), or is created without a lease. */
+export async function addExpiring(
+  kv: Writer,
+  counter: KvBytes,
+  number: number,
+  options: KvAddOptions,
+): Promise<{ readonly revision: number; readonly results: readonly [number] }> {
+  const { ifExists } = options;
+  const ttlMs = options.ttlMs === undefined ? undefined : millisecondsOf("ttlMs", options.ttlMs);
+  if (ifExists && ttlMs !== undefined)
+    throw new ArgumentError("ifExists cannot be combined with ttlMs, which applies only to a new key");
+  if (ttlMs === undefined && !ifExists) return kv.txn(options).add(counter, number).commit();
+  if (
+    ttlMs !== undefined &&
+    !(Number.isInteger(ttlMs) && ttlMs >= KV_LEASE_MIN_MS && ttlMs <= KV_LEASE_MAX_MS)
+  )
+    throw new ArgumentError(`ttlMs must be between 2 seconds and 30 days; got ${ttlMs}`);
+  const key = copyKey(counter);
+  const deadline = new Deadline(kv.core, options);
+  const added = await kv.txn(options).if(key).exists().add(key, number).else().commit();
+  if (added.branch === 0) return added;
+  if (ttlMs === undefined) throw new KvConflictError(0);
+  return expiringWrite(kv, { ttlMs, deadline, bytes: 0 }, async (lease) => {
+    const created = kv.txn(deadline.limits).if(key).isMissing().put(key, "0", { lease }).add(key, number);
+    const done = await created.else().add(key, number).commit();
+    if (done.branch === 1) await discard(kv.core, lease, deadline);
+    return done;
+  });
+}

@@ -1,0 +1,260 @@
+import { KV_LEASE_GRANT, KV_LEASE_REVOKE, KV_LEASES, KvConsistency, KvStatus } from "../../gen/kv.ts";
+import type { KvCallOptions } from "../arguments/call-options.ts";
+import { LEASE_OPTIONS } from "../arguments/known-options.ts";
+import { checkedTtl, signalOf, throwIfAborted } from "../arguments/read-arguments.ts";
+import { Deadline } from "../calls/deadline.ts";
+import type { Delivery } from "../calls/delivery.ts";
+import { CLEANUP_WAIT_MS } from "../calls/lifecycle.ts";
+import type { ClientCore } from "../client-core.ts";
+import { KvUnavailableError } from "../errors.ts";
+import { type Held, isFresh, KeepAlive, now, renewalTryMs } from "./keep-alive.ts";
+import { leaseBytes } from "./lease-id.ts";
+import { LeaseRenewals } from "./lease-renewals.ts";
+
+/** The state of a lease on the servers. */
+export interface KvLeaseState {
+  /** The lease id, as 16 hex digits. */
+  readonly id: string;
+  readonly ttlMs: number;
+  /** The time until the lease expires, unless it is renewed. */
+  readonly leftMs: number;
+  /** How many keys are bound to the lease. */
+  readonly keys: number;
+}
+
+export interface KvLeaseOptions extends KvCallOptions {
+  /** If false, the lease is not renewed automatically and expires after its TTL. Default: true. */
+  readonly keepAlive?: boolean | undefined;
+  /**
+   * If true, the lease is revoked when its last key is deleted or attached to another lease. Default: false.
+   */
+  readonly endsWithKeys?: boolean | undefined;
+}
+
+const ID_BYTES = 8;
+const NONE = new Uint8Array(ID_BYTES);
+/** Timers stand still while the machine sleeps. */
+const RENEW_EVERY_MAX_MS = 60_000;
+
+/**
+ * Manages leases. A key that is attached to a lease is deleted when the owner stops renewing the lease. A
+ * typical use is to register the address of a service.
+ *
+ * ```ts
+ * await using lease = await kv.leases.grant(10_000);
+ * await kv.put("services/web/1", "10.0.0.7:80", { lease });
+ * ```
+ */
+export class KvLeases {
+  private readonly core: ClientCore;
+  private readonly renewals: LeaseRenewals;
+
+  /** @internal */
+  constructor(core: ClientCore) {
+    this.core = core;
+    this.renewals = new LeaseRenewals(core);
+  }
+
+  /**
+   * Creates a lease and renews it automatically until `end()` is called. `ttlMs` must be between 2 seconds
+   * and 30 days.
+   */
+  async grant(ttlMs: number, options: KvLeaseOptions = {}): Promise<KvLease> {
+    const { core } = this;
+    const { keepAlive = true, endsWithKeys = false } = LEASE_OPTIONS.check(options);
+    const validMs = checkedTtl(ttlMs);
+    const lease = core.world.bytes(ID_BYTES);
+    if (!keepAlive) {
+      const id = await this.create(lease, validMs, endsWithKeys, core.delivery(KV_LEASE_GRANT, options));
+      return new KvLease(id, validMs, undefined, () => this.revoke(id));
+    }
+    return core.lifecycle.run(async () => {
+      for (const deadline = new Deadline(core, options); ; ) {
+        core.lifecycle.requireOpen();
+        const held = { since: now(core.world), validMs };
+        // Repeating the call restarts the lease's timer, or creates the lease again if it has expired.
+        const id = await this.create(
+          lease,
+          validMs,
+          endsWithKeys,
+          core.controlDelivery(KV_LEASE_GRANT, deadline.limits),
+        );
+        if (isFresh(core.world, held)) return this.startRenewing(id, held, true);
+        requireTime(deadline, validMs);
+      }
+    });
+  }
+
+  /** @internal Creates a lease from eight random bytes, and returns its id. The lease is not renewed. */
+  async create(
+    lease: Uint8Array,
+    ttlMs: number,
+    endsWithKeys: boolean,
+    delivery: Delivery = this.core.delivery(KV_LEASE_GRANT, {}),
+  ): Promise<string> {
+    // A gateway to etcd ignores the first bit, and would list the lease under another name.
+    lease[0]! &= 0x7f;
+    const { result } = await delivery.carryOut(KV_LEASE_GRANT, { lease, ttlMs, endsWithKeys });
+    if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
+    return Buffer.from(lease).toString("hex");
+  }
+
+  /**
+   * Renews an existing lease automatically until `end()` is called. Returns undefined if the lease does not
+   * exist.
+   */
+  async keep(id: string, options: KvCallOptions = {}): Promise<KvLease | undefined> {
+    const { world } = this.core;
+    for (const deadline = new Deadline(this.core, options); ; ) {
+      const since = now(world);
+      const validMs = await this.renew(id, deadline.limits);
+      if (validMs === undefined) return undefined;
+      if (isFresh(world, { since, validMs })) return this.startRenewing(id, { since, validMs }, false);
+      requireTime(deadline, validMs);
+    }
+  }
+
+  /**
+   * @internal Renews a lease, whatever outages there are: its time stands still while the cluster has no leader.
+   * @returns when the servers say that it has ended, or `signal` is aborted
+   */
+  async renewUntilGone(id: string, options: KvCallOptions & { readonly signal: AbortSignal }): Promise<void> {
+    const { outages } = this.core;
+    const { signal } = options;
+    const renew = async (): Promise<number | undefined> =>
+      signal.aborted ? undefined : this.renew(id, { timeoutMs: options.timeoutMs });
+    for (
+      let ttlMs = await outages.outlast(options, renew);
+      ttlMs !== undefined;
+      ttlMs = await outages.outlast(options, renew)
+    )
+      await outages.pause(Math.min(ttlMs / 3, RENEW_EVERY_MAX_MS), signal);
+  }
+
+  /** Renews a lease once. Returns its TTL in milliseconds, or undefined if it has expired or was revoked. */
+  async renew(id: string, options: KvCallOptions = {}): Promise<number | undefined> {
+    const { core, renewals } = this;
+    const renewal = {
+      lease: leaseBytes(id),
+      timeoutMs: core.timeoutOf(options),
+      tryTimeoutMs: core.tryTimeoutMs,
+    };
+    const signal = signalOf(options);
+    core.lifecycle.requireOpen();
+    // A call with limits of its own cannot share a request with other calls.
+    const isShared = signal === undefined && options.timeoutMs === undefined;
+    return core.lifecycle.run(async () =>
+      isShared ? renewals.add(renewal) : (await renewals.send([renewal], signal))[0],
+    );
+  }
+
+  /**
+   * Revokes a lease and deletes its keys. Returns the number of deleted keys, or undefined if the lease does
+   * not exist.
+   */
+  async revoke(id: string, options: KvCallOptions = {}): Promise<number | undefined> {
+    return revokeLease(this.core.delivery(KV_LEASE_REVOKE, options), id);
+  }
+
+  /** Lists all leases. */
+  async *list(options: KvCallOptions = {}): AsyncGenerator<KvLeaseState, void> {
+    let from: string | undefined;
+    do {
+      const { leases, next } = await this.page(from, options);
+      for (const lease of leases) {
+        throwIfAborted(options);
+        yield lease;
+      }
+      from = next;
+    } while (from !== undefined);
+  }
+
+  /** @internal Reads one page of leases. `next` is the `from` of the following page, if there is one. */
+  async page(
+    from: string | undefined,
+    options: KvCallOptions = {},
+  ): Promise<{ leases: KvLeaseState[]; next: string | undefined }> {
+    const delivery = this.core.delivery(KV_LEASES, options);
+    const args = {
+      from: from === undefined ? NONE : leaseBytes(from),
+      consistency: KvConsistency.KV_LINEARIZABLE,
+    };
+    const { result } = await delivery.carryOut(KV_LEASES, args);
+    if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
+    const leases = result.ok.leases.map(({ lease, ...state }) => ({
+      id: Buffer.from(lease).toString("hex"),
+      ...state,
+    }));
+    const next = Buffer.from(result.ok.next);
+    return { leases, next: next.equals(NONE) ? undefined : next.toString("hex") };
+  }
+
+  /** @param isOwn  true if this client created the lease, and therefore revokes it at shutdown */
+  private startRenewing(id: string, held: Held, isOwn: boolean): KvLease {
+    const { core } = this;
+    core.lifecycle.requireOpen();
+    const renewal = {
+      lease: leaseBytes(id),
+      tryTimeoutMs: Math.min(core.tryTimeoutMs, renewalTryMs(held.validMs)),
+    };
+    const alive = new KeepAlive(core, `the lease ${id}`, held, (timeoutMs) =>
+      this.renewals.add({ ...renewal, timeoutMs }),
+    );
+    const revoke = (): Promise<void> => {
+      const waitMs = alive.signal.aborted ? CLEANUP_WAIT_MS : core.timeoutMs;
+      return core.lifecycle.cleanUp(revokeLease(core.controlDelivery(KV_LEASE_REVOKE, {}), id), waitMs);
+    };
+    if (isOwn) alive.releaseAtShutdown = () => void revoke();
+    return new KvLease(id, held.validMs, alive, revoke);
+  }
+}
+
+async function revokeLease(delivery: Delivery, id: string): Promise<number | undefined> {
+  const args = { leases: [leaseBytes(id)], onlyLate: false };
+  const { result } = await delivery.carryOut(KV_LEASE_REVOKE, args);
+  if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
+  return result.ok.ended === 0 ? undefined : result.ok.deleted;
+}
+
+/** Throws a `KvUnavailableError` if there is no time to replace a lease that was granted too slowly. */
+export function requireTime(deadline: Deadline, ttlMs: number): void {
+  if (deadline.leftMs <= 0)
+    throw new KvUnavailableError(
+      `the servers responded too slowly for a TTL of ${ttlMs} ms; use a longer TTL`,
+      [],
+    );
+}
+
+/** A lease that this client holds. */
+export class KvLease {
+  /** The lease id, as 16 hex digits. */
+  readonly id: string;
+  /** The TTL of the lease in milliseconds. */
+  readonly ttlMs: number;
+  private readonly alive: KeepAlive | undefined;
+  private readonly revoke: () => Promise<unknown>;
+
+  /** @internal See `KvLeases.grant`. */
+  constructor(id: string, ttlMs: number, alive: KeepAlive | undefined, revoke: () => Promise<unknown>) {
+    this.id = id;
+    this.ttlMs = ttlMs;
+    this.alive = alive;
+    this.revoke = revoke;
+  }
+
+  /** Aborted if the lease cannot be renewed. Its keys have then been deleted, or soon will be. */
+  get signal(): AbortSignal {
+    return this.alive?.signal ?? new AbortController().signal;
+  }
+
+  /** Revokes the lease and deletes its keys. If no server responds, the lease expires after its TTL. */
+  async end(): Promise<void> {
+    this.alive?.end();
+    await this.revoke().catch(() => {});
+  }
+
+  /** Calls `end()` at the end of an `await using` block. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.end();
+  }
+}

@@ -1,0 +1,153 @@
+/** The calls that join, wait in and leave the queue of a lock. An entry in the queue is a key, called a place. */
+import {
+  KV_DELETE,
+  KV_LOCK,
+  KV_LOCK_WAIT,
+  type KvLockArgs,
+  type KvLockOk,
+  type KvLockRes,
+  KvStatus,
+} from "../../gen/kv.ts";
+import { lockOf } from "../../protocol/lease.ts";
+import type { KvCallOptions } from "../arguments/call-options.ts";
+import { Delivery } from "../calls/delivery.ts";
+import type { ServerList } from "../calls/server-list.ts";
+import type { SessionSource } from "../calls/session-pool.ts";
+import { conditionOf, deleteOutcome, NO_SESSION, REFUSED, writeInSession } from "../calls/session-writes.ts";
+import type { ClientCore } from "../client-core.ts";
+import { KvTakenError, KvUnavailableError } from "../errors.ts";
+import { noteCancelled } from "../watches/watch-lines.ts";
+import { type Held, isFresh, now, renewalTryMs } from "./keep-alive.ts";
+
+export type LockRequest = Omit<KvLockArgs, "session" | "sequence">;
+
+/** `taken`: the lock is held, and the request had `onlyIfFree`. `lost`: the place expired before the response. */
+export type Placing = KvLockOk | "taken" | "lost";
+
+/** The limits of a wait for a lock. */
+export interface LockWait extends KvCallOptions {
+  /** When the wait ends, on the clock `ClientWorld.nowMs`. */
+  readonly endMs: number;
+  readonly ttlMs: number;
+}
+
+/** A server is asked to wait this long for the lock, but at most the following fraction of the TTL. */
+const WAIT_MS = 20_000;
+/** This is short enough for the response to pass `isFresh`. */
+const WAIT_PART = 2 / 5;
+/** The pause between calls when a server does not wait, for example because it has too many waiters. */
+const PAUSE_MS = 200;
+/** A larger value would delay the renewals on the control connection. */
+const CONTROL_VALUE_MAX_BYTES = 16 << 10;
+
+export async function joinQueue(
+  core: ClientCore,
+  request: LockRequest,
+  options: KvCallOptions,
+  sessions: SessionSource = core.sessions,
+): Promise<Placing> {
+  const isLarge = request.value.length > CONTROL_VALUE_MAX_BYTES;
+  const delivery = isLarge ? core.delivery(KV_LOCK, options) : core.controlDelivery(KV_LOCK, options);
+  return writeInSession(
+    sessions,
+    delivery,
+    KV_LOCK,
+    { session: NO_SESSION, sequence: 0, ...request },
+    lockOutcome,
+  );
+}
+
+function lockOutcome(result: KvLockRes["result"]): Placing | typeof REFUSED {
+  if (result.status === KvStatus.KV_OK) return result.ok;
+  if (result.status === KvStatus.KV_GONE) return "lost";
+  return result.status === KvStatus.KV_CONFLICT ? "taken" : REFUSED;
+}
+
+/** Deletes a place. The call bypasses the `CallQueue`, because other clients are waiting for the lock. */
+export function leaveQueue(core: ClientCore, place: Uint8Array): Promise<unknown> {
+  const args = { session: NO_SESSION, sequence: 0, key: place, condition: conditionOf({}) };
+  const delivery = core.controlDelivery(KV_DELETE, {}, { usesQueue: false });
+  return writeInSession(core.sessions, delivery, KV_DELETE, args, deleteOutcome);
+}
+
+/** Repeats a call through an outage, until the wait ends. */
+export function outlast<Result>(
+  { outages, world }: ClientCore,
+  wait: LockWait,
+  call: () => Promise<Result>,
+): Promise<Result> {
+  return outages.outlast(wait, call, () => world.nowMs() >= wait.endMs);
+}
+
+export function taken(name: Uint8Array): KvTakenError {
+  return new KvTakenError(`somebody else holds the lock ${Buffer.from(name)}`);
+}
+
+/**
+ * Waits until the place is first in its queue. Returns undefined if it has expired. After an error, the place remains.
+ * @throws KvTakenError at the end of the wait
+ */
+export async function waitForTurn(
+  core: ClientCore,
+  { place, held }: Pick<KvLockOk, "place" | "held">,
+  wait: LockWait,
+): Promise<Held | undefined> {
+  const { world, connections } = core;
+  const { signal, endMs, ttlMs } = wait;
+  const line = connections.lockWaits.take();
+  let renewedMs = world.nowMs();
+  let isFirst = held;
+  let since = now(world);
+  const poll = async (): Promise<KvLockOk | undefined> => {
+    for (;;) {
+      since = now(world);
+      const waitMs = Math.ceil(Math.max(0, Math.min(WAIT_MS, ttlMs * WAIT_PART, endMs - world.nowMs())));
+      try {
+        return await renewPlace(core, line.servers, { place, waitMs, ttlMs }, wait);
+      } catch (error) {
+        // Whatever its timeout, a waiter tries for as long as the place may still exist.
+        if (!(error instanceof KvUnavailableError) || world.nowMs() - renewedMs > ttlMs) throw error;
+        if (world.nowMs() >= endMs) throw taken(lockOf(place));
+        await line.servers.pauses.wait(PAUSE_MS, signal);
+      }
+    }
+  };
+  try {
+    for (;;) {
+      if (!isFirst && world.nowMs() >= endMs) throw taken(lockOf(place));
+      const ok = await outlast(core, wait, poll);
+      if (ok === undefined) return undefined;
+      const renewed = { since, validMs: ok.validMs };
+      if (ok.held && isFresh(world, renewed)) return renewed;
+      isFirst = ok.held;
+      const tookMs = world.bootMs() - since.ms;
+      renewedMs = world.nowMs() - tookMs;
+      if (tookMs < PAUSE_MS) await line.servers.pauses.wait(PAUSE_MS, signal);
+    }
+  } finally {
+    if (signal?.aborted) noteCancelled(line, WAIT_MS);
+    connections.lockWaits.giveBack(line);
+  }
+}
+
+/** Renews a place, and waits up to `waitMs` for it to be first. Returns undefined if it has expired. */
+export async function renewPlace(
+  core: ClientCore,
+  servers: ServerList,
+  { place, waitMs, ttlMs }: { readonly place: Uint8Array; readonly waitMs: number; readonly ttlMs: number },
+  options: KvCallOptions,
+): Promise<KvLockOk | undefined> {
+  const delivery = new Delivery(servers, {
+    timeoutMs: core.timeoutOf(options),
+    tryTimeoutMs: renewalTryMs(ttlMs),
+    waitMs,
+    // A server without a quorum is slow to respond, which looks like waiting for the lock.
+    waitedLimitMs: waitMs,
+    signal: options.signal,
+    isWrite: false,
+  });
+  const { result } = await delivery.carryOut(KV_LOCK_WAIT, { place, waitMs });
+  if (result.status === KvStatus.KV_OK) return result.ok;
+  if (result.status === KvStatus.KV_GONE) return undefined;
+  throw delivery.refusal(result);
+}

@@ -1,0 +1,121 @@
+import { onAbort } from "../../../oncrpc/client/abort-watch.ts";
+import type { KvLockOk } from "../../gen/kv.ts";
+import { ArgumentError } from "../arguments/argument-error.ts";
+import { type KvBytes, keyBytes, valueBytes } from "../arguments/key-value-bytes.ts";
+import { checkedTtl, millisecondsOf, signalOf } from "../arguments/read-arguments.ts";
+import { ReservedSession } from "../calls/session-pool.ts";
+import type { ClientCore } from "../client-core.ts";
+import { KvCancelledError, type KvError, KvUnavailableError } from "../errors.ts";
+import { type Held, isFresh, now } from "./keep-alive.ts";
+import {
+  joinQueue,
+  type LockRequest,
+  type LockWait,
+  leaveQueue,
+  outlast,
+  taken,
+  waitForTurn,
+} from "./lock-queue.ts";
+import { KvLock, type KvLockOptions } from "./locks.ts";
+
+const DEFAULT_TTL_MS = 10_000;
+/** How long a cancelled caller waits until it has left the queue. After that, it leaves in the background. */
+const CANCEL_GRACE_MS = 500;
+/** How long a caller waits for a response after `waitMs`. This leaves time to get past a hung server. */
+const RESPONSE_GRACE_MS = 2_500;
+/** Node.js runs a timer immediately if its delay is longer than this. */
+const TIMER_MAX_MS = 2 ** 31 - 1;
+
+/** One call of `KvClient.lock`. However it ends, it either returns the lock or leaves the queue. */
+export class LockWaiter {
+  private readonly core: ClientCore;
+  private readonly request: LockRequest;
+  private readonly wait: LockWait;
+  private readonly waitMs: number;
+  private readonly signal: AbortSignal | undefined;
+  /** Aborted with the caller's error when the caller gives up. */
+  private readonly stop = new AbortController();
+  private isBehindHolder = false;
+
+  constructor(core: ClientCore, name: KvBytes, options: KvLockOptions) {
+    const { waitMs = Number.POSITIVE_INFINITY, value = "", timeoutMs } = options;
+    const ttlMs = checkedTtl(options.ttlMs ?? DEFAULT_TTL_MS);
+    this.core = core;
+    this.signal = signalOf(options);
+    this.waitMs = millisecondsOf("waitMs", waitMs);
+    if (this.waitMs < 0) throw new ArgumentError(`waitMs must not be negative; got ${waitMs}`);
+    this.request = { name: keyBytes(name), value: valueBytes(value), ttlMs, onlyIfFree: this.waitMs === 0 };
+    this.wait = { timeoutMs, signal: this.stop.signal, ttlMs, endMs: core.world.nowMs() + this.waitMs };
+  }
+
+  /** @throws KvTakenError, and the errors of any call */
+  acquire(): Promise<KvLock> {
+    const { signal, stop, waitMs } = this;
+    const { lifecycle, world } = this.core;
+    const aborted = (): KvError => new KvCancelledError("ABORTED", false, signal?.reason);
+    const closed = (): KvError => new KvCancelledError("CLOSED", false);
+    if (signal?.aborted) return Promise.reject(aborted());
+    if (lifecycle.signal.aborted) return Promise.reject(closed());
+    return new Promise((resolve, reject) => {
+      const giveUp = (error: KvError, graceMs: number): void => {
+        stop.abort(error);
+        disposers.push(world.after(graceMs, () => reject(stop.signal.reason)));
+      };
+      const disposers = [onAbort(lifecycle.signal, () => giveUp(closed(), CANCEL_GRACE_MS))];
+      if (signal !== undefined) disposers.push(onAbort(signal, () => giveUp(aborted(), CANCEL_GRACE_MS)));
+      const limitMs = waitMs + RESPONSE_GRACE_MS;
+      if (waitMs > 0 && limitMs <= TIMER_MAX_MS)
+        disposers.push(world.after(limitMs, () => giveUp(this.timeoutError(), 0)));
+      void lifecycle.cleanups
+        .track(this.queueUntilHeld())
+        .then(resolve, (error: unknown) => reject(stop.signal.reason ?? error))
+        .then(() => {
+          for (const dispose of disposers) dispose();
+        });
+    });
+  }
+
+  private timeoutError(): KvError {
+    const { name } = this.request;
+    if (this.isBehindHolder) return taken(name);
+    const reason = `no answer to the request for the lock ${Buffer.from(name)} within ${this.waitMs} ms`;
+    return new KvUnavailableError(reason, [
+      { server: this.core.connections.control.preferred.address, reason },
+    ]);
+  }
+
+  /** A client that was away long enough to lose its entry rejoins at the end of the queue. */
+  private async queueUntilHeld(): Promise<KvLock> {
+    const { core, request, wait } = this;
+    for (;;) {
+      // A retry may get the response to the first request, so the TTL counts from here.
+      const since = now(core.world);
+      // As a new write, a retry would queue behind the entry of a request whose response was lost.
+      const session = new ReservedSession(core.sessions);
+      const entry = await outlast(core, wait, () => {
+        this.stop.signal.throwIfAborted();
+        // This call is not cancelled, because only its response names the entry that would have to be deleted.
+        return joinQueue(core, request, { timeoutMs: wait.timeoutMs }, session);
+      }).finally(() => session.release());
+      if (entry === "taken") throw taken(request.name);
+      const lock = entry === "lost" ? undefined : await this.holdOrLeave(entry, since);
+      if (lock !== undefined) return lock;
+    }
+  }
+
+  /** Returns undefined if the entry expired. */
+  private async holdOrLeave(entry: KvLockOk, since: Held["since"]): Promise<KvLock | undefined> {
+    const { core } = this;
+    this.isBehindHolder = !entry.held;
+    try {
+      const granted = { since, validMs: entry.validMs };
+      const held =
+        entry.held && isFresh(core.world, granted) ? granted : await waitForTurn(core, entry, this.wait);
+      this.stop.signal.throwIfAborted();
+      return held && new KvLock(core, this.request.name, entry, held);
+    } catch (error) {
+      await core.lifecycle.cleanUp(leaveQueue(core, entry.place));
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,125 @@
+import type { KvLockOk } from "../../gen/kv.ts";
+import type { KvCallOptions } from "../arguments/call-options.ts";
+import type { KvBytes } from "../arguments/key-value-bytes.ts";
+import { CLEANUP_WAIT_MS } from "../calls/lifecycle.ts";
+import type { ClientCore } from "../client-core.ts";
+import { KvLostError } from "../errors.ts";
+import { type Held, KeepAlive } from "./keep-alive.ts";
+import { leaveQueue, renewPlace } from "./lock-queue.ts";
+
+export interface KvLockOptions extends KvCallOptions {
+  /**
+   * The lock expires if its holder does not renew it for this many milliseconds. Default: 10,000. Minimum:
+   * 2,000.
+   */
+  readonly ttlMs?: number | undefined;
+  /**
+   * How long to wait for the lock, in milliseconds. Use 0 to fail immediately if the lock is held. Default:
+   * no limit. If no server responds, a call with a positive `waitMs` fails about 2.5 seconds after this time.
+   */
+  readonly waitMs?: number | undefined;
+  /** A value that other clients can read, such as the leader's name in an election. Default: empty. */
+  readonly value?: KvBytes | undefined;
+}
+
+/**
+ * A held lock, which is renewed automatically until it is released.
+ *
+ * A paused process may resume without knowing that it has lost the lock. The protected resource must
+ * therefore reject any fencing token (`ticket`) lower than the highest it has seen. To protect keys in this
+ * store, make each transaction check that the key `place` exists.
+ */
+export class KvLock {
+  /** The name of the lock. */
+  readonly name: Buffer;
+  /** The fencing token. It is greater than the token of every earlier holder. */
+  readonly ticket: number;
+  /** The key of this holder's entry in the lock's queue. It exists as long as the lock is held. */
+  readonly place: Buffer;
+  /** A copy of `place` that the caller cannot modify. */
+  private readonly ownPlace: Buffer;
+  private readonly core: ClientCore;
+  private readonly alive: KeepAlive;
+  private released: Promise<void> | undefined;
+  private wasDeleted = false;
+
+  /** @internal See `KvClient.lock`. */
+  constructor(core: ClientCore, name: Uint8Array, { place, ticket }: KvLockOk, held: Held) {
+    this.core = core;
+    this.name = Buffer.from(name);
+    this.place = Buffer.from(place);
+    this.ownPlace = Buffer.from(place);
+    this.ticket = ticket;
+    const renewal = { place: this.ownPlace, waitMs: 0, ttlMs: held.validMs };
+    this.alive = new KeepAlive(core, `the lock ${this.name}`, held, async (timeoutMs, signal) => {
+      const ok = await renewPlace(core, core.connections.control, renewal, { timeoutMs, signal });
+      return ok?.validMs;
+    });
+    this.alive.releaseAtShutdown = () => void this.release();
+  }
+
+  /** Aborted with a `KvLostError` if renewal fails, before any other client can get the lock. */
+  get signal(): AbortSignal {
+    return this.alive.signal;
+  }
+
+  /** @internal Aborted when the lock will be lost soon, if no server answers. */
+  get warning(): AbortSignal {
+    return this.alive.warning;
+  }
+
+  /** @internal See `KeepAlive.renewalProblem`. */
+  get renewalProblem(): string {
+    return this.alive.renewalProblem;
+  }
+
+  /** @internal For how many milliseconds that is certain. */
+  get leftMs(): number {
+    return this.alive.leftMs;
+  }
+
+  /** True while no other client can hold the lock. */
+  get isHeld(): boolean {
+    return this.alive.isHeld;
+  }
+
+  /** Releases the lock. If no server responds, the lock expires after its TTL. */
+  release(): Promise<void> {
+    this.released ??= this.leave();
+    return this.released;
+  }
+
+  /** Calls `release()` at the end of an `await using` block. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.release();
+  }
+
+  /** @internal See `KvClient.withLock`. */
+  async guard<Result>(work: (lock: KvLock) => Promise<Result>): Promise<Result> {
+    const { criticalSections } = this.core.lifecycle;
+    criticalSections.begin();
+    try {
+      // A shutdown may have released the lock between its acquisition and this call.
+      this.signal.throwIfAborted();
+      const result = await work(this);
+      this.alive.throwIfExpired();
+      await this.release();
+      if (this.wasDeleted) throw new KvLostError(`the lock ${this.name} is lost: it was deleted or revoked`);
+      return result;
+    } finally {
+      await this.release();
+      criticalSections.end();
+    }
+  }
+
+  private leave(): Promise<void> {
+    const { core } = this;
+    const waitMs = this.isHeld ? core.timeoutMs : CLEANUP_WAIT_MS;
+    this.alive.end();
+    const leaving = leaveQueue(core, this.ownPlace).then((deleted) => {
+      // After a slow release, the entry may have expired when the work had already finished.
+      this.wasDeleted = deleted === undefined && this.leftMs > 0;
+    });
+    return core.lifecycle.cleanUp(leaving, waitMs);
+  }
+}

@@ -1,0 +1,95 @@
+import type { KvWatchOk } from "../../gen/kv.ts";
+import type { ServerList } from "../calls/server-list.ts";
+import { SharedCalls } from "../calls/shared-calls.ts";
+
+/** A server takes no more than 1024 calls at a time over one connection. */
+const WATCHES_MAX = 500;
+/** A cancelled call counts towards that limit until its wait ends on the server. */
+const CANCELLED_MAX = 500;
+
+export interface KvWatched {
+  readonly cluster: number;
+  readonly ok: KvWatchOk;
+}
+
+/** Connections that some watches share. */
+export interface WatchLine {
+  readonly servers: ServerList;
+  readonly calls: SharedCalls<KvWatched>;
+  watches: number;
+  /** When the server will have answered each cancelled call, in ascending order. */
+  readonly cancelledUntilMs: number[];
+}
+
+/** Records that a call was cancelled, and that the server may keep it for another `waitMs`. */
+export function noteCancelled({ servers, cancelledUntilMs }: WatchLine, waitMs: number): void {
+  cancelledUntilMs.push(servers.world.nowMs() + waitMs);
+  if (cancelledUntilMs.length > CANCELLED_MAX) cancelledUntilMs.shift();
+}
+
+function hasRoom({ servers, watches, cancelledUntilMs }: WatchLine): boolean {
+  if (watches === 0) return true;
+  if (watches >= WATCHES_MAX) return false;
+  return cancelledUntilMs.length < CANCELLED_MAX || cancelledUntilMs[0]! <= servers.world.nowMs();
+}
+
+/**
+ * Dedicated connections for watches, whose long waits must not delay other calls.
+ * The connections close with the last watch, so servers learn at once that nobody is waiting.
+ */
+export class WatchLines {
+  private readonly servers: ServerList;
+  private readonly leading: (() => ServerList) | undefined;
+  private readonly lines = new Set<WatchLine>();
+  private lastUsed: ServerList | undefined;
+  private isClosed = false;
+
+  /** @param leading  returns the list whose server an idle line starts with. Default: the line that was used last */
+  constructor(servers: ServerList, leading?: () => ServerList) {
+    this.servers = servers;
+    this.leading = leading;
+  }
+
+  take(): WatchLine {
+    const line = [...this.lines].find(hasRoom) ?? this.open();
+    // Additional lines keep their random server, which spreads the load.
+    const leading = this.leading?.() ?? (this.lines.size === 1 ? this.lastUsed : undefined);
+    if (line.watches === 0 && leading !== undefined) line.servers.preferSameAs(leading);
+    line.watches += 1;
+    return line;
+  }
+
+  giveBack(line: WatchLine): void {
+    line.watches -= 1;
+    if (line.watches > 0) return;
+    this.lastUsed = line.servers;
+    // Otherwise, callers whose deadline is shorter than the handshakes would never get a connection.
+    if (this.lines.size === 1 && this.isConnecting(line.servers)) return;
+    this.lines.delete(line);
+    line.servers.close();
+  }
+
+  close(): void {
+    this.isClosed = true;
+    for (const { servers } of this.lines) servers.close();
+  }
+
+  /** A line that chooses its own server counts as connecting until that server responds, so that it detects a hang. */
+  private isConnecting({ world, preferred, cluster }: ServerList): boolean {
+    if (world.isInProcess === true) return false;
+    if (this.leading !== undefined) return !preferred.rpc.connected;
+    return cluster === 0 || !preferred.hasMet(cluster);
+  }
+
+  private open(): WatchLine {
+    const line = {
+      servers: this.servers.patient(),
+      calls: new SharedCalls<KvWatched>(),
+      watches: 0,
+      cancelledUntilMs: [],
+    };
+    if (this.isClosed) line.servers.close();
+    this.lines.add(line);
+    return line;
+  }
+}

@@ -1,0 +1,285 @@
+import { KV_WATCH, type KvEvent, KvEventKind, KvStatus, type KvWatchOk } from "../../gen/kv.ts";
+import type { KeySpan } from "../../protocol/procedures.ts";
+import { ArgumentError } from "../arguments/argument-error.ts";
+import type { KvCallOptions, KvRangeOptions } from "../arguments/call-options.ts";
+import { type KvBytes, keyAfter, keyBytes } from "../arguments/key-value-bytes.ts";
+import { boundsOf, checkedInteger, limitsOf } from "../arguments/read-arguments.ts";
+import { Delivery } from "../calls/delivery.ts";
+import type { Outages } from "../calls/outages.ts";
+import { type KvPair, type KvRange, ownBytes } from "../keys/results.ts";
+import { leavable } from "./leavable.ts";
+import { type KvWatched, noteCancelled, type WatchLine, type WatchLines } from "./watch-lines.ts";
+import { parsePosition, positionText, type WatchPosition } from "./watch-position.ts";
+
+/** Selects the changes to watch. By default, all keys are watched. */
+export interface KvWatchOptions extends KvCallOptions {
+  /** Watches only this key. */
+  readonly key?: KvBytes | undefined;
+  /** Watches the keys with this prefix. */
+  readonly prefix?: KvBytes | undefined;
+  /** The start of the watched range, inclusive. */
+  readonly start?: KvBytes | undefined;
+  /** The end of the watched range, exclusive. */
+  readonly end?: KvBytes | undefined;
+  /**
+   * The first revision to watch. Default: changes made after a server receives the first call, which is sent when
+   * iteration starts.
+   */
+  readonly from?: number | undefined;
+  /**
+   * Resumes after this `position`, which must come from an earlier watch of the same keys on the same
+   * cluster.
+   */
+  readonly after?: string | undefined;
+  /** If true, the watch first yields the current pairs in key order, and then the changes. */
+  readonly withState?: boolean | undefined;
+}
+
+/** A change of a key. `modRevision` is the revision at which the change happened. */
+export interface KvChange extends KvPair {
+  /**
+   * The kind of change. `state` is a pair that existed at the start (see `withState`). A `delete` has only
+   * `key` and `modRevision`.
+   */
+  readonly kind: "state" | "put" | "delete";
+}
+
+/** A batch of changes from `watchBatches`. */
+export interface KvBatch {
+  /**
+   * The kind of batch:
+   * - `state` contains some of the pairs that existed at the start (see `withState`).
+   * - `ready` means that the initial state is complete and the watch is established, so no later change will
+   *   be missed. It is yielded once and has no changes.
+   * - `changes` contains all watched changes of one revision.
+   * - `progress` means that no watched key has changed up to this revision.
+   */
+  readonly kind: "state" | "ready" | "changes" | "progress";
+  readonly revision: number;
+  /** The changes. Each has a `position` from which a watch resumes after that change. */
+  readonly changes: readonly (KvChange & { readonly position: string })[];
+  /** The position after this batch. Save it once the batch is processed, and pass it as `after` to resume. */
+  readonly position: string;
+}
+
+/** How long a server is asked to wait for a change. */
+export const WAIT_MS = 20_000;
+/** How much longer than that an answer may take before another server is asked. */
+const ANSWER_MS = 5_000;
+
+export interface WatchParts {
+  readonly range: (range: KvRangeOptions) => Promise<KvRange>;
+  readonly lines: WatchLines;
+  readonly outages: Outages;
+  /** Of one call. */
+  readonly timeoutMs: number;
+}
+
+/** @throws RangeError, KvLimitError for options that make no sense */
+export function watchBatches(parts: WatchParts, options: KvWatchOptions): AsyncGenerator<KvBatch, void> {
+  return leavable(options, (signal) => new Watch(parts, { ...options, signal }).batches());
+}
+
+/** @throws as `watchBatches` */
+export function watchChanges(parts: WatchParts, options: KvWatchOptions): AsyncGenerator<KvChange, void> {
+  return leavable(options, (signal) => changesOf(new Watch(parts, { ...options, signal }).batches()));
+}
+
+async function* changesOf(batches: AsyncIterable<KvBatch>): AsyncGenerator<KvChange, void> {
+  for await (const { changes } of batches)
+    for (const { kind, key, value, createRevision, modRevision, keyVersion } of changes)
+      yield { kind, key, value, createRevision, modRevision, keyVersion };
+}
+
+/** One response of a server: changes, or a part of the initial state. */
+export type WatchPage = KvWatchOk | KvRange;
+
+export class Watch {
+  private readonly parts: WatchParts;
+  private readonly limits: KvCallOptions;
+  private readonly span: KeySpan;
+  private readonly after: WatchPosition | undefined;
+  private readonly hasState: boolean;
+  /** The same for watches that make the same calls. */
+  private readonly name: string;
+  private cluster = 0;
+  /** The next revision; 0: the one after the latest. */
+  private from: number;
+  private hasStarted = false;
+  /** Set while the initial state is read: where its next page starts, and how many pairs came before. */
+  private state:
+    | { readonly start: Uint8Array; readonly revision: number; readonly count: number }
+    | undefined;
+
+  constructor(parts: WatchParts, options: KvWatchOptions) {
+    const { from, after, withState } = options;
+    if (from !== undefined && (withState === true || after !== undefined))
+      throw new ArgumentError("from cannot be combined with withState or after");
+    this.parts = parts;
+    this.limits = limitsOf(options);
+    this.span = spanOf(options);
+    this.after = after === undefined ? undefined : parsePosition(after);
+    const bounds = [this.span.start, this.span.end].map((bound) => Buffer.from(bound).toString("hex"));
+    this.name = [this.after?.cluster, ...bounds].join();
+    this.hasState = this.after?.isInState ?? withState === true;
+    const isWithin = this.after?.count !== undefined && !this.hasState;
+    this.from = this.after ? this.after.revision + Number(!isWithin) : checkedInteger("from", from ?? 0);
+  }
+
+  async *batches(): AsyncGenerator<KvBatch, void> {
+    const line = this.parts.lines.take();
+    try {
+      for (;;) {
+        // Not `yield*`, which would take further turns for each.
+        for (const batch of this.advance(await this.read(line))) yield batch;
+      }
+    } catch (error) {
+      if (this.limits.signal?.aborted) noteCancelled(line, WAIT_MS);
+      throw error;
+    } finally {
+      this.parts.lines.giveBack(line);
+    }
+  }
+
+  get isInState(): boolean {
+    return this.state !== undefined;
+  }
+
+  /** Reads the next page. The watch does not move until `advance`, so a page may be dropped and read again. */
+  read(line: WatchLine, waitMs: number = WAIT_MS): Promise<WatchPage> {
+    const { parts, span, limits, state } = this;
+    // The first call does not wait: it says which cluster answers, where "now" is, and whether the position is known.
+    if (state === undefined) return this.ask(line, this.hasStarted ? waitMs : 0);
+    const { start, revision } = state;
+    const end =
+      Buffer.compare(span.start, span.end) === 0 && span.end.length > 0 ? keyAfter(span.start) : span.end;
+    return parts.outages.outlast(limits, () => parts.range({ start, end, revision, ...limits }));
+  }
+
+  /** Yields the batches of a page, and moves the watch past it. */
+  advance(page: WatchPage): Generator<KvBatch, void> {
+    return "pairs" in page ? this.advanceState(page) : this.advanceChanges(page);
+  }
+
+  private *advanceChanges({ events, next }: KvWatchOk): Generator<KvBatch, void> {
+    if (!this.hasStarted) {
+      this.hasStarted = true;
+      if (this.hasState) {
+        this.state = { start: this.span.start, revision: this.after?.revision ?? 0, count: 0 };
+        return;
+      }
+      this.from ||= next;
+      yield this.isWithin(this.from) ? this.readyWithin() : this.batch("ready", this.from - 1);
+    }
+    yield* this.revisions(events);
+    if (events.length === 0 && next > this.from) yield this.batch("progress", next - 1);
+    this.from = next;
+  }
+
+  private *advanceState({ pairs, revision, more }: KvRange): Generator<KvBatch, void> {
+    const { count } = this.state!;
+    const changes = pairs
+      .map((pair, at) => ({
+        kind: "state" as const,
+        ...pair,
+        position: this.position(revision, count + at + 1, true),
+      }))
+      .filter((_, at) => count + at >= (this.after?.count ?? 0));
+    const last = pairs.at(-1);
+    this.from = revision + 1;
+    const start = more && last !== undefined ? keyAfter(last.key) : undefined;
+    // After the greatest possible key, `start` is empty.
+    this.state = start?.length ? { start, revision, count: count + pairs.length } : undefined;
+    if (changes.length > 0) yield { kind: "state", revision, changes, position: changes.at(-1)!.position };
+    if (this.state === undefined) yield this.batch("ready", revision);
+  }
+
+  /** An answer has whole revisions. */
+  private *revisions(events: readonly KvEvent[]): Generator<KvBatch, void> {
+    for (let first = 0, end = 0; first < events.length; first = end) {
+      const revision = events[first]!.pair.modRevision;
+      while (events[end]?.pair.modRevision === revision) end += 1;
+      const position = this.position(revision);
+      const changes: (KvChange & { position: string })[] = [];
+      for (let at = first + (this.isWithin(revision) ? this.after!.count! : 0); at < end; at++) {
+        const { kind, pair } = events[at]!;
+        changes.push({
+          kind: kind === KvEventKind.KV_EVENT_PUT ? "put" : "delete",
+          key: ownBytes(pair.key),
+          value: ownBytes(pair.value),
+          createRevision: pair.createRevision,
+          modRevision: revision,
+          keyVersion: pair.keyVersion,
+          position: at + 1 === end ? position : this.position(revision, at + 1 - first),
+        });
+      }
+      yield { kind: "changes", revision, changes, position };
+    }
+  }
+
+  /** The watch before has had some changes of this revision. */
+  private isWithin(revision: number): boolean {
+    return !this.hasState && this.after?.count !== undefined && this.after.revision === revision;
+  }
+
+  private readyWithin(): KvBatch {
+    return { ...this.batch("ready", this.from - 1), position: positionText(this.after!) };
+  }
+
+  private batch(kind: KvBatch["kind"], revision: number): KvBatch {
+    return { kind, revision, changes: [], position: this.position(revision) };
+  }
+
+  private position(revision: number, count?: number, isInState: boolean = false): string {
+    return positionText({ cluster: this.cluster, revision, isInState, count });
+  }
+
+  /** Watches of the same keys that have come equally far share one call. */
+  private async ask({ servers, calls }: WatchLine, waitMs: number): Promise<KvWatchOk> {
+    const { parts, limits, after, span, from } = this;
+    const { timeoutMs = parts.timeoutMs } = limits;
+    const call = async (signal: AbortSignal | undefined): Promise<KvWatched> => {
+      const delivery = new Delivery(servers, {
+        timeoutMs,
+        tryTimeoutMs: ANSWER_MS,
+        waitMs,
+        waitsOnce: true,
+        signal,
+        isWrite: false,
+      });
+      const { header, result } = await delivery.carryOut(KV_WATCH, {
+        cluster: after?.cluster ?? servers.cluster,
+        from,
+        spans: [span],
+        flags: 0,
+        get waitMs(): number {
+          return delivery.waitMs;
+        },
+        gatherMs: 0,
+      });
+      if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
+      return { cluster: header.cluster, ok: result.ok };
+    };
+    // Not the first call: "now" must be later than the start of this watch. Nor with a time-out of its own.
+    const isShared = waitMs > 0 && limits.timeoutMs === undefined;
+    const { cluster, ok } = await parts.outages.outlast(limits, () =>
+      isShared ? calls.join(`${from} ${waitMs} ${this.name}`, limits.signal, call) : call(limits.signal),
+    );
+    this.cluster = cluster;
+    return ok;
+  }
+}
+
+function spanOf({ key, ...bounds }: KvWatchOptions): KeySpan {
+  if (key === undefined) {
+    const span = boundsOf(bounds);
+    // On the wire that is a single key.
+    if (span.end.length > 0 && Buffer.compare(span.start, span.end) >= 0)
+      throw new ArgumentError("end must come after start");
+    return span;
+  }
+  if (bounds.prefix !== undefined || bounds.start !== undefined || bounds.end !== undefined)
+    throw new ArgumentError("key cannot be combined with prefix, start or end");
+  const start = keyBytes(key);
+  return { start, end: start };
+}

@@ -1,0 +1,112 @@
+import {
+  KV_ALARM_CERTIFICATE,
+  KV_ALARM_DIFFERS,
+  KV_ALARM_DISK_FULL,
+  KV_ALARM_DISK_HUNG,
+  KV_ALARM_FAULT,
+  KV_ALARM_HISTORY_WAITS,
+  KV_ALARM_MEMORY_FULL,
+  KV_ALARM_QUOTA_FULL,
+  KV_ALARM_SESSIONS_FULL,
+  KV_ALARM_SNAPSHOT,
+  KV_ALARM_STALLED,
+  KV_ALARM_TLS_OFF,
+} from "../../gen/kv.ts";
+import { alarmsOf, type UpReport } from "./cluster-view.ts";
+import type { Problem } from "./problems.ts";
+
+interface Alarm {
+  readonly alarm: number;
+  readonly text: string;
+  readonly advice: string;
+  readonly isSerious?: true;
+  /** Every server says it, since it is true of the cluster. */
+  readonly isShared?: true;
+}
+
+const ALARMS: readonly Alarm[] = [
+  {
+    alarm: KV_ALARM_DIFFERS,
+    text: "has data that differs from another server's",
+    advice: 'see "STORE DIFFERS" in docs/troubleshooting.md',
+    isSerious: true,
+  },
+  {
+    alarm: KV_ALARM_DISK_HUNG,
+    text: "cannot store writes, because its disk does not respond",
+    advice: "check the disk or replace the server, and do not stop any other server",
+    isSerious: true,
+  },
+  {
+    alarm: KV_ALARM_TLS_OFF,
+    text: "denies all clients, because the cluster has permissions and TLS is off",
+    advice: "restart it with --certs",
+    isSerious: true,
+  },
+  {
+    alarm: KV_ALARM_DISK_FULL,
+    text: "has a full disk",
+    advice: "free some disk space",
+    isSerious: true,
+  },
+  {
+    alarm: KV_ALARM_MEMORY_FULL,
+    text: "has no memory for more keys, so puts are rejected",
+    advice:
+      "delete keys and compact the history (kv_client compact), or start it with a larger --key-memory-mib",
+    isSerious: true,
+  },
+  {
+    alarm: KV_ALARM_QUOTA_FULL,
+    text: "the quota is used up, so puts are rejected",
+    advice: "delete keys, or allow more with kv_client settings quota=…",
+    isSerious: true,
+    isShared: true,
+  },
+  {
+    alarm: KV_ALARM_SESSIONS_FULL,
+    text: "is rejecting new sessions",
+    advice: "reuse each client for many writes",
+    isSerious: true,
+  },
+  {
+    alarm: KV_ALARM_SNAPSHOT,
+    text: "is far behind and is receiving a snapshot",
+    advice: "do not stop any other server until it has caught up",
+  },
+  {
+    alarm: KV_ALARM_STALLED,
+    text: "has background work that makes no progress",
+    advice: 'check its log, and see "makes no progress" in docs/troubleshooting.md',
+  },
+  {
+    alarm: KV_ALARM_FAULT,
+    text: "could not decide a write because of an internal error",
+    advice: "report the error in its log as a bug",
+  },
+  {
+    alarm: KV_ALARM_HISTORY_WAITS,
+    text: "the history exceeds its limit, but cannot be compacted yet",
+    advice: "upgrade all servers",
+    isShared: true,
+  },
+  {
+    alarm: KV_ALARM_CERTIFICATE,
+    text: "has a certificate that has expired or will expire soon",
+    advice: "replace it (kv_client cert server)",
+  },
+];
+
+/** Describes the alarms that the servers report. */
+export function alarmProblems(up: readonly UpReport[]): Problem[] {
+  const told = new Set<Alarm>();
+  return up.flatMap((report) =>
+    ALARMS.filter((one) => (alarmsOf(report) & one.alarm) !== 0 && !told.has(one)).map((one) => {
+      const { server } = report.header;
+      if (one.isShared) told.add(one);
+      const text = one.isShared ? one.text : `server ${server} ${one.text}`;
+      const of = one.isShared ? 0 : server;
+      return { server: of, text, advice: one.advice, isSerious: one.isSerious === true };
+    }),
+  );
+}

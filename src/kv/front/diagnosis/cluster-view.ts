@@ -1,0 +1,119 @@
+import type { KvServerReport } from "../../client/keys/results.ts";
+import {
+  KV_ALARM_DIFFERS,
+  KV_ALARM_DISK_HUNG,
+  KV_ALARM_SNAPSHOT,
+  KV_ALARM_STALLED,
+  type KvRoundTrip,
+  type KvSeat,
+  type KvStorage,
+} from "../../gen/kv.ts";
+
+/** The report of a server that responds. */
+export type UpReport = Extract<KvServerReport, { up: true }> & {
+  /** Undefined if it is not known, as with servers of release 0.3.0 and earlier. */
+  readonly storage?: KvStorage | undefined;
+  readonly roundTrips?: readonly KvRoundTrip[] | undefined;
+};
+
+export type ServerReport = UpReport | Extract<KvServerReport, { up: false }>;
+
+/** One member of a cluster, and the report of the server at its address. */
+export interface MemberView {
+  /** Undefined if the member list is not known, or does not include this server. */
+  readonly seat: KvSeat | undefined;
+  readonly report: ServerReport;
+}
+
+export interface MemberList {
+  readonly cluster: number;
+  readonly seats: readonly KvSeat[];
+}
+
+/**
+ * Returns a view of every member, including those that the user has not named, followed by the named servers that
+ * are not members.
+ *
+ * @param named  the reports of the servers that the user has named
+ * @param ask  fetches the report of another server
+ */
+export async function viewOf(
+  named: readonly ServerReport[],
+  { cluster, seats }: MemberList,
+  ask: (address: string) => Promise<ServerReport>,
+): Promise<readonly MemberView[]> {
+  if (seats.length === 0) return named.map((report) => ({ seat: undefined, report }));
+  // An id alone identifies nothing: an empty server, or a server of another cluster, can have the same one.
+  const isSeated = (report: ServerReport, { server }: KvSeat): boolean =>
+    report.up && report.header.server === server && clusterOf(report) === cluster;
+  const unseated = named.filter((report) => !seats.some((seat) => isSeated(report, seat)));
+  const members = await Promise.all(
+    seats.map(async (seat) => {
+      const known =
+        named.find((report) => isSeated(report, seat)) ??
+        unseated.find((report) => ownAddressOf(report) === seat.address);
+      return { seat, report: known ?? (await ask(seat.address)) };
+    }),
+  );
+  const strangers = unseated.filter(
+    (report) => report.up && members.every((member) => member.report !== report),
+  );
+  return [...members, ...strangers.map((report) => ({ seat: undefined, report }))];
+}
+
+/** The address that a server advertises, which can differ from the address at which the user has reached it. */
+function ownAddressOf(report: ServerReport): string {
+  if (!report.up) return report.address;
+  return (
+    report.status.members.find(({ server }) => server === report.header.server)?.address ?? report.address
+  );
+}
+
+/** The cluster whose data a server holds, even if it is not an active member now; 0 for none, or if it is not known. */
+export function clusterOf({ header, storage }: UpReport): number {
+  return header.cluster || (storage?.cluster ?? 0);
+}
+
+/** The cluster that most of the servers belong to; the first server decides a tie. Returns 0 if there is none. */
+export function mainCluster(reports: readonly UpReport[]): number {
+  const clusters = reports.map(clusterOf).filter((cluster) => cluster !== 0);
+  const count = (cluster: number): number => clusters.filter((other) => other === cluster).length;
+  return clusters.toSorted((a, b) => count(b) - count(a))[0] ?? 0;
+}
+
+/** Orders servers by their logs, newest first, as an election does (Raft §5.4.1). An unknown term sorts last. */
+export function byNewestLog(a: UpReport, b: UpReport): number {
+  const termOf = ({ storage }: UpReport): number => storage?.lastTerm ?? 0;
+  const isSuspect = ({ status }: UpReport): number =>
+    Math.sign(status.alarms & (KV_ALARM_DISK_HUNG | KV_ALARM_DIFFERS));
+  return termOf(b) - termOf(a) || lastIndexOf(b) - lastIndexOf(a) || isSuspect(a) - isSuspect(b);
+}
+
+function lastIndexOf({ storage, status }: UpReport): number {
+  return storage?.lastIndex ?? status.lastIndex;
+}
+
+/** Whether the server is not an active member of any cluster: it waits to form one, to join or to return. */
+export function isUnformed(report: UpReport): boolean {
+  return report.header.cluster === 0 && !isGateway(report);
+}
+
+/**
+ * Whether the server is a gateway, whose members are etcd's and do not speak ONC RPC. A server that waits for an id
+ * (`--id=auto`) also has the id 0, but lists itself as a member.
+ */
+export function isGateway({ header, status }: UpReport): boolean {
+  return header.server === 0 && status.members.every(({ server }) => server !== 0);
+}
+
+/** The server's alarms, without the general alarm that accompanies a hung disk. */
+export function alarmsOf({ status: { alarms } }: UpReport): number {
+  return alarms & KV_ALARM_DISK_HUNG ? alarms & ~KV_ALARM_STALLED : alarms;
+}
+
+/** Of two servers at the same revision. While a snapshot is taken in, the number of keys says nothing. */
+export function haveOtherData(report: UpReport, { status: other }: UpReport): boolean {
+  const { alarms, storeHash, keys } = report.status;
+  const isCounted = !isGateway(report) && ((alarms | other.alarms) & KV_ALARM_SNAPSHOT) === 0;
+  return storeHash !== other.storeHash || (isCounted && keys !== other.keys);
+}

@@ -1,0 +1,270 @@
+import { isOfRevoked } from "../../client/calls/try-failure.ts";
+import {
+  KV_ALARM_DISK_FULL,
+  KV_ALARM_DISK_HUNG,
+  KV_ALARM_SNAPSHOT,
+  KV_ALARM_VOTER_LAGS,
+  KvStanding,
+} from "../../gen/kv.ts";
+import { alarmProblems } from "./alarm-problems.ts";
+import {
+  clusterOf,
+  haveOtherData,
+  isGateway,
+  isUnformed,
+  type MemberView,
+  mainCluster,
+  type UpReport,
+} from "./cluster-view.ts";
+import { diagnoseGateways } from "./gateway-diagnosis.ts";
+import {
+  CHECK_CERTIFICATES,
+  concluded,
+  type Diagnosis,
+  isCertificateFailure,
+  minor,
+  type Problem,
+  serious,
+} from "./problems.ts";
+import { recoveryAdvice } from "./recovery-advice.ts";
+
+/**
+ * Finds the problems of a cluster in the reports of its members.
+ * @param cluster  the cluster that the member list belongs to. Default: the cluster of most servers
+ */
+export function diagnose(views: readonly MemberView[], cluster?: number): Diagnosis {
+  const up = views.map(({ report }) => report).filter((report) => report.up);
+  if (up.length > 0 && up.every(isGateway)) return diagnoseGateways(views, up);
+  const id = cluster || mainCluster(up);
+  const survivors = up.filter((report) => id !== 0 && clusterOf(report) === id);
+  const members = survivors.filter((report) => !isUnformed(report));
+  const problems = [
+    ...withoutCluster(views, up),
+    ...displaced(views, up, id),
+    ...(members.length === 0
+      ? []
+      : [...withoutLeader(views, members, survivors), ...missing(views, members)]),
+    ...withoutStoringQuorum(views, members),
+    ...alarmProblems(up),
+    ...(members.length === 0
+      ? []
+      : [
+          ...cutOff(views, members),
+          ...lagging(views, members),
+          ...differing(members),
+          ...strangers(views, id),
+        ]),
+  ];
+  return concluded(problems, () => healthy(views, members));
+}
+
+function healthy(views: readonly MemberView[], members: readonly UpReport[]): string {
+  const leader = members[0]!.status.leader;
+  const spare = Math.floor((votersOf(views).length - 1) / 2);
+  const all = views.length === 1 ? "it is alone" : `all ${views.length} servers answer`;
+  const end = spare === 0 ? "none may fail" : `${spare} may fail without harm`;
+  return `Healthy: server ${leader} leads, ${all}, and ${end}.`;
+}
+
+function withoutCluster(views: readonly MemberView[], up: readonly UpReport[]): Problem[] {
+  if (up.length === 0) {
+    const failed = views.flatMap(({ report }) => (report.up ? [] : [report]));
+    const rejected =
+      failed.find(({ error }) => isOfRevoked(error.cause)) ?? failed.find(isCertificateFailure);
+    if (rejected !== undefined)
+      return [
+        serious(
+          0,
+          "the cluster's health is unknown because of a certificate problem",
+          `${rejected.address}: ${rejected.reason}`,
+        ),
+      ];
+    const text = views.length === 1 ? "the server does not answer" : "no server answers";
+    return [serious(0, text, "start the servers, or choose others with --server")];
+  }
+  if (!up.every(isUnformed)) return [];
+  const blocked = up.filter((report) => clusterOf(report) !== 0 || report.storage?.obstacle);
+  if (blocked.length > 0) return blocked.map((report) => ({ ...inactive(report), isSerious: true }));
+  const advice = "start all servers that --peers names, so that they run at the same time";
+  return [serious(0, "the cluster is not formed yet", advice)];
+}
+
+/**
+ * @param members  the active members of the cluster
+ * @param survivors  all servers that hold its data, including those that wait to return
+ */
+function withoutLeader(
+  views: readonly MemberView[],
+  members: readonly UpReport[],
+  survivors: readonly UpReport[],
+): Problem[] {
+  if (members.some(({ status }) => status.leader !== 0)) return [];
+  const voters = votersOf(views);
+  const active = seatedAmong(voters, members);
+  const needed = Math.floor(voters.length / 2) + 1;
+  if (active.length >= needed) {
+    // The alarm of a hung disk gives the cause.
+    if (active.some(({ status }) => status.alarms & KV_ALARM_DISK_HUNG)) return [];
+    const text = "no server leads, though enough of them run";
+    return [
+      serious(
+        0,
+        text,
+        "check again in a few seconds; if this lasts, check the servers' logs and the network between them",
+      ),
+    ];
+  }
+  const text = `no server leads, since ${active.length} of ${voters.length} answer as members and ${needed} are needed`;
+  const waiting = seatedAmong(voters, survivors.filter(isUnformed));
+  // The servers that wait to return still have their data, so the cluster can be saved without a restore.
+  if (active.length + waiting.length >= needed) {
+    const first = inactive(waiting[0]!);
+    return [serious(0, text, `${first.text}: ${first.advice}`)];
+  }
+  const advice = `start the other servers with their data directories. If those are permanently lost, ${recoveryAdvice(survivors)}`;
+  return [serious(0, text, advice)];
+}
+
+/** A leader stays in office as long as its followers respond, even if they cannot store its entries. */
+function withoutStoringQuorum(views: readonly MemberView[], members: readonly UpReport[]): Problem[] {
+  const voters = votersOf(views);
+  const active = seatedAmong(voters, members);
+  const failing = active.filter(({ status }) => status.alarms & (KV_ALARM_DISK_HUNG | KV_ALARM_DISK_FULL));
+  const isQuorum = (count: number): boolean => 2 * count > voters.length;
+  if (voters.length === 1 || !isQuorum(active.length) || isQuorum(active.length - failing.length)) return [];
+  const names = failing.map(
+    ({ header, status }) =>
+      `server ${header.server} (${status.alarms & KV_ALARM_DISK_HUNG ? "does not respond" : "full"})`,
+  );
+  const advice = `repair the disk of ${names.join(" and ")}, or start any server that is down`;
+  return [serious(0, "no write can succeed, because too few voters can store it", advice)];
+}
+
+/** Finds the survivors of a cluster whose other members have lost their disks and formed a new cluster. */
+function displaced(views: readonly MemberView[], up: readonly UpReport[], cluster: number): Problem[] {
+  const isSeatHere = ({ address }: { readonly address: string }): boolean =>
+    views.some(({ seat }) => seat?.address === address);
+  const unseated = up.filter((report) =>
+    views.some((view) => view.report === report && view.seat === undefined),
+  );
+  const others = unseated.filter(
+    ({ header, status }) =>
+      header.cluster !== 0 &&
+      header.cluster !== cluster &&
+      status.leader === 0 &&
+      status.members.some(isSeatHere),
+  );
+  const survivors = others.filter(({ header }) => header.cluster === mainCluster(others));
+  if (survivors.length === 0) return [];
+  const text = `${survivors[0]!.address} holds the data of another cluster that had the same addresses`;
+  const advice = `if it is left over from before a restore, stop it. If the other servers have lost their disks and formed a new cluster, ${recoveryAdvice(survivors)}`;
+  return [serious(0, text, advice)];
+}
+
+/** The servers that fill these seats. An empty server at a member's address does not. */
+function seatedAmong(views: readonly MemberView[], members: readonly UpReport[]): UpReport[] {
+  return members.filter((member) =>
+    views.some(
+      ({ seat, report }) => report === member && (seat === undefined || seat.server === member.header.server),
+    ),
+  );
+}
+
+function missing(views: readonly MemberView[], members: readonly UpReport[]): Problem[] {
+  const voters = votersOf(views);
+  const hasMajority = 2 * seatedAmong(voters, members).length > voters.length;
+  return views.flatMap(({ seat, report }) => {
+    if (report.up) return [];
+    const server = seat?.server ?? 0;
+    const name = seat === undefined ? report.address : `server ${server} (${report.address})`;
+    if (isCertificateFailure(report))
+      return [minor(server, `${name} cannot be checked: ${report.reason}`, CHECK_CERTIFICATES)];
+    const advice = hasMajority
+      ? "start it again, or replace it if it is permanently lost (kv_client member remove)"
+      : "start it again";
+    return [minor(server, `${name} does not answer: ${report.reason}`, advice)];
+  });
+}
+
+/** Servers that run, and do not reach each other. */
+function cutOff(views: readonly MemberView[], members: readonly UpReport[]): Problem[] {
+  const runs = (server: number): boolean => members.some(({ header }) => header.server === server);
+  const isMember = (server: number): boolean => views.some(({ seat }) => seat?.server === server);
+  return members.flatMap(({ header: { server: self }, status }) => {
+    const lost = status.members.filter(
+      ({ server, reachable }) => server !== self && !reachable && runs(server) && isMember(server),
+    );
+    const problems = lost.map(({ server, address }) =>
+      minor(
+        self,
+        `server ${self} cannot reach server ${server} (${address})`,
+        "check both servers' logs for a revoked or rejected certificate, then check the address and the network between them",
+      ),
+    );
+    return status.leader === 0 && members.some((other) => other.status.leader !== 0)
+      ? [...problems, minor(self, `server ${self} knows no leader`, "check again in a few seconds")]
+      : problems;
+  });
+}
+
+/** Names the voter that is furthest behind when the leader reports a lag, unless its own alarm gives the cause. */
+function lagging(views: readonly MemberView[], members: readonly UpReport[]): Problem[] {
+  const leader = members.find(({ status }) => status.alarms & KV_ALARM_VOTER_LAGS);
+  if (leader === undefined) return [];
+  const isVoter = (server: number): boolean =>
+    views.every(({ seat }) => seat?.server !== server || seat.standing === KvStanding.KV_VOTER);
+  const [slowest] = leader.status.members
+    .filter(({ server, reachable }) => reachable && isVoter(server))
+    .sort((a, b) => a.matchIndex - b.matchIndex);
+  if (slowest === undefined) return [];
+  const { server } = slowest;
+  const causes = KV_ALARM_DISK_FULL | KV_ALARM_DISK_HUNG | KV_ALARM_SNAPSHOT;
+  if (members.some(({ header, status }) => header.server === server && status.alarms & causes)) return [];
+  const advice =
+    "check its disk and the bandwidth and MTU of the network to it, and do not stop any other server";
+  return [minor(server, `server ${server} responds, but does not keep up with the log`, advice)];
+}
+
+function differing(members: readonly UpReport[]): Problem[] {
+  const firsts = new Map<string, UpReport>();
+  return members.flatMap((report) => {
+    const { cluster, revision, server } = report.header;
+    const first = firsts.get(`${cluster}/${revision}`);
+    if (first === undefined) firsts.set(`${cluster}/${revision}`, report);
+    if (first === undefined || !haveOtherData(first, report)) return [];
+    const text = `servers ${first.header.server} and ${server} have different data: one of them is damaged`;
+    return [serious(server, text, 'see "STORE DIFFERS" in docs/troubleshooting.md')];
+  });
+}
+
+/** Servers that respond where a member was expected, but are not active members of the cluster. */
+function strangers(views: readonly MemberView[], cluster: number): Problem[] {
+  if (views.every(({ seat }) => seat === undefined)) return [];
+  return views.flatMap(({ seat, report }) => {
+    if (!report.up) return [];
+    if (isUnformed(report)) return [inactive(report)];
+    const { address, header } = report;
+    if (header.cluster !== cluster)
+      return [
+        minor(0, `${address} belongs to another cluster`, "list only the servers of one cluster in --server"),
+      ];
+    if (header.server === seat?.server) return [];
+    const text = `the member list does not have server ${header.server} at ${address}`;
+    return [minor(0, text, "check the addresses with kv_client member list")];
+  });
+}
+
+function inactive({ header: { server }, address, storage }: UpReport): Problem {
+  const name = server === 0 ? `the server at ${address}` : `server ${server} (${address})`;
+  return minor(
+    server,
+    `${name} is not an active member`,
+    storage?.obstacle || "its log shows what it is waiting for",
+  );
+}
+
+/** Without a member list, every named server counts as a voter. */
+function votersOf(views: readonly MemberView[]): readonly MemberView[] {
+  if (views.every(({ seat }) => seat === undefined)) return views;
+  return views.filter(({ seat }) => seat?.standing === KvStanding.KV_VOTER);
+}

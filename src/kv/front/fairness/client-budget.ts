@@ -1,0 +1,112 @@
+import type { ConnectionBudget } from "../../../oncrpc/connection-budget.ts";
+import type { RpcConnection } from "../../../oncrpc/server/rpc-connection.ts";
+import { KV_LEASE_RENEW, KV_LOCK_WAIT, KV_PROGRAM } from "../../gen/kv.ts";
+import { holderOf } from "../../platform/certs/certificate.ts";
+import type { ThrottleReason } from "../monitor/meters.ts";
+import type { TurnBudget, TurnShare } from "./turn-budget.ts";
+import { WINDOW_BYTES, type WindowUser } from "./work-window.ts";
+
+/** The offsets of two fields in a call message (RFC 5531 §9). */
+const PROGRAM_AT = 12;
+const PROCEDURE_AT = 20;
+/** Only small calls are urgent, so that urgent work stays cheap. */
+const URGENT_BYTES_MAX = 1024;
+/** A new connection starts carefully, because the size of its results is not known yet. */
+const FIRST_RESULT_BYTES = 128 << 10;
+/** The expected size follows a larger result at once, and shrinks by this factor with each smaller one. */
+const RESULT_DECAY = 7 / 8;
+
+/** Whether a message is a small call that renews leases or a lock, and does not wait. */
+export function isRenewal(message: Uint8Array): boolean {
+  const { length } = message;
+  if (length < PROCEDURE_AT + 4 || length > URGENT_BYTES_MAX || wordAt(message, PROGRAM_AT) !== KV_PROGRAM)
+    return false;
+  const procedure = wordAt(message, PROCEDURE_AT);
+  // The last field of KV_LOCK_WAIT is its waiting time.
+  return (
+    procedure === KV_LEASE_RENEW.proc ||
+    (procedure === KV_LOCK_WAIT.proc && wordAt(message, length - 4) === 0)
+  );
+}
+
+function wordAt(bytes: Uint8Array, at: number): number {
+  return (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!;
+}
+
+export interface MemoryAccount {
+  bytes: number;
+}
+
+export interface SharedBudgets {
+  readonly turns: TurnBudget;
+  report(client: string, reason: ThrottleReason): void;
+}
+
+/** The CPU time and memory that one connection uses. */
+export class ClientBudget implements ConnectionBudget, WindowUser {
+  engineBytes = 0;
+  /** The renewals in flight that skipped the queue for the window. */
+  overtakingCalls = 0;
+  /** The cost of the calls in flight, apart from long polls. */
+  readonly active: MemoryAccount = { bytes: 0 };
+  /** The cost of the long polls in flight. */
+  readonly polling: MemoryAccount = { bytes: 0 };
+  /** The size assumed for the next result that holds stored data. */
+  expectedResultBytes: number = FIRST_RESULT_BYTES;
+  private readonly shared: SharedBudgets;
+  private readonly connection: Pick<RpcConnection, "peer" | "tls">;
+  private readonly share: TurnShare;
+  private user: string | undefined;
+  private isOutOfMemory = false;
+
+  constructor(shared: SharedBudgets, connection: Pick<RpcConnection, "peer" | "tls">, resume: () => void) {
+    this.shared = shared;
+    this.connection = connection;
+    this.share = shared.turns.newShare(() => this.report("cpu"), resume);
+  }
+
+  get isThrottled(): boolean {
+    return this.share.isThrottled;
+  }
+
+  takeStep(): boolean {
+    return this.shared.turns.takeStep(this.share);
+  }
+
+  endSteps(): void {
+    this.shared.turns.endSteps();
+  }
+
+  /** Long polls do not count here, because the calls behind them would wait for up to a minute. */
+  hasMemory(): boolean {
+    const isOutOfMemory = this.active.bytes >= WINDOW_BYTES;
+    if (isOutOfMemory && !this.isOutOfMemory) this.report("memory");
+    this.isOutOfMemory = isOutOfMemory;
+    return !isOutOfMemory;
+  }
+
+  noteResult(bytes: number): void {
+    this.expectedResultBytes = Math.max(bytes, Math.floor(this.expectedResultBytes * RESULT_DECAY));
+  }
+
+  mayOvertake(call: Uint8Array): boolean {
+    return isRenewal(call) && this.shared.turns.takeUrgentStep();
+  }
+
+  /** Runs work of this connection as a step, ahead of the calls that have not started yet. */
+  run<Result>(work: () => Result): Promise<Result> {
+    return this.share.run(work);
+  }
+
+  report(reason: ThrottleReason): void {
+    const { peer, tls } = this.connection;
+    this.user ??= tls?.peerCertificate && holderOf(tls.peerCertificate)?.user;
+    this.shared.report(clientName(peer, this.user), reason);
+  }
+}
+
+/** The port is left out of the name, so that all connections of a client count together. */
+export function clientName(peer: string, user: string | undefined): string {
+  const host = peer.replace(/:\d+$/, "");
+  return user === undefined ? host : `user ${JSON.stringify(user)} at ${host}`;
+}

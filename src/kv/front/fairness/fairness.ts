@@ -1,0 +1,131 @@
+/**
+ * Keeps one client from hurting the others (docs/limits.md, ADR 31). Every call passes three budgets:
+ *
+ * - `TurnBudget` divides the CPU time of each turn of the event loop between the connections.
+ * - A `MemoryPool` bounds what waiting calls hold. Long polls have their own pool, so they cannot crowd out other calls.
+ * - `WorkWindow` bounds the work that is queued inside the engine.
+ */
+import { getHeapStatistics } from "node:v8";
+import type { CallContext } from "../../../oncrpc/procedure.ts";
+import type { BudgetFactory } from "../../../oncrpc/server/rpc-connection.ts";
+import { type KvHeader, KvStatus } from "../../gen/kv.ts";
+import type { Clock } from "../../platform/ports.ts";
+import { type KvName, PROCEDURES } from "../../protocol/procedures.ts";
+import { refusal } from "../../protocol/refusal.ts";
+import type { Meters, ThrottleReason } from "../monitor/meters.ts";
+import { costFunction, holdsStoredData } from "./call-costs.ts";
+import { ClientBudget, isRenewal } from "./client-budget.ts";
+import { MemoryPool } from "./memory-pool.ts";
+import { Reservation } from "./reservation.ts";
+import { ThrottleLog } from "./throttle-log.ts";
+import { TurnBudget } from "./turn-budget.ts";
+import { WorkWindow } from "./work-window.ts";
+
+/** An eighth of V8's heap limit, and enough for the largest call. */
+const POOL_BYTES = Math.max(32 << 20, getHeapStatistics().heap_size_limit / 8);
+/** The results of these procedures have no status, so they can be delayed but not refused. */
+const UNREFUSABLE: readonly KvName[] = ["null", "status", "storage", "metrics", "journal"];
+
+const OUT_OF_MEMORY =
+  "this connection's requests hold too much of the server's memory; send fewer at a time, or retry later";
+const QUEUED_TOO_LONG = "the server is overloaded, and has not started this request; retry later";
+
+type Handler = (args: unknown, context: CallContext) => unknown;
+
+export interface FairnessOptions {
+  readonly clock: Clock;
+  readonly meters: Pick<Meters, "throttled">;
+  /** How long a call may wait for the `WorkWindow`. */
+  readonly queueTimeoutMs: number;
+  /** The header for a refusal. */
+  readonly header: () => KvHeader;
+  /** Whether the engine holds a read's whole result before the reply is written. */
+  readonly isEager: () => boolean;
+  readonly onHeavyClient: (client: string, reason: ThrottleReason) => void;
+  /** The size of each of the two memory pools. Default: an eighth of V8's heap limit. */
+  readonly poolBytes?: number;
+}
+
+export class Fairness {
+  readonly turns: TurnBudget;
+  readonly window: WorkWindow;
+  readonly activePool: MemoryPool;
+  readonly pollingPool: MemoryPool;
+  private readonly options: FairnessOptions;
+  private readonly log: ThrottleLog;
+
+  constructor(options: FairnessOptions) {
+    const { clock, poolBytes = POOL_BYTES, onHeavyClient } = options;
+    this.options = options;
+    this.turns = new TurnBudget(clock);
+    this.window = new WorkWindow(clock);
+    this.activePool = new MemoryPool(poolBytes);
+    this.pollingPool = new MemoryPool(poolBytes);
+    this.log = new ThrottleLog(clock, onHeavyClient);
+  }
+
+  readonly budgetFor: BudgetFactory = (connection, resume) => new ClientBudget(this, connection, resume);
+
+  /** Counts that a client was delayed or refused, and names it in the log if that goes on. */
+  report(client: string, reason: ThrottleReason): void {
+    this.options.meters.throttled[reason] += 1;
+    this.log.note(client, reason);
+  }
+
+  /** Wraps a procedure's handler so that each call reserves its cost first. The server must use `budgetFor`. */
+  admitting(name: KvName, handler: Handler): Handler {
+    const costOf = costFunction(name);
+    const waitMs = PROCEDURES[name].waitMs as ((args: unknown) => number) | undefined;
+    const isWrite = PROCEDURES[name].route === "log";
+    const isRefusable = !UNREFUSABLE.includes(name);
+    return (args, context) => {
+      const client = context.budget as ClientBudget;
+      const message = context.message!;
+      const isEager = this.options.isEager();
+      const bytes = costOf(args, message.length, isEager);
+      const isPoll = waitMs !== undefined && waitMs(args) > 0;
+      const account = isPoll ? client.polling : client.active;
+      const pool = isPoll ? this.pollingPool : this.activePool;
+      if (isRefusable && !pool.admits(account.bytes, bytes)) return this.refuse(client, OUT_OF_MEMORY);
+      const holdsData = holdsStoredData(name, args, isEager);
+      const call = new Reservation(this.window, client, { pool, account, bytes, holdsData });
+      context.reservation = call;
+      // A long poll that only reads causes no work while it waits, so it stays out of the window.
+      if (isPoll && !isWrite) return handler(args, context);
+      // A client takes a connection for dead if its pings get no response.
+      if (name === "null") return handler(args, context);
+      if (this.window.admits(client, bytes)) {
+        call.start();
+        return handler(args, context);
+      }
+      if (isRenewal(message) && call.tryToOvertake()) return handler(args, context);
+      return this.waitForWindow(client, call).then((hasStarted) =>
+        hasStarted || !isRefusable
+          ? client.run(() => handler(args, context))
+          : this.refuse(client, QUEUED_TOO_LONG),
+      );
+    };
+  }
+
+  /** Resolves with false if the call has waited too long. */
+  private waitForWindow(client: ClientBudget, call: Reservation): Promise<boolean> {
+    const { clock, queueTimeoutMs } = this.options;
+    client.report("queue");
+    return new Promise((resolve) => {
+      this.window.enqueue(client, {
+        bytes: call.bytes,
+        deadlineMs: clock.nowMs() + queueTimeoutMs,
+        start() {
+          call.start();
+          resolve(true);
+        },
+        expire: () => resolve(false),
+      });
+    });
+  }
+
+  private refuse(client: ClientBudget, message: string): unknown {
+    client.report("refused");
+    return { header: this.options.header(), result: refusal(KvStatus.KV_BUSY, message) };
+  }
+}

@@ -1,0 +1,74 @@
+import type { CallReservation } from "../../../oncrpc/connection-budget.ts";
+import type { ClientBudget, MemoryAccount } from "./client-budget.ts";
+import type { MemoryPool } from "./memory-pool.ts";
+import type { WorkWindow } from "./work-window.ts";
+
+/** How many of a connection's calls in the engine may have skipped the queue. */
+const OVERTAKING_CALLS_MAX = 64;
+
+export interface Claim {
+  readonly pool: MemoryPool;
+  /** The connection's part of that pool. */
+  readonly account: MemoryAccount;
+  readonly bytes: number;
+  /** See `holdsStoredData`. */
+  readonly holdsData: boolean;
+}
+
+/** One call holds memory until its reply is written, and a part of the window while the engine works on it. */
+export class Reservation implements CallReservation {
+  private readonly window: WorkWindow;
+  private readonly client: ClientBudget;
+  private readonly claim: Claim;
+  private isInWindow = false;
+  private hasOvertaken = false;
+  private expectedResultBytes = 0;
+
+  constructor(window: WorkWindow, client: ClientBudget, claim: Claim) {
+    this.window = window;
+    this.client = client;
+    this.claim = claim;
+    claim.account.bytes += claim.bytes;
+    claim.pool.usedBytes += claim.bytes;
+  }
+
+  get bytes(): number {
+    return this.claim.bytes;
+  }
+
+  start(): void {
+    const { client } = this;
+    this.isInWindow = true;
+    this.window.enter(client, this.bytes);
+    if (!this.claim.holdsData) return;
+    // Only this connection is charged, so a client that stops reading its results cannot fill the window.
+    this.expectedResultBytes = client.expectedResultBytes;
+    client.engineBytes += this.expectedResultBytes;
+  }
+
+  /** Starts the call although the window has no room, unless too many calls of its connection have done so. */
+  tryToOvertake(): boolean {
+    if (this.client.overtakingCalls >= OVERTAKING_CALLS_MAX) return false;
+    this.client.overtakingCalls += 1;
+    this.hasOvertaken = true;
+    this.start();
+    return true;
+  }
+
+  executed(): void {
+    if (this.isInWindow) this.window.leave(this.client, this.bytes);
+    this.isInWindow = false;
+  }
+
+  release(replyBytes?: number): void {
+    const { client, claim } = this;
+    this.executed();
+    if (this.hasOvertaken) client.overtakingCalls -= 1;
+    claim.account.bytes -= claim.bytes;
+    claim.pool.usedBytes -= claim.bytes;
+    if (this.expectedResultBytes === 0) return;
+    client.engineBytes -= this.expectedResultBytes;
+    if (replyBytes !== undefined) client.noteResult(replyBytes);
+    this.window.scheduleStart();
+  }
+}

@@ -1,0 +1,163 @@
+import type { Clock } from "../../platform/ports.ts";
+
+/** The time that all clients together may use in one turn of the event loop. A step that has begun always finishes. */
+export const TURN_MS = 10;
+/** The time that one share may use in one turn. */
+export const SLICE_MS = 2;
+/** Throttled shares are resumed only in this part of a turn. The rest is kept for work that arrives during the turn. */
+const RESUME_MS = TURN_MS / 2;
+/** The number of steps in one turn that may run regardless of the budget. */
+const URGENT_STEPS = 128;
+/** Past usage counts half after this many turns. */
+const HALF_LIFE_TURNS = 64;
+
+/**
+ * Divides the time of each turn of the event loop between clients. Work that is not a client's, such as Raft's, takes
+ * no share and so never waits for more than one turn's budget.
+ *
+ * Costs are measured, not estimated: the time from one step to the next is charged to the share that took the first.
+ */
+export class TurnBudget {
+  private readonly clock: Pick<Clock, "nowMs" | "endOfTurn">;
+  private readonly throttled = new Set<TurnShare>();
+  private turn = 0;
+  private isTurnOpen = false;
+  private usedMs = 0;
+  private urgentSteps = 0;
+  /** The share whose step is running, and when that step began. */
+  private running: TurnShare | undefined;
+  private runningSinceMs = 0;
+
+  constructor(clock: Pick<Clock, "nowMs" | "endOfTurn">) {
+    this.clock = clock;
+  }
+
+  /**
+   * @param onThrottled  called when the share has used up its slice
+   * @param onResume  called when the share may take steps again; it must not throw
+   */
+  newShare(onThrottled: () => void, onResume: () => void = () => {}): TurnShare {
+    return new TurnShare(this, onThrottled, onResume);
+  }
+
+  /** Starts a step, or throttles the share and returns false. */
+  takeStep(share: TurnShare): boolean {
+    if (share.isThrottled) return false;
+    this.openTurn();
+    this.chargeRunning();
+    share.enterTurn(this.turn);
+    if (share.turnMs < SLICE_MS && this.usedMs < TURN_MS) {
+      this.running = share;
+      return true;
+    }
+    this.throttled.add(share);
+    share.throttle();
+    return false;
+  }
+
+  /** Allows a small, urgent step without a share, unless there have been too many in this turn. */
+  takeUrgentStep(): boolean {
+    this.openTurn();
+    this.urgentSteps += 1;
+    return this.urgentSteps <= URGENT_STEPS;
+  }
+
+  endSteps(): void {
+    if (this.running !== undefined) this.chargeRunning();
+  }
+
+  private chargeRunning(): void {
+    const nowMs = this.clock.nowMs();
+    if (this.running !== undefined) {
+      const elapsedMs = nowMs - this.runningSinceMs;
+      this.running.turnMs += elapsedMs;
+      this.usedMs += elapsedMs;
+    }
+    this.running = undefined;
+    this.runningSinceMs = nowMs;
+  }
+
+  private openTurn(): void {
+    if (this.isTurnOpen) return;
+    this.isTurnOpen = true;
+    this.clock.endOfTurn(this.nextTurn);
+  }
+
+  private readonly nextTurn = (): void => {
+    this.endSteps();
+    this.isTurnOpen = false;
+    this.turn += 1;
+    this.usedMs = 0;
+    this.urgentSteps = 0;
+    if (this.throttled.size > 0) this.resumeLightestFirst();
+  };
+
+  private resumeLightestFirst(): void {
+    this.openTurn();
+    for (const share of this.throttled) share.enterTurn(this.turn);
+    for (const share of [...this.throttled].sort((a, b) => a.pastMs - b.pastMs)) {
+      if (this.usedMs >= RESUME_MS) return;
+      this.throttled.delete(share);
+      share.resume();
+      this.endSteps();
+    }
+  }
+}
+
+/** One client's part of a `TurnBudget`. */
+export class TurnShare {
+  /** The time used in the current turn. */
+  turnMs = 0;
+  /** The time used in earlier turns, of which recent turns count most. */
+  pastMs = 0;
+  isThrottled = false;
+  private turn = 0;
+  private readonly budget: TurnBudget;
+  private readonly onThrottled: () => void;
+  private readonly onResume: () => void;
+  private readonly queue: (() => void)[] = [];
+
+  constructor(budget: TurnBudget, onThrottled: () => void, onResume: () => void) {
+    this.budget = budget;
+    this.onThrottled = onThrottled;
+    this.onResume = onResume;
+  }
+
+  /** Runs synchronous work as one step: at once if there is time, and otherwise in a later turn, in order. */
+  run<Result>(work: () => Result): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      this.queue.push(() => {
+        try {
+          resolve(work());
+        } catch (error) {
+          reject(error);
+        }
+      });
+      this.runQueue();
+    });
+  }
+
+  enterTurn(turn: number): void {
+    if (turn === this.turn) return;
+    this.pastMs = (this.pastMs + this.turnMs) * 0.5 ** ((turn - this.turn) / HALF_LIFE_TURNS);
+    this.turnMs = 0;
+    this.turn = turn;
+  }
+
+  throttle(): void {
+    this.isThrottled = true;
+    // A share that waits only because others have used up the turn is not the one to report.
+    if (this.turnMs >= SLICE_MS) this.onThrottled();
+  }
+
+  resume(): void {
+    this.isThrottled = false;
+    this.runQueue();
+    this.onResume();
+  }
+
+  private runQueue(): void {
+    while (this.queue.length > 0 && this.budget.takeStep(this)) this.queue.shift()!();
+    this.budget.endSteps();
+  }
+}

@@ -1,0 +1,105 @@
+import type { Clock } from "../../platform/ports.ts";
+import { RoundRobinQueue } from "../../protocol/model/round-robin-queue.ts";
+
+/** The total cost of the calls that the engine works on at a time. */
+export const WINDOW_BYTES: number = 8 << 20;
+/** What one connection may have in the engine while other connections are active, in addition to one call. */
+const SHARE_BYTES = 512 << 10;
+/** What one connection may have in the engine even when the window is full. */
+const GUARANTEED_BYTES = 128 << 10;
+/** A connection may use the whole window when no other connection has called for this long. */
+const ALONE_AFTER_MS = 250;
+const EXPIRY_CHECK_MS = 100;
+
+export interface WindowUser {
+  /** The cost of this connection's calls in the engine, and of the results that they are expected to hold. */
+  engineBytes: number;
+}
+
+export interface QueuedCall {
+  readonly bytes: number;
+  readonly deadlineMs: number;
+  /** Starts the call, which enters the window. It must not throw. */
+  start(): void;
+  /** The call, or an earlier call of its connection, has waited until its deadline. */
+  expire(): void;
+}
+
+/**
+ * Limits the work inside the engine. The engine's queues, above all the log, are first in, first out, so a call waits
+ * for everything ahead of it. Heavy connections therefore queue here instead, where they take turns.
+ */
+export class WorkWindow {
+  private readonly clock: Clock;
+  private readonly queue = new RoundRobinQueue<WindowUser, QueuedCall>();
+  private usedBytes = 0;
+  private lastCaller: WindowUser | undefined;
+  private sharedUntilMs = 0;
+  private isStartScheduled = false;
+  private isExpiryScheduled = false;
+
+  constructor(clock: Clock) {
+    this.clock = clock;
+  }
+
+  /** Notes a new call, and returns whether it may start without waiting. */
+  admits(connection: WindowUser, bytes: number): boolean {
+    if (connection !== (this.lastCaller ?? connection))
+      this.sharedUntilMs = this.clock.nowMs() + ALONE_AFTER_MS;
+    this.lastCaller = connection;
+    if (this.queue.has(connection)) return false;
+    // Room that has just become free goes to the queued calls first.
+    return isGuaranteed(connection, bytes) || (!this.isStartScheduled && this.hasRoomFor(connection));
+  }
+
+  enter(connection: WindowUser, bytes: number): void {
+    connection.engineBytes += bytes;
+    this.usedBytes += bytes;
+  }
+
+  leave(connection: WindowUser, bytes: number): void {
+    connection.engineBytes -= bytes;
+    this.usedBytes -= bytes;
+    this.scheduleStart();
+  }
+
+  /** To be called when room has become free. */
+  scheduleStart(): void {
+    if (this.queue.isEmpty || this.isStartScheduled) return;
+    // At most one window of queued calls starts in each turn, even if they complete at once.
+    this.isStartScheduled = true;
+    this.clock.endOfTurn(() => this.startQueued());
+  }
+
+  enqueue(connection: WindowUser, call: QueuedCall): void {
+    this.queue.add(connection, call);
+    this.scheduleExpiry();
+  }
+
+  private startQueued(): void {
+    this.isStartScheduled = false;
+    const mayStart = (connection: WindowUser, { bytes }: QueuedCall): boolean =>
+      isGuaranteed(connection, bytes) || this.hasRoomFor(connection);
+    for (const call of this.queue.takeWhile(mayStart)) call.start();
+  }
+
+  private hasRoomFor({ engineBytes }: WindowUser): boolean {
+    if (Math.max(this.usedBytes, engineBytes) >= WINDOW_BYTES) return false;
+    return engineBytes < SHARE_BYTES || this.clock.nowMs() >= this.sharedUntilMs;
+  }
+
+  private scheduleExpiry(): void {
+    if (this.isExpiryScheduled || this.queue.isEmpty) return;
+    this.isExpiryScheduled = true;
+    this.clock.after(EXPIRY_CHECK_MS, () => {
+      this.isExpiryScheduled = false;
+      const nowMs = this.clock.nowMs();
+      for (const call of this.queue.takeOwnersWhere(({ deadlineMs }) => deadlineMs <= nowMs)) call.expire();
+      this.scheduleExpiry();
+    });
+  }
+}
+
+function isGuaranteed({ engineBytes }: WindowUser, bytes: number): boolean {
+  return engineBytes + bytes <= GUARANTEED_BYTES;
+}

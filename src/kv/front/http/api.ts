@@ -1,0 +1,183 @@
+import type { ClientPort } from "../client-port.ts";
+import { realClock } from "../real-ports.ts";
+import { type Caller, Callers } from "./callers.ts";
+import type { HttpConnection } from "./connection.ts";
+import { Idempotency } from "./idempotency.ts";
+import { exceededJsonLimitAtStart } from "./json-limits.ts";
+import { MemoryBudget } from "./memory-budget.ts";
+import { RESERVED_SHARE, TOO_MANY_CONNECTIONS } from "./newest-connections.ts";
+import { rejectPreconditions } from "./preconditions.ts";
+import { DISCONNECTED, Problem } from "./problem.ts";
+import { Query } from "./query.ts";
+import { encodedReply, problemReply, type Reply } from "./reply.ts";
+import { ReplySender } from "./reply-sender.ts";
+import type { HttpRequest } from "./request.ts";
+import type { ApiRequest, Route } from "./route.ts";
+import { nameOf, routeTo } from "./routes.ts";
+import type { HttpService } from "./server.ts";
+import { SharedSlots } from "./shared-slots.ts";
+import { reconnectReply } from "./watches.ts";
+
+/** The share of connections that may only wait. They do not make room for others, as idle ones do. */
+const WAITING_SHARE = 7 / 8;
+/** Of those that are being carried out, and do not wait. Pipelining makes more of them than there are connections. */
+const REQUESTS_MAX = 4_096;
+const LAST_ANSWERS_MS = 1_000;
+
+/** The store over HTTP, as `idl/openapi.yaml` describes it. It is a client of the server that it runs in. */
+export class HttpApi implements HttpService {
+  readonly connectionsLimit: number;
+  private readonly budget = new MemoryBudget();
+  private readonly sender = new ReplySender(this.budget, (connection) =>
+    this.callers?.reportRefusal(connection),
+  );
+  private callers: Callers | undefined;
+  private obstacle: string | undefined = "the server is starting and is still loading its data";
+  private requests = 0;
+  private readonly answering = new SharedSlots(REQUESTS_MAX, REQUESTS_MAX * RESERVED_SHARE);
+  private readonly waiting: SharedSlots;
+  private onIdle: (() => void) | undefined;
+
+  constructor(connectionsLimit: number) {
+    this.connectionsLimit = connectionsLimit;
+    this.waiting = new SharedSlots(
+      this.connectionsLimit * WAITING_SHARE,
+      this.connectionsLimit * RESERVED_SHARE,
+    );
+  }
+
+  open(port: ClientPort): void {
+    this.callers = new Callers(port);
+    this.obstacle = undefined;
+  }
+
+  /** Refuses further requests, ends those that wait, and gives the others a moment. */
+  leave(): Promise<void> {
+    this.obstacle = "the server is stopping";
+    this.callers?.endWaits(new Problem("UNAVAILABLE", this.obstacle));
+    return new Promise((resolve) => {
+      this.onIdle = resolve;
+      realClock.after(this.requests === 0 ? 0 : LAST_ANSWERS_MS, resolve);
+    });
+  }
+
+  refusal({ isForStream, headers }: HttpRequest, problem: Problem): Reply {
+    const isEventSource = isForStream && headers.accept?.includes("text/event-stream");
+    return isEventSource && problem.status >= 500 ? reconnectReply(headers, problem) : problemReply(problem);
+  }
+
+  send(request: HttpRequest, reply: Reply): Promise<void> | undefined {
+    return this.sender.send(request, reply);
+  }
+
+  async answer(request: HttpRequest): Promise<Reply> {
+    if (this.obstacle !== undefined) throw new Problem("UNAVAILABLE", this.obstacle);
+    const { connection, headers } = request;
+    const callers = this.callers!;
+    this.requests += 1;
+    request.onEnd(this.onRequestEnd);
+    const endAnswering = this.answering.take(connection.caller);
+    let releaseConnection: (() => void) | undefined;
+    try {
+      if (endAnswering === undefined)
+        throw new Problem("BUSY", "too many requests are in progress; retry later");
+      const { route, rest } = routeTo(request.method, request.path);
+      const query = new Query(request.search, route.parameters);
+      const name = nameOf(route, rest, query);
+      if (!route.isConditional) rejectPreconditions(headers, request.isSafe);
+      const caller = callers.of(connection, route.lane ?? "keys");
+      request.onEnd(caller.retain());
+      const idempotency = Idempotency.of(headers, caller);
+      const onAccepted = request.expectsContinue ? () => request.response.writeContinue() : undefined;
+      const reading = this.budget.readBody(connection.caller, request.message, route.bodyBytes ?? 0, {
+        onAccepted,
+        findEarlyProblem: takesJson(route) ? exceededJsonLimitAtStart : undefined,
+      });
+      const body = reading instanceof Promise ? await reading : reading;
+      if (body.length > 0) request.onEnd(() => this.budget.release(connection.caller, body.length));
+      releaseConnection = keepConnection(connection);
+      return await answerInLane(caller, route, {
+        kv: caller.kv,
+        idempotency,
+        name,
+        query,
+        headers,
+        body,
+        timeoutMs: callers.timeoutMs,
+        beginWait: () => {
+          endAnswering();
+          return this.beginWait(request, caller);
+        },
+        watchPages: caller.watchPages,
+        compute: caller.compute,
+        retain: caller.retain,
+      });
+    } catch (error) {
+      // The store reports its own refusals, which arrive here as a KvError.
+      if (error instanceof Problem && error.code === "BUSY") callers.reportRefusal(connection);
+      throw error;
+    } finally {
+      releaseConnection?.();
+      endAnswering?.();
+    }
+  }
+
+  private readonly onRequestEnd = (): void => {
+    if (--this.requests === 0) this.onIdle?.();
+  };
+
+  private beginWait(request: HttpRequest, { waits, compute }: Caller): AbortSignal {
+    const { connection } = request;
+    const { socket } = connection;
+    const endWaiting = this.waiting.take(connection.caller);
+    if (endWaiting === undefined)
+      throw new Problem(
+        "BUSY",
+        "too many clients are waiting at this server; retry later, or try another server",
+      );
+    request.onEnd(endWaiting);
+    const wait = new AbortController();
+    const leave = (): void => wait.abort(DISCONNECTED);
+    const release = keepConnection(connection);
+    waits.add(wait);
+    // A client that exits closes all its connections at once, so the cleanup needs a share of CPU time too.
+    const onClose = (): void => void compute(leave);
+    // A client that has exited looks the same as a client that has closed only its sending side.
+    socket.on("end", onClose).on("close", onClose);
+    if (socket.destroyed || socket.readableEnded) leave();
+    request.onEnd(() => {
+      socket.off("end", onClose).off("close", onClose);
+      leave();
+      waits.delete(wait);
+      release();
+    });
+    return wait.signal;
+  }
+}
+
+/** Protects the connection from being closed for a newer one, until the result is called. */
+function keepConnection(connection: HttpConnection): () => void {
+  const release = connection.keep();
+  if (release !== undefined) return release;
+  throw new Problem("BUSY", TOO_MANY_CONNECTIONS, { headers: { connection: "close" } });
+}
+
+function takesJson(route: Route): boolean {
+  return route.method === "POST" && route.bodyBytes !== undefined;
+}
+
+async function answerInLane({ queue }: Caller, route: Route, request: ApiRequest): Promise<Reply> {
+  if (queue?.tryAdmit(0) === false && !(await queue.wait(0, request.timeoutMs, undefined)))
+    throw new Problem(
+      "BUSY",
+      "too many requests of this kind from your address are in progress; retry later",
+    );
+  try {
+    // A burst of requests starts over several turns. Routes that take JSON ration their own parsing if it can be large.
+    const start = (): Promise<Reply> => route.answer(request);
+    const reply = await (takesJson(route) ? start() : request.compute(start));
+    return reply.buildJson === undefined ? reply : await request.compute(() => encodedReply(reply));
+  } finally {
+    queue?.release(0);
+  }
+}

@@ -1,0 +1,143 @@
+import { formatAddress } from "../../../oncrpc/address.ts";
+import { CallQueue } from "../../client/calls/call-queue.ts";
+import { realWorld } from "../../client/client-world.ts";
+import { FrontEndClient } from "../../client/front-end-client.ts";
+import { holderOf } from "../../platform/certs/certificate.ts";
+import type { ClientPort } from "../client-port.ts";
+import { clientName } from "../fairness/client-budget.ts";
+import { type HttpConnection, requireTrusted } from "./connection.ts";
+import { Problem } from "./problem.ts";
+import type { Store } from "./store.ts";
+
+/**
+ * A class of requests with similar costs. Behind a proxy, everyone has the same address, so each class gets its own
+ * connection and budgets. One user's listings then do not hold up another user's reads or renewals.
+ */
+export type Lane = "keys" | "renewals" | "watches" | "transactions" | "listings";
+
+/** Results wait in memory until they are encoded, so lanes with large results run only this many requests at a time. */
+const CONCURRENCY: Partial<Record<Lane, number>> = { transactions: 256, listings: 32 };
+
+/** The requests of one lane, address and certificate. They share a client, and so its sessions and batches. */
+export interface Caller {
+  readonly kv: Store;
+  /** The value of `ClientPort.etcdCluster` when the client was created. */
+  readonly etcdCluster: number | undefined;
+  /** Empty without a certificate. */
+  readonly user: string;
+  /** Of its requests that wait for something to happen. */
+  readonly waits: Set<AbortController>;
+  /** Limits concurrent requests, if the lane has a limit. */
+  readonly queue: CallQueue | undefined;
+  /** See `ApiRequest.watchPages`. */
+  readonly watchPages: CallQueue;
+  /** See `ApiRequest.compute`. */
+  compute<Result>(work: () => Result): Promise<Result>;
+  /** Keeps the client open until the result is called, which must happen exactly once. */
+  retain(): () => void;
+}
+
+/** Time for the server's own refusal to arrive, which is more certain than a time-out. */
+const GRACE_MS = 500;
+const TIMEOUT_MAX_MS = 240_000;
+
+function logNameOf({ address, tls }: HttpConnection): string {
+  return clientName(formatAddress(address, 0), tls?.peerCertificate && holderOf(tls.peerCertificate)?.user);
+}
+
+export class Callers {
+  readonly timeoutMs: number;
+  private readonly port: ClientPort;
+  private readonly known = new Map<string, Caller>();
+  private readonly byConnection = new WeakMap<HttpConnection, Map<Lane, Caller>>();
+
+  constructor(port: ClientPort) {
+    this.port = port;
+    this.timeoutMs = Math.min(TIMEOUT_MAX_MS, port.options.requestTimeoutMs + GRACE_MS);
+  }
+
+  /** Returns the caller for an open connection. It stays open for the connection's later requests. */
+  of(connection: HttpConnection, lane: Lane): Caller {
+    // A client is bound to its cluster, whose id changes if etcd is restored under a gateway.
+    const { etcdCluster } = this.port;
+    const lanes = this.byConnection.get(connection) ?? new Map<Lane, Caller>();
+    const previous = lanes.get(lane);
+    if (previous !== undefined && previous.etcdCluster === etcdCluster) return previous;
+    const name = `${etcdCluster} ${lane} ${connection.caller}`;
+    const caller = this.known.get(name) ?? this.open(name, connection, lane);
+    this.byConnection.set(connection, lanes.set(lane, caller));
+    connection.socket.once("close", caller.retain());
+    return caller;
+  }
+
+  /** Counts a refusal in the metrics, and names the caller in the log. */
+  reportRefusal(connection: HttpConnection): void {
+    this.port.fairness.report(logNameOf(connection), "refused");
+  }
+
+  /** Ends all requests that wait. */
+  endWaits(problem: Problem): void {
+    for (const { waits } of this.known.values()) for (const wait of waits) wait.abort(problem);
+  }
+
+  private open(name: string, connection: HttpConnection, lane: Lane): Caller {
+    const { port, timeoutMs } = this;
+    const { address, tls } = connection;
+    const certificate = tls?.peerCertificate;
+    const waits = new Set<AbortController>();
+    const endWaits = (problem: unknown): void => {
+      for (const wait of waits) wait.abort(problem);
+    };
+    const inProcess = port.transportFor({ peer: formatAddress(address, 0), ...(tls && { tls }) });
+    // The port closes a connection whose certificate has lapsed, and no handshake would refuse the next one.
+    const connect: typeof inProcess.connect = async (signal) => {
+      try {
+        requireTrusted(tls, port.monitor);
+      } catch (error) {
+        endWaits(error);
+        throw error;
+      }
+      return inProcess.connect(signal);
+    };
+    // The server is in this process, and cannot hang by itself.
+    const world = {
+      ...realWorld(() => ({ ...inProcess, connect })),
+      every: () => () => {},
+      failsWhenBusy: true,
+      isInProcess: true,
+    };
+    const kv = new FrontEndClient({
+      servers: [port.options.advertise],
+      timeoutMs,
+      tryTimeoutMs: timeoutMs,
+      world,
+      // Another server may be able to go on.
+      onOutage: (error) => error && endWaits(new Problem("UNAVAILABLE", error.message)),
+    });
+    let uses = 0;
+    const release = (): void => {
+      if (--uses > 0) return;
+      this.known.delete(name);
+      kv.close();
+    };
+    const user = (certificate && holderOf(certificate)?.user) ?? "";
+    const logName = logNameOf(connection);
+    const share = port.fairness.turns.newShare(() => port.fairness.report(logName, "cpu"));
+    const concurrency = CONCURRENCY[lane];
+    const caller = {
+      kv,
+      etcdCluster: port.etcdCluster,
+      user,
+      queue: concurrency === undefined ? undefined : new CallQueue(world, concurrency),
+      watchPages: new CallQueue(world, Number.POSITIVE_INFINITY),
+      compute: <Result>(work: () => Result): Promise<Result> => share.run(work),
+      waits,
+      retain: (): (() => void) => {
+        uses += 1;
+        return release;
+      },
+    };
+    this.known.set(name, caller);
+    return caller;
+  }
+}

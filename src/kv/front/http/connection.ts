@@ -1,0 +1,69 @@
+import type { IncomingMessage, ServerResponse } from "node:http";
+import { TLSSocket } from "node:tls";
+import { formatAddress } from "../../../oncrpc/address.ts";
+import type { TlsSession } from "../../../oncrpc/tls-session.ts";
+import { fingerprintsOf } from "../../platform/certs/chain.ts";
+import type { Monitor } from "../monitor/monitor.ts";
+import { Pipeline } from "./pipeline.ts";
+import { Problem } from "./problem.ts";
+
+export type Socket = IncomingMessage["socket"];
+
+/** A connection that has sent at least one request. */
+export class HttpConnection {
+  readonly socket: Socket;
+  /** The client's IP address. */
+  readonly address: string;
+  /** The client's IP address and port. */
+  readonly peer: string;
+  /** The same for all connections from one address with the same certificate chain. */
+  readonly caller: string;
+  readonly tls: TlsSession | undefined;
+  readonly pipeline: Pipeline = new Pipeline();
+  /** The responses that have not been sent completely, oldest first. */
+  readonly unsent: ServerResponse[] = [];
+  /** An event stream is open, so a later request would never get its response. */
+  hasStream: boolean = false;
+  /** See `NewestConnections.keep`. */
+  readonly keep: () => (() => void) | undefined;
+
+  constructor(socket: Socket, keep: (peer: string, caller: string) => (() => void) | undefined) {
+    // Each pipelined request listens for the end of the connection.
+    this.socket = socket.setMaxListeners(0);
+    this.address = socket.remoteAddress ?? "unknown";
+    this.peer = peerOf(socket);
+    this.tls = socket instanceof TLSSocket ? sessionOf(socket) : undefined;
+    this.caller = `${this.address} ${this.tls?.peerCertificate && fingerprintsOf(this.tls.peerCertificate)}`;
+    this.keep = () => keep(this.peer, this.caller);
+  }
+}
+
+/** @throws Problem if a TLS client has no certificate, or its certificate has expired or was revoked */
+export function requireTrusted(tls: TlsSession | undefined, trust: Pick<Monitor, "lapseOf">): void {
+  if (tls === undefined) return;
+  if (tls.peerCertificate === undefined)
+    throw new Problem(
+      "DENIED",
+      "a client certificate signed by the servers' ca.crt is required, and it must not have expired; create one with kv_client cert client",
+    );
+  const lapse = trust.lapseOf(tls.peerCertificate);
+  if (lapse !== undefined) throw new Problem("DENIED", `this client is no longer accepted: ${lapse}`);
+}
+
+/** The same for a TLS socket and the one under it. */
+export function peerOf({ remoteAddress = "unknown", remotePort = 0 }: Socket): string {
+  return formatAddress(remoteAddress, remotePort);
+}
+
+/**
+ * To be called once for a connection: Node tells the intermediates that came with a certificate only once. In a resumed
+ * session it says `authorized` also of a client that has never shown a certificate.
+ */
+function sessionOf(socket: TLSSocket): TlsSession {
+  const peerCertificate = socket.authorized ? socket.getPeerX509Certificate() : undefined;
+  return {
+    protocol: socket.getProtocol() ?? "",
+    cipher: socket.getCipher()?.standardName ?? "",
+    peerCertificate,
+  };
+}

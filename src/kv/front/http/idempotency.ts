@@ -1,0 +1,105 @@
+import { createHash } from "node:crypto";
+import type { IncomingHttpHeaders } from "node:http";
+import { SessionPool } from "../../client/calls/session-pool.ts";
+import { KvError } from "../../client/errors.ts";
+import { KvField, KvRelation } from "../../gen/kv.ts";
+import type { Caller } from "./callers.ts";
+import { invalid } from "./problem.ts";
+import type { Store } from "./store.ts";
+
+const KEY_LENGTH_MAX = 256;
+const COUNT_BITS = Array.from({ length: 24 }, (_, bit) => 2 ** bit);
+const EMPTY_RANGE = { key: Uint8Array.of(0), end: Uint8Array.of(0) };
+
+/**
+ * What the cluster remembers about one Idempotency-Key.
+ *
+ * The session of the request's write and the id of its lease are derived from the key. Every server therefore sends
+ * the same calls, and the store applies them once. These calls must stay as they are in release 0.3.0, because a retry
+ * can reach such a server.
+ *
+ * A fact that this session does not record is kept as a *mark*: a further derived session, which exists only if the
+ * fact is true. Like any session, a mark is replicated, needs no permission, and expires by itself on both engines.
+ */
+export class Idempotency {
+  private readonly kv: Store;
+  private readonly seed: string;
+
+  /** @throws Problem */
+  static of(
+    headers: IncomingHttpHeaders,
+    { kv, user }: Pick<Caller, "kv" | "user">,
+  ): Idempotency | undefined {
+    const key = headers["idempotency-key"]?.toString().replace(/^"(.*)"$/, "$1");
+    if (key === undefined) return undefined;
+    if (key === "" || key.length > KEY_LENGTH_MAX)
+      throw invalid(`Idempotency-Key must have 1 to ${KEY_LENGTH_MAX} characters`);
+    // Two users who choose the same key have nothing to do with each other.
+    return new Idempotency(kv, JSON.stringify([user, key]));
+  }
+
+  private constructor(kv: Store, seed: string) {
+    this.kv = kv;
+    this.seed = seed;
+  }
+
+  /** The session for KV_TXN or KV_LOCK. Unlike KV_PUT, they reject a session that was used with other arguments. */
+  get session(): SessionPool {
+    return new SessionPool({ bytes: () => this.derive("session") });
+  }
+
+  leaseId(ttlMs: number, endsWithKeys: boolean): Buffer {
+    return this.derive(`lease ${ttlMs} ${endsWithKeys}`);
+  }
+
+  /** Binds the key to a request whose own call has no session. Fails if the key was used for another request. */
+  async claim(description: string): Promise<void> {
+    // The second branch never runs. It only makes the session's checksum depend on the description.
+    const check = {
+      ...EMPTY_RANGE,
+      field: KvField.KV_SPAN_COUNT,
+      relation: KvRelation.KV_AT_MOST,
+      number: this.derive(description).readUIntBE(0, 6),
+      value: new Uint8Array(0),
+    };
+    await this.kv.transact(
+      [
+        { checks: [], ops: [] },
+        { checks: [check], ops: [] },
+      ],
+      {},
+      this.session,
+    );
+  }
+
+  /** Returns false if the store did not record the fact. That must not fail a request that has already taken effect. */
+  async mark(fact: string): Promise<boolean> {
+    try {
+      await this.kv.openSession(this.derive(`mark ${fact}`));
+      return true;
+    } catch (error) {
+      if (error instanceof KvError) return false;
+      throw error;
+    }
+  }
+
+  isMarked(fact: string): Promise<boolean> {
+    return this.kv.hasSession(this.derive(`mark ${fact}`));
+  }
+
+  /** Records a count as one mark for each bit that is set, and a final mark that shows that it is complete. */
+  async markCount(name: string, count: number): Promise<void> {
+    const marks = COUNT_BITS.filter((bit) => count & bit).map((bit) => this.mark(`${name} ${bit}`));
+    if ((await Promise.all(marks)).every(Boolean)) await this.mark(name);
+  }
+
+  async markedCount(name: string): Promise<number | undefined> {
+    if (!(await this.isMarked(name))) return undefined;
+    const marks = await Promise.all(COUNT_BITS.map((bit) => this.isMarked(`${name} ${bit}`)));
+    return COUNT_BITS.reduce((count, bit, at) => (marks[at] ? count + bit : count), 0);
+  }
+
+  private derive(purpose: string): Buffer {
+    return createHash("sha256").update(`${purpose} ${this.seed}`).digest().subarray(0, 8);
+  }
+}

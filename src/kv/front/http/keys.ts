@@ -1,0 +1,235 @@
+import type { KvReadOptions } from "../../client/arguments/call-options.ts";
+import { keyAfter, keyBytes } from "../../client/arguments/key-value-bytes.ts";
+import { KvConditionsError, KvDeniedError } from "../../client/errors.ts";
+import { changeJson, entryJson } from "../../client/keys/json-views.ts";
+import { type Binding, opOf, putOf } from "../../client/keys/transaction.ts";
+import {
+  KV_LEASE_MAX_MS,
+  KV_LEASE_MIN_MS,
+  KV_RANGE_MAX,
+  KV_VALUE_MAX,
+  type KvCheck,
+  type KvOp,
+  KvOpKind,
+  type KvTxnOk,
+} from "../../gen/kv.ts";
+import { withOwnLease } from "./leases.ts";
+import { etagOf, Preconditions, preconditionFailed } from "./preconditions.ts";
+import { invalid, Problem } from "./problem.ts";
+import type { Query } from "./query.ts";
+import type { Headers, Reply } from "./reply.ts";
+import type { ApiRequest, Route } from "./route.ts";
+
+/** The header with the revision of the whole store, after which a watch can start. */
+const REVISION = "sundial-revision";
+const READING = ["revision", "serializable"];
+
+export const KEY_ROUTES: readonly Route[] = [
+  {
+    method: "GET",
+    path: "keys/{key}",
+    parameters: ["key", "metadata", "values", ...READING],
+    isConditional: true,
+    answer: get,
+  },
+  {
+    method: "PUT",
+    path: "keys/{key}",
+    parameters: ["key", "ttlMs", "lease", "keepTtl"],
+    bodyBytes: KV_VALUE_MAX,
+    isConditional: true,
+    answer: put,
+  },
+  { method: "DELETE", path: "keys/{key}", parameters: ["key"], isConditional: true, answer: remove },
+  {
+    method: "GET",
+    path: "keys",
+    parameters: ["prefix", "separator", "values", "reverse", "limit", "cursor", ...READING],
+    lane: "listings",
+    answer: list,
+  },
+  {
+    method: "GET",
+    path: "history/{key}",
+    parameters: ["key", "limit", "values", ...READING],
+    lane: "listings",
+    answer: history,
+  },
+];
+
+function readingOf(query: Query): KvReadOptions {
+  return { revision: query.integer("revision", 1) ?? 0, serializable: query.flag("serializable") };
+}
+
+function notFound(headers: Headers = {}): Problem {
+  return new Problem("NOT_FOUND", "there is no such key", { headers });
+}
+
+async function get(request: ApiRequest): Promise<Reply> {
+  const { kv, name, query } = request;
+  const preconditions = new Preconditions(request.headers);
+  if (query.flag("metadata")) return getMetadata(request, preconditions);
+  const { pair, revision } = await kv.read(name, readingOf(query));
+  if (pair === undefined) throw notFound({ [REVISION]: String(revision) });
+  const headers = {
+    etag: etagOf(pair.modRevision),
+    [REVISION]: String(revision),
+    "content-disposition": "attachment",
+  };
+  return preconditions.isNotModified(pair.modRevision)
+    ? { status: 304, headers }
+    : { headers, body: pair.value };
+}
+
+async function getMetadata({ kv, name, query }: ApiRequest, preconditions: Preconditions): Promise<Reply> {
+  const values = query.flag("values", true);
+  const pages = kv.entries({ ...readingOf(query), start: keyBytes(name), end: keyAfter(name), values });
+  const { entries, revision } = (await pages.next()).value!;
+  const [entry] = entries;
+  if (entry === undefined) throw notFound({ [REVISION]: String(revision) });
+  const headers = { etag: etagOf(entry.modRevision), [REVISION]: String(revision) };
+  if (preconditions.isNotModified(entry.modRevision)) return { status: 304, headers };
+  return { headers, buildJson: () => entryJson(entry, { values }) };
+}
+
+async function put(request: ApiRequest): Promise<Reply> {
+  const { kv, idempotency, name, query, headers, body } = request;
+  const preconditions = new Preconditions(headers);
+  const ttlMs = query.integer("ttlMs", KV_LEASE_MIN_MS, KV_LEASE_MAX_MS);
+  const given = query.text("lease");
+  const keepLease = query.flag("keepTtl");
+  const bindings = Number(ttlMs !== undefined) + Number(given !== undefined) + Number(keepLease);
+  if (bindings > 1) throw invalid("give only one of ttlMs, lease and keepTtl");
+  if (bindings === 0 && preconditions.areNone && idempotency === undefined) {
+    const { revision, prevRevision } = await kv.put(name, body);
+    return written(revision, prevRevision === 0);
+  }
+  const checks = preconditions.checks(keyBytes(name));
+  const putWith = (binding: Binding): Promise<Reply> =>
+    putUnder(checks, request, putOf(KvOpKind.KV_OP_PUT, name, body, binding));
+  if (ttlMs !== undefined) return withOwnLease(request, ttlMs, (lease) => putWith({ lease }));
+  return putWith(given === undefined ? { keepLease } : { lease: given });
+}
+
+/** Runs a put as a transaction, and finds out whether it created the key. */
+async function putUnder(alternatives: readonly KvCheck[][], request: ApiRequest, put: KvOp): Promise<Reply> {
+  try {
+    // A retry with an Idempotency-Key may reach an older server, and must send the same transaction there.
+    const { revision, results } = await under(alternatives, request, [
+      opOf(KvOpKind.KV_OP_GET, put.key),
+      put,
+    ]);
+    return written(revision, await wasMissing(request, revision, results[0]?.pairs.length));
+  } catch (error) {
+    if (!(error instanceof KvDeniedError)) throw error;
+  }
+  // Without read permission, the branch that runs shows whether the key was missing. Only If-Match gives several
+  // alternatives, and it never holds for a missing key.
+  const isMissing = new Preconditions({ "if-none-match": "*" }).checks(put.key).flat();
+  const creating = alternatives.length === 1 ? [[...isMissing, ...alternatives.flat()]] : [];
+  const { revision, branch } = await under([...creating, ...alternatives], request, [put]);
+  return written(revision, branch < creating.length);
+}
+
+function written(revision: number, isNew: boolean): Reply {
+  return { status: isNew ? 201 : 200, headers: { etag: etagOf(revision) }, json: { revision } };
+}
+
+async function remove(request: ApiRequest): Promise<Reply> {
+  const { name, headers } = request;
+  const revision = await deleteKey(request, new Preconditions(headers).checks(name));
+  if (revision === undefined) throw notFound();
+  return { json: { revision } };
+}
+
+/** Deletes the request's key. Returns the new revision, or undefined if the key was missing. */
+export async function deleteKey(
+  request: ApiRequest,
+  alternatives: readonly KvCheck[][] = [[]],
+): Promise<number | undefined> {
+  const { revision, results } = await under(alternatives, request, [
+    opOf(KvOpKind.KV_OP_DELETE, keyBytes(request.name)),
+  ]);
+  return (await wasMissing(request, revision, results[0]?.number)) ? undefined : revision;
+}
+
+/**
+ * Whether the key was missing before a write.
+ * @param found  the number of keys that the transaction found; undefined if it was repeated after a compaction
+ */
+async function wasMissing(
+  { idempotency }: ApiRequest,
+  revision: number,
+  found: number | undefined,
+): Promise<boolean> {
+  const fact = `missing before ${revision}`;
+  if (found === 0) await idempotency?.mark(fact);
+  if (found !== undefined) return found === 0;
+  const isMarked = await idempotency?.isMarked(fact).catch(() => undefined);
+  if (isMarked !== undefined) return isMarked;
+  throw new Problem(
+    "UNCERTAIN",
+    `the write was applied at revision ${revision}, but it is not known whether the key existed before`,
+  );
+}
+
+function under(
+  alternatives: readonly KvCheck[][],
+  { kv, idempotency }: ApiRequest,
+  ops: readonly KvOp[],
+): Promise<KvTxnOk> {
+  const branches = alternatives.map((checks) => ({ checks, ops }));
+  return kv.transact(branches, {}, idempotency?.session).catch((error: unknown) => {
+    throw error instanceof KvConditionsError ? preconditionFailed() : error;
+  });
+}
+
+/** A cursor is the revision of the first page, and the key to continue with. */
+export function cursorOf(query: Query): { readonly revision: number; readonly from: Buffer } | undefined {
+  const cursor = query.text("cursor") || undefined;
+  const [, revision, from] = /^(\d{1,16})\.([\w-]+)$/.exec(cursor ?? "") ?? [];
+  if (cursor !== undefined && from === undefined)
+    throw invalid("invalid cursor; pass the cursor of the previous response unchanged");
+  return from === undefined
+    ? undefined
+    : { revision: Number(revision), from: Buffer.from(from, "base64url") };
+}
+
+export function cursorText(revision: number, from: Buffer | undefined): string | undefined {
+  return from && `${revision}.${from.toString("base64url")}`;
+}
+
+async function list({ kv, query }: ApiRequest): Promise<Reply> {
+  const separator = query.bytes("separator");
+  const values = query.flag("values");
+  const pages = kv.entries({
+    ...readingOf(query),
+    ...cursorOf(query),
+    ...(separator !== undefined && { separator }),
+    prefix: query.bytes("prefix") ?? "",
+    reverse: query.flag("reverse"),
+    limit: query.integer("limit", 1, KV_RANGE_MAX) ?? KV_RANGE_MAX,
+    values,
+  });
+  const { entries, next, revision } = (await pages.next()).value!;
+  return {
+    buildJson: () => ({
+      revision,
+      entries: entries.map((entry) => entryJson(entry, { values })),
+      cursor: cursorText(revision, next),
+    }),
+  };
+}
+
+async function history({ kv, name, query }: ApiRequest): Promise<Reply> {
+  const limit = query.integer("limit", 1, KV_RANGE_MAX) ?? KV_RANGE_MAX;
+  const values = query.flag("values", true);
+  const { changes, next, isCutOff } = (await kv.history(name, { ...readingOf(query), limit }).next()).value!;
+  return {
+    buildJson: () => ({
+      changes: changes.map((change) => changeJson(change, { values })),
+      next,
+      cutOff: isCutOff,
+    }),
+  };
+}

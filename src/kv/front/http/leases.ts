@@ -1,0 +1,124 @@
+import { KV_LEASE_MAX_MS, KV_LEASE_MIN_MS } from "../../gen/kv.ts";
+import { JsonFields } from "./json-fields.ts";
+import { type Leftover, uncertainWith, undo } from "./leftovers.ts";
+import { invalid, Problem, problemOf } from "./problem.ts";
+import type { Reply } from "./reply.ts";
+import type { ApiRequest, Route } from "./route.ts";
+
+export const LEASE_ROUTES: readonly Route[] = [
+  { method: "GET", path: "leases", parameters: ["cursor"], lane: "listings", answer: list },
+  { method: "POST", path: "leases", parameters: [], bodyBytes: 1_024, answer: grant },
+  { method: "POST", path: "leases/{id}", parameters: [], lane: "renewals", answer: renew },
+  { method: "DELETE", path: "leases/{id}", parameters: [], lane: "renewals", answer: revoke },
+];
+
+const GONE = "there is no such lease; it may have expired or been revoked";
+
+export function checkedTtl(ttlMs: number): number {
+  if (ttlMs >= KV_LEASE_MIN_MS && ttlMs <= KV_LEASE_MAX_MS) return ttlMs;
+  throw invalid(`ttlMs must be between ${KV_LEASE_MIN_MS} and ${KV_LEASE_MAX_MS}`);
+}
+
+async function grant(request: ApiRequest): Promise<Reply> {
+  const { idempotency, body } = request;
+  const fields = JsonFields.of(body);
+  const ttlMs = checkedTtl(fields.required("ttlMs", fields.integer("ttlMs")));
+  fields.end();
+  const id = newLeaseId(request, ttlMs, false);
+  await idempotency?.claim(`grant ${ttlMs}`);
+  // A repeated request grants the same id again. That restarts the TTL, and recreates a lease that has ended.
+  await create(request, id, ttlMs, false);
+  return { status: 201, headers: { location: leftoverOf(id).url }, json: { id, ttlMs } };
+}
+
+/** Runs a put with a lease of its own. If the put fails, the lease is revoked or named in the response. */
+export async function withOwnLease(
+  request: ApiRequest,
+  ttlMs: number,
+  put: (lease: string) => Promise<Reply>,
+): Promise<Reply> {
+  const { kv, idempotency, timeoutMs } = request;
+  const id = newLeaseId(request, ttlMs, true);
+  const fact = `put with ${id}`;
+  if (await idempotency?.isMarked(fact)) {
+    // The put comes first, so that a different request with this Idempotency-Key renews nothing.
+    const repeated = await put(id);
+    await kv.leases.renew(id, { timeoutMs });
+    return repeated;
+  }
+  const reply = await grantAndPut(request, id, ttlMs, put);
+  await idempotency?.mark(fact);
+  return reply;
+}
+
+async function grantAndPut(
+  request: ApiRequest,
+  id: string,
+  ttlMs: number,
+  put: (lease: string) => Promise<Reply>,
+): Promise<Reply> {
+  const { kv, idempotency, timeoutMs } = request;
+  // A lease from an earlier request with this Idempotency-Key may have a key, so it must never be revoked here.
+  if (idempotency !== undefined && (await kv.leases.renew(id, { timeoutMs })) !== undefined) return put(id);
+  await create(request, id, ttlMs, true);
+  try {
+    return await put(id);
+  } catch (error) {
+    const problem = problemOf(error);
+    if (problem === undefined) throw error;
+    const { code, message, status } = problem;
+    const leftover = leftoverOf(id);
+    // A copy of the request shares the lease, and can succeed on another server unless the refusal is the same there.
+    const isUnused = idempotency === undefined ? code !== "UNCERTAIN" : [400, 403, 412].includes(status);
+    if (isUnused) {
+      await undo(request, leftover, () => kv.leases.revoke(id));
+      throw error;
+    }
+    if (status === 503 || status === 504) throw uncertainWith(leftover, error);
+    throw new Problem(code, message, { status, fields: { leftover: leftover.url } });
+  }
+}
+
+function newLeaseId({ kv, idempotency }: ApiRequest, ttlMs: number, endsWithKeys: boolean): string {
+  const id = idempotency?.leaseId(ttlMs, endsWithKeys) ?? kv.randomLeaseId();
+  // `KvLeases.create` clears this bit, and the id must be known before that call.
+  id[0]! &= 0x7f;
+  return id.toString("hex");
+}
+
+async function create({ kv }: ApiRequest, id: string, ttlMs: number, endsWithKeys: boolean): Promise<void> {
+  await kv.leases.create(Buffer.from(id, "hex"), ttlMs, endsWithKeys).catch((error: unknown) => {
+    throw problemOf(error)?.code === "UNCERTAIN" ? uncertainWith(leftoverOf(id), error) : error;
+  });
+}
+
+function leftoverOf(id: string): Leftover {
+  return { description: "a lease", url: `/v1/leases/${id}` };
+}
+
+async function renew({ kv, name }: ApiRequest): Promise<Reply> {
+  const id = name.toString();
+  const ttlMs = await kv.leases.renew(id);
+  if (ttlMs === undefined) throw new Problem("GONE", GONE);
+  return { json: { id, ttlMs } };
+}
+
+async function revoke({ kv, idempotency, name }: ApiRequest): Promise<Reply> {
+  const id = name.toString();
+  const countName = `deleted with ${id}`;
+  await idempotency?.claim(`revoke ${id}`).catch((error: unknown) => {
+    // A revocation frees resources, so it must also work in a store that is full or busy.
+    const code = problemOf(error)?.code;
+    if (code !== "NO_SPACE" && code !== "BUSY") throw error;
+  });
+  const deleted = await kv.leases.revoke(id);
+  // A missing or empty lease is no failure, because an earlier attempt may have revoked it and deleted its keys.
+  if (!deleted) return { json: { deleted: (await idempotency?.markedCount(countName)) ?? 0 } };
+  await idempotency?.markCount(countName, deleted);
+  return { json: { deleted } };
+}
+
+async function list({ kv, query }: ApiRequest): Promise<Reply> {
+  const { leases, next } = await kv.leases.page(query.text("cursor") || undefined);
+  return { buildJson: () => ({ leases, cursor: next }) };
+}

@@ -1,0 +1,85 @@
+import { constants } from "node:crypto";
+import { createServer, type Server, type ServerOptions } from "node:http";
+import { createServer as createSecureServer, type Server as SecureServer } from "node:https";
+import type { SecureContextOptions } from "node:tls";
+import type { Identity } from "../../platform/certs/directory.ts";
+import { CertificateError } from "../../platform/certs/errors.ts";
+import type { Socket } from "./connection.ts";
+import { invalid, Problem } from "./problem.ts";
+
+const REQUEST_TIMEOUT_MS = 5_000;
+const SITE_OPTIONS: ServerOptions = {
+  requestTimeout: REQUEST_TIMEOUT_MS,
+  headersTimeout: REQUEST_TIMEOUT_MS,
+  connectionsCheckingInterval: REQUEST_TIMEOUT_MS,
+  // Longer than the idle timeouts of nginx (60 s) and Go (90 s), so they never reuse a connection that is closing.
+  keepAliveTimeout: 120_000,
+  // Node.js would reject the request without an explanation.
+  requireHostHeader: false,
+};
+/** The API has bodies, and keys in its paths. */
+const API_OPTIONS: ServerOptions = { ...SITE_OPTIONS, requestTimeout: 30_000, maxHeaderSize: 32 << 10 };
+/** Longer than any request may wait: a client that reads nothing for this long is cut off. */
+const STALLED_MS = 90_000;
+
+/** Supplies the server's certificates. `read` returns the same object until they change. */
+export interface IdentitySource {
+  read(): Identity;
+}
+
+type Report = (error: unknown, socket: Socket) => void;
+
+/** Configures Node's HTTP or HTTPS server. */
+export function createListener(
+  hasApi: boolean,
+  certificates: IdentitySource | undefined,
+  report: Report,
+): Server {
+  const options = hasApi ? API_OPTIONS : SITE_OPTIONS;
+  const server =
+    certificates === undefined ? createServer(options) : secureServer(options, certificates, report);
+  // A client that closes its sending side still gets its responses. Node.js has no option for this property.
+  return Object.assign(server, { timeout: STALLED_MS, httpAllowHalfOpen: true });
+}
+
+/** Explains why Node.js rejected a request. Returns undefined for a failure of the connection itself. */
+export function parserProblem({ code, message }: NodeJS.ErrnoException): Problem | undefined {
+  switch (code) {
+    case "ERR_HTTP_REQUEST_TIMEOUT":
+      return new Problem("INVALID", "the request did not arrive in time", { status: 408 });
+    case "HPE_HEADER_OVERFLOW":
+      return new Problem("TOO_LARGE", "the URL and the headers are too large", { status: 431 });
+    case "HPE_INVALID_URL":
+      return invalid("the URL has an invalid character; percent-encode spaces and all non-ASCII bytes");
+    default:
+      return code?.startsWith("HPE_") ? invalid(`the request is not valid HTTP/1.1 (${message})`) : undefined;
+  }
+}
+
+/** Clients without a certificate may connect too, since liveness probes rarely have one. */
+function secureServer(limits: ServerOptions, certificates: IdentitySource, report: Report): SecureServer {
+  let served = certificates.read();
+  const asking = { requestCert: true, rejectUnauthorized: false, handshakeTimeout: REQUEST_TIMEOUT_MS };
+  const server = createSecureServer({ ...limits, ...asking, ...contextOf(served) });
+  // Only after the handshake, so that an abandoned handshake closes at once.
+  server.on("secureConnection", (socket) => {
+    socket.allowHalfOpen = true;
+  });
+  // Runs before Node's own listener, so that replaced files already serve this connection.
+  server.prependListener("connection", (socket: Socket) => {
+    try {
+      const current = certificates.read();
+      if (current !== served) server.setSecureContext(contextOf(current));
+      served = current;
+    } catch (error) {
+      // The files may be only partly replaced so far. The KV server reports such problems itself.
+      if (!(error instanceof CertificateError)) report(error, socket);
+    }
+  });
+  return server;
+}
+
+/** Without session tickets, since a resumed session skips the check of the certificate. */
+function contextOf({ tls }: Identity): SecureContextOptions {
+  return { ...tls, secureOptions: constants.SSL_OP_NO_TICKET };
+}

@@ -1,0 +1,234 @@
+import { jsonData } from "../../../base/json-data.ts";
+import { keyAfter, keyBytes, valueBytes } from "../../client/arguments/key-value-bytes.ts";
+import { KvTakenError } from "../../client/errors.ts";
+import type { QueueEntry } from "../../client/front-end-client.ts";
+import type { KvEntry } from "../../client/keys/entries.ts";
+import type { LockWait } from "../../client/locks/lock-queue.ts";
+import { KV_WAIT_MAX_MS } from "../../gen/kv.ts";
+import { endOfPrefix } from "../../protocol/key-prefix.ts";
+import { lockOf, looksLikePlace, queueOf, startOfPlaces } from "../../protocol/lease.ts";
+import { toLatin1 } from "../../protocol/model/latin1.ts";
+import { realClock } from "../real-ports.ts";
+import { JsonFields } from "./json-fields.ts";
+import { cursorOf, cursorText, deleteKey } from "./keys.ts";
+import { checkedTtl } from "./leases.ts";
+import { retryWhileBusy, uncertainWith, undo } from "./leftovers.ts";
+import { invalid, Problem, problemOf } from "./problem.ts";
+import { percentEncoded } from "./query.ts";
+import type { Reply } from "./reply.ts";
+import { type ApiRequest, JSON_BYTES, type Route } from "./route.ts";
+import type { Store } from "./store.ts";
+
+/* The client renews its lock, not the server: a lock has to end when its holder does. */
+
+export const LOCK_ROUTES: readonly Route[] = [
+  { method: "GET", path: "locks", parameters: ["prefix", "cursor"], lane: "listings", answer: list },
+  {
+    method: "GET",
+    path: "locks/{name}",
+    parameters: [],
+    lane: "listings",
+    answer: show,
+  },
+  { method: "POST", path: "locks/{name}", parameters: [], bodyBytes: JSON_BYTES, answer: take },
+  {
+    method: "POST",
+    path: "places/{place}",
+    parameters: [],
+    lane: "renewals",
+    answer: renew,
+  },
+  { method: "DELETE", path: "places/{place}", parameters: [], lane: "renewals", answer: release },
+];
+
+const DEFAULT_TTL_MS = 10_000;
+const TIMED_OUT = "wait timed out";
+/** The store has no index of locks. One request looks through this many keys, and finds this many locks. */
+const SEARCH = { keys: 50_000, locks: 100 };
+const PLACES_SHOWN = 100;
+/** In the list of all locks. */
+const VALUE_SHOWN_BYTES = 256;
+
+function parseLockBody(body: Buffer): { ttlMs: number; waitMs: number; value: Buffer } {
+  const fields = JsonFields.of(body);
+  const ttlMs = checkedTtl(fields.integer("ttlMs") ?? DEFAULT_TTL_MS);
+  const waitMs = fields.integer("waitMs") ?? 0;
+  const value = fields.bytes("value") ?? Buffer.alloc(0);
+  fields.end();
+  if (waitMs < 0 || waitMs > KV_WAIT_MAX_MS) throw invalid(`waitMs must be between 0 and ${KV_WAIT_MAX_MS}`);
+  return { ttlMs, waitMs, value };
+}
+
+async function take(request: ApiRequest): Promise<Reply> {
+  const { kv, idempotency, name, body, timeoutMs } = request;
+  const startMs = realClock.nowMs();
+  const { ttlMs, waitMs, value } = await request.compute(() => parseLockBody(body));
+  const signal = waitMs === 0 ? undefined : request.beginWait();
+  const wanted = { name: keyBytes(name), value: valueBytes(value), ttlMs, onlyIfFree: waitMs === 0 };
+  const entry = await kv.joinQueue(wanted, idempotency?.session).catch((error: unknown) => {
+    const problem = problemOf(error);
+    if (problem?.code !== "UNCERTAIN") throw error;
+    const queue = `/v1/locks/${percentEncoded(name)}`;
+    throw new Problem(
+      "UNCERTAIN",
+      `an entry in the queue at ${queue} may remain until it expires: ${problem.message}`,
+    );
+  });
+  if (entry === "taken") throw taken(request);
+  // With a timeout of its own, a wait that fails does not end the caller's other waits.
+  const wait = { ttlMs, signal, timeoutMs, endMs: startMs + waitMs };
+  const held = entry === "lost" ? undefined : await holdOrLeave(request, entry, wait);
+  if (held === undefined) throw (await idempotency?.isMarked(TIMED_OUT)) ? taken(request) : lost();
+  return { status: 201, headers: { location: urlOf(held) }, json: entryJson(kv, held, startMs) };
+}
+
+/** Waits for the lock. After an error, the entry is removed or named in the response. Returns undefined if it is lost. */
+async function holdOrLeave(
+  request: ApiRequest,
+  entry: QueueEntry,
+  wait: LockWait,
+): Promise<QueueEntry | undefined> {
+  const { kv, idempotency } = request;
+  const leftover = { description: "an entry in the lock's queue", url: urlOf(entry) };
+  try {
+    return await waitAndRenew(kv, entry, wait);
+  } catch (error) {
+    if (idempotency === undefined) {
+      await undo(request, leftover, () => kv.leaveQueue(entry.place));
+      throw error instanceof KvTakenError ? taken(request) : error;
+    }
+    // An interrupted request keeps its entry, because a retry with the same Idempotency-Key will use it.
+    if (!(error instanceof KvTakenError)) throw uncertainWith(leftover, error);
+  }
+  try {
+    const hasLeft = await retryWhileBusy(request, () => leaveUnlessFirst(kv, entry.place));
+    if (!hasLeft) return await kv.renewPlace(entry.place);
+  } catch (error) {
+    throw uncertainWith(leftover, error);
+  }
+  await idempotency.mark(TIMED_OUT);
+  throw taken(request);
+}
+
+/** Renews once more after a long wait, so that the holder starts with most of its TTL. */
+async function waitAndRenew(kv: Store, entry: QueueEntry, wait: LockWait): Promise<QueueEntry | undefined> {
+  const held = await kv.waitForTurn(entry, wait);
+  return held !== undefined && kv.remainingMs(held) < (wait.ttlMs * 3) / 4 ? kv.renewPlace(held.place) : held;
+}
+
+/** A copy of the request has the same place, and may have been told that it holds the lock. */
+async function leaveUnlessFirst(kv: Store, place: Uint8Array): Promise<boolean> {
+  const ahead = { start: startOfPlaces(lockOf(place)), end: place };
+  return (await kv.txn().if(ahead).hasAtLeast(1).delete(place).else().commit()).branch === 0;
+}
+
+function taken({ idempotency }: ApiRequest): Problem {
+  // A retry with the same Idempotency-Key would only get this response again.
+  const headers = idempotency === undefined ? { "retry-after": "1" } : {};
+  return new Problem("CONFLICT", "somebody else holds the lock", { headers });
+}
+
+function lost(): Problem {
+  return new Problem("GONE", "the entry in the lock's queue has expired or was released");
+}
+
+async function renew({ kv, name }: ApiRequest): Promise<Reply> {
+  const startMs = realClock.nowMs();
+  requirePlace(name);
+  const entry = await kv.renewPlace(name);
+  if (entry === undefined) throw lost();
+  return { json: entryJson(kv, entry, startMs) };
+}
+
+async function release(request: ApiRequest): Promise<Reply> {
+  requirePlace(request.name);
+  if (await isDataKey(request)) throw lost();
+  const revision = await deleteKey(request);
+  if (revision === undefined) throw lost();
+  return { json: { revision } };
+}
+
+/** Returns false for a caller without read permission, who must still be able to release a lock. */
+async function isDataKey({ kv, name }: ApiRequest): Promise<boolean> {
+  try {
+    const entry = await kv.entry(name);
+    return entry !== undefined && !isPlace(entry);
+  } catch (error) {
+    if (problemOf(error)?.code === "DENIED") return false;
+    throw error;
+  }
+}
+
+/** Numbered keys look like places, but only a place has a lease without an id. */
+function isPlace({ key, lease }: KvEntry): boolean {
+  return looksLikePlace(key) && lease !== undefined && lease.id === undefined;
+}
+
+function requirePlace(name: Buffer): void {
+  if (looksLikePlace(keyBytes(name))) return;
+  throw invalid("invalid place; pass the place that the lock request returned");
+}
+
+function urlOf({ place }: QueueEntry): string {
+  return `/v1/places/${percentEncoded(Buffer.from(place))}`;
+}
+
+function entryJson(kv: Store, entry: QueueEntry, startMs: number): object {
+  return {
+    ticket: entry.ticket,
+    held: entry.held,
+    elapsedMs: Math.floor(realClock.nowMs() - startMs),
+    validMs: kv.remainingMs(entry),
+    ...jsonData("place", Buffer.from(entry.place)),
+    url: urlOf(entry),
+  };
+}
+
+async function show({ kv, name }: ApiRequest): Promise<Reply> {
+  const json = await queueJson(kv, name);
+  return { buildJson: () => json };
+}
+
+/** The first of the queue holds the lock. */
+async function queueJson(
+  kv: Store,
+  name: Buffer,
+  shownBytes = Number.POSITIVE_INFINITY,
+): Promise<{ queue: object[]; more: boolean }> {
+  const range = { start: startOfPlaces(name), end: queueOf(name).end };
+  const { entries, next } = (await kv.entries({ ...range, values: true, limit: PLACES_SHOWN }).next()).value!;
+  const places = entries.filter((entry) => isPlace(entry) && name.equals(lockOf(entry.key)));
+  const queue = places.map(({ createRevision: ticket, value, lease }) => ({
+    ticket,
+    ...(value.length <= shownBytes && jsonData("value", value)),
+    leftMs: lease!.leftMs,
+  }));
+  return { ...jsonData("name", name), queue, more: next !== undefined };
+}
+
+async function list({ kv, query }: ApiRequest): Promise<Reply> {
+  const prefix = query.bytes("prefix") ?? Buffer.alloc(0);
+  const start = cursorOf(query)?.from ?? prefix;
+  const names = new Map<string, Buffer>();
+  let next: Buffer | undefined;
+  for await (const { entries, more } of kv.list({ start, end: endOfPrefix(prefix), limit: SEARCH.keys })) {
+    for (const { key } of entries)
+      if (looksLikePlace(key)) names.set(toLatin1(lockOf(key)), Buffer.from(lockOf(key)));
+    const last = entries.at(-1)?.key;
+    next = more
+      ? Buffer.from(looksLikePlace(last!) ? queueOf(lockOf(last!)).end : keyAfter(last!))
+      : undefined;
+    if (names.size >= SEARCH.locks) break;
+  }
+  const locks: { queue: object[] }[] = [];
+  for (const name of names.values()) {
+    if (locks.length === SEARCH.locks) {
+      next = Buffer.from(queueOf(name).start);
+      break;
+    }
+    locks.push(await queueJson(kv, name, VALUE_SHOWN_BYTES));
+  }
+  return {
+    buildJson: () => ({ locks: locks.filter(({ queue }) => queue.length > 0), cursor: cursorText(0, next) }),
+  };
+}

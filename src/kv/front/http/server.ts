@@ -1,0 +1,203 @@
+import type { Server, ServerResponse } from "node:http";
+import { isLoopbackHost } from "../../../base/loopback-host.ts";
+import { describeSystemError } from "../../../base/system-error.ts";
+import type { HostPort } from "../../../oncrpc/address.ts";
+import type { OnConnectionError } from "../../../oncrpc/contain.ts";
+import type { TlsSession } from "../../../oncrpc/tls-session.ts";
+import { KvServerError } from "../../platform/server-error.ts";
+import type { Monitor } from "../monitor/monitor.ts";
+import { BrowserPolicy, preflightReply } from "./browser-policy.ts";
+import { HttpConnection, peerOf, requireTrusted, type Socket } from "./connection.ts";
+import { createListener, type IdentitySource, parserProblem } from "./listener.ts";
+import { NewestConnections } from "./newest-connections.ts";
+import { DISCONNECTED, invalid, Problem, problemOf } from "./problem.ts";
+import { closingResponse, type Reply } from "./reply.ts";
+import { HttpRequest } from "./request.ts";
+
+/** A part of the server: either the API under `/v1`, or the site at all other paths. */
+export interface HttpService {
+  /** Handles a request whose host, origin and certificate have been checked. */
+  answer(request: HttpRequest): Promise<Reply>;
+  /** Formats a failure of those checks or of `answer`. */
+  refusal(request: HttpRequest, problem: Problem): Reply;
+  /** Returns a promise if the reply has not been sent completely yet. */
+  send(request: HttpRequest, reply: Reply): Promise<void> | undefined;
+}
+
+/** The site has the monitor, which knows whether a certificate is still valid. */
+export type HttpSite = HttpService & Pick<Monitor, "lapseOf">;
+
+/** A request with a verified certificate that was denied before it reached the store. */
+export interface HttpDenial {
+  readonly peer: string;
+  readonly tls: TlsSession;
+  /** The method and the path, without the query. */
+  readonly request: string;
+  readonly reason: string;
+}
+
+export interface HttpOptions {
+  /** Default: nothing can be changed here, and no key is shown. */
+  readonly api?: (HttpService & { readonly connectionsLimit: number }) | undefined;
+  readonly address: HostPort;
+  /** The server's certificates for HTTPS. Default: plain HTTP. */
+  readonly certificates?: IdentitySource | undefined;
+  /** See `BrowserPolicyOptions`. Default: none. */
+  readonly names?: readonly string[];
+  readonly origins?: readonly string[];
+  /** Receives an internal error, which affects only its own request or connection. */
+  readonly onError: OnConnectionError;
+  readonly onDenied?: (denial: HttpDenial) => void;
+}
+
+/** The connection limit without the API. Viewers are few, and must never get in the way of clients. */
+const CONNECTIONS_LIMIT = 64;
+/** The limit on the requests of one connection whose responses have not been sent. */
+const PIPELINE_MAX = 64;
+/** Health probes rarely have a client certificate. */
+const PROBE_PATHS = ["/livez", "/readyz"];
+
+/** Accepts requests, checks who sent them, and passes them to the site or the API in the right order. */
+export class HttpServer {
+  private readonly options: HttpOptions;
+  private readonly site: HttpSite;
+  private readonly server: Server;
+  private readonly policy: BrowserPolicy;
+  private readonly newest: NewestConnections;
+  private readonly connections = new WeakMap<Socket, HttpConnection>();
+
+  /** @throws KvServerError `CANNOT_LISTEN` (the promise) */
+  static async listen(options: HttpOptions, site: HttpSite): Promise<HttpServer> {
+    const { address } = options;
+    const http = new HttpServer(options, site);
+    await new Promise<void>((resolve, reject) => {
+      // A connection that cannot be accepted later on is no reason for a server to end.
+      http.server.on("error", (error) => reject(cannotListen(error)));
+      http.server.listen(address.port, address.host, resolve);
+    });
+    return http;
+  }
+
+  private constructor(options: HttpOptions, site: HttpSite) {
+    const { address, certificates, api, names = [], origins = [], onError } = options;
+    const hasTls = certificates !== undefined;
+    const hasApi = api !== undefined;
+    this.options = options;
+    this.site = site;
+    this.policy = new BrowserPolicy({ names, origins, hasTls, isLoopback: isLoopbackHost(address.host) });
+    this.server = createListener(hasApi, certificates, (error, socket) => onError(error, peerOf(socket)));
+    this.newest = new NewestConnections(
+      this.server,
+      api?.connectionsLimit ?? CONNECTIONS_LIMIT,
+      hasApi && !hasTls,
+    );
+    this.server.on("request", (_message, response) => this.accept(response, false));
+    this.server.on("checkExpectation", (_message, response) => this.accept(response, false));
+    this.server.on("checkContinue", (_message, response) => this.accept(response, true));
+    this.server.on("clientError", (error, socket) => this.closeBroken(error, socket as Socket));
+  }
+
+  /** Requests in progress are answered first. */
+  close(): Promise<void> {
+    return new Promise((resolve) => {
+      this.server.close(() => resolve());
+      this.server.closeIdleConnections();
+    });
+  }
+
+  private accept(response: ServerResponse, expectsContinue: boolean): void {
+    this.serve(response, expectsContinue).catch((error: unknown) => {
+      this.options.onError(error, peerOf(response.req.socket));
+      response.destroy();
+    });
+  }
+
+  private async serve(response: ServerResponse, expectsContinue: boolean): Promise<void> {
+    const connection = this.connectionOf(response.req.socket);
+    const { unsent, pipeline } = connection;
+    if (unsent.length >= PIPELINE_MAX || connection.hasStream) return void connection.socket.destroy();
+    const request = new HttpRequest(connection, response, expectsContinue);
+    const service = (request.isForApi && this.options.api) || this.site;
+    this.newest.used(connection.peer);
+    unsent.push(response);
+    connection.hasStream = request.isForStream;
+    const turn = pipeline.enter(request.isSafe);
+    if (turn !== undefined) await turn;
+    try {
+      let reply: Reply;
+      try {
+        reply = await this.answer(service, request);
+      } catch (error) {
+        reply = service.refusal(request, this.problemFor(request, error));
+      } finally {
+        pipeline.leave();
+      }
+      const sending = service.send(request, reply);
+      if (sending !== undefined) await sending;
+    } finally {
+      unsent.splice(unsent.indexOf(response), 1);
+      if (request.isForStream) connection.hasStream = false;
+      request.end();
+    }
+  }
+
+  private connectionOf(socket: Socket): HttpConnection {
+    let connection = this.connections.get(socket);
+    if (connection === undefined) {
+      connection = new HttpConnection(socket, (peer, caller) => this.newest.keep(peer, caller));
+      this.connections.set(socket, connection);
+    }
+    return connection;
+  }
+
+  private answer(service: HttpService, request: HttpRequest): Promise<Reply> | Reply {
+    const { connection, headers, isForApi } = request;
+    if (connection.socket.destroyed) throw DISCONNECTED;
+    requireWellFormed(request);
+    this.policy.check(headers, isForApi);
+    const cors = isForApi ? this.policy.corsHeaders(headers) : undefined;
+    if (cors !== undefined) {
+      for (const [name, value] of Object.entries(cors)) request.response.setHeader(name, value);
+      // A preflight request carries no credentials.
+      if (request.method === "OPTIONS") return preflightReply(headers);
+    }
+    if (isForApi || !PROBE_PATHS.includes(request.path)) requireTrusted(connection.tls, this.site);
+    return service.answer(request);
+  }
+
+  private problemFor({ connection: { peer, tls }, method, path }: HttpRequest, error: unknown): Problem {
+    // The store audits its own denials, which are not a Problem. Anonymous clients must not fill the audit log.
+    if (error instanceof Problem && error.code === "DENIED" && tls?.peerCertificate !== undefined)
+      this.options.onDenied?.({ peer, tls, request: `${method} ${path}`, reason: error.message });
+    const problem = problemOf(error);
+    if (problem !== undefined) return problem;
+    this.options.onError(error, peer);
+    const detail = "internal server error (see the server's log); a write may or may not have been applied";
+    return new Problem("UNCERTAIN", detail, { status: 500 });
+  }
+
+  private closeBroken(error: Error, socket: Socket): void {
+    const problem = parserProblem(error);
+    const [oldest] = this.connections.get(socket)?.unsent ?? [];
+    // The client would take the rejection as the response to its oldest request, which may have been applied.
+    const isMisleading = oldest !== undefined && (oldest.req.complete || oldest.headersSent);
+    if (problem !== undefined && socket.writable && !isMisleading) socket.write(closingResponse(problem));
+    socket.destroy();
+  }
+}
+
+function requireWellFormed({ path, headers, message, expectsContinue }: HttpRequest): void {
+  if (!path.startsWith("/")) throw invalid("invalid request path");
+  if (message.httpVersion !== "1.1") return;
+  if (headers.host === undefined) throw invalid("the Host header is missing");
+  if (headers.expect !== undefined && !expectsContinue)
+    throw new Problem("INVALID", "the Expect header can only be 100-continue", { status: 417 });
+}
+
+function cannotListen(error: Error): KvServerError {
+  return new KvServerError(
+    "CANNOT_LISTEN",
+    `--http: ${describeSystemError(error)}; choose another port`,
+    error,
+  );
+}

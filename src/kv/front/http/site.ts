@@ -1,0 +1,133 @@
+import type { X509Certificate } from "node:crypto";
+import type { Clock } from "../../platform/ports.ts";
+import { ClusterWatch } from "../monitor/cluster-watch.ts";
+import { expose } from "../monitor/exposition.ts";
+import type { Monitor } from "../monitor/monitor.ts";
+import { pageData } from "../monitor/page-data.ts";
+import { assetAt } from "./assets.ts";
+import { Problem } from "./problem.ts";
+import { plain, type Reply, writeReply } from "./reply.ts";
+import type { HttpRequest } from "./request.ts";
+import { type HttpOptions, HttpServer, type HttpSite } from "./server.ts";
+
+/** A server whose reads take longer than this is of no use to clients. */
+const READY_WITHIN_MS = 1_000;
+const OPEN_METRICS = "application/openmetrics-text";
+const NO_API = "the HTTP API is disabled; start the server with --http-data";
+
+/** Our pages run only our own scripts, and cannot be embedded in other pages. */
+const SAFETY = Object.entries({
+  "content-security-policy":
+    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
+  "cross-origin-resource-policy": "same-origin",
+  // Over plain HTTP, `BrowserPolicy` recognizes our pages by their Referer.
+  "referrer-policy": "same-origin",
+  "x-content-type-options": "nosniff",
+}).flat();
+
+/** What `--http` serves: metrics for Prometheus, probes for service managers, and a status page. */
+export class Site implements HttpSite {
+  private readonly clock: Clock;
+  private http: HttpServer | undefined;
+  private monitor: Monitor | undefined;
+  private watch: ClusterWatch | undefined;
+  /** A reason for not being ready that overrides the server's own answer. */
+  private obstacle: string | undefined = "the server is starting and is still loading its data";
+
+  /**
+   * Starts listening before the server exists: opening the data can take minutes, and liveness probes must
+   * succeed meanwhile.
+   * @throws KvServerError `CANNOT_LISTEN` (the promise)
+   */
+  static async open(options: HttpOptions, clock: Clock): Promise<Site> {
+    const site = new Site(clock);
+    site.http = await HttpServer.listen(options, site);
+    // The first call loads the formatter, so make it before a request has to wait for that.
+    expose([], false).catch(() => {});
+    return site;
+  }
+
+  private constructor(clock: Clock) {
+    this.clock = clock;
+  }
+
+  show(monitor: Monitor): void {
+    const { clock } = this;
+    this.monitor = monitor;
+    this.watch?.close();
+    this.watch = new ClusterWatch({ clock, monitor });
+    this.obstacle = undefined;
+  }
+
+  /** The server is about to stop, and should get no more traffic. */
+  leave(): void {
+    this.watch?.close();
+    this.obstacle = "the server is stopping";
+  }
+
+  async close(): Promise<void> {
+    this.leave();
+    await this.http?.close();
+  }
+
+  lapseOf(certificate: X509Certificate): string | undefined {
+    return this.monitor?.lapseOf(certificate);
+  }
+
+  refusal(_request: HttpRequest, { status, message, headers }: Problem): Reply {
+    return { ...plain(status, message), headers };
+  }
+
+  send(request: HttpRequest, reply: Reply): Promise<void> | undefined {
+    const headers = {
+      "cache-control": "no-store",
+      // A page that opens ours gets no handle to it. Browsers accept this header only where they send Sec-Fetch-Site.
+      ...("sec-fetch-site" in request.headers && { "cross-origin-opener-policy": "same-origin" }),
+      ...reply.headers,
+    };
+    return writeReply(request, SAFETY, { ...reply, headers });
+  }
+
+  async answer({ path, search, headers: { accept = "" }, isSafe, isForApi }: HttpRequest): Promise<Reply> {
+    if (!isSafe) {
+      const detail = isForApi ? NO_API : "this site is read-only";
+      throw new Problem("INVALID", detail, { status: 405, headers: { allow: "GET, HEAD" } });
+    }
+    if (isForApi) return plain(404, NO_API);
+    // Any answer shows that the server is alive. A restart would not fix any other problem.
+    if (path === "/livez") return plain(200, "ok");
+    if (path === "/readyz") return this.readiness();
+    if (path === "/metrics") return this.metrics(accept.includes(OPEN_METRICS));
+    if (path === "/cluster.json") return this.cluster(Number(new URLSearchParams(search).get("since") ?? 0));
+    return assetAt(path);
+  }
+
+  /** @param sinceMs  the page already has the data up to this time */
+  private async cluster(sinceMs: number): Promise<Reply> {
+    if (this.watch === undefined) return plain(503, this.obstacle ?? "");
+    const { watch } = this;
+    const [{ self }] = await Promise.all([this.monitor!.seats(), watch.firstLook]);
+    const data = pageData(watch, self, this.clock.timeOfDayMs(), sinceMs);
+    return { status: 200, contentType: "application/json; charset=utf-8", body: JSON.stringify(data) };
+  }
+
+  private async metrics(isOpenMetrics: boolean): Promise<Reply> {
+    if (this.monitor === undefined) return plain(503, this.obstacle ?? "");
+    const { contentType, text } = await expose(await this.monitor.families(), isOpenMetrics);
+    return { status: 200, contentType, body: text };
+  }
+
+  private async readiness(): Promise<Reply> {
+    const problem = this.obstacle ?? (await this.problem());
+    return problem === undefined ? plain(200, "ok") : plain(503, `not ready: ${problem}`);
+  }
+
+  /** A server is ready if its disk responds and it can answer a linearizable read. */
+  private problem(): Promise<string | undefined> {
+    return new Promise((resolve, reject) => {
+      const late = `a read did not complete within ${READY_WITHIN_MS} ms; check that a majority of the servers is running, and that this server's disk is not full`;
+      const cancel = this.clock.after(READY_WITHIN_MS, () => resolve(late));
+      this.monitor!.read().then(resolve, reject).finally(cancel);
+    });
+  }
+}

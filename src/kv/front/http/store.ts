@@ -1,0 +1,37 @@
+import type { KvReadOptions } from "../../client/arguments/call-options.ts";
+import type { SessionPool } from "../../client/calls/session-pool.ts";
+import type { QueueEntry, RevisionedRead } from "../../client/front-end-client.ts";
+import type { KvClient } from "../../client/kv-client.ts";
+import type { LockRequest, LockWait } from "../../client/locks/lock-queue.ts";
+
+/** Everything that the HTTP API needs from the client library. `FrontEndClient` implements it. */
+export type Store = KeyStore & WatchStore & LeaseStore & LockStore & SessionStore;
+
+interface KeyStore
+  extends Pick<KvClient, "put" | "list" | "entry" | "entries" | "history" | "txn" | "transact"> {
+  readonly access: Pick<KvClient["access"], "whoami">;
+  read(key: Uint8Array, options: KvReadOptions): Promise<RevisionedRead>;
+}
+
+export type WatchStore = Pick<KvClient, "pagedWatch" | "lines">;
+
+interface LeaseStore {
+  readonly leases: Pick<KvClient["leases"], "create" | "renew" | "revoke" | "page">;
+  randomLeaseId(): Buffer;
+}
+
+/** A result of undefined or "lost" means that the entry has expired or was deleted. */
+interface LockStore {
+  joinQueue(request: LockRequest, sessions?: SessionPool): Promise<QueueEntry | "taken" | "lost">;
+  /** @throws KvTakenError at the end of the wait. After any error, the entry remains in the queue. */
+  waitForTurn(entry: QueueEntry, wait: LockWait): Promise<QueueEntry | undefined>;
+  renewPlace(place: Uint8Array): Promise<QueueEntry | undefined>;
+  leaveQueue(place: Uint8Array): Promise<unknown>;
+  /** How long the entry is certain to last from now. */
+  remainingMs(entry: QueueEntry): number;
+}
+
+interface SessionStore {
+  openSession(session: Uint8Array): Promise<void>;
+  hasSession(session: Uint8Array): Promise<boolean>;
+}

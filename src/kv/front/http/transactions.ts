@@ -1,0 +1,147 @@
+import { jsonData } from "../../../base/json-data.ts";
+import { pairJson } from "../../client/keys/json-views.ts";
+import type { KvPair } from "../../client/keys/results.ts";
+import {
+  KvTransaction,
+  type KvTransactionOutcome,
+  type KvTransactionRange,
+  onlyReads,
+} from "../../client/keys/transaction.ts";
+import { JsonFields } from "./json-fields.ts";
+import { invalid } from "./problem.ts";
+import type { Reply } from "./reply.ts";
+import { type ApiRequest, JSON_BYTES, type Route } from "./route.ts";
+
+// biome-ignore lint/suspicious/noExplicitAny: its results are known only when the body is read
+type Transaction = KvTransaction<any, any, any>;
+
+/** Makes JSON of the result of an operation; undefined: the library gives none for it. */
+type View = ((result: never) => object) | undefined;
+
+/** Closures in `addOperation` would keep the parsed body in memory until the transaction ends. */
+const VIEWS = {
+  putNumbered: (key: Buffer) => jsonData("key", key),
+  get: (pair: KvPair | undefined) => ({ pair: pair === undefined ? null : pairJson(pair) }),
+  range: ({ pairs, more }: KvTransactionRange) => ({ pairs: pairs.map((pair) => pairJson(pair)), more }),
+  add: (number: number) => ({ number }),
+  delete: (deleted: number | boolean) => ({ deleted: Number(deleted) }),
+  deleteBatch: (result: { deleted: number; more: boolean }) => result,
+} satisfies Record<string, View>;
+
+export const TRANSACTION_ROUTES: readonly Route[] = [
+  {
+    method: "POST",
+    path: "txn",
+    parameters: [],
+    bodyBytes: JSON_BYTES,
+    lane: "transactions",
+    answer: transact,
+  },
+];
+
+async function transact({ kv, idempotency, body, compute }: ApiRequest): Promise<Reply> {
+  let isReadOnly = false;
+  const txn: Transaction = new KvTransaction((branches) => {
+    isReadOnly = onlyReads(branches);
+    return kv.transact(branches, {}, idempotency?.session);
+  });
+  const views = await compute(() => addBody(txn, body));
+  const { branch, revision, results }: KvTransactionOutcome<number, never[]> = await txn.commit();
+  return {
+    isReadOnly,
+    buildJson: () => ({
+      succeeded: branch === 0,
+      revision,
+      results: views[branch]!.map((view) => (view === undefined ? {} : view(results.shift()!))),
+    }),
+  };
+}
+
+/** Adds the body's conditions and operations to `txn`, and returns the views for each branch. */
+function addBody(txn: Transaction, body: Buffer): View[][] {
+  const fields = JsonFields.of(body);
+  const conditions = fields.objects("if");
+  const lists = [fields.objects("then"), fields.objects("else")];
+  fields.end();
+  if (lists.flat().length === 0)
+    throw invalid('the transaction is empty; expected {"if": […], "then": […], "else": […]}');
+  for (const condition of conditions) addCondition(txn, condition);
+  return lists.map((operations, at) => {
+    if (at > 0 && operations.length > 0) txn.else();
+    return operations.map((operation) => addOperation(txn, operation));
+  });
+}
+
+function addCondition(txn: Transaction, fields: JsonFields): void {
+  let count = 0;
+  const when = <Value>(value: Value | undefined, add: (value: Value) => unknown): void => {
+    if (value === undefined) return;
+    count += 1;
+    add(value);
+  };
+  const prefix = fields.bytes("prefix");
+  if (prefix === undefined) {
+    const key = fields.required("key", fields.bytes("key"));
+    when(fields.flag("exists"), (exists) => (exists ? txn.if(key).exists() : txn.if(key).isMissing()));
+    when(fields.integer("revision"), (revision) => txn.if(key).hasRevision(revision));
+    when(fields.bytes("value"), (value) => txn.if(key).is(value));
+    when(fields.bytes("notValue"), (value) => txn.if(key).isNot(value));
+    when(fields.integer("atLeast"), (number) => txn.if(key).isAtLeast(number));
+    when(fields.integer("atMost"), (number) => txn.if(key).isAtMost(number));
+    when(fields.text("lease"), (lease) => txn.if(key).hasLease(lease));
+  } else {
+    when(fields.flag("exists"), (exists) =>
+      exists ? txn.if({ prefix }).hasAtLeast(1) : txn.if({ prefix }).isEmpty(),
+    );
+    when(fields.integer("unchangedSince"), (revision) => txn.if({ prefix }).isUnchangedSince(revision));
+  }
+  fields.end();
+  if (count !== 1)
+    throw invalid(
+      "a condition must test exactly one property of its key or prefix, such as exists, revision or value",
+    );
+}
+
+function addOperation(txn: Transaction, fields: JsonFields): View {
+  const bytes = (name: string): Buffer => fields.required(name, fields.bytes(name));
+  const binding = (): { lease?: string } => {
+    const lease = fields.text("lease");
+    return lease === undefined ? {} : { lease };
+  };
+  const add = (): View => {
+    switch (fields.text("op")) {
+      case "put":
+        txn.put(bytes("key"), bytes("value"), { ...binding(), keepLease: fields.flag("keepTtl") === true });
+        return undefined;
+      case "putNumbered":
+        txn.putNumbered(bytes("key"), bytes("value"), binding());
+        return VIEWS.putNumbered;
+      case "get":
+        txn.get(bytes("key"));
+        return VIEWS.get;
+      case "range":
+        txn.range({ prefix: bytes("prefix"), limit: fields.integer("limit") ?? Number.MAX_SAFE_INTEGER });
+        return VIEWS.range;
+      case "add":
+        txn.add(bytes("key"), fields.integer("number"));
+        return VIEWS.add;
+      case "delete": {
+        const prefix = fields.bytes("prefix");
+        if (prefix?.length === 0) throw invalid("the prefix is empty, and that would delete every key");
+        const limit = prefix && fields.integer("limit");
+        if (prefix !== undefined && limit !== undefined) {
+          txn.deleteBatch({ prefix }, limit);
+          return VIEWS.deleteBatch;
+        }
+        if (prefix === undefined) txn.delete(bytes("key"));
+        else txn.deleteRange({ prefix });
+        return VIEWS.delete;
+      }
+      default:
+        throw invalid("op must be put, putNumbered, get, range, add or delete");
+    }
+  };
+  const view = add();
+  fields.end();
+  return view;
+}

@@ -1,0 +1,99 @@
+import type { CallQueue } from "../../client/calls/call-queue.ts";
+import type { KvBatch, KvWatchOptions, Watch, WatchPage } from "../../client/watches/watch.ts";
+import type { WatchLine } from "../../client/watches/watch-lines.ts";
+import { KV_VALUE_MAX, KV_WAIT_MAX_MS } from "../../gen/kv.ts";
+import type { ApiRequest } from "./route.ts";
+import type { WatchStore } from "./store.ts";
+
+/** The objects of one decoded pair. */
+const PAIR_BYTES = 512;
+/** Reserved for a page that has not been read yet. */
+const FULL_PAGE_BYTES = 2 * KV_VALUE_MAX;
+
+/** Converts the batches of one page. The result must not refer to them. */
+type Encode<Encoded> = (batches: readonly KvBatch[]) => Encoded;
+
+/**
+ * Reads a watch within its caller's budgets. One write can wake thousands of watches, and their pages then wait for CPU
+ * time. A watch whose page does not fit in the caller's queue drops it, and reads it again when there is room.
+ *
+ * This is not a generator, because a suspended generator would keep its last page in memory.
+ */
+export class WatchReader<Encoded extends object> {
+  /** Whether the server has responded to this watch at least once. */
+  isEstablished = false;
+  private readonly watch: Watch;
+  private readonly line: WatchLine;
+  private readonly signal: AbortSignal;
+  private readonly queue: CallQueue;
+  private readonly compute: ApiRequest["compute"];
+  private readonly encode: Encode<Encoded>;
+
+  /** The watch ends with the request. */
+  constructor(
+    request: Pick<ApiRequest, "beginWait" | "compute" | "watchPages"> & { readonly kv: WatchStore },
+    options: KvWatchOptions,
+    encode: Encode<Encoded>,
+  ) {
+    const { kv } = request;
+    this.queue = request.watchPages;
+    this.compute = request.compute;
+    this.encode = encode;
+    this.signal = request.beginWait();
+    this.signal.throwIfAborted();
+    this.watch = kv.pagedWatch({ ...options, signal: this.signal });
+    this.line = kv.lines.take();
+    this.signal.addEventListener("abort", () => kv.lines.giveBack(this.line));
+  }
+
+  /**
+   * Waits for the next page that has at least one batch, and returns it encoded.
+   * @param waitMs  returns how long the next call to the store may wait before it reports its progress
+   */
+  async next(waitMs?: () => number): Promise<Encoded> {
+    try {
+      for (;;) {
+        let encoded = await this.readIfRoom(waitMs?.());
+        if (encoded === "must queue") encoded = await this.queueAndRead();
+        if (encoded !== "empty") return encoded;
+      }
+    } catch (error) {
+      throw this.signal.aborted ? this.signal.reason : error;
+    }
+  }
+
+  private async readIfRoom(waitMs: number | undefined): Promise<Encoded | "empty" | "must queue"> {
+    // Reading the state does not wait for a change, so memory can be reserved first.
+    if (this.watch.isInState) return "must queue";
+    const page = await this.watch.read(this.line, waitMs);
+    this.isEstablished = true;
+    if (this.queue.isFull) return "must queue";
+    const bytes = pageBytes(page);
+    this.queue.tryAdmit(bytes);
+    return this.consume(page).finally(() => this.queue.release(bytes));
+  }
+
+  private async queueAndRead(): Promise<Encoded | "empty"> {
+    const { queue, signal } = this;
+    while (!queue.tryAdmit(FULL_PAGE_BYTES) && !(await queue.wait(FULL_PAGE_BYTES, KV_WAIT_MAX_MS, signal)))
+      signal.throwIfAborted();
+    try {
+      return await this.consume(await this.watch.read(this.line, 0));
+    } finally {
+      queue.release(FULL_PAGE_BYTES);
+    }
+  }
+
+  private consume(page: WatchPage): Promise<Encoded | "empty"> {
+    return this.compute(() => {
+      this.signal.throwIfAborted();
+      const batches = [...this.watch.advance(page)];
+      return batches.length === 0 ? "empty" : this.encode(batches);
+    });
+  }
+}
+
+function pageBytes(page: WatchPage): number {
+  const pairs = "pairs" in page ? page.pairs : page.events.map(({ pair }) => pair);
+  return pairs.reduce((bytes, { key, value }) => bytes + PAIR_BYTES + key.length + value.length, 0);
+}

@@ -1,0 +1,136 @@
+import type { IncomingHttpHeaders } from "node:http";
+import { changeJson } from "../../client/keys/json-views.ts";
+import { type KvBatch, type KvWatchOptions, WAIT_MS } from "../../client/watches/watch.ts";
+import { KV_WAIT_MAX_MS } from "../../gen/kv.ts";
+import { realClock } from "../real-ports.ts";
+import { Problem, problemOf } from "./problem.ts";
+import { encodedReply, type Reply } from "./reply.ts";
+import type { ApiRequest, Route } from "./route.ts";
+import { WatchReader } from "./watch-reader.ts";
+
+const WATCHED = ["key", "prefix", "from", "after", "values"];
+
+export const WATCH_ROUTES: readonly Route[] = [
+  { method: "GET", path: "watch", parameters: [...WATCHED, "waitMs"], lane: "watches", answer: poll },
+  { method: "GET", path: "events", parameters: [...WATCHED, "state"], lane: "watches", answer: stream },
+];
+
+const DEFAULT_WAIT_MS = 30_000;
+const SHORTEST_WAIT_MS = 64;
+const RETRY = "retry: 1000\n";
+const LATE = Symbol("late");
+
+function watchOptions({ query, headers }: ApiRequest): KvWatchOptions {
+  const key = query.bytes("key");
+  const prefix = query.bytes("prefix");
+  const from = query.integer("from", 1);
+  // A browser comes back with the same URL.
+  const resumed = String(headers["last-event-id"] ?? "") || undefined;
+  return {
+    ...(key !== undefined && { key }),
+    ...(prefix !== undefined && { prefix }),
+    ...(from !== undefined && resumed === undefined && { from }),
+    after: resumed ?? (query.text("after") || undefined),
+  };
+}
+
+/** Waits until the watch is established, so that a failure to start it gets its own HTTP status. */
+async function firstPage<Encoded extends object>(
+  reader: WatchReader<Encoded>,
+  timeoutMs: number,
+): Promise<Encoded> {
+  const first = reader.next();
+  // An established watch that is late is only waiting its turn.
+  if ((await within(timeoutMs, first)) === LATE && !reader.isEstablished)
+    throw new Problem("UNAVAILABLE", "this server cannot serve watches at the moment; try another server");
+  return first;
+}
+
+/** The watch ends with the request, by its signal. */
+async function within<Result>(ms: number, wait: Promise<Result>): Promise<Result | typeof LATE> {
+  let cancel = (): void => {};
+  const late = new Promise<typeof LATE>((resolve) => {
+    if (ms <= 0) realClock.endOfTurn(() => resolve(LATE));
+    else cancel = realClock.after(ms, () => resolve(LATE));
+  });
+  return Promise.race([wait, late]).finally(cancel);
+}
+
+/** Answers with the first changes, and with those that are known at once after them. */
+async function poll(request: ApiRequest): Promise<Reply> {
+  const { query } = request;
+  const endMs = realClock.nowMs() + (query.integer("waitMs", 0, KV_WAIT_MAX_MS) ?? DEFAULT_WAIT_MS);
+  const hasValues = query.flag("values", true);
+  const reader = new WatchReader(request, watchOptions(request), (batches) => {
+    const changes = batches.flatMap((batch) => changesJson(batch, hasValues));
+    const { position } = batches.at(-1)!;
+    return {
+      hasChanges: changes.length > 0,
+      reply: encodedReply({ buildJson: () => ({ changes, position }) }),
+    };
+  });
+  let page = await firstPage(reader, request.timeoutMs);
+  while (!page.hasChanges) {
+    const next = await within(
+      endMs - realClock.nowMs(),
+      reader.next(() => storeWaitMs(endMs)),
+    );
+    if (next === LATE) break;
+    page = next;
+  }
+  return page.reply;
+}
+
+/**
+ * The store reports progress only when a wait ends. The waits get shorter towards the end of a poll, so that it returns
+ * a recent position. They are powers of two, because only polls with equal waits share a call.
+ */
+function storeWaitMs(endMs: number): number {
+  const remainingMs = Math.max(endMs - realClock.nowMs() - SHORTEST_WAIT_MS, SHORTEST_WAIT_MS);
+  return Math.min(WAIT_MS, 2 ** Math.floor(Math.log2(remainingMs)));
+}
+
+/** Server-sent events: one for each revision, whose id is the position after it. */
+async function stream(request: ApiRequest): Promise<Reply> {
+  const hasValues = request.query.flag("values", true);
+  const options = { ...watchOptions(request), withState: request.query.flag("state") };
+  const reader = new WatchReader(request, options, (batches) =>
+    Buffer.from(batches.map((batch) => eventText(batch, hasValues)).join("")),
+  );
+  const unsent = [Buffer.concat([Buffer.from(RETRY), await firstPage(reader, request.timeoutMs)])];
+  let hasEnded = false;
+  const lastEvent = (error: unknown): Buffer => {
+    const problem = problemOf(error);
+    if (problem === undefined) throw error;
+    hasEnded = true;
+    return Buffer.from(problemEvent(problem));
+  };
+  return { events: async () => (hasEnded ? undefined : (unsent.pop() ?? reader.next().catch(lastEvent))) };
+}
+
+/** An `EventSource` gives up after any status but 200, so a temporary problem is sent as a stream that ends. */
+export function reconnectReply(headers: IncomingHttpHeaders, problem: Problem): Reply {
+  // By the HTML standard, an event without an id at the start of a stream clears the client's position.
+  const position = headers["last-event-id"];
+  const id = position === undefined ? "" : `id: ${position}\n`;
+  return {
+    contentType: "text/event-stream",
+    headers: problem.headers,
+    body: `${RETRY}${id}${problemEvent(problem)}`,
+  };
+}
+
+function problemEvent(problem: Problem): string {
+  return `event: problem\ndata: ${JSON.stringify(problem)}\n\n`;
+}
+
+function eventText(batch: KvBatch, hasValues: boolean): string {
+  const { kind, revision, position } = batch;
+  if (kind === "progress") return `id: ${position}\n\n`;
+  const data = JSON.stringify({ revision, changes: changesJson(batch, hasValues) });
+  return `event: ${kind}\nid: ${position}\ndata: ${data}\n\n`;
+}
+
+function changesJson({ changes }: KvBatch, hasValues: boolean): object[] {
+  return changes.map((change) => changeJson(change, { values: hasValues }));
+}

@@ -1,0 +1,154 @@
+import { logFor } from "../../../base/debug-log.ts";
+import { failureOfError } from "../../client/calls/try-failure.ts";
+import { KvUnavailableError } from "../../client/errors.ts";
+import { type KvLine, type KvMetric, type KvSeat, KvV1Client } from "../../gen/kv.ts";
+import { distantTimeout } from "../../platform/liveness/distant-timeout.ts";
+import type { Clock, Link } from "../../platform/ports.ts";
+import type { MemberView } from "../diagnosis/cluster-view.ts";
+import { type Figures, figuresBetween } from "./figures.ts";
+import type { Monitor } from "./monitor.ts";
+
+const debug = logFor("kv:monitor");
+
+const LOOK_MS = 5_000;
+const ANSWER_MS = 1_000;
+/** An hour. */
+const LOOKS_KEPT = 720;
+
+/** A member as of the last poll. */
+export interface ObservedMember extends MemberView {
+  /** Empty if the member does not answer, or runs release 0.1.0. */
+  readonly metrics: readonly KvMetric[];
+  /** The member's latest journal lines, which are kept when it stops answering. */
+  readonly lines: readonly KvLine[];
+  /** The first of the polls in a row that it has not answered. */
+  readonly downSinceMs?: number;
+}
+
+/** The servers' figures at one point in time, by server id. */
+export interface Moment {
+  readonly timeMs: number;
+  readonly figures: ReadonlyMap<number, Figures>;
+}
+
+export interface ClusterWatchParts {
+  readonly clock: Clock;
+  readonly monitor: Monitor;
+}
+
+/**
+ * Polls all members every few seconds and keeps an hour of results. Any server can therefore show the whole
+ * cluster, including what another server did before it stopped.
+ */
+export class ClusterWatch {
+  /** Resolves when there is something to show. */
+  readonly firstLook: Promise<void>;
+  private readonly parts: ClusterWatchParts;
+  private readonly links = new Map<string, Link>();
+  private seen: readonly ObservedMember[] = [];
+  private past: readonly Moment[] = [];
+  private lookedMs = 0;
+  private cancel: () => void = () => {};
+  private isClosed = false;
+
+  constructor(parts: ClusterWatchParts) {
+    this.parts = parts;
+    this.firstLook = this.go();
+  }
+
+  get members(): readonly ObservedMember[] {
+    return this.seen;
+  }
+
+  /** Oldest first. */
+  get moments(): readonly Moment[] {
+    return this.past;
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.cancel();
+    for (const link of this.links.values()) link.close();
+  }
+
+  private async go(): Promise<void> {
+    await this.look().catch((error: unknown) => debug("%O", error));
+    if (this.isClosed) return;
+    this.cancel = this.parts.clock.after(LOOK_MS, () => void this.go());
+  }
+
+  private async look(): Promise<void> {
+    const { monitor, clock } = this.parts;
+    const { self, seats } = await monitor.seats();
+    const before = new Map(this.seen.map((member) => [member.seat?.server, member.metrics]));
+    const members = await Promise.all(
+      seats.map((seat) => (seat.server === self ? this.lookHere(seat) : this.lookAt(seat))),
+    );
+    const nowMs = clock.nowMs();
+    const seconds = (nowMs - this.lookedMs) / 1_000;
+    const figures = new Map<number, Figures>();
+    for (const { seat, metrics } of members) {
+      const earlier = before.get(seat!.server) ?? [];
+      if (earlier.length > 0 && metrics.length > 0)
+        figures.set(seat!.server, figuresBetween(earlier, metrics, seconds));
+    }
+    this.lookedMs = nowMs;
+    this.seen = members;
+    this.past = [...this.past, { timeMs: clock.timeOfDayMs(), figures }].slice(-LOOKS_KEPT);
+    this.forget(seats);
+  }
+
+  private async lookHere(seat: KvSeat): Promise<ObservedMember> {
+    const { monitor } = this.parts;
+    const report = {
+      up: true,
+      address: seat.address,
+      ...(await monitor.status()),
+      storage: monitor.storage,
+    } as const;
+    return { seat, report, metrics: await monitor.metrics(), lines: monitor.lines };
+  }
+
+  private async lookAt(seat: KvSeat): Promise<ObservedMember> {
+    const { address } = seat;
+    const link = this.linkTo(address);
+    const client = new KvV1Client(link);
+    const limits = () => distantTimeout(link, ANSWER_MS);
+    try {
+      const status = await client.status(limits());
+      // Earlier releases lack some of these procedures.
+      const storage = client.storage(limits()).catch(() => undefined);
+      const metrics = client.metrics(limits()).then((res) => res.metrics, noneOf<KvMetric>);
+      const lines = client.journal(limits()).then((res) => res.lines, noneOf<KvLine>);
+      const report = { up: true, address, ...status, storage: (await storage)?.storage } as const;
+      return { seat, report, metrics: await metrics, lines: await lines };
+    } catch (cause) {
+      const { reason } = failureOfError(cause);
+      const error = new KvUnavailableError(`${address}: ${reason}`, [{ server: address, reason }], undefined);
+      const { lines = [], downSinceMs = this.parts.clock.timeOfDayMs() } =
+        this.seen.find((member) => member.seat?.server === seat.server) ?? {};
+      return { seat, report: { up: false, address, reason, error }, metrics: [], lines, downSinceMs };
+    }
+  }
+
+  private linkTo(address: string): Link {
+    const known = this.links.get(address);
+    if (known !== undefined) return known;
+    const link = this.parts.monitor.network.link(address, { onConnect() {}, onDisconnect() {} });
+    this.links.set(address, link);
+    return link;
+  }
+
+  /** Drops servers that are no longer members. */
+  private forget(seats: readonly KvSeat[]): void {
+    for (const [address, link] of this.links) {
+      if (seats.some((seat) => seat.address === address)) continue;
+      link.close();
+      this.links.delete(address);
+    }
+  }
+}
+
+function noneOf<T>(): readonly T[] {
+  return [];
+}

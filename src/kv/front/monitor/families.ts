@@ -1,0 +1,274 @@
+import {
+  KV_ALARM_CERTIFICATE,
+  KV_ALARM_DIFFERS,
+  KV_ALARM_DISK_FULL,
+  KV_ALARM_DISK_HUNG,
+  KV_ALARM_FAULT,
+  KV_ALARM_HISTORY_KEPT,
+  KV_ALARM_HISTORY_WAITS,
+  KV_ALARM_MEMORY_FULL,
+  KV_ALARM_OLDER_MEMBER,
+  KV_ALARM_QUOTA_FULL,
+  KV_ALARM_SESSIONS_FULL,
+  KV_ALARM_SNAPSHOT,
+  KV_ALARM_STALLED,
+  KV_ALARM_TLS_OFF,
+  KV_ALARM_VOTER_LAGS,
+  KV_HISTORY_BYTES,
+  KV_QUOTA_BYTES,
+  KvRole,
+  type KvSettingInUse,
+  KvStatus,
+  type KvStatusRes,
+} from "../../gen/kv.ts";
+import { isWrite } from "../../protocol/procedures.ts";
+import type { Outcome } from "./call-counter.ts";
+import type { Meters } from "./meters.ts";
+import { counter, gauge, histogram, type Labels, type MetricFamily } from "./metric-family.ts";
+
+/** What a server takes of its machine. */
+export interface ProcessHoldings {
+  readonly connections: number;
+  /** Since the start of the process. */
+  readonly processorMs: number;
+  /** How long its one thread was not waiting. */
+  readonly busyMs: number;
+  /** Since 1970; undefined: it has none. */
+  readonly certificateEndMs: number | undefined;
+}
+
+/** What the data of a server with a store of its own take. */
+export interface DataHoldings {
+  /** How much of a snapshot has arrived; undefined: none is being received. */
+  readonly snapshotPercent?: number | undefined;
+  readonly keyMemoryBytes: number;
+  readonly keyMemoryLimitBytes: number;
+  /** What its files have taken of the disk, and what is left there. */
+  readonly storeFileBytes: number;
+  readonly logFileBytes: number;
+  readonly diskFreeBytes: number;
+  /** The age of the oldest unfinished write or sync; 0 if there is none. */
+  readonly diskPendingMs: number;
+}
+
+/** All that there is to tell of a server. */
+export interface Findings {
+  readonly meters: Meters;
+  readonly status: KvStatusRes;
+  /** Empty as long as it takes part in no cluster. */
+  readonly settings: readonly KvSettingInUse[];
+  readonly holdings: ProcessHoldings & (DataHoldings | object);
+}
+
+const ALARMS: readonly (readonly [alarm: number, name: string])[] = [
+  [KV_ALARM_DISK_FULL, "disk_full"],
+  [KV_ALARM_SNAPSHOT, "far_behind"],
+  [KV_ALARM_OLDER_MEMBER, "older_member"],
+  [KV_ALARM_SESSIONS_FULL, "sessions_full"],
+  [KV_ALARM_MEMORY_FULL, "memory_full"],
+  [KV_ALARM_QUOTA_FULL, "quota_full"],
+  [KV_ALARM_HISTORY_KEPT, "history_kept"],
+  [KV_ALARM_HISTORY_WAITS, "history_waits"],
+  [KV_ALARM_CERTIFICATE, "certificate_ends"],
+  [KV_ALARM_STALLED, "stalled"],
+  [KV_ALARM_DIFFERS, "store_differs"],
+  [KV_ALARM_FAULT, "fault"],
+  [KV_ALARM_DISK_HUNG, "disk_hung"],
+  [KV_ALARM_VOTER_LAGS, "voter_lags"],
+  [KV_ALARM_TLS_OFF, "tls_off"],
+];
+
+/** A write that came to this was wanted, and the cluster could not do it. */
+const FAILURES: ReadonlySet<Outcome> = new Set<Outcome>([
+  ...[KvStatus.KV_NO_SPACE, KvStatus.KV_BUSY, KvStatus.KV_UNAVAILABLE, KvStatus.KV_UNCERTAIN],
+  "failed",
+]);
+
+/** `docs/monitoring.md` lists them for operators. */
+export function familiesOf(findings: Findings): readonly MetricFamily[] {
+  return [...ofCluster(findings), ...ofStore(findings), ...ofCalls(findings), ...ofProcess(findings)];
+}
+
+function ofCluster({ meters, status: { header, status } }: Findings): MetricFamily[] {
+  const others = status.members.filter(({ server }) => server !== header.server);
+  const to = (server: number): Labels => ({ to: String(server) });
+  const met = others.flatMap(({ server, address }) => {
+    const meter = meters.peers.get(address);
+    return meter === undefined ? [] : [[to(server), meter] as const];
+  });
+  const isLeader = status.role === KvRole.KV_LEADER;
+  const behind = others.map(
+    ({ server, matchIndex }) => [to(server), Math.max(0, status.lastIndex - matchIndex)] as const,
+  );
+  return [
+    gauge("has_leader", "1 if this server knows the current leader.", flag(status.leader !== 0)),
+    gauge("is_leader", "1 if this server is the leader.", flag(isLeader)),
+    counter(
+      "leader_changes_total",
+      "Number of leader changes that this server has seen.",
+      meters.leaderChanges,
+    ),
+    gauge("members", "Number of cluster members known to this server.", status.members.length),
+    gauge(
+      "peer_reachable",
+      "1 if the peer responds to this server.",
+      others.map(({ server, reachable }) => [to(server), flag(reachable)]),
+    ),
+    gauge(
+      "peer_behind_entries",
+      "Number of log entries that the peer is behind. Reported only by the leader.",
+      [...(isLeader ? behind : [])],
+    ),
+    counter(
+      "peer_failures_total",
+      "Number of broken connections to the peer.",
+      met.map(([labels, { failures }]) => [labels, failures]),
+    ),
+    histogram(
+      "peer_round_trip_seconds",
+      "Round-trip time to the peer, for requests that do not use the disk.",
+      met.map(([labels, { roundTrips }]) => [labels, roundTrips]),
+    ),
+    gauge("log_last_index", "Index of the last entry in this server's log.", status.lastIndex),
+    gauge(
+      "log_applied_index",
+      "Index of the last entry applied to this server's store.",
+      status.appliedIndex,
+    ),
+    gauge(
+      "alarm",
+      "1 if the alarm is active. Run kv_client status for details.",
+      ALARMS.map(([alarm, name]) => [{ alarm: name }, flag((status.alarms & alarm) !== 0)]),
+    ),
+  ];
+}
+
+function ofStore({ status: { header, status }, settings, holdings }: Findings): MetricFamily[] {
+  const data = [
+    gauge("revision", "Current revision of this server's store.", header.revision),
+    gauge("keys", "Number of keys.", status.keys),
+  ];
+  if (!("diskFreeBytes" in holdings)) return data;
+  const setting = (name: number): KvSettingInUse | undefined =>
+    settings.find((one) => one.setting.name === name);
+  const limit = (name: number): number => setting(name)?.setting.limit || Number.POSITIVE_INFINITY;
+  const quotas: MetricFamily[] = [
+    gauge("live_bytes", "Size of the current keys and values.", setting(KV_QUOTA_BYTES)?.used ?? 0),
+    gauge(
+      "quota_bytes",
+      "Limit on the size of the current keys and values (the cluster setting quota).",
+      limit(KV_QUOTA_BYTES),
+    ),
+    gauge(
+      "history_bytes",
+      "Size of the history: old values and deleted keys.",
+      setting(KV_HISTORY_BYTES)?.used ?? 0,
+    ),
+    gauge("history_limit_bytes", "Limit on the size of the history.", limit(KV_HISTORY_BYTES)),
+  ];
+  return [
+    ...data,
+    gauge(
+      "snapshot_received_ratio",
+      "How much of a snapshot has arrived, from 0 to 1; present only during a transfer.",
+      holdings.snapshotPercent === undefined ? [] : holdings.snapshotPercent / 100,
+    ),
+    gauge("sessions", "Number of stored client sessions.", status.sessions),
+    ...(settings.length === 0 ? [] : quotas),
+    gauge("key_memory_bytes", "Memory used by the key index.", holdings.keyMemoryBytes),
+    gauge(
+      "key_memory_limit_bytes",
+      "Memory limit of the key index (--key-memory-mib).",
+      holdings.keyMemoryLimitBytes,
+    ),
+    gauge("file_bytes", "Disk space used by the server's files.", [
+      [{ file: "store" }, holdings.storeFileBytes],
+      [{ file: "log" }, holdings.logFileBytes],
+    ]),
+    gauge("disk_free_bytes", "Disk space available to the server.", holdings.diskFreeBytes),
+    gauge(
+      "disk_pending_seconds",
+      "Age of the oldest unfinished write or sync.",
+      holdings.diskPendingMs / 1_000,
+    ),
+  ];
+}
+
+function ofCalls({ meters }: Findings): MetricFamily[] {
+  const { calls } = meters;
+  const failed = calls.filter(({ name }) => isWrite(name)).flatMap((call) => [...call.byOutcome()]);
+  return [
+    counter(
+      "calls_total",
+      "Number of client requests to this server, by outcome.",
+      calls.flatMap((call) =>
+        [...call.byOutcome()].map(([, status, count]) => [{ procedure: call.name, status }, count] as const),
+      ),
+    ),
+    histogram(
+      "call_seconds",
+      "Latency of client requests, excluding long polls and monitoring requests.",
+      calls.filter(({ times }) => !times.isEmpty).map(({ name, times }) => [{ procedure: name }, times]),
+    ),
+    counter(
+      "throttled_total",
+      "How often a client was delayed or refused to protect other clients.",
+      Object.entries(meters.throttled).map(([reason, count]) => [{ reason }, count] as const),
+    ),
+    counter(
+      "proposals_failed_total",
+      "Number of writes that the cluster could not complete, including timeouts.",
+      failed.reduce((sum, [outcome, , count]) => sum + (FAILURES.has(outcome) ? count : 0), 0),
+    ),
+    histogram("log_sync_seconds", "Latency of syncing the log to disk.", [[{}, meters.logSyncs]]),
+    histogram("checkpoint_seconds", "Duration of store checkpoints.", [[{}, meters.checkpoints]]),
+  ];
+}
+
+function ofProcess({ meters, status: { status }, holdings }: Findings): MetricFamily[] {
+  const { connections, processorMs, busyMs, certificateEndMs } = holdings;
+  const certificates =
+    certificateEndMs === undefined
+      ? []
+      : [
+          gauge(
+            "certificate_expiry_seconds",
+            "Expiry time of the server's certificate, in seconds since 1970.",
+            certificateEndMs / 1_000,
+          ),
+        ];
+  const version = status.software.replace(/^sundial /, "");
+  const seconds = (name: string, help: string, type: "gauge" | "counter", ms: number): MetricFamily => ({
+    name,
+    help,
+    type,
+    samples: [{ labels: {}, value: ms / 1_000 }],
+  });
+  return [
+    gauge("build_info", "Version of the running server.", [[{ version }, 1]]),
+    ...certificates,
+    gauge("connections", "Number of open connections from clients and peers.", connections),
+    counter(
+      "busy_seconds_total",
+      "Time that the main thread was busy. A rate of 1 means that it is saturated.",
+      busyMs / 1_000,
+    ),
+    seconds("process_cpu_seconds_total", "CPU time used by the process.", "counter", processorMs),
+    seconds(
+      "process_start_time_seconds",
+      "Start time of the process, in seconds since 1970.",
+      "gauge",
+      meters.startedMs,
+    ),
+    {
+      name: "process_resident_memory_bytes",
+      help: "Resident memory of the process.",
+      type: "gauge",
+      samples: [{ labels: {}, value: status.memoryBytes }],
+    },
+  ];
+}
+
+function flag(holds: boolean): number {
+  return holds ? 1 : 0;
+}

@@ -1,0 +1,82 @@
+import type { KvMetric } from "../../gen/kv.ts";
+import { isWrite, type KvName, PROCEDURES } from "../../protocol/procedures.ts";
+
+/** A server's activity between two polls, for charts. Times are 99th percentiles. */
+export interface Figures {
+  readonly writes: number;
+  readonly reads: number;
+  readonly writeMs: number | null;
+  readonly readMs: number | null;
+  /** The time to sync the log to disk. */
+  readonly syncMs: number | null;
+  /** How much of the time the server's thread was at work, 0 to 1. */
+  readonly busy: number;
+}
+
+type Metrics = readonly KvMetric[];
+
+/** Procedures for monitoring and health checks, which do not count as work for clients. */
+export const SIDELINES: ReadonlySet<string> = new Set<KvName>([
+  "null",
+  "status",
+  "storage",
+  "metrics",
+  "journal",
+  "members",
+]);
+
+/** @param seconds  between the two polls */
+export function figuresBetween(before: Metrics, after: Metrics, seconds: number): Figures {
+  const growth = growthOf(before, after);
+  const writing = (labels: string): boolean => isOf(labels, (name) => isWrite(name));
+  const reading = (labels: string): boolean =>
+    isOf(labels, (name) => !isWrite(name) && !SIDELINES.has(name) && PROCEDURES[name].waitMs === undefined);
+  const sum = (name: string, has: (labels: string) => boolean = () => true): number =>
+    growth.reduce((all, one) => (one.name === name && has(one.labels) ? all + one.value : all), 0);
+  return {
+    writes: sum("sundial_calls_total", writing) / seconds,
+    reads: sum("sundial_calls_total", reading) / seconds,
+    writeMs: mostMs(growth, "sundial_call_seconds_bucket", writing),
+    readMs: mostMs(growth, "sundial_call_seconds_bucket", reading),
+    syncMs: mostMs(growth, "sundial_log_sync_seconds_bucket", () => true),
+    busy: Math.min(1, sum("sundial_busy_seconds_total") / seconds),
+  };
+}
+
+function isOf(labels: string, has: (name: KvName) => boolean): boolean {
+  const name = /procedure="(\w+)"/.exec(labels)?.[1];
+  return name !== undefined && name in PROCEDURES && has(name as KvName);
+}
+
+/** The increase of each metric. A restarted server counts from 0. */
+function growthOf(before: Metrics, after: Metrics): Metrics {
+  const started = (metrics: Metrics): number | undefined =>
+    metrics.find(({ name }) => name === "process_start_time_seconds")?.value;
+  if (started(before) !== started(after)) return after;
+  return after.map(({ name, labels, value }, at) => {
+    const isSame = (other: KvMetric | undefined): boolean => other?.labels === labels && other.name === name;
+    // Metrics keep their positions, unless a new one has appeared.
+    const earlier = isSame(before[at]) ? before[at] : before.find(isSame);
+    return { name, labels, value: value - (earlier?.value ?? 0) };
+  });
+}
+
+const SHARE = 0.99;
+
+/** The 99th percentile, estimated from a histogram's buckets; null: there were no samples. */
+function mostMs(growth: Metrics, name: string, has: (labels: string) => boolean): number | null {
+  const ends = new Map<number, number>();
+  for (const { name: found, labels, value } of growth) {
+    if (found !== name || !has(labels)) continue;
+    const le = /le="([^"]+)"/.exec(labels)![1]!;
+    const end = le === "+Inf" ? Number.POSITIVE_INFINITY : Number(le) * 1_000;
+    ends.set(end, (ends.get(end) ?? 0) + value);
+  }
+  const counts = [...ends].sort(([a], [b]) => a - b);
+  const wanted = (counts.at(-1)?.[1] ?? 0) * SHARE;
+  if (wanted === 0) return null;
+  const at = counts.findIndex(([, count]) => count >= wanted);
+  const [from, below] = counts[at - 1] ?? [0, 0];
+  const [to, count] = counts[at]!;
+  return Number.isFinite(to) ? from + ((to - from) * (wanted - below)) / (count - below) : from;
+}

@@ -1,0 +1,81 @@
+import type { Clock, Network } from "../../platform/ports.ts";
+import { type KvName, PROCEDURES } from "../../protocol/procedures.ts";
+import { CallCounter, type SlowListener } from "./call-counter.ts";
+import { Histogram } from "./histogram.ts";
+import { measuredNetwork, PeerMeter } from "./peer-meter.ts";
+import { TimeSpent } from "./time-spent.ts";
+import { TurnClock } from "./turn-clock.ts";
+
+/** A client had to wait for CPU time, for memory or for its turn in the queue, or it received KV_BUSY. */
+export type ThrottleReason = "cpu" | "memory" | "queue" | "refused";
+
+/** What a server counts and measures while it does its work, from its start on. */
+export class Meters {
+  readonly calls: readonly CallCounter[];
+  /** How long it took until the log was on the disk. */
+  readonly logSyncs: Histogram = new Histogram();
+  /** How often clients were delayed or refused to protect other clients. */
+  readonly throttled: Record<ThrottleReason, number> = { cpu: 0, memory: 0, queue: 0, refused: 0 };
+  readonly checkpoints: Histogram = new Histogram();
+  /** By the addresses of the other servers. */
+  readonly peers: ReadonlyMap<string, PeerMeter>;
+  /** How often the leader has changed. */
+  leaderChanges = 0;
+  private leader = 0;
+  /** Files that are being made durable now. */
+  private syncing = 0;
+  readonly startedMs: number;
+  private readonly peerMeters = new Map<string, PeerMeter>();
+  private readonly clock: Clock;
+  private readonly timeSpent: TimeSpent;
+
+  constructor(clock: Clock, timeSpent: TimeSpent = new TimeSpent(), onSlow: SlowListener = () => {}) {
+    this.clock = clock;
+    this.timeSpent = timeSpent;
+    this.startedMs = clock.timeOfDayMs();
+    this.peers = this.peerMeters;
+    const names = Object.keys(PROCEDURES) as KvName[];
+    const turns = new TurnClock(clock, timeSpent);
+    this.calls = names.map((name) => new CallCounter(name, turns, onSlow));
+  }
+
+  /** For `observed`. */
+  readonly counterOf = (name: KvName): CallCounter => this.calls.find((counter) => counter.name === name)!;
+
+  /** Marks the start of a log sync. Call the returned function when the sync ends. */
+  readonly onLogSync = (): (() => void) => {
+    const beganMs = this.clock.nowMs();
+    this.syncing += 1;
+    this.timeSpent.begins("disk", beganMs);
+    return () => {
+      const nowMs = this.clock.nowMs();
+      this.logSyncs.observe(nowMs - beganMs);
+      this.syncing -= 1;
+      if (this.syncing === 0) this.timeSpent.ends("disk", nowMs);
+    };
+  };
+
+  /** @param leader  0: none is known */
+  follows(leader: number): void {
+    const nowMs = this.clock.nowMs();
+    if (leader === 0) {
+      this.timeSpent.begins("leaderless", nowMs);
+      return;
+    }
+    this.timeSpent.ends("leaderless", nowMs);
+    if (this.leader !== 0 && this.leader !== leader) this.leaderChanges += 1;
+    this.leader = leader;
+  }
+
+  network(network: Network): Network {
+    return measuredNetwork(network, this.clock, (address) => this.peer(address));
+  }
+
+  private peer(address: string): PeerMeter {
+    const known = this.peerMeters.get(address);
+    if (known !== undefined) return known;
+    const meter = new PeerMeter();
+    this.peerMeters.set(address, meter);
+    return meter;
+  }
+}

@@ -1,0 +1,151 @@
+import { type KvMetric, KvRole, KvSeverity, KvStanding } from "../../gen/kv.ts";
+import { isGateway } from "../diagnosis/cluster-view.ts";
+import { diagnose } from "../diagnosis/diagnosis.ts";
+import type { Problem } from "../diagnosis/problems.ts";
+import type { ClusterWatch, ObservedMember } from "./cluster-watch.ts";
+import type { Figures } from "./figures.ts";
+
+/** What the page shows. Texts are untrusted, so the page must display them literally. */
+export interface PageData {
+  /** The id of the server that collected the data. */
+  readonly self: number;
+  readonly timeMs: number;
+  readonly sentence: string;
+  readonly problems: readonly Problem[];
+  readonly servers: readonly ServerData[];
+  /** The times of `charts`, oldest first. */
+  readonly times: readonly number[];
+  /**
+   * By figure and id, a value for each time; null: the server did not answer, or there was nothing to
+   * measure.
+   */
+  readonly charts: Readonly<Record<keyof Figures, Readonly<Record<string, readonly (number | null)[]>>>>;
+  /** The latest first. */
+  readonly events: readonly EventData[];
+}
+
+export interface ServerData {
+  readonly server: number;
+  readonly address: string;
+  /** `leader`, `follower`, `candidate`, `learner`, `joining`, `gateway` or `down`. */
+  readonly role: string;
+  /** Why it is down. */
+  readonly reason?: string;
+  /** Since when this server knows that it is down. */
+  readonly downSinceMs?: number | undefined;
+  readonly version?: string;
+  readonly revision?: number;
+  /** Entries of the leader's log that are not in its store yet. */
+  readonly behind?: number;
+  readonly startedMs?: number;
+  /** By their names in docs/monitoring.md, without `sundial_`. */
+  readonly values: Readonly<Record<string, number>>;
+}
+
+export interface EventData {
+  readonly timeMs: number;
+  readonly server: number;
+  readonly severity: "info" | "warning" | "error";
+  readonly text: string;
+}
+
+const EVENTS_SHOWN = 50;
+const ROLES: Readonly<Record<KvRole, string>> = {
+  [KvRole.KV_FOLLOWER]: "follower",
+  [KvRole.KV_CANDIDATE]: "candidate",
+  [KvRole.KV_LEADER]: "leader",
+};
+const SEVERITIES: Readonly<Record<KvSeverity, EventData["severity"]>> = {
+  [KvSeverity.KV_INFO]: "info",
+  [KvSeverity.KV_WARNING]: "warning",
+  [KvSeverity.KV_ERROR]: "error",
+};
+const SHOWN: ReadonlySet<string> = new Set([
+  "keys",
+  "live_bytes",
+  "quota_bytes",
+  "history_bytes",
+  "history_limit_bytes",
+  "sessions",
+  "key_memory_bytes",
+  "key_memory_limit_bytes",
+  "disk_free_bytes",
+  "connections",
+  "certificate_expiry_seconds",
+]);
+
+/** @param sinceMs  the page has the charts up to this time already */
+export function pageData(watch: ClusterWatch, self: number, nowMs: number, sinceMs: number): PageData {
+  const { members } = watch;
+  const moments = watch.moments.filter(({ timeMs }) => timeMs > sinceMs);
+  const last = Math.max(0, ...members.map(({ report }) => (report.up ? report.status.commitIndex : 0)));
+  const ids = [...new Set(watch.moments.flatMap(({ figures }) => [...figures.keys()]))];
+  const chart = (figure: keyof Figures): Record<string, (number | null)[]> =>
+    Object.fromEntries(
+      ids.map((id) => [id, moments.map(({ figures }) => rounded(figures.get(id)?.[figure]))]),
+    );
+  return {
+    self,
+    timeMs: nowMs,
+    ...diagnose(members),
+    servers: members.map((member) => serverData(member, last)),
+    times: moments.map(({ timeMs }) => timeMs),
+    charts: {
+      writes: chart("writes"),
+      reads: chart("reads"),
+      syncMs: chart("syncMs"),
+      busy: chart("busy"),
+      writeMs: chart("writeMs"),
+      readMs: chart("readMs"),
+    },
+    events: eventsOf(members),
+  };
+}
+
+function serverData({ seat, report, metrics, downSinceMs }: ObservedMember, last: number): ServerData {
+  const { server, address, standing } = seat!;
+  if (!report.up) return { server, address, role: "down", reason: report.reason, downSinceMs, values: {} };
+  const { header, status } = report;
+  const started = metrics.find(({ name }) => name === "process_start_time_seconds")?.value;
+  const seats = { [KvStanding.KV_VOTER]: isGateway(report) ? "gateway" : ROLES[status.role] } as Readonly<
+    Record<KvStanding, string>
+  >;
+  return {
+    server,
+    address,
+    version: status.software.replace(/^sundial /, ""),
+    revision: header.revision,
+    role: seats[standing] ?? (standing === KvStanding.KV_LEARNER ? "learner" : "joining"),
+    behind: Math.max(0, last - status.appliedIndex),
+    ...(started !== undefined && { startedMs: started * 1_000 }),
+    values: { memory_bytes: status.memoryBytes, ...valuesOf(metrics) },
+  };
+}
+
+function valuesOf(metrics: readonly KvMetric[]): Record<string, number> {
+  const shown = metrics.map(({ name, value }) => [name.replace("sundial_", ""), value] as const);
+  const files = metrics.filter(({ name }) => name === "sundial_file_bytes");
+  return {
+    ...Object.fromEntries(shown.filter(([name, value]) => SHOWN.has(name) && Number.isFinite(value))),
+    ...(files.length > 0 && { file_bytes: files.reduce((sum, { value }) => sum + value, 0) }),
+  };
+}
+
+function eventsOf(members: readonly ObservedMember[]): readonly EventData[] {
+  return members
+    .flatMap(({ seat, lines }) =>
+      lines.map(({ timeMs, severity, text }) => ({
+        timeMs,
+        server: seat!.server,
+        severity: SEVERITIES[severity],
+        text,
+      })),
+    )
+    .sort((a, b) => b.timeMs - a.timeMs)
+    .slice(0, EVENTS_SHOWN);
+}
+
+/** Three digits are enough for a chart, and less to send. */
+function rounded(value: number | null | undefined): number | null {
+  return value === null || value === undefined ? null : Number(value.toPrecision(3));
+}

@@ -1,0 +1,62 @@
+import type { CallOptions, Procedure } from "../../../oncrpc/procedure.ts";
+import { RAFT_STORE_HASH } from "../../gen/raft.ts";
+import type { Clock, Link, LinkEvents, Network } from "../../platform/ports.ts";
+import { Histogram } from "./histogram.ts";
+
+/** Measurements of the link to another server. */
+export class PeerMeter {
+  readonly roundTrips: Histogram = new Histogram();
+  /** Connections that broke. */
+  failures = 0;
+}
+
+/**
+ * Wraps a network to measure the links to other servers. Every few seconds servers ask each other for a hash
+ * (`node/background/hash-check.ts`). That call needs no disk, so its duration is the network's round-trip time.
+ */
+export function measuredNetwork(
+  network: Network,
+  clock: Clock,
+  meterOf: (address: string) => PeerMeter,
+): Network {
+  return {
+    link(address: string, events: LinkEvents): Link {
+      const meter = meterOf(address);
+      const link = network.link(address, {
+        ...events,
+        onDisconnect: () => {
+          meter.failures += 1;
+          events.onDisconnect();
+        },
+      });
+      return {
+        get connected() {
+          return link.connected;
+        },
+        get receivedBytes() {
+          return link.receivedBytes;
+        },
+        get roundTripMs() {
+          return link.roundTripMs;
+        },
+        get unconfirmedBytes() {
+          return link.unconfirmedBytes;
+        },
+        close: () => link.close(),
+        call<Args, Result>(
+          procedure: Procedure<Args, Result>,
+          args: Args,
+          options?: CallOptions,
+        ): Promise<Result> {
+          const answer = link.call(procedure, args, options);
+          if (procedure.proc !== RAFT_STORE_HASH.proc) return answer;
+          const beganMs = clock.nowMs();
+          return answer.then((result) => {
+            meter.roundTrips.observe(clock.nowMs() - beganMs);
+            return result;
+          });
+        },
+      };
+    },
+  };
+}

@@ -1,0 +1,59 @@
+import type { Clock } from "../../platform/ports.ts";
+import type { TimeSpent } from "./time-spent.ts";
+
+/** Has something to do at the end of a turn. */
+export interface TurnEnder {
+  /** @param nowMs  when the answers of the turn leave */
+  endTurn(nowMs: number): void;
+}
+
+/**
+ * The time of the current turn of the event loop. Reading a clock is a large part of the cost of a small
+ * call, so the clock is read twice per turn instead of twice per call. The calls of a turn had all arrived
+ * when it began, and their answers leave together when it ends.
+ */
+export class TurnClock {
+  private readonly clock: Clock;
+  private readonly timeSpent: TimeSpent | undefined;
+  private beganMs = -1;
+  private enders: TurnEnder[] = [];
+  private readonly end = (): void => {
+    const nowMs = this.clock.nowMs();
+    const { enders } = this;
+    this.timeSpent?.note("busy", this.beganMs, nowMs);
+    this.beganMs = -1;
+    this.enders = [];
+    for (const ender of enders) ender.endTurn(nowMs);
+  };
+
+  /** @param timeSpent  is told of turns that took long */
+  constructor(clock: Clock, timeSpent?: TimeSpent) {
+    this.clock = clock;
+    this.timeSpent = timeSpent;
+  }
+
+  /** When this turn began. */
+  get nowMs(): number {
+    if (this.beganMs < 0) {
+      this.beganMs = this.clock.nowMs();
+      this.clock.endOfTurn(this.end);
+    }
+    return this.beganMs;
+  }
+
+  /**
+   * The same for a call that ends. If none has begun in this turn, it ends with the answers that are ready:
+   * waiting for the event loop would make that go round once more for each batch of writes.
+   */
+  get endingMs(): number {
+    if (this.beganMs < 0) {
+      this.beganMs = this.clock.nowMs();
+      void Promise.resolve().then(this.end);
+    }
+    return this.beganMs;
+  }
+
+  atEnd(ender: TurnEnder): void {
+    this.enders.push(ender);
+  }
+}

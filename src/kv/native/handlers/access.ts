@@ -1,0 +1,25 @@
+import { KvStatus } from "../../gen/kv.ts";
+import type { KvHandlers } from "../../protocol/handlers.ts";
+import type { StateMachine } from "../state/state-machine.ts";
+import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
+
+export interface AccessAnswerParts extends AnswerHeaderParts {
+  readonly machine: StateMachine;
+}
+
+/** Lists the rights, as far as this server has applied the log. */
+export function accessAnswers(parts: AccessAnswerParts): Pick<KvHandlers, "access" | "whoami"> {
+  return {
+    access: () => {
+      const { version: rightsVersion, all: rights } = parts.machine.access;
+      return {
+        header: answerHeader(parts),
+        result: { status: KvStatus.KV_OK, ok: { rightsVersion, rights } },
+      };
+    },
+    whoami: () => ({
+      header: answerHeader(parts),
+      result: { status: KvStatus.KV_OK, ok: parts.machine.access.of(new Set()) },
+    }),
+  };
+}

@@ -1,0 +1,50 @@
+import { LateResult } from "../../../oncrpc/late-result.ts";
+import {
+  KV_EVENTS_MAX,
+  type KvEvent,
+  type KvHistoryArgs,
+  type KvHistoryRes,
+  KvStatus,
+} from "../../gen/kv.ts";
+import type { KvHandlers } from "../../protocol/handlers.ts";
+import { bytesOf } from "../../protocol/model/pairs.ts";
+import { StoreDamagedError } from "../store/format/errors.ts";
+import { answerHeader } from "./answer-header.ts";
+import { type PairAnswerParts, revisionFor, unreadable } from "./pairs.ts";
+import { eventOf } from "./watch-events.ts";
+
+/** The changes of one key, from the revisions that the key index has of it. */
+export function historyAnswers(parts: PairAnswerParts): Pick<KvHandlers, "history"> {
+  return {
+    history: (args) =>
+      new LateResult(() => ({ header: answerHeader(parts), result: historyOf(parts, args) })),
+  };
+}
+
+function historyOf({ machine, limits }: PairAnswerParts, args: KvHistoryArgs): KvHistoryRes["result"] {
+  const obstacle = unreadable(machine, args.revision, KvStatus.KV_COMPACTED);
+  if (obstacle !== undefined) return obstacle;
+  const { store } = machine;
+  const { oldestRevision } = store;
+  const located = store.locate(args.key);
+  const limit = Math.min(args.limit || KV_EVENTS_MAX, KV_EVENTS_MAX);
+  const events: KvEvent[] = [];
+  let bytes = 0;
+  for (let at = revisionFor(machine, args.revision); at >= oldestRevision; ) {
+    const record = store.lastChangeAt(located, at);
+    // Of compacted history each server may still have something else, but all have the value that is visible.
+    if (record <= oldestRevision && store.recordAt(located, at) === 0) break;
+    const change = store.changes.at(record);
+    if (change === undefined)
+      throw new StoreDamagedError(store.changes.path, record, "the record is missing");
+    const event = eventOf(change, null, 0);
+    bytes += bytesOf(event.pair);
+    if (events.length === limit || (events.length > 0 && bytes > limits.rangeBytes)) {
+      const next = Math.max(event.pair.modRevision, oldestRevision);
+      return { status: KvStatus.KV_OK, ok: { events, next, cutOff: false } };
+    }
+    events.push(event);
+    at = record - 1;
+  }
+  return { status: KvStatus.KV_OK, ok: { events, next: 0, cutOff: oldestRevision > 0 } };
+}

@@ -1,0 +1,57 @@
+import { NO_REPORTS, type Reports, reportAnswers } from "../../front/reports.ts";
+import type { KvHandlers } from "../../protocol/handlers.ts";
+import { type AccessAnswerParts, accessAnswers } from "./access.ts";
+import { answerHeader } from "./answer-header.ts";
+import { historyAnswers } from "./history.ts";
+import { type LeaseAnswerParts, leaseAnswers } from "./leases.ts";
+import { listAnswers } from "./lists.ts";
+import { waitForTurn } from "./lock-turns.ts";
+import { type MemberAnswerParts, memberAnswers } from "./members.ts";
+import { type PairAnswerParts, pairAnswers } from "./pairs.ts";
+import { type ReplicaAnswerParts, replicaAnswers } from "./replicas.ts";
+import { type RouteParts, routed } from "./routes.ts";
+import { type ServerStatusParts, serverStatus } from "./server-status.ts";
+import { type SettingsAnswerParts, settingsAnswers } from "./settings.ts";
+import { type SnapshotAnswerParts, snapshotAnswers } from "./snapshots.ts";
+import { type WatchAnswerParts, watchAnswers } from "./watch.ts";
+
+export type KvServiceParts = RouteParts &
+  AccessAnswerParts &
+  PairAnswerParts &
+  ReplicaAnswerParts &
+  MemberAnswerParts &
+  SnapshotAnswerParts &
+  SettingsAnswerParts &
+  WatchAnswerParts &
+  LeaseAnswerParts &
+  ServerStatusParts & {
+    /** Default: nothing is counted. */
+    readonly reports?: Reports | undefined;
+  };
+
+/** The KV program, version 1, as a member of a cluster serves it. */
+export function kvHandlers(parts: KvServiceParts): KvHandlers {
+  const handlers = routed(
+    {
+      null: () => {},
+      status: () => ({ header: answerHeader(parts), status: serverStatus(parts) }),
+      ...pairAnswers(parts),
+      ...listAnswers(parts),
+      ...historyAnswers(parts),
+      ...replicaAnswers(parts),
+      ...memberAnswers(parts),
+      ...snapshotAnswers(parts),
+      ...settingsAnswers(parts),
+      ...accessAnswers(parts),
+      ...watchAnswers(parts),
+      ...leaseAnswers(parts),
+      ...reportAnswers(
+        () => answerHeader(parts),
+        parts.reports ?? NO_REPORTS,
+        () => parts.peers.roundTrips,
+      ),
+    },
+    parts,
+  );
+  return { ...handlers, lockWait: waitForTurn(handlers, parts) };
+}

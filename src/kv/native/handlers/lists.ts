@@ -1,0 +1,145 @@
+import { LateResult, type Reply } from "../../../oncrpc/late-result.ts";
+import {
+  KV_MARK_UNKNOWN_TTL,
+  KV_RANGE_MAX,
+  KV_WITH_VALUES,
+  type KvEntriesOk,
+  type KvHeader,
+  type KvListArgs,
+  type KvListOk,
+  type KvListRes,
+  KvListWhat,
+  KvStatus,
+} from "../../gen/kv.ts";
+import type { KvHandlers } from "../../protocol/handlers.ts";
+import { listOf, PAST_LEASE, pairEntry, UNKNOWN_LEASE } from "../../protocol/model/entries.ts";
+import type { ListQuery } from "../../protocol/model/list-query.ts";
+import { refusal } from "../../protocol/refusal.ts";
+import type { ListSearch } from "../store/list-search.ts";
+import { answerHeader } from "./answer-header.ts";
+import { leaseState } from "./leases.ts";
+import { type PairAnswerParts, revisionFor, unreadable } from "./pairs.ts";
+
+type Refusal = Exclude<KvListRes["result"], { readonly ok: unknown }>;
+
+const TOO_LONG = "timed out while scanning the keys; retry later";
+const NOTHING: Pick<KvListOk, "pairs" | "keys" | "next"> = { pairs: [], keys: [], next: new Uint8Array(0) };
+
+/** Reads by level, backwards, without values, with sizes and leases, and counts. */
+export function listAnswers(parts: PairAnswerParts): Pick<KvHandlers, "list" | "entries"> {
+  return {
+    list: (args) => {
+      if (args.what !== KvListWhat.KV_LIST_COUNT || args.revision !== 0 || args.limit !== 0)
+        return searched(parts, args, (search) => readList(parts, args, search));
+      return new LateResult(() => ({ header: answerHeader(parts), result: countNow(parts, args) }));
+    },
+    entries: (args) => searched(parts, listOf(args), (search) => readEntries(parts, args.flags, search)),
+  };
+}
+
+/** At the current revision a full count costs almost nothing. */
+function countNow({ machine }: PairAnswerParts, args: KvListArgs): KvListRes["result"] {
+  const { revision, store } = machine;
+  const obstacle = unreadable(machine, 0, KvStatus.KV_COMPACTED);
+  if (obstacle !== undefined) return obstacle;
+  return {
+    status: KvStatus.KV_OK,
+    ok: { ...NOTHING, count: store.count(queryOf(args, revision)), revision },
+  };
+}
+
+interface Answer<Ok> {
+  readonly header: KvHeader;
+  readonly result: { readonly status: typeof KvStatus.KV_OK; readonly ok: Ok } | Refusal;
+}
+
+/** Finds the keys, and reads them when the answer is written. */
+function searched<Ok>(
+  parts: PairAnswerParts,
+  args: KvListArgs,
+  read: (search: ListSearch) => Ok,
+): Reply<Answer<Ok>> | Promise<Reply<Answer<Ok>>> {
+  const { machine, searches } = parts;
+  const answer = (result: Answer<Ok>["result"]): Answer<Ok> => ({ header: answerHeader(parts), result });
+  const begin = (): ListSearch => machine.store.search(queryOf(args, revisionFor(machine, args.revision)));
+  // History may have been compacted while the keys were looked for.
+  const finish = (search: ListSearch): Answer<Ok> =>
+    answer(
+      unreadable(machine, search.revision, KvStatus.KV_COMPACTED) ?? {
+        status: KvStatus.KV_OK,
+        ok: read(search),
+      },
+    );
+  const { what, revision } = args;
+  // At the current revision, listing keys costs in proportion to the answer.
+  if (revision === 0 && (what === KvListWhat.KV_LIST_PAIRS || what === KvListWhat.KV_LIST_KEYS))
+    return new LateResult(() => {
+      const search = begin();
+      search.advance(Number.POSITIVE_INFINITY);
+      return finish(search);
+    });
+  const obstacle = unreadable(machine, revision, KvStatus.KV_COMPACTED);
+  if (obstacle !== undefined) return answer(obstacle);
+  const search = begin();
+  // A search that takes too long is answered with what it has found. The caller goes on from there.
+  return searches
+    .complete(search)
+    .then((isDone) =>
+      isDone || search.hasBegun
+        ? new LateResult(() => finish(search))
+        : answer(refusal(KvStatus.KV_BUSY, TOO_LONG)),
+    );
+}
+
+function queryOf(args: KvListArgs, revision: number): ListQuery {
+  const { span, what, backwards, separator, limit, from } = args;
+  const isCount = what === KvListWhat.KV_LIST_COUNT;
+  const most = isCount ? Number.POSITIVE_INFINITY : KV_RANGE_MAX;
+  return {
+    ...span,
+    from,
+    isBackwards: backwards,
+    isCount,
+    revision,
+    separator: what === KvListWhat.KV_LIST_LEVELS ? separator : undefined,
+    limit: limit === 0 ? most : Math.min(limit, most),
+  };
+}
+
+function readEntries({ machine, limits }: PairAnswerParts, flags: number, search: ListSearch): KvEntriesOk {
+  const { store } = machine;
+  const { leaseHistory } = machine.sections;
+  const needsValues = (flags & KV_WITH_VALUES) !== 0;
+  const mayBeUnknown = (flags & KV_MARK_UNKNOWN_TTL) !== 0 && search.revision < leaseHistory.completeFrom;
+  const { items: entries, next = NOTHING.next } = search.entries(
+    limits.rangeBytes,
+    needsValues,
+    (pair, record) => {
+      const lease = machine.leases.ownerOf(record);
+      if (lease !== undefined) return pairEntry(flags, pair, leaseState(lease, machine.logTimeMs));
+      if (leaseHistory.has(record)) return pairEntry(flags, pair, PAST_LEASE);
+      const isUnknown =
+        mayBeUnknown && store.recordAt(store.locate(pair.key), leaseHistory.completeFrom) !== record;
+      return pairEntry(flags, pair, isUnknown ? UNKNOWN_LEASE : undefined);
+    },
+  );
+  return { entries, next, revision: search.revision };
+}
+
+function readList({ limits }: PairAnswerParts, { what }: KvListArgs, search: ListSearch): KvListOk {
+  const { revision, count } = search;
+  const answered = (found: Partial<KvListOk>, next: Uint8Array = NOTHING.next): KvListOk => ({
+    ...NOTHING,
+    count,
+    revision,
+    ...found,
+    next,
+  });
+  if (what === KvListWhat.KV_LIST_COUNT) return answered({}, search.next);
+  if (what === KvListWhat.KV_LIST_PAIRS) {
+    const { items: pairs, next } = search.pairs(limits.rangeBytes);
+    return answered({ pairs, count: pairs.length }, next);
+  }
+  const { items: keys, next } = search.keys(limits.rangeBytes);
+  return answered({ keys, count: keys.length }, next);
+}

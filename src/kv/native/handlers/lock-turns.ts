@@ -1,0 +1,70 @@
+import {
+  KV_WATCH_NO_PUTS,
+  KV_WATCH_NO_VALUES,
+  type KvLockOk,
+  type KvLockRes,
+  KvStatus,
+} from "../../gen/kv.ts";
+import type { Clock } from "../../platform/ports.ts";
+import { callHandler, type KvContext, type KvHandlers } from "../../protocol/handlers.ts";
+import { patienceOf } from "../../protocol/model/locks.ts";
+import { isFirst } from "../state/locks.ts";
+import type { StateMachine } from "../state/state-machine.ts";
+
+/** A wait may end up to a sixteenth early, see KV_WATCH. */
+const FULL_PART = 15 / 16;
+
+/**
+ * The waiting part of KV_LOCK_WAIT. A write to the log decides whether it is the caller's turn. If not, the
+ * called server waits until the place ahead is freed, so each release wakes one caller. The server's own
+ * store then shows whether the caller has the lock; every other case goes through the log again.
+ */
+export function waitForTurn(
+  handlers: Pick<KvHandlers, "lockWait" | "watch">,
+  {
+    clock,
+    machine,
+  }: { readonly clock: Clock; readonly machine: Pick<StateMachine, "access" | "leases" | "store"> },
+): KvHandlers["lockWait"] {
+  return async (args, context) => {
+    if (args.waitMs === 0) return handlers.lockWait(args, context);
+    const beganMs = clock.nowMs();
+    // Copied, because the call's buffer does not outlive the wait.
+    const place = Uint8Array.from(args.place);
+    // The version of the rights that the caller was checked against before the wait.
+    const { version } = machine.access;
+    const onGone: KvContext["onGone"] = (listener) => context.onGone(listener);
+    const caller = { peer: context.peer, onGone, rightsVersion: version };
+    const ask = (): Promise<KvLockRes> => callHandler(handlers, "lockWait", { place, waitMs: 0 }, caller);
+    const before = await ask();
+    if (!isWaiting(before)) return before;
+    context.reservation?.executed();
+    const { behind, validMs, revision } = before.result.ok;
+    const patienceMs = patienceOf(args, validMs);
+    const spans = [{ start: behind, end: behind }];
+    const flags = KV_WATCH_NO_PUTS | KV_WATCH_NO_VALUES;
+    // Its reply is not opened: whatever it says, the place is looked at next.
+    await handlers.watch(
+      { cluster: 0, from: revision + 1, spans, flags, waitMs: patienceMs, gatherMs: 0 },
+      context,
+    );
+    const waitedMs = Math.floor(clock.nowMs() - beganMs);
+    // Nothing has changed, and asking again would cost a write.
+    if (waitedMs >= patienceMs * FULL_PART) return before;
+    if (machine.access.version === version && isFirst(machine, place)) {
+      // The caller counts from before its call, so the validity of the first answer still applies.
+      const { revision } = machine.store;
+      const ok = { ...before.result.ok, held: true, behind: new Uint8Array(0), revision };
+      return { header: { ...before.header, revision }, result: { ...before.result, ok } };
+    }
+    const now = await ask();
+    if (!("ok" in now.result)) return now;
+    const { ok } = now.result;
+    // The caller counts from before its call.
+    return { ...now, result: { ...now.result, ok: { ...ok, validMs: ok.validMs + waitedMs } } };
+  };
+}
+
+function isWaiting(res: KvLockRes): res is KvLockRes & { readonly result: { readonly ok: KvLockOk } } {
+  return res.result.status === KvStatus.KV_OK && !res.result.ok.held;
+}

@@ -1,0 +1,113 @@
+import { EncodedResult, LateResult, type Reply } from "../../../oncrpc/late-result.ts";
+import { XdrWriter } from "../../../xdr/index.ts";
+import {
+  KV_RANGE_MAX,
+  type KvGetArgs,
+  type KvGetRes,
+  type KvRangeArgs,
+  type KvRangeRes,
+  KvStatus,
+  kvHeaderCodec,
+} from "../../gen/kv.ts";
+import type { KvHandlers } from "../../protocol/handlers.ts";
+import type { KvLimits } from "../../protocol/procedures.ts";
+import { HISTORY_COMPACTED, refusal } from "../../protocol/refusal.ts";
+import type { StateMachine } from "../state/state-machine.ts";
+import type { ListSearch } from "../store/list-search.ts";
+import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
+import type { Searches } from "./searches.ts";
+
+export interface PairAnswerParts extends AnswerHeaderParts {
+  readonly machine: StateMachine;
+  readonly limits: KvLimits;
+  readonly searches: Searches;
+}
+
+export const TAKING_IN = "this server was far behind and is installing a snapshot; try another server";
+
+/** The space that a range response needs besides its pairs, and that a pair needs besides its key and value. */
+const RESPONSE_OVERHEAD_BYTES = 128;
+const PAIR_OVERHEAD_BYTES = 40;
+
+type UnreadableStatus = typeof KvStatus.KV_FUTURE_REVISION | typeof KvStatus.KV_UNAVAILABLE;
+
+/** Reads of the store as this server has it. */
+export function pairAnswers(parts: PairAnswerParts): Pick<KvHandlers, "get" | "range"> {
+  return {
+    get: (args) => new LateResult(() => ({ header: answerHeader(parts), result: readPair(parts, args) })),
+    range: (args) => {
+      // At the current revision, a range costs what it returns.
+      if (args.revision === 0) return new LateResult(() => readRange(parts, searchFor(parts, args)));
+      return rangeOfThePast(parts, args);
+    },
+  };
+}
+
+function readPair({ machine }: PairAnswerParts, { key, revision }: KvGetArgs): KvGetRes["result"] {
+  const obstacle = unreadable(machine, revision, KvStatus.KV_INVALID);
+  if (obstacle !== undefined) return obstacle;
+  // A late result is encoded at once.
+  const pair = machine.store.peek(key, revisionFor(machine, revision));
+  return pair === undefined ? refusal(KvStatus.KV_NOT_FOUND) : { status: KvStatus.KV_OK, pair };
+}
+
+export const LEFT_OUT: string = `${HISTORY_COMPACTED} or lost: the cluster was restored from a backup that is older than this revision`;
+
+/**
+ * Why the store cannot be read as of `revision`; undefined: it can.
+ * @param compacted  the status for a revision that is gone: clients of the first procedures do not know
+ *   KV_COMPACTED
+ */
+export function unreadable<Compacted extends typeof KvStatus.KV_INVALID | typeof KvStatus.KV_COMPACTED>(
+  { revision: latest, store: { oldestRevision, isBetweenHistories, changes } }: StateMachine,
+  revision: number,
+  compacted: Compacted,
+): { readonly status: UnreadableStatus | Compacted; readonly message: string } | undefined {
+  if (isBetweenHistories) return refusal(KvStatus.KV_UNAVAILABLE, TAKING_IN);
+  if (revision > latest) return refusal(KvStatus.KV_FUTURE_REVISION);
+  if (revision === 0) return undefined;
+  if (revision >= oldestRevision)
+    return changes.leapOver(revision) === undefined ? undefined : refusal(compacted, LEFT_OUT);
+  const message = `${HISTORY_COMPACTED}: the oldest revision that can be read is ${oldestRevision}`;
+  return refusal(compacted, message);
+}
+
+/**
+ * The revision at which to read the store, from the one that a call names. 0 means before the first change,
+ * which no call can name.
+ */
+export function revisionFor({ store }: StateMachine, revision: number): number {
+  return revision === 0 ? store.revision : store.changes.lastUpTo(revision);
+}
+
+async function rangeOfThePast(parts: PairAnswerParts, args: KvRangeArgs): Promise<Reply<KvRangeRes>> {
+  const refused = (result: KvRangeRes["result"]): KvRangeRes => ({ header: answerHeader(parts), result });
+  const obstacle = unreadable(parts.machine, args.revision, KvStatus.KV_INVALID);
+  if (obstacle !== undefined) return refused(obstacle);
+  const search = searchFor(parts, args);
+  if (!(await parts.searches.complete(search))) return refused(refusal(KvStatus.KV_BUSY, TOO_LONG));
+  return new LateResult(() => readRange(parts, search));
+}
+
+const TOO_LONG = "timed out while reading the range at that revision; retry, or request a smaller range";
+
+function searchFor({ machine }: PairAnswerParts, { start, end, limit, revision }: KvRangeArgs): ListSearch {
+  const limitPairs = limit === 0 ? KV_RANGE_MAX : Math.min(limit, KV_RANGE_MAX);
+  return machine.store.search({ start, end, limit: limitPairs, revision: revisionFor(machine, revision) });
+}
+
+/** A kv_range_res. Its pairs go from their records to the wire without becoming objects. */
+function readRange(parts: PairAnswerParts, search: ListSearch): KvRangeRes | EncodedResult {
+  const header = answerHeader(parts);
+  // History may have been compacted while it was looked for.
+  const obstacle = unreadable(parts.machine, search.revision, KvStatus.KV_INVALID);
+  if (obstacle !== undefined) return { header, result: obstacle };
+  if (!search.isDone) search.advance(Number.POSITIVE_INFINITY);
+  const fullPageBytes = parts.limits.rangeBytes + search.count * PAIR_OVERHEAD_BYTES;
+  const writer = new XdrWriter(RESPONSE_OVERHEAD_BYTES + Math.min(search.pairsBytes, fullPageBytes));
+  kvHeaderCodec.encode(writer, header);
+  writer.int32(KvStatus.KV_OK);
+  writer.bool(search.writePairs(writer, parts.limits.rangeBytes));
+  writer.uhyperNumber(search.revision);
+  return new EncodedResult(writer.view());
+}

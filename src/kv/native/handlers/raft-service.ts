@@ -1,0 +1,268 @@
+import { SOFTWARE } from "../../../base/version.ts";
+import { AcceptStat, CallRefusal } from "../../../oncrpc/index.ts";
+import { encodeResult } from "../../../oncrpc/late-result.ts";
+import { madeOf } from "../../../oncrpc/pending-result.ts";
+import type { CallContext, Procedure } from "../../../oncrpc/procedure.ts";
+import type { AppendRequest, Raft, VoteResponse } from "../../../raft/index.ts";
+import type { ReadRequester } from "../../../raft/read-index.ts";
+import { decodeXdr } from "../../../xdr/index.ts";
+import {
+  type RaftAppendRes,
+  type RaftForwardRes,
+  type RaftHashesRes,
+  type RaftHeader,
+  type RaftReadIndexRes,
+  type RaftRefusal,
+  RaftStatus,
+} from "../../gen/raft.ts";
+import type { AnyHandler, KvContext, KvHandlers } from "../../protocol/handlers.ts";
+import { isForwarded, nameOf, PROCEDURES } from "../../protocol/procedures.ts";
+import { fitting } from "../../protocol/refusal.ts";
+import type { Log } from "../log/log.ts";
+import type { MemberChanges } from "../members/changes.ts";
+import { memberOf } from "../members/cluster.ts";
+import type { Membership } from "../members/membership.ts";
+import type { HashCheck } from "../node/background/hash-check.ts";
+import type { Node } from "../node/node.ts";
+import type { RaftHandlers } from "../node/peers/append-call.ts";
+import type { Peers } from "../node/peers/peers.ts";
+import { fromAppendArgs, fromVoteArgs } from "../node/peers/raft-wire.ts";
+import type { ReadBarriers } from "../node/read-barriers.ts";
+import type { SnapshotSource } from "../snapshots/source.ts";
+import type { StateMachine } from "../state/state-machine.ts";
+import { HeldAppends } from "./held-appends.ts";
+
+export interface RaftServiceParts {
+  readonly membership: Membership;
+  readonly raft: Raft;
+  readonly node: Node;
+  readonly peers: Pick<Peers, "noteCallFrom">;
+  readonly isDiskHung: (() => boolean) | undefined;
+  readonly reads: ReadBarriers;
+  /** The KV program, for calls that a follower hands over. */
+  readonly kv: KvHandlers;
+  /** False: entries of this size would not fit on the disk. */
+  readonly hasRoomFor: (bytes: number, entries: number) => boolean;
+  readonly log: Pick<Log, "shortage" | "pendingRoomFor">;
+  readonly snapshots: Pick<SnapshotSource, "openFor" | "read" | "history">;
+  readonly machine: Pick<StateMachine, "store" | "states">;
+  readonly hashCheck: Pick<HashCheck, "confirm">;
+  readonly changes: Pick<MemberChanges, "readmit">;
+  /** What this server understands, see `feature-level.ts`. */
+  readonly level: number;
+}
+
+const { RAFT_OK, RAFT_NOT_LEADING, RAFT_NO_SNAPSHOT, RAFT_NO_SPACE, RAFT_LEAVING } = RaftStatus;
+const NO_RESULT = new Uint8Array(0);
+
+interface Refused<Status extends Exclude<RaftStatus, typeof RAFT_OK>> {
+  readonly status: Status;
+  readonly refusal: RaftRefusal;
+}
+
+function refused<Status extends Exclude<RaftStatus, typeof RAFT_OK>>(
+  status: Status,
+  message: string,
+): Refused<Status> {
+  return { status, refusal: { message: fitting(message) } };
+}
+
+/** The Raft program, version 1: what members of the cluster ask of this server. */
+export function raftHandlers(parts: RaftServiceParts): RaftHandlers {
+  const { membership, reads, changes } = parts;
+  return {
+    null: () => {},
+
+    /**
+     * A stranger may have been added a moment ago. So a majority is asked before it is turned away.
+     * @throws CallRefusal (the promise) when there is none: a newcomer that is told that it is a stranger
+     *   gives up
+     */
+    hello: ({ self, cluster }) => {
+      membership.hear(cluster);
+      // The stranger goes by the cluster in this answer, which is that of the last change known to be
+      // committed.
+      const isKnown = cluster.id !== 0 || memberOf(membership.cluster, self.server)?.address === self.address;
+      if (isKnown) return membership.hello(self);
+      return reads.pass().then((isCurrent) => {
+        if (isCurrent) return membership.hello(self);
+        const refusedWith = { acceptStat: AcceptStat.SYSTEM_ERR } as const;
+        throw new CallRefusal(
+          `cannot reach a quorum to check whether ${self.address} is a member`,
+          refusedWith,
+        );
+      });
+    },
+
+    readmit: async (args) => {
+      const stranger = membership.checkReceiver({ cluster: args.cluster, to: membership.self.server });
+      const outcome = stranger ?? (await changes.readmit(args));
+      if (outcome === null)
+        return refused(RAFT_NOT_LEADING, "this server is not the leader, or the request timed out");
+      return "status" in outcome
+        ? refused(outcome.status, outcome.message)
+        : { status: RAFT_OK, ok: outcome };
+    },
+
+    ...consensusHandlers(parts),
+    ...helpingHandlers(parts),
+  };
+}
+
+/** Checks the caller before anything else, and refuses strangers. */
+function forMembers<Args extends { readonly header: RaftHeader }, Res>(
+  { membership, peers }: RaftServiceParts,
+  answer: (args: Args, context: CallContext) => Res,
+): (args: Args, context: CallContext) => Res {
+  return (args, context) => {
+    const refusal = membership.check(args.header);
+    if (refusal !== null) return refused(refusal.status, refusal.message) as Res;
+    // Servers reach each other however many clients there are.
+    context.keepConnection?.();
+    peers.noteCallFrom(args.header.from);
+    return answer(args, context);
+  };
+}
+
+function consensusHandlers(
+  parts: RaftServiceParts,
+): Pick<RaftHandlers, "vote" | "append" | "timeoutNow" | "readIndex" | "readIndexInTerm" | "version"> {
+  const { membership, raft, node, reads, hasRoomFor, level } = parts;
+  const { server } = membership.self;
+  const diskFull = (): Refused<typeof RAFT_NO_SPACE> =>
+    refused(
+      RAFT_NO_SPACE,
+      parts.log.shortage === "files"
+        ? `server ${server} has run out of file descriptors`
+        : `the disk of server ${server} is full`,
+    );
+  const diskHung = (): Refused<typeof RAFT_NO_SPACE> =>
+    refused(RAFT_NO_SPACE, `the disk of server ${server} does not respond`);
+  const held = new HeldAppends(parts.log);
+  const append = (request: AppendRequest): RaftAppendRes | Promise<RaftAppendRes> => {
+    const { dataBytes, length } = request.entries;
+    // A new leader's empty entry may use the reserve for votes, because reads wait until it is committed.
+    if (dataBytes > 0 && !hasRoomFor(dataBytes, length)) return diskFull();
+    return node.request(request).then((response) => {
+      if (response.kind !== "appendResponse")
+        throw new TypeError(`unexpected ${response.kind} in response to an append`);
+      return { status: RAFT_OK, ok: response };
+    });
+  };
+  const readIndexFor = async (requester: ReadRequester | undefined): Promise<RaftReadIndexRes> => {
+    const index = await reads.readIndexForPeer(requester);
+    return { status: RAFT_OK, ok: { confirmed: index !== null, term: raft.term, index: index ?? 0 } };
+  };
+  return {
+    vote: forMembers(parts, (args) =>
+      node
+        .request(fromVoteArgs(args))
+        .then((response) => ({ status: RAFT_OK, ok: response as VoteResponse })),
+    ),
+
+    append: forMembers(parts, (args) => {
+      const request = fromAppendArgs(args);
+      if (request.entries.length === 0) return append(request);
+      if (held.isOverfull) return diskHung();
+      return held.hold(request.entries)?.then(() => append(request)) ?? append(request);
+    }),
+
+    // Two servers that are stopped at once, or whose disks are full, would hand leadership to each other for
+    // ever.
+    timeoutNow: forMembers(parts, ({ header: { from, to }, term }) => {
+      if (node.isLeaving) return refused(RAFT_LEAVING, `server ${server} is being stopped`);
+      if (!hasRoomFor(0, 1)) return diskFull();
+      if (parts.isDiskHung?.()) return diskHung();
+      node.receive({ kind: "timeoutNow", from, to, term });
+      return { status: RAFT_OK };
+    }),
+
+    version: forMembers(parts, () => ({ status: RAFT_OK, ok: { software: SOFTWARE, level } })),
+
+    readIndex: forMembers(parts, () => readIndexFor(undefined)),
+
+    readIndexInTerm: forMembers(parts, ({ header, term }) => readIndexFor({ server: header.from, term })),
+  };
+}
+
+/** What servers do for others: their clients' calls, snapshots, and a second opinion of their stores. */
+function helpingHandlers(
+  parts: RaftServiceParts,
+): Omit<RaftHandlers, "null" | "hello" | "readmit" | keyof ReturnType<typeof consensusHandlers>> {
+  const { snapshots, hashCheck } = parts;
+  const { store, states } = parts.machine;
+  return {
+    forward: forMembers(parts, ({ proc, args }, context) => answerForwarded(parts, proc, args, 0, context)),
+
+    forwardChecked: forMembers(parts, ({ proc, args, rightsVersion }, context) =>
+      answerForwarded(parts, proc, args, rightsVersion, context),
+    ),
+
+    // A damaged store must not spread: a second server that gets it from here could make it the majority.
+    snapshotOpen: forMembers(parts, async ({ header }) => {
+      if (!(await hashCheck.confirm())) return STORE_IN_DOUBT;
+      const ok = await snapshots.openFor(header.from);
+      return ok === null ? NO_SNAPSHOT : { status: RAFT_OK, ok };
+    }),
+
+    snapshotHistory: forMembers(parts, ({ header, id }) => {
+      const ok = snapshots.history(header.from, id);
+      return ok === null ? NO_SNAPSHOT : { status: RAFT_OK, ok };
+    }),
+
+    snapshotRead: forMembers(parts, ({ header, id, fromRevision, fromSession }) => {
+      const ok = snapshots.read(header.from, id, fromRevision, fromSession);
+      return ok === null ? NO_SNAPSHOT : { status: RAFT_OK, ok };
+    }),
+
+    storeHash: forMembers(parts, ({ revision: wanted }) => {
+      const { hashes, savedRevision: saved } = store;
+      const revision = wanted || (hashes.latest ?? 0);
+      const hash = hashes.at(revision);
+      return { status: RAFT_OK, ok: { known: hash !== undefined, revision, hash: hash ?? 0, saved } };
+    }),
+
+    stateHash: forMembers(parts, ({ index }) => {
+      const at = index || (states.latest ?? 0);
+      return hashesAt(at, states.at(at));
+    }),
+
+    recordsHash: forMembers(parts, ({ first, last, oldest }) => {
+      const isReached = last <= Math.min(store.savedRevision, store.revision) && oldest <= store.revision;
+      const isReadable = isReached && oldest >= store.oldestRevision && !store.isBetweenHistories;
+      const hash = isReadable ? store.reclaimer.check.hashOf({ first, last, oldest }) : undefined;
+      return hashesAt(last, hash === undefined ? undefined : [hash]);
+    }),
+  };
+}
+
+function hashesAt(at: number, hashes: readonly number[] | undefined): RaftHashesRes {
+  return { status: RAFT_OK, ok: { known: hashes !== undefined, at, hashes: hashes ?? [] } };
+}
+
+/** @param rightsVersion  as of which the caller was found to have the rights to it, at the server that was called */
+function answerForwarded(
+  { raft, kv }: RaftServiceParts,
+  proc: number,
+  args: Uint8Array,
+  rightsVersion: number,
+  context: CallContext,
+): RaftForwardRes | Promise<RaftForwardRes> {
+  const name = nameOf(proc);
+  if (raft.role !== "leader" || name === undefined || !isForwarded(proc))
+    return { status: RAFT_OK, ok: { leads: false, result: NO_RESULT } };
+  const call = PROCEDURES[name].call as Procedure<unknown, unknown>;
+  const handler: AnyHandler = kv[name];
+  const onGone: KvContext["onGone"] = (listener) => context.onGone(listener);
+  const forwarded = { peer: context.peer, onGone, argBytes: args, rightsVersion };
+  return madeOf(handler(decodeXdr(call.args, args), forwarded), (returned) => ({
+    status: RAFT_OK,
+    ok: { leads: true, result: encodeResult(call.result, returned) },
+  }));
+}
+
+const STORE_IN_DOUBT = refused(
+  RAFT_NO_SNAPSHOT,
+  "the stores of two servers differ, so one of them is damaged",
+);
+const NO_SNAPSHOT = refused(RAFT_NO_SNAPSHOT, "no such snapshot is open");

@@ -1,0 +1,86 @@
+import type { Raft } from "../../../raft/index.ts";
+import { KV_REPLICAS, type KvReplicasArgs, type KvReplicasRes, KvStatus } from "../../gen/kv.ts";
+import type { Clock } from "../../platform/ports.ts";
+import type { KvHandlers } from "../../protocol/handlers.ts";
+import { PROCEDURES } from "../../protocol/procedures.ts";
+import { refusal } from "../../protocol/refusal.ts";
+import type { ReadBarriers } from "../node/read-barriers.ts";
+import type { ReplicaCounter } from "../node/replica-counter.ts";
+import type { StateMachine } from "../state/state-machine.ts";
+import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
+import { type HandOverParts, handOver } from "./ask-leader.ts";
+
+export interface ReplicaAnswerParts extends AnswerHeaderParts, HandOverParts {
+  readonly raft: Pick<Raft, "role" | "leader" | "term">;
+  readonly machine: Pick<StateMachine, "revision" | "appliedIndex">;
+  readonly reads: Pick<ReadBarriers, "pass">;
+  readonly replicas: Pick<ReplicaCounter, "count">;
+  readonly clock: Clock;
+}
+
+/**
+ * How long the leader is asked to wait at a time. On a connection that is silent for much longer it would
+ * seem dead.
+ */
+const FORWARDED_WAIT_MS = 500;
+/** How much longer than the wait itself a call to the leader may take. */
+const ANSWER_SLACK_MS = 1_000;
+
+/** On how many disks a revision is: the leader counts. */
+export function replicaAnswers(parts: ReplicaAnswerParts): Pick<KvHandlers, "replicas"> {
+  return {
+    replicas: (args, context) => {
+      const answer = async (waitMs: number, isGone = (): boolean => false): Promise<KvReplicasRes> => {
+        if (parts.raft.role !== "leader") return askForReplicas(parts, args, waitMs, isGone);
+        return { header: answerHeader(parts), result: await countReplicas(parts, args, waitMs) };
+      };
+      // Stop waiting when the caller has hung up: a connection with a call on it keeps its place.
+      return new Promise((resolve, reject) => {
+        let isGone = false;
+        const forget = context.onGone(() => {
+          isGone = true;
+          answer(0).then(resolve, reject);
+        });
+        answer(PROCEDURES.replicas.waitMs!(args), () => isGone)
+          .then(resolve, reject)
+          .finally(forget);
+      });
+    },
+  };
+}
+
+async function countReplicas(
+  { machine, reads, replicas }: ReplicaAnswerParts,
+  { revision }: KvReplicasArgs,
+  waitMs: number,
+): Promise<KvReplicasRes["result"]> {
+  if (revision > machine.revision) {
+    // A new leader has not applied yet all that the one before it acknowledged.
+    if (!(await reads.pass())) return refusal(KvStatus.KV_UNAVAILABLE);
+    if (revision > machine.revision) return refusal(KvStatus.KV_FUTURE_REVISION);
+  }
+  // What is applied holds the revision that was asked for, and is at most a little younger.
+  const count = await replicas.count(machine.appliedIndex, waitMs);
+  return count === null ? refusal(KvStatus.KV_UNAVAILABLE) : { status: KvStatus.KV_OK, ok: count };
+}
+
+/** Asks the leader, again and again as long as some server has not got it and there is time. */
+async function askForReplicas(
+  parts: ReplicaAnswerParts,
+  { revision }: KvReplicasArgs,
+  waitMs: number,
+  isGone: () => boolean,
+): Promise<KvReplicasRes> {
+  const { clock } = parts;
+  const deadlineMs = clock.nowMs() + waitMs;
+  for (;;) {
+    const leftMs = Math.max(0, deadlineMs - clock.nowMs());
+    const stepMs = Math.min(Math.ceil(leftMs), FORWARDED_WAIT_MS);
+    const asked = { revision, waitMs: stepMs };
+    const res = await handOver(parts, KV_REPLICAS, asked, stepMs + ANSWER_SLACK_MS);
+    if (res === null) return { header: answerHeader(parts), result: refusal(KvStatus.KV_UNAVAILABLE) };
+    const { result } = res;
+    const mayGrow = result.status === KvStatus.KV_OK && result.ok.replicas < result.ok.members;
+    if (!mayGrow || clock.nowMs() >= deadlineMs || isGone()) return res;
+  }
+}

@@ -1,0 +1,141 @@
+import { EncodedResult } from "../../../oncrpc/late-result.ts";
+import { madeOf, PendingResult } from "../../../oncrpc/pending-result.ts";
+import type { Raft } from "../../../raft/index.ts";
+import { KvConsistency, KvStatus } from "../../gen/kv.ts";
+import { hasSession } from "../../protocol/arguments.ts";
+import { type AnyHandler, handlersFrom, type KvHandlers } from "../../protocol/handlers.ts";
+import { toLatin1 } from "../../protocol/model/latin1.ts";
+import {
+  type ArgsOf,
+  isWrite,
+  type KvLimits,
+  type KvName,
+  PROCEDURES,
+  type WriteName,
+} from "../../protocol/procedures.ts";
+import { refusal } from "../../protocol/refusal.ts";
+import type { CapacityLimit, SpaceEffect } from "../node/quota.ts";
+import type { ReadBarriers } from "../node/read-barriers.ts";
+import type { WriteAnswer, WriteQueue } from "../node/write-queue.ts";
+import { isWayOut } from "../state/growth.ts";
+import { numberedAmongPlaces } from "../state/locks.ts";
+import type { StateMachine } from "../state/state-machine.ts";
+import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
+
+/** The procedures that servers answer by themselves: all but writes, whose answers follow from the log. */
+export type KvAnswers = Omit<KvHandlers, WriteName>;
+
+export interface RouteParts extends AnswerHeaderParts {
+  readonly raft: Pick<Raft, "term" | "role">;
+  readonly machine: StateMachine;
+  readonly writes: Pick<WriteQueue, "submitFor">;
+  readonly reads: Pick<ReadBarriers, "pass">;
+  readonly limits: KvLimits;
+  readonly memory: CapacityLimit;
+  readonly quota: CapacityLimit;
+  readonly isDiskFull: () => boolean;
+  readonly isFetchingSnapshot: () => boolean;
+}
+
+/** Puts before each answer the way to it that the procedure declares, see `Route`. */
+export function routed(answers: KvAnswers, parts: RouteParts): KvHandlers {
+  const answer = (result: unknown): unknown => ({ header: answerHeader(parts), result });
+  return handlersFrom((name) => {
+    const { problem } = PROCEDURES[name];
+    const way = wayTo(name, answers, parts);
+    if (problem === undefined) return way;
+    return (args, context) => {
+      const found = problem(args as never, parts.limits);
+      return found === undefined ? way(args, context) : answer(found);
+    };
+  });
+}
+
+function wayTo(name: KvName, answers: KvAnswers, parts: RouteParts): AnyHandler {
+  const { writes, reads } = parts;
+  const { route, call, since, again, frees } = PROCEDURES[name];
+  if (isWrite(name)) {
+    const answered = (answer: WriteAnswer): unknown =>
+      answer instanceof Uint8Array
+        ? new EncodedResult(answer)
+        : { header: answerHeader(parts), result: answer };
+    const adds = PROCEDURES[name].adds as ((args: ArgsOf<WriteName>) => boolean) | undefined;
+    const sinceWith = PROCEDURES[name].sinceWith as
+      | ((args: ArgsOf<WriteName>) => number | undefined)
+      | undefined;
+    const written = { proc: call.proc, since };
+    return (args, { argBytes, rightsVersion = parts.machine.access.version }) => {
+      const obstacle = obstacleTo(name, args, { adds: adds?.(args) ?? false, frees }, parts);
+      if (obstacle !== undefined) return answered(obstacle);
+      const exactlyOnce = again === "sameEnd" || hasSession(args);
+      const procedure = sinceWith === undefined ? written : { ...written, since: sinceWith(args) ?? since };
+      return writes.submitFor(answered, procedure, argBytes, exactlyOnce, rightsVersion);
+    };
+  }
+  const answer = answers[name] as AnyHandler;
+  if (route !== "read") return answer;
+  // Gets are the most frequent reads. Their answers are never promises, so they can wait without one.
+  const passBarrier = name === "get" ? sharedBarrier(reads) : () => reads.pass();
+  return (args, context) => {
+    if (args.consistency === KvConsistency.KV_SERIALIZABLE) return answer(args, context);
+    return madeOf(passBarrier(), (passed: boolean) =>
+      passed
+        ? answer(args, context)
+        : { header: answerHeader(parts), result: refusal(KvStatus.KV_UNAVAILABLE, whyBehind(parts)) },
+    );
+  };
+}
+
+/** Returns a function like `reads.pass`, which subscribes to each barrier only once for all of its readers. */
+function sharedBarrier(reads: RouteParts["reads"]): () => PendingResult<boolean> {
+  const readersOf = new Map<Promise<boolean>, PendingResult<boolean>[]>();
+  const subscribe = (barrier: Promise<boolean>): PendingResult<boolean>[] => {
+    const readers: PendingResult<boolean>[] = [];
+    readersOf.set(barrier, readers);
+    void barrier.then((passed) => {
+      readersOf.delete(barrier);
+      for (const reader of readers) reader.resolve(passed);
+    });
+    return readers;
+  };
+  return () => {
+    const barrier = reads.pass();
+    const reader = new PendingResult<boolean>();
+    (readersOf.get(barrier) ?? subscribe(barrier)).push(reader);
+    return reader;
+  };
+}
+
+/**
+ * The leader decides whether there is room for a write, and whether it would mix a queue with a lock. One that was
+ * carried out before only wants its result.
+ */
+function obstacleTo(
+  name: WriteName,
+  args: ArgsOf<WriteName>,
+  need: SpaceEffect,
+  { raft, machine, memory, quota }: RouteParts,
+): Extract<WriteAnswer, { message: string }> | undefined {
+  if (raft.role !== "leader") return undefined;
+  let lack = memory.obstacleTo(need) ?? quota.obstacleTo(need);
+  if (lack !== undefined && isWayOut(machine, name, args)) lack = memory.obstacleTo({ adds: false });
+  const mixing = "branches" in args ? numberedAmongPlaces(machine, args) : undefined;
+  const obstacle = lack === undefined ? mixing : refusal(KvStatus.KV_NO_SPACE, lack);
+  if (obstacle === undefined) return undefined;
+  const isDone = "session" in args && machine.sessions.remembers(toLatin1(args.session), args.sequence);
+  return isDone ? undefined : obstacle;
+}
+
+/**
+ * Why this server may lack what a reader must see, where that is its own fault; undefined: nobody confirms
+ * what that is.
+ */
+export function whyBehind({
+  isDiskFull,
+  isFetchingSnapshot,
+}: Pick<RouteParts, "isDiskFull" | "isFetchingSnapshot">): string | undefined {
+  if (isDiskFull()) return "this server cannot catch up because its disk is full; try another server";
+  if (isFetchingSnapshot())
+    return "this server is far behind and is receiving a snapshot; try another server";
+  return undefined;
+}

@@ -1,0 +1,86 @@
+import type { Clock } from "../../platform/ports.ts";
+
+/** Work that can be done in steps, with other work in between. */
+export interface Search {
+  readonly isDone: boolean;
+  /** Goes on, and looks at up to `keys` more keys. Returns how many it has looked at. */
+  advance(keys: number): number;
+}
+
+/** The size of each step and the pause between steps. Simulations use a different pace. */
+export interface SearchPace {
+  /** How many keys all searches together look at in one turn of the event loop. */
+  readonly keysPerTurn: number;
+  readonly nextTurn: (callback: () => void) => void;
+}
+
+/** This takes about as long as one connection may use in a turn. */
+const KEYS_PER_TURN = 2_000;
+/** How many searches, one after the other, can have a part of a turn. */
+const SLICES = 10;
+/** The fixed cost of a search, as a part of a slice. */
+const BEGINNING_SHARE = 0.02;
+
+interface Waiting {
+  readonly search: Search;
+  readonly deadlineMs: number;
+  readonly settle: (isDone: boolean) => void;
+  readonly fail: (error: unknown) => void;
+}
+
+/**
+ * Runs searches at past revisions, which may have to visit any number of keys. They advance a slice at a
+ * time, so that even many at once do not block the server's other work.
+ */
+export class Searches {
+  private readonly clock: Clock;
+  private readonly timeoutMs: number;
+  private readonly pace: SearchPace;
+  private waiting: Waiting[] = [];
+  /** What is left of this turn. */
+  private keysLeft: number;
+
+  constructor(
+    clock: Clock,
+    timeoutMs: number,
+    pace: SearchPace = { keysPerTurn: KEYS_PER_TURN, nextTurn: (callback) => clock.endOfTurn(callback) },
+  ) {
+    this.clock = clock;
+    this.timeoutMs = timeoutMs;
+    this.pace = pace;
+    this.keysLeft = pace.keysPerTurn;
+  }
+
+  /** Resolves with true when the search is done, with false when it takes too long; rejects if it throws. */
+  complete(search: Search): Promise<boolean> {
+    return new Promise((settle, fail) => {
+      this.waiting.push({ search, settle, fail, deadlineMs: this.clock.nowMs() + this.timeoutMs });
+      this.work();
+    });
+  }
+
+  private work(): void {
+    const { keysPerTurn, nextTurn } = this.pace;
+    const sliceKeys = Math.ceil(keysPerTurn / SLICES);
+    const isFresh = this.keysLeft === keysPerTurn;
+    while (this.keysLeft > 0 && this.waiting.length > 0) {
+      const first = this.waiting.shift()!;
+      try {
+        this.keysLeft -= BEGINNING_SHARE * sliceKeys + first.search.advance(sliceKeys);
+        if (first.search.isDone) first.settle(true);
+        else this.waiting.push(first);
+      } catch (error) {
+        first.fail(error);
+      }
+    }
+    if (isFresh && this.keysLeft < keysPerTurn) nextTurn(() => this.goOn());
+  }
+
+  private goOn(): void {
+    this.keysLeft = this.pace.keysPerTurn;
+    const nowMs = this.clock.nowMs();
+    for (const { deadlineMs, settle } of this.waiting) if (deadlineMs <= nowMs) settle(false);
+    this.waiting = this.waiting.filter(({ deadlineMs }) => deadlineMs > nowMs);
+    this.work();
+  }
+}

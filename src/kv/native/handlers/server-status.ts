@@ -1,0 +1,108 @@
+import { SOFTWARE } from "../../../base/version.ts";
+import type { Raft, Role } from "../../../raft/index.ts";
+import {
+  KV_ALARM_DISK_FULL,
+  KV_ALARM_DISK_HUNG,
+  KV_ALARM_HISTORY_KEPT,
+  KV_ALARM_HISTORY_WAITS,
+  KV_ALARM_MEMORY_FULL,
+  KV_ALARM_OLDER_MEMBER,
+  KV_ALARM_QUOTA_FULL,
+  KV_ALARM_SESSIONS_FULL,
+  KV_ALARM_SNAPSHOT,
+  KV_ALARM_STALLED,
+  KV_ALARM_VOTER_LAGS,
+  KvRole,
+  type KvSeat,
+  type KvServerStatus,
+} from "../../gen/kv.ts";
+import type { Membership } from "../members/membership.ts";
+import type { Housekeeper } from "../node/background/housekeeper.ts";
+import type { SelfChecks } from "../node/background/self-checks.ts";
+import type { FeatureLevels } from "../node/feature-levels.ts";
+import type { KeyMemory } from "../node/key-memory.ts";
+import type { FollowerHealth } from "../node/peers/follower-health.ts";
+import type { Peers } from "../node/peers/peers.ts";
+import type { Quota } from "../node/quota.ts";
+import { keepsAllUnasked } from "../state/limits.ts";
+import type { StateMachine } from "../state/state-machine.ts";
+
+export interface ServerStatusParts {
+  readonly raft: Pick<Raft, "status">;
+  readonly machine: StateMachine;
+  readonly membership: Membership;
+  readonly peers: Pick<Peers, "isReachable">;
+  readonly levels: Pick<FeatureLevels, "isWaiting">;
+  readonly memory: Pick<KeyMemory, "isFull">;
+  readonly quota: Pick<Quota, "isFull">;
+  readonly housekeeper: Pick<Housekeeper, "isHeldUp">;
+  readonly checks: Pick<SelfChecks, "alarms">;
+  readonly followers: Pick<FollowerHealth, "isAnyLagging">;
+  readonly isDiskFull: () => boolean;
+  /** Default: the disk is not watched. */
+  readonly isDiskHung?: (() => boolean) | undefined;
+  readonly isFetchingSnapshot: () => boolean;
+  /** Default: there are no certificates. */
+  readonly certificateAlarms?: (() => number) | undefined;
+}
+
+const KV_ROLES: Readonly<Record<Role, KvRole>> = {
+  follower: KvRole.KV_FOLLOWER,
+  candidate: KvRole.KV_CANDIDATE,
+  leader: KvRole.KV_LEADER,
+};
+
+/** The state of this server, as far as it knows by itself. */
+export function serverStatus(parts: ServerStatusParts): KvServerStatus {
+  const { machine } = parts;
+  const { role, leader, lastIndex, commitIndex } = parts.raft.status();
+  return {
+    software: SOFTWARE,
+    role: KV_ROLES[role],
+    leader,
+    lastIndex,
+    commitIndex,
+    appliedIndex: machine.appliedIndex,
+    keys: machine.store.keyCount,
+    storeHash: machine.store.hash,
+    sessions: machine.sessions.size,
+    memoryBytes: process.memoryUsage.rss(),
+    alarms: alarms(parts),
+    members: seats(parts),
+  };
+}
+
+function alarms(parts: ServerStatusParts): number {
+  const { machine, levels, memory, quota, housekeeper, isDiskFull, isFetchingSnapshot } = parts;
+  return (
+    parts.checks.alarms |
+    (parts.followers.isAnyLagging ? KV_ALARM_VOTER_LAGS : 0) |
+    (parts.certificateAlarms?.() ?? 0) |
+    (isDiskFull() ? KV_ALARM_DISK_FULL : 0) |
+    // Released clients and alert rules know only the second alarm.
+    (parts.isDiskHung?.() === true ? KV_ALARM_DISK_HUNG | KV_ALARM_STALLED : 0) |
+    (isFetchingSnapshot() ? KV_ALARM_SNAPSHOT : 0) |
+    (levels.isWaiting ? KV_ALARM_OLDER_MEMBER : 0) |
+    (machine.sessions.isFull(machine.logTimeMs) ? KV_ALARM_SESSIONS_FULL : 0) |
+    (memory.isFull ? KV_ALARM_MEMORY_FULL : 0) |
+    (quota.isFull ? KV_ALARM_QUOTA_FULL : 0) |
+    (keepsAllUnasked(machine) ? KV_ALARM_HISTORY_KEPT : 0) |
+    (housekeeper.isHeldUp ? KV_ALARM_HISTORY_WAITS : 0)
+  );
+}
+
+/** The members and their log positions, as far as this server knows. */
+export function seats({
+  membership,
+  raft,
+  peers,
+}: Pick<ServerStatusParts, "membership" | "raft" | "peers">): KvSeat[] {
+  const { matchIndex } = raft.status();
+  return membership.members.map(({ server, address, standing }) => ({
+    server,
+    address,
+    standing,
+    reachable: server === membership.self.server || peers.isReachable(server),
+    matchIndex: matchIndex.get(server) ?? 0,
+  }));
+}

@@ -1,0 +1,45 @@
+import { KvConsistency, type KvSnapshotOpenRes, KvStatus } from "../../gen/kv.ts";
+import type { KvHandlers } from "../../protocol/handlers.ts";
+import { refusal } from "../../protocol/refusal.ts";
+import type { ClientSnapshots } from "../snapshots/for-clients.ts";
+import type { StateMachine } from "../state/state-machine.ts";
+import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
+
+export interface SnapshotAnswerParts extends AnswerHeaderParts {
+  readonly machine: Pick<StateMachine, "revision">;
+  readonly snapshots: Pick<ClientSnapshots, "openNow" | "read" | "history">;
+}
+
+const NOT_OPEN = refusal(KvStatus.KV_NOT_FOUND, "no such snapshot is open");
+const UNEXPLAINED = refusal(
+  KvStatus.KV_INVALID,
+  "this client is too old to save a store with compacted history; upgrade the client",
+);
+
+/** The whole store, piece by piece. */
+export function snapshotAnswers(
+  parts: SnapshotAnswerParts,
+): Pick<KvHandlers, "snapshotOpen" | "snapshotRead" | "snapshotHistory"> {
+  const { machine, snapshots } = parts;
+  return {
+    snapshotOpen: async ({ revision, consistency }): Promise<KvSnapshotOpenRes> => {
+      // Another server has it, or this one will: no reason to give up.
+      if (revision > machine.revision) {
+        const message = `this server has only reached revision ${machine.revision}`;
+        return { header: answerHeader(parts), result: refusal(KvStatus.KV_BUSY, message) };
+      }
+      const opened = await snapshots.openNow(consistency === KvConsistency.KV_SERIALIZABLE);
+      const result = "status" in opened ? opened : ({ status: KvStatus.KV_OK, ok: opened } as const);
+      return { header: answerHeader(parts), result };
+    },
+    snapshotHistory: ({ id }) => {
+      const ok = snapshots.history(id);
+      return { header: answerHeader(parts), result: ok === null ? NOT_OPEN : { status: KvStatus.KV_OK, ok } };
+    },
+    snapshotRead: (args) => {
+      const ok = snapshots.read(args);
+      if (ok === "unexplained") return { header: answerHeader(parts), result: UNEXPLAINED };
+      return { header: answerHeader(parts), result: ok === null ? NOT_OPEN : { status: KvStatus.KV_OK, ok } };
+    },
+  };
+}

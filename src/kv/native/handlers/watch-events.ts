@@ -1,0 +1,96 @@
+import {
+  KV_EVENTS_MAX,
+  KV_WATCH_NO_VALUES,
+  KV_WATCH_PREVIOUS,
+  type KvEvent,
+  KvEventKind,
+  KvStatus,
+  type KvWatchRes,
+} from "../../gen/kv.ts";
+import { StoreRecordKind } from "../../gen/store.ts";
+import { RESULT_BYTES_MAX } from "../../protocol/arguments.ts";
+import { PAIR_BYTES, shownPair } from "../../protocol/model/events.ts";
+import { bytesOf, type Pair } from "../../protocol/model/pairs.ts";
+import { HISTORY_COMPACTED, refusal } from "../../protocol/refusal.ts";
+import type { Found } from "../node/change-waiters.ts";
+import { type Change, pairOf, revisionFor } from "../store/change.ts";
+import type { MvccStore } from "../store/mvcc-store.ts";
+
+type Result = KvWatchRes["result"];
+
+export function compacted(oldest: number): Extract<Result, { readonly message: string }> {
+  const message = `${HISTORY_COMPACTED}: the oldest revision that can be read is ${oldest}; read the keys again, then watch from the next revision`;
+  return refusal(KvStatus.KV_COMPACTED, message);
+}
+
+/**
+ * The events of the changes that were found: whole revisions, as many as fit into `limitBytes`, and at least one.
+ * @throws StoreDamagedError
+ */
+export function watchResult(
+  store: MvccStore,
+  limitBytes: number,
+  flags: number,
+  { revisions, next }: Found,
+): Result {
+  const events: KvEvent[] = [];
+  let bytes = 0;
+  /** How many of the changes belong to revisions that are complete in the answer. */
+  let whole = 0;
+  let latest = 0;
+  const upToWhole = (): Result => answer(events.slice(0, whole), revisions[whole]!);
+  for (const number of revisions) {
+    const change = store.changes.at(number);
+    // If the caller was slow to read, the change may have been compacted since it was found.
+    if (change === undefined) return whole === 0 ? compacted(store.oldestRevision) : upToWhole();
+    const revision = revisionFor(change);
+    if (revision !== latest) whole = events.length;
+    const previous = flags & KV_WATCH_PREVIOUS ? pairBefore(store, change, flags, limitBytes - bytes) : null;
+    const event = eventOf(change, previous, flags);
+    bytes += bytesOf(event.pair) + bytesOf(event.previous);
+    const isFull = bytes > limitBytes || events.length === KV_EVENTS_MAX;
+    if (whole > 0 && isFull) return upToWhole();
+    events.push(event);
+    latest = revision;
+    if (revision === number) whole = events.length;
+  }
+  return answer(events, next);
+}
+
+/** The changes of a revision always fit into a reply; the end of a lease may leave no room for earlier pairs. */
+function answer(all: readonly KvEvent[], next: number): Result {
+  let room = all.reduce((left, { pair }) => left - PAIR_BYTES - bytesOf(pair), RESULT_BYTES_MAX);
+  const events = all.map((event) => {
+    if (event.previous === null) return event;
+    room -= PAIR_BYTES + bytesOf(event.previous);
+    return room >= 0 ? event : { ...event, previous: null };
+  });
+  return { status: KvStatus.KV_OK, ok: { events, next } };
+}
+
+export function eventOf(change: Change, previous: Pair | null, flags: number): KvEvent {
+  return {
+    kind: change.kind === StoreRecordKind.STORE_PUT ? KvEventKind.KV_EVENT_PUT : KvEventKind.KV_EVENT_DELETE,
+    pair: shownPair(flags, pairOf(change)),
+    previous,
+  };
+}
+
+/**
+ * What the key was before the change; null: there was none, or it is not known any more.
+ * @param room  a larger pair is left out, unless the change is the only one of its revision
+ */
+function pairBefore(
+  store: MvccStore,
+  { key, revision, together }: Change,
+  flags: number,
+  room: number,
+): Pair | null {
+  const before = revision - 1;
+  if (before === 0 || before < store.oldestRevision || store.isBetweenHistories) return null;
+  const record = store.recordAt(store.locate(key), before);
+  if (record === 0) return null;
+  const pair = shownPair(flags, pairOf(store.changes.glance(record)));
+  if (together !== undefined && bytesOf(pair) > room) return null;
+  return flags & KV_WATCH_NO_VALUES ? { ...pair, key } : store.get(key, before)!;
+}

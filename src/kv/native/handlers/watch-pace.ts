@@ -1,0 +1,57 @@
+import type { Clock } from "../../platform/ports.ts";
+import { THIS_SERVER } from "../../protocol/handlers.ts";
+import { RoundRobinQueue } from "../../protocol/model/round-robin-queue.ts";
+
+/** How many answers leave in one turn of the event loop. */
+const ANSWERS_PER_TURN = 10;
+/** For each millisecond that answers to watchers take, this many are left to other work. */
+const REST = 9;
+
+/**
+ * Clients that watch busy keys call again as soon as they get an answer. Many such clients would starve all
+ * other work, so watchers get only a share of the time. The busier the server, the more changes each answer
+ * holds.
+ */
+export class WatchPace {
+  private readonly clock: Clock;
+  private readonly waiting = new RoundRobinQueue<string, () => void>();
+  /** Answers of this turn. */
+  private answers = 0;
+  private isResting = false;
+
+  constructor(clock: Clock) {
+    this.clock = clock;
+  }
+
+  /** Resolves when an answer may leave: at once, as a rule. Callers that have to wait take turns. */
+  turn(caller: string): Promise<void> {
+    // The audit log looks up the keys of writes, and must keep up with them.
+    if (caller === THIS_SERVER) return Promise.resolve();
+    return new Promise((resolve) => {
+      this.waiting.add(caller, resolve);
+      this.goOn();
+    });
+  }
+
+  private goOn(): void {
+    while (!this.isResting && this.answers < ANSWERS_PER_TURN && !this.waiting.isEmpty) {
+      if (this.answers === 0) this.measure();
+      this.answers += 1;
+      this.waiting.take()();
+    }
+  }
+
+  /** The cost of answers is known only after they have been sent. */
+  private measure(): void {
+    const { clock } = this;
+    const beganMs = clock.nowMs();
+    clock.endOfTurn(() => {
+      this.answers = 0;
+      this.isResting = true;
+      clock.after(REST * (clock.nowMs() - beganMs), () => {
+        this.isResting = false;
+        this.goOn();
+      });
+    });
+  }
+}

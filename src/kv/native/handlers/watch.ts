@@ -1,0 +1,198 @@
+import { EncodedResult, LateResult } from "../../../oncrpc/late-result.ts";
+import { encodeXdr } from "../../../xdr/index.ts";
+import { WatcherSlots } from "../../front/watcher-slots.ts";
+import {
+  KvStatus,
+  type KvWatchArgs,
+  type KvWatchRes,
+  kvWatchArgsCodec,
+  kvWatchResCodec,
+} from "../../gen/kv.ts";
+import { StoreRecordKind } from "../../gen/store.ts";
+import type { Clock, Random } from "../../platform/ports.ts";
+import type { KvContext, KvHandlers } from "../../protocol/handlers.ts";
+import { isWanted } from "../../protocol/model/events.ts";
+import { toLatin1 } from "../../protocol/model/latin1.ts";
+import { spanMatcher } from "../../protocol/model/span-index.ts";
+import { type KvLimits, PROCEDURES } from "../../protocol/procedures.ts";
+import { refusal } from "../../protocol/refusal.ts";
+import type { ChangeWaiters, Found, Interest, Waited } from "../node/change-waiters.ts";
+import type { ReadBarriers } from "../node/read-barriers.ts";
+import type { StateMachine } from "../state/state-machine.ts";
+import type { Change } from "../store/change.ts";
+import { ChangeSearch } from "../store/change-search.ts";
+import { isLeap } from "../store/format/leap.ts";
+import type { MvccStore } from "../store/mvcc-store.ts";
+import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
+import { LEFT_OUT, TAKING_IN } from "./pairs.ts";
+import { type RouteParts, whyBehind } from "./routes.ts";
+import type { Searches } from "./searches.ts";
+import { compacted, watchResult } from "./watch-events.ts";
+import { WatchPace } from "./watch-pace.ts";
+
+export interface WatchAnswerParts
+  extends AnswerHeaderParts,
+    Pick<RouteParts, "isDiskFull" | "isFetchingSnapshot"> {
+  readonly machine: StateMachine;
+  readonly limits: KvLimits;
+  readonly searches: Searches;
+  readonly reads: Pick<ReadBarriers, "pass">;
+  readonly waiters: Pick<ChangeWaiters, "wait">;
+  readonly clock: Clock;
+  readonly random: Pick<Random, "identifier">;
+  /** How many connections may be used only for waiting. */
+  readonly watchersLimit: number;
+}
+
+/**
+ * How much of the past is searched at once. As a rule that covers what has happened since the last question.
+ */
+const GLANCE = 200;
+/**
+ * Waits are shortened at random by up to this part, so that waits that began together do not end together for
+ * ever.
+ */
+const EARLIER = 1 / 16;
+const RANDOM_RANGE = 2 ** 53;
+
+const TOO_MANY = "too many clients are watching at this server; try another server";
+const STOPPING = "this server is stopping; try another server";
+const NO_LEADER = "the cluster has no leader, so changes cannot be reported; retry, or try another server";
+
+/** Reports changes, waiting for them if necessary. No state is kept between calls. */
+export function watchAnswers(parts: WatchAnswerParts): Pick<KvHandlers, "watch"> {
+  const slots = new WatcherSlots(parts.watchersLimit);
+  const pace = new WatchPace(parts.clock);
+  const finds = new RecentFinds(parts.clock);
+  return {
+    watch: async (args, context) => {
+      const { flags } = args;
+      const refused = (result: Refusal): KvWatchRes => ({ header: answerHeader(parts), result });
+      if (args.cluster !== 0 && args.cluster !== parts.membership.clusterId)
+        return refused(refusal(KvStatus.KV_OTHER_CLUSTER));
+      if (!slots.enter(context.peer)) return refused(refusal(KvStatus.KV_BUSY, TOO_MANY));
+      try {
+        const end =
+          args.from === 0
+            ? await findPresent(parts)
+            : await changesFrom({ ...parts, pace, finds }, args, context);
+        if ("status" in end) return refused(end);
+        return new LateResult<KvWatchRes>(() => new EncodedResult(encodedOnce(parts, flags, end)));
+      } finally {
+        slots.leave(context.peer);
+      }
+    },
+  };
+}
+
+/** Caches search results for one turn of the event loop, since many watchers may ask for the same changes. */
+class RecentFinds {
+  private readonly clock: Clock;
+  private readonly found = new Map<string, Found>();
+
+  constructor(clock: Clock) {
+    this.clock = clock;
+  }
+
+  get({ name }: Interest, from: number): Found | undefined {
+    return this.found.get(`${from} ${name}`);
+  }
+
+  keep({ name }: Interest, from: number, found: Found): Found {
+    if (this.found.size === 0) this.clock.endOfTurn(() => this.found.clear());
+    this.found.set(`${from} ${name}`, found);
+    return found;
+  }
+}
+
+type Refusal = Extract<KvWatchRes["result"], { readonly message: string }>;
+
+/** Finds a position after all writes acknowledged so far. */
+async function findPresent(parts: WatchAnswerParts): Promise<Found | Refusal> {
+  if (!(await parts.reads.pass())) return refusal(KvStatus.KV_UNAVAILABLE, whyBehind(parts));
+  const next = parts.machine.revision + 1;
+  return obstacleTo(parts.machine.store, next) ?? { revisions: [], next };
+}
+
+/** Looks for changes in the past, and waits if there are none. */
+async function changesFrom(
+  parts: WatchAnswerParts & { readonly pace: WatchPace; readonly finds: RecentFinds },
+  args: KvWatchArgs,
+  context: KvContext,
+): Promise<Found | Refusal> {
+  const { machine, clock, random, searches, waiters, reads, limits, pace, finds } = parts;
+  const { store } = machine;
+  const interest = interestOf(args);
+  // Created on first use, because it copies the spans and most watchers have no past changes to search.
+  let hasKey: ((key: Uint8Array) => boolean) | undefined;
+  const isSought = (change: Change): boolean => {
+    hasKey ??= spanMatcher(args.spans);
+    return interest.wants(change) && hasKey(change.key) && !isLeap(change);
+  };
+  const waitMs = PROCEDURES.watch.waitMs!(args) * (1 - (EARLIER * random.identifier()) / RANDOM_RANGE);
+  const deadlineMs = clock.nowMs() + waitMs;
+  const onGone = (listener: () => void): (() => void) => context.onGone(listener);
+  let { from } = args;
+  for (let isTimeUp = false; ; ) {
+    if (from <= store.revision) {
+      await pace.turn(context.peer);
+      const isKept = obstacleTo(store, from) === undefined;
+      if (isKept && store.changes.leapOver(from - 1) !== undefined)
+        return refusal(KvStatus.KV_COMPACTED, LEFT_OUT);
+      if (isKept) from = store.changes.firstWith(from);
+    }
+    const known = finds.get(interest, from);
+    if (known !== undefined) return known;
+    const search = new ChangeSearch(store, { from, isSought, limitBytes: limits.rangeBytes });
+    search.advance(GLANCE);
+    const isWhole = search.isDone || (await searches.complete(search));
+    const { revisions, next } = search;
+    if (revisions.length > 0) return finds.keep(interest, from, { revisions, next });
+    const obstacle = obstacleTo(store, next);
+    if (obstacle !== undefined) return obstacle;
+    if (isTimeUp || !isWhole) return { revisions, next };
+    from = next;
+    const leftMs = deadlineMs - clock.nowMs();
+    const waited: Waited =
+      leftMs > 0 ? await waiters.wait(interest, from, leftMs, onGone) : { kind: "timeIsUp", next };
+    if (waited.kind === "found") {
+      await pace.turn(context.peer);
+      return waited.found;
+    }
+    if (waited.kind === "stopping") return refusal(KvStatus.KV_UNAVAILABLE, STOPPING);
+    if (waited.kind === "noLeader") return refusal(KvStatus.KV_UNAVAILABLE, NO_LEADER);
+    if (waited.kind === "look") continue;
+    isTimeUp = true;
+    from = waited.next;
+    // An answer without changes means that there were none.
+    if (!(await reads.pass())) return refusal(KvStatus.KV_UNAVAILABLE, whyBehind(parts));
+  }
+}
+
+function interestOf(args: KvWatchArgs): Interest {
+  const { spans, flags, gatherMs } = args;
+  return {
+    name: toLatin1(encodeXdr(kvWatchArgsCodec, { cluster: 0, from: 0, spans, flags, waitMs: 0, gatherMs })),
+    spans,
+    gatherMs,
+    wants: ({ kind }) => isWanted(flags, kind === StoreRecordKind.STORE_PUT),
+  };
+}
+
+/** Why the changes from `from` on cannot be reported. */
+function obstacleTo({ oldestRevision, isBetweenHistories }: MvccStore, from: number): Refusal | undefined {
+  if (isBetweenHistories) return refusal(KvStatus.KV_UNAVAILABLE, TAKING_IN);
+  return oldestRevision > 0 && from <= oldestRevision ? compacted(oldestRevision) : undefined;
+}
+
+/** An answer that many watchers share is encoded only once. */
+const encoded = new WeakMap<Found, Uint8Array>();
+
+function encodedOnce(parts: WatchAnswerParts, flags: number, found: Found): Uint8Array {
+  const known = encoded.get(found);
+  if (known !== undefined) return known;
+  const result = watchResult(parts.machine.store, parts.limits.rangeBytes, flags, found);
+  const bytes = encodeXdr(kvWatchResCodec, { header: answerHeader(parts), result });
+  encoded.set(found, bytes);
+  return bytes;
+}

@@ -1,0 +1,57 @@
+import type { EntryRun } from "../../../raft/entry-run.ts";
+import type { HardState, LogIndex, LogPosition, Term } from "../../../raft/types.ts";
+
+/** What must become durable together with, or after, all that was appended before. */
+export interface LogBatch {
+  /** Grows from batch to batch. */
+  readonly id: number;
+  /** null: unchanged. */
+  readonly hardState: HardState | null;
+  /** The log discards all entries and restarts after this position. Default: null, no restart. */
+  readonly restart?: LogPosition | null;
+  /** The first may take the place of an older entry; all after that one are then void. */
+  readonly entries: EntryRun;
+}
+
+export function changesTermOrVote(before: HardState, { currentTerm, votedFor }: HardState): boolean {
+  return currentTerm !== before.currentTerm || votedFor !== before.votedFor;
+}
+
+/**
+ * Term and vote never go back (§5.1, §5.2).
+ * @throws RangeError
+ */
+export function requireForward(before: HardState, { currentTerm, votedFor }: HardState): void {
+  const isForward =
+    currentTerm > before.currentTerm ||
+    (currentTerm === before.currentTerm && (before.votedFor === 0 || votedFor === before.votedFor));
+  if (isForward) return;
+  const was = `term ${before.currentTerm}, vote ${before.votedFor}`;
+  throw new RangeError(`the hard state went backwards: term ${currentTerm}, vote ${votedFor} after ${was}`);
+}
+
+/**
+ * A batch may begin at any entry of the log, or right after the last one.
+ * @throws RangeError
+ */
+export function requirePlace(index: LogIndex, firstIndex: LogIndex, lastIndex: LogIndex): LogIndex {
+  if (index >= firstIndex && index <= lastIndex + 1) return index;
+  throw new RangeError(
+    `entry ${index} is not contiguous with the log, which holds ${firstIndex} to ${lastIndex}`,
+  );
+}
+
+/**
+ * Terms that do not go back, data that fit.
+ * @throws RangeError
+ */
+export function requireRun(entries: EntryRun, prevTerm: Term, limitBytes: number): void {
+  let before = prevTerm;
+  for (let index = entries.firstIndex; index <= entries.lastIndex; index++) {
+    const term = entries.termAt(index);
+    const size = entries.sizeAt(index);
+    if (term < before) throw new RangeError(`entry ${index} of term ${term} follows term ${before}`);
+    if (size > limitBytes) throw new RangeError(`entry ${index} has ${size} bytes, over ${limitBytes}`);
+    before = term;
+  }
+}

@@ -1,0 +1,35 @@
+import { DAMAGE_ADVICE } from "../../platform/server-error.ts";
+
+/**
+ * The log on disk is not what this server wrote. Nothing was changed, and nothing of it may be served.
+ *
+ * A torn record at the very end, which a crash leaves, is no damage and does not come here.
+ */
+export class LogDamagedError extends Error {
+  override readonly name: string = "LogDamagedError";
+  readonly code = "LOG_DAMAGED";
+  /** Path of the segment. */
+  readonly file: string;
+  /** Where in it the first bad byte range begins. */
+  readonly offset: number;
+  readonly problem: string;
+
+  constructor(file: string, offset: number, problem: string) {
+    super(`${file}, byte ${offset}: ${problem}; nothing was changed on disk: ${DAMAGE_ADVICE}`);
+    this.file = file;
+    this.offset = offset;
+    this.problem = problem;
+  }
+}
+
+/**
+ * A log that must exist is missing. None was created: the next start would mistake it for the missing one.
+ */
+export class LogGoneError extends Error {
+  override readonly name: string = "LogGoneError";
+}
+
+/** The entries were cut off while they were read, and no longer belong to this log. */
+export class EntriesGoneError extends Error {
+  override readonly name: string = "EntriesGoneError";
+}

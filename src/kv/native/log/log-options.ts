@@ -1,0 +1,46 @@
+import type { ConfigurationEntry } from "../../../raft/index.ts";
+import type { HardState, LogIndex } from "../../../raft/types.ts";
+import type { Random } from "../../platform/ports.ts";
+import type { LogReach } from "./recovery.ts";
+
+export interface LogOptions {
+  readonly random: Random;
+  /** Bytes in a segment. Default: 16 MiB. */
+  readonly segmentBytes?: number;
+  /**
+   * Bytes in the first segment of a new log. Default: as in the others, which must hold all that a server accepts
+   * before it learns that the disk is full.
+   */
+  readonly firstSegmentBytes?: number;
+  /**
+   * Beyond this many bytes, durable entries are evicted from memory and read from disk on demand. Default: 16
+   * MiB.
+   */
+  readonly tailLimitBytes?: number;
+  /** An append that would make a record larger begins the next one. Default: a sixteenth of a segment. */
+  readonly recordLimitBytes?: number;
+  /**
+   * The store holds everything up to this position. If the log lacks the entry there, it discards its
+   * contents and restarts after the position. null: not known yet; a truncated log is then left untouched,
+   * and must be reopened before anything is appended.
+   */
+  readonly reach?: LogReach | null;
+  /** There is a log in the directory, and no new one is to be made. Default: false. */
+  readonly isExpected?: boolean;
+}
+
+/** Opens the log; supplied by an owner that knows the other options. */
+export type LogOpening = Pick<LogOptions, "reach" | "isExpected">;
+
+/** The content of the log when it was opened. */
+export interface RecoveredLog {
+  readonly hardState: HardState;
+  /** The configurations in it, ascending. */
+  readonly configurations: readonly ConfigurationEntry[];
+  readonly firstIndex: LogIndex;
+  readonly lastIndex: LogIndex;
+  /** Bytes of an unfinished last record that were cut off: it was never reported durable. */
+  readonly tornBytes: number;
+  /** The last file is shorter than its allocated size, which a crash cannot cause. Its tail is lost. */
+  readonly isShort: boolean;
+}

@@ -1,0 +1,414 @@
+/**
+ * The write-ahead log: entries and hard state in one stream of records, in preallocated segments (`idl/log.x`).
+ *
+ * Group commit without a timer: one write with its sync is in flight at a time, and whatever is appended
+ * meanwhile is the next one. The order of the stream is the order of the appends; an entry never is on the disk
+ * before the term it belongs to.
+ */
+import { type Shortage, shortageOf } from "../../../base/shortage.ts";
+import { ENTRY_FIXED_BYTES, type EntryRun } from "../../../raft/entry-run.ts";
+import type { LogIndex, LogPosition, ServerId, Term } from "../../../raft/types.ts";
+import { LOG_ENTRY_MAX } from "../../gen/log.ts";
+import type { Disk } from "../../platform/ports.ts";
+import { changesTermOrVote, type LogBatch, requireForward, requirePlace, requireRun } from "./batch.ts";
+import type { EntryTable } from "./entry-table.ts";
+import type { EntryTail } from "./entry-tail.ts";
+import { EntriesGoneError, LogGoneError } from "./errors.ts";
+import { checksumSeed, HEADER_BYTES, RECORD_OVERHEAD_BYTES, segmentNumber } from "./format.ts";
+import { GroupCommit, type GroupCommitEvents } from "./group-commit.ts";
+import type { LogOptions, RecoveredLog } from "./log-options.ts";
+import { LogReader } from "./log-reader.ts";
+import type { RecordBuilder } from "./record-builder.ts";
+import { createFirstSegment, type RecoveredState, recover } from "./recovery.ts";
+import { closeSegment, SegmentList } from "./segment-list.ts";
+import { SegmentWriter } from "./segment-writer.ts";
+import { SPARE_NAME, SpareSegment } from "./spare-segment.ts";
+import type { TermRuns } from "./term-runs.ts";
+
+const DEFAULT_SEGMENT_BYTES = 16 << 20;
+/** Twice what may be in flight to a follower. Keeping more would only add work for the garbage collector. */
+const DEFAULT_TAIL_LIMIT_BYTES = 16 << 20;
+/** The part of a segment that `hasRoomFor` keeps for votes and the like when the disk is full. */
+const RESERVE_PART = 64;
+const RECORD_PART = 16;
+const XDR_PADDING_MAX = 3;
+
+export class Log {
+  /** A random id, chosen when the log is created. */
+  readonly id: number;
+  /** Called once per durable write, with the highest id of the batches that are durable. */
+  onDurable: (batchId: number) => void = () => {};
+  /** Called once, with the first error of a write or a sync. It is never tried again: the owner ends the process. */
+  onFailure: (error: unknown) => void = () => {};
+  /** Called when `full` changes. */
+  onFullChange: (full: boolean) => void = () => {};
+
+  private readonly disk: Disk;
+  private readonly segmentBytes: number;
+  private readonly entryLimitBytes: number;
+  private readonly terms: TermRuns;
+  private readonly table: EntryTable;
+  private readonly tail: EntryTail;
+  private readonly segments: SegmentList;
+  private readonly spare: SpareSegment;
+  private readonly writer: SegmentWriter;
+  private readonly commit: GroupCommit;
+  private readonly reader: LogReader;
+
+  private durable: LogIndex;
+  private discarding: Promise<void> = Promise.resolve();
+  /** Counts how often entries were replaced. */
+  private cuts = 0;
+  private wasFull = false;
+  private found: RecoveredLog;
+  private failure: { readonly error: unknown } | null = null;
+  private closing = false;
+
+  /**
+   * Opens the log in the directory, or makes a new one.
+   *
+   * @throws LogDamagedError when it is not what was written; nothing was changed on disk then
+   * @throws LogGoneError
+   */
+  static async open(disk: Disk, options: LogOptions): Promise<Log> {
+    const segmentBytes = options.segmentBytes ?? DEFAULT_SEGMENT_BYTES;
+    const tailLimitBytes = options.tailLimitBytes ?? DEFAULT_TAIL_LIMIT_BYTES;
+    const names = await disk.list();
+    const numbers = names.map(segmentNumber).filter((number) => number !== undefined);
+    numbers.sort((a, b) => a - b);
+    const isNew = numbers.length === 0;
+    if (isNew && options.isExpected === true) throw new LogGoneError(`there is no log in ${disk.path}`);
+    const firstBytes = options.firstSegmentBytes ?? segmentBytes;
+    const state = isNew
+      ? await createFirstSegment(disk, options.random.identifier(), firstBytes, tailLimitBytes)
+      : await recover(disk, numbers, segmentBytes, tailLimitBytes, options.reach);
+    if (!isNew && (await disk.list()).includes(SPARE_NAME)) await disk.remove(SPARE_NAME);
+    await disk.syncDirectory();
+    const log = new Log(disk, options, segmentBytes, state);
+    // After a restart of the log, a crash may have left obsolete segments.
+    await log.discardSegments(log.firstIndex - 1);
+    return log;
+  }
+
+  private constructor(disk: Disk, options: LogOptions, segmentBytes: number, state: RecoveredState) {
+    this.disk = disk;
+    this.id = state.logId;
+    this.segmentBytes = segmentBytes;
+    this.entryLimitBytes = Math.min(LOG_ENTRY_MAX, largestEntryIn(segmentBytes));
+    this.terms = state.terms;
+    this.table = state.table;
+    this.tail = state.tail;
+    this.durable = state.table.lastIndex;
+    this.segments = new SegmentList(state.segments);
+    this.spare = new SpareSegment(disk, segmentBytes, {
+      changed: () => this.spareChanged(),
+      failed: (error) => this.fail(error),
+    });
+    this.writer = new SegmentWriter(disk, this.segments, this.spare, state.logId);
+    const seed = checksumSeed(state.logId);
+    const recordLimitBytes = options.recordLimitBytes ?? segmentBytes / RECORD_PART;
+    this.commit = new GroupCommit(this.writer, this.commitEvents(), { ...state, seed, recordLimitBytes });
+    this.reader = new LogReader(disk, this.segments, this.table, this.terms, seed);
+    this.found = {
+      hardState: state.hardState,
+      configurations: state.configurations,
+      firstIndex: this.firstIndex,
+      lastIndex: this.lastIndex,
+      tornBytes: state.tornBytes,
+      isShort: state.isShort,
+    };
+    this.spare.prepare();
+  }
+
+  get recovered(): RecoveredLog {
+    return this.found;
+  }
+
+  /** The oldest entry that can be read; `lastIndex + 1` when there is none. */
+  get firstIndex(): LogIndex {
+    return this.table.firstIndex;
+  }
+
+  get lastIndex(): LogIndex {
+    return this.table.lastIndex;
+  }
+
+  /** The log as it is now is on disk up to here. */
+  get durableIndex(): LogIndex {
+    return this.durable;
+  }
+
+  /** Number of the last record that is durable: it only grows, so it tells a log from an older copy of itself. */
+  get durableSequence(): number {
+    return this.commit.durableSequence;
+  }
+
+  /** The newest term that was appended is on disk. */
+  get isTermDurable(): boolean {
+    return this.commit.isTermDurable;
+  }
+
+  /** The next segment lacks disk space or a file descriptor. The current one still takes records. */
+  get full(): boolean {
+    return this.shortage !== null;
+  }
+
+  /** The resource that the system has run out of; null: none. */
+  get shortage(): Shortage | null {
+    return this.spare.shortage;
+  }
+
+  get segmentCount(): number {
+    return this.segments.count;
+  }
+
+  /** Bytes that the segments take on disk. */
+  get sizeBytes(): number {
+    return this.segments.sizeBytes;
+  }
+
+  /** The index to discard up to so that the log fits `limitBytes`, or one segment if that is more. */
+  lastIndexBeyond(limitBytes: number): LogIndex {
+    return this.segments.lastIndexBeyond(limitBytes);
+  }
+
+  /** @param index  from `firstIndex − 1` to `lastIndex` */
+  termAt(index: LogIndex): Term {
+    this.requireIndex(index, this.firstIndex - 1);
+    return this.terms.termAt(index);
+  }
+
+  /** Bytes of data in an entry. */
+  sizeAt(index: LogIndex): number {
+    this.requireIndex(index, this.firstIndex);
+    return this.table.sizeAt(index);
+  }
+
+  /**
+   * Whether `bytes` more may be appended: always while the disk has room, and otherwise as long as a reserve for votes and
+   * other small records stays. To be asked before entries are accepted; what is appended without asking, and does
+   * not fit, waits for room, and all behind it too.
+   */
+  hasRoomFor(dataBytes: number, entryCount: number = 1): boolean {
+    if (!this.full) return true;
+    return !this.spare.isBlocked && this.fitsCurrentSegment(dataBytes, entryCount);
+  }
+
+  /**
+   * Returns a promise if the entries need a segment that is still being prepared. `hasRoomFor` is reliable only
+   * after it resolves, because the disk may turn out to be full.
+   */
+  pendingRoomFor(dataBytes: number, entryCount: number): Promise<void> | undefined {
+    const { preparation } = this.spare;
+    if (preparation === undefined || this.full) return undefined;
+    return this.fitsCurrentSegment(dataBytes, entryCount) ? undefined : preparation;
+  }
+
+  private fitsCurrentSegment(dataBytes: number, entryCount: number): boolean {
+    const recordBytes =
+      RECORD_OVERHEAD_BYTES + dataBytes + entryCount * (ENTRY_FIXED_BYTES + XDR_PADDING_MAX);
+    const reserveBytes = this.segmentBytes / RESERVE_PART;
+    return this.commit.waitingBytes + recordBytes + reserveBytes <= this.writer.freeBytes;
+  }
+
+  /**
+   * Puts a batch at the end of the log, in memory at once and on disk soon; `onDurable` tells when.
+   * A hard state that differs only in its commitIndex causes no write: it goes along with the next one.
+   *
+   * @throws RangeError when the batch contradicts what is in the log; nothing has changed then
+   */
+  append(batch: LogBatch): void {
+    const { id, hardState, restart = null, entries } = batch;
+    const before = this.commit.hardState;
+    if (hardState !== null) requireForward(before, hardState);
+    if (entries.length > 0) this.requireJoining(entries, restart);
+    const mustWrite = hardState !== null && changesTermOrVote(before, hardState);
+    if (hardState !== null) this.commit.setHardState(hardState);
+    if (restart !== null) this.beginAnew(restart);
+    if (entries.length > 0) this.appendEntries(entries);
+    else if (mustWrite) this.commit.requireRecord(this.lastIndex + 1, this.terms.lastTerm);
+    this.commit.endBatch(id);
+  }
+
+  /**
+   * Entries `from` to `to`, both included, as many as fit `limitBytes` of data, at least one: at once when they
+   * are in memory, else read from disk, and then maybe fewer (up to the end of a segment).
+   *
+   * @throws RangeError when the log does not hold them all
+   * @throws LogDamagedError (the promise) when they are not what was written there
+   * @throws EntriesGoneError (the promise) when they were replaced while they were read
+   */
+  entriesFrom(from: LogIndex, to: LogIndex, limitBytes: number): EntryRun[] | Promise<EntryRun[]> {
+    this.requireIndex(from, this.firstIndex);
+    this.requireIndex(to, from);
+    if (from >= this.tail.firstIndex) return this.tail.slice(from, to, limitBytes);
+    return this.readEntries(from, Math.min(to, this.tail.firstIndex - 1), limitBytes);
+  }
+
+  /**
+   * Notes that the server is in a term, and has voted in it. Nothing may have been appended yet. Durable when it resolves.
+   * @throws the disk's error
+   */
+  async enterTerm(currentTerm: Term, votedFor: ServerId): Promise<void> {
+    const { hardState } = this.found;
+    const isNews = currentTerm > hardState.currentTerm;
+    const isVoteLeft = currentTerm === hardState.currentTerm && hardState.votedFor === 0;
+    if (!isNews && !isVoteLeft) return;
+    this.found = { ...this.found, hardState: { ...hardState, currentTerm, votedFor } };
+    this.commit.setHardState(this.found.hardState);
+    await this.commit.flush(this.lastIndex + 1, this.terms.lastTerm);
+    if (this.failure !== null) throw this.failure.error;
+    if (!this.commit.isTermDurable) throw new Error("the log was closed before the term was written");
+  }
+
+  /** Removes the segments that hold only entries up to `index`, which must be durable elsewhere. */
+  discardThrough(index: LogIndex): Promise<void> {
+    this.discarding = this.discarding
+      .then(() => this.discardSegments(index))
+      .catch((error: unknown) => this.fail(error));
+    return this.discarding;
+  }
+
+  /** Evicts entries up to `index`, which are unlikely to be read again, before V8 promotes them. */
+  release(index: LogIndex): void {
+    this.tail.discardBefore(Math.min(index, this.durable) + 1);
+  }
+
+  /** When the disk was full: tries again to prepare the next segment. To be called now and then. */
+  retry(): void {
+    if (this.full) this.spare.prepare();
+  }
+
+  /** Writes what was appended, unless the disk is full or has failed, and closes the files. Appending ends here. */
+  async close(): Promise<void> {
+    this.closing = true;
+    if (this.full) await this.spare.close();
+    if (this.failure === null) await this.commit.flush(this.lastIndex + 1, this.terms.lastTerm);
+    await this.spare.close();
+    await this.discarding;
+    for (const segment of this.segments.all()) await closeSegment(segment);
+  }
+
+  /**
+   * Writes a commitIndex that would otherwise wait for the next record. A failure is told as that of any write.
+   * @param commitIndex  of an entry that was appended
+   */
+  saveCommitIndex(commitIndex: LogIndex): void {
+    const { hardState } = this.commit;
+    if (this.failure !== null || this.full || this.closing || commitIndex < hardState.commitIndex) return;
+    this.commit.setHardState({ ...hardState, commitIndex });
+    void this.commit.flush(this.lastIndex + 1, this.terms.lastTerm);
+  }
+
+  private commitEvents(): GroupCommitEvents {
+    return {
+      written: (record, offset) => this.recordWritten(record, offset),
+      durable: (batchId) => this.onDurable(batchId),
+      failed: (error) => this.fail(error),
+    };
+  }
+
+  private appendEntries(entries: EntryRun): void {
+    if (entries.firstIndex <= this.lastIndex) this.truncateFrom(entries.firstIndex);
+    this.commit.addEntries(entries, this.terms.lastTerm);
+    for (let index = entries.firstIndex; index <= entries.lastIndex; index++) {
+      this.terms.append(index, entries.termAt(index));
+      this.table.append(entries.sizeAt(index));
+    }
+    this.tail.push(entries);
+  }
+
+  private beginAnew({ index, term }: LogPosition): void {
+    this.cuts += 1;
+    this.terms.restart(index, term);
+    this.table.restart(index + 1);
+    this.tail.restart(index + 1);
+    // None of the restarted log is on disk yet, not even its start position.
+    this.durable = index - 1;
+    this.commit.beginAnew(index + 1, term);
+  }
+
+  private truncateFrom(index: LogIndex): void {
+    this.cuts += 1;
+    this.terms.truncateFrom(index);
+    this.table.truncateFrom(index);
+    this.tail.truncateFrom(index);
+    this.durable = Math.min(this.durable, index - 1);
+  }
+
+  private recordWritten(record: RecordBuilder, offset: number): void {
+    // What it held is void by now.
+    if (this.commit.willBeginAnew) return;
+    if (record.beginsAnew) void this.discardThrough(record.firstIndex - 1);
+    else if (record.isWithoutEntries) return;
+    this.table.place(record.firstIndex, record.endIndex - 1, offset);
+    this.durable = this.commit.stillValid(record.endIndex - 1);
+    this.tail.evict(this.durable);
+  }
+
+  private async readEntries(from: LogIndex, to: LogIndex, limitBytes: number): Promise<EntryRun[]> {
+    const { cuts } = this;
+    const entries = await this.reader.read(from, to, limitBytes);
+    if (cuts === this.cuts) return [entries];
+    if (from < this.firstIndex || to > this.lastIndex) {
+      throw new EntriesGoneError(`entries ${from} to ${to} were replaced while being read`);
+    }
+    return this.entriesFrom(from, to, limitBytes);
+  }
+
+  private async discardSegments(index: LogIndex): Promise<void> {
+    if (!this.segments.canDiscardOldest(index)) return;
+    while (this.segments.canDiscardOldest(index)) {
+      const segment = this.segments.takeOldest();
+      this.forgetBefore(this.segments.oldest.firstIndex);
+      await closeSegment(segment);
+      await this.disk.remove(segment.name);
+      // Segments are removed one at a time, oldest first. Otherwise a crash could leave a hole in the log.
+      await this.disk.syncDirectory();
+    }
+    this.retry();
+  }
+
+  private forgetBefore(index: LogIndex): void {
+    this.terms.discardBefore(index - 1);
+    this.table.discardBefore(index);
+    this.tail.discardBefore(index);
+  }
+
+  private spareChanged(): void {
+    if (this.full && this.closing) void this.spare.close();
+    if (this.full === this.wasFull) return;
+    this.wasFull = this.full;
+    this.onFullChange(this.full);
+  }
+
+  private fail(error: unknown): void {
+    if (this.failure !== null) return;
+    // A record that waits for the next segment would keep the log from closing.
+    if (this.closing) void this.spare.close();
+    // Closing the log ended a write that waited for space; it was never reported durable.
+    if (this.closing && shortageOf(error) !== undefined) return;
+    this.failure = { error };
+    this.onFailure(error);
+  }
+
+  private requireJoining(entries: EntryRun, restart: LogPosition | null): void {
+    const end = restart ?? { index: this.lastIndex, term: 0 };
+    const firstIndex = restart === null ? this.firstIndex : restart.index + 1;
+    const prevIndex = requirePlace(entries.firstIndex, firstIndex, end.index) - 1;
+    const prevTerm = restart === null ? this.terms.termAt(prevIndex) : restart.term;
+    requireRun(entries, prevTerm, this.entryLimitBytes);
+  }
+
+  private requireIndex(index: LogIndex, least: LogIndex): void {
+    if (index >= least && index <= this.lastIndex) return;
+    throw new RangeError(
+      `entry ${index} is not in the log, which holds ${this.firstIndex} to ${this.lastIndex}`,
+    );
+  }
+}
+
+/** What fits into a segment of its own. */
+function largestEntryIn(segmentBytes: number): number {
+  return segmentBytes - HEADER_BYTES - RECORD_OVERHEAD_BYTES - ENTRY_FIXED_BYTES - XDR_PADDING_MAX;
+}

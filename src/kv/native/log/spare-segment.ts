@@ -1,0 +1,175 @@
+import { type Shortage, shortageOf } from "../../../base/shortage.ts";
+import type { Disk, DiskFile } from "../../platform/ports.ts";
+
+/** The file name of the next segment until it is used. */
+export const SPARE_NAME = "next.tmp";
+
+/** Linux caches a file in units as large as the writes that made it, and each later sync walks a whole unit. */
+const ZEROS = new Uint8Array(1 << 17);
+const PIECE_BYTES = 1 << 20;
+
+/** Overwrites `from` to `to` with zeros; not durable before a `sync`. */
+export async function writeZeros(file: DiskFile, from: number, to: number): Promise<void> {
+  for (let at = from; at < to; at += ZEROS.length) {
+    await file.write(at, ZEROS.subarray(0, Math.min(ZEROS.length, to - at)));
+  }
+}
+
+export interface SpareSegmentEvents {
+  /** The spare became ready, or lacks space or file descriptors; or a write stalled, or then completed. */
+  changed(): void;
+  /** It could not be prepared for any other reason. */
+  failed(error: unknown): void;
+}
+
+/**
+ * The file that becomes the next segment, made ready before it is needed: all its blocks are written, so that
+ * using it later neither runs out of space nor changes any metadata that an fdatasync would have to write.
+ *
+ * States: none → preparing → ready → (taken) none; preparing → full when the disk is, back by `prepare`;
+ * any → closed.
+ *
+ * A file system that takes new blocks for each write (ZFS, or any with compression) runs out of space all the
+ * same. Then the write waits here, and is tried again with each `prepare`.
+ */
+export class SpareSegment {
+  private readonly disk: Disk;
+  readonly capacityBytes: number;
+  private readonly events: SpareSegmentEvents;
+  private file: DiskFile | undefined;
+  private preparing: Promise<void> | undefined;
+  private lack: Shortage | null = null;
+  private blocked = false;
+  private closed = false;
+  private waiter: (() => void) | undefined;
+  private tryAgain: (() => void) | undefined;
+
+  constructor(disk: Disk, capacityBytes: number, events: SpareSegmentEvents) {
+    this.disk = disk;
+    this.capacityBytes = capacityBytes;
+    this.events = events;
+  }
+
+  /** Why preparing failed, until it succeeds, or why a write waits; null: all is well. */
+  get shortage(): Shortage | null {
+    return this.blocked ? "space" : this.lack;
+  }
+
+  /** Resolves when the current attempt to prepare a spare has ended; undefined if there is no attempt. */
+  get preparation(): Promise<void> | undefined {
+    return this.preparing;
+  }
+
+  /** A write is waiting for space although its blocks were preallocated. */
+  get isBlocked(): boolean {
+    return this.blocked;
+  }
+
+  /**
+   * Writes, and if the disk is full, retries when there may be space. No sync happens in between, so this is
+   * equivalent to a single write.
+   * @throws the disk's error, also when the spare was closed meanwhile
+   */
+  async writeWhenPossible(write: () => Promise<void>): Promise<void> {
+    for (;;) {
+      try {
+        await write();
+        break;
+      } catch (error) {
+        if (this.closed || shortageOf(error) !== "space") throw error;
+      }
+      this.setBlocked(true);
+      await new Promise<void>((resolve) => {
+        this.tryAgain = resolve;
+        if (this.closed) resolve();
+      });
+    }
+    this.setBlocked(false);
+  }
+
+  /** Starts preparing a spare in the background, unless one is ready or being prepared. */
+  prepare(): void {
+    this.tryAgain?.();
+    // The waiting write may belong to a new segment that still has the name of the spare.
+    if (this.blocked) return;
+    if (this.file !== undefined || this.preparing !== undefined || this.closed) return;
+    this.preparing = this.make().then(
+      (file) => this.done(file),
+      (error: unknown) => this.failed(error),
+    );
+  }
+
+  /** Resolves to true when there is a prepared file, to false when there will be none: it was closed. */
+  async ready(): Promise<boolean> {
+    while (this.file === undefined && !this.closed) {
+      await new Promise<void>((resolve) => {
+        this.waiter = resolve;
+      });
+    }
+    return !this.closed;
+  }
+
+  /** The prepared file, which must be ready. The caller renames it. */
+  take(): DiskFile {
+    const file = this.file!;
+    this.file = undefined;
+    return file;
+  }
+
+  async close(): Promise<void> {
+    this.closed = true;
+    this.wake();
+    this.tryAgain?.();
+    await this.preparing;
+    // Take the file before closing it: during shutdown, a full disk may close the spare concurrently.
+    const { file } = this;
+    this.file = undefined;
+    await file?.close();
+  }
+
+  private async make(): Promise<DiskFile> {
+    const file = await this.disk.create(SPARE_NAME);
+    try {
+      for (let at = 0; at < this.capacityBytes && !this.closed; at += PIECE_BYTES) {
+        await writeZeros(file, at, Math.min(at + PIECE_BYTES, this.capacityBytes));
+        // Piece by piece: the syncs of the log wait behind at most one piece.
+        await file.sync();
+      }
+    } catch (error) {
+      await file.close();
+      if (shortageOf(error) !== undefined) await this.disk.remove(SPARE_NAME);
+      throw error;
+    }
+    return file;
+  }
+
+  private done(file: DiskFile): void {
+    this.preparing = undefined;
+    this.file = file;
+    this.lack = null;
+    this.wake();
+    this.events.changed();
+  }
+
+  private failed(error: unknown): void {
+    this.preparing = undefined;
+    const lack = shortageOf(error);
+    if (lack !== undefined) {
+      this.lack = lack;
+      this.events.changed();
+    } else {
+      this.events.failed(error);
+    }
+  }
+
+  private setBlocked(blocked: boolean): void {
+    if (blocked === this.blocked) return;
+    this.blocked = blocked;
+    this.events.changed();
+  }
+
+  private wake(): void {
+    this.waiter?.();
+    this.waiter = undefined;
+  }
+}

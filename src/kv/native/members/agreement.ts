@@ -1,0 +1,174 @@
+import { createHash } from "node:crypto";
+import type { RaftCluster, RaftHelloRes, RaftMember } from "../../gen/raft.ts";
+import { foundingCluster, hasLeft, memberOf } from "./cluster.ts";
+import { findExclusion } from "./exclusion.ts";
+
+/** What a server that has not joined a cluster knows of itself. */
+export interface Newcomer {
+  readonly self: RaftMember;
+  /** The other servers' addresses, as given by `--peers`. */
+  readonly peerAddresses: readonly string[];
+  /** Their ids by address, where `--peers` names them. */
+  readonly peerIds?: ReadonlyMap<string, number>;
+  /** See `Identity.beganWith`. */
+  readonly beganWith?: string | undefined;
+}
+
+export type Agreement =
+  | {
+      readonly kind: "waiting";
+      readonly forAddresses: readonly string[];
+      /** The problem, if the server has answered and is started wrongly. */
+      readonly problem?: string;
+    }
+  /** It waits to be added. */
+  | { readonly kind: "excluded"; readonly message: string }
+  | { readonly kind: "agreed"; readonly cluster: RaftCluster }
+  | { readonly kind: "disagreement"; readonly message: string };
+
+/**
+ * Decides who the members of a new cluster are, from what each peer said of itself (RAFT_HELLO).
+ *
+ * They agree when each names the same set of addresses, is reached under its own address, and has an id of
+ * its own. Since incarnations are drawn once for each data directory, all servers that come to agree come to
+ * the same members, and make the same cluster id from them.
+ *
+ * @param answers  by the address that was asked
+ */
+export function agreeOnMembers(newcomer: Newcomer, answers: ReadonlyMap<string, RaftHelloRes>): Agreement {
+  for (const [address, answer] of answers) {
+    const problem = findProblem(newcomer, address, answer) ?? findSharedId(address, answer, answers);
+    if (problem === undefined) continue;
+    // It is the other server that has to be started again. When it asks this one, it learns that, and ends.
+    if (lacksSnapshot(newcomer, answer)) return { kind: "waiting", forAddresses: [address], problem };
+    return { kind: "disagreement", message: problem };
+  }
+  for (const [address, answer] of answers) {
+    if (answer.cluster.id === 0) continue;
+    const problem =
+      findExclusion(newcomer.self, address, answer.cluster) ?? findOtherCluster(address, answer, answers);
+    if (problem !== undefined) return { kind: "disagreement", message: problem };
+    return { kind: "agreed", cluster: answer.cluster };
+  }
+  const missing = newcomer.peerAddresses.filter((address) => !answers.has(address));
+  if (missing.length > 0) return { kind: "waiting", forAddresses: missing };
+  const members = [newcomer.self, ...[...answers.values()].map((answer) => answer.self)];
+  return { kind: "agreed", cluster: foundingCluster(clusterIdOf(members), members) };
+}
+
+/** What a server says of itself to one that asks, until it has joined its cluster. */
+export function introduce(
+  self: RaftMember,
+  peerAddresses: readonly string[],
+  snapshot: string = "",
+): RaftHelloRes {
+  const told = peerAddresses.map((address) => ({ server: 0, incarnation: 0, address }));
+  const beganWith = Buffer.from(snapshot, "hex");
+  return { self, cluster: foundingCluster(0, told), called: "", beganWith };
+}
+
+/**
+ * The answer of a member that is not back in its cluster yet. It does not name the members, since its
+ * knowledge may be old. The exception is a question from a server with an empty directory in the place of
+ * another member, which would otherwise take both servers for new ones. And a server that was removed forms no
+ * cluster with anybody.
+ */
+export function introduceAbsentee(
+  introduction: RaftHelloRes,
+  cluster: RaftCluster,
+  asker: RaftMember,
+): RaftHelloRes {
+  const seat =
+    memberOf(cluster, asker.server) ?? cluster.members.find(({ address }) => address === asker.address);
+  const isReplaced = seat !== undefined && seat.incarnation !== 0 && seat.incarnation !== asker.incarnation;
+  return isReplaced || hasLeft(cluster, introduction.self.server)
+    ? { ...introduction, cluster }
+    : introduction;
+}
+
+/**
+ * The id of the cluster that these servers form: it follows from them, so that each comes to the same one.
+ */
+function clusterIdOf(unsorted: readonly RaftMember[]): number {
+  const members = [...unsorted].sort((a, b) => a.server - b.server);
+  const text = members.map((member) => `${member.server} ${member.incarnation} ${member.address}\n`).join("");
+  const digest = createHash("sha256").update(text).digest();
+  // 52 bits, so that it is exact as a number; never 0, which means "none".
+  return digest.readUIntBE(0, 6) * 16 + (digest[6]! & 15) || 1;
+}
+
+function findProblem(newcomer: Newcomer, address: string, answer: RaftHelloRes): string | undefined {
+  const { self } = newcomer;
+  if (answer.self.incarnation === self.incarnation) {
+    return `--peers lists this server as ${address}, but it advertises ${self.address}; start it with --advertise=${address}, or list it as ${self.address} in --peers`;
+  }
+  const isFormed = answer.cluster.id !== 0;
+  const difference = isFormed ? undefined : findOtherBeginning(newcomer.beganWith ?? "", address, answer);
+  if (difference !== undefined) return difference;
+  if (answer.self.server === self.server) {
+    return `the server at ${address} also has --id=${self.server}; give each server a unique id`;
+  }
+  const named = newcomer.peerIds?.get(address) ?? answer.self.server;
+  if (answer.self.server !== named) {
+    return `--peers lists ${named}@${address}, but that server has --id=${answer.self.server}; list it as ${answer.self.server}@${address} in --peers, or start it with --id=${named}`;
+  }
+  if (answer.self.address !== address) {
+    return `--peers lists ${address}, but that server advertises ${answer.self.address}; start it with --advertise=${address}, or list it as ${answer.self.address} in --peers`;
+  }
+  const theirs = answer.cluster.members.map((member) => member.address);
+  if (!isFormed && !theirs.includes(self.address)) {
+    return `server ${answer.self.server} at ${address} was started with --peers=${theirs.join(",")}, which does not list this server, ${self.address}; change its --peers, or set this server's --advertise to the listed address`;
+  }
+  const ours = [self.address, ...newcomer.peerAddresses].sort();
+  const all = !isFormed ? [answer.self.address, ...theirs].sort() : theirs.sort();
+  if (ours.join() !== all.join()) {
+    const advice = isFormed ? ", or add this server to the cluster with kv_client member add" : "";
+    return `this server has the member list ${ours.join(", ")}, but server ${answer.self.server} at ${address} has ${all.join(", ")}; give all servers the same list${advice}`;
+  }
+  return undefined;
+}
+
+function lacksSnapshot({ beganWith = "" }: Newcomer, answer: RaftHelloRes): boolean {
+  return beganWith !== "" && answer.cluster.id === 0 && answer.beganWith.length === 0;
+}
+
+/** Servers of one cluster must begin with the same store, or they would never have the same again. */
+function findOtherBeginning(
+  ours: string,
+  address: string,
+  { self, beganWith }: RaftHelloRes,
+): string | undefined {
+  const theirs = Buffer.from(beganWith).toString("hex");
+  if (theirs === ours) return undefined;
+  const them = `server ${self.server} at ${address}`;
+  const same = "all servers of a new cluster must be started with --restore of the same file";
+  if (theirs === "") return `this server was restored from a snapshot, but ${them} was not: ${same}`;
+  if (ours === "") return `${them} was restored from a snapshot, but this server was not: ${same}`;
+  return `this server restored a snapshot with hash ${ours}, but ${them} restored hash ${theirs}: ${same}`;
+}
+
+function findSharedId(
+  address: string,
+  answer: RaftHelloRes,
+  answers: ReadonlyMap<string, RaftHelloRes>,
+): string | undefined {
+  for (const [other, { self }] of answers) {
+    if (other !== address && self.server === answer.self.server) {
+      return `the servers at ${address} and ${other} were both started with --id=${self.server}; give each server a unique id`;
+    }
+  }
+  return undefined;
+}
+
+function findOtherCluster(
+  address: string,
+  answer: RaftHelloRes,
+  answers: ReadonlyMap<string, RaftHelloRes>,
+): string | undefined {
+  for (const [other, { cluster }] of answers) {
+    if (cluster.id !== 0 && cluster.id !== answer.cluster.id) {
+      return `the servers at ${address} and ${other} belong to different clusters; move one server's data directory away, or correct --peers`;
+    }
+  }
+  return undefined;
+}

@@ -1,0 +1,90 @@
+import type { Configuration } from "../../../raft/index.ts";
+import { decodeXdr, encodeXdr } from "../../../xdr/index.ts";
+import {
+  type RaftCluster,
+  type RaftConfiguration,
+  type RaftMember,
+  type RaftSeat,
+  RaftStanding,
+  raftConfigurationCodec,
+} from "../../gen/raft.ts";
+
+/*
+ * Cluster configurations, and pure functions on them. `changes.ts` decides whether and when a configuration
+ * changes.
+ */
+
+/** What an entry with this configuration holds. */
+export function encodeConfiguration(configuration: RaftConfiguration): Uint8Array {
+  return encodeXdr(raftConfigurationCodec, configuration);
+}
+
+/** @throws XdrError */
+export function decodeConfiguration(data: Uint8Array): RaftConfiguration {
+  return decodeXdr(raftConfigurationCodec, data);
+}
+
+/** A configuration as the consensus core sees it. Servers that are joining are learners to it. */
+export function readConfiguration(data: Uint8Array): Configuration {
+  const { members } = decodeConfiguration(data);
+  const idsOf = (votes: boolean): number[] =>
+    members
+      .filter(({ standing }) => (standing === RaftStanding.RAFT_VOTER) === votes)
+      .map(({ server }) => server);
+  return { voters: idsOf(true), learners: idsOf(false) };
+}
+
+/** What a cluster begins with: all of these vote. */
+export function foundingCluster(id: number, unsorted: readonly RaftMember[]): RaftCluster {
+  const members = unsorted
+    .map(({ server, incarnation, address }) => ({
+      server,
+      incarnation,
+      address,
+      standing: RaftStanding.RAFT_VOTER,
+    }))
+    .sort((a, b) => a.server - b.server);
+  return { id, index: 0, members, lastServer: Math.max(0, ...members.map(({ server }) => server)) };
+}
+
+/**
+ * Whether the server with this id took part once, and does not any more. Ids are not given twice, so that is
+ * for good.
+ */
+export function hasLeft({ members, lastServer }: RaftConfiguration, id: number): boolean {
+  return id <= lastServer && members.every(({ server }) => server !== id);
+}
+
+export function memberOf({ members }: RaftConfiguration, id: number): RaftSeat | undefined {
+  return members.find(({ server }) => server === id);
+}
+
+export function votersOf({ members }: Pick<RaftConfiguration, "members">): RaftSeat[] {
+  return members.filter(({ standing }) => standing === RaftStanding.RAFT_VOTER);
+}
+
+/** With a new member, which gets the next id. */
+export function withNewMember(
+  { members, lastServer }: RaftConfiguration,
+  address: string,
+  standing: RaftStanding,
+): RaftConfiguration {
+  const server = lastServer + 1;
+  return { members: [...members, { server, incarnation: 0, address, standing }], lastServer: server };
+}
+
+export function withoutMember({ members, lastServer }: RaftConfiguration, id: number): RaftConfiguration {
+  return { members: members.filter(({ server }) => server !== id), lastServer };
+}
+
+/** With something else about one of the members. */
+export function withChangedMember(
+  { members, lastServer }: RaftConfiguration,
+  id: number,
+  changes: Partial<Omit<RaftSeat, "server">>,
+): RaftConfiguration {
+  return {
+    members: members.map((member) => (member.server === id ? { ...member, ...changes } : member)),
+    lastServer,
+  };
+}

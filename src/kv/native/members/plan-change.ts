@@ -1,0 +1,189 @@
+import { RpcAddressError } from "../../../oncrpc/index.ts";
+import type { ServerId } from "../../../raft/index.ts";
+import {
+  type KvAddMember,
+  type KvChange,
+  KvChangeKind,
+  KvStatus,
+  type KvUpdateMember,
+} from "../../gen/kv.ts";
+import { RAFT_MEMBERS_MAX, type RaftConfiguration, type RaftSeat, RaftStanding } from "../../gen/raft.ts";
+import { isSameEndpoint, memberAddress } from "./address.ts";
+import { hasLeft, memberOf, votersOf, withChangedMember, withNewMember, withoutMember } from "./cluster.ts";
+
+/** What the leader knows when it is asked to change the members. */
+export interface Situation {
+  readonly configuration: RaftConfiguration;
+  readonly leader: ServerId;
+  /** Of the leader itself: whether the others find it where the configuration says. */
+  readonly isReachable: (server: ServerId) => boolean;
+}
+
+/** What to do next about a change; `server` is the one that it is about. */
+export type Plan =
+  /** Nothing is left to be done. */
+  | { readonly kind: "done"; readonly server: ServerId }
+  | { readonly kind: "propose"; readonly server: ServerId; readonly configuration: RaftConfiguration }
+  /** The cluster does the rest by itself. */
+  | { readonly kind: "wait"; readonly server: ServerId }
+  /** It can be made only while another server leads. */
+  | { readonly kind: "handOver"; readonly server: ServerId }
+  | { readonly kind: "refuse"; readonly status: Refused; readonly message: string };
+
+type Refused = typeof KvStatus.KV_INVALID | typeof KvStatus.KV_NOT_FOUND | typeof KvStatus.KV_UNSAFE;
+
+/**
+ * The next step of a change, planned from the current state. So a change that is requested twice is made
+ * once.
+ */
+export function planChange(change: KvChange, situation: Situation): Plan {
+  switch (change.kind) {
+    case KvChangeKind.KV_ADD_MEMBER:
+      return planAddition(change.add, situation);
+    case KvChangeKind.KV_PROMOTE_MEMBER:
+      return planPromotion(change.promote, situation);
+    case KvChangeKind.KV_REMOVE_MEMBER:
+      return planRemoval(change.remove, situation);
+    case KvChangeKind.KV_UPDATE_MEMBER:
+      return planMove(change.update, situation);
+  }
+}
+
+function planAddition({ address: text, learner }: KvAddMember, situation: Situation): Plan {
+  const { configuration } = situation;
+  const address = checkedAddress(text);
+  if (typeof address !== "string") return address;
+  const member = configuration.members.find((one) => one.address === address);
+  // A voter cannot be the result of an earlier try whose answer was lost. Somebody wants to replace a dead
+  // server.
+  if (member?.standing === RaftStanding.RAFT_VOTER)
+    return refuse(
+      KvStatus.KV_INVALID,
+      `${address} is the address of server ${member.server}, which is already a member; if that server is permanently lost, remove it first: kv_client member remove ${member.server}`,
+    );
+  if (member !== undefined) return planRepeatedAddition(member, learner);
+  const other = reachableMemberAt(address, situation);
+  if (other !== undefined) return addressTaken(address, other);
+  if (configuration.members.length >= RAFT_MEMBERS_MAX)
+    return refuse(KvStatus.KV_INVALID, `a cluster can have at most ${RAFT_MEMBERS_MAX} members`);
+  const standing = learner ? RaftStanding.RAFT_LEARNER : RaftStanding.RAFT_JOINING;
+  const changed = withNewMember(configuration, address, standing);
+  return { kind: "propose", server: changed.lastServer, configuration: changed };
+}
+
+function planRepeatedAddition({ server, address, standing }: RaftSeat, learner: boolean): Plan {
+  if (learner === (standing === RaftStanding.RAFT_LEARNER)) return { kind: "done", server };
+  const conflict = learner
+    ? `will become a voter; to add it as a learner, remove it first: kv_client member remove ${server}`
+    : `is a learner; to make it a voter, run: kv_client member promote ${server}`;
+  return refuse(KvStatus.KV_INVALID, `${address} was already added as server ${server}, which ${conflict}`);
+}
+
+function planPromotion(server: ServerId, { configuration }: Situation): Plan {
+  const member = memberOf(configuration, server);
+  if (member === undefined) return noMember(server, configuration);
+  if (member.standing === RaftStanding.RAFT_VOTER) return { kind: "done", server };
+  if (member.standing === RaftStanding.RAFT_JOINING) return { kind: "wait", server };
+  const standing = RaftStanding.RAFT_JOINING;
+  return { kind: "propose", server, configuration: withChangedMember(configuration, server, { standing }) };
+}
+
+function planRemoval(server: ServerId, situation: Situation): Plan {
+  const { configuration, leader } = situation;
+  const member = memberOf(configuration, server);
+  if (member === undefined)
+    return hasLeft(configuration, server) ? { kind: "done", server } : noMember(server, configuration);
+  const danger = member.standing === RaftStanding.RAFT_VOTER ? dangerOfLosing(member, situation) : null;
+  if (danger !== null) return refuse(KvStatus.KV_UNSAFE, danger);
+  if (server === leader) return { kind: "handOver", server };
+  return { kind: "propose", server, configuration: withoutMember(configuration, server) };
+}
+
+function planMove({ server, address: text }: KvUpdateMember, situation: Situation): Plan {
+  const { configuration } = situation;
+  const address = checkedAddress(text);
+  if (typeof address !== "string") return address;
+  const member = memberOf(configuration, server);
+  if (member === undefined) return noMember(server, configuration);
+  if (member.address === address) return { kind: "done", server };
+  const other =
+    configuration.members.find((one) => one.address === address) ?? reachableMemberAt(address, situation);
+  if (other !== undefined && other !== member) return addressTaken(address, other);
+  const danger = member.standing === RaftStanding.RAFT_VOTER ? dangerOfMoving(server, situation) : null;
+  if (danger !== null) return refuse(KvStatus.KV_UNSAFE, danger);
+  // The others look for the server at an address where it does not run yet, so they have to agree without it.
+  // If they are no majority, as with two servers, it has to lead: a leader finds the others.
+  const voters = votersOf(configuration);
+  const others = voters.filter((voter) => voter.server !== server);
+  const isMajority = others.length * 2 > voters.length;
+  if ((server === situation.leader) === isMajority) return { kind: "handOver", server };
+  return { kind: "propose", server, configuration: withChangedMember(configuration, server, { address }) };
+}
+
+/**
+ * Why a server that has lost a part of its log cannot be made one that does not vote for now; null: nothing
+ * speaks against it.
+ */
+export function dangerOfReadmitting(server: ServerId, situation: Situation): string | null {
+  const { configuration, isReachable } = situation;
+  const others = votersOf(configuration).filter((voter) => voter.server !== server);
+  const gone = others.filter((voter) => !isReachable(voter.server));
+  if ((others.length - gone.length) * 2 > others.length) return null;
+  return `readmission requires a quorum of the other servers, but ${namesOf(gone)} cannot be reached or must also be readmitted; if this persists, see --accept-loss in docs/troubleshooting.md`;
+}
+
+/** Why a voter must not go; null: nothing speaks against it. */
+function dangerOfLosing({ server }: RaftSeat, { configuration, isReachable }: Situation): string | null {
+  const others = votersOf(configuration).filter((voter) => voter.server !== server);
+  if (others.length === 0)
+    return `server ${server} is the last voting member, and a cluster needs at least one voter`;
+  const gone = others.filter((voter) => !isReachable(voter.server));
+  if ((others.length - gone.length) * 2 > others.length) return null;
+  return `without server ${server} there would be no quorum, because ${namesOf(gone)} cannot be reached or has not stored the latest entries; repair or remove the failed servers first`;
+}
+
+/**
+ * A server that moves cannot be reached until it is started at its new address, and that may be a wrong one.
+ */
+function dangerOfMoving(server: ServerId, { configuration, isReachable }: Situation): string | null {
+  const voters = votersOf(configuration);
+  const others = voters.filter((voter) => voter.server !== server);
+  const gone = others.filter((voter) => !isReachable(voter.server));
+  if (gone.length === 0 || (others.length - gone.length) * 2 > voters.length) return null;
+  return `moving server ${server} would leave no quorum, because ${namesOf(gone)} cannot be reached or has not stored the latest entries; repair the failed servers first`;
+}
+
+/** Ignores unreachable members, because another server may have taken over their port. */
+function reachableMemberAt(address: string, { configuration, isReachable }: Situation): RaftSeat | undefined {
+  return configuration.members.find(
+    (member) => isSameEndpoint(member.address, address) && isReachable(member.server),
+  );
+}
+
+function addressTaken(address: string, { server }: RaftSeat): Plan {
+  return refuse(KvStatus.KV_INVALID, `${address} is the address of server ${server}`);
+}
+
+function namesOf(members: readonly RaftSeat[]): string {
+  return members.map(({ server }) => server).join(", ");
+}
+
+/** As all servers write it. */
+function checkedAddress(text: string): string | Plan {
+  try {
+    return memberAddress(text);
+  } catch (error) {
+    if (error instanceof RpcAddressError) return refuse(KvStatus.KV_INVALID, error.message);
+    throw error;
+  }
+}
+
+function noMember(server: ServerId, configuration: RaftConfiguration): Plan {
+  const ids = configuration.members.map((member) => member.server).join(", ");
+  const problem = hasLeft(configuration, server) ? "was removed" : "does not exist";
+  return refuse(KvStatus.KV_NOT_FOUND, `server ${server} ${problem}; the members are ${ids}`);
+}
+
+function refuse(status: Refused, message: string): Plan {
+  return { kind: "refuse", status, message };
+}

@@ -1,0 +1,253 @@
+import { logFor } from "../../../../base/debug-log.ts";
+import { shortageOf } from "../../../../base/shortage.ts";
+import type { LogIndex, Raft } from "../../../../raft/index.ts";
+import type { Log } from "../../log/log.ts";
+import type { Membership } from "../../members/membership.ts";
+import type { ImageKeeper } from "./image-keeper.ts";
+import { LogWait, WaitEndedError } from "./log-wait.ts";
+import { ReclaimSchedule, type ReclaimScheduleParts } from "./reclaim-schedule.ts";
+
+const debug = logFor("kv:checkpointer");
+
+/**
+ * A checkpoint is due when this much was written since the last one, or when the log is too long and cannot
+ * be cut …
+ */
+const DUE_BYTES = 16 << 20;
+/**
+ * … or this much, while there is history to be cleaned: if one checkpoint followed the other, nothing else
+ * would ever be done, and the disk would fill with what was compacted long ago …
+ */
+const DUE_BESIDE_CLEANING_BYTES = 128 << 20;
+/** … or when anything at all was written, and the last checkpoint was this long ago. */
+const DUE_MS = 10_000;
+/**
+ * A steady load gets small, frequent checkpoints. One with thousands of records would delay calls by tens of
+ * milliseconds.
+ */
+const STEADY_BYTES = 64 << 10;
+const STEADY_MS = 1_000;
+/** After the disk was full. */
+const RETRY_MS = 1_000;
+/** How much is kept in memory when checkpoints cannot be written. Beyond that, writes are refused. */
+const UNCHECKPOINTED_LIMIT_BYTES = 256 << 20;
+/** The log is cut only if this much of it is not needed any more, or if the disk is full. */
+const CUT_STEP_ENTRIES = 4_096;
+/**
+ * How many times longer the log may be for a server that fetches a snapshot. Otherwise that server might need
+ * another one at once.
+ */
+const HELD_TIMES = 4;
+
+export interface CheckpointerParts extends ReclaimScheduleParts {
+  readonly raft: Pick<Raft, "discardThrough">;
+  readonly log: Log;
+  readonly membership: Pick<Membership, "heldIndex">;
+  /** Bytes of log that are kept, at most, for members that lack them. */
+  readonly logRetainBytes: number;
+  /** Up to where members have or fetch a snapshot, and will need the log from there on. */
+  readonly source: { heldIndex(): LogIndex };
+  /** Called with the time that a checkpoint took. Default: nobody is. */
+  readonly onDone?: ((ms: number) => void) | undefined;
+  /** Keeps the key index on the disk, so that a start is quick. */
+  readonly images?: Pick<ImageKeeper, "consider" | "savedRevision"> | undefined;
+}
+
+/** Somebody who needs a checkpoint that holds this entry. */
+interface Awaited {
+  readonly index: LogIndex;
+  readonly settle: (outcome: Reached) => void;
+}
+
+/** `late`: there is none yet. `full`: the disk has no room for one. */
+export type Reached = "reached" | "late" | "full";
+
+/**
+ * Periodically writes the state machine to disk, then trims the log.
+ *
+ * The log is authoritative until a checkpoint is durable, so nothing is lost if a checkpoint fails or the
+ * server is killed during one. Checkpointed entries are dropped from the log once every member has them on
+ * disk. If the log grows too long, entries that a member still lacks are dropped too, and that member gets a
+ * snapshot instead.
+ */
+export class Checkpointer {
+  /** It uses the time between checkpoints. */
+  readonly reclaiming: ReclaimSchedule;
+  private readonly parts: CheckpointerParts;
+  private readonly logWait: LogWait;
+  private checkpointIndex: LogIndex;
+  private cutIndex: LogIndex;
+  private lastMs: number;
+  private running: Promise<void> | null = null;
+  private outOfSpace = false;
+  /** A snapshot is being installed: until that is over, what is in memory is no state to be kept. */
+  private isSuspended = false;
+  /** The last checkpoint came as a snapshot. */
+  private isForeign = false;
+  private awaited: Awaited[] = [];
+  private isEnding = false;
+
+  constructor(parts: CheckpointerParts) {
+    this.parts = parts;
+    const mustStop = (): boolean => this.isEnding || this.isSuspended || this.isForeign;
+    this.reclaiming = new ReclaimSchedule(parts, mustStop, () => this.isDue());
+    this.logWait = new LogWait(parts.log);
+    this.checkpointIndex = parts.machine.appliedIndex;
+    this.cutIndex = parts.log.firstIndex - 1;
+    this.lastMs = parts.clock.nowMs();
+  }
+
+  /** The last entry that is in a durable checkpoint. */
+  get savedIndex(): LogIndex {
+    return this.checkpointIndex;
+  }
+
+  get isDiskFull(): boolean {
+    return this.outOfSpace;
+  }
+
+  /** False: with `bytes` more, too much would be in memory only. */
+  hasRoomFor(bytes: number): boolean {
+    return this.parts.machine.store.uncheckpointedBytes + bytes < UNCHECKPOINTED_LIMIT_BYTES;
+  }
+
+  /**
+   * Begins a checkpoint if one is due, cuts the log if there is enough to cut.
+   * @param discardIndex  every member has the log on disk up to here
+   */
+  consider(discardIndex: LogIndex): void {
+    if (this.isSuspended) return;
+    this.cut(discardIndex);
+    this.parts.images?.consider();
+    this.reclaiming.look();
+    this.logWait.look();
+    if (this.running !== null || this.reclaiming.isCleaning) return;
+    if (this.isDue()) this.begin();
+    else this.reclaiming.consider();
+  }
+
+  /**
+   * Makes a checkpoint that holds this applied entry, unless there is one, and waits for it, but not for
+   * longer than this time.
+   */
+  reach(index: LogIndex, timeoutMs: number): Promise<Reached> {
+    if (this.checkpointIndex >= index) return Promise.resolve("reached");
+    return new Promise((resolve) => {
+      const cancel = this.parts.clock.after(timeoutMs, () => settle("late"));
+      const settle = (outcome: Reached): void => {
+        cancel();
+        this.awaited = this.awaited.filter((one) => one !== waiting);
+        resolve(outcome);
+      };
+      const waiting = { index, settle };
+      this.awaited.push(waiting);
+    });
+  }
+
+  /** Resolves when no checkpoint is under way. None is begun before `resume`. */
+  async suspend(): Promise<void> {
+    this.isSuspended = true;
+    this.logWait.end();
+    await this.reclaiming.ended();
+    await this.running;
+  }
+
+  resume(): void {
+    this.isSuspended = false;
+  }
+
+  /** A snapshot has taken the place of the last checkpoint. */
+  restored(appliedIndex: LogIndex): void {
+    this.checkpointIndex = appliedIndex;
+    this.cutIndex = Math.max(this.cutIndex, this.parts.log.firstIndex - 1);
+    this.isForeign = true;
+  }
+
+  /** A last checkpoint, so that the next start has nothing to apply. */
+  async finish(): Promise<void> {
+    this.isEnding = true;
+    this.logWait.end();
+    await this.reclaiming.ended();
+    await this.running;
+    const isNeeded = !this.isSuspended && this.parts.machine.appliedIndex > this.checkpointIndex;
+    if (isNeeded && this.isLogDurable) this.begin();
+    await this.running;
+  }
+
+  private get isLogDurable(): boolean {
+    return this.logWait.isDurable(this.parts.machine.appliedIndex);
+  }
+
+  private isDue(): boolean {
+    const { machine, clock, log } = this.parts;
+    const isNews = machine.appliedIndex > this.checkpointIndex || this.isForeign;
+    const mayWait = !log.full && !this.isEnding;
+    if (!isNews || !(mayWait || this.isLogDurable)) return false;
+    // As long as a snapshot is the last checkpoint, it cannot be told from one that the log has not followed
+    // yet.
+    if (this.isForeign && !this.outOfSpace) return true;
+    const elapsedMs = clock.nowMs() - this.lastMs;
+    if (this.outOfSpace) return elapsedMs >= RETRY_MS;
+    if (this.awaited.length > 0) return true;
+    const usualBytes = elapsedMs >= STEADY_MS ? STEADY_BYTES : DUE_BYTES;
+    const dueBytes = machine.store.reclaimer.isToBeCleaned ? DUE_BESIDE_CLEANING_BYTES : usualBytes;
+    if (machine.store.uncheckpointedBytes >= dueBytes || elapsedMs >= DUE_MS) return true;
+    return this.excessIndex() > this.checkpointIndex;
+  }
+
+  private begin(): void {
+    this.running = this.run().finally(() => {
+      this.running = null;
+      this.lastMs = this.parts.clock.nowMs();
+      this.settleAwaited();
+    });
+  }
+
+  private settleAwaited(): void {
+    for (const { index, settle } of [...this.awaited]) {
+      if (index <= this.checkpointIndex) settle("reached");
+      else if (this.outOfSpace) settle("full");
+    }
+  }
+
+  private async run(): Promise<void> {
+    const { machine, log, clock, onDone } = this.parts;
+    const { appliedIndex, appliedTerm, logTimeMs } = machine;
+    let beganMs = clock.nowMs();
+    const logged = this.logWait.until(appliedIndex)?.then(() => {
+      beganMs = clock.nowMs();
+    });
+    try {
+      const position = { logId: log.id, appliedIndex, appliedTerm, logTimeMs, logged };
+      await machine.store.checkpoint(position, machine.sections.takeChanges());
+      debug("checkpoint at entry %d", appliedIndex);
+      onDone?.(clock.nowMs() - beganMs);
+      this.checkpointIndex = appliedIndex;
+      this.isForeign = false;
+      this.outOfSpace = false;
+    } catch (error) {
+      if (shortageOf(error) !== undefined) this.outOfSpace = true;
+      else if (!(error instanceof WaitEndedError)) this.parts.onFailure(error);
+    }
+  }
+
+  private cut(discardIndex: LogIndex): void {
+    const { log, raft, membership } = this.parts;
+    const limit = Math.min(this.checkpointIndex, membership.heldIndex);
+    const unneeded = Math.min(discardIndex, limit);
+    const excess = Math.min(this.excessIndex(), limit);
+    const stepEntries = log.full || this.outOfSpace ? 1 : CUT_STEP_ENTRIES;
+    if (unneeded < this.cutIndex + stepEntries && excess <= this.cutIndex) return;
+    this.cutIndex = Math.max(unneeded, excess);
+    raft.discardThrough(this.cutIndex);
+    void log.discardThrough(this.cutIndex);
+  }
+
+  /** Up to here the log is longer than it is to be, whoever may lack it. */
+  private excessIndex(): LogIndex {
+    const { log, logRetainBytes, source } = this.parts;
+    if (log.sizeBytes <= logRetainBytes) return 0;
+    const unheld = Math.min(log.lastIndexBeyond(logRetainBytes), source.heldIndex());
+    return Math.max(unheld, log.lastIndexBeyond(HELD_TIMES * logRetainBytes));
+  }
+}

@@ -1,0 +1,103 @@
+import { KV_HISTORY_BYTES, KV_HISTORY_CHANGES, KV_HISTORY_MS, KV_SESSION_MIN_MS } from "../../../gen/kv.ts";
+import { limitOf } from "../../state/limits.ts";
+import type { StateMachine } from "../../state/state-machine.ts";
+import { revisionFor } from "../../store/change.ts";
+import { advanceByChanges, countChangesAfter } from "../../store/change-counts.ts";
+
+/** When a budget of bytes was exceeded, history is compacted until this share of it is used. */
+const KEPT_SHARE = 3 / 4;
+/** The share that remains for other history even if deleted keys alone exceed the budget. */
+const SPARED_SHARE = 1 / 4;
+/** How many more changes than wanted may gather, so that history is compacted in few steps. */
+const SURPLUS_SHARE = 1 / 16;
+
+/** While memory is full, each step gives up this share of history, and at least a whole transaction. */
+const MEMORY_STEP_SHARE = 3 / 4;
+const MEMORY_STEP_MIN = 1024;
+
+/**
+ * Decides how far the leader should compact history.
+ *
+ * The space that a compaction frees is known only afterwards, so a byte budget is approached in steps, each
+ * advancing by the fraction of history that is over budget. Deleted keys leave records that remain until
+ * every member knows of them. They count apart, since otherwise all history would be discarded in a futile
+ * attempt to make up for them.
+ */
+export class HistoryBudget {
+  private readonly machine: StateMachine;
+
+  constructor(machine: StateMachine) {
+    this.machine = machine;
+  }
+
+  /** History takes more bytes than it may, and compaction can free some. */
+  get isExceeded(): boolean {
+    const { historyBytes, deletedBytes, revision } = this.machine.store;
+    const limit = limitOf(this.machine, KV_HISTORY_BYTES);
+    return revision > this.floor && historyBytes > Math.max(limit, deletedBytes + SPARED_SHARE * limit);
+  }
+
+  /**
+   * The revision to compact to; 0: there is nothing to do.
+   * @param nowMs  in log time
+   * @param isMemoryFull  see `KeyMemory`
+   */
+  goal(nowMs: number, isMemoryFull: boolean): number {
+    const forMemory = isMemoryFull ? this.goalByMemory() : 0;
+    const goal = Math.max(forMemory, this.goalByBytes(), this.goalByAge(nowMs), this.goalByChanges(nowMs));
+    return goal > this.floor ? goal : 0;
+  }
+
+  /** Some history will be compacted when it is old enough, even without further writes. */
+  get isAging(): boolean {
+    const { machine, floor } = this;
+    const hasAgeLimit = limitOf(machine, KV_HISTORY_MS) < Number.POSITIVE_INFINITY;
+    return (hasAgeLimit ? machine.revision : this.lastSurplusChange()) > floor;
+  }
+
+  /** A compaction up to here changes nothing. */
+  get floor(): number {
+    return Math.max(1, this.machine.store.oldestRevision);
+  }
+
+  /** History gives way to new keys, except in a cluster that keeps it whatever its size. */
+  private goalByMemory(): number {
+    const { store } = this.machine;
+    const { oldestRevision, historyBytes, isClean } = store;
+    if (!isClean || historyBytes === 0 || !Number.isFinite(limitOf(this.machine, KV_HISTORY_BYTES))) return 0;
+    const step = Math.ceil(countChangesAfter(store, oldestRevision) * MEMORY_STEP_SHARE);
+    return advanceByChanges(store, oldestRevision, Math.max(MEMORY_STEP_MIN, step));
+  }
+
+  private goalByBytes(): number {
+    const { store } = this.machine;
+    const { historyBytes, deletedBytes, isClean, changes } = store;
+    if (!isClean || !this.isExceeded) return 0;
+    const limit = limitOf(this.machine, KV_HISTORY_BYTES);
+    const keptBytes = Math.max(KEPT_SHARE * limit, deletedBytes + (SPARED_SHARE / 2) * limit);
+    const share = (historyBytes - keptBytes) / (historyBytes - deletedBytes);
+    const goal = advanceByChanges(store, this.floor, Math.ceil(countChangesAfter(store, this.floor) * share));
+    // To the end of a transaction: from its middle, compaction would go back to where it was.
+    return revisionFor(changes.glance(goal));
+  }
+
+  private goalByAge(nowMs: number): number {
+    const limitMs = limitOf(this.machine, KV_HISTORY_MS);
+    return this.machine.settings.revisionAt(nowMs - limitMs);
+  }
+
+  private goalByChanges(nowMs: number): number {
+    return Math.min(this.lastSurplusChange(), this.machine.settings.revisionAt(nowMs - KV_SESSION_MIN_MS));
+  }
+
+  /** The revision up to which changes exceed the limit on their number, or 0 if too few do. */
+  private lastSurplusChange(): number {
+    const { store } = this.machine;
+    const { oldestRevision, changes } = store;
+    const limit = limitOf(this.machine, KV_HISTORY_CHANGES);
+    if (limit === Number.POSITIVE_INFINITY) return 0;
+    const surplus = countChangesAfter(store, oldestRevision) - limit;
+    if (surplus <= limit * SURPLUS_SHARE) return 0;
+    return changes.lastUpTo(advanceByChanges(store, oldestRevision, surplus));
+  }
+}

@@ -1,0 +1,137 @@
+import type { Raft } from "../../../../raft/index.ts";
+import { encodeXdr } from "../../../../xdr/index.ts";
+import {
+  KV_CHANGE_SETTINGS,
+  KV_COMPACT,
+  KV_HISTORY_BYTES,
+  KV_SESSION_SIZE,
+  kvChangeSettingsArgsCodec,
+  kvCompactArgsCodec,
+} from "../../../gen/kv.ts";
+import type { Clock } from "../../../platform/ports.ts";
+import { ARCHIVE_LEVEL, COMPACTION_LEVEL } from "../../../protocol/feature-level.ts";
+import { limitOf } from "../../state/limits.ts";
+import type { StateMachine } from "../../state/state-machine.ts";
+import type { FeatureLevels } from "../feature-levels.ts";
+import type { KeyMemory } from "../key-memory.ts";
+import type { LogTime } from "../log-time.ts";
+import type { WriteQueue } from "../write-queue.ts";
+import { HistoryBudget } from "./history-budget.ts";
+import { LeaseKeeper, type LeaseKeeperParts } from "./lease-keeper.ts";
+
+/** The interval between checks, which stay off the write path. */
+const LOOK_MS = 1_000;
+/** The step of log time when only the age of history depends on it. */
+const TIME_STEP_MS = 60_000;
+/** The first step of log time under a new leader. */
+const FIRST_STEP_MS = 100;
+
+const NO_CHANGE = { session: new Uint8Array(KV_SESSION_SIZE), sequence: 0, changes: [] };
+
+export interface HousekeeperParts extends Pick<LeaseKeeperParts, "onExpired"> {
+  readonly raft: Pick<Raft, "role" | "term">;
+  readonly machine: StateMachine;
+  readonly writes: Pick<WriteQueue, "submit" | "submitFor">;
+  readonly levels: Pick<FeatureLevels, "reach" | "obstacleTo">;
+  readonly logTime: Pick<LogTime, "nowMs">;
+  readonly memory: Pick<KeyMemory, "isFull">;
+  readonly clock: Clock;
+}
+
+/**
+ * The leader's background work: compacts history that exceeds the settings, and expires leases.
+ *
+ * Its second job is to advance log time while nobody writes, by a KV_CHANGE_SETTINGS that changes nothing. Leases and
+ * the age of history depend on that.
+ */
+export class Housekeeper {
+  private readonly parts: HousekeeperParts;
+  private nextLookMs = 0;
+  private readonly budget: HistoryBudget;
+  private isWriting = false;
+  /** `HistoryBudget.isAging` as of the last check. */
+  private isAging = false;
+  /** The last term in which this server led, and when it first checked in that term. */
+  private leadership = { term: 0, sinceMs: 0 };
+  private readonly leases: LeaseKeeper;
+
+  constructor(parts: HousekeeperParts) {
+    this.parts = parts;
+    this.budget = new HistoryBudget(parts.machine);
+    this.leases = new LeaseKeeper(parts);
+  }
+
+  /** History is over its limit and growing, because a member does not support compaction yet. */
+  get isHeldUp(): boolean {
+    const { machine, levels } = this.parts;
+    const isExceeded = machine.store.historyBytes > limitOf(machine, KV_HISTORY_BYTES);
+    return (
+      isExceeded &&
+      machine.featureLevel < COMPACTION_LEVEL &&
+      levels.obstacleTo(COMPACTION_LEVEL) !== undefined
+    );
+  }
+
+  /** This server leads, history is beyond a limit, and no compaction is still being cleaned up. */
+  get hasToCompact(): boolean {
+    const { raft, machine, logTime, memory } = this.parts;
+    const nowMs = logTime.nowMs();
+    if (raft.role !== "leader" || nowMs === undefined || !machine.store.isClean || this.isHeldUp)
+      return false;
+    return this.budget.isExceeded || this.budget.goal(nowMs, memory.isFull) > 0;
+  }
+
+  /** To be called from time to time. */
+  look(): void {
+    const { raft, machine, levels, clock } = this.parts;
+    if (raft.role !== "leader") return;
+    this.leases.look();
+    if (machine.sessions.needsArchive) void levels.reach(ARCHIVE_LEVEL);
+    if (raft.term !== this.leadership.term) this.leadership = { term: raft.term, sinceMs: clock.nowMs() };
+    const logTimeMs = this.parts.logTime.nowMs();
+    if (logTimeMs === undefined) return;
+    if (!this.isWriting) this.compactIfDue(logTimeMs);
+    if (!this.isWriting) this.recordTimeIfDue(logTimeMs);
+  }
+
+  private compactIfDue(logTimeMs: number): void {
+    const { memory, clock } = this.parts;
+    if (clock.nowMs() < this.nextLookMs) return;
+    this.nextLookMs = clock.nowMs() + LOOK_MS;
+    this.isAging = this.budget.isAging;
+    const revision = this.budget.goal(logTimeMs, memory.isFull);
+    if (revision > 0) void this.write(KV_COMPACT, encodeXdr(kvCompactArgsCodec, { revision }));
+  }
+
+  /**
+   * The time since the last entry is lost when the leader changes. A new leader therefore starts with short steps and
+   * doubles them, so that log time also advances under a series of short-lived leaders.
+   */
+  private recordTimeIfDue(logTimeMs: number): void {
+    const { machine, clock } = this.parts;
+    const ledMs = clock.nowMs() - this.leadership.sinceMs;
+    const fullStepMs = this.timeStepMs;
+    if (fullStepMs === Number.POSITIVE_INFINITY) return;
+    const stepMs = Math.min(fullStepMs, Math.max(FIRST_STEP_MS, ledMs / 2));
+    if (logTimeMs - machine.logTimeMs >= stepMs)
+      void this.write(KV_CHANGE_SETTINGS, encodeXdr(kvChangeSettingsArgsCodec, NO_CHANGE));
+  }
+
+  /** Without writes, log time advances in steps of this size. A new leader continues from the last step. */
+  private get timeStepMs(): number {
+    if (this.parts.machine.leases.size > 0) return LOOK_MS;
+    return this.isAging ? TIME_STEP_MS : Number.POSITIVE_INFINITY;
+  }
+
+  /** The result is ignored: the next check sees the effect. */
+  private async write({ proc }: { readonly proc: number }, args: Uint8Array): Promise<void> {
+    this.isWriting = true;
+    await this.parts.writes.submit(
+      { proc, since: COMPACTION_LEVEL },
+      args,
+      true,
+      this.parts.machine.access.version,
+    );
+    this.isWriting = false;
+  }
+}

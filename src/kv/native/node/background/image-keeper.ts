@@ -1,0 +1,179 @@
+import { logFor } from "../../../../base/debug-log.ts";
+import type { Clock, Disk, DiskFile } from "../../../platform/ports.ts";
+import type { HashKey } from "../../store/index/key-hash.ts";
+import { type KeyImage, readKeyImage } from "../../store/index/key-image.ts";
+import type { MvccStore } from "../../store/mvcc-store.ts";
+import type { KeyMemory } from "../key-memory.ts";
+
+const debug = logFor("kv:images");
+
+const FILE = "store.keys";
+/** The image's name until it is complete and a checkpoint covers its contents. */
+const UNFINISHED = "store.keys.new";
+export const IMAGE_FILES: readonly string[] = [FILE, UNFINISHED];
+
+/** Fewer changes than this can be replayed in under two seconds. */
+const CHANGES_MIN = 300_000;
+/** A large image is costly, so it is rewritten only when the changes reach this fraction of the key count. */
+const CHANGES_SHARE = 1 / 8;
+/** The pause between slices, which leaves most of the time to other work. */
+const PAUSE_MS = 5;
+/** No image is written unless this much disk space would remain. */
+const SPARE_BYTES = 1 << 30;
+/** After a try that failed. */
+const RETRY_MS = 600_000;
+
+export interface ImageKeeperParts {
+  /** The data directory. */
+  readonly disk: Disk;
+  readonly freeBytes: () => Promise<number>;
+  readonly store: Pick<
+    MvccStore,
+    | "revision"
+    | "savedRevision"
+    | "imageRevision"
+    | "indexBytes"
+    | "keysEver"
+    | "oldestRevision"
+    | "reclaimer"
+    | "writeImage"
+  >;
+  readonly memory: Pick<KeyMemory, "isFull">;
+  readonly clock: Clock;
+  /**
+   * The minimum number of changes between images. Default: as many as can be replayed in under two seconds.
+   */
+  readonly changesMin?: number | undefined;
+}
+
+/**
+ * Periodically writes an image of the key index, so that start-up need not read millions of records. The
+ * image is optional, so failures here do not disturb the server or its operator.
+ */
+export class ImageKeeper {
+  private readonly parts: ImageKeeperParts;
+  private lastRevision: number;
+  private durableRevision: number;
+  private hasLooked = false;
+  private work: Promise<void> | null = null;
+  private isStopped = false;
+  /** An image waits for a checkpoint with this revision; 0: none does. */
+  private waitsFor = 0;
+  private notBeforeMs = 0;
+
+  constructor(parts: ImageKeeperParts) {
+    this.parts = parts;
+    this.lastRevision = parts.store.imageRevision;
+    this.durableRevision = parts.store.imageRevision;
+  }
+
+  /** Changes up to here are in the image that a start would find; infinite when there is none. */
+  get savedRevision(): number {
+    return this.durableRevision === 0 ? Number.POSITIVE_INFINITY : this.durableRevision;
+  }
+
+  /** Does what is due. */
+  consider(): void {
+    if (this.work !== null || this.isStopped) return;
+    const { clock, store } = this.parts;
+    if (!this.hasLooked) {
+      this.hasLooked = true;
+      // Remove an unusable image, which might later be mistaken for a valid one.
+      if (store.imageRevision === 0) this.run(() => this.drop());
+    } else if (this.waitsFor !== 0) {
+      if (this.hasCheckpoint) this.run(() => this.finish());
+    } else if (this.isDue && clock.nowMs() >= this.notBeforeMs) this.run(() => this.write());
+  }
+
+  /** Call after the last checkpoint. Abandons an image that is being written. */
+  async stop(): Promise<void> {
+    this.isStopped = true;
+    await this.work;
+    if (this.hasCheckpoint) this.run(() => this.finish());
+    await this.work;
+  }
+
+  /** The checkpoint that an image was waiting for has been written. */
+  private get hasCheckpoint(): boolean {
+    return this.waitsFor !== 0 && this.parts.store.savedRevision >= this.waitsFor;
+  }
+
+  private get isDue(): boolean {
+    const { store, memory, changesMin = CHANGES_MIN } = this.parts;
+    // Deleted keys are purged only as far as the image knows of them, and full memory admits no more changes.
+    if (store.oldestRevision > this.savedRevision && store.reclaimer.hasDeleted && memory.isFull) return true;
+    return store.revision - this.lastRevision >= Math.max(changesMin, CHANGES_SHARE * store.keysEver);
+  }
+
+  private run(work: () => Promise<void>): void {
+    this.work = work()
+      .catch(async (error: Error) => {
+        debug("no image of the index: %s", error.message);
+        this.waitsFor = 0;
+        this.notBeforeMs = this.parts.clock.nowMs() + RETRY_MS;
+        // An outdated image would prevent deleted keys from being purged.
+        if (!this.isStopped) await this.drop().catch(() => {});
+      })
+      .finally(() => {
+        this.work = null;
+      });
+  }
+
+  private async write(): Promise<void> {
+    const { disk, freeBytes, store } = this.parts;
+    if ((await freeBytes()) < SPARE_BYTES + 2 * store.indexBytes) throw new Error("not enough disk space");
+    const { revision } = store;
+    await removeIfThere(disk, UNFINISHED);
+    const file = await disk.create(UNFINISHED);
+    try {
+      this.waitsFor = await store.writeImage(file, () => this.pause());
+    } catch (error) {
+      await file.close();
+      await removeIfThere(disk, UNFINISHED);
+      throw error;
+    }
+    await file.close();
+    this.lastRevision = revision;
+  }
+
+  private async drop(): Promise<void> {
+    const { disk } = this.parts;
+    await removeIfThere(disk, FILE);
+    await disk.syncDirectory();
+    this.durableRevision = 0;
+  }
+
+  private async finish(): Promise<void> {
+    const { disk } = this.parts;
+    await disk.rename(UNFINISHED, FILE);
+    await disk.syncDirectory();
+    debug("an image of the index as of revision %d", this.lastRevision);
+    this.waitsFor = 0;
+    this.durableRevision = this.lastRevision;
+  }
+
+  private pause(): Promise<void> {
+    if (this.isStopped) return Promise.reject(new Error("the server is stopping"));
+    return new Promise((resolve) => {
+      this.parts.clock.after(PAUSE_MS, resolve);
+    });
+  }
+}
+
+/** The image in a data directory; undefined if there is no usable one. */
+export async function openImage(disk: Disk, hashKey?: HashKey): Promise<KeyImage | undefined> {
+  const names = await disk.list();
+  if (names.includes(UNFINISHED)) await disk.remove(UNFINISHED);
+  if (!names.includes(FILE)) return undefined;
+  try {
+    const file: DiskFile = await disk.open(FILE);
+    return await readKeyImage(file, hashKey).finally(() => file.close());
+  } catch (error) {
+    debug("the image of the index cannot be read: %s", (error as Error).message);
+    return undefined;
+  }
+}
+
+async function removeIfThere(disk: Disk, name: string): Promise<void> {
+  if ((await disk.list()).includes(name)) await disk.remove(name);
+}

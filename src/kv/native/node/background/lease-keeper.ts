@@ -1,0 +1,121 @@
+import type { Raft } from "../../../../raft/index.ts";
+import { encodeXdr } from "../../../../xdr/index.ts";
+import {
+  KV_LEASE_REVOKE,
+  KV_OPS_MAX,
+  type KvLeaseRevokeRes,
+  KvStatus,
+  kvLeaseRevokeArgsCodec,
+} from "../../../gen/kv.ts";
+import { LATE_TWINS_LEVEL, LEASE_LEVEL } from "../../../protocol/feature-level.ts";
+import type { Lease } from "../../state/lease.ts";
+import { LEASE_KEYS_MAX } from "../../state/leases.ts";
+import type { StateMachine } from "../../state/state-machine.ts";
+import type { LogTime } from "../log-time.ts";
+import type { WriteAnswer } from "../pending-write.ts";
+import type { WriteQueue } from "../write-queue.ts";
+
+export interface ExpiredLeases {
+  /** Those that were overdue. One that was renewed at the last moment has not ended. */
+  readonly leases: readonly Uint8Array[];
+  /** How many keys went with them, and the store's revision after that. */
+  readonly deleted: number;
+  readonly revision: number;
+}
+
+export interface LeaseKeeperParts {
+  readonly raft: Pick<Raft, "role">;
+  readonly machine: Pick<StateMachine, "leases" | "access" | "revision">;
+  readonly writes: Pick<WriteQueue, "submitFor">;
+  readonly logTime: Pick<LogTime, "nowMs">;
+  /** Default: nobody is told. */
+  readonly onExpired?: ((expired: ExpiredLeases) => void) | undefined;
+}
+
+/** What one log entry ends. */
+interface Batch {
+  readonly ids: Set<string>;
+  keys: number;
+}
+
+/** Each pass checks this many leases … */
+const LOOK_MIN = 2_000;
+/** … or this fraction of them, so that every lease is checked within a second. */
+const LOOK_PART = 1 / 8;
+
+/**
+ * On the leader, finds leases that were not renewed in time and proposes to revoke them. Whether they end is
+ * decided when that entry is applied.
+ */
+export class LeaseKeeper {
+  private readonly parts: LeaseKeeperParts;
+  private left: Iterator<Lease> | undefined;
+  /** It was found overdue when the batch before was full. */
+  private carried: Lease | undefined;
+  private isWriting = false;
+
+  constructor(parts: LeaseKeeperParts) {
+    this.parts = parts;
+  }
+
+  /** To be called ten times a second. */
+  look(): void {
+    const { raft, machine, logTime } = this.parts;
+    const nowMs = logTime.nowMs();
+    if (machine.leases.size === 0 || raft.role !== "leader" || nowMs === undefined || this.isWriting) return;
+    const batch = this.findLate(nowMs);
+    if (batch.ids.size > 0) void this.end(batch);
+  }
+
+  private findLate(nowMs: number): Batch {
+    const { leases } = this.parts.machine;
+    const batch: Batch = { ids: new Set(), keys: 0 };
+    for (let looks = Math.max(LOOK_MIN, leases.size * LOOK_PART); looks > 0; looks--) {
+      const lease = this.next();
+      if (lease === undefined) break;
+      if (nowMs < lease.deadlineMs || batch.ids.has(lease.id)) continue;
+      const keys = leases.late(lease.id, nowMs).reduce((sum, late) => sum + late.keys.length, 0);
+      if (batch.ids.size === KV_OPS_MAX || (batch.ids.size > 0 && batch.keys + keys > LEASE_KEYS_MAX)) {
+        this.carried = lease;
+        break;
+      }
+      batch.ids.add(lease.id);
+      batch.keys += keys;
+    }
+    return batch;
+  }
+
+  /** undefined: a pass over all leases has ended. */
+  private next(): Lease | undefined {
+    const { carried } = this;
+    this.carried = undefined;
+    if (carried !== undefined) return carried;
+    this.left ??= this.parts.machine.leases.all();
+    const { done, value } = this.left.next();
+    if (done === true) this.left = undefined;
+    return value;
+  }
+
+  private async end({ ids, keys }: Batch): Promise<void> {
+    const { writes, machine } = this.parts;
+    this.isWriting = true;
+    const leases = [...ids].map((id) => Buffer.from(id, "latin1"));
+    // Called as the entry is applied, so the store's revision is the one that it has made.
+    const told = (answer: WriteAnswer): WriteAnswer => {
+      const here = answer instanceof Uint8Array ? undefined : (answer as KvLeaseRevokeRes["result"]);
+      if (here?.status === KvStatus.KV_OK && here.ok.ended > 0)
+        this.parts.onExpired?.({ leases, deleted: here.ok.deleted, revision: machine.revision });
+      return answer;
+    };
+    const answer = await writes.submitFor(
+      told,
+      { proc: KV_LEASE_REVOKE.proc, since: keys > LEASE_KEYS_MAX ? LATE_TWINS_LEVEL : LEASE_LEVEL },
+      encodeXdr(kvLeaseRevokeArgsCodec, { leases, onlyLate: true }),
+      true,
+      machine.access.version,
+    );
+    this.isWriting = false;
+    // Many leases may expire at once, for example after a network outage. Whichever limit cut the batch, there is more.
+    if (this.carried !== undefined && "status" in answer && answer.status === KvStatus.KV_OK) this.look();
+  }
+}

@@ -1,0 +1,102 @@
+import type { Clock } from "../../../platform/ports.ts";
+import type { MvccStore } from "../../store/mvcc-store.ts";
+import type { HashCheck } from "./hash-check.ts";
+
+/** Between two slices, which take a millisecond or two on each server: while nobody writes, and otherwise. */
+const IDLE_PAUSE_MS = 50;
+const BUSY_PAUSE_MS = 1_000;
+/** The store is busy if it gets more changes than this in a millisecond. */
+const BUSY_CHANGES = 1;
+/** After a slice of which too few servers could say anything. */
+const RETRY_MS = 1_000;
+const NARROWING = 4;
+const WIDENING = 1.25;
+/** From the end of one pass to the next. */
+const REST_MS = 86_400_000;
+/** The same while some server is not upgraded yet. */
+const SHORT_REST_MS = 600_000;
+
+export interface ScrubberParts {
+  readonly store: Pick<
+    MvccStore,
+    "revision" | "savedRevision" | "oldestRevision" | "isBetweenHistories" | "reclaimer"
+  >;
+  readonly hashCheck: Pick<HashCheck, "compareRecords">;
+  readonly clock: Clock;
+  readonly onFailure: (error: unknown) => void;
+}
+
+/**
+ * Reads all records from the disk, a slice at a time, and has each slice compared with what the other servers have
+ * on theirs: after the start, after a snapshot, and then once a day.
+ */
+export class Scrubber {
+  private readonly parts: ScrubberParts;
+  private first = 1;
+  private last = 0;
+  /** How many revisions a slice may cover: where this server has removed many records, others may have too many. */
+  private width = Number.POSITIVE_INFINITY;
+  private restMs = REST_MS;
+  private revision = 0;
+  private slicedMs = 0;
+  /** Grows with each pass, which ends the one before. */
+  private pass = 0;
+  private isStopped = false;
+  private cancel: () => void = () => {};
+
+  constructor(parts: ScrubberParts) {
+    this.parts = parts;
+  }
+
+  /** The next record of the pass; undefined: it has ended. */
+  get position(): number | undefined {
+    return this.first <= this.last ? this.first : undefined;
+  }
+
+  /** Begins a pass over all that is on the disk now. */
+  start(): void {
+    if (this.isStopped) return;
+    this.pass += 1;
+    this.cancel();
+    this.first = 1;
+    this.restMs = REST_MS;
+    // While a snapshot is taken in, the disk is ahead of the key index.
+    this.last = Math.min(this.parts.store.savedRevision, this.parts.store.revision);
+    this.continueAfter(IDLE_PAUSE_MS);
+  }
+
+  stop(): void {
+    this.isStopped = true;
+    this.pass += 1;
+    this.cancel();
+  }
+
+  private continueAfter(pauseMs: number): void {
+    const { clock, onFailure } = this.parts;
+    this.cancel =
+      this.position === undefined
+        ? clock.after(this.restMs, () => this.start())
+        : clock.after(pauseMs, () => void this.slice().catch(onFailure));
+  }
+
+  private async slice(): Promise<void> {
+    const { store, hashCheck, clock } = this.parts;
+    const { first, pass } = this;
+    const last = Math.min(this.last, first + this.width - 1);
+    if (store.isBetweenHistories) return this.continueAfter(RETRY_MS);
+    const span = store.reclaimer.check.beginningOf({ first, last, oldest: store.oldestRevision });
+    const isBusy = store.revision - this.revision > BUSY_CHANGES * (clock.nowMs() - this.slicedMs);
+    this.revision = store.revision;
+    this.slicedMs = clock.nowMs();
+    const comparison = await hashCheck.compareRecords(span);
+    if (pass !== this.pass) return;
+    if (comparison === "unanswered") {
+      this.width = Math.ceil((span.last - first + 1) / NARROWING);
+      return this.continueAfter(RETRY_MS);
+    }
+    if (comparison === "partly") this.restMs = Math.min(REST_MS, SHORT_REST_MS);
+    this.width = Math.ceil(this.width * WIDENING);
+    this.first = span.last + 1;
+    this.continueAfter(isBusy ? BUSY_PAUSE_MS : IDLE_PAUSE_MS);
+  }
+}

@@ -1,0 +1,312 @@
+import type { Raft } from "../../../raft/index.ts";
+import { KV_EVENTS_MAX } from "../../gen/kv.ts";
+import type { Clock } from "../../platform/ports.ts";
+import { SpanIndex } from "../../protocol/model/span-index.ts";
+import type { KeySpan } from "../../protocol/procedures.ts";
+import { type Change, isLast } from "../store/change.ts";
+import type { MvccStore } from "../store/mvcc-store.ts";
+
+/** How many watchers are answered in one turn of the event loop, which takes a few milliseconds. */
+const ANSWERS_PER_TURN = 250;
+/** The number of matches between changes and watched ranges that applying one slice of the log may cause. */
+const MATCHES_MAX = 100_000;
+/** The number of ranges of ended groups that each sweep removes from the index. */
+const PURGED_PER_SWEEP = 1_000;
+
+/** The changes that a watcher wants to hear of. */
+export interface Interest {
+  /** Equal interests have equal names. */
+  readonly name: string;
+  readonly spans: readonly KeySpan[];
+  /** How long to wait for further changes after the first one. */
+  readonly gatherMs: number;
+  /** Whether the change is of a wanted kind. Its key is already known to match. */
+  wants(change: Change): boolean;
+}
+
+/** All matching changes before `next` that the watcher has not yet received. */
+export interface Found {
+  readonly revisions: readonly number[];
+  readonly next: number;
+}
+
+/** Why a wait has ended. */
+export type Waited =
+  /** Watchers with identical requests share this object. */
+  | { readonly kind: "found"; readonly found: Found }
+  /** The watcher has to search the changes itself, from where it was. */
+  | { readonly kind: "look" }
+  /** There was nothing before `next`. */
+  | { readonly kind: "timeIsUp"; readonly next: number }
+  /** There has been no leader for an election time-out. */
+  | { readonly kind: "noLeader" }
+  | { readonly kind: "stopping" };
+
+interface Waiter {
+  readonly from: number;
+  readonly settle: (waited: Waited) => void;
+}
+
+/** Watchers with the same interest and the same position. */
+interface Group {
+  readonly interest: Interest;
+  readonly waiters: Set<Waiter>;
+  readonly revisions: number[];
+  bytes: number;
+  cancelGathering: (() => void) | undefined;
+  /** The changes that all of them get. */
+  end: Waited | undefined;
+}
+
+export interface ChangeWaitersOptions {
+  readonly store: Pick<MvccStore, "revision" | "oldestRevision" | "changes">;
+  readonly raft: Pick<Raft, "leader">;
+  readonly clock: Clock;
+  readonly electionTimeoutMs: number;
+  /** An answer is full when its changes have this many bytes. */
+  readonly answerBytes: number;
+}
+
+/**
+ * The watchers that are waiting for changes. They are all up to date, so a change that interests none of them
+ * costs nothing, and the watchers of any other change are looked up by its key.
+ */
+export class ChangeWaiters {
+  private readonly options: ChangeWaitersOptions;
+  private index = new SpanIndex<Group>();
+  /** Ended groups that are still in the index. Thousands can end at once, so they are removed a few at a time. */
+  private unpurged: Group[] = [];
+  private matchesLeft = 0;
+  private readonly groups = new Set<Group>();
+  /** Groups that have found nothing yet and can still be joined, by interest name. */
+  private readonly open = new Map<string, Group>();
+  /** Watchers waiting for revisions that this server has not reached. */
+  private readonly ahead = new Set<Waiter>();
+  /** Groups whose wait has ended, queued to be answered. */
+  private readonly leaving: Group[] = [];
+  /** Groups whose answer is full, apart from the rest of the current transaction. */
+  private full: Group[] = [];
+  /** Groups with a match among the changes being scanned. */
+  private ripe: Group[] = [];
+  private answersLeft = ANSWERS_PER_TURN;
+  /** The last revision that was looked at. */
+  private seen: number;
+  private oldest: number;
+  private ledMs: number;
+  private isStopped = false;
+
+  constructor(options: ChangeWaitersOptions) {
+    this.options = options;
+    this.seen = options.store.revision;
+    this.oldest = options.store.oldestRevision;
+    this.ledMs = options.clock.nowMs();
+  }
+
+  get areAny(): boolean {
+    return this.groups.size > 0;
+  }
+
+  /**
+   * Waits for a change of interest.
+   * @param from  the first revision that the watcher has not received
+   * @param onGone  tells when nobody waits for the answer any more
+   */
+  wait(
+    interest: Interest,
+    from: number,
+    waitMs: number,
+    onGone: (listener: () => void) => () => void,
+  ): Promise<Waited> {
+    const { revision } = this.options.store;
+    if (this.isStopped) return Promise.resolve({ kind: "stopping" });
+    if (from <= revision) return Promise.resolve({ kind: "look" });
+    return new Promise((resolve) => {
+      // While a snapshot is being installed, the store is ahead of `seen`.
+      const group = from === this.seen + 1 && this.seen === revision ? this.join(interest) : undefined;
+      const giveUp = (): void => {
+        if (group === undefined) {
+          this.endAhead(waiter, { kind: "timeIsUp", next: from });
+          return;
+        }
+        group.waiters.delete(waiter);
+        if (group.waiters.size === 0) this.remove(group);
+        waiter.settle(endFor(group, this.seen));
+      };
+      const cancelTimer = this.options.clock.after(waitMs, giveUp);
+      const forgetCaller = onGone(giveUp);
+      const settle = (waited: Waited): void => {
+        cancelTimer();
+        forgetCaller();
+        resolve(waited);
+      };
+      const waiter: Waiter = { from, settle };
+      (group?.waiters ?? this.ahead).add(waiter);
+    });
+  }
+
+  /** Entries were applied: to be called before anything else can happen to the store. */
+  applied(): void {
+    const { revision, oldestRevision, changes } = this.options.store;
+    const first = this.seen + 1;
+    if (this.groups.size > 0 && first <= revision) {
+      if (first < changes.firstInMemory) this.endAll({ kind: "look" });
+      else this.match(first, revision);
+    }
+    this.seen = revision;
+    for (const group of this.ripe) this.endWithFound(group);
+    this.ripe = [];
+    // The gathered changes are about to be compacted.
+    if (oldestRevision !== this.oldest) for (const group of [...this.groups]) this.endWithFound(group);
+    this.oldest = oldestRevision;
+    for (const waiter of this.ahead) if (waiter.from <= revision + 1) this.endAhead(waiter, { kind: "look" });
+  }
+
+  /** Checks that there is still a leader to receive changes from. */
+  sweep(nowMs: number): void {
+    const { raft, electionTimeoutMs } = this.options;
+    this.purge(PURGED_PER_SWEEP);
+    if (raft.leader !== 0) this.ledMs = nowMs;
+    else if (nowMs - this.ledMs >= electionTimeoutMs) this.endAll({ kind: "noLeader" });
+  }
+
+  /** The server is stopping: answers all watchers now, and later ones immediately. */
+  stop(): void {
+    this.isStopped = true;
+    this.endAll({ kind: "stopping" });
+  }
+
+  private join(interest: Interest): Group {
+    const known = this.open.get(interest.name);
+    if (known !== undefined) return known;
+    const group: Group = {
+      interest,
+      waiters: new Set<Waiter>(),
+      revisions: [],
+      bytes: 0,
+      cancelGathering: undefined,
+      end: undefined,
+    };
+    this.open.set(interest.name, group);
+    this.groups.add(group);
+    this.purge(2 * interest.spans.length);
+    for (const span of interest.spans) this.index.add(span, group);
+    return group;
+  }
+
+  /**
+   * Hands the changes to the groups that wait for them. If there are too many matches, all watchers search for their
+   * changes themselves instead, in later turns, so that they do not delay the log.
+   */
+  private match(first: number, last: number): void {
+    this.matchesLeft = MATCHES_MAX;
+    this.options.store.changes.scan(first, last, (change) => {
+      this.tell(change);
+      return this.matchesLeft > 0;
+    });
+    if (this.matchesLeft > 0) return;
+    this.full = [];
+    for (const group of [...this.groups]) this.end(group, { kind: "look" });
+  }
+
+  /** Removes about this many ranges of ended groups from the index. */
+  private purge(ranges: number): void {
+    for (let left = ranges; left > 0 && this.unpurged.length > 0; ) {
+      const group = this.unpurged.pop()!;
+      for (const span of group.interest.spans) this.index.delete(span, group);
+      left -= group.interest.spans.length;
+    }
+  }
+
+  private tell(change: Change): void {
+    const { revision, key, value } = change;
+    this.index.forEach(key, (group) => {
+      const { revisions, interest } = group;
+      this.matchesLeft -= 1;
+      if (!this.groups.has(group)) return;
+      // Several of its spans may have the key.
+      if (revisions.at(-1) === revision || !interest.wants(change)) return;
+      revisions.push(revision);
+      group.bytes += key.length + value.length;
+      if (revisions.length === 1) this.begin(group);
+      if (revisions.length >= KV_EVENTS_MAX || group.bytes >= this.options.answerBytes) this.full.push(group);
+    });
+    if (this.full.length === 0 || !isLast(change)) return;
+    for (const group of this.full)
+      this.end(group, { kind: "found", found: { revisions: group.revisions, next: revision + 1 } });
+    this.full = [];
+  }
+
+  /** Closes a group at its first change, since any later watcher starts from a later position. */
+  private begin(group: Group): void {
+    const { name, gatherMs } = group.interest;
+    this.open.delete(name);
+    if (gatherMs === 0) this.ripe.push(group);
+    else group.cancelGathering = this.options.clock.after(gatherMs, () => this.endWithFound(group));
+  }
+
+  /** Ends the group's wait if it has found changes. */
+  private endWithFound(group: Group): void {
+    const { revisions } = group;
+    if (revisions.length > 0) this.end(group, { kind: "found", found: { revisions, next: this.seen + 1 } });
+  }
+
+  private endAll(waited: Waited): void {
+    for (const group of [...this.groups]) {
+      this.endWithFound(group);
+      this.end(group, waited);
+    }
+    for (const waiter of this.ahead) this.endAhead(waiter, waited);
+  }
+
+  private end(group: Group, waited: Waited): void {
+    if (group.end !== undefined) return;
+    group.end = waited;
+    this.remove(group);
+    this.leaving.push(group);
+    this.answer();
+  }
+
+  private endAhead(waiter: Waiter, waited: Waited): void {
+    this.ahead.delete(waiter);
+    waiter.settle(waited);
+  }
+
+  private remove(group: Group): void {
+    const { name } = group.interest;
+    if (!this.groups.delete(group)) return;
+    group.cancelGathering?.();
+    if (this.open.get(name) === group) this.open.delete(name);
+    this.unpurged.push(group);
+    if (this.groups.size > 0) return;
+    this.index = new SpanIndex();
+    this.unpurged = [];
+  }
+
+  /** Answers watchers whose groups have ended, as many as fit into this turn. */
+  private answer(): void {
+    const { clock } = this.options;
+    const isFresh = this.answersLeft === ANSWERS_PER_TURN;
+    while (this.answersLeft > 0 && this.leaving.length > 0) {
+      const { waiters, end } = this.leaving[0]!;
+      for (const waiter of waiters) {
+        if (this.answersLeft === 0) break;
+        this.answersLeft -= 1;
+        waiters.delete(waiter);
+        waiter.settle(end!);
+      }
+      if (waiters.size === 0) this.leaving.shift();
+    }
+    if (!isFresh || this.answersLeft === ANSWERS_PER_TURN) return;
+    clock.endOfTurn(() => {
+      this.answersLeft = ANSWERS_PER_TURN;
+      this.answer();
+    });
+  }
+}
+
+/** The answer for a watcher whose time is up. */
+function endFor({ end, revisions }: Group, seen: number): Waited {
+  if (end !== undefined) return end;
+  if (revisions.length === 0) return { kind: "timeIsUp", next: seen + 1 };
+  return { kind: "found", found: { revisions: [...revisions], next: seen + 1 } };
+}

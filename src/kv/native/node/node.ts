@@ -1,0 +1,468 @@
+import { AcceptStat, CallRefusal } from "../../../oncrpc/index.ts";
+import {
+  type AppendRequest,
+  type AppendResponse,
+  EntryKind,
+  type EntryRun,
+  type Message,
+  type OutgoingMessage,
+  type RaftStatus,
+  type Role,
+  type ServerId,
+  type VoteRequest,
+  type VoteResponse,
+} from "../../../raft/index.ts";
+import type { Raft } from "../../../raft/raft.ts";
+import type { Term } from "../../../raft/types.ts";
+import type { Clock } from "../../platform/ports.ts";
+import { EntriesGoneError } from "../log/errors.ts";
+import type { Log } from "../log/log.ts";
+import type { MemberChanges } from "../members/changes.ts";
+import type { Membership } from "../members/membership.ts";
+import type { StateMachine } from "../state/state-machine.ts";
+import type { Checkpointer } from "./background/checkpointer.ts";
+import type { Housekeeper } from "./background/housekeeper.ts";
+import type { ChangeWaiters } from "./change-waiters.ts";
+import type { FeatureLevels } from "./feature-levels.ts";
+import type { LogTime } from "./log-time.ts";
+import { Outbox } from "./outbox.ts";
+import { EntrySender } from "./peers/entry-sender.ts";
+import type { Peers } from "./peers/peers.ts";
+import { appendRequestOf } from "./peers/raft-wire.ts";
+import type { ReadBarriers } from "./read-barriers.ts";
+import type { ReplicaCounter } from "./replica-counter.ts";
+import { TICK_MS, Ticker } from "./ticker.ts";
+import type { WriteQueue } from "./write-queue.ts";
+
+/** What the operator should know of. */
+export interface NodeEvents {
+  onRoleChange(role: Role, leader: ServerId, term: Term): void;
+  /** This server has asked another one to lead. */
+  onHandOver(to: ServerId, cause?: "blockedPort"): void;
+  /** A voter does not keep up with this leader. */
+  onLag(message: string): void;
+  /**
+   * The disk failed or returns what was not written, or the program has a fault: the process must end at
+   * once, without another word to anyone.
+   */
+  onFailure(error: unknown): void;
+}
+
+/** Gets a snapshot from another server as long as this one needs it, see `SnapshotFetcher`. */
+export interface SnapshotsWanted {
+  /** @param from  who has one; 0: none is needed */
+  need(from: ServerId): void;
+}
+
+export interface NodeParts {
+  readonly raft: Raft;
+  readonly log: Log;
+  readonly machine: StateMachine;
+  readonly writes: WriteQueue;
+  readonly reads: ReadBarriers;
+  readonly replicas: ReplicaCounter;
+  readonly waiters: Pick<ChangeWaiters, "areAny" | "applied" | "sweep" | "stop">;
+  readonly membership: Pick<Membership, "follow" | "retry">;
+  readonly changes: Pick<MemberChanges, "check" | "stop">;
+  readonly checkpointer: Checkpointer;
+  readonly snapshots: SnapshotsWanted;
+  readonly housekeeper: Pick<Housekeeper, "look">;
+  /** They watch the followers, and may hand the leadership to one that is better suited. */
+  readonly leaderChecks: readonly { check(): void }[];
+  readonly logTime: LogTime;
+  readonly levels: Pick<FeatureLevels, "requireKnown">;
+  /** What comes of each request is reported by `receive` or `lost`. */
+  readonly peers: Pick<Peers, "send" | "longestRoundTripMs" | "areReceivingBulk">;
+  readonly clock: Clock;
+  readonly events: NodeEvents;
+}
+
+/** Ticks between two looks for clients whose time is over. */
+const SWEEP_TICKS = 10;
+
+/**
+ * A long log is applied in slices, so that other things go on: some thousand small writes take ten
+ * milliseconds.
+ */
+const APPLY_SLICE_BYTES = 1 << 19;
+/** An entry of a few bytes can take a thousand times as long as a put, so a slice also ends after this time. */
+const APPLY_SLICE_MS = 20;
+/** Without a commit for this long, no record is about to carry the commit index. */
+const IDLE_MS = 100;
+/** The last entries, the request to take over, and the vote. */
+const HAND_OVER_ROUND_TRIPS = 3;
+
+export type ResponseMessage = VoteResponse | AppendResponse;
+
+/** A request of another server that waits for its answer. */
+interface Responder {
+  readonly resolve: (response: ResponseMessage) => void;
+  readonly reject: (error: Error) => void;
+}
+
+/**
+ * The I/O loop around the consensus core: does what `Ready` says, once a turn of the event loop.
+ *
+ * A turn collects inputs (calls, answers, ticks, finished writes). At its end `pump` proposes what clients
+ * asked for, takes one Ready for all of it, starts one write to the log, sends, applies and answers. What
+ * comes together so shares a disk write and a message to each peer, without a timer.
+ */
+export class Node {
+  private readonly parts: NodeParts;
+  private readonly outbox: Outbox;
+  private readonly sender: EntrySender;
+  private readonly responders = new Map<number, Responder>();
+  private nextReplyTo = 1;
+  private pumpIsDue = false;
+  /** Entries to be applied, on their way from the disk; null: none are. */
+  private reading: Promise<readonly EntryRun[]> | null = null;
+  private isHeld = false;
+  private isStopped = false;
+  private ticks = 0;
+  private appliedAtTick = 0;
+  private isDeferring = false;
+  private isAwaitingIdle = false;
+  private savedCommitIndex = 0;
+  private readonly ticker: Ticker;
+  private seenRole: Role = "follower";
+  private seenLeader: ServerId = 0;
+  private leaving = false;
+
+  constructor(parts: NodeParts) {
+    this.parts = parts;
+    this.outbox = new Outbox((message) => this.dispatch(message));
+    this.sender = new EntrySender({
+      ...parts,
+      isStopped: () => this.isStopped,
+      onLost: (server) => this.lost(server),
+      onFailure: (error) => this.fail(error),
+    });
+    this.ticker = new Ticker(parts.clock, {
+      tick: () => this.attempt(() => this.tick()),
+      quietTicks: () => this.quietTicks(),
+    });
+    parts.log.onDurable = (batchId) => this.persisted(batchId);
+    parts.log.onFailure = (error) => this.fail(error);
+  }
+
+  get status(): RaftStatus {
+    return this.parts.raft.status();
+  }
+
+  get isLeaving(): boolean {
+    return this.leaving;
+  }
+
+  start(): void {
+    this.attempt(() => this.parts.levels.requireKnown());
+    this.parts.raft.suspectLeader(0);
+    this.ticker.start();
+    this.wake();
+  }
+
+  /** Ends all activity; what waits is answered. The log and the store are not closed. */
+  stop(): void {
+    this.isStopped = true;
+    this.ticker.stop();
+    this.parts.writes.stop();
+    this.parts.reads.stop();
+    this.parts.replicas.stop();
+    this.parts.waiters.stop();
+    this.parts.changes.stop();
+    for (const { reject } of this.responders.values()) reject(stopping());
+    this.responders.clear();
+  }
+
+  /** Asks for a `pump` at the end of this turn. */
+  wake(): void {
+    if (this.pumpIsDue || this.isStopped) return;
+    this.pumpIsDue = true;
+    this.parts.clock.endOfTurn(() => this.attempt(() => this.pump()));
+  }
+
+  /**
+   * A request of another server. Resolves when the answer may leave, that is, when it is as durable as it
+   * says.
+   */
+  request(message: VoteRequest | AppendRequest): Promise<ResponseMessage> {
+    if (this.isStopped) return Promise.reject(stopping());
+    return new Promise((resolve, reject) => {
+      const replyTo = this.nextReplyTo++;
+      this.responders.set(replyTo, { resolve, reject });
+      this.receive(
+        message.kind === "appendRequest"
+          ? appendRequestOf(message, message.entries, replyTo)
+          : { ...message, replyTo },
+      );
+    });
+  }
+
+  /** An answer, or a request that wants none. */
+  receive(message: Message): void {
+    this.ticker.catchUp();
+    if (this.isStopped) return;
+    this.attempt(() => this.parts.raft.receive(message));
+    this.wake();
+  }
+
+  /** A request to `server` will get no answer. */
+  lost(server: ServerId): void {
+    this.parts.raft.unreachable(server);
+    this.wake();
+  }
+
+  /** The connection to `server` broke and cannot be made again. */
+  gone(server: ServerId): void {
+    this.parts.raft.suspectLeader(server);
+    this.wake();
+  }
+
+  /** No entry is applied until `resumeApplying`: the state machine is given another state. */
+  holdApplying(): void {
+    this.isHeld = true;
+    this.reading = null;
+  }
+
+  /** Resumes from the state machine's current position. */
+  resumeApplying(): void {
+    this.isHeld = false;
+    this.attempt(() => this.parts.levels.requireKnown());
+    this.noticeApplied();
+    this.wake();
+  }
+
+  /** The server is about to be stopped: as `handOver`, and it is not to be asked to lead. */
+  leave(timeoutMs: number): Promise<void> {
+    this.leaving = true;
+    return this.handOver(timeoutMs);
+  }
+
+  /** Hands leadership over, if this server leads; resolves when another server does, or after a while. */
+  async handOver(timeoutMs: number): Promise<void> {
+    const { raft, clock, peers } = this.parts;
+    if (raft.role !== "leader") return;
+    const networkMs = HAND_OVER_ROUND_TRIPS * peers.longestRoundTripMs(raft.configuration.voters);
+    const deadlineMs = clock.nowMs() + timeoutMs + networkMs;
+    while (raft.role === "leader" || raft.leader === 0) {
+      if (clock.nowMs() >= deadlineMs || !this.tryHandOver()) return;
+      await new Promise<void>((resolve) => {
+        clock.after(TICK_MS, resolve);
+      });
+    }
+  }
+
+  /** Asks a server to take over, unless one has been asked. Returns false when there is none to ask. */
+  private tryHandOver(): boolean {
+    const { raft, events } = this.parts;
+    if (raft.role !== "leader" || raft.isTransferring) return true;
+    const target = raft.transferLeadership();
+    if (target === 0) return false;
+    events.onHandOver(target);
+    this.wake();
+    return true;
+  }
+
+  private pump(): void {
+    this.pumpIsDue = false;
+    this.ticker.catchUp();
+    if (this.isStopped) return;
+    const { raft, log, writes, reads, replicas, membership, changes, checkpointer, snapshots } = this.parts;
+    this.noticeRole();
+    writes.flush();
+    reads.flush();
+    const ready = raft.takeReady();
+    if (ready.persist !== null) log.append(ready.persist);
+    // Some of the messages may be for servers that are new.
+    membership.follow(raft.configuration, raft.committedConfiguration);
+    this.outbox.post(ready.messages);
+    for (const read of ready.confirmedReads) reads.confirmed(read);
+    for (const id of ready.refusedReads) reads.refused(id);
+    this.isDeferring = this.mayDeferApplying();
+    if (!this.isDeferring) this.apply();
+    log.release(Math.min(ready.discardIndex, this.parts.machine.appliedIndex));
+    this.saveCommitWhenIdle();
+    replicas.check();
+    changes.check();
+    checkpointer.consider(ready.discardIndex);
+    snapshots.need(ready.snapshotFrom);
+    this.noticeRole();
+    this.ticker.plan();
+  }
+
+  /** Otherwise a server that starts without a majority would not know the last writes to be committed. */
+  private saveCommitWhenIdle(): void {
+    const { raft, log, clock } = this.parts;
+    const { commitIndex } = raft;
+    if (this.isAwaitingIdle || commitIndex === this.savedCommitIndex) return;
+    this.isAwaitingIdle = true;
+    clock.after(IDLE_MS, () => {
+      this.isAwaitingIdle = false;
+      if (this.isStopped) return;
+      const isWriting =
+        log.durableIndex < log.lastIndex || (raft.leader !== 0 && commitIndex < log.lastIndex);
+      if (raft.commitIndex !== commitIndex || isWriting) return this.saveCommitWhenIdle();
+      this.savedCommitIndex = commitIndex;
+      log.saveCommitIndex(commitIndex);
+    });
+  }
+
+  private persisted(batchId: number): void {
+    if (this.isStopped) return;
+    this.parts.raft.persisted(batchId);
+    this.outbox.persisted(batchId);
+    this.askForNews();
+    // A follower has just sent its answers, and one that defers applying does the rest at the next tick.
+    if (!this.isDeferring) this.wake();
+  }
+
+  /**
+   * A follower learns of the last commit with the next entries, or some milliseconds later. Where somebody
+   * waits for changes, and no more entries are on their way to the disk, it asks.
+   */
+  private askForNews(): void {
+    const { raft, log, reads, waiters } = this.parts;
+    const isLast = log.durableIndex === log.lastIndex && raft.commitIndex < log.lastIndex;
+    if (isLast && waiters.areAny && raft.role === "follower") void reads.pass();
+  }
+
+  /**
+   * While entries keep coming, a follower on which nobody waits applies them once a tick: in one long stretch
+   * they cost much less.
+   */
+  private mayDeferApplying(): boolean {
+    const { raft, reads, waiters } = this.parts;
+    const isStreaming = raft.role === "follower" && raft.commitIndex < raft.lastIndex;
+    return isStreaming && this.appliedAtTick === this.ticks && !reads.awaitEntries && !waiters.areAny;
+  }
+
+  /** Applies what is committed, a slice now and the rest in later turns. */
+  private apply(): void {
+    const { raft, log, machine, writes } = this.parts;
+    if (this.isHeld || this.reading !== null || writes.isReading || machine.appliedIndex >= raft.commitIndex)
+      return;
+    const entries = log.entriesFrom(machine.appliedIndex + 1, raft.commitIndex, APPLY_SLICE_BYTES);
+    if (entries instanceof Promise) void this.applyWhenRead(entries);
+    else this.applyEntries(entries);
+  }
+
+  /** What was read may be of no use by then: the state machine has got it otherwise. */
+  private async applyWhenRead(reading: Promise<readonly EntryRun[]>): Promise<void> {
+    this.reading = reading;
+    try {
+      const entries = await reading;
+      if (this.reading !== reading) return;
+      this.reading = null;
+      this.applyEntries(entries);
+    } catch (error) {
+      if (this.reading === reading || !(error instanceof EntriesGoneError)) this.fail(error);
+    }
+  }
+
+  private applyEntries(runs: readonly EntryRun[]): void {
+    if (this.isStopped) return;
+    const { raft, machine, writes, levels, clock } = this.parts;
+    const endMs = clock.nowMs() + APPLY_SLICE_MS;
+    let hasTime = true;
+    for (const run of runs) {
+      for (let index = run.firstIndex; index <= run.lastIndex && hasTime; index++) {
+        const outcome = machine.apply(run, index);
+        if (run.kindAt(index) === EntryKind.LEVEL) levels.requireKnown();
+        writes.applied(index, machine.appliedTerm, outcome);
+        hasTime = clock.nowMs() < endMs && !writes.isReading;
+      }
+    }
+    this.noticeApplied();
+    if (machine.appliedIndex < raft.commitIndex) this.wake();
+    else this.appliedAtTick = this.ticks;
+  }
+
+  private noticeApplied(): void {
+    const { raft, machine, reads, waiters, logTime } = this.parts;
+    if (this.seenRole === "leader" && logTime.follow(machine, raft.term)) this.wake();
+    waiters.applied();
+    reads.applied(machine.appliedIndex);
+  }
+
+  /** Sends a request, or answers one. */
+  private dispatch(message: OutgoingMessage): void {
+    switch (message.kind) {
+      case "voteResponse":
+      case "appendResponse":
+        this.responders.get(message.replyTo)?.resolve(message);
+        this.responders.delete(message.replyTo);
+        break;
+      case "appendRequest":
+        this.sender.send(message);
+        break;
+      default:
+        this.parts.peers.send(message);
+    }
+  }
+
+  private noticeRole(): void {
+    const { raft, writes, logTime, machine, events } = this.parts;
+    const { role, leader } = raft;
+    if (role === this.seenRole && leader === this.seenLeader) return;
+    if (this.seenRole === "leader" && role !== "leader") writes.leadershipLost();
+    if (this.seenRole !== "leader" && role === "leader") logTime.lead(machine);
+    this.seenRole = role;
+    this.seenLeader = leader;
+    events.onRoleChange(role, leader, raft.term);
+    this.wake();
+  }
+
+  private quietTicks(): number {
+    if (this.isDeferring) return 0;
+    return Math.min(this.parts.raft.quietTicks, SWEEP_TICKS - 1 - (this.ticks % SWEEP_TICKS));
+  }
+
+  private tick(): void {
+    if (this.isStopped) return;
+    this.parts.raft.tick();
+    this.ticks += 1;
+    if (this.ticks % SWEEP_TICKS === 0) this.sweep();
+    this.wake();
+  }
+
+  private sweep(): void {
+    const { clock, writes, reads, waiters, log, membership, logTime, housekeeper } = this.parts;
+    logTime.beat();
+    this.adaptToNetwork();
+    writes.sweep(clock.nowMs());
+    reads.sweep(clock.nowMs());
+    waiters.sweep(clock.nowMs());
+    log.retry();
+    membership.retry();
+    housekeeper.look();
+    for (const part of this.parts.leaderChecks) part.check();
+  }
+
+  private adaptToNetwork(): void {
+    const { raft, peers, writes } = this.parts;
+    const { voters } = raft.configuration;
+    raft.setRoundTrip(Math.floor(peers.longestRoundTripMs(voters) / TICK_MS));
+    if (raft.role === "leader" && peers.areReceivingBulk(voters)) writes.allowForTransfer();
+  }
+
+  private fail(error: unknown): void {
+    if (this.isStopped) return;
+    this.stop();
+    this.parts.events.onFailure(error);
+  }
+
+  /**
+   * What cannot be gone on with in the middle of it, for example an entry that is no command, ends the
+   * server.
+   */
+  private attempt(step: () => void): void {
+    try {
+      step();
+    } catch (error) {
+      this.fail(error);
+    }
+  }
+}
+
+function stopping(): Error {
+  return new CallRefusal("the server is stopping", { acceptStat: AcceptStat.SYSTEM_ERR });
+}

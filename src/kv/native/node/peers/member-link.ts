@@ -1,0 +1,114 @@
+import type { CallOptions } from "../../../../oncrpc/procedure.ts";
+import { type RaftHelloRes, type RaftMember, RaftStatus, RaftV1Client } from "../../../gen/raft.ts";
+import { timeoutOn } from "../../../platform/liveness/timeouts.ts";
+import type { Link, Network } from "../../../platform/ports.ts";
+import type { Membership } from "../../members/membership.ts";
+
+/** How long a server may work on a call of another server. */
+export const PEER_TIMEOUT_MS = 5_000;
+
+/** A connection number that no connection has. */
+export const NEVER = -1;
+
+export interface MemberLinkEvents {
+  /** The member has identified itself on a new connection. Calls wait for the returned promise. */
+  onIdentified(): Promise<void> | void;
+  onDisconnect(): void;
+  /** The server responds, but refuses to be in one cluster with this one. */
+  onRefused(message: string): void;
+}
+
+/**
+ * A link that checks who is at the other end of each new connection (RAFT_HELLO). Responses from another server, or
+ * from the same server with another data directory, must not count as the member's (checklist 22, 23).
+ */
+export class MemberLink {
+  readonly link: Link;
+  readonly client: RaftV1Client;
+  /** The number of the current connection. */
+  connection = 0;
+  private readonly member: Pick<RaftMember, "server" | "address">;
+  private readonly membership: Membership;
+  private readonly events: MemberLinkEvents;
+  /** The last connection on which the member identified itself, and its incarnation there. */
+  private metOn = NEVER;
+  private metIncarnation = 0;
+  private meeting: Promise<void> | null = null;
+
+  constructor(
+    member: MemberLink["member"],
+    membership: Membership,
+    network: Network,
+    events: MemberLinkEvents,
+  ) {
+    this.member = member;
+    this.membership = membership;
+    this.events = events;
+    this.link = network.link(member.address, {
+      onConnect: () => {},
+      onDisconnect: () => {
+        this.connection += 1;
+        this.meeting = null;
+        events.onDisconnect();
+      },
+    });
+    this.client = new RaftV1Client(this.link);
+  }
+
+  /** The options for a small call on which the server may work for `workMs`. */
+  timeout(workMs: number = PEER_TIMEOUT_MS): CallOptions {
+    return timeoutOn(this.link, workMs);
+  }
+
+  /** Makes the next call repeat the check. */
+  forgetMeeting(): void {
+    this.metOn = NEVER;
+  }
+
+  /** The server at the other end of the connection is the member. */
+  get isMet(): boolean {
+    const { server } = this.member;
+    const isSame = this.metIncarnation === this.membership.incarnationOf(server);
+    return this.metOn === this.connection && this.link.connected && isSame;
+  }
+
+  whenMet<Res>(call: () => Promise<Res>): Promise<Res> {
+    return this.isMet ? call() : this.meet().then(call);
+  }
+
+  /** Asks who is there. @throws (the promise) when nobody answers, or it is not the member */
+  meet(): Promise<void> {
+    this.meeting ??= this.greet(this.connection);
+    return this.meeting;
+  }
+
+  private async greet(connection: number): Promise<void> {
+    const { membership, member } = this;
+    try {
+      const answer = await this.hello();
+      const excluded = membership.exclusionBy(answer);
+      const refusal = excluded ?? (await membership.meet(member, answer));
+      // That the other server has lost its data is told to its own operator.
+      if (excluded !== null || refusal?.status === RaftStatus.RAFT_WRONG_CLUSTER)
+        this.events.onRefused(refusal!.message);
+      if (refusal !== null) throw new Error(refusal.message);
+      if (connection !== this.connection) throw new Error("the connection broke");
+      await this.events.onIdentified();
+      this.metOn = connection;
+      this.metIncarnation = answer.self.incarnation;
+    } finally {
+      if (connection === this.connection) this.meeting = null;
+    }
+  }
+
+  /** The two tell each other who the members are. */
+  async hello(timeoutMs?: number): Promise<RaftHelloRes> {
+    const { self, cluster } = this.membership;
+    const answer = await this.client.hello(
+      { self, cluster, called: this.member.address },
+      this.timeout(timeoutMs),
+    );
+    this.membership.hear(answer.cluster);
+    return answer;
+  }
+}

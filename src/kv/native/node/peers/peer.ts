@@ -1,0 +1,479 @@
+import { logFor } from "../../../../base/debug-log.ts";
+import { RpcAcceptedError, RpcError } from "../../../../oncrpc/errors.ts";
+import { AcceptStat } from "../../../../oncrpc/gen/rpc.ts";
+import type { CallOptions } from "../../../../oncrpc/procedure.ts";
+import type { AppendRequest, Message, VoteRequest } from "../../../../raft/index.ts";
+import {
+  type RaftAppendRes,
+  type RaftForwardRes,
+  type RaftHashesOk,
+  type RaftHashesRes,
+  type RaftHeader,
+  type RaftMember,
+  type RaftRefusal,
+  type RaftSnapshotHistoryOk,
+  type RaftSnapshotOpenOk,
+  type RaftSnapshotReadOk,
+  RaftStatus,
+  type RaftStoreHashOk,
+  RaftV1Client,
+  type RaftVersionOk,
+} from "../../../gen/raft.ts";
+import { BULK_BYTES, timeoutOn } from "../../../platform/liveness/timeouts.ts";
+import {
+  DeadConnectionError,
+  pingBeforeUpload,
+  ServerHangsError,
+} from "../../../platform/liveness/watched-link.ts";
+import type { Link, Network } from "../../../platform/ports.ts";
+import { SITES_LEVEL } from "../../../protocol/feature-level.ts";
+import type { Membership } from "../../members/membership.ts";
+import { NOTHING_MISSING } from "../../store/format/record-chain.ts";
+import type { RecordSpan } from "../../store/record-check.ts";
+import { renewsLease } from "../pending-write.ts";
+import { APPEND } from "./append-call.ts";
+import { MemberLink, NEVER, PEER_TIMEOUT_MS } from "./member-link.ts";
+import { fromAppendOk, fromVoteOk, toAppendArgs } from "./raft-wire.ts";
+
+const debug = logFor("kv:peer");
+
+/** The time-out of questions for whose answer somebody waits. */
+const WHO_TIMEOUT_MS = 1_000;
+/** Allows for a checkpoint before a snapshot, and for a piece of 1 MiB on the slowest link. */
+const SNAPSHOT_OPTIONS: CallOptions = { timeoutMs: 20_000 };
+/** Far fewer than a server accepts on one connection, so that renewals cannot block votes. */
+const CONTROL_RENEWALS_MAX = 256;
+
+/** After this many calls of `keepConnected`, the member has missed two pings. */
+const ONE_WAY_CHECKS = 10;
+
+/** It has no RAFT_VERSION. */
+const FIRST_RELEASE: RaftVersionOk = { software: "sundial 0.1.0", level: 1 };
+
+export interface PeerEvents {
+  /** The answer to a request that was sent. */
+  onResponse(message: Message): void;
+  /** A request has got no answer, and never will. */
+  onLost(server: number): void;
+  /** The server has taken entries, or has no room for them. */
+  onRoom(server: number, hasRoom: boolean): void;
+  /** The connection broke and cannot be made again: the server is probably down. */
+  onGone(server: number): void;
+  /** The server answers, but refuses to be part of a cluster with this one. */
+  onRefused(server: number, message: string): void;
+}
+
+/**
+ * Another server of the cluster, and the calls that are made to it.
+ *
+ * Heartbeats, votes and other small calls use the control link. Entries, forwarded calls and snapshots each have
+ * their own link, so control traffic never waits behind bulk data.
+ */
+export class Peer {
+  readonly member: Pick<RaftMember, "server" | "address">;
+  private readonly membership: Membership;
+  private readonly events: PeerEvents;
+  private readonly control: MemberLink;
+  private readonly replication: MemberLink;
+  /** The calls in flight on the replication link. */
+  private appendsInFlight = 0;
+  /**
+   * The term in which entries were lost on a dead connection, or 0 once entries arrive again. Meanwhile, heartbeats
+   * queue behind the entries, so that a leader that cannot replicate does not appear healthy.
+   */
+  private stalledInTerm = 0;
+  /** The forwarded renewals in flight on the control link. */
+  private controlRenewals = 0;
+  /**
+   * For calls of clients that are handed over. There can be more of them than a server takes on one
+   * connection at a time, and they may wait for an election whose calls must not wait for them.
+   */
+  private readonly forwardLink: Link;
+  private readonly forwardClient: RaftV1Client;
+  /** How many of them have no answer yet. */
+  private forwarded = 0;
+  /** A separate link for snapshots, so that their pieces delay nothing else. */
+  private readonly snapshotLink: Link;
+  private readonly snapshotClient: RaftV1Client;
+  private saidVersion: RaftVersionOk | undefined;
+  /** On which connection it said so. */
+  private saidOn = NEVER;
+  private lastRefusal = "";
+  /** Counts checks instead of time, so that a pause of this process is not taken for the member's silence. */
+  private checksWithoutCall = 0;
+  private closed = false;
+  private readonly forwardAnswered = (res: RaftForwardRes): Uint8Array | null => {
+    this.endForward();
+    return res.status === RaftStatus.RAFT_OK && res.ok.leads ? res.ok.result : null;
+  };
+  private readonly forwardFailed = (error: unknown): never => {
+    this.endForward();
+    throw error;
+  };
+
+  constructor(member: Peer["member"], membership: Membership, network: Network, events: PeerEvents) {
+    this.member = member;
+    this.membership = membership;
+    this.events = events;
+    const onRefused = (message: string): void => this.tell(message);
+    this.control = new MemberLink(member, membership, network, {
+      onIdentified: () => this.askForVersion(),
+      onDisconnect: () => void this.findOut(),
+      onRefused,
+    });
+    this.replication = new MemberLink(member, membership, network, {
+      onIdentified: () => {},
+      onDisconnect: () => {},
+      onRefused,
+    });
+    this.forwardLink = network.link(member.address, { onConnect: () => {}, onDisconnect: () => {} });
+    this.forwardClient = new RaftV1Client(this.forwardLink);
+    this.snapshotLink = network.link(member.address, { onConnect: () => {}, onDisconnect: () => {} });
+    this.snapshotClient = new RaftV1Client(this.snapshotLink);
+  }
+
+  get isConnected(): boolean {
+    return this.control.link.connected;
+  }
+
+  get roundTripMs(): number {
+    return this.control.link.roundTripMs;
+  }
+
+  /** Whether a large amount of entries is on its way to the member. */
+  get isReceivingBulk(): boolean {
+    return this.replication.link.unconfirmedBytes >= BULK_BYTES;
+  }
+
+  /** The member answers, and not something else that listens at its address. */
+  get reachable(): boolean {
+    return this.control.isMet;
+  }
+
+  /** Whether the member responds to this server, but its own calls do not arrive. */
+  get isOneWay(): boolean {
+    return this.checksWithoutCall >= ONE_WAY_CHECKS;
+  }
+
+  noteCall(): void {
+    this.checksWithoutCall = 0;
+  }
+
+  /** What the member runs and understands, as it said when it was met last; undefined: it has not yet. */
+  get version(): RaftVersionOk | undefined {
+    return this.saidVersion;
+  }
+
+  /** Makes the connection if there is none, so that its end will tell when the server goes down. */
+  keepConnected(): void {
+    const shouldPing = this.reachable && (this.version?.level ?? 0) >= SITES_LEVEL;
+    this.checksWithoutCall = shouldPing ? this.checksWithoutCall + 1 : 0;
+    const problem = (error: unknown): void => debug("%s: %s", this.member.address, error);
+    if (!this.control.isMet) this.control.meet().catch(problem);
+    // The other server may not have met this one when it was asked.
+    else if (this.saidOn !== this.control.connection) this.askForVersion().catch(problem);
+    // A new leader can then replicate at once.
+    if (this.control.isMet && !this.replication.isMet) this.replication.meet().catch(problem);
+  }
+
+  /**
+   * Measures the round trip, and finds dead connections before they are needed. The other server keeps a connection
+   * with a member's call on it, however many clients it has.
+   */
+  ping(): void {
+    if (!this.control.isMet) return;
+    const header = this.membership.headerFor(this.member.server);
+    void Promise.allSettled([
+      this.control.client.null(),
+      this.replication.client.version({ header }),
+      this.forwardClient.version({ header }),
+    ]);
+  }
+
+  /** Asks for the latest configuration that it has heard of. */
+  askForMembers(): void {
+    this.control.hello().catch((error: unknown) => debug("%s: %s", this.member.address, error));
+  }
+
+  /** The incarnation of whichever server answers at the member's address now; 0: none does. */
+  async incarnationNow(): Promise<number> {
+    try {
+      const { self } = await this.control.hello(WHO_TIMEOUT_MS);
+      return self.server === this.member.server ? self.incarnation : 0;
+    } catch {
+      return 0;
+    }
+  }
+
+  requestVote(request: VoteRequest): void {
+    const { server } = this.member;
+    this.control
+      .whenMet(() =>
+        this.control.client.vote(
+          { header: this.membership.headerFor(server), ...request },
+          this.control.timeout(),
+        ),
+      )
+      .then(
+        (res) => {
+          if (res.status === RaftStatus.RAFT_OK) this.events.onResponse(fromVoteOk(request, res.ok));
+          else this.refused(res.status, res.refusal);
+        },
+        () => this.events.onLost(server),
+      );
+  }
+
+  appendEntries(request: AppendRequest): void {
+    const { server } = this.member;
+    const { entries } = request;
+    const via = entries.length === 0 && request.term !== this.stalledInTerm ? this.control : this.replication;
+    const count = entries.length === 0 ? 0 : 1;
+    this.appendsInFlight += count;
+    via
+      .whenMet(() => {
+        const args = toAppendArgs(this.membership.headerFor(server), request);
+        pingBeforeUpload(via.link, entries.dataBytes);
+        return via.link.call(APPEND, args, timeoutOn(via.link, PEER_TIMEOUT_MS, entries.dataBytes));
+      })
+      .then(
+        (res) => {
+          this.appendsInFlight -= count;
+          if (entries.length > 0) this.stalledInTerm = 0;
+          this.appendAnswered(request, res);
+        },
+        (error: Error) => {
+          this.appendsInFlight -= count;
+          if (entries.length > 0 && error.cause instanceof DeadConnectionError)
+            this.stalledInTerm = request.term;
+          // Reporting a lost heartbeat would make the leader resend entries that are still on their way.
+          if (via === this.replication || this.appendsInFlight === 0) this.events.onLost(server);
+        },
+      );
+  }
+
+  timeoutNow(term: number): void {
+    const { server } = this.member;
+    this.control
+      .whenMet(() =>
+        this.control.client.timeoutNow(
+          { header: this.membership.headerFor(server), term },
+          this.control.timeout(),
+        ),
+      )
+      .then(
+        ({ status }) => {
+          if (status !== RaftStatus.RAFT_OK) this.events.onLost(server);
+        },
+        () => this.events.onLost(server),
+      );
+  }
+
+  /** The leader's read index; null when it cannot confirm that it leads. */
+  async readIndex(timeoutMs: number, term: number): Promise<{ index: number; term: number } | null> {
+    const header = this.membership.headerFor(this.member.server);
+    const res = await this.control.whenMet(() =>
+      (this.version?.level ?? 0) >= SITES_LEVEL
+        ? this.control.client.readIndexInTerm({ header, term }, { timeoutMs })
+        : this.control.client.readIndex({ header }, { timeoutMs }),
+    );
+    return res.status === RaftStatus.RAFT_OK && res.ok.confirmed
+      ? { index: res.ok.index, term: res.ok.term }
+      : null;
+  }
+
+  /** Hands a client's call over; null when the peer does not lead, and so did nothing. */
+  forward(
+    proc: number,
+    args: Uint8Array,
+    timeoutMs: number,
+    rightsVersion: number = 0,
+  ): Promise<Uint8Array | null> {
+    const header = this.membership.headerFor(this.member.server);
+    const overtakes =
+      renewsLease(proc) &&
+      this.forwardLink.unconfirmedBytes >= BULK_BYTES &&
+      this.controlRenewals < CONTROL_RENEWALS_MAX;
+    const client = overtakes ? this.control.client : this.forwardClient;
+    pingBeforeUpload(this.forwardLink, args.length);
+    const options = timeoutOn(this.forwardLink, timeoutMs);
+    const call =
+      rightsVersion === 0
+        ? client.forward({ header, proc, args }, options)
+        : client.forwardChecked({ header, proc, args, rightsVersion }, options);
+    if (overtakes) void this.countControlRenewal(call);
+    this.forwarded += 1;
+    return call.then(this.forwardAnswered, this.forwardFailed);
+  }
+
+  /** Asks for its last checkpoint; null when it has none to give. Rejects when there is no answer. */
+  async openSnapshot(): Promise<RaftSnapshotOpenOk | null> {
+    const header = this.membership.headerFor(this.member.server);
+    const res = await this.control.whenMet(() =>
+      this.snapshotClient.snapshotOpen({ header }, SNAPSHOT_OPTIONS),
+    );
+    return res.status === RaftStatus.RAFT_OK ? res.ok : null;
+  }
+
+  /** What is missing in an open snapshot; null when that is gone. Rejects when there is no answer. */
+  async snapshotHistory(id: number): Promise<RaftSnapshotHistoryOk | null> {
+    const header = this.membership.headerFor(this.member.server);
+    try {
+      const res = await this.control.whenMet(() =>
+        this.snapshotClient.snapshotHistory({ header, id }, SNAPSHOT_OPTIONS),
+      );
+      return res.status === RaftStatus.RAFT_OK ? res.ok : null;
+    } catch (error) {
+      // Release 0.1.0, which has all records.
+      if (isWithoutProcedure(error)) return NOTHING_MISSING;
+      throw error;
+    }
+  }
+
+  /** The next piece of an open snapshot; null when that is gone. Rejects when there is no answer. */
+  async readSnapshot(
+    id: number,
+    fromRevision: number,
+    fromSession: number,
+  ): Promise<RaftSnapshotReadOk | null> {
+    const header = this.membership.headerFor(this.member.server);
+    const args = { header, id, fromRevision, fromSession };
+    const res = await this.control.whenMet(() => this.snapshotClient.snapshotRead(args, SNAPSHOT_OPTIONS));
+    return res.status === RaftStatus.RAFT_OK ? res.ok : null;
+  }
+
+  /** The hash that its store had at `revision`, or has now where that is 0; null when it does not answer. */
+  async storeHash(revision: number): Promise<RaftStoreHashOk | null> {
+    const header = this.membership.headerFor(this.member.server);
+    try {
+      const res = await this.control.whenMet(() =>
+        this.control.client.storeHash({ header, revision }, this.control.timeout(WHO_TIMEOUT_MS)),
+      );
+      return res.status === RaftStatus.RAFT_OK ? res.ok : null;
+    } catch {
+      return null;
+    }
+  }
+
+  /** The hashes of its state after the entry `index`, or now where that is 0; null when it does not answer. */
+  stateHash(index: number): Promise<RaftHashesOk | null> {
+    return this.hashes((header) =>
+      this.control.client.stateHash({ header, index }, this.control.timeout(WHO_TIMEOUT_MS)),
+    );
+  }
+
+  /** The hash of these records on its disk; null when it does not answer. */
+  recordsHash({ first, last, oldest }: RecordSpan): Promise<RaftHashesOk | null> {
+    return this.hashes((header) =>
+      this.control.client.recordsHash({ header, first, last, oldest }, this.control.timeout(WHO_TIMEOUT_MS)),
+    );
+  }
+
+  private async hashes(call: (header: RaftHeader) => Promise<RaftHashesRes>): Promise<RaftHashesOk | null> {
+    try {
+      const res = await this.control.whenMet(() => call(this.membership.headerFor(this.member.server)));
+      return res.status === RaftStatus.RAFT_OK ? res.ok : null;
+    } catch (error) {
+      return isWithoutProcedure(error) ? { known: true, at: 0, hashes: [] } : null;
+    }
+  }
+
+  /** What waits for an answer is lost; nothing is told any more. */
+  close(): void {
+    this.leave();
+    this.forwardLink.close();
+  }
+
+  /**
+   * The same, but clients get their answers first. That the server is to be looked for elsewhere may be what
+   * one of them asked for.
+   */
+  leave(): void {
+    this.closed = true;
+    this.control.link.close();
+    this.replication.link.close();
+    this.snapshotLink.close();
+    if (this.forwarded === 0) this.forwardLink.close();
+  }
+
+  private async countControlRenewal(call: Promise<unknown>): Promise<void> {
+    this.controlRenewals += 1;
+    await Promise.allSettled([call]);
+    this.controlRenewals -= 1;
+  }
+
+  private endForward(): void {
+    this.forwarded -= 1;
+    if (this.closed && this.forwarded === 0) this.forwardLink.close();
+  }
+
+  private async askForVersion(): Promise<void> {
+    const { connection } = this.control;
+    const header = this.membership.headerFor(this.member.server);
+    const said = await this.control.client.version({ header }, this.control.timeout()).then(
+      (res) => (res.status === RaftStatus.RAFT_OK ? res.ok : undefined),
+      (error: unknown) => {
+        if (isWithoutProcedure(error)) return FIRST_RELEASE;
+        throw error;
+      },
+    );
+    if (said === undefined) return;
+    this.saidVersion = said;
+    this.saidOn = connection;
+    if (!this.closed) this.membership.recordVersion(this.member.server, said);
+  }
+
+  /**
+   * The connection ended. If another one is refused, the server is down. Where there is no answer at all the
+   * network may be to blame, in one direction alone: the server may well be heard meanwhile.
+   */
+  private async findOut(): Promise<void> {
+    if (this.closed) return;
+    try {
+      await this.control.meet();
+    } catch (error) {
+      if (!this.closed && !isTimeout(error)) this.events.onGone(this.member.server);
+    }
+  }
+
+  private appendAnswered(request: AppendRequest, res: RaftAppendRes): void {
+    const { server } = this.member;
+    if (res.status === RaftStatus.RAFT_OK) {
+      if (request.entries.length > 0) this.events.onRoom(server, true);
+      this.events.onResponse(fromAppendOk(request, res.ok));
+    } else {
+      if (res.status === RaftStatus.RAFT_NO_SPACE) this.events.onRoom(server, false);
+      this.refused(res.status, res.refusal);
+    }
+  }
+
+  private refused(status: RaftStatus, refusal: RaftRefusal): void {
+    this.events.onLost(this.member.server);
+    if (status === RaftStatus.RAFT_NOT_MEMBER || status === RaftStatus.RAFT_REMOVED) {
+      // One of the two has not heard yet who the members are now: they tell each other when they meet again.
+      this.control.forgetMeeting();
+      this.replication.forgetMeeting();
+    } else if (status !== RaftStatus.RAFT_NOT_FORMED) {
+      // Servers that form a cluster do not come to it in the same moment; that is no news.
+      this.tell(refusal.message);
+    }
+  }
+
+  private tell(message: string): void {
+    if (message === this.lastRefusal) return;
+    this.lastRefusal = message;
+    this.events.onRefused(this.member.server, message);
+  }
+}
+
+function isWithoutProcedure(error: unknown): boolean {
+  return error instanceof RpcAcceptedError && error.acceptStat === AcceptStat.PROC_UNAVAIL;
+}
+
+function isTimeout(error: unknown): boolean {
+  return (
+    error instanceof RpcError &&
+    (error.code === "CONNECT_TIMEOUT" ||
+      error.code === "CALL_TIMEOUT" ||
+      error.cause instanceof ServerHangsError)
+  );
+}

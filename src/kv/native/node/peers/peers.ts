@@ -1,0 +1,113 @@
+import type { AppendRequest, Message, ServerId, VoteRequest } from "../../../../raft/index.ts";
+import type { KvRoundTrip } from "../../../gen/kv.ts";
+import type { Clock, Network } from "../../../platform/ports.ts";
+import type { Membership } from "../../members/membership.ts";
+import { Peer, type PeerEvents } from "./peer.ts";
+
+/** How often connections to other servers are looked after. */
+const KEEP_CONNECTED_MS = 500;
+const PING_MS = 2_000;
+
+/** The other servers of the cluster, as the members change. */
+export class Peers {
+  /** By their ids; always the same map. */
+  readonly byServer: ReadonlyMap<ServerId, Peer>;
+  private readonly peers = new Map<ServerId, Peer>();
+  private readonly membership: Membership;
+  private readonly network: Network;
+  private readonly clock: Clock;
+  private readonly events: PeerEvents;
+  private cancelKeepConnected: () => void = () => {};
+  private nextPingMs = 0;
+  private isClosed = false;
+
+  constructor(membership: Membership, network: Network, clock: Clock, events: PeerEvents) {
+    this.byServer = this.peers;
+    this.membership = membership;
+    this.network = network;
+    this.clock = clock;
+    this.events = events;
+    this.follow();
+  }
+
+  /**
+   * Connects to members that are new or have moved, and disconnects from servers that are no members any
+   * more.
+   */
+  follow(): void {
+    if (this.isClosed) return;
+    const members = new Map(this.membership.peers.map((member) => [member.server, member]));
+    for (const [server, peer] of this.peers) {
+      if (members.get(server)?.address === peer.member.address) continue;
+      this.peers.delete(server);
+      peer.leave();
+    }
+    for (const [server, { address }] of members) {
+      if (this.peers.has(server)) continue;
+      this.peers.set(server, new Peer({ server, address }, this.membership, this.network, this.events));
+    }
+  }
+
+  isReachable(server: ServerId): boolean {
+    return this.peers.get(server)?.reachable ?? false;
+  }
+
+  /** See `Peer.isOneWay`. */
+  isOneWay(server: ServerId): boolean {
+    return this.peers.get(server)?.isOneWay ?? false;
+  }
+
+  noteCallFrom(server: ServerId): void {
+    this.peers.get(server)?.noteCall();
+  }
+
+  get roundTrips(): KvRoundTrip[] {
+    return [...this.peers]
+      .filter(([, peer]) => peer.reachable)
+      .map(([server, peer]) => ({ server, microseconds: Math.round(peer.roundTripMs * 1_000) }));
+  }
+
+  /** The longest measured round trip to any of `servers`. */
+  longestRoundTripMs(servers: readonly ServerId[]): number {
+    return Math.max(0, ...servers.map((server) => this.peers.get(server)?.roundTripMs ?? 0));
+  }
+
+  /** Whether a large amount of entries is on its way to any of `servers`. */
+  areReceivingBulk(servers: readonly ServerId[]): boolean {
+    return servers.some((server) => this.peers.get(server)?.isReceivingBulk === true);
+  }
+
+  /** See `Peer.incarnationNow`. */
+  incarnationNow(server: ServerId): Promise<number> {
+    return this.peers.get(server)?.incarnationNow() ?? Promise.resolve(0);
+  }
+
+  send(request: VoteRequest | AppendRequest | Extract<Message, { kind: "timeoutNow" }>): void {
+    const peer = this.peers.get(request.to);
+    if (request.kind === "appendRequest") peer?.appendEntries(request);
+    else if (request.kind === "voteRequest") peer?.requestVote(request);
+    else peer?.timeoutNow(request.term);
+  }
+
+  /**
+   * Keeps connections to all from now on, so that their ends tell when a server goes down.
+   * @param isLeaderless  no leader is heard: the others may look for this server elsewhere, or have removed
+   *   it
+   */
+  keepConnected(isLeaderless: () => boolean): void {
+    const isPingDue = this.clock.nowMs() >= this.nextPingMs;
+    if (isPingDue) this.nextPingMs = this.clock.nowMs() + PING_MS;
+    for (const peer of this.peers.values()) {
+      peer.keepConnected();
+      if (isPingDue) peer.ping();
+      if (peer.isConnected && isLeaderless()) peer.askForMembers();
+    }
+    this.cancelKeepConnected = this.clock.after(KEEP_CONNECTED_MS, () => this.keepConnected(isLeaderless));
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.cancelKeepConnected();
+    for (const peer of this.peers.values()) peer.close();
+  }
+}

@@ -1,0 +1,60 @@
+import type { LogIndex } from "../../../raft/index.ts";
+import type { Clock } from "../../platform/ports.ts";
+
+const MIN_WINDOW_BYTES = 512 << 10;
+/** The window equals the bytes applied in the current period and the previous one. */
+const PERIOD_MS = 500;
+
+/**
+ * Limits the leader's unapplied entries to what the cluster replicates in about a second. Entries commit in order,
+ * so a lease renewal can overtake bulk writes only while they wait outside the log.
+ */
+export class ProposalWindow {
+  private readonly clock: Clock;
+  private batches: { readonly lastIndex: LogIndex; readonly bytes: number }[] = [];
+  private unappliedBytes = 0;
+  private period = 0;
+  private periodBytes = 0;
+  private previousPeriodBytes = 0;
+
+  constructor(clock: Clock) {
+    this.clock = clock;
+  }
+
+  /** Whether a write fits behind `batchBytes` of other new writes. A large write fits if the log is nearly idle. */
+  fits(bytes: number, batchBytes: number): boolean {
+    const aheadBytes = this.unappliedBytes + batchBytes;
+    if (aheadBytes < MIN_WINDOW_BYTES) return true;
+    this.advancePeriod();
+    return aheadBytes + bytes <= this.periodBytes + this.previousPeriodBytes;
+  }
+
+  proposed(lastIndex: LogIndex, bytes: number): void {
+    this.batches.push({ lastIndex, bytes });
+    this.unappliedBytes += bytes;
+  }
+
+  /** Returns whether the entry has made room. */
+  applied(index: LogIndex): boolean {
+    const oldest = this.batches[0];
+    if (oldest === undefined || oldest.lastIndex > index) return false;
+    this.batches.shift();
+    this.unappliedBytes -= oldest.bytes;
+    this.advancePeriod();
+    this.periodBytes += oldest.bytes;
+    return true;
+  }
+
+  clear(): void {
+    this.batches = [];
+    this.unappliedBytes = 0;
+  }
+
+  private advancePeriod(): void {
+    const period = Math.floor(this.clock.nowMs() / PERIOD_MS);
+    if (period === this.period) return;
+    this.previousPeriodBytes = period === this.period + 1 ? this.periodBytes : 0;
+    this.periodBytes = 0;
+    this.period = period;
+  }
+}

@@ -1,0 +1,42 @@
+import { sizeText } from "../../../base/size-text.ts";
+import { KV_QUOTA_BYTES } from "../../gen/kv.ts";
+import { limitOf } from "../state/limits.ts";
+import type { StateMachine } from "../state/state-machine.ts";
+
+/** What a write does to the size of the store. */
+export interface SpaceEffect {
+  readonly adds: boolean;
+  /** It changes no key, and may be the way to make room. */
+  readonly frees?: boolean | undefined;
+}
+
+/** A limited resource that writes use up. */
+export interface CapacityLimit {
+  /** Why a write is refused, in one line for people; undefined: it is not. */
+  obstacleTo(write: SpaceEffect): string | undefined;
+}
+
+/** Limits the size of current keys and their values. History has its own limits. */
+export class Quota implements CapacityLimit {
+  private readonly machine: StateMachine;
+
+  constructor(machine: StateMachine) {
+    this.machine = machine;
+  }
+
+  get isFull(): boolean {
+    return this.machine.store.liveBytes >= this.limitBytes;
+  }
+
+  obstacleTo({ adds }: SpaceEffect): string | undefined {
+    if (!adds || !this.isFull) return undefined;
+    const taken = `keys and values use ${sizeText(this.machine.store.liveBytes)} of ${sizeText(this.limitBytes)}`;
+    const factor = Math.floor(this.machine.store.liveBytes / this.limitBytes) + 1;
+    const advice = `delete keys, or raise the quota: kv_client settings quota=${sizeText(factor * this.limitBytes, "")}`;
+    return `the cluster's quota is used up: ${taken}; nothing was written, but reads and deletes still work; ${advice}`;
+  }
+
+  private get limitBytes(): number {
+    return limitOf(this.machine, KV_QUOTA_BYTES);
+  }
+}

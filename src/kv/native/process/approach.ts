@@ -1,0 +1,64 @@
+import { KvServerError } from "../../platform/server-error.ts";
+import { hasLeft } from "../members/cluster.ts";
+import type { Approach, PeerList } from "../members/cluster-search.ts";
+import type { Identity } from "../members/identity.ts";
+import type { DataDirectoryOptions } from "./data-directory.ts";
+
+export interface ApproachOptions
+  extends Pick<DataDirectoryOptions, "id" | "isIdAutomatic" | "advertise" | "dataDir"> {
+  /** With whom it forms a cluster at its first start. */
+  readonly peers: PeerList;
+  /** Members of the cluster that it joins at its first start instead. Default: none. */
+  readonly join?: readonly string[];
+}
+
+/** How this server comes to its cluster; null: its data directory says all that is needed. */
+export function approachOf(options: ApproachOptions, identity: Identity): Approach | null {
+  const { peers, join = [], advertise, dataDir, id, isIdAutomatic } = options;
+  const { cluster, address, server } = identity;
+  if (isIdAutomatic && (cluster === null || hasLeft(cluster, server))) {
+    const asked = join.length > 0 ? { addresses: join, ids: new Map() } : peers;
+    return {
+      kind: "seek",
+      peers: asked,
+      mayFound: id !== 0 && cluster === null,
+      formerCluster: cluster?.id ?? 0,
+    };
+  }
+  if (join.length > 0 && cluster === null && identity.beganWith !== undefined)
+    throw new KvServerError(
+      "DISAGREEMENT",
+      `${dataDir} was restored from a snapshot file, so it cannot join this cluster; give this server another --data-dir`,
+    );
+  if (cluster === null)
+    return join.length > 0 ? { kind: "join", members: join, clusterId: 0 } : { kind: "form", peers };
+  const others = cluster.members
+    .map((member) => member.address)
+    .filter((other) => other !== address && other !== advertise);
+  if (address === advertise) {
+    if (join.length === 0 || join.some((member) => others.includes(member))) return null;
+    // Either all members were replaced while this server was away, or --join is left over from its first start.
+    return { kind: "join", members: join, clusterId: cluster.id, fallback: cluster };
+  }
+  const members = [...new Set([...join, ...others])];
+  if (members.length > 0) return { kind: "join", members, clusterId: cluster.id };
+  throw new KvServerError(
+    "DISAGREEMENT",
+    `${dataDir}: the cluster knows this server as ${address}, not ${advertise}; start it with that --host and --port, or with --advertise=${address} if that address reaches it. To move it, start it at the old address and run kv_client member update`,
+  );
+}
+
+/**
+ * Rejects `--peers` for a server that was first started without it, and so has a single-server cluster. A server
+ * that was restored from a survivor's directory starts alone on purpose: the other servers are added afterwards.
+ */
+export function requireNotAlone(options: ApproachOptions, { cluster, heirOf }: Identity): void {
+  const given = options.peers.addresses;
+  if (cluster === null || heirOf !== undefined) return;
+  if (cluster.members.length > 1 || cluster.index > 0 || given.length === 0) return;
+  const { dataDir } = options;
+  throw new KvServerError(
+    "DISAGREEMENT",
+    `${dataDir} belongs to a cluster of this server alone, since it was first started without --peers; to keep its data, start it without --peers and add ${given.join(" and ")} with kv_client member add; to form a new, empty cluster with them, give it another --data-dir`,
+  );
+}

@@ -1,0 +1,66 @@
+import type { DataHoldings } from "../../front/monitor/families.ts";
+import { realClock } from "../../front/real-ports.ts";
+import type { Clock } from "../../platform/ports.ts";
+import { type DataDirectory, STORE_FILE } from "./data-directory.ts";
+import type { DiskWatchdog } from "./disk-watchdog.ts";
+
+const RECENT_MS = 10_000;
+/** Metrics matter most when the disk hangs, so a scrape waits no longer than this for the disk. */
+const MEASURE_WAIT_MS = 250;
+
+/**
+ * Returns a function that starts `measure`, unless it is still running. The function waits only if there is no recent
+ * result, and falls back to the last result, or to `unknown`, if the measurement takes too long.
+ */
+export function recent<T>(
+  measure: () => Promise<T>,
+  unknown: T,
+  clock: Pick<Clock, "nowMs" | "after">,
+): () => Promise<T> {
+  let last = { value: unknown, atMs: Number.NEGATIVE_INFINITY };
+  let running: Promise<T> | undefined;
+  return async () => {
+    running ??= measure()
+      .then((value) => {
+        last = { value, atMs: clock.nowMs() };
+        return value;
+      })
+      .finally(() => {
+        running = undefined;
+      });
+    const next = running;
+    next.catch(() => {});
+    if (clock.nowMs() - last.atMs < RECENT_MS) return last.value;
+    return new Promise((resolve, reject) => {
+      const cancel = clock.after(MEASURE_WAIT_MS, () => resolve(last.value));
+      next.then(resolve, reject).finally(cancel);
+    });
+  };
+}
+
+/** Measures what a member's data take of its machine. */
+export function dataHoldings(
+  { disk, machine, log }: Pick<DataDirectory, "machine" | "log" | "disk">,
+  keyMemoryLimitBytes: number,
+  snapshotPercent: () => number | undefined,
+  watchdog: Pick<DiskWatchdog, "pendingMs">,
+): () => Promise<DataHoldings> {
+  // Waiting for the thread pool would cost each scrape extra turns of a busy event loop.
+  const usage = recent(
+    () => disk.usage(STORE_FILE),
+    { takenBytes: Number.NaN, freeBytes: Number.NaN },
+    realClock,
+  );
+  return async () => {
+    const { takenBytes, freeBytes } = await usage();
+    return {
+      snapshotPercent: snapshotPercent(),
+      keyMemoryBytes: machine.store.indexBytes,
+      keyMemoryLimitBytes,
+      storeFileBytes: takenBytes,
+      logFileBytes: log.sizeBytes,
+      diskFreeBytes: freeBytes,
+      diskPendingMs: watchdog.pendingMs,
+    };
+  };
+}

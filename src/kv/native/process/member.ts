@@ -1,0 +1,456 @@
+import type { Raft, RaftStatus, ServerId } from "../../../raft/index.ts";
+import type { Reports } from "../../front/reports.ts";
+import type { KnownRights } from "../../front/rights-guard.ts";
+import type { KvHeader } from "../../gen/kv.ts";
+import type { RaftCluster, RaftMember } from "../../gen/raft.ts";
+import type { Clock, Network, Random } from "../../platform/ports.ts";
+import { FEATURE_LEVEL } from "../../protocol/feature-level.ts";
+import type { KvHandlers } from "../../protocol/handlers.ts";
+import type { Access } from "../../protocol/model/access.ts";
+import type { KvLimits } from "../../protocol/procedures.ts";
+import { answerHeader } from "../handlers/answer-header.ts";
+import { kvHandlers } from "../handlers/kv-service.ts";
+import { raftHandlers } from "../handlers/raft-service.ts";
+import { answerByReplay } from "../handlers/replays.ts";
+import { Searches, type SearchPace } from "../handlers/searches.ts";
+import type { Log } from "../log/log.ts";
+import { MemberChanges } from "../members/changes.ts";
+import { votersOf } from "../members/cluster.ts";
+import type { Membership } from "../members/membership.ts";
+import { Checkpointer } from "../node/background/checkpointer.ts";
+import { Housekeeper, type HousekeeperParts } from "../node/background/housekeeper.ts";
+import { ImageKeeper, type ImageKeeperParts } from "../node/background/image-keeper.ts";
+import { type CheckEvents, SelfChecks } from "../node/background/self-checks.ts";
+import { ChangeWaiters } from "../node/change-waiters.ts";
+import { FeatureLevels } from "../node/feature-levels.ts";
+import { KeyMemory } from "../node/key-memory.ts";
+import { LogTime } from "../node/log-time.ts";
+import { Node, type NodeEvents } from "../node/node.ts";
+import type { RaftHandlers } from "../node/peers/append-call.ts";
+import { BlockedPort } from "../node/peers/blocked-port.ts";
+import { FollowerHealth } from "../node/peers/follower-health.ts";
+import { LeaderLine } from "../node/peers/leader-line.ts";
+import type { PeerEvents } from "../node/peers/peer.ts";
+import { Peers } from "../node/peers/peers.ts";
+import { PreferredLeaders } from "../node/peers/preferred-leaders.ts";
+import { Quota } from "../node/quota.ts";
+import { ReadBarriers } from "../node/read-barriers.ts";
+import { ReplicaCounter } from "../node/replica-counter.ts";
+import { startRaft } from "../node/start-raft.ts";
+import { WriteQueue, type WriteQueueOptions } from "../node/write-queue.ts";
+import { type FetchedSnapshot, type SnapshotEvents, SnapshotFetcher } from "../snapshots/fetcher.ts";
+import { ClientSnapshots } from "../snapshots/for-clients.ts";
+import { SnapshotInstaller } from "../snapshots/installer.ts";
+import { SnapshotSource } from "../snapshots/source.ts";
+import type { StateMachine } from "../state/state-machine.ts";
+import { StoreDamagedError } from "../store/format/errors.ts";
+
+export interface MemberNodeOptions {
+  readonly membership: Membership;
+  readonly log: Log;
+  readonly machine: StateMachine;
+  readonly network: Network;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly heartbeatMs: number;
+  readonly electionTimeoutMs: number;
+  readonly requestTimeoutMs: number;
+  readonly limits: KvLimits;
+  /** What keys and their history may take in memory. Default: anything. */
+  readonly keyMemoryBytes?: () => number;
+  /** Where images of the key index go. Default: there are none, and a start reads all records. */
+  readonly images?: Pick<ImageKeeperParts, "disk" | "freeBytes" | "changesMin">;
+  /** How much of the log is kept for members that lack it. A member that lacks more gets a snapshot. */
+  readonly logRetainBytes: number;
+  /** The size of the pieces in which snapshots are sent and received. Default: 1 MiB. */
+  readonly snapshotPieceBytes?: number;
+  /** How reads of the past go on. Default: a good pace for a real server. */
+  readonly searchPace?: SearchPace;
+  /** How many connections may be there for nothing but waiting for changes. Default: any number. */
+  readonly watchersLimit?: number;
+  /** The KV_ALARM_ flags that concern the server's certificates. Default: none. */
+  readonly certificateAlarms?: () => number;
+  /** Whether a disk operation has been pending for too long. Default: the disk is not watched. */
+  readonly isDiskHung?: () => boolean;
+  /** What the server tells of itself. Default: nothing. */
+  readonly reports?: Reports;
+  /** Is told how long each checkpoint took. Default: nobody is. */
+  readonly onCheckpoint?: (ms: number) => void;
+  /** Default: nobody is told. */
+  readonly onExpired?: HousekeeperParts["onExpired"];
+  /** What this server understands. Default: `FEATURE_LEVEL`. */
+  readonly level?: number;
+  readonly events: NodeEvents &
+    SnapshotEvents &
+    CheckEvents & {
+      /** A server refuses to be in one cluster with this one. */
+      onRefused(server: ServerId, message: string): void;
+      /** Another server needs entries that the log no longer has, and gets the store up to this revision. */
+      onSending(to: ServerId, revision: number): void;
+      /** A membership change was committed. It may have removed this server. */
+      onMembersChange(cluster: RaftCluster): void;
+    };
+}
+const PIECE_BYTES = 1 << 20;
+
+/** A member of a cluster with all its parts, wired up: the one place that knows them all. */
+export class MemberNode implements KnownRights {
+  readonly kv: KvHandlers;
+  readonly raft: RaftHandlers;
+  readonly levels: FeatureLevels;
+  private readonly options: MemberNodeOptions;
+  private readonly core: Raft;
+  private readonly peers: Peers;
+  private readonly followers: FollowerHealth;
+  private readonly line: LeaderLine;
+  private readonly logTime: LogTime;
+  private readonly writes: WriteQueue;
+  private readonly reads: ReadBarriers;
+  private readonly replicas: ReplicaCounter;
+  private readonly waiters: ChangeWaiters;
+  private readonly memory: KeyMemory;
+  private readonly quota: Quota;
+  private readonly housekeeper: Housekeeper;
+  private readonly changes: MemberChanges;
+  private readonly source: SnapshotSource;
+  private readonly checkpointer: Checkpointer;
+  private readonly images: ImageKeeper | undefined;
+  private readonly snapshots: ClientSnapshots;
+  private readonly fetcher: SnapshotFetcher;
+  private readonly node: Node;
+  private readonly installer: SnapshotInstaller;
+  private readonly checks: SelfChecks;
+  private readonly searches: Searches;
+  /** Members that had no room for entries when they were last sent some. */
+  private readonly fullMembers = new Set<ServerId>();
+  /** Which configuration `events` was told of. */
+  private toldIndex: number;
+
+  constructor(options: MemberNodeOptions) {
+    this.options = options;
+    const { membership, machine, network, clock, random, events } = options;
+    const { requestTimeoutMs, electionTimeoutMs } = options;
+    const { store } = machine;
+    const { wake, failed: onFailure, pieceBytes } = this;
+    const raft = startRaft(options);
+    const peers = new Peers(membership, network, clock, this.peerEvents());
+    const line = new LeaderLine(peers.byServer);
+    const { keyMemoryBytes: limitBytes = () => Number.POSITIVE_INFINITY } = options;
+    this.memory = new KeyMemory({ store, limitBytes });
+    this.quota = new Quota(machine);
+    this.core = raft;
+    this.peers = peers;
+    this.line = line;
+    this.logTime = new LogTime(clock);
+    const { level = FEATURE_LEVEL } = options;
+    this.levels = new FeatureLevels({ raft, machine, membership, clock, wake, level });
+    this.searches = new Searches(clock, requestTimeoutMs, options.searchPace);
+    this.writes = this.makeWriteQueue();
+    const { writes, levels, logTime, memory } = this;
+    this.housekeeper = new Housekeeper({
+      raft,
+      machine,
+      writes,
+      levels,
+      logTime,
+      memory,
+      clock,
+      onExpired: options.onExpired,
+    });
+    this.reads = new ReadBarriers({ raft, line, clock, wake, machine, requestTimeoutMs });
+    this.replicas = new ReplicaCounter(() => raft.status(), clock);
+    const { rangeBytes: answerBytes } = options.limits;
+    this.waiters = new ChangeWaiters({ store, raft, clock, electionTimeoutMs, answerBytes });
+    this.changes = new MemberChanges({ raft, membership, peers, clock, wake, electionTimeoutMs });
+    this.source = new SnapshotSource({ raft, store, membership, clock, random, pieceBytes, events });
+    const { images } = options;
+    this.images = images && new ImageKeeper({ ...images, store, memory, clock });
+    this.checkpointer = this.makeCheckpointer();
+    const { checkpointer } = this;
+    this.snapshots = new ClientSnapshots({
+      machine,
+      checkpointer,
+      clock,
+      random,
+      pieceBytes,
+      requestTimeoutMs,
+    });
+    const install = async (snapshot: FetchedSnapshot): Promise<boolean> => {
+      const isInstalled = await this.installer.install(snapshot);
+      if (isInstalled) this.checks.scrubber.start();
+      return isInstalled;
+    };
+    this.fetcher = new SnapshotFetcher({ raft, store, peers, clock, install, events, onFailure });
+    this.followers = this.makeFollowerHealth();
+    this.node = this.makeNode();
+    this.installer = this.makeInstaller();
+    this.checks = this.makeChecks();
+    this.kv = this.makeKvService();
+    this.raft = this.makeRaftService();
+    this.toldIndex = membership.cluster.index;
+    membership.onChange = () => this.membersChanged();
+  }
+
+  /** How far this server has come, for people, metrics and tests. */
+  get status(): RaftStatus {
+    return this.node.status;
+  }
+
+  /** The rights, as far as this server has applied the log. */
+  get access(): Access {
+    return this.options.machine.access;
+  }
+
+  get peerAddresses(): string[] {
+    return this.options.membership.peers.map(({ address }) => address);
+  }
+
+  /** Of what it answers now. */
+  get header(): KvHeader {
+    const { membership, machine } = this.options;
+    return answerHeader({ membership, machine, raft: this.core });
+  }
+
+  /** How much of a snapshot has arrived; undefined: none is being received. */
+  get snapshotPercent(): number | undefined {
+    return this.fetcher.receivedPercent;
+  }
+
+  /** This server and all others that it accepts, including those whose removal is not committed yet. */
+  get acceptedMembers(): readonly RaftMember[] {
+    const { self, peers } = this.options.membership;
+    return [self, ...peers];
+  }
+
+  /** Resolves when it has applied all that was acknowledged before; with false when that cannot be confirmed. */
+  catchUp(): Promise<boolean> {
+    return this.reads.pass();
+  }
+
+  start(): void {
+    this.node.start();
+    this.peers.keepConnected(() => this.status.leader === 0);
+    this.checks.start();
+  }
+
+  /** Hands leadership over, if this server has it: it cannot take writes for now. */
+  handOver(): Promise<void> {
+    return this.node.handOver(this.options.electionTimeoutMs);
+  }
+
+  /** Prepares to stop: hands over leadership, declines it from now on, and answers waiting watchers. */
+  leave(): Promise<void> {
+    this.waiters.stop();
+    return this.node.leave(this.options.electionTimeoutMs);
+  }
+
+  /** Ends all activity, with a last checkpoint so that the next start is quick. */
+  async stop(): Promise<void> {
+    this.checks.stop();
+    this.node.stop();
+    this.peers.close();
+    await this.fetcher.stop();
+    await this.checkpointer.finish();
+    await this.images?.stop();
+    await this.options.membership.secure();
+  }
+
+  private peerEvents(): PeerEvents {
+    return {
+      onResponse: (message) => this.node.receive(message),
+      onLost: (server) => this.node.lost(server),
+      onRoom: (server, hasRoom) => {
+        if (hasRoom) this.fullMembers.delete(server);
+        else this.fullMembers.add(server);
+      },
+      onGone: (server) => this.node.gone(server),
+      onRefused: (server, message) => this.options.events.onRefused(server, message),
+    };
+  }
+
+  private membersChanged(): void {
+    const { cluster } = this.options.membership;
+    this.peers.follow();
+    if (cluster.index === this.toldIndex) return;
+    this.toldIndex = cluster.index;
+    this.options.events.onMembersChange(cluster);
+  }
+
+  private hasRoomFor(bytes: number, entries: number): boolean {
+    const { log } = this.options;
+    return !this.memory.isExhausted && log.hasRoomFor(bytes, entries) && this.checkpointer.hasRoomFor(bytes);
+  }
+
+  /** False: what is proposed would not be committed before there is room on the disks of others. */
+  private hasMajorityRoom(): boolean {
+    if (this.fullMembers.size === 0) return true;
+    const voters = votersOf(this.options.membership);
+    return voters.filter(({ server }) => this.fullMembers.has(server)).length * 2 < voters.length;
+  }
+
+  private readonly isDiskFull = (): boolean =>
+    this.options.log.full || this.checkpointer.isDiskFull || this.fetcher.isDiskFull;
+
+  private readonly wake = (): void => this.node.wake();
+
+  private readonly failed = (error: unknown): void => {
+    this.node.stop();
+    this.options.events.onFailure(error);
+  };
+
+  private get pieceBytes(): number {
+    return this.options.snapshotPieceBytes ?? PIECE_BYTES;
+  }
+
+  private makeWriteQueue(): WriteQueue {
+    const { core: raft, line, wake, logTime, levels } = this;
+    const { clock, requestTimeoutMs, machine, log } = this.options;
+    const hasRoomFor = (bytes: number, entries: number): boolean =>
+      this.hasMajorityRoom() && this.hasRoomFor(bytes, entries);
+    // These are bounded, and come one at a time.
+    const firsts = new Searches(clock, Number.POSITIVE_INFINITY, this.options.searchPace);
+    const replay: WriteQueueOptions["replay"] = (argBytes, repeated) =>
+      answerByReplay(machine.store, repeated.isFirst ? firsts : this.searches, argBytes, repeated).catch(
+        (error: unknown) => {
+          if (error instanceof StoreDamagedError) this.failed(error);
+          else machine.onFault(error, "txn");
+          return { status: repeated.status, ok: repeated.ok };
+        },
+      );
+    return new WriteQueue({
+      raft,
+      line,
+      clock,
+      wake,
+      logTime,
+      levels,
+      hasRoomFor,
+      log,
+      replay,
+      requestTimeoutMs,
+    });
+  }
+
+  private makeChecks(): SelfChecks {
+    const { core: raft, checkpointer, housekeeper, logTime, failed: onFailure } = this;
+    const isExcused = (): boolean => this.isDiskFull() || this.fetcher.isRunning;
+    const peers = this.peers.byServer;
+    return new SelfChecks({
+      ...this.options,
+      raft,
+      peers,
+      checkpointer,
+      housekeeper,
+      logTime,
+      isExcused,
+      onFailure,
+    });
+  }
+
+  private makeCheckpointer(): Checkpointer {
+    const { core: raft, source, images, failed: onFailure } = this;
+    const { log, machine, clock, membership, logRetainBytes } = this.options;
+    const isBeingRead = (): boolean => this.snapshots.areOpen || !source.makeWay();
+    const savedElsewhere = (): number => this.checks.hashCheck.savedRevision;
+    const { onCheckpoint: onDone } = this.options;
+    const lacksRoom = (): boolean => this.memory.isFull || log.full || this.checkpointer.isDiskFull;
+    const keeping = { lacksRoom, onDone, logRetainBytes, source, images, savedElsewhere, isBeingRead };
+    return new Checkpointer({ raft, log, machine, clock, membership, ...keeping, onFailure });
+  }
+
+  private makeFollowerHealth(): FollowerHealth {
+    const { core: raft, peers } = this;
+    const { clock, events } = this.options;
+    const isFull = (server: number): boolean => this.fullMembers.has(server);
+    return new FollowerHealth({ raft, peers, clock, isFull, warn: (message) => events.onLag(message) });
+  }
+
+  private makeNode(): Node {
+    const { core: raft, peers } = this;
+    const { machine, clock, events } = this.options;
+    const canLead = (server: number): boolean => this.followers.canLead(server);
+    return new Node({
+      leaderChecks: [
+        this.followers,
+        new BlockedPort({ raft, peers, clock, onHandOver: (to) => events.onHandOver(to, "blockedPort") }),
+        new PreferredLeaders({ raft, machine, clock, canLead, onHandOver: (to) => events.onHandOver(to) }),
+      ],
+      raft: this.core,
+      log: this.options.log,
+      machine: this.options.machine,
+      writes: this.writes,
+      reads: this.reads,
+      replicas: this.replicas,
+      waiters: this.waiters,
+      membership: this.options.membership,
+      changes: this.changes,
+      checkpointer: this.checkpointer,
+      snapshots: this.fetcher,
+      housekeeper: this.housekeeper,
+      logTime: this.logTime,
+      levels: this.levels,
+      peers: this.peers,
+      clock: this.options.clock,
+      events: this.options.events,
+    });
+  }
+
+  private makeInstaller(): SnapshotInstaller {
+    const { core: raft, checkpointer, node, pieceBytes } = this;
+    const { log, machine, membership, clock } = this.options;
+    return new SnapshotInstaller({ raft, log, machine, membership, checkpointer, node, clock, pieceBytes });
+  }
+
+  private makeKvService(): KvHandlers {
+    const { machine, membership, clock, limits, requestTimeoutMs } = this.options;
+    return kvHandlers({
+      raft: this.core,
+      machine,
+      membership,
+      writes: this.writes,
+      reads: this.reads,
+      replicas: this.replicas,
+      waiters: this.waiters,
+      random: this.options.random,
+      watchersLimit: this.options.watchersLimit ?? Number.POSITIVE_INFINITY,
+      changes: this.changes,
+      line: this.line,
+      peers: this.peers,
+      levels: this.levels,
+      memory: this.memory,
+      quota: this.quota,
+      housekeeper: this.housekeeper,
+      reports: this.options.reports,
+      searches: this.searches,
+      checks: this.checks,
+      followers: this.followers,
+      snapshots: this.snapshots,
+      isDiskFull: this.isDiskFull,
+      isDiskHung: this.options.isDiskHung,
+      isFetchingSnapshot: () => this.fetcher.isRunning,
+      certificateAlarms: this.options.certificateAlarms,
+      clock,
+      limits,
+      requestTimeoutMs,
+    });
+  }
+
+  private makeRaftService(): RaftHandlers {
+    return raftHandlers({
+      membership: this.options.membership,
+      raft: this.core,
+      node: this.node,
+      reads: this.reads,
+      kv: this.kv,
+      peers: this.peers,
+      isDiskHung: this.options.isDiskHung,
+      hasRoomFor: (bytes, entries) => this.hasRoomFor(bytes, entries),
+      log: this.options.log,
+      snapshots: this.source,
+      machine: this.options.machine,
+      hashCheck: this.checks.hashCheck,
+      changes: this.changes,
+      level: this.options.level ?? FEATURE_LEVEL,
+    });
+  }
+}

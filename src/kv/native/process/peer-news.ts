@@ -1,0 +1,61 @@
+import { logFor } from "../../../base/debug-log.ts";
+import type { Monitor } from "../../front/monitor/monitor.ts";
+import type { Clock } from "../../platform/ports.ts";
+import type { ServerEvent } from "./events.ts";
+
+const debug = logFor("kv:server");
+
+const LOOK_MS = 1_000;
+/** A server that is started again is away for a moment, and that is no news. */
+const AWAY_MS = 3_000;
+
+interface Absence {
+  readonly sinceMs: number;
+  isTold: boolean;
+}
+
+/** Tells when another server cannot be reached any more, and when it is back. */
+export class PeerNews {
+  private readonly monitor: Pick<Monitor, "seats">;
+  private readonly clock: Clock;
+  private readonly onEvent: (event: ServerEvent) => void;
+  private readonly absences = new Map<number, Absence>();
+  private cancel: () => void = () => {};
+
+  constructor(monitor: Pick<Monitor, "seats">, clock: Clock, onEvent: (event: ServerEvent) => void) {
+    this.monitor = monitor;
+    this.clock = clock;
+    this.onEvent = onEvent;
+    this.plan();
+  }
+
+  stop(): void {
+    this.cancel();
+  }
+
+  private plan(): void {
+    this.cancel = this.clock.after(LOOK_MS, () => {
+      this.plan();
+      this.look().catch((error: unknown) => debug("%O", error));
+    });
+  }
+
+  private async look(): Promise<void> {
+    const { self, seats } = await this.monitor.seats();
+    const nowMs = this.clock.nowMs();
+    for (const { server, address, reachable } of seats) {
+      if (server === self) continue;
+      const absence = this.absences.get(server);
+      if (reachable) {
+        this.absences.delete(server);
+        if (absence?.isTold === true)
+          this.onEvent({ kind: "peerBack", server, address, awayMs: nowMs - absence.sinceMs });
+      } else if (absence === undefined) {
+        this.absences.set(server, { sinceMs: nowMs, isTold: false });
+      } else if (!absence.isTold && nowMs - absence.sinceMs >= AWAY_MS) {
+        absence.isTold = true;
+        this.onEvent({ kind: "peerLost", server, address });
+      }
+    }
+  }
+}

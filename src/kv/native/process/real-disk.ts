@@ -1,0 +1,173 @@
+import * as fs from "node:fs";
+import { dirname, join, resolve } from "node:path";
+import { makeDirectory } from "../../../base/make-directory.ts";
+import type { Disk, DiskFile } from "../../platform/ports.ts";
+
+/**
+ * Writes up to this size are done on the calling thread: they only copy into the kernel's memory, which takes
+ * less time than the way to the thread pool and back.
+ */
+const SYNCHRONOUS_WRITE_BYTES = 65536;
+
+/**
+ * Another process can always take the directory between a check of its ownership and the write that follows.
+ * So a check that was made this long ago is just as good. What matters is the check after a sync.
+ */
+const HELD_MS = 1;
+
+/** @param withinMs  a check that was made within this time is good enough */
+export type RequireHeld = (withinMs?: number) => void;
+
+/** In which stat(2) counts, whatever the blocks of the file system are. */
+const STAT_BLOCK_BYTES = 512;
+
+/** Only the server's own user may read the data. LMDB by itself leaves its files open to all. */
+const FOR_OWNER = 0o700;
+
+/** A directory of the file system. */
+export class RealDisk implements Disk {
+  readonly path: string;
+  private readonly directory: fs.promises.FileHandle;
+  private readonly requireHeld: RequireHeld;
+
+  /**
+   * Opens the directory `path`; makes it, and the ones above it, if need be.
+   * @param requireHeld  throws when the directory is not this process's own any more. It is asked before each
+   *   change, and before anything is called durable.
+   */
+  static async open(path: string, requireHeld: RequireHeld = () => {}): Promise<RealDisk> {
+    const absolute = resolve(path);
+    const made = makeDirectory(absolute, FOR_OWNER);
+    if (made !== undefined) await syncParents(absolute, made);
+    return new RealDisk(absolute, await fs.promises.open(absolute, "r"), requireHeld);
+  }
+
+  private constructor(path: string, directory: fs.promises.FileHandle, requireHeld: RequireHeld) {
+    this.path = path;
+    this.directory = directory;
+    this.requireHeld = requireHeld;
+  }
+
+  list(): Promise<string[]> {
+    return fs.promises.readdir(this.path);
+  }
+
+  open(name: string): Promise<DiskFile> {
+    return this.openFile(name, "r+");
+  }
+
+  async create(name: string): Promise<DiskFile> {
+    this.requireHeld();
+    return this.openFile(name, "wx+");
+  }
+
+  async rename(from: string, to: string): Promise<void> {
+    this.requireHeld();
+    return fs.promises.rename(join(this.path, from), join(this.path, to));
+  }
+
+  async remove(name: string): Promise<void> {
+    this.requireHeld();
+    return fs.promises.unlink(join(this.path, name));
+  }
+
+  syncDirectory(): Promise<void> {
+    return this.directory.sync();
+  }
+
+  /** What a file in it takes of the disk, and what all have left there. */
+  async usage(name: string): Promise<{ readonly takenBytes: number; readonly freeBytes: number }> {
+    const path = join(this.path, name);
+    const [{ blocks }, { bavail, bsize }] = await Promise.all([
+      fs.promises.stat(path),
+      fs.promises.statfs(this.path),
+    ]);
+    return { takenBytes: blocks * STAT_BLOCK_BYTES, freeBytes: bavail * bsize };
+  }
+
+  /** Gives the directory back; files that were opened stay open. */
+  close(): Promise<void> {
+    return this.directory.close();
+  }
+
+  private async openFile(name: string, flags: string): Promise<DiskFile> {
+    const fd = await settle<number>((done) => fs.open(join(this.path, name), flags, 0o600, done));
+    return new RealFile(fd, this.requireHeld);
+  }
+}
+
+class RealFile implements DiskFile {
+  private readonly fd: number;
+  private readonly requireHeld: RequireHeld;
+
+  constructor(fd: number, requireHeld: RequireHeld) {
+    this.fd = fd;
+    this.requireHeld = requireHeld;
+  }
+
+  async size(): Promise<number> {
+    const stats = await settle<fs.Stats>((done) => fs.fstat(this.fd, done));
+    return stats.size;
+  }
+
+  async read(position: number, lengthBytes: number): Promise<Uint8Array> {
+    const bytes = Buffer.allocUnsafeSlow(lengthBytes);
+    let filled = 0;
+    while (filled < lengthBytes) {
+      const count = await settle<number>((done) =>
+        fs.read(this.fd, bytes, filled, lengthBytes - filled, position + filled, done),
+      );
+      if (count === 0) break;
+      filled += count;
+    }
+    return bytes.subarray(0, filled);
+  }
+
+  async write(position: number, bytes: Uint8Array): Promise<void> {
+    let written = 0;
+    while (written < bytes.length) {
+      this.requireHeld(HELD_MS);
+      const from = written;
+      const left = bytes.length - written;
+      written +=
+        left <= SYNCHRONOUS_WRITE_BYTES
+          ? fs.writeSync(this.fd, bytes, from, left, position + from)
+          : await settle<number>((done) => fs.write(this.fd, bytes, from, left, position + from, done));
+    }
+  }
+
+  truncate(sizeBytes: number): Promise<void> {
+    return settle<void>((done) => fs.ftruncate(this.fd, sizeBytes, done));
+  }
+
+  async sync(): Promise<void> {
+    await settle<void>((done) => fs.fdatasync(this.fd, done));
+    this.requireHeld();
+  }
+
+  close(): Promise<void> {
+    return settle<void>((done) => fs.close(this.fd, done));
+  }
+}
+
+/** The outcome of a callback API as a promise. */
+function settle<T>(start: (done: (error: Error | null, result?: T) => void) => void): Promise<T> {
+  return new Promise((resolveWith, rejectWith) => {
+    start((error, result) => {
+      if (error === null || error === undefined) resolveWith(result as T);
+      else rejectWith(error);
+    });
+  });
+}
+
+/** Makes the directories from `made` down to `path` durable, by their entries in the ones above. */
+async function syncParents(path: string, made: string): Promise<void> {
+  for (let at = path; at.length >= made.length; at = dirname(at)) {
+    const parent = await fs.promises.open(dirname(at), "r");
+    try {
+      await parent.sync();
+    } finally {
+      await parent.close();
+    }
+  }
+}

@@ -1,0 +1,265 @@
+import { rm, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { stepByStep } from "../../../base/steps.ts";
+import { nextTurn, realRandom } from "../../front/real-ports.ts";
+import { KvServerError } from "../../platform/server-error.ts";
+import { FEATURE_LEVEL } from "../../protocol/feature-level.ts";
+import { LogDamagedError } from "../log/errors.ts";
+import { Log } from "../log/log.ts";
+import { foundingCluster } from "../members/cluster.ts";
+import { type Identity, readIdentity } from "../members/identity.ts";
+import { SnapshotFileWriter } from "../snapshot-file/writer.ts";
+import { openingStateMachine } from "../state/open-state-machine.ts";
+import type { StateMachine } from "../state/state-machine.ts";
+import { StoreDamagedError } from "../store/format/errors.ts";
+import { LmdbRecordStore } from "../store/lmdb/lmdb-record-store.ts";
+import type { OutgoingSnapshot } from "../store/outgoing-snapshot.ts";
+import { copyDataDirectory, IDENTITY_FILE, LOG_DIRECTORY, STORE_FILE } from "./directory-copy.ts";
+import { snapshotFileAt } from "./file-on-disk.ts";
+import { type OpenState, openState } from "./open-state.ts";
+import { RealDisk } from "./real-disk.ts";
+import type { Survivor } from "./restore.ts";
+
+const PIECE_ITEMS = 1000;
+const PIECE_BYTES = 1 << 20;
+const CHECKPOINT_BYTES = 16 << 20;
+
+/** Replaces a lost identity file. No real server or cluster has the id 0. */
+const UNKNOWN_IDENTITY: Identity = {
+  server: 0,
+  incarnation: 0,
+  address: "",
+  cluster: foundingCluster(0, []),
+};
+
+/** What a data directory holds once its whole log is applied. */
+export interface SurvivorSummary {
+  readonly server: number;
+  readonly cluster: number;
+  /** The term of the last log entry. */
+  readonly lastTerm: number;
+  readonly lastIndex: number;
+  readonly revision: number;
+  readonly keys: number;
+  /** Messages about damage that was found, and about writes that may be missing. */
+  readonly warnings: readonly string[];
+}
+
+/** The state that was recovered from a copy of a data directory. */
+interface Recovered extends Pick<SurvivorSummary, "warnings"> {
+  readonly machine: StateMachine;
+}
+
+/** Cleanup steps, which run in reverse order. */
+type Undo = (() => Promise<void>)[];
+
+/** Receives the content of a snapshot file, which is produced as it is read. */
+type Save = (chunks: Iterable<Uint8Array>) => Promise<void>;
+
+function lostEndWarning(directory: string): string {
+  return `the end of the log in ${directory} is lost, so acknowledged writes may be missing; check whether another server or a backup has a newer log`;
+}
+
+function tornEndWarning(directory: string, bytes: number): string {
+  return `ignored an incomplete or damaged record (${bytes} bytes) at the end of the log in ${directory}; this is normal after a crash, but if the disk damaged the record, acknowledged writes may be missing`;
+}
+
+function unknownIdentityWarning(directory: string): string {
+  return `${join(directory, IDENTITY_FILE)} is damaged or missing, so the server and cluster ids are shown as 0; check that the directory belongs to the right cluster`;
+}
+
+/** @param dataDir  of the new server, where there is room for the copies */
+export function survivorAt(path: string, dataDir: string, warn: (message: string) => void): Survivor {
+  const file = join(dataDir, "salvaged.tmp");
+  return {
+    path,
+    async name(): Promise<string> {
+      const disk = await RealDisk.open(path);
+      const identity = await readIdentity(disk).finally(() => disk.close());
+      return `${identity?.cluster?.id}/${identity?.server}`;
+    },
+    salvage: (use) =>
+      salvage(path, join(dataDir, "salvaging.tmp"), (chunks) => writeFile(file, chunks, { mode: 0o600 }))
+        .then(({ warnings }) => {
+          for (const warning of warnings) warn(warning);
+          return use({ ...snapshotFileAt(file), path });
+        })
+        .finally(() => rm(file, { force: true })),
+  };
+}
+
+/**
+ * Makes a snapshot file of the data directory of a server that has outlived its cluster. It has all of the log, also the
+ * entries that the server does not know to be committed: clients may have been told that they are. The directory is only
+ * read, and its server may run.
+ *
+ * @param scratch  a directory for a copy, which is removed again
+ * @param save  is called a second time if the store turns out to be damaged while it is read
+ * @param acceptLoss  use the store alone if the log is damaged or missing, and continue without a valid identity file
+ * @throws KvServerError, and as `openState`
+ */
+export async function salvage(
+  directory: string,
+  scratch: string,
+  save: Save,
+  acceptLoss: boolean = false,
+): Promise<SurvivorSummary> {
+  try {
+    await copyDataDirectory(directory, scratch);
+    return await salvageCopy(directory, scratch, save, acceptLoss);
+  } catch (error) {
+    if (!(error instanceof StoreDamagedError)) throw error;
+    // The first attempt may have changed its copy of the log.
+    await copyDataDirectory(directory, scratch);
+    await rm(join(scratch, STORE_FILE), { force: true });
+    const summary = await salvageCopy(directory, scratch, save, acceptLoss).catch((retryError: unknown) => {
+      throw retryError instanceof KvServerError || isLogUnusable(retryError) ? error : retryError;
+    });
+    const warning = `the store in ${directory} is damaged, so the data was rebuilt from the log`;
+    return { ...summary, warnings: [warning, ...summary.warnings] };
+  } finally {
+    await rm(scratch, { recursive: true, force: true });
+  }
+}
+
+/** A missing store is rebuilt from the log. `openState` checks that the log is complete. */
+async function salvageCopy(
+  directory: string,
+  scratch: string,
+  save: Save,
+  acceptLoss: boolean,
+): Promise<SurvivorSummary> {
+  const undo: Undo = [];
+  try {
+    const identity = await recoverIdentity(directory, scratch, acceptLoss);
+    const { machine, warnings } = await recoverAll(directory, scratch, identity, undo).catch(
+      (error: unknown) => {
+        if (acceptLoss && isLogUnusable(error)) return recoverStore(directory, scratch, undo);
+        throw error;
+      },
+    );
+    if (machine.appliedIndex === 0 || identity.cluster === null)
+      throw new KvServerError(
+        "USAGE",
+        `${directory} has no data: its server ${identity.cluster === null ? "has never been part of a cluster" : "has not received its cluster's data yet"}`,
+      );
+    const { store } = machine;
+    // After cleaning, all copies of one directory produce the same file.
+    while (store.reclaimer.isToBeCleaned) await store.reclaimer.clean();
+    await save(snapshotChunks((await store.openSnapshot())!, identity.cluster.id));
+    return {
+      server: identity.server,
+      cluster: identity.cluster.id,
+      lastTerm: machine.appliedTerm,
+      lastIndex: machine.appliedIndex,
+      revision: machine.revision,
+      keys: store.keyCount,
+      warnings: identity === UNKNOWN_IDENTITY ? [unknownIdentityWarning(directory), ...warnings] : warnings,
+    };
+  } finally {
+    for (const step of undo.reverse()) await step();
+  }
+}
+
+async function recoverIdentity(directory: string, scratch: string, acceptLoss: boolean): Promise<Identity> {
+  const disk = await RealDisk.open(scratch);
+  try {
+    const identity = await readIdentity(disk);
+    if (identity !== undefined) return identity;
+  } catch (error) {
+    if (!(error instanceof KvServerError && error.code === "DAMAGED")) throw error;
+  } finally {
+    await disk.close();
+  }
+  if (acceptLoss) return UNKNOWN_IDENTITY;
+  throw new KvServerError(
+    "DAMAGED",
+    `${join(directory, IDENTITY_FILE)} is damaged or missing, so the cluster is unknown; add --accept-loss to read the log and the store without that file`,
+  );
+}
+
+/** Whether `openState` failed because the log is damaged, is missing or does not match the store. */
+function isLogUnusable(error: unknown): boolean {
+  return error instanceof LogDamagedError || (error instanceof KvServerError && error.code === "DAMAGED");
+}
+
+async function recoverAll(
+  directory: string,
+  scratch: string,
+  identity: Identity,
+  undo: Undo,
+): Promise<Recovered> {
+  const logDisk = await RealDisk.open(join(scratch, LOG_DIRECTORY));
+  undo.push(() => logDisk.close());
+  const state = await openState({
+    identity,
+    renew: async () => identity,
+    openLog: (how) => Log.open(logDisk, { random: realRandom, ...how }),
+    openRecords: () => LmdbRecordStore.open(join(scratch, STORE_FILE)),
+    dataDir: directory,
+    pause: nextTurn,
+  });
+  undo.push(
+    () => state.log.close(),
+    () => state.records.close(),
+  );
+  await applyAll(state);
+  const { machine, hasLostEnd, log } = state;
+  if (hasLostEnd || identity.former !== undefined) return { machine, warnings: [lostEndWarning(directory)] };
+  const { tornBytes } = log.recovered;
+  return { machine, warnings: tornBytes > 0 ? [tornEndWarning(directory, tornBytes)] : [] };
+}
+
+async function recoverStore(directory: string, scratch: string, undo: Undo): Promise<Recovered> {
+  const records = await LmdbRecordStore.open(join(scratch, STORE_FILE));
+  undo.push(() => records.close());
+  const machine = await stepByStep(openingStateMachine(records), nextTurn);
+  requireKnownLevel(machine);
+  if (machine.appliedIndex === 0)
+    throw new KvServerError(
+      "DAMAGED",
+      `the log in ${directory} is unusable, and the store has no checkpoint; use another survivor or a backup`,
+    );
+  const warning = `the log in ${directory} is unusable, so only the store was read; any writes after entry ${machine.appliedIndex} are missing`;
+  return { machine, warnings: [warning] };
+}
+
+function requireKnownLevel({ featureLevel }: StateMachine): void {
+  if (featureLevel > FEATURE_LEVEL)
+    throw new KvServerError(
+      "USAGE",
+      "the directory was written by a later version; use that version to restore it",
+    );
+}
+
+async function applyAll({ log, machine }: OpenState): Promise<void> {
+  const { store } = machine;
+  const checkpoint = (): Promise<void> => {
+    const { appliedIndex, appliedTerm, logTimeMs, sections } = machine;
+    return store.checkpoint({ logId: log.id, appliedIndex, appliedTerm, logTimeMs }, sections.takeChanges());
+  };
+  while (machine.appliedIndex < log.lastIndex) {
+    for (const run of await log.entriesFrom(machine.appliedIndex + 1, log.lastIndex, PIECE_BYTES))
+      for (
+        let index = run.firstIndex;
+        index <= run.lastIndex && machine.featureLevel <= FEATURE_LEVEL;
+        index++
+      )
+        machine.apply(run, index);
+    requireKnownLevel(machine);
+    if (store.uncheckpointedBytes >= CHECKPOINT_BYTES) await checkpoint();
+  }
+  if (machine.appliedIndex > 0) await checkpoint();
+}
+
+function* snapshotChunks(snapshot: OutgoingSnapshot, cluster: number): Generator<Uint8Array> {
+  const { position, missing } = snapshot;
+  const writer = new SnapshotFileWriter({ ...position, cluster, missing });
+  const { tally } = writer;
+  yield writer.header();
+  while (!tally.hasAllSessions)
+    yield writer.items(snapshot.sessionsFrom(tally.sessions, PIECE_ITEMS, PIECE_BYTES));
+  while (!tally.isComplete)
+    yield writer.items(snapshot.recordsFrom(tally.revision + 1, PIECE_ITEMS, PIECE_BYTES));
+  yield writer.end();
+}

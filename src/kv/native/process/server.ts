@@ -1,0 +1,395 @@
+import { RpcServer } from "../../../oncrpc/index.ts";
+import type { RpcService } from "../../../oncrpc/procedure.ts";
+import { ClientPort, type PortOptions } from "../../front/client-port.ts";
+import { following } from "../../front/guard.ts";
+import { realClock, realRandom } from "../../front/real-ports.ts";
+import type { KvStorage } from "../../gen/kv.ts";
+import { RAFT_MEMBERS_MAX, type RaftCluster, type RaftHelloArgs, type RaftHelloRes } from "../../gen/raft.ts";
+import type { KvHandlers } from "../../protocol/handlers.ts";
+import { forServers } from "../handlers/peer-guard.ts";
+import { unformedKvHandlers, unformedRaftHandlers } from "../handlers/unformed.ts";
+import { introduce, introduceAbsentee } from "../members/agreement.ts";
+import { hasLeft, memberOf } from "../members/cluster.ts";
+import { type Approach, ClusterSearch } from "../members/cluster-search.ts";
+import type { Awaited } from "../members/formation.ts";
+import { type Identity, saveIdentity } from "../members/identity.ts";
+import { Membership } from "../members/membership.ts";
+import { seatAt } from "../members/own-seat.ts";
+import { Readmission, settleReadmission } from "../members/readmission.ts";
+import { raftService } from "../node/peers/append-call.ts";
+import { freeBytesAt } from "../store/lmdb/store-directory.ts";
+import { type ApproachOptions, approachOf, requireNotAlone } from "./approach.ts";
+import { endingOnDamage } from "./connection-errors.ts";
+import {
+  closeDataDirectory,
+  type DataDirectory,
+  type DataDirectoryOptions,
+  KEY_MEMORY_BYTES,
+  openDataDirectory,
+} from "./data-directory.ts";
+import { dataHoldings } from "./data-holdings.ts";
+import { DiskWatchdog, HUNG_AFTER_MS } from "./disk-watchdog.ts";
+import type { ServerEvent } from "./events.ts";
+import { LeaderNews } from "./leader-news.ts";
+import { leap } from "./leaping.ts";
+import { MemberNode } from "./member.ts";
+import { storageReport, wrongAddressText } from "./storage-report.ts";
+import { toServerError } from "./to-server-error.ts";
+
+export interface KvServerOptions extends DataDirectoryOptions, ApproachOptions, PortOptions {
+  readonly heartbeatMs: number;
+  readonly electionTimeoutMs: number;
+  /** How much of the log is kept for servers that lack it. A server that lacks more gets a snapshot. */
+  readonly logRetainBytes: number;
+  /** Memory for keys and their history. Default: half of what the machine, or the container, has. */
+  readonly keyMemoryBytes?: number;
+  readonly onEvent: (event: ServerEvent) => void;
+}
+
+/** Every segment of the log is open. */
+const SEGMENT_BYTES = 16 << 20;
+/** While a server fetches a snapshot, the log may grow to this many times `logRetainBytes`. */
+const LOG_GROWTH = 4;
+
+/** A server: its data directory, its port, and its part in a cluster once there is one. */
+export class KvServer {
+  readonly port: ClientPort;
+  private readonly options: KvServerOptions;
+  private readonly news: LeaderNews;
+  private readonly watchdog: DiskWatchdog;
+  /** Why the cluster has not admitted this server, as of the last attempt; empty if no reason is known. */
+  private obstacle = "";
+  private opened!: DataDirectory;
+  private isOpen = false;
+  private identity!: Identity;
+  private search: Pick<ClusterSearch, "stop"> | null = null;
+  private member: MemberNode | null = null;
+  /** What it answers to other servers: that changes when it joins its cluster. */
+  private raft: RpcService = raftService(unformedRaftHandlers((args) => this.hello(args)));
+  /** The addresses of other servers that were started with this one's id. */
+  private readonly namesakes = new Set<string>();
+  private stopping: Promise<void> | null = null;
+  /** Of the cluster that was just formed. */
+  private saving: Promise<void> = Promise.resolve();
+
+  /**
+   * Opens the data directory and listens; what follows is told by `onEvent`.
+   * @throws KvServerError, CertificateError
+   */
+  static async start(options: KvServerOptions): Promise<KvServer> {
+    const server = new KvServer(options);
+    await server.open(options, () => requirePort(options));
+    try {
+      await server.begin();
+    } catch (error) {
+      await server.close();
+      throw toServerError(error, options.dataDir);
+    }
+    return server;
+  }
+
+  private constructor(options: KvServerOptions) {
+    this.options = options;
+    this.news = new LeaderNews(realClock, options.onEvent);
+    this.watchdog = new DiskWatchdog(realClock, (isHung) =>
+      options.onEvent(isHung ? { kind: "diskHung", pendingMs: HUNG_AFTER_MS } : { kind: "diskRecovered" }),
+    );
+    const raft = following(() => this.raft);
+    this.port = new ClientPort(
+      { ...options, onEvent: endingOnDamage(options.onEvent) },
+      {
+        dataFiles: Math.ceil(options.logRetainBytes / SEGMENT_BYTES) * LOG_GROWTH,
+        forServers: [
+          forServers(
+            raft,
+            () => this.member?.acceptedMembers ?? [],
+            (shown) => this.port.certificates?.isRevoked(shown) === true,
+          ),
+        ],
+      },
+    );
+  }
+
+  /** Hands leadership over, answers the calls in flight, brings everything to disk and ends. */
+  stop(): Promise<void> {
+    this.stopping ??= this.shutDown();
+    return this.stopping;
+  }
+
+  private async open(options: DataDirectoryOptions, requireStart: () => Promise<void>): Promise<void> {
+    const { onLogSync } = this.port.observation.meters;
+    this.opened = await openDataDirectory({ ...options, onLogSync, watchdog: this.watchdog }, requireStart);
+    this.isOpen = true;
+    this.identity = this.opened.identity;
+    const { server, cluster } = this.identity;
+    if (options.isIdAutomatic && (options.isAdded || (cluster !== null && !hasLeft(cluster, server))))
+      options.onEvent({ kind: "identified", server });
+    this.serve(unformedKvHandlers(server, options.advertise, cluster !== null, this.port.monitor));
+  }
+
+  private async closeData(): Promise<void> {
+    if (!this.isOpen) return;
+    this.isOpen = false;
+    await closeDataDirectory(this.opened);
+  }
+
+  /** Becomes the server that the cluster has added at this address. What the directory holds is of no use then. */
+  private async reopenAs(id: number): Promise<void> {
+    this.port.serve({
+      kv: unformedKvHandlers(id, this.options.advertise, true, this.port.monitor),
+      rights: null,
+    });
+    await this.closeData();
+    await this.open({ ...this.options, id, isAdded: true, acceptLoss: false }, async () => {});
+  }
+
+  private get keyMemoryBytes(): number {
+    return this.options.keyMemoryBytes ?? KEY_MEMORY_BYTES;
+  }
+
+  private serve(kv: KvHandlers): void {
+    const holdings = dataHoldings(
+      this.opened,
+      this.keyMemoryBytes,
+      () => this.member?.snapshotPercent,
+      this.watchdog,
+    );
+    const storage = (): KvStorage => storageReport(this.identity, this.opened.log, this.obstacle);
+    this.port.serve({ kv, rights: this.member, holdings, storage });
+  }
+
+  /** Who this server is, as long as it takes part in no cluster. */
+  private hello({ self }: RaftHelloArgs): RaftHelloRes {
+    const { options, namesakes } = this;
+    const { server, incarnation, address, beganWith } = this.opened.identity;
+    const introduction = introduce({ server, incarnation, address }, options.peers.addresses, beganWith);
+    const { cluster } = this.identity;
+    if (cluster !== null) return introduceAbsentee(introduction, cluster, self);
+    const isNamesake = !options.isIdAutomatic && self.server === server && self.incarnation !== incarnation;
+    if (isNamesake && !namesakes.has(self.address) && namesakes.size < RAFT_MEMBERS_MAX) {
+      namesakes.add(self.address);
+      options.onEvent({ kind: "sharedId", server, address: self.address });
+    }
+    return introduction;
+  }
+
+  private async begin(): Promise<void> {
+    const { options, identity, port } = this;
+    this.tellWhatWasFound();
+    requireNotAlone(options, identity);
+    const approach = approachOf(this.options, this.identity);
+    await port.listen();
+    if (identity.cluster !== null && !options.isIdAutomatic) this.comparePeers(identity.cluster);
+    const coming =
+      identity.former === undefined || approach?.kind === "seek" ? this.come(approach) : this.comeBack();
+    coming.catch((error: unknown) => options.onEvent({ kind: "failed", error }));
+  }
+
+  private tellWhatWasFound(): void {
+    const { restore, acceptLoss = false, onEvent } = this.options;
+    const { log, machine, beganAnew, hasLostEnd } = this.opened;
+    const { tornBytes } = log.recovered;
+    const isRestored = restore !== undefined && this.identity.cluster === null;
+    if (isRestored && this.identity.mustLeap === undefined)
+      onEvent({ kind: "restored", revision: machine.revision });
+    if (!isRestored && beganAnew === "snapshot")
+      onEvent({ kind: "snapshotCompleted", index: machine.appliedIndex });
+    if (hasLostEnd) onEvent({ kind: "lostTail", index: log.lastIndex, isAccepted: acceptLoss });
+    else if (tornBytes > 0) onEvent({ kind: "tornTail", bytes: tornBytes });
+  }
+
+  private async come(approach: Approach | null): Promise<void> {
+    const { cluster } = this.identity;
+    if (approach !== null) return this.enter(approach);
+    this.saving = this.leapIfRestored(cluster!);
+    await this.saving;
+    if (this.stopping !== null) return;
+    this.options.onEvent({ kind: "rejoined", cluster: cluster! });
+    this.join(cluster!);
+  }
+
+  private async leapIfRestored(cluster: RaftCluster): Promise<void> {
+    const { mustLeap, ...identity } = this.identity;
+    if (mustLeap === undefined) return;
+    await leap(this.opened, cluster);
+    this.identity = identity;
+    await this.save(cluster);
+    this.options.onEvent({ kind: "restored", revision: this.opened.machine.revision });
+  }
+
+  /** Has the members readmit this server, whose log has lost its end; then it goes on like any other. */
+  private async comeBack(): Promise<void> {
+    const { identity, port, options, opened } = this;
+    const { cluster, former } = identity;
+    const known = cluster!.members.map(({ address }) => address);
+    const members = [...new Set([...known, ...(options.join ?? [])])].filter(
+      (address) => address !== identity.address && address !== options.advertise,
+    );
+    options.onEvent({ kind: "returning", addresses: members });
+    const returning = { ...identity, cluster: cluster!, former: former! };
+    const onObstacle = (message: string): void => options.onEvent({ kind: "notReadmitted", message });
+    const parts = { identity: returning, members, network: port.network, clock: realClock, onObstacle };
+    const readmission = new Readmission(parts);
+    this.search = readmission;
+    const found = await readmission.run();
+    if (found === null || this.stopping !== null) return;
+    this.saving = settleReadmission(opened, identity, found).then((settled) => {
+      this.identity = settled;
+    });
+    await this.saving;
+    if (this.stopping === null) await this.come(approachOf(this.options, this.identity));
+  }
+
+  /** Finds the cluster, by asking others if need be, and takes part in it. */
+  private async enter(approach: Approach): Promise<void> {
+    const { onEvent, advertise: address } = this.options;
+    const before = this.identity;
+    const { server, incarnation } = before;
+    const isForming = approach.kind !== "join";
+    const search = new ClusterSearch({
+      self: { server, incarnation, address },
+      beganWith: before.beganWith,
+      approach,
+      network: this.port.network,
+      clock: realClock,
+      onWaiting: (awaited) => this.reportWaiting(isForming, awaited),
+      onExcluded: (message) => {
+        this.obstacle = message;
+        onEvent({ kind: "excluded", message });
+      },
+    });
+    this.search = search;
+    const found = await search.run();
+    if (found === null || this.stopping !== null) return;
+    const seat = approach.kind === "seek" ? seatAt(found, address)! : undefined;
+    if (seat?.incarnation === 0) {
+      this.saving = this.reopenAs(seat.server);
+      await this.saving;
+      const members = found.members.map((member) => member.address).filter((other) => other !== address);
+      return this.stopping === null ? this.enter({ kind: "join", members, clusterId: found.id }) : undefined;
+    }
+    if (seat !== undefined) onEvent({ kind: "identified", server: seat.server });
+    // The server that answered may know less than this one.
+    const cluster = before.cluster !== null && before.cluster.index > found.index ? before.cluster : found;
+    this.identity = { ...before, server: seat?.server ?? server, address };
+    this.saving = this.save(cluster).then(() => this.leapIfRestored(cluster));
+    await this.saving;
+    if (this.stopping !== null) return;
+    onEvent({ kind: isForming ? "formed" : before.cluster === null ? "joined" : "rejoined", cluster });
+    this.join(cluster);
+  }
+
+  private reportWaiting(isForming: boolean, awaited: readonly Awaited[]): void {
+    const { onEvent, advertise } = this.options;
+    onEvent({ kind: isForming ? "waiting" : "asking", awaited });
+    const hasMoved = this.identity.cluster !== null && this.identity.address !== advertise;
+    this.obstacle = hasMoved ? wrongAddressText(this.identity, advertise) : "";
+    // Without a reason, the other servers have not been asked yet, and may well know the new address.
+    if (hasMoved && awaited.some(({ reason }) => reason !== undefined))
+      onEvent({ kind: "finding", message: this.obstacle });
+  }
+
+  private join(cluster: RaftCluster): void {
+    this.obstacle = "";
+    const { options, opened, port } = this;
+    const { onEvent } = options;
+    const { log, machine } = opened;
+    const membership = new Membership(this.identity, cluster, (changed, versions) =>
+      this.save(changed, versions),
+    );
+    log.onFullChange = (full) => {
+      onEvent({ kind: "shortage", of: log.shortage });
+      // The disks of the others may have room; there is still some left here until one of them leads.
+      if (full) void this.member?.handOver();
+    };
+    this.member = new MemberNode({
+      ...options,
+      membership,
+      log,
+      machine,
+      network: port.network,
+      clock: realClock,
+      random: realRandom,
+      keyMemoryBytes: () => this.keyMemoryBytes,
+      images: { disk: opened.disk, freeBytes: () => freeBytesAt(opened.disk.path) },
+      isDiskHung: () => this.watchdog.isHung,
+      reports: port.monitor,
+      onCheckpoint: port.observation.meters.checkpoints.observe,
+      onExpired: (expired) => onEvent({ kind: "leasesExpired", ...expired }),
+      watchersLimit: port.watchersLimit,
+      certificateAlarms: () => port.certificateAlarms,
+      events: {
+        onRoleChange: (role, leader, term) => {
+          port.observation.meters.follows(leader);
+          this.news.changed(role, leader, term);
+        },
+        onHandOver: (to, cause) => onEvent({ kind: "handingOver", to, cause }),
+        onFailure: (error) => onEvent({ kind: "failed", error }),
+        onLag: (message) => onEvent({ kind: "finding", message }),
+        onFinding: (message) => onEvent({ kind: "finding", message }),
+        onFault: (error, procedure, index) =>
+          onEvent({ kind: "callFailed", procedure, peer: `entry ${index} of the log`, error }),
+        onRefused: (by, message) => onEvent({ kind: "refused", by, message }),
+        onReceiving: (from, percent) => onEvent({ kind: "receivingSnapshot", from, percent }),
+        onReceived: (from, revision) => onEvent({ kind: "receivedSnapshot", from, revision }),
+        onSnapshotRefused: (from, problem) => onEvent({ kind: "snapshotRefused", from, problem }),
+        onSending: (to, revision) => onEvent({ kind: "sendingSnapshot", to, revision }),
+        onMembersChange: (changed) => this.membersChanged(changed),
+      },
+    });
+    this.serve(this.member.kv);
+    this.raft = raftService(this.member.raft);
+    this.news.changed("follower", 0, 0);
+    this.member.start();
+  }
+
+  private save(cluster: RaftCluster, versions = this.identity.versions ?? {}): Promise<void> {
+    return saveIdentity(this.watchdog.watchDisk(this.opened.disk), { ...this.identity, cluster, versions });
+  }
+
+  private membersChanged(cluster: RaftCluster): void {
+    const { onEvent, advertise } = this.options;
+    const { server: id } = this.identity;
+    if (hasLeft(cluster, id)) {
+      onEvent({ kind: "removed" });
+      return;
+    }
+    onEvent({ kind: "membersChanged", cluster });
+    const { address } = memberOf(cluster, id)!;
+    if (address !== advertise) onEvent({ kind: "expectedAt", address });
+  }
+
+  private comparePeers(cluster: RaftCluster): void {
+    const { peers, advertise } = this.options;
+    const given = peers.addresses;
+    const known = cluster.members.map((member) => member.address).filter((address) => address !== advertise);
+    if (given.length === 0 || [...given].sort().join() === [...known].sort().join()) return;
+    this.options.onEvent({ kind: "peersDiffer", addresses: known });
+  }
+
+  private async shutDown(): Promise<void> {
+    this.news.stop();
+    this.search?.stop();
+    await this.member?.leave();
+    await this.close();
+  }
+
+  private async close(): Promise<void> {
+    await this.port.close();
+    await this.member?.stop();
+    // A write that is under way when the server stops is finished; `enter` reports its errors.
+    await this.saving.catch(() => undefined);
+    await this.closeData();
+    this.watchdog.stop();
+  }
+}
+
+/** @throws RpcTransportError `LISTEN_FAILED` when the server will not be able to listen */
+async function requirePort({ host, port }: KvServerOptions): Promise<void> {
+  const probe = new RpcServer({ services: [] });
+  try {
+    await probe.listen({ host, port });
+  } finally {
+    await probe.close();
+  }
+}

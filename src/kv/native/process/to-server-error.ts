@@ -1,0 +1,67 @@
+import { shortageOf } from "../../../base/shortage.ts";
+import { errnoOf } from "../../../base/system-error.ts";
+import { RpcBindingError, RpcTransportError } from "../../../oncrpc/errors.ts";
+import { LostCommitError } from "../../../raft/index.ts";
+import { CertificateError } from "../../platform/certs/errors.ts";
+import { KvServerError } from "../../platform/server-error.ts";
+import { LogDamagedError } from "../log/errors.ts";
+import { StoreDamagedError, StoreTooLargeError } from "../store/format/errors.ts";
+
+const DISK_ADVICE: Readonly<Record<string, string>> = {
+  EACCES: "permission denied; give this process's user read and write access",
+  EDQUOT: "the disk quota is exceeded; free some space",
+  EEXIST: "the path exists, but has an unexpected file type",
+  EISDIR: "expected a file, but found a directory",
+  EIO: "the disk reports an error; replace it, and restore this server's data",
+  ENOENT: "not found; check whether the data directory was moved or removed while the server was running",
+  ENOSPC: "the disk is full; free some space",
+  EPERM: "permission denied; give this process's user read and write access",
+  EROFS: "the file system is read-only",
+};
+
+/**
+ * What went wrong, from any error that the parts of a server throw.
+ * @param dataDir  for messages that concern it
+ */
+export function toServerError(error: unknown, dataDir: string): KvServerError {
+  if (error instanceof KvServerError) return error;
+  if (error instanceof CertificateError) return new KvServerError("USAGE", error.message, error);
+  if (error instanceof LogDamagedError || error instanceof StoreDamagedError) {
+    return new KvServerError("DAMAGED", error.message, error);
+  }
+  if (error instanceof StoreTooLargeError) {
+    return new KvServerError("USAGE", `${error.message}; restart the server with a higher limit`, error);
+  }
+  if (error instanceof RpcTransportError && error.code === "LISTEN_FAILED") {
+    return new KvServerError("CANNOT_LISTEN", `${error.message}; choose another --port or --host`, error);
+  }
+  if (error instanceof RpcBindingError) return new KvServerError("NOT_REGISTERED", error.message, error);
+  if (error instanceof LostCommitError)
+    return new KvServerError("DAMAGED", lostCommit(error, dataDir), error);
+  const errno = errnoOf(error);
+  if (errno !== undefined && Object.hasOwn(DISK_ADVICE, errno)) {
+    return new KvServerError(
+      "DISK_FAILED",
+      `${placeOf(error) ?? dataDir}: ${DISK_ADVICE[errno]} (${errno})`,
+      error,
+    );
+  }
+  const isAboutFile = errno !== undefined && placeOf(error) !== undefined;
+  if (error instanceof Error && (isAboutFile || shortageOf(error) !== undefined)) {
+    return new KvServerError("DISK_FAILED", `${dataDir}: ${error.message}`, error);
+  }
+  const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
+  return new KvServerError("INTERNAL", text, error);
+}
+
+/** This server may be the only one that has them, so its directory must not be thrown away. */
+function lostCommit({ message }: LostCommitError, dataDir: string): string {
+  const what = "the others have lost writes that were acknowledged, and this server has them";
+  return `${message}: ${what}; copy ${dataDir} before anything else, and see "The others have lost" in docs/troubleshooting.md`;
+}
+
+/** The system's errors about files name them; those about connections name an address. */
+function placeOf(error: unknown): string | undefined {
+  const path: unknown = error instanceof Error ? (error as { path?: unknown }).path : undefined;
+  return typeof path === "string" ? path : undefined;
+}

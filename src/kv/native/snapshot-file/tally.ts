@@ -1,0 +1,98 @@
+import type { Codec } from "../../../xdr/index.ts";
+import { StoreRecordKind, storeSessionCodec } from "../../gen/store.ts";
+import { changeCodec } from "../store/change.ts";
+import { isLeap } from "../store/format/leap.ts";
+import { RecordChain } from "../store/format/record-chain.ts";
+import { checksumOf, SealError, unseal } from "../store/format/record-codec.ts";
+import { SnapshotPartError } from "./errors.ts";
+import type { SnapshotAbout } from "./header.ts";
+
+/**
+ * Counts and checks the items of a snapshot in the order of the file: first all sessions, then the records.
+ */
+export class SnapshotTally {
+  private readonly about: SnapshotAbout;
+  private readonly chain: RecordChain;
+  private sessionsSum = 0;
+  private sessionCount = 0;
+  private keyCount = 0;
+
+  constructor(about: SnapshotAbout) {
+    this.about = about;
+    this.chain = new RecordChain(about.missing);
+  }
+
+  get sessions(): number {
+    return this.sessionCount;
+  }
+
+  /** Of the last record that came. */
+  get revision(): number {
+    return this.chain.revision;
+  }
+
+  /** Keys that exist after the last record that came. */
+  get keys(): number {
+    return this.keyCount;
+  }
+
+  get hasAllSessions(): boolean {
+    return this.sessionCount === this.about.sessions;
+  }
+
+  get isComplete(): boolean {
+    return this.hasAllSessions && this.chain.revision === this.about.revision;
+  }
+
+  /** @throws SnapshotPartError */
+  add(item: Uint8Array): void {
+    if (this.hasAllSessions) this.addRecord(item);
+    else this.addSession(item);
+  }
+
+  /**
+   * Each item may be whole, and yet not be the one that belongs there.
+   * @throws SnapshotPartError
+   */
+  requireWhole(): void {
+    if (this.sessionsSum !== this.about.sessionsSum)
+      throw new SnapshotPartError("the sessions do not match the header");
+    if (this.chain.hash.value !== this.about.storeHash)
+      throw new SnapshotPartError("the records do not match the hash in the header");
+  }
+
+  private addSession(item: Uint8Array): void {
+    unsealed(storeSessionCodec, item, `session ${this.sessionCount + 1}`);
+    this.sessionCount += 1;
+    this.sessionsSum += checksumOf(item);
+  }
+
+  private addRecord(item: Uint8Array): void {
+    const expected = this.chain.revision + 1;
+    const { kind, revision, keyVersion, key } = unsealed(
+      changeCodec,
+      item,
+      `the record of revision ${expected}`,
+    );
+    if (!this.chain.add(revision, checksumOf(item)))
+      throw new SnapshotPartError(
+        `found the record of revision ${revision} where revision ${expected} was expected`,
+      );
+    if (isLeap({ key })) return;
+    const isPut = kind === StoreRecordKind.STORE_PUT;
+    // In the compacted part there is one record for each key. Elsewhere, version 1 creates a key, and only an
+    // existing key can be deleted.
+    if (revision <= this.about.missing.gapsUntil) this.keyCount += isPut ? 1 : 0;
+    else if (!isPut) this.keyCount -= 1;
+    else if (keyVersion === 1) this.keyCount += 1;
+  }
+}
+
+function unsealed<T>(codec: Codec<T>, item: Uint8Array, name: string): T {
+  try {
+    return unseal(codec, item);
+  } catch (error) {
+    if (error instanceof SealError) throw new SnapshotPartError(`${name} is damaged: ${error.message}`);
+    throw error;
+  }
+}

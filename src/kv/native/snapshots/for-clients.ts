@@ -1,0 +1,131 @@
+import {
+  type KvSnapshotOpenOk,
+  type KvSnapshotReadArgs,
+  type KvSnapshotReadOk,
+  KvStatus,
+} from "../../gen/kv.ts";
+import type { Clock, Random } from "../../platform/ports.ts";
+import type { Checkpointer } from "../node/background/checkpointer.ts";
+import type { StateMachine } from "../state/state-machine.ts";
+import type { MissingHistory } from "../store/format/record-chain.ts";
+import { revisionOf } from "../store/format/record-codec.ts";
+import { OpenSnapshots, PIECE_ITEMS } from "./open-snapshots.ts";
+
+/** Each has its sessions in memory: up to 10 MB, or 24 bytes for each of the millions in the archive. */
+const OPEN_LIMIT = 4;
+
+export interface ClientSnapshotsParts {
+  readonly machine: Pick<StateMachine, "appliedIndex" | "store">;
+  readonly checkpointer: Pick<Checkpointer, "reach">;
+  readonly clock: Clock;
+  readonly random: Random;
+  /** Bytes in one answer, but for a single larger record. */
+  readonly pieceBytes: number;
+  /** How long an answer may wait for a checkpoint. */
+  readonly requestTimeoutMs: number;
+}
+
+/** Why there is no snapshot now. */
+export interface NoSnapshot {
+  readonly status: typeof KvStatus.KV_BUSY | typeof KvStatus.KV_UNAVAILABLE;
+  readonly message: string;
+}
+
+const TOO_MANY: NoSnapshot = {
+  status: KvStatus.KV_BUSY,
+  message: `${OPEN_LIMIT} snapshots are being read from this server already`,
+};
+const LATE: NoSnapshot = { status: KvStatus.KV_BUSY, message: "a checkpoint is still being written" };
+const FULL: NoSnapshot = {
+  status: KvStatus.KV_UNAVAILABLE,
+  message: "the disk is full, so the latest writes cannot be checkpointed",
+};
+const UNCLEAN: NoSnapshot = {
+  status: KvStatus.KV_BUSY,
+  message:
+    "this server is still removing history that was compacted before it arrived; try again, or ask another server",
+};
+const NOTHING: NoSnapshot = { status: KvStatus.KV_UNAVAILABLE, message: "the store has no checkpoint yet" };
+
+/**
+ * Gives clients the whole store as of one revision, piece by piece as they ask (`idl/kv.x`,
+ * KV_SNAPSHOT_OPEN).
+ *
+ * What they get is a checkpoint. Records never change, so nothing has to be held on the disk for them,
+ * neither a read transaction of LMDB nor the log.
+ */
+export class ClientSnapshots {
+  private readonly parts: ClientSnapshotsParts;
+  private readonly open: OpenSnapshots<number>;
+  /** Those whose readers know what is missing. */
+  private readonly explained = new Set<number>();
+  /** On their way to being open. */
+  private opening = 0;
+
+  constructor(parts: ClientSnapshotsParts) {
+    this.parts = parts;
+    this.open = new OpenSnapshots(parts.clock);
+  }
+
+  /**
+   * Opens a snapshot of what is applied now.
+   *
+   * @param isLastGoodEnough  take the last checkpoint where the disk has no room for another one
+   * @throws StoreDamagedError (the promise)
+   */
+  async openNow(isLastGoodEnough: boolean): Promise<KvSnapshotOpenOk | NoSnapshot> {
+    this.open.dropIdle();
+    for (const id of this.explained) if (!this.open.has(id)) this.explained.delete(id);
+    if (this.open.size + this.opening >= OPEN_LIMIT) return TOO_MANY;
+    this.opening += 1;
+    try {
+      const { machine, checkpointer, random, requestTimeoutMs } = this.parts;
+      const reached = await checkpointer.reach(machine.appliedIndex, requestTimeoutMs);
+      if (reached === "late") return LATE;
+      if (reached === "full" && !isLastGoodEnough) return FULL;
+      const snapshot = await machine.store.openSnapshot();
+      if (snapshot === null) return NOTHING;
+      if (snapshot.isBeingCleaned) return UNCLEAN;
+      const id = random.identifier();
+      // An empty snapshot has no pieces to come back for.
+      if (snapshot.position.sessions + snapshot.position.revision > 0) this.open.set(id, id, snapshot);
+      return { id, ...snapshot.position };
+    } finally {
+      this.opening -= 1;
+    }
+  }
+
+  /** What is missing in a snapshot; null when it is not open any more. */
+  history(id: number): MissingHistory | null {
+    const missing = this.open.use(id, id)?.missing;
+    if (missing !== undefined) this.explained.add(id);
+    return missing ?? null;
+  }
+
+  /** History must not be cleaned now: records would go that a reader has still to get. */
+  get areOpen(): boolean {
+    this.open.dropIdle();
+    return this.opening + this.open.size > 0;
+  }
+
+  /**
+   * The next piece; null when the snapshot is not open any more, as after its last record; "unexplained"
+   * where records are missing in it, and the reader has not asked which.
+   * @throws StoreDamagedError
+   */
+  read({ id, fromSession, fromRevision }: KvSnapshotReadArgs): KvSnapshotReadOk | "unexplained" | null {
+    const snapshot = this.open.use(id, id);
+    if (snapshot === undefined) return null;
+    const { pieceBytes } = this.parts;
+    if (fromSession < snapshot.position.sessions)
+      return { sessions: snapshot.sessionsFrom(fromSession, PIECE_ITEMS, pieceBytes), records: [] };
+    const { compacted, gapsUntil } = snapshot.missing;
+    if ((compacted > 0 || gapsUntil > 0) && !this.explained.has(id)) return "unexplained";
+    const first = Math.max(1, fromRevision);
+    const records = snapshot.recordsFrom(first, PIECE_ITEMS, pieceBytes);
+    // A reader that does not get this answer opens another snapshot for the rest.
+    const last = records.at(-1);
+    if (last === undefined || revisionOf(last) === snapshot.position.revision) this.open.delete(id);
+    return { sessions: [], records };
+  }
+}

@@ -1,0 +1,51 @@
+import type { KvLockArgs, KvPutArgs, KvTxnArgs } from "../../gen/kv.ts";
+import { KvOpKind } from "../../gen/kv.ts";
+import { failedChecks } from "../../protocol/model/checks.ts";
+import { Draft, TransactionRefusal } from "../../protocol/model/draft.ts";
+import { runOperations } from "../../protocol/model/operations.ts";
+import type { KeyChange } from "../../protocol/model/pairs.ts";
+import type { ArgsOf, WriteName } from "../../protocol/procedures.ts";
+import type { MvccStore } from "../store/mvcc-store.ts";
+import type { LeasedState } from "./leases.ts";
+import { StoreNow } from "./store-views.ts";
+
+/** Of the name and the value of a place that is given in a full store. */
+const PLACE_BYTES_MAX = 512;
+
+/**
+ * Whether a write may be needed to make room in a full store: the lock under which a cleaner works, or a write that, as
+ * the store is now, adds less than it takes away.
+ */
+export function isWayOut(state: LeasedState, name: WriteName, args: ArgsOf<WriteName>): boolean {
+  const { store } = state;
+  if (name === "lock") {
+    const { name: lock, value } = args as KvLockArgs;
+    return lock.length + value.length <= PLACE_BYTES_MAX;
+  }
+  if (name === "txn") return isShrinking(state, args as KvTxnArgs);
+  if (name !== "put") return false;
+  const { key, value } = args as KvPutArgs;
+  return growthOf(store, { at: store.locate(key), value }) < 0;
+}
+
+function isShrinking(state: LeasedState, { branches }: KvTxnArgs): boolean {
+  try {
+    const now = new StoreNow(state);
+    const draft = new Draft(now);
+    const ops = branches[failedChecks(now, branches).length]?.ops ?? [];
+    runOperations(
+      draft,
+      ops.filter(({ kind }) => kind !== KvOpKind.KV_OP_RANGE),
+    );
+    return draft.changes().reduce((sum, change) => sum + growthOf(state.store, change), 0) < 0;
+  } catch (error) {
+    if (error instanceof TransactionRefusal) return false;
+    throw error;
+  }
+}
+
+function growthOf(store: MvccStore, { at, value }: KeyChange): number {
+  const record = store.recordAt(at);
+  const before = record === 0 ? 0 : at.key.length + store.changes.glance(record).value.length;
+  return (value === null ? 0 : at.key.length + value.length) - before;
+}

@@ -1,0 +1,82 @@
+import {
+  KV_OPS_MAX,
+  type KvLeaseGrantArgs,
+  type KvLeaseGrantRes,
+  type KvLeaseRenewArgs,
+  type KvLeaseRenewRes,
+  type KvLeaseRevokeArgs,
+  type KvLeaseRevokeRes,
+  KvStatus,
+} from "../../gen/kv.ts";
+import { StoreLeaseKind } from "../../gen/store.ts";
+import { LATE_TWINS_LEVEL } from "../../protocol/feature-level.ts";
+import { type Decision, Effect } from "../../protocol/model/decision.ts";
+import { toLatin1 } from "../../protocol/model/latin1.ts";
+import type { KeyChange } from "../../protocol/model/pairs.ts";
+import { refusal } from "../../protocol/refusal.ts";
+import type { Lease } from "./lease.ts";
+import { LEASES_LIMIT, type LeasedState } from "./leases.ts";
+
+const { STORE_LEASE, STORE_LEASE_OF_KEYS } = StoreLeaseKind;
+
+// Sessions store this message, so it must never be reworded (see `refusal.ts`).
+export const TOO_MANY_LEASES: string = `there are ${LEASES_LIMIT} leases already; try again when some have ended`;
+
+export function grantLease(
+  { leases, logTimeMs }: LeasedState,
+  { lease, ttlMs, endsWithKeys }: KvLeaseGrantArgs,
+): Decision<KvLeaseGrantRes["result"]> {
+  const id = toLatin1(lease);
+  const known = leases.get(id);
+  if (known === undefined && leases.size >= LEASES_LIMIT) return refusal(KvStatus.KV_BUSY, TOO_MANY_LEASES);
+  return new Effect({ status: KvStatus.KV_OK }, () => {
+    if (known !== undefined) leases.renew(known, logTimeMs, ttlMs);
+    else leases.begin(id, endsWithKeys ? STORE_LEASE_OF_KEYS : STORE_LEASE, ttlMs, logTimeMs);
+  });
+}
+
+export function renewLeases(
+  { leases, logTimeMs }: LeasedState,
+  args: KvLeaseRenewArgs,
+): Decision<KvLeaseRenewRes["result"]> {
+  const found = args.leases.map((id) => leases.get(toLatin1(id)));
+  const ttlMs = found.map((lease) => lease?.ttlMs ?? 0);
+  return new Effect({ status: KvStatus.KV_OK, ok: { ttlMs } }, () => {
+    for (const lease of found) if (lease !== undefined) leases.renew(lease, logTimeMs);
+  });
+}
+
+/** Each lease ends in a revision of its own. */
+export function revokeLeases(
+  { store, leases, logTimeMs, featureLevel }: LeasedState & { readonly featureLevel: number },
+  { leases: ids, onlyLate }: KvLeaseRevokeArgs,
+): Decision<KvLeaseRevokeRes["result"]> {
+  const ending = new Set<Lease>();
+  let keys = 0;
+  for (const id of ids) {
+    const lease = leases.get(toLatin1(id));
+    // The lease may have been renewed since it was found to be overdue.
+    if (onlyLate) for (const late of leases.late(toLatin1(id), logTimeMs)) ending.add(late);
+    else if (lease !== undefined) ending.add(lease);
+  }
+  for (const lease of ending) keys += lease.keys.length;
+  // A lease and the place of a lock can have the same id, and then no call names fewer.
+  const areFewest = ending.size === 1 || (ids.length === 1 && featureLevel >= LATE_TWINS_LEVEL);
+  if (keys > KV_OPS_MAX && !areFewest)
+    return refusal(
+      KvStatus.KV_TOO_LARGE,
+      `${keys} keys would be deleted with these leases, and ${KV_OPS_MAX} can be at a time: revoke fewer`,
+    );
+  const deletions = [...ending].map((lease) => [lease, deletionsOf(store, lease)] as const);
+  return new Effect({ status: KvStatus.KV_OK, ok: { ended: ending.size, deleted: keys } }, () => {
+    for (const [lease, changes] of deletions) {
+      leases.end(lease);
+      store.changeTogether(changes);
+    }
+  });
+}
+
+/** Sorted, so that the order is the same on all servers, whenever they loaded their leases from a checkpoint. */
+function deletionsOf(store: LeasedState["store"], { keys }: Lease): KeyChange[] {
+  return keys.toSorted((a, b) => a - b).map((record) => ({ at: store.locateByRecord(record), value: null }));
+}

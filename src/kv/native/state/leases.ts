@@ -1,0 +1,195 @@
+import { decodeXdr } from "../../../xdr/index.ts";
+import { StoreLeaseKind, storeLeasesCodec } from "../../gen/store.ts";
+import { toLatin1 } from "../../protocol/model/latin1.ts";
+import { mixed } from "../store/format/store-hash.ts";
+import type { MvccStore } from "../store/mvcc-store.ts";
+import type { Lease } from "./lease.ts";
+import type { LeaseHistory } from "./lease-history.ts";
+import { LeasePages } from "./lease-pages.ts";
+import { type Item, lastingItem, type Section } from "./section.ts";
+
+/** The item of a page has this id, followed by its number. */
+export const LEASES_ID = "leases, page ";
+
+const { STORE_LEASE, STORE_PLACE } = StoreLeaseKind;
+
+/** The maximum number of leases, which take about 200 MB. */
+export const LEASES_LIMIT = 1_000_000;
+/** The maximum number of keys bound to one lease, since they are deleted in one revision. */
+export const LEASE_KEYS_MAX = 1000;
+
+/** The state that leases act on, and their clock. */
+export interface LeasedState {
+  readonly store: MvccStore;
+  readonly leases: LeaseTable;
+  /** Of the entry that is being applied. */
+  readonly logTimeMs: number;
+}
+
+/**
+ * All leases and the keys bound to them.
+ *
+ * A key is identified by the record of its last change. Any later change supersedes that record, and so
+ * unbinds the key.
+ */
+export class LeaseTable implements Section {
+  private readonly leases = new Map<string, Lease>();
+  /** Places in the queues of locks. Their ids are guessable, so they are kept out of reach of lease calls. */
+  private readonly places = new Map<string, Lease>();
+  private readonly owners = new Map<number, Lease>();
+  private readonly pages = new LeasePages();
+  /** They are about to get keys, and so survive the loss of their last one. */
+  private kept: ReadonlySet<Lease> | undefined;
+  private sum = 0;
+  private readonly history: LeaseHistory | undefined;
+
+  /** @param history  receives each record that leaves its lease */
+  constructor(history?: LeaseHistory) {
+    this.history = history;
+  }
+
+  /** Of all leases with their times and keys, in whatever order they came. */
+  get hash(): number {
+    return this.sum >>> 0;
+  }
+
+  /** Includes the places of locks. */
+  get size(): number {
+    return this.leases.size + this.places.size;
+  }
+
+  /** In no order, and without the places of locks. */
+  get granted(): Iterable<Lease> {
+    return this.leases.values();
+  }
+
+  /** Includes the places of locks. */
+  *all(): Generator<Lease, void> {
+    yield* this.leases.values();
+    yield* this.places.values();
+  }
+
+  /** Finds a granted lease, never the place of a lock. */
+  get(id: string): Lease | undefined {
+    return this.leases.get(id);
+  }
+
+  /** The overdue leases and places with this id. */
+  late(id: string, nowMs: number): Lease[] {
+    const found = [this.leases.get(id), this.places.get(id)];
+    return found.filter((lease) => lease !== undefined && nowMs >= lease.deadlineMs) as Lease[];
+  }
+
+  /** The lease of the key whose last change is `record`. */
+  ownerOf(record: number): Lease | undefined {
+    return this.owners.get(record);
+  }
+
+  /** Creates a lease, which must not exist yet. */
+  begin(id: string, kind: StoreLeaseKind, ttlMs: number, nowMs: number): Lease {
+    const lease: Lease = { id, kind, ttlMs, deadlineMs: nowMs + ttlMs, keys: [], page: undefined };
+    this.enter(lease);
+    this.pages.add(lease);
+    return lease;
+  }
+
+  renew(lease: Lease, nowMs: number, ttlMs: number = lease.ttlMs): void {
+    this.count(-hashOfTimes(lease));
+    lease.ttlMs = ttlMs;
+    lease.deadlineMs = nowMs + ttlMs;
+    this.count(hashOfTimes(lease));
+    this.pages.changed(lease);
+  }
+
+  /** Forgets the lease. Its keys are the caller's business. */
+  end(lease: Lease): void {
+    for (const record of lease.keys) this.disown(lease, record);
+    this.count(-hashOfTimes(lease));
+    this.thoseLike(lease).delete(lease.id);
+    this.pages.remove(lease);
+  }
+
+  /** Binds the key that `record` changed to the lease. */
+  bind(lease: Lease, record: number): void {
+    lease.keys.push(record);
+    this.own(lease, record);
+    this.pages.changed(lease, 1);
+  }
+
+  /** While `change` runs, these leases survive the loss of their last key. */
+  keeping(leases: ReadonlySet<Lease>, change: () => void): void {
+    this.kept = leases;
+    change();
+    this.kept = undefined;
+  }
+
+  /** A key's last change, `record`, was superseded by `next`; 0: the key was deleted. */
+  replaced(record: number, next: number): void {
+    if (this.owners.size === 0) return;
+    const lease = this.owners.get(record);
+    if (lease === undefined) return;
+    this.disown(lease, record);
+    lease.keys.splice(lease.keys.indexOf(record), 1);
+    this.pages.changed(lease, -1);
+    if (lease.kind === STORE_PLACE && next !== 0) this.bind(lease, next);
+    else if (lease.kind !== STORE_LEASE && lease.keys.length === 0 && !this.kept?.has(lease)) this.end(lease);
+  }
+
+  owns(id: string): boolean {
+    return id.startsWith(LEASES_ID);
+  }
+
+  takeChanged(): string[] {
+    return this.pages.takeChanged().map((number) => LEASES_ID + number);
+  }
+
+  save(id: string): Item | undefined {
+    const number = Number(id.slice(LEASES_ID.length));
+    const content = this.pages.save(number);
+    return content && lastingItem(number, content);
+  }
+
+  restore(_id: string, { number, content }: Item): void {
+    for (const { id, keys, ...rest } of decodeXdr(storeLeasesCodec, content).leases) {
+      const lease: Lease = { ...rest, id: toLatin1(id), keys: [...keys], page: undefined };
+      this.enter(lease);
+      this.pages.restore(number, lease);
+    }
+  }
+
+  private enter(lease: Lease): void {
+    this.thoseLike(lease).set(lease.id, lease);
+    this.count(hashOfTimes(lease));
+    for (const record of lease.keys) this.own(lease, record);
+  }
+
+  private own(lease: Lease, record: number): void {
+    this.owners.set(record, lease);
+    this.count(mixed(hashOfId(lease), record));
+  }
+
+  private disown(lease: Lease, record: number): void {
+    this.history?.add(record);
+    this.owners.delete(record);
+    this.count(-mixed(hashOfId(lease), record));
+  }
+
+  private count(hash: number): void {
+    this.sum = (this.sum + hash) | 0;
+  }
+
+  private thoseLike({ kind }: Lease): Map<string, Lease> {
+    return kind === STORE_PLACE ? this.places : this.leases;
+  }
+}
+
+function hashOfId({ id, kind }: Lease): number {
+  let hash: number = kind;
+  for (let at = 0; at < id.length; at += 2)
+    hash = mixed(hash, (id.charCodeAt(at) << 8) | id.charCodeAt(at + 1));
+  return hash;
+}
+
+function hashOfTimes(lease: Lease): number {
+  return mixed(mixed(hashOfId(lease), lease.ttlMs), lease.deadlineMs);
+}

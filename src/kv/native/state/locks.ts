@@ -1,0 +1,136 @@
+import { decodeXdr, encodeXdr } from "../../../xdr/index.ts";
+import type { KvTxnArgs } from "../../gen/kv.ts";
+import {
+  type KvLockArgs,
+  type KvLockOk,
+  type KvLockRes,
+  type KvLockWaitArgs,
+  KvStatus,
+} from "../../gen/kv.ts";
+import { StoreLeaseKind, storeTxnCodec } from "../../gen/store.ts";
+import type { Problem } from "../../protocol/arguments.ts";
+import { amongPlaces, lockOf, placeOf, queueOf, queuesMetBy, startOfPlaces } from "../../protocol/lease.ts";
+import { type Decision, Effect } from "../../protocol/model/decision.ts";
+import { PLACE_LOST, refusalOfPlace } from "../../protocol/model/locks.ts";
+import { OTHER_CALL, refusal } from "../../protocol/refusal.ts";
+import type { MvccStore } from "../store/mvcc-store.ts";
+import type { Lease } from "./lease.ts";
+import { TOO_MANY_LEASES } from "./lease-writes.ts";
+import { LEASES_LIMIT, type LeasedState } from "./leases.ts";
+import { checksumOf, isSameCall } from "./transactions.ts";
+
+type Result = KvLockRes["result"];
+
+const FIRST = new Uint8Array(0);
+
+/** Adds a place at the end of the queue. If the queue was empty, that place holds the lock. */
+export function takePlace(state: LeasedState, args: KvLockArgs): Decision<Result> {
+  const { store, leases, logTimeMs } = state;
+  const { start, end } = queueOf(args.name);
+  const key = nearest(store, start, end, false);
+  const refused = refusalOfPlace(args, key && { key, isPlace: placeAt(state, key) !== undefined });
+  if (refused !== undefined) return refused;
+  if (leases.size >= LEASES_LIMIT) return refusal(KvStatus.KV_BUSY, TOO_MANY_LEASES);
+  const ticket = store.revision + 1;
+  const place = placeOf(args.name, ticket);
+  const ok = { ...standing(store, place), ticket, validMs: args.ttlMs, revision: ticket };
+  return new Effect({ status: KvStatus.KV_OK, ok }, () => {
+    store.put(place, args.value);
+    leases.bind(leases.begin(idOfPlace(ticket), StoreLeaseKind.STORE_PLACE, args.ttlMs, logTimeMs), ticket);
+  });
+}
+
+/**
+ * Whether this place holds the lock. If so, it does for as long as it exists, since new places join at the
+ * end.
+ */
+export function isFirst(state: Pick<LeasedState, "store" | "leases">, place: Uint8Array): boolean {
+  return placeAt(state, place) !== undefined && placeBefore(state.store, place) === undefined;
+}
+
+/** Renews the caller's place, and reports whether it holds the lock. */
+export function keepPlace(state: LeasedState, { place }: KvLockWaitArgs): Decision<Result> {
+  const lease = placeAt(state, place);
+  if (lease === undefined) return refusal(KvStatus.KV_GONE, PLACE_LOST);
+  const { store, leases, logTimeMs } = state;
+  const times = { ticket: ticketOf(lease), validMs: lease.ttlMs, revision: store.revision };
+  const ok = { ...standing(store, Uint8Array.from(place)), ...times };
+  return new Effect({ status: KvStatus.KV_OK, ok }, () => leases.renew(lease, logTimeMs));
+}
+
+/** A session remembers only the ticket from `takePlace`, since a resent call should get the current state. */
+export function rememberedPlace(argBytes: Uint8Array, before: number, result: Result): Uint8Array {
+  return encodeXdr(storeTxnCodec, {
+    status: result.status,
+    revision: "ok" in result ? result.ok.ticket : 0,
+    before,
+    branch: 0,
+    checksum: checksumOf(argBytes),
+    failed: [],
+    message: "message" in result ? result.message : "",
+  });
+}
+
+/** The answer to a resent request for a place. */
+export function placeAgain(
+  state: LeasedState,
+  { name }: KvLockArgs,
+  argBytes: Uint8Array,
+  remembered: Uint8Array,
+): Decision<Result> {
+  if (!isSameCall(argBytes, remembered)) return refusal(KvStatus.KV_INVALID, OTHER_CALL);
+  const { revision: ticket, message, ...done } = decodeXdr(storeTxnCodec, remembered);
+  const status = done.status as KvStatus;
+  if (status !== KvStatus.KV_OK) return refusal(status, message);
+  return keepPlace(state, { place: placeOf(name, ticket), waitMs: 0 });
+}
+
+/** Why a transaction must not put its numbered keys, as the store is now. A worker would take a place for a job. */
+export function numberedAmongPlaces(state: LeasedState, args: KvTxnArgs): Problem | undefined {
+  for (const { start, end } of queuesMetBy(args)) {
+    const first = nearest(state.store, start, end, false);
+    if (first !== undefined && placeAt(state, first) !== undefined) return amongPlaces(first);
+  }
+  return undefined;
+}
+
+function placeAt(
+  { store, leases }: Pick<LeasedState, "store" | "leases">,
+  key: Uint8Array,
+): Lease | undefined {
+  const lease = leases.ownerOf(store.recordAt(store.locate(key)));
+  return lease?.kind === StoreLeaseKind.STORE_PLACE ? lease : undefined;
+}
+
+function standing(store: MvccStore, place: Uint8Array): Pick<KvLockOk, "place" | "held" | "behind"> {
+  const behind = placeBefore(store, place);
+  return { place, held: behind === undefined, behind: behind ?? FIRST };
+}
+
+function placeBefore(store: MvccStore, place: Uint8Array): Uint8Array | undefined {
+  return nearest(store, startOfPlaces(lockOf(place)), place, true);
+}
+
+/** The first or the last key from `start` to `end`; undefined: there is none. */
+function nearest(
+  store: MvccStore,
+  start: Uint8Array,
+  end: Uint8Array,
+  isBackwards: boolean,
+): Uint8Array | undefined {
+  const search = store.search({ start, end, isBackwards, limit: 1, revision: store.revision });
+  search.advance(Number.POSITIVE_INFINITY);
+  const [key] = search.keys().items;
+  return key === undefined ? undefined : Uint8Array.from(key);
+}
+
+/** Derived from the revision that created the key, whereas clients choose random lease ids. */
+function idOfPlace(ticket: number): string {
+  const bytes = Buffer.alloc(8);
+  bytes.writeBigUInt64BE(BigInt(ticket));
+  return bytes.toString("latin1");
+}
+
+function ticketOf({ id }: Lease): number {
+  return Number(Buffer.from(id, "latin1").readBigUInt64BE());
+}

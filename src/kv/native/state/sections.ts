@@ -1,0 +1,69 @@
+import { encodeXdr } from "../../../xdr/index.ts";
+import { Access } from "../../protocol/model/access.ts";
+import { fromLatin1 } from "../../protocol/model/latin1.ts";
+import type { SessionChange } from "../store/checkpoint-writer.ts";
+import { ClusterLevel } from "./cluster-level.ts";
+import { ClusterSettings } from "./cluster-settings.ts";
+import { LeaseHistory } from "./lease-history.ts";
+import { LeaseTable } from "./leases.ts";
+import { type Item, itemCodec, lastingItem, type Section } from "./section.ts";
+import { type SessionLimits, SessionTable } from "./sessions.ts";
+
+/** All replicated state other than keys. */
+export class Sections {
+  readonly featureLevel: ClusterLevel = new ClusterLevel();
+  readonly settings: ClusterSettings = new ClusterSettings();
+  readonly access: Access = new Access();
+  readonly leaseHistory: LeaseHistory = new LeaseHistory(this.featureLevel);
+  readonly leases: LeaseTable = new LeaseTable(this.leaseHistory);
+  readonly sessions: SessionTable;
+  private readonly all: readonly Section[];
+  private readonly limits: SessionLimits | undefined;
+
+  /** @param limits  Default: those of all servers. */
+  constructor(limits?: SessionLimits) {
+    this.limits = limits;
+    this.sessions = new SessionTable(this.featureLevel, limits);
+    this.all = [
+      this.sessions,
+      this.featureLevel,
+      inOneItem("upkeep", this.settings),
+      inOneItem("access", this.access),
+      this.leases,
+      this.leaseHistory,
+    ];
+  }
+
+  /** Empty ones, to be filled with what another server has. */
+  successor(): Sections {
+    return new Sections(this.limits);
+  }
+
+  /**
+   * Takes in items of a checkpoint, in any order. Those of a later call must have been used later. An item
+   * that no section owns is of a higher level, with which this server does not go on.
+   */
+  restore(items: readonly (readonly [id: string, item: Item])[]): void {
+    const oldestFirst = [...items].sort(([, a], [, b]) => a.lastUsedIndex - b.lastUsedIndex);
+    for (const [id, item] of oldestFirst) this.all.find((section) => section.owns(id))?.restore(id, item);
+  }
+
+  /** What the next checkpoint has to write, or to remove. */
+  takeChanges(): SessionChange[] {
+    return this.all.flatMap((section) =>
+      Array.from(section.takeChanged(), (id) => {
+        const item = section.save(id);
+        return { id: fromLatin1(id), state: item === undefined ? null : encodeXdr(itemCodec, item) };
+      }),
+    );
+  }
+}
+
+function inOneItem(own: string, state: ClusterSettings | Access): Section {
+  return {
+    owns: (id) => id === own,
+    takeChanged: () => (state.takeChanged() ? [own] : []),
+    save: () => lastingItem(0, state.save()),
+    restore: (_id, { content }) => state.restore(content),
+  };
+}

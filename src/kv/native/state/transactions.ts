@@ -1,0 +1,121 @@
+import { crc32 } from "node:zlib";
+import { decodeXdr, encodeXdr } from "../../../xdr/index.ts";
+import {
+  type KvChangeSettingsResult,
+  KvOpKind,
+  type KvOpResult,
+  KvStatus,
+  type KvTxnArgs,
+  type KvTxnRes,
+} from "../../gen/kv.ts";
+import { storeTxnCodec } from "../../gen/store.ts";
+import { failedChecks } from "../../protocol/model/checks.ts";
+import { type Decision, Effect } from "../../protocol/model/decision.ts";
+import { Draft, TransactionRefusal } from "../../protocol/model/draft.ts";
+import { Operations, withRevision } from "../../protocol/model/operations.ts";
+import { OTHER_CALL, refusal } from "../../protocol/refusal.ts";
+import type { LeasedState } from "./leases.ts";
+import { NewBindings } from "./new-bindings.ts";
+import { StoreNow } from "./store-views.ts";
+
+type Result = KvTxnRes["result"];
+
+/**
+ * Once the operations of a transaction have taken this many steps (`StoreAsOf`), some 2,500 small pairs, further
+ * ranges are not read while it is applied. They change nothing, and only the server that answers needs them.
+ */
+const RANGE_STEPS = 12_000;
+
+/** The result of a transaction without what its operations came to: it was sent again, or reads much. */
+export interface UnreadResult extends Extract<Result, { readonly ok: unknown }> {
+  /** The revision on which they ran, see `Replay`. */
+  readonly before: number;
+  /** It was carried out just now. */
+  readonly isFirst: boolean;
+}
+
+/** The first branch whose checks all hold is carried out, as a whole or not at all. */
+export function decideTransaction(state: LeasedState, { branches }: KvTxnArgs): Decision<Result> {
+  const { store, leases } = state;
+  try {
+    const now = new StoreNow(state);
+    const failed = failedChecks(now, branches);
+    const branch = failed.length;
+    if (branch === branches.length) return { status: KvStatus.KV_CONFLICT, failed };
+    const draft = new Draft(now);
+    const { ops } = branches[branch]!;
+    const operations = new Operations(draft);
+    const drafted: KvOpResult[] = [];
+    const firstSteps = now.steps;
+    for (const op of ops)
+      if (op.kind !== KvOpKind.KV_OP_RANGE || now.steps - firstSteps < RANGE_STEPS)
+        drafted.push(operations.run(op));
+    const changes = draft.changes();
+    const bindings = new NewBindings(store, leases, changes);
+    const { revision: before } = store;
+    const revision = before + changes.length;
+    const isWhole = drafted.length === ops.length;
+    const ok = {
+      branch,
+      revision,
+      results: isWhole ? drafted.map((one) => withRevision(one, revision)) : [],
+    };
+    const result = isWhole
+      ? { status: KvStatus.KV_OK, ok }
+      : { status: KvStatus.KV_OK, ok, before, isFirst: true };
+    return new Effect(result, () => bindings.make(() => store.changeTogether(changes)));
+  } catch (error) {
+    if (error instanceof TransactionRefusal) return refusal(error.status, error.message);
+    throw error;
+  }
+}
+
+/**
+ * What a session remembers of a transaction: not its results, which can be large.
+ * @param before  the revision of the store before it
+ */
+export function rememberedOf(
+  argBytes: Uint8Array,
+  before: number,
+  result: Result | KvChangeSettingsResult,
+): Uint8Array {
+  const { revision = 0, branch = 0 } = "ok" in result ? result.ok : {};
+  return encodeXdr(storeTxnCodec, {
+    status: result.status,
+    revision,
+    before,
+    branch,
+    checksum: checksumOf(argBytes),
+    failed: "failed" in result ? result.failed : [],
+    message: "message" in result ? result.message : "",
+  });
+}
+
+/** What a client gets that sends a transaction again, as far as its session remembers it. */
+export function transactionAgain(argBytes: Uint8Array, remembered: Uint8Array): Result | UnreadResult {
+  if (!isSameCall(argBytes, remembered)) return refusal(KvStatus.KV_INVALID, OTHER_CALL);
+  const { revision, before, branch, failed, message, ...done } = decodeXdr(storeTxnCodec, remembered);
+  const status = done.status as KvStatus;
+  if (status === KvStatus.KV_CONFLICT) return { status, failed };
+  if (status !== KvStatus.KV_OK) return refusal(status, message);
+  return { status, ok: { branch, revision, results: [] }, before, isFirst: false };
+}
+
+/** By which a session tells calls apart. Two can have the same, by chance or on purpose. */
+export function checksumOf(argBytes: Uint8Array): number {
+  return crc32(argBytes);
+}
+
+/** Whether `rememberedOf` made these bytes of a call with the same arguments. */
+export function isSameCall(argBytes: Uint8Array, remembered: Uint8Array): boolean {
+  return (
+    isOfTransaction(remembered) && decodeXdr(storeTxnCodec, remembered).checksum === checksumOf(argBytes)
+  );
+}
+
+/** Puts and deletes are remembered by 28 bytes. */
+const PAIR_OVERHEAD_BYTES = 28;
+
+export function isOfTransaction(remembered: Uint8Array): boolean {
+  return remembered.length !== PAIR_OVERHEAD_BYTES;
+}

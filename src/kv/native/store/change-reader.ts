@@ -1,0 +1,211 @@
+import { LruCache } from "../../../base/lru-cache.ts";
+import { XdrError, type XdrWriter } from "../../../xdr/index.ts";
+import { KV_VALUE_MAX, kvPairCodec } from "../../gen/kv.ts";
+import type { Pair } from "../../protocol/model/pairs.ts";
+import { type Change, changeCodec, lastRevisionUpTo, pairOf } from "./change.ts";
+import { copyOf } from "./format/byte-views.ts";
+import { StoreDamagedError } from "./format/errors.ts";
+import { LEAP_MIN, mayBeLeap } from "./format/leap.ts";
+import { CHECKSUM_BYTES, decodeBody, isWhole, revisionOf } from "./format/record-codec.ts";
+import type { RecordStore } from "./format/record-store.ts";
+import { copyPair, writePair } from "./format/wire-pair.ts";
+import type { RecentRecords } from "./recent-records.ts";
+import type { RecordCache } from "./record-cache.ts";
+import { recordOrDamaged } from "./recover-store.ts";
+
+/** A record up to this size shares its page with its metadata, so verifying its checksum reads nothing more. */
+const CHECKED_BYTES_MAX = 4096;
+/** From this size on, fetching a record costs much more than the rest of a listing's work for it. */
+const LARGE_RECORD_BYTES = 32 << 10;
+const LARGE_RECORDS_REMEMBERED = 8_192;
+/** Stands in for values of which only the length matters. */
+const BLANK = new Uint8Array(KV_VALUE_MAX);
+
+/**
+ * Finds changes by their revisions: in memory, as long as no checkpoint has them, and then on the disk.
+ *
+ * Only reads of pairs use the cache. The key index has shown that their records exist, whereas the cache may still
+ * hold a record that compaction has removed.
+ */
+export class ChangeReader {
+  /** The file, for messages to people. */
+  readonly path: string;
+  private readonly records: RecordStore;
+  private readonly cache: RecordCache;
+  /** The LMDB binding can only copy whole records, so the metadata of large ones is fetched once. */
+  private readonly largeMetadata = new LruCache<number, Omit<Pair, "key">>(LARGE_RECORDS_REMEMBERED);
+  private readonly recent: () => RecentRecords;
+  private readonly oldest: () => number;
+
+  constructor(records: RecordStore, cache: RecordCache, recent: () => RecentRecords, oldest: () => number) {
+    this.path = records.path;
+    this.records = records;
+    this.cache = cache;
+    this.recent = recent;
+    this.oldest = oldest;
+  }
+
+  /** From this revision on, all changes are in memory. */
+  get firstInMemory(): number {
+    return this.recent().firstRevision;
+  }
+
+  /**
+   * undefined: there is no such record, or not any more.
+   * @throws StoreDamagedError
+   */
+  at(revision: number): Change | undefined {
+    const recent = this.recent().at(revision);
+    if (recent !== undefined) return recent;
+    const item = this.records.record(revision);
+    return item === undefined ? undefined : recordOrDamaged(item, this.path, revision);
+  }
+
+  /**
+   * The pair that a record has made, which must be there.
+   * @throws StoreDamagedError
+   */
+  pairAt(revision: number): Pair {
+    const recent = this.recent().at(revision);
+    if (recent !== undefined) return pairOf(recent);
+    const cached = this.cache.get(revision);
+    if (cached !== undefined) return decodeBody(kvPairCodec, copyOf(cached));
+    return pairOf(this.decoded(copyOf(this.sealedAt(revision)), revision));
+  }
+
+  /**
+   * Writes the same pair as a kv_pair, without decoding it.
+   * @returns the size of key and value
+   * @throws StoreDamagedError
+   */
+  writePairAt(writer: XdrWriter, revision: number): number {
+    const cached = this.cache.get(revision);
+    return cached === undefined ? writePair(writer, this.sealedAt(revision)) : copyPair(writer, cached);
+  }
+
+  /**
+   * Like `pairAt` without a copy: valid until the next read or change.
+   * @throws StoreDamagedError
+   */
+  peekAt(revision: number): Pair {
+    const cached = this.cache.get(revision);
+    if (cached !== undefined) return decodeBody(kvPairCodec, cached);
+    return pairOf(this.decoded(this.sealedAt(revision), revision));
+  }
+
+  /**
+   * A record that must be there, without a look at its checksum: so its value costs nothing. Nothing of it may
+   * be served. It is valid until the next read.
+   * @throws StoreDamagedError
+   */
+  glance(revision: number): Change {
+    return this.decoded(this.viewOf(revision), revision);
+  }
+
+  /**
+   * Returns a pair for its metadata. Only the length of its value may be used. The checksum covers the value, so a
+   * large record is checked against the key index and its own length instead.
+   * @throws StoreDamagedError
+   */
+  metadataAt(revision: number, key: Uint8Array): Pair {
+    const cached = this.cache.get(revision);
+    if (cached !== undefined) return { ...decodeBody(kvPairCodec, cached), key };
+    const remembered = this.largeMetadata.get(revision);
+    if (remembered !== undefined) return { ...remembered, key };
+    const item = this.viewOf(revision);
+    const change = this.decoded(
+      item.length <= CHECKED_BYTES_MAX ? this.verified(item, revision) : item,
+      revision,
+    );
+    if (change.revision !== revision || Buffer.compare(change.key, key) !== 0)
+      throw new StoreDamagedError(this.path, revision, "the record does not match the key index");
+    const { key: _, value, ...numbers } = pairOf(change);
+    if (item.length >= LARGE_RECORD_BYTES)
+      this.largeMetadata.set(revision, { ...numbers, value: BLANK.subarray(0, value.length) });
+    return { ...numbers, key, value };
+  }
+
+  /** Returns a record that must exist. It is verified, and valid until the next read or change. */
+  private sealedAt(revision: number): Uint8Array {
+    return this.verified(this.viewOf(revision), revision);
+  }
+
+  /** Verifies a record and offers it to the cache, unless it has never left memory. */
+  private verified(item: Uint8Array, revision: number): Uint8Array {
+    if (revision >= this.firstInMemory) return item;
+    // Decoding throws an error that describes the damage.
+    if (!(isWhole(item) && revisionOf(item) === revision)) recordOrDamaged(item, this.path, revision);
+    this.cache.offer(revision, item);
+    return item;
+  }
+
+  private viewOf(revision: number): Uint8Array {
+    const recent = this.recent();
+    const item = revision < recent.firstRevision ? this.records.view(revision) : recent.sealedAt(revision);
+    if (item === undefined) throw new StoreDamagedError(this.path, revision, "the record is missing");
+    return item;
+  }
+
+  private decoded(item: Uint8Array, revision: number): Change {
+    try {
+      return decodeBody(changeCodec, item.subarray(CHECKSUM_BYTES));
+    } catch (error) {
+      if (!(error instanceof XdrError)) throw error;
+      throw new StoreDamagedError(this.path, revision, `the record is damaged: ${error.message}`);
+    }
+  }
+
+  /**
+   * The latest client-visible revision up to `revision`, which must have been reached. Revisions in the
+   * middle of a transaction are not visible.
+   * @throws StoreDamagedError
+   */
+  lastUpTo(revision: number): number {
+    const change = revision === 0 ? undefined : this.at(revision);
+    return change === undefined ? (this.leapOver(revision) ?? revision) : lastRevisionUpTo(change);
+  }
+
+  /**
+   * The leap that has left out a revision; the store is the same there as before it. undefined: it was not left out.
+   * Compacted history has no say: each server removes its records in its own time, even that of the oldest revision.
+   */
+  leapOver(revision: number): number | undefined {
+    const last = this.firstInMemory - 1;
+    if (revision <= this.oldest() || revision >= last || last < LEAP_MIN) return undefined;
+    let leap: number | undefined;
+    this.records.scan(revision, last, (next) => {
+      if (next !== revision && mayBeLeap(next)) leap = next;
+      return false;
+    });
+    return leap;
+  }
+
+  /**
+   * The first change of the transaction that this one belongs to.
+   * @throws StoreDamagedError
+   */
+  firstWith(revision: number): number {
+    return revision - (this.at(revision)?.together?.before ?? 0);
+  }
+
+  /**
+   * Calls `visit` for each change from `first` to `last`, in order, until it returns false. The range must
+   * not reach into compacted history. A change is valid only during its call of `visit`.
+   * @throws StoreDamagedError
+   */
+  scan(first: number, last: number, visit: (change: Change) => boolean): void {
+    const recent = this.recent();
+    let next = first;
+    let goesOn = true;
+    const lastOnDisk = Math.min(last, recent.firstRevision - 1);
+    if (next <= lastOnDisk)
+      this.records.scan(next, lastOnDisk, (revision, item) => {
+        if (revision !== next && !mayBeLeap(revision)) return false;
+        next = revision + 1;
+        goesOn = visit(recordOrDamaged(item, this.path, revision));
+        return goesOn;
+      });
+    if (goesOn && next <= lastOnDisk) throw new StoreDamagedError(this.path, next, "the record is missing");
+    for (; goesOn && next <= last; next++) goesOn = visit(recent.at(next)!);
+  }
+}

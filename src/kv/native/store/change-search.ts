@@ -1,0 +1,87 @@
+import { KV_EVENTS_MAX } from "../../gen/kv.ts";
+import { type Change, isLast } from "./change.ts";
+import type { MvccStore } from "./mvcc-store.ts";
+
+/**
+ * The cost of scanning a change, relative to a key of the index; then the size in bytes that adds as much
+ * again.
+ */
+const COST = 4;
+const COST_BYTES = 1024;
+
+export interface SoughtChanges {
+  /** The first revision to scan, which must not be in the middle of a transaction. */
+  readonly from: number;
+  readonly isSought: (change: Change) => boolean;
+  /**
+   * The most bytes of changes to find. The search ends there, or at KV_EVENTS_MAX changes, but never in the
+   * middle of a transaction.
+   */
+  readonly limitBytes: number;
+}
+
+type SearchedStore = Pick<MvccStore, "revision" | "oldestRevision" | "isBetweenHistories" | "changes">;
+
+/** Finds past changes. There may be any number to scan, so the search runs in steps between other work. */
+export class ChangeSearch {
+  /** Of the changes that were found. */
+  readonly revisions: number[] = [];
+  private readonly store: SearchedStore;
+  private readonly sought: SoughtChanges;
+  private nextRevision: number;
+  private bytes = 0;
+  /** A step can end inside a transaction, whose changes count only when all of them have been scanned. */
+  private unscannedRevision: number;
+  private foundInTransaction: number[] = [];
+
+  constructor(store: SearchedStore, sought: SoughtChanges) {
+    this.store = store;
+    this.sought = sought;
+    this.nextRevision = sought.from;
+    this.unscannedRevision = sought.from;
+  }
+
+  /** The first revision that the result does not cover. It is never inside a transaction. */
+  get next(): number {
+    return this.nextRevision;
+  }
+
+  /** The search has reached the present, has found enough, or was stopped by a compaction. */
+  get isDone(): boolean {
+    const { revision, oldestRevision, isBetweenHistories } = this.store;
+    const { next, revisions, bytes } = this;
+    if (next > revision || isBetweenHistories || (oldestRevision > 0 && next <= oldestRevision)) return true;
+    if (this.unscannedRevision > next) return false;
+    return revisions.length >= KV_EVENTS_MAX || bytes >= this.sought.limitBytes;
+  }
+
+  /**
+   * Goes on.
+   * @param cost  how much work to do, perhaps a little more
+   * @returns how much work was done
+   * @throws StoreDamagedError
+   */
+  advance(cost: number): number {
+    let spent = 0;
+    if (this.isDone) return spent;
+    this.store.changes.scan(this.unscannedRevision, this.store.revision, (change) => {
+      const bytes = change.key.length + change.value.length;
+      spent += COST + bytes / COST_BYTES;
+      this.unscannedRevision = change.revision + 1;
+      if (this.sought.isSought(change)) {
+        this.foundInTransaction.push(change.revision);
+        this.bytes += bytes;
+      }
+      if (isLast(change)) this.endTransaction();
+      return spent < cost && !this.isDone;
+    });
+    return spent;
+  }
+
+  private endTransaction(): void {
+    this.nextRevision = this.unscannedRevision;
+    if (this.foundInTransaction.length === 0) return;
+    for (const revision of this.foundInTransaction) this.revisions.push(revision);
+    this.foundInTransaction = [];
+  }
+}

@@ -1,0 +1,167 @@
+/**
+ * The key index on disk (`idl/store.x`, store_keys). With an image, start-up reads only the later records.
+ *
+ * The image is written in the background, key by key, while keys keep changing, so it may include changes
+ * made after writing began. The reader replays all records from that point, and skips those that a key
+ * already has.
+ */
+import { endianness } from "node:os";
+import { crc32 } from "node:zlib";
+import { STORE_KEYS_FORMAT, type StoreKeys, type StorePiece, storeKeysCodec } from "../../../gen/store.ts";
+import type { DiskFile } from "../../../platform/ports.ts";
+import { SealError, seal, unseal } from "../format/record-codec.ts";
+import { Arena } from "./arena.ts";
+import { ChangeChains } from "./change-chains.ts";
+import { KeyEntries } from "./key-entries.ts";
+import type { HashKey } from "./key-hash.ts";
+import { KeyIndex } from "./key-index.ts";
+import { CHUNK_BYTES } from "./ref.ts";
+
+const IS_LITTLE = endianness() === "LE";
+const REFS_IN_PIECE = CHUNK_BYTES / Uint32Array.BYTES_PER_ELEMENT;
+const LENGTH_BYTES = 4;
+/** How many keys of the index are read in one go, which takes a millisecond or two. */
+const SLICE_KEYS = 2_000;
+/** How much is written between syncs. Small amounts cause less delay for other users of the disk. */
+const SYNC_PIECES = 16;
+/** How many are read at once, on several threads. */
+const READ_PIECES = 16;
+const FIRST_KEY = new Uint8Array(0);
+
+/** What the index was made from. */
+export type ImageOrigin = Pick<StoreKeys, "revision" | "hashLow" | "hashHigh" | "recordBytes">;
+
+export interface KeyImage extends ImageOrigin {
+  /** It may have changes up to here. */
+  readonly until: number;
+  readonly index: KeyIndex;
+}
+
+/** Pieces of a file, one after the other. */
+class PieceWriter {
+  readonly written: StorePiece[] = [];
+  private readonly file: DiskFile;
+  private sizeBytes = 0;
+
+  constructor(file: DiskFile) {
+    this.file = file;
+  }
+
+  async write(piece: Uint8Array): Promise<void> {
+    await this.file.write(this.sizeBytes, piece);
+    this.sizeBytes += piece.length;
+    this.written.push({ bytes: piece.length, checksum: crc32(piece) });
+    if (this.written.length % SYNC_PIECES === 0) await this.file.sync();
+  }
+
+  async end(about: Omit<StoreKeys, "pieces">): Promise<void> {
+    const item = seal(storeKeysCodec, { ...about, pieces: this.written });
+    const length = Buffer.alloc(LENGTH_BYTES);
+    length.writeUInt32BE(item.length);
+    await this.file.write(this.sizeBytes, Buffer.concat([item, length]));
+    await this.file.sync();
+  }
+}
+
+export interface ImageWriting {
+  readonly origin: ImageOrigin;
+  /** Changes superseded up to this revision can be omitted. */
+  readonly cleaned: number;
+  /** Yields to other work. */
+  readonly pause: () => Promise<void>;
+  readonly sliceKeys?: number | undefined;
+}
+
+/**
+ * Writes the index to an empty file, while it changes.
+ * @returns the last change that may be in it: until a checkpoint has that, the image must not be used
+ */
+export async function writeKeyImage(
+  index: KeyIndex,
+  file: DiskFile,
+  { origin, cleaned, pause, sliceKeys = SLICE_KEYS }: ImageWriting,
+): Promise<number> {
+  const pieces = new PieceWriter(file);
+  const arena = new Arena();
+  const entries = new KeyEntries(arena);
+  const chains = new ChangeChains(arena);
+  const order: Uint32Array[] = [];
+  let keys = 0;
+  let isDone = false;
+  for (let next = FIRST_KEY; !isDone; await pause()) {
+    let looked = 0;
+    isDone = true;
+    // Walk at revision 0, so that deleted keys are included.
+    index.walk(next, undefined, 0, (ref) => {
+      if (looked === sliceKeys) {
+        next = index.entries.key(ref).slice();
+        isDone = false;
+        return false;
+      }
+      looked += 1;
+      const chain = index.chains.copyTo(chains, index.entries.chain(ref), cleaned);
+      if (keys % REFS_IN_PIECE === 0) order.push(new Uint32Array(REFS_IN_PIECE));
+      order[order.length - 1]![keys % REFS_IN_PIECE] = index.entries.copyTo(entries, ref, chain);
+      keys += 1;
+      return true;
+    });
+    const whole = isDone ? arena.bytes.length : arena.bytes.length - 1;
+    while (pieces.written.length < whole) await pieces.write(arena.handOver(pieces.written.length));
+  }
+  const until = index.revision;
+  const arenaPieces = pieces.written.length;
+  for (const [at, refs] of order.entries()) {
+    const count = Math.min(REFS_IN_PIECE, keys - at * REFS_IN_PIECE);
+    await pieces.write(new Uint8Array(refs.buffer, 0, count * Uint32Array.BYTES_PER_ELEMENT));
+  }
+  await pieces.end({
+    ...origin,
+    format: STORE_KEYS_FORMAT,
+    littleEndian: IS_LITTLE,
+    until,
+    arenaPieces,
+    keys,
+  });
+  return until;
+}
+
+/** Reads what `writeKeyImage` has written; undefined when it is of no use, for whatever reason. */
+export async function readKeyImage(file: DiskFile, hashKey?: HashKey): Promise<KeyImage | undefined> {
+  const about = await readEnd(file);
+  if (about === undefined || about.format !== STORE_KEYS_FORMAT || about.littleEndian !== IS_LITTLE)
+    return undefined;
+  const { arenaPieces, keys, pieces } = about;
+  const index = new KeyIndex(hashKey);
+  index.reserve(keys);
+  let position = 0;
+  const readNext = ({ bytes }: StorePiece): Promise<Uint8Array> => {
+    position += bytes;
+    return file.read(position - bytes, bytes);
+  };
+  let read: Uint8Array[] = [];
+  for (const [number, { bytes, checksum }] of pieces.entries()) {
+    if (read.length === 0) read = await Promise.all(pieces.slice(number, number + READ_PIECES).map(readNext));
+    const piece = read.shift()!;
+    if (piece.length !== bytes || crc32(piece) !== checksum) return undefined;
+    if (number < arenaPieces) index.entries.arena.restore(piece);
+    else {
+      // Copying aligns the bytes for typed arrays.
+      const { buffer } = new Uint8Array(piece);
+      index.adopt(new Uint32Array(buffer));
+    }
+  }
+  return { ...about, index };
+}
+
+async function readEnd(file: DiskFile): Promise<StoreKeys | undefined> {
+  const size = await file.size();
+  if (size < LENGTH_BYTES) return undefined;
+  const length = Buffer.from(await file.read(size - LENGTH_BYTES, LENGTH_BYTES)).readUInt32BE();
+  if (length > size - LENGTH_BYTES) return undefined;
+  try {
+    return unseal(storeKeysCodec, await file.read(size - LENGTH_BYTES - length, length));
+  } catch (error) {
+    if (error instanceof SealError) return undefined;
+    throw error;
+  }
+}

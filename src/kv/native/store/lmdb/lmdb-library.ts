@@ -1,0 +1,22 @@
+import { KvServerError } from "../../../platform/server-error.ts";
+
+export type LmdbLibrary = typeof import("lmdb");
+
+/**
+ * Loads LMDB's native code. If there is no build for this machine, only the store fails, with an explanation.
+ * @throws KvServerError `INTERNAL` (the promise)
+ */
+export async function loadLmdb(
+  load: () => Promise<LmdbLibrary> = () => import("lmdb"),
+): Promise<LmdbLibrary> {
+  try {
+    return await load();
+  } catch (error) {
+    const [problem] = (error as Error).message.split("\n");
+    throw new KvServerError(
+      "INTERNAL",
+      `cannot load LMDB. The prebuilt library requires glibc 2.34 or later (Debian 12, Ubuntu 22.04, RHEL 9) or musl. On other systems, install python3, make and g++, then reinstall this package with npm's install scripts enabled (${problem})`,
+      error,
+    );
+  }
+}

@@ -1,0 +1,383 @@
+import { open as openFile, rename } from "node:fs/promises";
+import { dirname } from "node:path";
+import { setImmediate } from "node:timers/promises";
+import { fromLatin1, toLatin1 } from "../../../protocol/model/latin1.ts";
+import { viewOfPart } from "../format/byte-views.ts";
+import { CheckpointError } from "../format/errors.ts";
+import type {
+  CheckpointContent,
+  CheckpointWrites,
+  RecordCopy,
+  RecordStore,
+  StagedRecord,
+} from "../format/record-store.ts";
+import { orDamaged } from "./lmdb-damage.ts";
+import { environmentOptions, type LmdbEnvironment, openEnvironment, sizesOf } from "./lmdb-environment.ts";
+import { requireLmdbFile, requireLockFile } from "./lmdb-file.ts";
+import { type LmdbLibrary, loadLmdb } from "./lmdb-library.ts";
+import { LmdbWriter, type OnTransaction } from "./lmdb-writer.ts";
+import { makeLmdbFile } from "./make-lmdb-file.ts";
+import { requireWithinLimits } from "./process-limits.ts";
+import { type SessionItem, SLICE_BYTES, SLICE_ITEMS, SLICE_RECORDS, sessionsAfter } from "./slices.ts";
+import { copyOf, exceedsQuota, freeBytesAt, removeCopy, syncDirectoryOf } from "./store-directory.ts";
+import { explainWriteFailure, requireFreeSpace, SPARE_BYTES } from "./write-failure.ts";
+
+/** Smaller files are not worth the work of making them smaller. */
+const LOOSE_MIN_BYTES = 64 << 20;
+/** How much room is left for others on the disk while there are two files. */
+const COPY_SPARE_BYTES = 512 << 20;
+/** An estimate of the tree pages that a small transaction copies. */
+const TREE_BYTES = 64 << 10;
+
+const META_KEY = Buffer.from([1]);
+/** Present while the staged sessions are part of the checkpoint and not yet among the others. */
+const STAGED_KEY = Buffer.from([2]);
+const REMOVED = Buffer.alloc(0);
+
+/**
+ * The store on disk: one LMDB environment (`idl/store.x`).
+ *
+ * A checkpoint is handed over in slices, each a durable transaction of its own, so that neither the event
+ * loop nor the disk is held for long. What makes it whole is the last transaction, which writes the meta
+ * item: records after what that says do not count, and the sessions, which have no revision to tell old from
+ * new by, wait in a database of their own until then.
+ */
+export class LmdbRecordStore implements RecordStore {
+  readonly path: string;
+  private readonly lmdb: LmdbLibrary;
+  private file: LmdbEnvironment;
+  private readonly freeBytes: () => Promise<number>;
+  private readonly requireHeld: () => void;
+  private readonly onTransaction: OnTransaction;
+  private readonly writer: LmdbWriter;
+
+  /**
+   * Opens the file `path`, or makes it. One process at a time; the caller holds the lock of the data
+   * directory.
+   *
+   * @param freeBytes  how much the file system has room for. Default: what it says.
+   * @param requireHeld  throws when that lock is lost; asked before each transaction
+   * @param onTransaction  called when a transaction starts, with a promise that settles when it is on disk
+   */
+  static async open(
+    path: string,
+    freeBytes: () => Promise<number> = () => freeBytesAt(path),
+    requireHeld: () => void = () => {},
+    onTransaction: OnTransaction = () => {},
+  ): Promise<LmdbRecordStore> {
+    const lmdb = await loadLmdb();
+    await removeCopy(path);
+    await requireLmdbFile(path);
+    await requireLockFile(`${path}-lock`);
+    requireHeld();
+    await makeLmdbFile(lmdb, path, environmentOptions(path));
+    const store = orDamaged(
+      path,
+      null,
+      () => new LmdbRecordStore(lmdb, path, freeBytes, requireHeld, onTransaction),
+    );
+    await syncDirectoryOf(path);
+    if (store.hasStagedSessions()) await store.applyStagedSessions();
+    return store;
+  }
+
+  private constructor(
+    lmdb: LmdbLibrary,
+    path: string,
+    freeBytes: () => Promise<number>,
+    requireHeld: () => void,
+    onTransaction: OnTransaction,
+  ) {
+    this.path = path;
+    this.freeBytes = freeBytes;
+    this.requireHeld = requireHeld;
+    this.onTransaction = onTransaction;
+    this.lmdb = lmdb;
+    this.file = openEnvironment(lmdb, path);
+    this.writer = new LmdbWriter({
+      lmdb,
+      path,
+      file: () => this.file,
+      freeBytes,
+      requireHeld,
+      onTransaction,
+    });
+  }
+
+  meta(): Uint8Array | undefined {
+    return orDamaged(this.path, null, () => this.file.meta.getBinary(META_KEY, this.file.pinned));
+  }
+
+  record(revision: number): Uint8Array | undefined {
+    return orDamaged(this.path, revision, () => this.file.records.getBinary(revision, this.file.pinned));
+  }
+
+  view(revision: number): Uint8Array | undefined {
+    const bytes = orDamaged(this.path, revision, () =>
+      this.file.records.getBinaryFast(revision, this.file.pinned),
+    );
+    // The library's own buffer only claims to have that length.
+    return bytes && viewOfPart(bytes, 0);
+  }
+
+  scan(
+    firstRevision: number,
+    lastRevision: number,
+    visit: (revision: number, bytes: Uint8Array) => boolean,
+  ): void {
+    orDamaged(this.path, null, () => {
+      for (const { key, value } of this.file.records.getRange({
+        ...this.file.pinned,
+        start: firstRevision,
+        end: lastRevision + 1,
+      }))
+        if (!visit(key, value)) return;
+    });
+  }
+
+  sessions(): ReadonlyMap<string, Uint8Array> {
+    return orDamaged(this.path, null, () => {
+      const sessions = new Map<string, Uint8Array>();
+      for (const { key, value } of this.file.sessions.getRange({ ...this.file.pinned }))
+        sessions.set(toLatin1(key), value);
+      return sessions;
+    });
+  }
+
+  async checkpoint(): Promise<CheckpointContent | undefined> {
+    if (this.hasStagedSessions()) await this.applyStagedSessions();
+    const meta = this.meta();
+    if (meta === undefined) return undefined;
+    const sessions: Uint8Array[] = [];
+    for (let last: Uint8Array | undefined; ; ) {
+      const slice = this.sliceBehind(this.file.sessions, last);
+      if (slice.length === 0) return { meta, sessions };
+      for (const { value } of slice) sessions.push(value);
+      last = slice[slice.length - 1]!.key;
+      await setImmediate();
+    }
+  }
+
+  async stage(records: readonly StagedRecord[]): Promise<void> {
+    const recordBytes = records.reduce((bytes, { item }) => bytes + item.length, 0);
+    await this.requireRoomFor(recordBytes);
+    try {
+      await this.putRecords(
+        records.length,
+        (at) => records[at]!.revision,
+        (at) => records[at]!.item,
+      );
+    } catch (error) {
+      throw await this.explain(error);
+    }
+  }
+
+  async unstage(revision: number): Promise<void> {
+    for (;;) {
+      const staged: number[] = [];
+      this.scan(revision + 1, Number.MAX_SAFE_INTEGER - 1, (one) => staged.push(one) < SLICE_ITEMS);
+      if (staged.length === 0) return;
+      await this.transaction(() => {
+        for (const one of staged) this.file.records.remove(one);
+      });
+    }
+  }
+
+  async commit(writes: CheckpointWrites): Promise<void> {
+    let sessionBytes = 0;
+    for (const state of writes.sessions.values()) sessionBytes += state?.length ?? 0;
+    // A commit that only removes records frees more space than it needs.
+    if (writes.removed === undefined) await this.requireRoomFor(writes.recordBytes + 2 * sessionBytes);
+    try {
+      if (this.hasStagedSessions()) await this.applyStagedSessions();
+      const { firstRevision, lastRevision, recordAt } = writes;
+      await this.putRecords(
+        lastRevision - firstRevision + 1,
+        (at) => firstRevision + at,
+        (at) => recordAt(firstRevision + at),
+      );
+      await this.stageSessions(writes.sessions);
+      await this.transaction(() => {
+        for (const revision of writes.removed ?? []) this.file.records.remove(revision);
+        this.file.meta.put(META_KEY, writes.meta);
+        if (writes.sessions.size > 0) this.file.meta.put(STAGED_KEY, REMOVED);
+      });
+    } catch (error) {
+      throw await this.explain(error);
+    }
+    // From here on the checkpoint counts. What is left to do can also be done later.
+    if (writes.sessions.size > 0) await this.applyStagedSessions().catch(() => {});
+  }
+
+  get isLoose(): boolean {
+    const { fileBytes, usedBytes } = sizesOf(this.file);
+    return fileBytes >= LOOSE_MIN_BYTES && usedBytes * 2 < fileBytes;
+  }
+
+  async beginCopy(): Promise<RecordCopy> {
+    const { usedBytes } = sizesOf(this.file);
+    requireFreeSpace(this.path, usedBytes + COPY_SPARE_BYTES, await this.freeBytes());
+    const copy = await this.createCopy().catch(async (error: unknown) => {
+      throw await this.explain(error);
+    });
+    return {
+      add: (records) => copy.stage(records),
+      replace: async () => {
+        try {
+          await this.replaceBy(copy);
+        } catch (error) {
+          // After the rename, it is unknown which file a restart would find.
+          const isHalfDone = copy.file === this.file;
+          if (isHalfDone) throw new CheckpointError("EIO", `${this.path}: it could not be replaced`, error);
+          throw await this.explain(error);
+        }
+      },
+      drop: async () => {
+        if (copy.file === this.file) return;
+        await copy.close();
+        await removeCopy(this.path);
+      },
+    };
+  }
+
+  async close(): Promise<void> {
+    await this.writer.idle();
+    await this.file.root.close();
+  }
+
+  private async createCopy(): Promise<LmdbRecordStore> {
+    const path = copyOf(this.path);
+    await removeCopy(this.path);
+    // LMDB writes its lock file through a memory map, where a lack of space raises SIGBUS.
+    if (await exceedsQuota(this.path, SPARE_BYTES))
+      throw new CheckpointError("ENOSPC", `${path}: the disk quota is exceeded`);
+    await makeLmdbFile(this.lmdb, path, environmentOptions(path));
+    return new LmdbRecordStore(this.lmdb, path, this.freeBytes, this.requireHeld, this.onTransaction);
+  }
+
+  /** The file gets the name of this one while it is open, which the system allows. */
+  private async replaceBy(copy: LmdbRecordStore): Promise<void> {
+    if (this.hasStagedSessions()) await this.applyStagedSessions();
+    for (let last: Uint8Array | undefined; ; ) {
+      const slice = this.sliceBehind(this.file.sessions, last);
+      if (slice.length === 0) break;
+      await copy.transaction(() => {
+        for (const { key, value } of slice) copy.file.sessions.put(key, value);
+      });
+      last = slice[slice.length - 1]!.key;
+    }
+    await copy.transaction(() => {
+      copy.file.meta.put(META_KEY, this.meta()!);
+    });
+    this.requireHeld();
+    const before = this.file;
+    // The system frees a large file's space on the last close; keep that off this thread.
+    const last = await openFile(this.path, "r");
+    try {
+      // Open the directory first, because a lack of file descriptors after the rename would be fatal.
+      const directory = await openFile(dirname(this.path), "r");
+      try {
+        await rename(copy.path, this.path);
+        this.file = copy.file;
+        await directory.sync();
+      } finally {
+        await directory.close();
+      }
+      await before.root.close();
+    } finally {
+      void last.close().catch(() => {});
+    }
+  }
+
+  private async putRecords(
+    count: number,
+    revisionAt: (at: number) => number,
+    itemAt: (at: number) => Uint8Array,
+  ): Promise<void> {
+    for (let at = 0; at < count; ) {
+      await this.transaction(() => {
+        const end = Math.min(count, at + SLICE_RECORDS);
+        for (let bytes = 0; at < end && bytes < SLICE_BYTES; at++) {
+          const item = itemAt(at);
+          this.file.records.put(revisionAt(at), item);
+          bytes += item.length;
+        }
+      });
+    }
+  }
+
+  private async stageSessions(sessions: ReadonlyMap<string, Uint8Array | null>): Promise<void> {
+    if (sessions.size === 0) return;
+    // A checkpoint that failed may have left some.
+    await this.transaction(() => {
+      this.file.staged.clearAsync();
+    });
+    const iterator = sessions[Symbol.iterator]();
+    let next = iterator.next();
+    while (next.done !== true) {
+      await this.transaction(() => {
+        let bytes = 0;
+        for (let items = 0; items < SLICE_ITEMS && bytes < SLICE_BYTES && next.done !== true; items++) {
+          const [id, state] = next.value;
+          this.file.staged.put(fromLatin1(id), state ?? REMOVED);
+          bytes += state?.length ?? 0;
+          next = iterator.next();
+        }
+      });
+    }
+  }
+
+  private sliceBehind(sessions: LmdbEnvironment["sessions"], id: Uint8Array | undefined): SessionItem[] {
+    return orDamaged(this.path, null, () => sessionsAfter(this.file, sessions, id));
+  }
+
+  private hasStagedSessions(): boolean {
+    return orDamaged(
+      this.path,
+      null,
+      () => this.file.meta.getBinary(STAGED_KEY, this.file.pinned) !== undefined,
+    );
+  }
+
+  /** Moves the staged sessions among the others. Doing it twice, or from the start again, does no harm. */
+  private async applyStagedSessions(): Promise<void> {
+    for (let last: Uint8Array | undefined; ; ) {
+      const slice = this.sliceBehind(this.file.staged, last);
+      if (slice.length === 0) break;
+      await this.transaction(() => {
+        for (const { key, value } of slice) {
+          if (value.length === 0) this.file.sessions.remove(key);
+          else this.file.sessions.put(key, value);
+        }
+      });
+      last = slice[slice.length - 1]!.key;
+    }
+    await this.transaction(() => {
+      this.file.meta.remove(STAGED_KEY);
+      this.file.staged.clearAsync();
+    });
+  }
+
+  /** One durable transaction of what `write` puts and removes. */
+  private transaction(write: () => void): Promise<void> {
+    return this.writer.transaction(write);
+  }
+
+  private async requireRoomFor(recordBytes: number): Promise<void> {
+    const free = await this.freeBytes();
+    const { fileBytes, usedBytes } = sizesOf(this.file);
+    const mustGrow = recordBytes + TREE_BYTES > fileBytes - usedBytes;
+    if (mustGrow) requireWithinLimits(this.path, recordBytes);
+    if (free >= recordBytes + SPARE_BYTES) return;
+    if (mustGrow) requireFreeSpace(this.path, recordBytes, free);
+    // LMDB reuses the pages that a commit has freed only after one more commit.
+    await this.transaction(() => {
+      const meta = this.meta();
+      if (meta !== undefined) this.file.meta.put(META_KEY, meta);
+    });
+  }
+
+  private explain(error: unknown): Promise<Error> {
+    return explainWriteFailure(error, this.path, this.freeBytes);
+  }
+}

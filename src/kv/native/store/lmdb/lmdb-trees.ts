@@ -1,0 +1,195 @@
+import type { Steps } from "../../../../base/steps.ts";
+import { LmdbNumbers } from "./lmdb-numbers.ts";
+
+/*
+ * The pages of a tree of LMDB (mdb.c: MDB_page_header, MDB_node, MDB_db, MDB_ovpage). A page is a header,
+ * then the places of its nodes, in the order of their keys, and at its end the nodes themselves.
+ */
+export const PAGE_HEADER_BYTES = 24;
+const NODE_HEADER_BYTES = 8;
+const TREE_BYTES = 48;
+const OVERFLOW_NODE_BYTES = 24;
+
+const BRANCH = 0x01;
+const LEAF = 0x02;
+const OVERFLOW = 0x04;
+/** Of a page's flags, those that say what it is. */
+const KIND_MASK = 0x6f;
+
+/** The value of a node lies in pages of its own. */
+const BIG_DATA = 0x01;
+/** The value of a node is a tree: a named database. */
+const SUB_DATA = 0x02;
+
+/** The root of a tree without pages: all bits set. */
+export const NO_PAGE: number = Number.POSITIVE_INFINITY;
+/** The size of the stack, in pages, with which LMDB descends into a tree. */
+const DEPTH_MAX = 32;
+
+/** How many bytes are read at a time at most, since neighbouring pages are mostly needed together. */
+const READ_AHEAD_BYTES = 1 << 18;
+
+export interface LmdbTree {
+  readonly depth: number;
+  readonly entries: number;
+  readonly root: number;
+}
+
+/** A tree as a meta page or a node has it. */
+export function treeAt(numbers: LmdbNumbers, at: number): LmdbTree {
+  return { depth: numbers.u16(at + 6), entries: numbers.u64(at + 32), root: numbers.u64(at + 40) };
+}
+
+/** On a volume in the cloud each may take a millisecond or more. */
+const STEP_READS = 32;
+
+/** Why the trees of a file are not what LMDB wrote. */
+export class LmdbTreeError extends Error {
+  override readonly name: string = "LmdbTreeError";
+}
+
+/**
+ * Looks at every page of the trees of a file: that each is the one it should be and lies inside the file,
+ * that what is in it lies inside the page, that none is in two places, and that each tree has as many entries
+ * as it says.
+ *
+ * What the entries hold is not its business. It reads on the calling thread, some pages in a step.
+ */
+export class LmdbTrees {
+  private readonly readFile: (target: Buffer, at: number) => number;
+  private readonly pageBytes: number;
+  private readonly pages: number;
+  private readonly transaction: number;
+  private readonly seen: Uint8Array;
+  /** Databases that were found in a leaf. They wait, since reading them would overwrite that leaf. */
+  private readonly databases: (readonly [tree: LmdbTree, name: string])[] = [];
+  private readonly window = Buffer.allocUnsafeSlow(READ_AHEAD_BYTES);
+  private windowBytes = 0;
+  private windowAt = 0;
+  private readsInStep = 0;
+
+  /**
+   * @param transaction  the last one that was committed
+   * @param readFile  reads from the file, as much as there is at `at` and fits; returns the number of bytes
+   */
+  constructor(
+    { pageBytes, sizeBytes, transaction }: { pageBytes: number; sizeBytes: number; transaction: number },
+    readFile: (target: Buffer, at: number) => number,
+  ) {
+    this.readFile = readFile;
+    this.transaction = transaction;
+    this.pageBytes = pageBytes;
+    this.pages = Math.floor(sizeBytes / pageBytes);
+    this.seen = new Uint8Array(this.pages);
+  }
+
+  /** @throws LmdbTreeError */
+  *check({ depth, entries, root }: LmdbTree, name: string): Steps<void> {
+    if (root === NO_PAGE && depth === 0 && entries === 0) return;
+    if (depth < 1 || depth > DEPTH_MAX) throw new LmdbTreeError(`${name} is a tree of ${depth} levels`);
+    if (root === NO_PAGE) throw new LmdbTreeError(`${name} has no valid first page`);
+    const found = yield* this.checkPage(root, depth);
+    if (found !== entries) throw new LmdbTreeError(`${name} has ${found} entries instead of ${entries}`);
+    for (const database of this.databases.splice(0)) yield* this.check(...database);
+  }
+
+  /** @returns the entries below the page */
+  private *checkPage(number: number, depth: number): Steps<number> {
+    if (this.readsInStep >= STEP_READS) {
+      this.readsInStep = 0;
+      yield;
+    }
+    this.visit(number, 1);
+    const page = this.read(number, depth === 1 ? LEAF : BRANCH);
+    const lower = page.u16(20);
+    const upper = page.u16(22);
+    const room = this.pageBytes - PAGE_HEADER_BYTES;
+    if (lower === 0 || lower % 2 !== 0 || lower > upper || upper > room)
+      throw damaged(number, "is malformed");
+    let entries = 0;
+    for (let place = 0; place < lower; place += 2) {
+      const at = page.u16(PAGE_HEADER_BYTES + place);
+      if (at < upper || at + NODE_HEADER_BYTES > room) throw damaged(number, "has a node outside the page");
+      const node = PAGE_HEADER_BYTES + at;
+      const nodeRoom = room - at - NODE_HEADER_BYTES - page.u16(node + 6);
+      if (depth === 1) entries += this.checkLeaf(page, node, nodeRoom, number);
+      else if (nodeRoom < 0) throw damaged(number, "has a key that extends beyond the page");
+      else entries += yield* this.checkPage(page.u32(node) + page.u16(node + 4) * 2 ** 32, depth - 1);
+    }
+    return entries;
+  }
+
+  /** @param node  where it begins in the page */
+  private checkLeaf(page: LmdbNumbers, node: number, room: number, number: number): number {
+    const flags = page.u16(node + 4);
+    const valueAt = node + NODE_HEADER_BYTES + page.u16(node + 6);
+    const valueBytes = page.u32(node);
+    const isBig = (flags & BIG_DATA) !== 0;
+    if ((isBig ? OVERFLOW_NODE_BYTES : valueBytes) > room)
+      throw damaged(number, "has a value that extends beyond the page");
+    if (isBig && page.u64(valueAt) === NO_PAGE) throw damaged(number, "has a value on an invalid page");
+    if (isBig) this.checkOverflow(page.u64(valueAt), valueBytes);
+    else if ((flags & SUB_DATA) !== 0) {
+      if (valueBytes !== TREE_BYTES) throw damaged(number, "has an invalid database");
+      this.databases.push([treeAt(page, valueAt), `a database of page ${number}`]);
+    } else if (flags !== 0) throw damaged(number, "has a value of an unknown kind");
+    return 1;
+  }
+
+  private checkOverflow(number: number, valueBytes: number): void {
+    const count = Math.floor((PAGE_HEADER_BYTES - 1 + valueBytes) / this.pageBytes) + 1;
+    this.visit(number, count);
+    if (this.read(number, OVERFLOW).u32(20) !== count)
+      throw damaged(number, "has the wrong overflow page count");
+  }
+
+  /** Pages 0 and 1 are the meta pages. */
+  private visit(number: number, count: number): void {
+    if (number < 2 || number + count > this.pages)
+      throw new LmdbTreeError(`page ${number} is referenced, but the file has only ${this.pages} pages`);
+    for (let page = number; page < number + count; page++) {
+      if (this.seen[page] === 1) throw damaged(page, "is referenced twice");
+      this.seen[page] = 1;
+    }
+  }
+
+  private read(number: number, kind: number): LmdbNumbers {
+    const page = new LmdbNumbers(this.pageAt(number * this.pageBytes, kind));
+    if (page.u64(0) !== number || (page.u16(18) & KIND_MASK) !== kind)
+      throw damaged(number, "has the wrong number or type");
+    // LMDB would take it for one that it is changing itself.
+    if (page.u64(8) > this.transaction) throw damaged(number, "is newer than the last transaction");
+    return page;
+  }
+
+  /** A leaf is valid until the next one is read. Of an overflow page only the header is needed. */
+  private pageAt(at: number, kind: number): Buffer {
+    if (kind !== LEAF)
+      return this.readInto(Buffer.allocUnsafe(kind === BRANCH ? this.pageBytes : PAGE_HEADER_BYTES), at);
+    const beyond = at - this.windowAt - this.windowBytes;
+    if (at < this.windowAt || beyond >= 0) {
+      // Read ahead only while leaves follow each other: in a file whose pages were reused they do not.
+      const follows = beyond >= 0 && beyond <= this.windowBytes;
+      const wanted = follows ? 2 * this.windowBytes : this.pageBytes;
+      this.windowBytes = Math.min(wanted, READ_AHEAD_BYTES, this.pages * this.pageBytes - at);
+      this.windowAt = at;
+      this.readInto(this.window.subarray(0, this.windowBytes), at);
+    }
+    return this.window.subarray(at - this.windowAt, at - this.windowAt + this.pageBytes);
+  }
+
+  private readInto(bytes: Buffer, at: number): Buffer {
+    this.readsInStep += 1;
+    let filled = 0;
+    while (filled < bytes.length) {
+      const count = this.readFile(bytes.subarray(filled), at + filled);
+      if (count === 0) throw new LmdbTreeError(`the file ends at byte ${at + filled}`);
+      filled += count;
+    }
+    return bytes;
+  }
+}
+
+function damaged(page: number, problem: string): LmdbTreeError {
+  return new LmdbTreeError(`page ${page} ${problem}`);
+}

@@ -1,0 +1,97 @@
+import { crc32 } from "node:zlib";
+import type { StoreMeta } from "../../gen/store.ts";
+import { StoreDamagedError } from "./format/errors.ts";
+import { mayBeLeap } from "./format/leap.ts";
+import { metaItemCodec } from "./format/meta-item.ts";
+import type { MissingHistory } from "./format/record-chain.ts";
+import { CHECKSUM_BYTES, checksumOf } from "./format/record-codec.ts";
+import type { CheckpointContent, RecordStore } from "./format/record-store.ts";
+import { META_ITEM, unsealOrDamaged } from "./recover-store.ts";
+
+/** The extent of a snapshot, and the values to verify it against. */
+export type SnapshotPosition = Pick<
+  StoreMeta,
+  "appliedIndex" | "appliedTerm" | "revision" | "logTimeMs" | "storeHash" | "sessionsSum"
+> & {
+  /** How many there are. */
+  readonly sessions: number;
+};
+
+/**
+ * A checkpoint of this store as another server gets it, a piece at a time: its records from any revision on,
+ * and its sessions. Records never change, so they are read when they are asked for; the sessions, which do,
+ * are kept.
+ *
+ * Items are sent as stored, with their checksums, and are checked first so that this server detects its own
+ * damage.
+ */
+export class OutgoingSnapshot {
+  readonly position: SnapshotPosition;
+  /** It came from another server itself, which was in this term; 0: it did not. */
+  readonly originTerm: number;
+  readonly missing: MissingHistory;
+  /** Compaction has removed some records, but not yet all obsolete records of the same keys. */
+  readonly isBeingCleaned: boolean;
+  private readonly records: RecordStore;
+  private readonly sessions: readonly Uint8Array[];
+
+  /** @throws StoreDamagedError */
+  constructor(records: RecordStore, { meta, sessions }: CheckpointContent) {
+    const found = unsealOrDamaged(metaItemCodec, meta, records.path, META_ITEM);
+    const { appliedIndex, appliedTerm, revision, logTimeMs, storeHash, sessionsSum, origin } = found;
+    const about = { appliedIndex, appliedTerm, revision, logTimeMs, storeHash, sessionsSum };
+    this.position = { ...about, sessions: sessions.length };
+    this.originTerm = origin?.term ?? 0;
+    const { compacted, gapsUntil, purgedUntil, hashLow, hashHigh } = found.history;
+    this.isBeingCleaned = found.history.cleaned < gapsUntil;
+    this.missing = { compacted, gapsUntil, purgedUntil, hashLow, hashHigh };
+    this.records = records;
+    this.sessions = sessions;
+  }
+
+  /**
+   * The records from `firstRevision` on, as many as fit both limits, at least one unless there is none.
+   * @throws StoreDamagedError
+   */
+  recordsFrom(firstRevision: number, limitRecords: number, limitBytes: number): Uint8Array[] {
+    const items: Uint8Array[] = [];
+    let bytes = 0;
+    const { revision: last } = this.position;
+    let next = firstRevision;
+    this.records.scan(firstRevision, last, (revision, item) => {
+      if (items.length === limitRecords) return false;
+      if (revision !== next && revision > this.missing.gapsUntil + 1 && !mayBeLeap(revision)) return false;
+      next = revision + 1;
+      bytes += item.length;
+      if (items.length > 0 && bytes > limitBytes) return false;
+      this.requireWhole(item, revision);
+      items.push(item.slice());
+      return true;
+    });
+    if (items.length === 0 && firstRevision <= last)
+      throw new StoreDamagedError(this.records.path, firstRevision, "the record is missing");
+    return items;
+  }
+
+  /**
+   * The sessions from number `first` on, counted from 0, as many as fit both limits, at least one unless
+   * there is none.
+   * @throws StoreDamagedError
+   */
+  sessionsFrom(first: number, limitSessions: number, limitBytes: number): Uint8Array[] {
+    const items: Uint8Array[] = [];
+    let bytes = 0;
+    for (const item of this.sessions.slice(first, first + limitSessions)) {
+      bytes += item.length;
+      if (items.length > 0 && bytes > limitBytes) break;
+      this.requireWhole(item, null);
+      items.push(item);
+    }
+    return items;
+  }
+
+  private requireWhole(item: Uint8Array, revision: number | null): void {
+    if (item.length >= CHECKSUM_BYTES && crc32(item.subarray(CHECKSUM_BYTES)) === checksumOf(item)) return;
+    throw new StoreDamagedError(this.records.path, revision, "an item is damaged: it fails its checksum");
+  }
+}

@@ -1,0 +1,256 @@
+import type { Steps } from "../../../base/steps.ts";
+import type { Codec } from "../../../xdr/index.ts";
+import { type StoreHistory, type StoreOrigin, storeSessionCodec } from "../../gen/store.ts";
+import { type Change, changeCodec, stateAfter } from "./change.ts";
+import { StoreDamagedError, StoreTooLargeError } from "./format/errors.ts";
+import { type MetaItem, metaItemCodec, StoreFormatError } from "./format/meta-item.ts";
+import { RecordChain, WHOLE_HISTORY } from "./format/record-chain.ts";
+import { checksumOf, SealError, unseal } from "./format/record-codec.ts";
+import type { RecordStore } from "./format/record-store.ts";
+import { SessionSum } from "./format/session-sum.ts";
+import { StoreHash } from "./format/store-hash.ts";
+import type { HashKey } from "./index/key-hash.ts";
+import type { KeyImage } from "./index/key-image.ts";
+import { KeyIndex } from "./index/key-index.ts";
+
+/** What the last checkpoint holds. */
+export interface RecoveredStore {
+  readonly index: KeyIndex;
+  readonly hash: StoreHash;
+  readonly revision: number;
+  /** That of the image from which the index was made; 0: from none. */
+  readonly imageRevision: number;
+  /** Zeros when there was no checkpoint yet. */
+  readonly position: {
+    readonly logId: number;
+    readonly appliedIndex: number;
+    readonly appliedTerm: number;
+    readonly logTimeMs: number;
+  };
+  /** Where the checkpoint came from; null: from this server itself. */
+  readonly origin: StoreOrigin | null;
+  readonly sessions: readonly { readonly id: Uint8Array; readonly state: Uint8Array }[];
+  readonly sessionSum: SessionSum;
+  /** All that it says of itself, with its records counted. */
+  readonly meta: MetaItem;
+}
+
+/** What messages call the item of `store_meta`. */
+export const META_ITEM = "the item with the key 1 of the database meta";
+
+/** What one step reads of a disk that may be slow. */
+const STEP_BYTES = 256 << 10;
+const STEP_LOOKUPS = 64;
+
+const NOTHING: MetaItem = {
+  logId: 0,
+  appliedIndex: 0,
+  appliedTerm: 0,
+  revision: 0,
+  logTimeMs: 0,
+  storeHash: new StoreHash().value,
+  sessionsSum: 0,
+  origin: null,
+  history: WHOLE_HISTORY,
+};
+
+export interface RecoveryOptions {
+  /** What the index may take in memory. Default: anything. */
+  readonly indexLimitBytes?: number | undefined;
+  /** The size of the record cache. The default is small, for stores that serve no clients. */
+  readonly cacheBytes?: number | undefined;
+  /** See `KeyIndex`. */
+  readonly hashKey?: HashKey | undefined;
+  /** Fewer deleted keys are not looked for. Default: the fewest that are worth a pass. */
+  readonly purgedMin?: number | undefined;
+  /** A saved image of the index. Default: the index is rebuilt from all records. */
+  readonly image?: KeyImage | undefined;
+}
+
+/** The index, and what was seen of the records on the way. */
+interface Indexed {
+  readonly index: KeyIndex;
+  readonly chain: RecordChain;
+  readonly history: StoreHistory;
+}
+
+/**
+ * Rebuilds the key index from all records, and checks each of them and their hash. With an image of the
+ * index, this applies only to later records.
+ *
+ * @throws StoreDamagedError, StoreTooLargeError
+ */
+export function* recoverStore(records: RecordStore, options: RecoveryOptions): Steps<RecoveredStore> {
+  const { indexLimitBytes = Number.POSITIVE_INFINITY, hashKey, image } = options;
+  const meta = readMeta(records);
+  const later = yield* indexFrom(image, records, meta, indexLimitBytes);
+  const { index, chain, history } =
+    later ?? (yield* indexAll(new KeyIndex(hashKey), records, meta, indexLimitBytes));
+  const { hash } = chain;
+  if (hash.value !== meta.storeHash) {
+    throw new StoreDamagedError(records.path, null, "the records do not match the checkpoint's hash");
+  }
+  const { logId, appliedIndex, appliedTerm, logTimeMs } = meta;
+  return {
+    index,
+    hash,
+    revision: meta.revision,
+    imageRevision: later === undefined ? 0 : image!.revision,
+    position: { logId, appliedIndex, appliedTerm, logTimeMs },
+    origin: meta.origin,
+    ...readSessions(records, meta),
+    meta: { ...meta, history },
+  };
+}
+
+/** Goes on from an image; undefined when there is none, or it is of another history than the records. */
+function* indexFrom(
+  image: KeyImage | undefined,
+  records: RecordStore,
+  meta: MetaItem,
+  limitBytes: number,
+): Steps<Indexed | undefined> {
+  if (image === undefined || image.until > meta.revision) return undefined;
+  // The size of a newly installed snapshot's records has not been counted, and keys may have been deleted
+  // without trace.
+  if (meta.origin !== null || image.revision < meta.history.purgedUntil) return undefined;
+  const { index, revision, recordBytes } = image;
+  yield* forgetRemoved(index, records, meta.history);
+  const chain = new RecordChain(meta.history, revision, StoreHash.of(image));
+  const { bytes } = yield* readInto(index, chain, records, meta.revision, limitBytes);
+  if (chain.revision !== meta.revision || chain.hash.value !== meta.storeHash) return undefined;
+  // As long as nothing was compacted, the store does not say it.
+  const isWhole = meta.history.compacted === 0 && meta.history.gapsUntil === 0;
+  const history = isWhole ? { ...meta.history, recordBytes: recordBytes + bytes } : meta.history;
+  return { index, chain, history };
+}
+
+/** An image may hold history and deleted keys that were removed later. Newer keys may need their memory. */
+function* forgetRemoved(
+  index: KeyIndex,
+  records: RecordStore,
+  { cleaned, purgedUntil }: StoreHistory,
+): Steps<void> {
+  if (cleaned === 0) return;
+  const deleted: number[] = [];
+  index.walkDeleted(new Uint8Array(0), (ref) => {
+    if (index.entries.modRevision(ref) <= purgedUntil) deleted.push(ref);
+    return true;
+  });
+  for (const [at, ref] of deleted.entries()) {
+    const revision = index.entries.modRevision(ref);
+    if (records.record(revision) === undefined) index.remove(ref, revision);
+    if (at % STEP_LOOKUPS === 0) yield;
+  }
+  index.forgetReplacedUpTo(cleaned);
+}
+
+function* indexAll(
+  index: KeyIndex,
+  records: RecordStore,
+  meta: MetaItem,
+  limitBytes: number,
+): Steps<Indexed> {
+  const chain = new RecordChain(meta.history);
+  const { count, bytes, xor } = yield* readInto(index, chain, records, meta.revision, limitBytes);
+  if (chain.revision !== meta.revision) throw missing(records, chain.revision + 1);
+  const { records: noted, recordsXor } = meta.history;
+  const areAll = noted === 0 || (noted === count && recordsXor === xor);
+  if (!areAll)
+    throw new StoreDamagedError(records.path, null, "records that compaction should have kept are missing");
+  return { index, chain, history: { ...meta.history, recordBytes: bytes, records: count, recordsXor: xor } };
+}
+
+/** Takes in the records after those of the chain, up to `last` or to where one is missing. */
+function* readInto(
+  index: KeyIndex,
+  chain: RecordChain,
+  records: RecordStore,
+  last: number,
+  limitBytes: number,
+): Steps<{ readonly count: number; readonly bytes: number; readonly xor: number }> {
+  let count = 0;
+  let bytes = 0;
+  let xor = 0;
+  let stepEnd = 0;
+  const take = (revision: number, item: Uint8Array): boolean => {
+    const change = recordOrDamaged(item, records.path, revision);
+    if (!chain.add(revision, checksumOf(item))) return false;
+    count += 1;
+    bytes += item.length;
+    xor ^= checksumOf(item);
+    const ref = index.find(change.key);
+    // An image may have it already.
+    if (ref === 0 || index.entries.modRevision(ref) < revision)
+      index.change(change.key, ref, stateAfter(change, item.length));
+    if (index.bytes > limitBytes) throw new StoreTooLargeError(records.path);
+    return bytes < stepEnd;
+  };
+  while (bytes >= stepEnd) {
+    stepEnd = bytes + STEP_BYTES;
+    records.scan(chain.revision + 1, last, take);
+    yield;
+  }
+  return { count, bytes, xor: xor >>> 0 };
+}
+
+/** @throws StoreDamagedError when the item is not the record of `revision` */
+export function recordOrDamaged(item: Uint8Array, path: string, revision: number): Change {
+  const record = unsealOrDamaged(changeCodec, item, path, revision);
+  if (record.revision === revision) return record;
+  throw new StoreDamagedError(path, revision, `the record of revision ${record.revision} is in its place`);
+}
+
+/**
+ * @param which  the revision of a record, or what else the item is
+ * @throws StoreDamagedError instead of SealError
+ */
+export function unsealOrDamaged<T>(
+  codec: Codec<T>,
+  item: Uint8Array,
+  path: string,
+  which: number | string,
+): T {
+  try {
+    return unseal(codec, item);
+  } catch (error) {
+    if (!(error instanceof SealError)) throw error;
+    const [revision, what] = typeof which === "number" ? [which, "the record"] : [null, which];
+    throw new StoreDamagedError(path, revision, `${what} is damaged: ${error.message}`);
+  }
+}
+
+function readMeta(records: RecordStore): MetaItem {
+  const item = records.meta();
+  if (item === undefined) return NOTHING;
+  try {
+    return unsealOrDamaged(metaItemCodec, item, records.path, META_ITEM);
+  } catch (error) {
+    if (!(error instanceof StoreFormatError)) throw error;
+    throw new StoreDamagedError(records.path, null, error.message);
+  }
+}
+
+function readSessions(
+  records: RecordStore,
+  { sessionsSum }: MetaItem,
+): Pick<RecoveredStore, "sessions" | "sessionSum"> {
+  const items = records.sessions();
+  const sessions: { id: Uint8Array; state: Uint8Array }[] = [];
+  for (const [key, item] of items) {
+    const id = Buffer.from(key, "latin1");
+    const name = `the session ${id.toString("hex")}`;
+    const session = unsealOrDamaged(storeSessionCodec, item, records.path, name);
+    if (Buffer.compare(session.id, id) !== 0)
+      throw new StoreDamagedError(records.path, null, `${name} is stored under the wrong id`);
+    sessions.push(session);
+  }
+  const sessionSum = new SessionSum();
+  sessionSum.change(items);
+  if (sessionSum.value === sessionsSum) return { sessions, sessionSum };
+  throw new StoreDamagedError(records.path, null, "the sessions do not match the checkpoint");
+}
+
+function missing(records: RecordStore, revision: number): StoreDamagedError {
+  return new StoreDamagedError(records.path, revision, "the record is missing");
+}

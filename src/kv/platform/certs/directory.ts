@@ -1,0 +1,192 @@
+import type { X509Certificate } from "node:crypto";
+import { existsSync, readFileSync, statSync } from "node:fs";
+import { isAbsolute, join, resolve } from "node:path";
+import { describeSystemError } from "../../../base/system-error.ts";
+import { nameOf } from "../../../oncrpc/tls/certificate-host.ts";
+import { type TlsIdentity, tlsContext } from "../../../oncrpc/tls/tls-identity.ts";
+import { isOfClient, isOfServer } from "./certificate.ts";
+import { isRoot, signersOf } from "./chain.ts";
+import { CertificateError } from "./errors.ts";
+import { anchorOf, certificatesIn, privateKeyIn } from "./pem.ts";
+import { endMs, hasExpired, validityProblem } from "./validity.ts";
+
+export type CertificateRole = "server" | "client";
+
+/** Who signs, and whose signature is trusted: `ca.crt`, which may hold several certificates. */
+export const AUTHORITY_FILE = "ca.crt";
+export const AUTHORITY_KEY_FILE = "ca.key";
+export const certificateFile = (role: CertificateRole): string => `${role}.crt`;
+export const keyFile = (role: CertificateRole): string => `${role}.key`;
+
+/** The names in a Kubernetes secret, and those of cert-manager. */
+const SECRET_FILES = ["tls.crt", "tls.key"];
+
+/** A certificate and the file that holds it. */
+export interface FiledCertificate {
+  readonly file: string;
+  readonly certificate: X509Certificate;
+}
+
+/** What is shown to the other side, and whom to trust. */
+export interface Identity {
+  /** For OpenSSL: in plain PEM form, and in the order that it wants. */
+  readonly tls: Record<"ca" | "cert" | "key", string>;
+  readonly certificate: X509Certificate;
+  /** Everything in `ca.crt`. */
+  readonly authorities: readonly X509Certificate[];
+  /** `certificate`, any intermediates, and the authorities that signed them. */
+  readonly chain: readonly FiledCertificate[];
+  /** The member of `chain` that expires first. */
+  readonly endingFirst: FiledCertificate;
+}
+
+/** The certificates that one server or one client uses, as currently found in a directory. */
+export class CertificateDirectory {
+  readonly path: string;
+  readonly role: CertificateRole;
+  /** The base of a relative `path`. The process may change its working directory later. */
+  private readonly base: string;
+  /** What was read last. */
+  private known: { readonly version: string; readonly identity: Identity } | undefined;
+
+  constructor(path: string, role: CertificateRole) {
+    this.path = path;
+    this.role = role;
+    this.base = isAbsolute(path) ? path : resolve();
+  }
+
+  private get files(): readonly string[] {
+    const { path, role } = this;
+    const own = [certificateFile(role), keyFile(role)];
+    const isSecret =
+      !existsSync(resolve(this.base, path, own[0]!)) &&
+      existsSync(resolve(this.base, path, SECRET_FILES[0]!));
+    return [AUTHORITY_FILE, ...(isSecret ? SECRET_FILES : own)].map((name) => join(path, name));
+  }
+
+  get authorityFile(): string {
+    return this.files[0]!;
+  }
+
+  get file(): string {
+    return this.files[1]!;
+  }
+
+  /** A text that changes whenever one of the files changes. */
+  get version(): string {
+    return this.files.map((file) => versionOf(resolve(this.base, file))).join();
+  }
+
+  /** @throws CertificateError when they are not there, do not belong together, or are for something else */
+  read(): Identity {
+    const { version, known } = this;
+    if (known?.version === version && !hasExpired(known.identity.certificate)) return known.identity;
+    const identity = this.readFiles();
+    this.known = { version, identity };
+    return identity;
+  }
+
+  private readFiles(): Identity {
+    const { role } = this;
+    const [authorityFile, file, keyPath] = this.files as [string, string, string];
+    const authorities = certificatesIn(this.contentOf(authorityFile), authorityFile);
+    const bundle = certificatesIn(this.contentOf(file), file);
+    const key = privateKeyIn(this.contentOf(keyPath), keyPath);
+    const [certificate] = bundle
+      .filter((one) => one.checkPrivateKey(key))
+      .sort((a, b) => endMs(b) - endMs(a));
+    if (certificate === undefined)
+      throw new CertificateError(
+        `${keyPath} is not the private key of ${file}: copy both files again from the directory where they were created`,
+      );
+    const between = bundle.filter((one) => one !== certificate);
+    const signers = signersOf(certificate, between, authorities);
+    if (signers === undefined) throw this.notSigned(certificate, between);
+    if (role === "server" && !(isOfServer(certificate) && isOfClient(certificate)))
+      throw new CertificateError(
+        `${file} is not a server certificate: its extendedKeyUsage must have serverAuth and clientAuth; create one with kv_client cert server`,
+      );
+    if (role === "client" && !isOfClient(certificate))
+      throw new CertificateError(
+        `${file} is not a client certificate: its extendedKeyUsage must have clientAuth; create one with kv_client cert client`,
+      );
+    const chain = [certificate, ...signers].map((one) => ({
+      file: authorities.includes(one) ? authorityFile : file,
+      certificate: one,
+    }));
+    const problem = chainProblem(chain.slice(0, 1), role);
+    if (problem !== undefined) throw new CertificateError(problem);
+    const tls = {
+      ca: authorities.map((one) => (lacksIssuer(one, authorities) ? anchorOf(one) : one)).join(""),
+      // The other side may have the root alone.
+      cert: [certificate, ...signers.filter((one) => !isRoot(one))].join(""),
+      key: key.export({ type: "pkcs8", format: "pem" }).toString(),
+    };
+    if (role === "server") requireUsable(tls, file);
+    const endingFirst = chain.reduce((first, one) =>
+      endMs(one.certificate) < endMs(first.certificate) ? one : first,
+    );
+    return { tls, certificate, authorities, chain, endingFirst };
+  }
+
+  private notSigned(certificate: X509Certificate, between: readonly X509Certificate[]): CertificateError {
+    const { file, authorityFile, path } = this;
+    const top = signersOf(certificate, [], between)?.at(-1) ?? certificate;
+    const issuer = JSON.stringify(top.issuer?.replaceAll("\n", ", ") ?? "");
+    return new CertificateError(
+      `${file} is not signed by ${authorityFile}: its issuer ${issuer} is in neither file, or may not sign certificates. If the issuer is an intermediate CA, append its certificate to ${file}; otherwise copy all files of ${path} again from the directory where they were created`,
+    );
+  }
+
+  private contentOf(file: string): Buffer {
+    try {
+      return readFileSync(resolve(this.base, file));
+    } catch (error) {
+      const make = `kv_client cert ${this.role === "server" ? "server HOST" : "client NAME"}`;
+      throw new CertificateError(
+        `${file} cannot be read: ${describeSystemError(error)}; ${make} creates a directory with the required files`,
+      );
+    }
+  }
+}
+
+/** Describes the first certificate of a chain that is not valid now, if there is one. */
+export function chainProblem(chain: readonly FiledCertificate[], role: CertificateRole): string | undefined {
+  return chain
+    .map(({ file, certificate }, at) =>
+      at === 0
+        ? validityProblem(certificate, file, `create a new one with kv_client cert ${role}`)
+        : validityProblem(
+            certificate,
+            `the CA ${nameOf(certificate)} in ${file}`,
+            "replace it and the certificates that it signed",
+          ),
+    )
+    .find((problem) => problem !== undefined);
+}
+
+/** Vault and cert-manager often hand out the issuing authority without its root. */
+function lacksIssuer(authority: X509Certificate, all: readonly X509Certificate[]): boolean {
+  return !isRoot(authority) && signersOf(authority, [], all) === undefined;
+}
+
+/** OpenSSL has demands of its own, such as the length of a key. A running server must not take up what it refuses. */
+function requireUsable(identity: TlsIdentity, file: string): void {
+  try {
+    tlsContext(identity);
+  } catch (error) {
+    throw new CertificateError(
+      `${file} is refused by OpenSSL (${(error as Error).message}): create a new one with kv_client cert server`,
+    );
+  }
+}
+
+function versionOf(file: string): string {
+  try {
+    const { dev, ino, size, mtimeNs } = statSync(file, { bigint: true });
+    return [dev, ino, size, mtimeNs].join(":");
+  } catch {
+    // Reading the file fails too, and reports why.
+    return "none";
+  }
+}

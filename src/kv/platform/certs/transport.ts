@@ -1,0 +1,73 @@
+import type { HostPort } from "../../../oncrpc/address.ts";
+import { RpcTransportError } from "../../../oncrpc/errors.ts";
+import { warnOfIgnoredOptions } from "../../../oncrpc/ignored-options.ts";
+import type { ClientTransport } from "../../../oncrpc/stream/byte-stream.ts";
+import { type TlsClientOptions, tlsTransport } from "../../../oncrpc/tls/tls-transport.ts";
+import { KV_NULL } from "../../gen/kv.ts";
+import { CertificateDirectory, type Identity } from "./directory.ts";
+import { CertificateError } from "./errors.ts";
+import { adviceOfClient } from "./handshake-advice.ts";
+import { hasExpired } from "./validity.ts";
+
+/**
+ * Reaches servers over TLS, with the certificates that are in a directory when a connection is made. Their
+ * certificates must be signed by `ca.crt`, and be for the host that is called.
+ *
+ * @param current  the certificates for the next connection. Default: what the directory holds
+ */
+export function directoryTransport(
+  directory: CertificateDirectory,
+  server: HostPort,
+  options: Pick<TlsClientOptions, "prog" | "vers" | "mode" | "probe">,
+  current: () => Identity = () => directory.read(),
+): ClientTransport {
+  let made: { readonly identity: Identity; readonly transport: ClientTransport } | undefined;
+  const transportFor = (identity: Identity): ClientTransport => {
+    if (made?.identity !== identity) {
+      const transport = tlsTransport(server, { ...options, ...identity.tls });
+      made = { identity, transport };
+    }
+    return made.transport;
+  };
+  const connect: ClientTransport["connect"] = async (signal, timeoutMs, onStep) => {
+    const identity = current();
+    const transport = transportFor(identity);
+    try {
+      return await transport.connect(signal, timeoutMs, onStep);
+    } catch (error) {
+      const advice =
+        error instanceof RpcTransportError
+          ? await adviceOfClient({ directory, identity }, server, error)
+          : undefined;
+      if (advice === undefined) throw error;
+      throw new RpcTransportError("TLS_FAILED", advice, false, new CertificateError(advice));
+    }
+  };
+  return { target: `${server.host}:${server.port}`, connect };
+}
+
+/**
+ * Returns a TLS transport for `KvClientOptions.transport`. The directory must contain `ca.crt`, `client.crt`
+ * and `client.key`, as created by `kv_client cert client`. The names `tls.crt` and `tls.key` are also
+ * accepted. If the files are replaced, the next connection uses the new files. While they cannot be
+ * loaded, for example halfway through a renewal, the previous files remain in use.
+ *
+ * @throws CertificateError if the files cannot be used
+ */
+export function certificates(directory: string): (server: HostPort) => ClientTransport {
+  // biome-ignore lint/complexity/noArguments: untyped callers can pass options, but the type must not invite them
+  warnOfIgnoredOptions("certificates", arguments[1]);
+  const opened = new CertificateDirectory(directory, "client");
+  let lastLoaded = opened.read();
+  const current = (): Identity => {
+    try {
+      lastLoaded = opened.read();
+    } catch (error) {
+      if (!(error instanceof CertificateError) || hasExpired(lastLoaded.certificate)) throw error;
+    }
+    return lastLoaded;
+  };
+  const { prog, vers } = KV_NULL;
+  // Every release with TLS accepts a handshake without the probe, which saves a round trip.
+  return (server) => directoryTransport(opened, server, { prog, vers, probe: "fallback" }, current);
+}

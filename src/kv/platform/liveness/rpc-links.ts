@@ -1,0 +1,39 @@
+import { RpcClient, type RpcClientOptions } from "../../../oncrpc/client/client.ts";
+import type { ClientTransport } from "../../../oncrpc/stream/byte-stream.ts";
+import type { LinkEvents } from "../ports.ts";
+import { PeerPath } from "./peer-path.ts";
+import { type LivenessClock, type RawLinkEvents, WatchedLink } from "./watched-link.ts";
+
+/** The timeout for each round trip of connecting. It allows for one lost SYN, which TCP repeats after a second. */
+export const CONNECT_STEP_TIMEOUT_MS = 2_000;
+
+export const processClock: LivenessClock = {
+  nowMs: () => performance.now(),
+  every(periodMs, check) {
+    const timer = setInterval(check, periodMs).unref();
+    return () => clearInterval(timer);
+  },
+};
+
+/** Creates watched links over real transports. Links to the same server share what they learn about it. */
+export class RpcLinks {
+  private readonly options: RpcClientOptions;
+  private readonly paths = new Map<string, PeerPath>();
+
+  constructor(options: RpcClientOptions) {
+    this.options = { connectTimeoutMs: CONNECT_STEP_TIMEOUT_MS, ...options };
+  }
+
+  link(
+    address: string,
+    transport: ClientTransport,
+    events: LinkEvents,
+    clock: LivenessClock = processClock,
+  ): WatchedLink {
+    const path = this.paths.get(address) ?? new PeerPath();
+    this.paths.set(address, path);
+    const open = (rawEvents: RawLinkEvents): RpcClient =>
+      new RpcClient(transport, { ...this.options, ...rawEvents });
+    return new WatchedLink(open, path, clock, events);
+  }
+}

@@ -1,0 +1,256 @@
+import type { ConnectionTraffic } from "../../../oncrpc/client/client-connection.ts";
+import { RpcError } from "../../../oncrpc/errors.ts";
+import type { CallOptions, Procedure, RpcCaller } from "../../../oncrpc/procedure.ts";
+import { KV_NULL } from "../../gen/kv.ts";
+import type { Link, LinkEvents } from "../ports.ts";
+import type { PeerPath } from "./peer-path.ts";
+import { BULK_BYTES, FIRST_CALL_ROUND_TRIPS, transferMs } from "./timeouts.ts";
+
+/** Silence is counted in checks, so a pause of this process is not blamed on the server. */
+const CHECK_MS = 250;
+/** How long a probe may take on a fast network. */
+const PROBE_MS = 1_000;
+/** How long a connection to a live server may be silent on a fast network. */
+const DEAD_CONNECTION_MS = 2_000;
+/** The largest request. A server responds after receiving it, however much follows. */
+const LARGEST_CALL_BYTES = 2 << 20;
+/** A server can stop reading a connection with this many calls until its request timeout ends some of them. */
+const BACKLOG_CALLS = 64;
+const BACKLOG_MS = 3_000;
+
+const NO_TIMEOUT: CallOptions = { timeoutMs: Number.POSITIVE_INFINITY };
+
+/** An RPC client that connects on demand, and does not judge the server's silence. */
+export interface RawLink extends RpcCaller {
+  /** Undefined while there is no connection. */
+  readonly traffic: ConnectionTraffic | undefined;
+  readonly callsInFlight: number;
+  close(): void;
+}
+
+export interface RawLinkEvents extends LinkEvents {
+  /** One round trip of connecting has finished. Step 0 is the TCP handshake. */
+  onConnectStep(step: number, elapsedMs: number): void;
+}
+
+export interface LivenessClock {
+  nowMs(): number;
+  /** Calls `check` periodically, without keeping the process alive. Returns a function that stops it. */
+  every(periodMs: number, check: () => void): () => void;
+}
+
+/** The cause of a lost connection if the server did not respond on any connection. */
+export class ServerHangsError extends Error {
+  constructor() {
+    super("the server hangs: it accepts connections but does not respond");
+  }
+}
+
+/** The cause of a lost connection that stayed silent although the server was alive. */
+export class DeadConnectionError extends Error {}
+
+/**
+ * A link that drops its connection when the server hangs or the connection is dead (ADR 32).
+ *
+ * A server is alive while bytes arrive from it. If a connection that expects a response is silent, the link sends a
+ * NULL call on it (a ping), and then on a new connection (a probe). The timeouts of calls play no part in this.
+ */
+export class WatchedLink implements Link {
+  private readonly open: (events: RawLinkEvents) => RawLink;
+  private readonly path: PeerPath;
+  private readonly clock: LivenessClock;
+  private readonly raw: RawLink;
+  private latestTraffic: ConnectionTraffic | undefined;
+  private earlierReceivedBytes = 0;
+  private stopChecks: (() => void) | undefined;
+  private probe: RawLink | undefined;
+  private isProbing = false;
+  private hasPinged = false;
+  /** One call at a time is measured, which is cheaper than measuring all of them. */
+  private isMeasuring = false;
+  /** The server has read this many bytes of the current connection. */
+  private confirmedBytes = 0;
+  /** Where the oldest unanswered ping ends in the current connection. Only the bytes before it can delay it. */
+  private pingEndBytes = 0;
+  private connectionSilentMs = 0;
+  private serverSilentMs = 0;
+  /** The counters at the start of the silence. */
+  private readonly seen = { receivedBytes: 0, signsOfLife: 0 };
+
+  /** @param open  creates a client for the server */
+  constructor(open: WatchedLink["open"], path: PeerPath, clock: LivenessClock, events: LinkEvents) {
+    this.open = open;
+    this.path = path;
+    this.clock = clock;
+    this.raw = this.openWith({
+      onConnect: () => {
+        this.earlierReceivedBytes = this.receivedBytes;
+        this.latestTraffic = this.raw.traffic;
+        this.confirmedBytes = 0;
+        this.pingEndBytes = 0;
+        this.seen.receivedBytes = 0;
+        this.endSilence();
+        events.onConnect();
+      },
+      onDisconnect: () => events.onDisconnect(),
+    });
+  }
+
+  get connected(): boolean {
+    return this.raw.traffic !== undefined;
+  }
+
+  get peer(): string | undefined {
+    return this.latestTraffic?.peer;
+  }
+
+  get callsInFlight(): number {
+    return this.raw.callsInFlight;
+  }
+
+  get roundTripMs(): number {
+    return this.path.roundTripMs;
+  }
+
+  get receivedBytes(): number {
+    return this.earlierReceivedBytes + (this.latestTraffic?.receivedBytes ?? 0);
+  }
+
+  get unconfirmedBytes(): number {
+    const { traffic } = this.raw;
+    return traffic !== undefined && this.isWaiting ? traffic.writtenBytes - this.confirmedBytes : 0;
+  }
+
+  call<Args, Result>(procedure: Procedure<Args, Result>, args: Args, options?: CallOptions): Promise<Result> {
+    const { traffic } = this.raw;
+    if (traffic !== undefined && !this.isWaiting) this.confirmedBytes = traffic.writtenBytes;
+    const response = this.raw.call(procedure, args, options);
+    if (this.stopChecks === undefined) {
+      this.endSilence();
+      this.stopChecks = this.clock.every(CHECK_MS, () => this.check());
+    }
+    const isPing = procedure.proc === KV_NULL.proc;
+    if (traffic !== undefined && (isPing || !this.isMeasuring)) this.measure(response, traffic, isPing);
+    return response;
+  }
+
+  close(): void {
+    this.stopChecks?.();
+    this.endSilence();
+    this.raw.close();
+  }
+
+  private get isWaiting(): boolean {
+    return this.raw.callsInFlight > 0 || this.raw.traffic?.owesReply === true;
+  }
+
+  private openWith(events: LinkEvents): RawLink {
+    const onConnectStep = (step: number, elapsedMs: number): void => {
+      this.path.addRoundTrip(elapsedMs);
+      // The kernel completes the TCP handshake even if the server hangs.
+      if (step > 0) this.path.signsOfLife += 1;
+    };
+    return this.open({ ...events, onConnectStep });
+  }
+
+  /** A response shows how long a round trip takes, and that the server has read everything up to the call. */
+  private measure(response: Promise<unknown>, traffic: ConnectionTraffic, isPing: boolean): void {
+    const { writtenBytes } = traffic;
+    const isRoundTrip = isPing && this.unconfirmedBytes < BULK_BYTES;
+    const sentMs = this.clock.nowMs();
+    this.isMeasuring = true;
+    if (isPing && this.pingEndBytes <= this.confirmedBytes) this.pingEndBytes = writtenBytes;
+    response.then(() => {
+      this.isMeasuring = false;
+      if (this.raw.traffic === traffic) this.confirmedBytes = Math.max(this.confirmedBytes, writtenBytes);
+      const elapsedMs = this.clock.nowMs() - sentMs;
+      if (isRoundTrip) this.path.addRoundTrip(elapsedMs);
+      else this.path.addUpperBound(elapsedMs);
+    }, ignore);
+  }
+
+  private check(): void {
+    const { traffic } = this.raw;
+    this.isMeasuring = false;
+    if (traffic !== undefined && traffic.receivedBytes !== this.seen.receivedBytes) {
+      this.seen.receivedBytes = traffic.receivedBytes;
+      this.path.signsOfLife += 1;
+      this.endSilence();
+    } else if (!this.isWaiting) {
+      this.stopChecks?.();
+      this.stopChecks = undefined;
+      this.endSilence();
+    } else if (traffic !== undefined) {
+      this.connectionSilentMs += CHECK_MS;
+      this.serverSilentMs =
+        this.path.signsOfLife === this.seen.signsOfLife ? this.serverSilentMs + CHECK_MS : 0;
+      this.seen.signsOfLife = this.path.signsOfLife;
+      this.judgeSilence(traffic);
+    }
+  }
+
+  private judgeSilence(traffic: ConnectionTraffic): void {
+    const { connectionSilentMs, serverSilentMs, roundTripMs } = this;
+    const pingAfterMs = CHECK_MS + 2 * roundTripMs;
+    const probeAfterMs = 2 * pingAfterMs;
+    const hangsAfterMs = probeAfterMs + PROBE_MS + FIRST_CALL_ROUND_TRIPS * roundTripMs;
+    const wasHeardElsewhere = serverSilentMs < connectionSilentMs;
+    if (hasReached(serverSilentMs, hangsAfterMs)) {
+      traffic.abandon(new ServerHangsError());
+      this.endSilence();
+    } else if (wasHeardElsewhere && hasReached(connectionSilentMs, this.deadAfterMs())) {
+      traffic.abandon(new DeadConnectionError(`nothing arrived for ${connectionSilentMs} ms`));
+      this.endSilence();
+    } else if (!this.hasPinged && hasReached(connectionSilentMs, pingAfterMs)) {
+      this.hasPinged = true;
+      this.call(KV_NULL, undefined).catch(ignore);
+    } else if (!this.isProbing && hasReached(serverSilentMs, probeAfterMs)) {
+      void this.sendProbe();
+    }
+  }
+
+  /** Nothing arrives during an upload, and the operating system does not report the upload's progress. */
+  private deadAfterMs(): number {
+    const baseMs = DEAD_CONNECTION_MS + 4 * this.roundTripMs;
+    const backlogMs = this.callsInFlight >= BACKLOG_CALLS ? BACKLOG_MS : 0;
+    const bytesToPing = this.pingEndBytes - this.confirmedBytes;
+    const uploadBytes = bytesToPing > 0 ? bytesToPing : this.unconfirmedBytes;
+    return baseMs + backlogMs + transferMs(Math.min(uploadBytes, LARGEST_CALL_BYTES));
+  }
+
+  private async sendProbe(): Promise<void> {
+    this.probe ??= this.openWith({ onConnect: ignore, onDisconnect: ignore });
+    const { probe } = this;
+    this.isProbing = true;
+    // A refusal is a sign of life too: the server may be at its connection limit.
+    const hasResponded = await probe.call(KV_NULL, undefined, NO_TIMEOUT).then(
+      () => true,
+      (error: unknown) => !(error instanceof RpcError && error.code === "CONNECT_TIMEOUT"),
+    );
+    if (this.probe !== probe) return;
+    this.isProbing = false;
+    if (hasResponded) this.path.signsOfLife += 1;
+  }
+
+  private endSilence(): void {
+    this.connectionSilentMs = 0;
+    this.serverSilentMs = 0;
+    this.seen.signsOfLife = this.path.signsOfLife;
+    this.hasPinged = false;
+    this.isProbing = false;
+    this.probe?.close();
+    this.probe = undefined;
+  }
+}
+
+/** Call this before a call of `bytes`. A ping ahead of a long upload shows quickly if the connection is already dead. */
+export function pingBeforeUpload(link: Link, bytes: number): void {
+  if (transferMs(bytes) > DEAD_CONNECTION_MS && link.connected) link.call(KV_NULL, undefined).catch(ignore);
+}
+
+/** Compares with a limit that is rounded to the nearest check. */
+function hasReached(silentMs: number, limitMs: number): boolean {
+  return silentMs >= limitMs - CHECK_MS / 2;
+}
+
+function ignore(): void {}

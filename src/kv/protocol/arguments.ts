@@ -1,0 +1,51 @@
+import {
+  KV_BACKWARDS,
+  KV_BY_LEVEL,
+  KV_MARK_UNKNOWN_TTL,
+  KV_TIMES_IN_SECONDS,
+  KV_WITH_LEASE_NAMES,
+  KV_WITH_VALUES,
+  type KvStatus,
+} from "../gen/kv.ts";
+
+/** The keys with `start` <= key < `end`; an empty `end` means no upper bound. */
+export interface KeySpan {
+  readonly start: Uint8Array;
+  readonly end: Uint8Array;
+}
+
+/** The most that the result of a call may take: the limit of a reply, less room for its RPC header. */
+export const RESULT_BYTES_MAX: number = (4 << 20) - 1024;
+
+/** What a server takes, at most what `idl/kv.x` allows. */
+export interface KvLimits {
+  readonly valueBytes: number;
+  /** Key and value bytes in one answer to KV_RANGE; at least one pair is sent, whatever its size. */
+  readonly rangeBytes: number;
+}
+
+/** What is wrong with arguments, whatever the store holds. */
+export interface Problem {
+  readonly status: typeof KvStatus.KV_INVALID | typeof KvStatus.KV_TOO_LARGE;
+  readonly message: string;
+}
+
+/** Eight zero bytes are no session. */
+export function hasSession({ session }: { readonly session: Uint8Array }): boolean {
+  for (let at = 0; at < session.length; at++) if (session[at] !== 0) return true;
+  return false;
+}
+
+/** Whether it stands for a revoked certificate, see `kv_right`. */
+export function isRevocation({ who }: { readonly who: string }): boolean {
+  return who.startsWith("cert:");
+}
+
+/** The flags that KV_ENTRIES accepts. */
+export const ENTRY_FLAGS: number =
+  KV_WITH_VALUES |
+  KV_WITH_LEASE_NAMES |
+  KV_BY_LEVEL |
+  KV_BACKWARDS |
+  KV_MARK_UNKNOWN_TTL |
+  KV_TIMES_IN_SECONDS;

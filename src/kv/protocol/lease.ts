@@ -1,0 +1,118 @@
+import {
+  KV_KEY_MAX,
+  KV_LEASE_MAX_MS,
+  KV_LEASE_MIN_MS,
+  type KvLeaseGrantArgs,
+  type KvLeaseRenewArgs,
+  type KvLeaseRevokeArgs,
+  type KvLockArgs,
+  KvOpKind,
+  KvStatus,
+  type KvTxnArgs,
+} from "../gen/kv.ts";
+import type { KeySpan, KvLimits, Problem } from "./arguments.ts";
+import { endOfPrefix } from "./key-prefix.ts";
+import { refusal } from "./refusal.ts";
+
+/* Validates the arguments of lease and lock calls without the store, and finds the keys that they touch. */
+
+/** The length of the ticket that follows the lock's name in the key of a place. */
+const TICKET_DIGITS = 16;
+const LOCK_NAME_MAX = KV_KEY_MAX - 1 - TICKET_DIGITS;
+/**
+ * Every ticket starts with these digits, since revisions have 53 bits. This keeps the locks `a` and `a/b`
+ * apart.
+ */
+const FIRST_DIGITS = "00";
+const SLASH = 0x2f;
+
+/** The longest time that a response can carry. Only etcd's own clients can grant longer leases. */
+export const LEASE_TIME_MAX = 0xffff_ffff;
+
+export function cappedTime(time: number): number {
+  return Math.min(time, LEASE_TIME_MAX);
+}
+
+export function unfitGrant({ lease, ttlMs }: KvLeaseGrantArgs): Problem | undefined {
+  return unfitId(lease) ?? unfitTtl(ttlMs);
+}
+
+export function unfitLeases({ leases }: KvLeaseRenewArgs | KvLeaseRevokeArgs): Problem | undefined {
+  if (leases.length === 0) return refusal(KvStatus.KV_INVALID, "at least one lease is required");
+  for (const lease of leases) {
+    const problem = unfitId(lease);
+    if (problem !== undefined) return problem;
+  }
+  return undefined;
+}
+
+export function unfitLock({ name, value, ttlMs }: KvLockArgs, { valueBytes }: KvLimits): Problem | undefined {
+  if (name.length === 0) return refusal(KvStatus.KV_INVALID, "a lock name must not be empty");
+  if (name.length > LOCK_NAME_MAX)
+    return refusal(KvStatus.KV_INVALID, `a lock name can have at most ${LOCK_NAME_MAX} bytes`);
+  if (value.length > valueBytes)
+    return refusal(KvStatus.KV_TOO_LARGE, `the value has ${value.length} bytes; the limit is ${valueBytes}`);
+  return unfitTtl(ttlMs);
+}
+
+/** All places in the queue of a lock. */
+export function queueOf(name: Uint8Array): KeySpan {
+  const start = Buffer.concat([name, Buffer.from(`/${FIRST_DIGITS}`)]);
+  return { start, end: endOfPrefix(start) };
+}
+
+/** A key just below the lowest possible place of a lock. The places of locks such as `NAME/00` sort before it. */
+export function startOfPlaces(name: Uint8Array): Buffer {
+  return placeOf(name, 0).subarray(0, -1);
+}
+
+/** The key that stands for a place. */
+export function placeOf(name: Uint8Array, ticket: number): Buffer {
+  return Buffer.concat([name, Buffer.from(`/${ticket.toString(16).padStart(TICKET_DIGITS, "0")}`)]);
+}
+
+/** The name of the lock that a place belongs to. */
+export function lockOf(place: Uint8Array): Uint8Array {
+  return place.subarray(0, -1 - TICKET_DIGITS);
+}
+
+/** Whether the key has the form of a place in the queue of a lock. */
+export function looksLikePlace(key: Uint8Array): boolean {
+  return (
+    key.at(-17) === SLASH && /^\/00[0-9a-f]{14}$/.test(Buffer.from(key.subarray(-17)).toString("latin1"))
+  );
+}
+
+function unfitId(lease: Uint8Array): Problem | undefined {
+  if (lease.some((byte) => byte !== 0)) return undefined;
+  return refusal(KvStatus.KV_INVALID, "a lease id cannot be all zeros: use eight random bytes");
+}
+
+function unfitTtl(ttlMs: number): Problem | undefined {
+  if (ttlMs >= KV_LEASE_MIN_MS && ttlMs <= KV_LEASE_MAX_MS) return undefined;
+  return refusal(KvStatus.KV_INVALID, "the TTL of a lease or lock must be between 2 seconds and 30 days");
+}
+
+export function strangerIn(queue: Uint8Array, key: Uint8Array): string {
+  const shown = (bytes: Uint8Array): string => JSON.stringify(Buffer.from(bytes.subarray(0, 100)).toString());
+  // Sessions store this message, so it must never be reworded (see `refusal.ts`).
+  return `${shown(key)} is not a place in a queue: a lock needs all keys that begin with ${shown(queue)}, so take another name for it`;
+}
+
+/** The queues of the locks among whose places the numbered keys of a transaction would be. */
+export function queuesMetBy({ branches }: Pick<KvTxnArgs, "branches">): KeySpan[] {
+  const prefixes = new Set<string>();
+  for (const { ops } of branches)
+    for (const { kind, key } of ops)
+      if (kind === KvOpKind.KV_OP_PUT_NUMBERED && key.at(-1) === SLASH)
+        prefixes.add(Buffer.from(key).toString("latin1"));
+  return [...prefixes].map((prefix) => queueOf(Buffer.from(prefix.slice(0, -1), "latin1")));
+}
+
+export function amongPlaces(place: Uint8Array): Problem {
+  const name = JSON.stringify(Buffer.from(lockOf(place).subarray(0, 100)).toString());
+  return refusal(
+    KvStatus.KV_INVALID,
+    `the numbered keys would collide with the queue of the lock ${name}; use another name for the queue or the lock`,
+  );
+}

@@ -1,0 +1,193 @@
+import { crc32 } from "node:zlib";
+import { decodeXdr, encodeXdr } from "../../../xdr/index.ts";
+import {
+  KV_MAY_ADMINISTER,
+  KV_RIGHTS_MAX,
+  KV_WHO_MAX,
+  type KvChangeAccessArgs,
+  type KvChangeAccessResult,
+  type KvRight,
+  KvStatus,
+  type KvWhoamiOk,
+  kvAccessOkCodec,
+} from "../../gen/kv.ts";
+import { isRevocation, type KeySpan } from "../arguments.ts";
+import { refusal } from "../refusal.ts";
+import { Allowance } from "./allowance.ts";
+import { carryOut, type Decision, Effect } from "./decision.ts";
+
+/** A caller's identity, as `user:NAME` and `group:NAME`. */
+export type Names = ReadonlySet<string>;
+
+/** All rights must fit into one checkpoint item (STORE_SESSION_STATE_MAX). */
+const BYTES_MAX = 60_000;
+
+export const RIGHTS_CHANGED = "rights were changed while the call was under way; make it again";
+
+// Sessions store this message, so it must never be reworded (see `refusal.ts`).
+const NOBODY_LEFT =
+  "nobody could change rights any more: grant admin to a user or group first, or with the same call";
+
+/** Who may do what. Replicated state, as the sessions are: it changes by entries of the log alone. */
+export class Access {
+  private rights: readonly KvRight[];
+  /** Those of them that stand for certificates. */
+  private revocations: Names;
+  private changes = 0;
+  private isChanged = false;
+  private checksum = 0;
+  /** One call may name thousands of spans, and a caller may have a thousand rights. */
+  private allowances = new WeakMap<Names, Allowance>();
+
+  constructor(rights: readonly KvRight[] = []) {
+    this.rights = rights;
+    this.revocations = revocationsIn(rights);
+  }
+
+  /** Greater with each change; 0: there never was a right. */
+  get version(): number {
+    return this.changes;
+  }
+
+  /** Of all rights. */
+  get hash(): number {
+    return this.checksum;
+  }
+
+  get all(): readonly KvRight[] {
+    return this.rights;
+  }
+
+  /** There are no rights, so everybody may do everything. */
+  get isOpen(): boolean {
+    return this.rights.length === this.revocations.size;
+  }
+
+  /** The certificates that are revoked, as `cert:SERIAL`. */
+  get revoked(): Names {
+    return this.revocations;
+  }
+
+  change(args: KvChangeAccessArgs): KvChangeAccessResult {
+    return carryOut(this.decide(args));
+  }
+
+  decide({ granted, revoked }: KvChangeAccessArgs): Decision<KvChangeAccessResult> {
+    const rights = new Map(this.rights.map((right) => [nameOf(right), right]));
+    for (const right of revoked) {
+      const name = nameOf(right);
+      const may = (rights.get(name)?.may ?? 0) & ~right.may;
+      if (may === 0) rights.delete(name);
+      else rights.set(name, { ...rights.get(name)!, may });
+    }
+    for (const right of granted) {
+      const name = nameOf(right);
+      rights.set(name, owned({ ...right, may: right.may | (rights.get(name)?.may ?? 0) }));
+    }
+    const next = [...rights.values()];
+    if (
+      next.length > KV_RIGHTS_MAX ||
+      encodeXdr(kvAccessOkCodec, { rightsVersion: 0, rights: next }).length > BYTES_MAX
+    )
+      return refusal(
+        KvStatus.KV_TOO_LARGE,
+        "there are too many rights: give them to groups, and to longer spans",
+      );
+    const changed = [...granted, ...revoked];
+    const isOfCertificates = changed.length > 0 && changed.every(isRevocation);
+    if (!isOfCertificates && !hasAdministrator(next)) return refusal(KvStatus.KV_INVALID, NOBODY_LEFT);
+    return new Effect({ status: KvStatus.KV_OK, rightsVersion: this.changes + 1 }, () => {
+      this.set(this.changes + 1, next);
+      this.isChanged = true;
+    });
+  }
+
+  /**
+   * Whether a change would leave the caller as the only administrator, but denied through one of its groups.
+   * `decide` cannot detect this, because the log does not record who is in a group.
+   */
+  locksOutLastAdministrator(args: KvChangeAccessArgs, caller: Names): boolean {
+    const next = new Access(this.rights);
+    if (next.change(args).status !== KvStatus.KV_OK || next.isOpen || next.mayAdminister(caller))
+      return false;
+    return !hasAdministrator(next.all.filter(({ who }) => !(who.startsWith("user:") && caller.has(who))));
+  }
+
+  /**
+   * Checks that the caller has a right for every key of a span.
+   * @param needed  KV_MAY_READ or KV_MAY_WRITE
+   * @returns the first part that is not allowed; undefined if all of it is
+   */
+  gapIn(span: KeySpan, needed: number, names: Names): KeySpan | undefined {
+    return this.allowanceOf(names).gapIn(span, needed);
+  }
+
+  /** Whether the caller's denials leave at least one key of the caller's grants writable. */
+  mayWriteSomeKey(names: Names): boolean {
+    return this.allowanceOf(names).mayWriteSomeKey;
+  }
+
+  mayAdminister(names: Names): boolean {
+    return this.allowanceOf(names).mayAdminister;
+  }
+
+  /** What applies to a caller. A name that is too long for a right is left out. */
+  of(names: Names): KvWhoamiOk {
+    return {
+      names: [...names].filter((name) => Buffer.byteLength(name) <= KV_WHO_MAX).slice(0, KV_RIGHTS_MAX),
+      unrestricted: this.isOpen,
+      rights: this.rights.filter(({ who }) => names.has(who)),
+    };
+  }
+
+  /** Whether a checkpoint has to write it again. */
+  takeChanged(): boolean {
+    const { isChanged } = this;
+    this.isChanged = false;
+    return isChanged;
+  }
+
+  save(): Uint8Array {
+    return encodeXdr(kvAccessOkCodec, { rightsVersion: this.changes, rights: this.rights });
+  }
+
+  restore(saved: Uint8Array): void {
+    const { rightsVersion, rights } = decodeXdr(kvAccessOkCodec, saved);
+    this.set(rightsVersion, rights.map(owned));
+  }
+
+  private set(version: number, rights: readonly KvRight[]): void {
+    this.changes = version;
+    this.rights = rights;
+    this.revocations = revocationsIn(rights);
+    this.checksum = crc32(this.save());
+    this.allowances = new WeakMap();
+  }
+
+  private allowanceOf(names: Names): Allowance {
+    const allowance =
+      this.allowances.get(names) ?? new Allowance(this.rights.filter(({ who }) => names.has(who)));
+    this.allowances.set(names, allowance);
+    return allowance;
+  }
+}
+
+function revocationsIn(rights: readonly KvRight[]): Names {
+  return new Set(rights.filter(isRevocation).map(({ who }) => who));
+}
+
+function nameOf({ who, denied, start, end }: KvRight): string {
+  return JSON.stringify([who, denied, Buffer.from(start).toString("hex"), Buffer.from(end).toString("hex")]);
+}
+
+/** Copies the keys, which are views into a larger network buffer. */
+function owned(right: KvRight): KvRight {
+  return { ...right, start: Uint8Array.from(right.start), end: Uint8Array.from(right.end) };
+}
+
+/** Some right lets somebody administer, and no other one takes that back. */
+function hasAdministrator(rights: readonly KvRight[]): boolean {
+  const ofAdministering = rights.filter(({ may }) => (may & KV_MAY_ADMINISTER) !== 0);
+  const excluded = new Set(ofAdministering.filter(({ denied }) => denied).map(({ who }) => who));
+  return ofAdministering.some(({ who }) => !excluded.has(who));
+}

@@ -1,0 +1,58 @@
+import {
+  KV_BACKWARDS,
+  KV_BY_LEVEL,
+  KV_LEASE_MIN_MS,
+  KV_TIMES_IN_SECONDS,
+  KV_TTL_UNKNOWN,
+  KV_WITH_LEASE_NAMES,
+  KV_WITH_VALUES,
+  type KvEntriesArgs,
+  type KvEntry,
+  type KvListArgs,
+  KvListWhat,
+} from "../../gen/kv.ts";
+import { keyOrSpan } from "../key-prefix.ts";
+import { cappedTime } from "../lease.ts";
+import type { Pair } from "./pairs.ts";
+
+/* What the flags of KV_ENTRIES make of a list. */
+
+export type EntryLease = Pick<KvEntry, "lease" | "ttlMs" | "leftMs">;
+
+const NO_VALUE = new Uint8Array(0);
+export const NO_LEASE_NAME: Uint8Array = new Uint8Array(8);
+const LASTING: EntryLease = { lease: NO_LEASE_NAME, ttlMs: 0, leftMs: 0 };
+/** The lease of a value that has since expired or been replaced. Its name and its times are no longer known. */
+export const PAST_LEASE: EntryLease = { ...LASTING, ttlMs: KV_LEASE_MIN_MS };
+export const UNKNOWN_LEASE: EntryLease = { ...LASTING, ttlMs: KV_TTL_UNKNOWN };
+/** A value that is not sent is read all the same, and counts this much against the size of an answer. */
+const UNSENT_SHARE = 1 / 16;
+
+/** The list that has the same keys. */
+export function listOf({ span, flags, ...rest }: KvEntriesArgs): KvListArgs {
+  const what = flags & KV_BY_LEVEL ? KvListWhat.KV_LIST_LEVELS : KvListWhat.KV_LIST_PAIRS;
+  return { ...rest, span: keyOrSpan(span), what, backwards: (flags & KV_BACKWARDS) !== 0 };
+}
+
+export function pairEntry(
+  flags: number,
+  pair: Pair,
+  { lease, ttlMs, leftMs }: EntryLease = LASTING,
+): KvEntry {
+  const unitMs = flags & KV_TIMES_IN_SECONDS ? 1_000 : 1;
+  return {
+    pair: flags & KV_WITH_VALUES ? pair : { ...pair, value: NO_VALUE },
+    valueSize: pair.value.length,
+    lease: flags & KV_WITH_LEASE_NAMES ? lease : NO_LEASE_NAME,
+    ttlMs: cappedTime(Math.ceil(ttlMs / unitMs)),
+    leftMs: cappedTime(Math.ceil(leftMs / unitMs)),
+  };
+}
+
+export function levelEntry(key: Uint8Array): KvEntry {
+  return pairEntry(0, { key, value: NO_VALUE, createRevision: 0, modRevision: 0, keyVersion: 0 });
+}
+
+export function weightOf({ pair, valueSize }: KvEntry): number {
+  return pair.key.length + Math.max(pair.value.length, valueSize * UNSENT_SHARE);
+}

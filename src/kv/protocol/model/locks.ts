@@ -1,0 +1,32 @@
+import { type KvLockArgs, type KvLockWaitArgs, KvStatus } from "../../gen/kv.ts";
+import { lockOf, queueOf, strangerIn } from "../lease.ts";
+import { PROCEDURES } from "../procedures.ts";
+import { refusal } from "../refusal.ts";
+
+// Sessions store this message, so it must never be reworded (see `refusal.ts`).
+export const PLACE_LOST =
+  "the place in the queue is lost: it was not renewed in time, or its key was deleted";
+
+/** A wait lasts at most this fraction of the place's time to live, so that the caller can renew in time. */
+const WAIT_PART = 1 / 2;
+
+/**
+ * Why the caller gets no place in the queue of a lock; undefined: it gets one.
+ * @param first  the first key of the queue, if there is one, and whether its lease is that of a place
+ */
+export function refusalOfPlace(
+  { name, onlyIfFree }: Pick<KvLockArgs, "name" | "onlyIfFree">,
+  first: { readonly key: Uint8Array; readonly isPlace: boolean } | undefined,
+):
+  | { readonly status: typeof KvStatus.KV_INVALID | typeof KvStatus.KV_CONFLICT; readonly message: string }
+  | undefined {
+  if (first === undefined) return undefined;
+  if (!first.isPlace || Buffer.compare(lockOf(first.key), name) !== 0)
+    return refusal(KvStatus.KV_INVALID, strangerIn(queueOf(name).start, first.key));
+  return onlyIfFree ? refusal(KvStatus.KV_CONFLICT, "somebody else holds the lock") : undefined;
+}
+
+/** How long one call waits for its turn, with a place that is valid for `validMs`. */
+export function patienceOf(args: KvLockWaitArgs, validMs: number): number {
+  return Math.min(PROCEDURES.lockWait.waitMs!(args), Math.floor(validMs * WAIT_PART));
+}

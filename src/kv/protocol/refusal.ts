@@ -1,0 +1,94 @@
+import { KV_TEXT_MAX, KvStatus } from "../gen/kv.ts";
+
+/*
+ * Two kinds of message must never be reworded. `test/kv/protocol/refusal.test.ts` pins both.
+ *
+ * 1. The four constants below. Released clients and servers recognize them by their text.
+ * 2. Messages that `Write.decide` returns while a log entry is applied. The session stores the message, so its
+ *    length determines when the session archive is full, and therefore whether a later write is applied. Servers
+ *    with different wording could diverge.
+ */
+
+/** Begins the message for a compacted revision. Older procedures return KV_INVALID, so clients match on this. */
+export const HISTORY_COMPACTED = "history was compacted";
+
+/** Part of the message for an increment of a value that is not an integer. `kv_client incr` matches on this. */
+export const NOT_A_WHOLE_NUMBER = "not a whole number";
+
+/** The message of a server that has never been in a cluster. `kv_client` matches on this. */
+export const NOT_FORMED = "the cluster is not formed yet: the servers have not all found each other";
+
+/** The message for a reused sequence number. The HTTP API matches on this, also in a reply from the leader. */
+export const OTHER_CALL =
+  "the session has used this sequence for another call: each new call needs the next sequence";
+
+/** One line for people: what is wrong, and what to do. */
+export function statusText(status: KvStatus): string {
+  switch (status) {
+    case KvStatus.KV_OK:
+      return "done";
+    case KvStatus.KV_NOT_FOUND:
+      return "there is no such key";
+    case KvStatus.KV_CONFLICT:
+      return "the key has changed: the condition of the write does not hold";
+    case KvStatus.KV_INVALID:
+      return "invalid arguments";
+    case KvStatus.KV_TOO_LARGE:
+      return "the request exceeds this server's size limit";
+    case KvStatus.KV_NO_SPACE:
+      return "the disk is full; nothing was written, but reads still work; free some space on the servers' disks, or raise their process limits (ulimit -n, -f or -v)";
+    case KvStatus.KV_BUSY:
+      return "too many requests are in progress; retry later";
+    case KvStatus.KV_UNAVAILABLE:
+      return "no majority of the servers can be reached";
+    case KvStatus.KV_UNCERTAIN:
+      return "timed out: the write may or may not have been applied; retry with the same session and sequence";
+    case KvStatus.KV_SESSION_EXPIRED:
+      return "the session has expired; start a new session";
+    case KvStatus.KV_SEQUENCE_OLD:
+      return "the session has already used a higher sequence number";
+    case KvStatus.KV_FUTURE_REVISION:
+      return "the store has not reached that revision";
+    case KvStatus.KV_UNSAFE:
+      return "the change could leave the cluster without a quorum";
+    case KvStatus.KV_COMPACTED:
+      return `${HISTORY_COMPACTED}: that revision cannot be read any more`;
+    case KvStatus.KV_GONE:
+      return "there is no such lease; it may have expired or been revoked";
+    case KvStatus.KV_OTHER_CLUSTER:
+      return "this server belongs to another cluster";
+  }
+}
+
+/** The result of a call that was refused. A message that is too long for the wire loses its middle. */
+export function refusal<Status extends KvStatus>(
+  status: Status,
+  message: string = statusText(status),
+): { readonly status: Status; readonly message: string } {
+  return { status, message: fitting(message) };
+}
+
+const ELLIPSIS = " ... ";
+/** Each half may end in a part of a character, which becomes a replacement character of three bytes. */
+const HALF_BYTES = KV_TEXT_MAX / 2 - 16;
+
+/** The text, or its beginning and its end, in at most KV_TEXT_MAX bytes. */
+export function fitting(text: string): string {
+  if (Buffer.byteLength(text) <= KV_TEXT_MAX) return text;
+  const bytes = Buffer.from(text);
+  return `${bytes.subarray(0, HALF_BYTES)}${ELLIPSIS}${bytes.subarray(-HALF_BYTES)}`;
+}
+
+/** After the kv_header, with which every answer begins. */
+const STATUS_AT = 28;
+
+/** The status in a reply that is not decoded. */
+export function statusOfReply(reply: Uint8Array): KvStatus {
+  return new DataView(reply.buffer, reply.byteOffset).getUint32(STATUS_AT) as KvStatus;
+}
+
+/** The status of an answer, as it is or in XDR. KV_NULL and KV_STATUS have none to be refused with. */
+export function statusOfAnswer(answer: unknown): KvStatus {
+  if (answer instanceof Uint8Array) return statusOfReply(answer);
+  return (answer as { result?: { status: KvStatus } } | undefined)?.result?.status ?? KvStatus.KV_OK;
+}

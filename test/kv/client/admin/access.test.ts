@@ -1,0 +1,70 @@
+/** A change of permissions that is sent twice does not undo a later one. */
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { KV_MAY_ADMINISTER, KV_MAY_READ, KvStatus } from "../../../../src/kv/gen/kv.ts";
+import { KvClient, KvUncertainError } from "../../../../src/kv/index.ts";
+import { PROCEDURES } from "../../../../src/kv/protocol/procedures.ts";
+import { failureOfClass } from "../../../support/failure.ts";
+import { FakeKvServer } from "../../../support/fake-kv-server.ts";
+
+const ALL_KEYS = { denied: false, start: new Uint8Array(0), end: new Uint8Array(0) };
+const BOB = { who: "user:bob", may: KV_MAY_READ, ...ALL_KEYS };
+
+let server: FakeKvServer;
+let kv: KvClient;
+
+const holders = async () => (await kv.access.list()).rights.map(({ who }) => who);
+
+/** Applies the next change, runs `meanwhile`, and only then tells the client that the outcome is unknown. */
+function loseNextResponse(meanwhile: () => Promise<unknown>): void {
+  const original = server.changeAccess;
+  server.changeAccess = async (args) => {
+    server.changeAccess = original;
+    const { header } = await server.changeAccess(args);
+    await meanwhile();
+    return { header, result: { status: KvStatus.KV_UNCERTAIN, message: "lost" } };
+  };
+}
+
+test.before.each(async () => {
+  server = new FakeKvServer();
+  kv = new KvClient({ servers: [await server.listen()], timeoutMs: 60_000 });
+  await kv.access.change({ granted: [{ who: "user:root", may: KV_MAY_ADMINISTER, ...ALL_KEYS }] });
+});
+
+test.after.each(async () => {
+  kv.close();
+  await server.close();
+});
+
+test("a grant whose response is lost succeeds, and is applied once", async () => {
+  loseNextResponse(async () => {});
+  await kv.access.change({ granted: [BOB] });
+  assert.is((await kv.access.list()).rightsVersion, 2);
+});
+
+test("a retried grant does not undo a revocation", async () => {
+  loseNextResponse(() => kv.access.change({ revoked: [BOB] }));
+  await failureOfClass(KvUncertainError, kv.access.change({ granted: [BOB] }));
+  assert.equal(await holders(), ["user:root"]);
+});
+
+test("concurrent changes all succeed", async () => {
+  const users = ["user:a", "user:b", "user:c"];
+  await Promise.all(users.map((who) => kv.access.change({ granted: [{ ...BOB, who }] })));
+  assert.equal((await holders()).sort(), [...users, "user:root"]);
+});
+
+test("a server that does not know conditions receives the plain change", async () => {
+  const original = server.changeAccess.bind(server);
+  server.changeAccess = async (args) => {
+    const problem = PROCEDURES.changeAccess.problem!(args, { valueBytes: 0, rangeBytes: 0 });
+    return problem === undefined
+      ? original(args)
+      : { header: (await server.access()).header, result: problem };
+  };
+  await kv.access.change({ granted: [BOB] });
+  assert.equal(await holders(), ["user:root", "user:bob"]);
+});
+
+test.run();

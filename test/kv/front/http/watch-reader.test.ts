@@ -1,0 +1,110 @@
+// test-computes
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { BYTES_IN_FLIGHT_MAX, CallQueue } from "../../../../src/kv/client/calls/call-queue.ts";
+import { Query } from "../../../../src/kv/front/http/query.ts";
+import type { ApiRequest } from "../../../../src/kv/front/http/route.ts";
+import { WatchReader } from "../../../../src/kv/front/http/watch-reader.ts";
+import { WATCH_ROUTES } from "../../../../src/kv/front/http/watches.ts";
+import { FEATURE_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
+import { SimulatedCluster } from "../../../support/simulated/cluster.ts";
+import { withStoppedTime } from "../../../support/stopped-time.ts";
+
+const VALUE_BYTES = 1_000;
+const ROOM_BYTES = 4 * VALUE_BYTES;
+const WATCHES = 12;
+
+for (const [name, options, expected] of [
+  ["new changes", {}, ["changes 1"]],
+  ["past changes", { from: 1 }, ["ready 0", "changes 1"]],
+  ["the state", { withState: true }, ["state 1", "ready 0"]],
+] as const) {
+  test(`watches of ${name} hold a bounded number of pages while they wait for CPU time, and miss nothing`, async () => {
+    const cluster = await SimulatedCluster.start({ level: FEATURE_LEVEL });
+    await cluster.elect();
+    const kv = cluster.kvClient(cluster.random, { servers: cluster.servers.map(({ address }) => address) });
+    const steps: (() => void)[] = [];
+    const request = {
+      kv,
+      watchPages: new CallQueue({ nowMs: () => 0, after: () => () => {} }),
+      beginWait: () => new AbortController().signal,
+      compute: <Result>(work: () => Result) => new Promise<void>((resolve) => steps.push(resolve)).then(work),
+    };
+    request.watchPages.tryAdmit(BYTES_IN_FLIGHT_MAX - ROOM_BYTES);
+    let encodedInRound = 0;
+    const readers = Array.from(
+      { length: WATCHES },
+      () =>
+        new WatchReader(request, { key: "k", ...options }, (batches) => {
+          encodedInRound += batches.flatMap(({ changes }) => changes).length;
+          return batches.map(({ kind, changes }) => `${kind} ${changes.length}`);
+        }),
+    );
+    const readAll = async (): Promise<string[][]> => {
+      const results: string[][] = [];
+      for (const reader of readers) void reader.next().then((result) => results.push(result));
+      while (results.length < WATCHES) {
+        encodedInRound = 0;
+        for (const step of steps.splice(0)) step();
+        await cluster.advance(200);
+        assert.ok(encodedInRound * VALUE_BYTES <= ROOM_BYTES, `${encodedInRound} pages were held`);
+      }
+      return results;
+    };
+    if (name === "new changes") await readAll();
+    await cluster.complete(kv.put("k", Buffer.alloc(VALUE_BYTES)), "written");
+    assert.equal(await readAll(), Array(WATCHES).fill(expected));
+    kv.close();
+  });
+}
+
+function answer(
+  kv: object,
+  routePath: string,
+  search: string,
+  watchPages = new CallQueue({ nowMs: () => 0, after: () => () => {} }),
+) {
+  const route = WATCH_ROUTES.find(({ path }) => path === routePath)!;
+  const request: Partial<Omit<ApiRequest, "kv">> & { kv: typeof kv } = {
+    kv,
+    watchPages,
+    query: new Query(search, route.parameters),
+    headers: {},
+    timeoutMs: 1_000,
+    beginWait: () => new AbortController().signal,
+    compute: async (work) => work(),
+  };
+  return route.answer(request as unknown as ApiRequest);
+}
+
+test("a stream that waits its turn for longer than the request timeout is not refused", () =>
+  withStoppedTime(async (pass) => {
+    const cluster = await SimulatedCluster.start({ level: FEATURE_LEVEL });
+    await cluster.elect();
+    const kv = cluster.kvClient(cluster.random, { servers: cluster.servers.map(({ address }) => address) });
+    const watchPages = new CallQueue({ nowMs: () => 0, after: () => () => {} });
+    watchPages.tryAdmit(BYTES_IN_FLIGHT_MAX);
+    const reply = answer(kv, "events", "state", watchPages);
+    await cluster.advance(500);
+    pass(2_000);
+    watchPages.release(BYTES_IN_FLIGHT_MAX);
+    const { events } = await cluster.complete(reply, "the stream starts");
+    assert.match(String(await events!()), "event: ready");
+    kv.close();
+  }));
+
+test("a poll of a quiet key returns a position after the writes to other keys", () =>
+  withStoppedTime(async (pass) => {
+    const cluster = await SimulatedCluster.start({ level: FEATURE_LEVEL });
+    await cluster.elect();
+    const kv = cluster.kvClient(cluster.random, { servers: cluster.servers.map(({ address }) => address) });
+    const reply = answer(kv, "watch", "key=quiet&waitMs=5000");
+    await cluster.advance(500);
+    const { revision } = await cluster.complete(kv.put("other", ""), "written");
+    await cluster.advance(4_400);
+    pass(5_000);
+    assert.match(String((await reply).body), `:${revision}"`);
+    kv.close();
+  }));
+
+test.run();

@@ -1,0 +1,79 @@
+/** What still works when every server of a cluster has run out of space. */
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { KvStatus } from "../../../../src/kv/gen/kv.ts";
+import { SimulatedCluster } from "../../../support/simulated/cluster.ts";
+import type { SimulatedServer } from "../../../support/simulated/server.ts";
+
+const LOG = { segmentBytes: 1 << 15 };
+
+/** Returns whether a put was refused for lack of space. */
+async function putMany(cluster: SimulatedCluster, valueBytes: number): Promise<boolean> {
+  const client = cluster.client();
+  for (let count = 0; count < 50; count++) {
+    const put = client.put("k", "x".repeat(valueBytes), { at: cluster.leader!.id });
+    const end = await cluster.complete(put, "the put is answered");
+    if (end.kind === "refused" && end.status === KvStatus.KV_NO_SPACE) return true;
+  }
+  return false;
+}
+
+function delayNewSegments(cluster: SimulatedCluster, server: SimulatedServer, delayMs: number): void {
+  const disk = server.log["disk"];
+  const create = disk.create.bind(disk);
+  disk.create = async (name) => {
+    await new Promise<void>((resolve) => cluster.clock.after(delayMs, resolve));
+    return create(name);
+  };
+}
+
+async function requireReadsAfterFailover(cluster: SimulatedCluster): Promise<void> {
+  cluster.leader!.crash("process");
+  const { id } = await cluster.elect();
+  assert.is(
+    (await cluster.complete(cluster.client().get("k", { at: id }), "the read is answered")).kind,
+    "ok",
+  );
+}
+
+for (const servers of ["running", "followers"] as const) {
+  test(`writes that arrive before a full disk is detected leave room for an election (${servers})`, async () => {
+    const cluster = await SimulatedCluster.start({ log: LOG });
+    await cluster.elect();
+    const full = servers === "running" ? cluster.running : cluster.followers();
+    for (const server of full) {
+      delayNewSegments(cluster, server, 300);
+      server.fillDisk(0);
+    }
+    assert.ok(await putMany(cluster, 5_000));
+    for (const { log } of full) assert.is(log.durableIndex, log.lastIndex);
+    await requireReadsAfterFailover(cluster);
+  });
+}
+
+test("writes wait for a segment that is slow to prepare, and then succeed", async () => {
+  const cluster = await SimulatedCluster.start({ log: LOG });
+  const leader = await cluster.elect();
+  for (const server of cluster.running) delayNewSegments(cluster, server, server === leader ? 100 : 300);
+  assert.not(await putMany(cluster, 2_000));
+  assert.is(leader.machine.store.revision, 50);
+});
+
+test("a new leader's empty entry can use the log's reserve, so that reads resume", async () => {
+  const cluster = await SimulatedCluster.start({ log: LOG });
+  await cluster.elect();
+  for (const server of cluster.running) server.fillDisk(0);
+  for (const valueBytes of [5_000, 200, 1]) assert.ok(await putMany(cluster, valueBytes));
+  await requireReadsAfterFailover(cluster);
+});
+
+test("a full log reuses the space of its checkpointed segments", async () => {
+  const cluster = await SimulatedCluster.start({ servers: 1, log: LOG });
+  const server = await cluster.elect();
+  server.fillDisk(0);
+  assert.ok(await putMany(cluster, 5_000));
+  await cluster.advance(11_000);
+  assert.not(server.log.full);
+});
+
+test.run();
