@@ -17,14 +17,14 @@
 import { spawnSync } from "node:child_process";
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { changedFiles, Reach } from "./runner/changed.ts";
-import { groupsOf, jobsOf } from "./runner/jobs.ts";
-import { describe, describeTimes, type Outcome } from "./runner/outcome.ts";
-import { runJob } from "./runner/run-job.ts";
-import { runAll } from "./runner/schedule.ts";
-import { TestFile } from "./runner/test-file.ts";
 import { ROOT } from "./support/child-programs.ts";
 import { DAY } from "./support/day.ts";
+import { changedFiles, Reach } from "./support/runner/changed.ts";
+import { groupsOf, jobsOf } from "./support/runner/jobs.ts";
+import { describe, describeTimes, type Outcome } from "./support/runner/outcome.ts";
+import { runJob } from "./support/runner/run-job.ts";
+import { runAll } from "./support/runner/schedule.ts";
+import { TestFile } from "./support/runner/test-file.ts";
 
 // The contexts of whoever runs the tests may name a real cluster.
 process.env["SUNDIAL_CONFIG"] = join(ROOT, "test", "support", "no-contexts.json");

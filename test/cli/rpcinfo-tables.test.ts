@@ -1,6 +1,6 @@
 /**
  * What rpcinfo-ts prints, against what rpcinfo of Debian 12 printed for the same registrations: scripts pick it apart
- * by columns. `test/interop/rpcbind-same.test.ts` compares the programs themselves.
+ * by columns. `test/system/interop/rpcbind-same.test.ts` compares the programs themselves.
  */
 import { test } from "uvu";
 import * as assert from "uvu/assert";

@@ -6,7 +6,7 @@ import { type Json, JsonPathError, Schema } from "../../src/json/index.ts";
 import { Names } from "../../src/rpcgen/emit/names.ts";
 import { namedTypes } from "../../src/rpcgen/resolve/model.ts";
 import { decodeXdr, encodeXdr } from "../../src/xdr/index.ts";
-import { fileCodec } from "../golden/rfc4506.ts";
+import { fileCodec } from "../rpcgen/golden/rfc4506.ts";
 import { ReferenceXdr } from "../rpcgen/reference-xdr.ts";
 import { modelOf, readGolden } from "../rpcgen/support.ts";
 import { firstSeedOfTheDay } from "../support/day.ts";

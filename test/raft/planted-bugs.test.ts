@@ -26,7 +26,7 @@ function isFoundAtRandom(module: RaftModule, from: number): boolean {
   return false;
 }
 
-// The others are planted in test/simulation/planted/planted.test.ts.
+// The others are planted in test/faults/simulation/planted/planted.test.ts.
 for (const bug of inTurn(
   PLANTED_BUGS.filter(({ caughtBy }) => caughtBy !== "simulation"),
   3,

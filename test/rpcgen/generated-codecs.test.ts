@@ -10,9 +10,9 @@ import {
   XdrError,
   type XdrErrorCode,
 } from "../../src/xdr/index.ts";
-import { SHORTER, wordsCodec } from "../golden/dialect.ts";
-import { type Own, ownCodec } from "../golden/names.ts";
-import { type File, Filekind, fileCodec } from "../golden/rfc4506.ts";
+import { SHORTER, wordsCodec } from "./golden/dialect.ts";
+import { type Own, ownCodec } from "./golden/names.ts";
+import { type File, Filekind, fileCodec } from "./golden/rfc4506.ts";
 import {
   anyPointsCodec,
   type ByInt,
@@ -41,7 +41,7 @@ import {
   stringlistCodec,
   type Tree,
   treeCodec,
-} from "../golden/zoo.ts";
+} from "./golden/zoo.ts";
 
 const LIST_LENGTH = 100_000;
 

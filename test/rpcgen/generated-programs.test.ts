@@ -4,9 +4,10 @@ import * as assert from "uvu/assert";
 import { RpcAcceptedError, RpcClient, RpcServer, tcpTransport } from "../../src/oncrpc/index.ts";
 import type { CallContext, CallOptions, Procedure, RpcCaller } from "../../src/oncrpc/procedure.ts";
 import { decodeXdr, encodeXdr } from "../../src/xdr/index.ts";
-import { SWAP_BACK } from "../golden/circle-two.ts";
-import { ConvertV1Client, convertV1Service } from "../golden/names.ts";
-import { Kind, ORDER_GET, OrderV1Client } from "../golden/order.ts";
+import { failureOfClass } from "../support/failure.ts";
+import { SWAP_BACK } from "./golden/circle-two.ts";
+import { ConvertV1Client, convertV1Service } from "./golden/names.ts";
+import { Kind, ORDER_GET, OrderV1Client } from "./golden/order.ts";
 import {
   Color,
   type MaybePoint,
@@ -23,8 +24,7 @@ import {
   zooSeveralArgsCodec,
   zooV1Service,
   zooV2Service,
-} from "../golden/zoo.ts";
-import { failureOfClass } from "../support/failure.ts";
+} from "./golden/zoo.ts";
 
 /** Writes down what is called and answers the result that it is given. */
 class RecordingCaller implements RpcCaller {

@@ -1,5 +1,5 @@
 /**
- * `test/golden/*.x` compile to `test/golden/*.ts`, byte for byte. After a change that is meant, write them anew:
+ * `test/rpcgen/golden/*.x` compile to `test/rpcgen/golden/*.ts`, byte for byte. After a change that is meant, write them anew:
  *
  *     UPDATE_GOLDEN=1 npx tsx test/run.ts rpcgen/golden
  *
@@ -44,33 +44,38 @@ const GOLDEN: readonly (readonly [file: string, from: string, options: CompileOp
 const CIRCLE: readonly string[] = ["circle-one.x", "circle-two.x"];
 
 function compileGolden(from: string, options: CompileOptions): string {
-  return compile(new Source(readGolden(from), `test/golden/${from}`), { ...IN_REPOSITORY, ...options });
+  return compile(new Source(readGolden(from), `test/rpcgen/golden/${from}`), {
+    ...IN_REPOSITORY,
+    ...options,
+  });
 }
 
 for (const [file, from, options] of GOLDEN) {
   test(`${from} compiles to ${file}`, () => {
     const code = compileGolden(from, options);
-    if (process.env["UPDATE_GOLDEN"] === "1") writeFileSync(join(ROOT, "test", "golden", file), code);
+    if (process.env["UPDATE_GOLDEN"] === "1")
+      writeFileSync(join(ROOT, "test", "rpcgen", "golden", file), code);
     assert.fixture(code, readGolden(file));
   });
 }
 
 test("files that are compiled together compile to modules that import each other", () => {
-  const sources = CIRCLE.map((file) => new Source(readGolden(file), `test/golden/${file}`));
+  const sources = CIRCLE.map((file) => new Source(readGolden(file), `test/rpcgen/golden/${file}`));
   // As the files beside them have it that `tsc` and the tests read.
   const options = { ...IN_REPOSITORY, imports: { "*.x": "./*.ts" } };
   for (const [index, result] of compileModules(sources, options).entries()) {
     if (result instanceof RpcgenError) throw result;
     const file = CIRCLE[index]!.replace(".x", ".ts");
-    if (process.env["UPDATE_GOLDEN"] === "1") writeFileSync(join(ROOT, "test", "golden", file), result.code);
+    if (process.env["UPDATE_GOLDEN"] === "1")
+      writeFileSync(join(ROOT, "test", "rpcgen", "golden", file), result.code);
     assert.fixture(result.code, readGolden(file));
   }
 });
 
-test("each file in test/golden is compiled or comes out", () => {
+test("each file in test/rpcgen/golden is compiled or comes out", () => {
   const circle = CIRCLE.flatMap((file) => [file, file.replace(".x", ".ts")]);
   const known = new Set([...circle, ...GOLDEN.map(([file]) => file), ...GOLDEN.map(([, from]) => from)]);
-  assert.equal([...known].sort(), readdirSync(join(ROOT, "test", "golden")).sort());
+  assert.equal([...known].sort(), readdirSync(join(ROOT, "test", "rpcgen", "golden")).sort());
 });
 
 test("the code is laid out, and its imports are sorted, as the formatter of this repository would do it", () => {

@@ -1,4 +1,4 @@
-/** Macros with parameters, as the C preprocessor has them; test/interop/cpp.test.ts compares with that. */
+/** Macros with parameters, as the C preprocessor has them; test/system/interop/cpp.test.ts compares with that. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { codeOf, constantsOf, errorsOf, lines, partOf, wordsOf } from "./support.ts";

@@ -17,7 +17,8 @@ const OPTIONS: Readonly<Record<string, CompileOptions>> = {
 };
 
 function compileGolden(file: string, options: CompileOptions = {}): string {
-  const readFile = (path: string): string => readFileSync(join(ROOT, "test", "golden", path), "utf8");
+  const readFile = (path: string): string =>
+    readFileSync(join(ROOT, "test", "rpcgen", "golden", path), "utf8");
   return compile(new Source(readGolden(file), file), { readFile, ...options });
 }
 

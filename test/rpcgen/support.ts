@@ -77,7 +77,7 @@ export function constantsOf(text: string, options: CompileOptions = {}): Record<
 }
 
 export function readGolden(file: string): string {
-  return readFileSync(join(ROOT, "test", "golden", file), "utf8");
+  return readFileSync(join(ROOT, "test", "rpcgen", "golden", file), "utf8");
 }
 
 /** A template of several lines, without the line break at its beginning and the indentation that its lines share. */

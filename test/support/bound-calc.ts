@@ -6,13 +6,13 @@ import { compileGenerated, compileProgram, rpcgen } from "./stock-rpcgen.ts";
 
 let built: string | undefined;
 
-/** The path of test/interop/c/bound-calc.c as a program; made when it is first needed. */
+/** The path of test/system/interop/c/bound-calc.c as a program; made when it is first needed. */
 export function boundCalc(): string {
   if (built === undefined) {
     const directory = scratchDirectory();
     const { xdr, client, dispatch } = rpcgen(join(ROOT, "examples", "calculator", "calc.x"), directory);
     const objects = compileGenerated([xdr, client, dispatch], directory);
-    built = compileProgram(join(ROOT, "test", "interop", "c", "bound-calc.c"), objects, directory);
+    built = compileProgram(join(ROOT, "test", "system", "interop", "c", "bound-calc.c"), objects, directory);
   }
   return built;
 }

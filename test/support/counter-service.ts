@@ -1,7 +1,7 @@
 import type { Procedure, RpcService } from "../../src/oncrpc/index.ts";
 import type { Codec } from "../../src/xdr/index.ts";
 
-/** The program of test/interop/c/counter.x. */
+/** The program of test/system/interop/c/counter.x. */
 const COUNTER_PROG = 0x2000_4354;
 const FILLER_MAX = 8000;
 

@@ -8,7 +8,7 @@ import fc from "fast-check";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import * as here from "../../src/xdr/index.ts";
-import { type File, fileCodec } from "../golden/rfc4506.ts";
+import { type File, fileCodec } from "../rpcgen/golden/rfc4506.ts";
 import { anyText } from "../support/any-text.ts";
 import { hex } from "../support/bytes.ts";
 
@@ -23,7 +23,7 @@ interface Bundle {
 async function inBrowser(): Promise<Bundle> {
   const { outputFiles } = await build({
     stdin: {
-      contents: `export * as xdr from "./src/xdr/index.ts"; export { fileCodec } from "./test/golden/rfc4506.ts";`,
+      contents: `export * as xdr from "./src/xdr/index.ts"; export { fileCodec } from "./test/rpcgen/golden/rfc4506.ts";`,
       resolveDir: ROOT,
       loader: "ts",
     },

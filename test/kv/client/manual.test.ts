@@ -3,10 +3,10 @@ import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { compileProject } from "../../released/compile-project.ts";
 import { ROOT, run } from "../../support/child-programs.ts";
 import { withCluster } from "../../support/real-cluster.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
+import { compileProject } from "../../system/released/compile-project.ts";
 
 /** All code of the page, one block behind the other. */
 function programOf(page: string): string {

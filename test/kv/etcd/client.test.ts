@@ -10,11 +10,11 @@ import { EtcdMembers } from "../../../src/kv/etcd/members.ts";
 import { MEMBER_STATUS } from "../../../src/kv/etcd/protocol.ts";
 import { WatchAnswer } from "../../../src/kv/etcd/watch-answer.ts";
 import { realClock } from "../../../src/kv/front/real-ports.ts";
-import { B, under } from "../../behaviour/caller.ts";
 import { EtcdRelay } from "../../support/etcd-relay.ts";
 import { eventually } from "../../support/eventually.ts";
 import { testWithEtcd } from "../../support/real-etcd.ts";
 import { TcpProxy } from "../../support/tcp-proxy.ts";
+import { B, under } from "../../system/behaviour/caller.ts";
 import { inProcess } from "./support.ts";
 
 testWithEtcd("a member with a round trip of 700 ms is reachable", {}, async ({ ports }) => {

@@ -8,13 +8,13 @@ import { EtcdError } from "../../../src/kv/etcd/errors.ts";
 import { EtcdReader } from "../../../src/kv/etcd/reader.ts";
 import { realClock } from "../../../src/kv/front/real-ports.ts";
 import { KV_MEMBERS_MAX } from "../../../src/kv/gen/kv.ts";
-import { assertStatus, B, Caller } from "../../behaviour/caller.ts";
 import { EtcdRelay } from "../../support/etcd-relay.ts";
 import { eventually } from "../../support/eventually.ts";
 import { failureOfClass } from "../../support/failure.ts";
 import { freePorts } from "../../support/free-ports.ts";
 import { RealEtcd, testWithEtcd } from "../../support/real-etcd.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
+import { assertStatus, B, Caller } from "../../system/behaviour/caller.ts";
 import { inProcess } from "./support.ts";
 
 testWithEtcd(

@@ -11,10 +11,10 @@ import { TXN } from "../../../src/kv/etcd/protocol.ts";
 import { transactionAnswers } from "../../../src/kv/etcd/transactions.ts";
 import { placeOf } from "../../../src/kv/protocol/lease.ts";
 import type { CallContext } from "../../../src/oncrpc/procedure.ts";
-import { assertStatus, B, firstTurn, granted, T } from "../../behaviour/caller.ts";
 import { eventually } from "../../support/eventually.ts";
 import { testWithEtcd } from "../../support/real-etcd.ts";
 import { txnArgs } from "../../support/transactions.ts";
+import { assertStatus, B, firstTurn, granted, T } from "../../system/behaviour/caller.ts";
 import { inProcess, numbered } from "./support.ts";
 
 testWithEtcd("a write finishes although another gateway tries to overtake every commit", {}, ({ urls }) =>

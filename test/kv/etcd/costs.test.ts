@@ -12,9 +12,9 @@ import { realRandom } from "../../../src/kv/front/real-ports.ts";
 import { KvConsistency } from "../../../src/kv/gen/kv.ts";
 import { placeOf } from "../../../src/kv/protocol/lease.ts";
 import type { CallContext } from "../../../src/oncrpc/procedure.ts";
-import { assertStatus, B, Caller, firstTurn, granted, T, under } from "../../behaviour/caller.ts";
 import { testWithEtcd } from "../../support/real-etcd.ts";
 import { type OpText, txnArgs } from "../../support/transactions.ts";
+import { assertStatus, B, Caller, firstTurn, granted, T, under } from "../../system/behaviour/caller.ts";
 import { inProcess, numbered } from "./support.ts";
 
 const PATIENT = "--request-timeout-ms=60000";

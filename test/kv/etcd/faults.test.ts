@@ -8,12 +8,12 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KvConsistency, type KvPutResult, KvStatus } from "../../../src/kv/gen/kv.ts";
 import { KvRefusedError } from "../../../src/kv/index.ts";
-import { assertStatus, B, Caller, firstTurn, granted } from "../../behaviour/caller.ts";
 import { eventually } from "../../support/eventually.ts";
 import { failureOfClass } from "../../support/failure.ts";
 import { type Gateway, testWithEtcd } from "../../support/real-etcd.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { TcpProxy } from "../../support/tcp-proxy.ts";
+import { assertStatus, B, Caller, firstTurn, granted } from "../../system/behaviour/caller.ts";
 
 const NO_SESSION = { session: Buffer.alloc(8), sequence: 0 };
 

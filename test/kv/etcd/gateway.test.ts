@@ -17,13 +17,13 @@ import { KV_MAY_ADMINISTER, KV_MAY_READ, KV_MAY_WRITE, kvAccessOkCodec } from ".
 import { certificates } from "../../../src/kv/platform/certs/transport.ts";
 import { Access } from "../../../src/kv/protocol/model/access.ts";
 import { encodeXdr } from "../../../src/xdr/index.ts";
-import { assertStatus, B, Caller, granted, T } from "../../behaviour/caller.ts";
 import { Authority } from "../../support/certificates.ts";
 import { KV_CLIENT, run } from "../../support/child-programs.ts";
 import { eventually } from "../../support/eventually.ts";
 import { freePorts } from "../../support/free-ports.ts";
 import { type RealEtcdOptions, testWithEtcd } from "../../support/real-etcd.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
+import { assertStatus, B, Caller, granted, T } from "../../system/behaviour/caller.ts";
 
 const PATIENT = "--request-timeout-ms=60000";
 

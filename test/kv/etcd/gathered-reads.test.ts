@@ -5,8 +5,8 @@ import { EtcdClient } from "../../../src/kv/etcd/client.ts";
 import { LEASE_GRANT, TXN } from "../../../src/kv/etcd/protocol.ts";
 import { EtcdReader, partsFor } from "../../../src/kv/etcd/reader.ts";
 import { realClock } from "../../../src/kv/front/real-ports.ts";
-import { B, T } from "../../behaviour/caller.ts";
 import { testWithEtcd } from "../../support/real-etcd.ts";
+import { B, T } from "../../system/behaviour/caller.ts";
 
 const KEYS = Array.from({ length: 20 }, (_, at) => `key/${at}`);
 

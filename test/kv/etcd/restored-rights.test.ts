@@ -12,11 +12,11 @@ import { KV_MAY_READ, type KvPair, kvAccessOkCodec } from "../../../src/kv/gen/k
 import { RIGHTS_CHANGED } from "../../../src/kv/protocol/model/access.ts";
 import type { CallContext } from "../../../src/oncrpc/procedure.ts";
 import { encodeXdr } from "../../../src/xdr/index.ts";
-import { B, firstTurn, under } from "../../behaviour/caller.ts";
 import { eventually } from "../../support/eventually.ts";
 import { failureOfClass } from "../../support/failure.ts";
 import { testWithEtcd } from "../../support/real-etcd.ts";
 import { txnArgs } from "../../support/transactions.ts";
+import { B, firstTurn, under } from "../../system/behaviour/caller.ts";
 import { type InProcess, inProcess, startProxy } from "./support.ts";
 
 function rightsFor(who: string, rightsVersion: number = 0): Uint8Array {

@@ -7,7 +7,7 @@ import { realClock } from "../../../src/kv/front/real-ports.ts";
 import type { RangeRequest } from "../../../src/kv/gen/etcd.ts";
 import type { KeySpan } from "../../../src/kv/protocol/arguments.ts";
 import { keyAfter } from "../../../src/kv/protocol/key-prefix.ts";
-import { B, T } from "../../behaviour/caller.ts";
+import { B, T } from "../../system/behaviour/caller.ts";
 
 const hash = (number: number): string => createHash("md5").update(String(number)).digest("hex");
 const SHAPES: Readonly<Record<string, (at: number) => string>> = {

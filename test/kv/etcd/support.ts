@@ -3,11 +3,11 @@ import { TXN } from "../../../src/kv/etcd/protocol.ts";
 import { EtcdReader, partsFor } from "../../../src/kv/etcd/reader.ts";
 import type { WatchParts } from "../../../src/kv/etcd/revisions.ts";
 import { realClock, realRandom } from "../../../src/kv/front/real-ports.ts";
-import { B } from "../../behaviour/caller.ts";
 import { type RunningProgram, start } from "../../support/child-programs.ts";
 import { freePorts } from "../../support/free-ports.ts";
 import { ETCD, type RealEtcd } from "../../support/real-etcd.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
+import { B } from "../../system/behaviour/caller.ts";
 
 /** The gateway's access to etcd, in the test's own process. */
 export interface InProcess extends WatchParts {

@@ -14,12 +14,12 @@ import { decideTransaction } from "../../../src/kv/native/state/transactions.ts"
 import { MvccStore } from "../../../src/kv/native/store/mvcc-store.ts";
 import { carryOut } from "../../../src/kv/protocol/model/decision.ts";
 import type { CallContext } from "../../../src/oncrpc/procedure.ts";
-import { B, firstTurn, T } from "../../behaviour/caller.ts";
 import { firstSeedOfTheDay } from "../../support/day.ts";
 import { MemoryRecordStore } from "../../support/memory-record-store.ts";
 import { testWithEtcd } from "../../support/real-etcd.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
 import { type BranchText, type CheckText, type OpText, txnArgs } from "../../support/transactions.ts";
+import { B, firstTurn, T } from "../../system/behaviour/caller.ts";
 
 /** On both sides of the reserved prefix. */
 const KEYS = ["A", "B", "C", "a", "b", "c"];

@@ -3,11 +3,11 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { pairsIn } from "../../../src/kv/etcd/pair.ts";
 import { traitsOf } from "../../../src/kv/etcd/versions.ts";
-import { B, T } from "../../behaviour/caller.ts";
 import { EtcdRelay } from "../../support/etcd-relay.ts";
 import { eventually } from "../../support/eventually.ts";
 import { testWithEtcd } from "../../support/real-etcd.ts";
 import { TcpProxy } from "../../support/tcp-proxy.ts";
+import { B, T } from "../../system/behaviour/caller.ts";
 import { inProcess } from "./support.ts";
 
 test("reads use transactions only from 3.4.20 and 3.5.7 on", () => {

@@ -8,7 +8,7 @@ import {
   RpcClient,
   RpcServer,
 } from "../../../src/oncrpc/index.ts";
-import { ADD, DIALECT, ONE, OneClient, type OneHandlers, oneService } from "../../golden/dialect.ts";
+import { ADD, DIALECT, ONE, OneClient, type OneHandlers, oneService } from "../../rpcgen/golden/dialect.ts";
 import { bytes, concat, hex, words } from "../../support/bytes.ts";
 import { failureOfClass } from "../../support/failure.ts";
 import { RawPeer } from "../../support/raw-peer.ts";

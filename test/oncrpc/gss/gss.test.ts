@@ -1,4 +1,4 @@
-/** RPCSEC_GSS (RFC 2203), with a mechanism of the test's own; with Kerberos see test/interop/kerberos.test.ts. */
+/** RPCSEC_GSS (RFC 2203), with a mechanism of the test's own; with Kerberos see test/system/interop/kerberos.test.ts. */
 import { randomBytes } from "node:crypto";
 import { test } from "uvu";
 import * as assert from "uvu/assert";

@@ -1,4 +1,4 @@
-/** How calls, locks and leases end. The shared scenarios in test/clients cover the rules for all languages. */
+/** How calls, locks and leases end. The shared scenarios in test/system/clients cover the rules for all languages. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import {

@@ -17,9 +17,9 @@ import {
 } from "../../../../src/oncrpc/index.ts";
 import { EncodedResult, LateResult } from "../../../../src/oncrpc/late-result.ts";
 import { voidCodec } from "../../../../src/xdr/index.ts";
-import { Dice } from "../../../simulation/dice.ts";
-import { CallDrawer, Taste } from "../../../simulation/extremes/call-drawer.ts";
-import { emptyState } from "../../../simulation/extremes/model-state.ts";
+import { Dice } from "../../../faults/simulation/dice.ts";
+import { CallDrawer, Taste } from "../../../faults/simulation/extremes/call-drawer.ts";
+import { emptyState } from "../../../faults/simulation/extremes/model-state.ts";
 import { eventually } from "../../../support/eventually.ts";
 
 const header = { cluster: 1, server: 1, term: 1, revision: 1 };

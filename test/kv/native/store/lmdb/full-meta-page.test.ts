@@ -5,9 +5,9 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { buildLibrary } from "../../../../faults/torture/machine/preloaded.ts";
 import { loaderFlags } from "../../../../support/loader-flags.ts";
 import { lackOf, testThatNeeds } from "../../../../support/needs.ts";
-import { buildLibrary } from "../../../../torture/machine/preloaded.ts";
 
 const WRITER = new URL("./full-meta-page-writer.ts", import.meta.url);
 const lack = lackOf(spawnSync("gcc", ["--version"]).status === 0 ? [] : ["gcc"]);

@@ -1,0 +1,123 @@
+/** Whether the answer to a read is what the model had at its revision. */
+import { isDeepStrictEqual } from "node:util";
+import {
+  KV_WATCH_NO_DELETES,
+  KV_WATCH_NO_PUTS,
+  KV_WATCH_NO_VALUES,
+  KvEventKind,
+  KvListWhat,
+  type KvPair,
+  KvStatus,
+} from "../../../../src/kv/gen/kv.ts";
+import type { ArgsOf, KvName, ResOf } from "../../../../src/kv/protocol/procedures.ts";
+import type { Model } from "./model.ts";
+import { text, within } from "./model-state.ts";
+
+/** Plain, so that two can be compared. */
+export function plain({ key, value, createRevision, modRevision, keyVersion }: KvPair): unknown[] {
+  return [
+    text(key),
+    Buffer.from(value.buffer, value.byteOffset, value.length),
+    createRevision,
+    modRevision,
+    keyVersion,
+  ];
+}
+
+function samePairs(found: readonly KvPair[], expected: readonly KvPair[]): boolean {
+  return isDeepStrictEqual(found.map(plain), expected.map(plain));
+}
+
+/** Of other procedures it is only known that they are answered. */
+export const IS_RIGHT: {
+  readonly [N in KvName]?: (model: Model, args: ArgsOf<N>, res: ResOf<N>) => boolean;
+} = {
+  get(model, { key, revision }, { header, result }) {
+    const pair = model.upTo(revision || header.revision).pairs.get(text(key));
+    if (result.status === KvStatus.KV_OK) return pair !== undefined && samePairs([result.pair], [pair]);
+    return result.status !== KvStatus.KV_NOT_FOUND || pair === undefined;
+  },
+
+  range(model, { start, end }, { result }) {
+    if (result.status !== KvStatus.KV_OK) return true;
+    const { pairs, more, revision } = result.ok;
+    const all = within(model.upTo(revision).pairs, start, end, pairs.length + 1).map(([, pair]) => pair);
+    return (
+      samePairs(pairs, all.slice(0, pairs.length)) &&
+      more === all.length > pairs.length &&
+      !(more && all.length === 1)
+    );
+  },
+
+  list(model, { span, what, backwards, separator, from }, { result }) {
+    if (result.status !== KvStatus.KV_OK) return true;
+    const { pairs, keys, count, revision } = result.ok;
+    const [start, first, next] = [text(span.start), text(from), text(result.ok.next)];
+    const isBefore = (key: string, other: string): boolean => (backwards ? key > other : key < other);
+    const all = within(model.upTo(revision).pairs, span.start, span.end).filter(
+      ([key]) => (first === "" || !isBefore(key, first)) && (next === "" || isBefore(key, next)),
+    );
+    if (backwards) all.reverse();
+    if (what === KvListWhat.KV_LIST_COUNT) return count === all.length;
+    if (what === KvListWhat.KV_LIST_PAIRS)
+      return samePairs(
+        pairs,
+        all.map(([, pair]) => pair),
+      );
+    const levelOf = (key: string): string => {
+      let common = 0;
+      while (common < start.length && key[common] === start[common]) common += 1;
+      return key.slice(0, key.indexOf(String.fromCharCode(separator), common) + 1 || undefined);
+    };
+    const entries = all.map(([key]) => (what === KvListWhat.KV_LIST_LEVELS ? levelOf(key) : key));
+    return isDeepStrictEqual(keys.map(text), [...new Set(entries)]);
+  },
+
+  history(model, { key, revision }, { header, result }) {
+    if (result.status !== KvStatus.KV_OK) return true;
+    const { events, next, cutOff } = result.ok;
+    const all = model.events.filter(
+      (event) => event.key === text(key) && event.revision <= (revision || header.revision),
+    );
+    const expected = all.reverse().slice(0, next === 0 && !cutOff ? undefined : events.length);
+    return isDeepStrictEqual(
+      events.map(({ kind, pair }) => (kind === KvEventKind.KV_EVENT_PUT ? plain(pair) : pair.modRevision)),
+      expected.map(({ revision, pair }) => (pair === undefined ? revision : plain(pair))),
+    );
+  },
+
+  watch(model, { from, spans, flags }, { result }) {
+    if (result.status !== KvStatus.KV_OK || from === 0) return true;
+    const { events, next } = result.ok;
+    const bounds = spans.map(({ start, end }) => [text(start), text(end)] as const);
+    const expected = model.events.filter(
+      ({ revision, key, pair }) =>
+        revision >= from &&
+        revision < next &&
+        (flags & (pair === undefined ? KV_WATCH_NO_DELETES : KV_WATCH_NO_PUTS)) === 0 &&
+        bounds.some(
+          ([start, end]) =>
+            (end === "" ? key >= start : key === start && start === end) || (key >= start && key < end),
+        ),
+    );
+    const shown = (pair: KvPair): KvPair =>
+      flags & KV_WATCH_NO_VALUES ? { ...pair, value: new Uint8Array(0) } : pair;
+    return (
+      events.length === expected.length &&
+      events.every(({ kind, pair, previous }, at) => {
+        const event = expected[at]!;
+        const isOfKey = text(pair.key) === event.key && pair.modRevision === event.revision;
+        const isOfValue =
+          event.pair === undefined
+            ? kind === KvEventKind.KV_EVENT_DELETE
+            : samePairs([pair], [shown(event.pair)]);
+        return (
+          isOfKey &&
+          isOfValue &&
+          (previous === null ||
+            (event.previous !== undefined && samePairs([previous], [shown(event.previous)])))
+        );
+      })
+    );
+  },
+};

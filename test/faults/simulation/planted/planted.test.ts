@@ -1,0 +1,70 @@
+// test-limit-ms: 400000
+// test-budget-s: 50
+/**
+ * A simulator that finds nothing has to be one that would have found something. These bugs show within a few seeds, and one of them is tried each day;
+ * `npm run planted` looks for all of them (docs/reliability.md).
+ */
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { PLANTED_BUGS as CORE_PLANTED_BUGS } from "../../../raft/support/planted-bugs.ts";
+import { inTurn } from "../../../support/day.ts";
+import { mutated } from "../../../support/mutation.ts";
+import { hunt } from "./hunt.ts";
+import { PLANTED_BUGS } from "./planted-bugs.ts";
+
+const SEEDS = 30;
+/** One for each kind of thing that the simulator looks at. */
+const QUICK: readonly string[] = [
+  "checklist 1: what was appended during a write counts as written with it",
+  "checklist 2: the vote is written with the record after the one with its term",
+  "checklist 5: sessions are not in the checkpoint with the writes that they are about",
+  "checklist 8: a new segment's name is not synced",
+  "checklist 8: the name of the identity file is not synced",
+  "checklist 14: a server enters a new term before it knows that it would win",
+  "checklist 17: a follower takes its own word for what is committed",
+  "checklist 22: the id of a server that was removed is given to the next one",
+  "checklist 26: a write that comes again is carried out again",
+  "a write is answered when it is in the log, not when it is committed",
+];
+
+/** Bugs that need a particular combination of faults, which is rare among all faults. */
+const FAULTS: Readonly<Record<string, string>> = {
+  "checklist 8: the name of the identity file is not synced": "blackout,powerLoss,addedServer,removal",
+};
+
+test("each bug can be planted: its text is there exactly once, and changes something", () => {
+  assert.is(new Set(PLANTED_BUGS.map(({ name }) => name)).size, PLANTED_BUGS.length);
+  for (const bug of PLANTED_BUGS) {
+    mutated(bug);
+    assert.is.not(bug.find, bug.replace, bug.name);
+  }
+});
+
+test("what the tests of the core find is not looked for here again", () => {
+  const names = CORE_PLANTED_BUGS.filter(({ caughtBy }) => caughtBy === "simulation").map(({ name }) => name);
+  const isOfTheCore = (name: string): boolean => CORE_PLANTED_BUGS.some((bug) => bug.name === name);
+  assert.equal(QUICK.filter(isOfTheCore), names);
+});
+
+for (const name of inTurn(QUICK)) {
+  test(`found: ${name}`, async () => {
+    const bug = PLANTED_BUGS.find((one) => one.name === name);
+    assert.ok(bug !== undefined, "there is no such bug");
+    const { seed } = await hunt(bug, SEEDS, FAULTS[name]);
+    assert.ok(seed !== undefined, `not found in ${SEEDS} seeds`);
+  });
+}
+
+test("an interrupted promotion exposes a learner that blocks elections", async () => {
+  const bug = PLANTED_BUGS.find(({ name }) => name.startsWith("a learner receives uncommitted entries"))!;
+  const { violation } = await hunt(bug, SEEDS, "interruptedPromotion");
+  assert.match(violation, "until a write is committed");
+});
+
+test("a follower that is cut off with its leader exposes reads that are confirmed too easily", async () => {
+  const bug = PLANTED_BUGS.find(({ name }) => name.startsWith("a follower's request confirms"))!;
+  const { violation } = await hunt(bug, 2 * SEEDS, "loyalFollower");
+  assert.match(violation, "read");
+});
+
+test.run();

@@ -1,9 +1,0 @@
-import type { Mutation } from "../../support/mutation.ts";
-
-/** A small change of the product that makes it wrong, and that the simulator must notice. */
-export interface PlantedBug extends Mutation {
-  /** The line of checklist.md or of the Raft paper that it breaks, if there is one, and what a server then does. */
-  readonly name: string;
-  /** It is looked for as `npm run extremes` does. */
-  readonly isExtreme?: true;
-}

@@ -1,0 +1,63 @@
+import { join } from "node:path";
+import { Bundles } from "../bundle.ts";
+import { ROOT } from "../child-programs.ts";
+import { BUNDLE_FLAGS } from "../loader-flags.ts";
+import type { TestFile } from "./test-file.ts";
+
+/** Test files that run in one process, one after the other. */
+export interface Job {
+  readonly files: readonly TestFile[];
+  /** Node's arguments, to begin with the file at this place. */
+  command(from: number): string[];
+}
+
+/**
+ * The files of a folder share a process, in which V8 compiles the code under test once for all. A file has one of its
+ * own if it waits, asks for it, or `needsOwn`.
+ *
+ * The longest come first. Those that wait take turns with those that work, or the processors would begin idle. Among
+ * equals the shared ones come last: they keep a processor busy to the end.
+ */
+export function groupsOf(files: readonly TestFile[], needsOwn: (file: TestFile) => boolean): TestFile[][] {
+  const folders = new Map<string, TestFile[]>();
+  for (const file of files) {
+    const isAlone = file.mostlyWaits || file.compilesAtRunTime || file.runsAlone || needsOwn(file);
+    const name = isAlone ? file.path : file.path.slice(0, file.path.lastIndexOf("/"));
+    folders.set(name, [...(folders.get(name) ?? []), file]);
+  }
+  const budget = (group: readonly TestFile[]): number => Math.max(...group.map((file) => file.budgetSeconds));
+  const isShared = (group: readonly TestFile[]): number => Number(group.length > 1);
+  const sorted = [...folders.values()].sort(
+    (a, b) =>
+      budget(b) - budget(a) ||
+      isShared(a) - isShared(b) ||
+      b.length - a.length ||
+      b[0]!.limitMs - a[0]!.limitMs,
+  );
+  const waiting = sorted.filter(([file]) => file!.mostlyWaits);
+  const working = sorted.filter(([file]) => !file!.mostlyWaits);
+  return [...waiting.flatMap((group) => [group, ...working.splice(0, 1)]), ...working];
+}
+
+/** Bundles each group, since Node takes longer to compile and load hundreds of modules than most tests take. */
+export async function jobsOf(groups: readonly (readonly TestFile[])[]): Promise<Job[]> {
+  const paths = groups.map((files) =>
+    files.filter((file) => !file.compilesAtRunTime).map(({ path }) => path),
+  );
+  const bundles = await Bundles.build(paths.filter((group) => group.length === 1).flat());
+  return Promise.all(
+    groups.map(async (files) => {
+      const [{ path, computes, compilesAtRunTime }] = files as [TestFile];
+      if (compilesAtRunTime) return { files, command: () => ["--import", "tsx", join(ROOT, path)] };
+      if (files.length === 1)
+        return { files, command: () => [...(computes ? BUNDLE_FLAGS : []), bundles.pathOf(path)] };
+      const bundle = await bundles.addScript(`${path}-and-others.ts`, scriptOf(files));
+      return { files, command: (from: number) => [...BUNDLE_FLAGS, bundle, String(from)] };
+    }),
+  );
+}
+
+function scriptOf(files: readonly TestFile[]): string {
+  const loads = files.map(({ path }) => `() => import(${JSON.stringify(`./${path}`)})`);
+  return `import { runInOneProcess } from "./test/support/runner/one-process.ts"; runInOneProcess([${loads.join(", ")}]);`;
+}

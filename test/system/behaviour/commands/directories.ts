@@ -1,0 +1,131 @@
+import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import * as assert from "uvu/assert";
+import { SkippedKeys } from "../../../../src/cli/kv-client/bulk/skipped-keys.ts";
+import { TreeWriter } from "../../../../src/cli/kv-client/import-export/tree-writer.ts";
+import { scratchDirectory } from "../../../support/scratch-directory.ts";
+import { type CommandTests, contents, exitsWith, file, fill, output } from "./support.ts";
+
+function directory(files: Readonly<Record<string, string>>): string {
+  const root = scratchDirectory();
+  for (const [name, content] of Object.entries(files)) {
+    mkdirSync(dirname(join(root, name)), { recursive: true });
+    writeFileSync(join(root, name), content);
+  }
+  return root;
+}
+
+export const DIRECTORIES: CommandTests = {
+  async "export --dir skips keys that are not paths, and import does not delete them"(site) {
+    const kv = site.client();
+    for (const name of ["../out", "/abs", ".git/hooks/x", "a", "a/b", "c//d", "n".repeat(300), "ok"])
+      await kv.put(`d1/${name}`, name);
+    const root = scratchDirectory();
+    const tree = join(root, "tree");
+    mkdirSync(join(tree, ".git"), { recursive: true });
+    assert.match(
+      (await exitsWith(6, site, `export --prefix d1/ --dir ${tree}`)).stderr,
+      /"d1\/a"\n.*exported 2 keys/s,
+    );
+    assert.equal(readdirSync(root, { recursive: true }).sort(), [
+      "tree",
+      "tree/.git",
+      "tree/a",
+      "tree/a/b",
+      "tree/ok",
+    ]);
+    await exitsWith(2, site, `export --dir ${tree}`);
+    assert.is(
+      await output(site, `import ${tree} --prefix d1/ --delete-others`),
+      "OK 0 written, 2 unchanged, 0 deleted\n",
+    );
+  },
+
+  async "import follows no link, and deletes nothing behind one"(site) {
+    const kv = site.client();
+    await fill(kv, "d2/", { "shared/dns": "1", "gone/a": "" });
+    const tree = directory({ port: "80" });
+    symlinkSync(file("secret"), join(tree, "link"));
+    symlinkSync(directory({}), join(tree, "shared"));
+    assert.match(
+      (await exitsWith(6, site, `import ${tree} --prefix d2/ --delete-others`)).stderr,
+      '"d2/link"',
+    );
+    assert.equal(await contents(kv, "d2/"), ["port=80", "shared/dns=1"]);
+  },
+
+  async "import reads a mounted ConfigMap"(site) {
+    const tree = directory({ "..2026_01_01/port": "80" });
+    symlinkSync("..2026_01_01", join(tree, "..data"));
+    symlinkSync("..data/port", join(tree, "port"));
+    await output(site, `import ${tree} --prefix d3/`);
+    assert.equal(await contents(site.client(), "d3/"), ["port=80"]);
+  },
+
+  async "import of a directory needs a separator to delete, and warns of stray files and newlines"(site) {
+    const tree = directory({ port: "80\n", "port~": "", ".idea/x": "" });
+    await exitsWith(2, site, `import ${tree} --prefix d4 --delete-others`);
+    const joined = await exitsWith(0, site, `import ${tree} --prefix joined-d4 --exclude .* --exclude *~`);
+    assert.match(joined.stderr, /warning: .*"joined-d4port"/);
+    assert.equal(await contents(site.client(), "joined-d4"), ["port=80\n"]);
+    const { stderr } = await exitsWith(0, site, `import ${tree} --prefix d4/ --dry-run`);
+    assert.match(stderr, /--exclude.*"d4\/.idea\/x", "d4\/port~"\n.*--trim-newline.*"d4\/port"/);
+    await output(site, `import ${tree} --prefix d4/ --exclude .* --exclude *~ --trim-newline`);
+    assert.equal(await contents(site.client(), "d4/"), ["port=80"]);
+  },
+
+  async "export --dir writes an empty folder key as a directory, and import keeps that key"(site) {
+    const kv = site.client();
+    await fill(kv, "folders/", { "": "", "empty/": "", "full/": "", "full/x": "1" });
+    const tree = directory({});
+    await output(site, `export --prefix folders/ --dir ${tree}`);
+    assert.equal(readdirSync(tree, { recursive: true }).sort(), ["empty", "full", "full/x"]);
+    await output(site, `import ${tree} --prefix folders/ --delete-others`);
+    assert.equal(await contents(kv, "folders/"), ["=", "empty/=", "full/=", "full/x=1"]);
+    await output(site, `export --prefix folders/empty/ --dir ${directory({})}`);
+
+    await kv.put("folders/empty/", "a value that no directory can hold");
+    await exitsWith(6, site, `export --prefix folders/empty --dir ${directory({})}`);
+    await fill(kv, "folders/full/", { "x/": "" });
+    const withClash = directory({});
+    await exitsWith(6, site, `export --prefix folders/full/ --dir ${withClash}`);
+    assert.is(readFileSync(join(withClash, "x"), "utf8"), "1");
+  },
+
+  async "an --exclude pattern may start with the path of the imported directory"(site) {
+    const kv = site.client();
+    await fill(kv, "tar/secret/", { a: "kept", b: "kept" });
+    const tree = join(directory({ "conf/secret/a": "local", "conf/sub/secret": "1" }), "conf");
+    for (const pattern of ["conf/secret", `${tree}/secret/*`]) {
+      await output(site, `import ${tree} --prefix tar/ --exclude ${pattern} --delete-others`);
+      assert.equal(await contents(kv, "tar/"), ["secret/a=kept", "secret/b=kept", "sub/secret=1"]);
+    }
+  },
+
+  async "import deletes no key that an interrupted or filtered export --dir left out"(site) {
+    const kv = site.client();
+    await fill(kv, "d5/", { "sub/a": "", "sub/b": "" });
+    const interrupted = scratchDirectory();
+    const writer = new TreeWriter(
+      interrupted,
+      { prefix: Buffer.from("d5/"), exclude: [] },
+      new SkippedKeys(),
+    );
+    writer.add((await kv.entry("d5/sub/a"))!);
+    const filtered = scratchDirectory();
+    await output(site, `export --prefix d5/ --dir ${filtered} --exclude d5/sub/b`);
+    for (const level of ["", "sub/"]) {
+      await exitsWith(2, site, `import ${interrupted}/${level} --prefix d5/${level} --delete-others`);
+      await output(site, `import ${filtered}/${level} --prefix d5/${level} --delete-others`);
+    }
+    assert.equal(await contents(kv, "d5/"), ["sub/a=", "sub/b="]);
+  },
+
+  async "an export --dir that fails before its first key is not taken for an empty prefix"(site) {
+    const tree = directory({ a: "" });
+    await exitsWith(4, site, `export --prefix d6/b/ --dir ${tree}/b --revision 999999999`);
+    await exitsWith(2, site, `import ${tree} --prefix d6/ --delete-others`);
+    await output(site, `export --prefix d6/b/ --dir ${tree}/b`);
+    await output(site, `import ${tree} --prefix d6/ --delete-others`);
+  },
+};

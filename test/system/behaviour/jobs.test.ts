@@ -1,0 +1,127 @@
+// test-mostly-waits
+// test-budget-s: 30
+// test-limit-ms: 300000
+/** Commands that `kv_client` runs do not outlive what they run under. */
+import { spawnSync } from "node:child_process";
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { KV_CLIENT, type RunningProgram } from "../../support/child-programs.ts";
+import { eventually } from "../../support/eventually.ts";
+import { onBothEngines, printed } from "./site.ts";
+
+/** No process of it heeds SIGTERM: the shell, its child, and one that has left both its session and its parent. */
+const STUBBORN = [
+  ...["--", "sh", "-c"],
+  `trap '' TERM; (setsid sh -c 'echo pid $$; exec sleep 600' &); sleep 600 & echo pid $!; echo pid $$; wait`,
+];
+const WILLING = ["--", "sh", "-c", "echo pid $$; exec sleep 600"];
+
+async function pidsOf(program: RunningProgram, count: number): Promise<number[]> {
+  await printed(program, new RegExp(`(pid \\d+\n){${count}}`));
+  return [...program.stdout().matchAll(/pid (\d+)/g)].map(([, pid]) => Number(pid));
+}
+
+function alive(pids: readonly number[]): string[] {
+  const { stdout } = spawnSync("ps", ["-o", "stat=,args=", "-p", pids.join()], { encoding: "utf8" });
+  return stdout.split("\n").filter((line) => /^[^Z]/.test(line));
+}
+
+function gone(pids: readonly number[]): Promise<unknown> {
+  return eventually("the job is gone", () => alive(pids).length === 0 || undefined);
+}
+
+onBothEngines({
+  async "however kv_client ends or stops, its job is gone before the next one holds the lock"(site) {
+    const ways = [["SIGKILL"], ["SIGUSR2"], ["SIGSTOP"], ["SIGTERM", "SIGINT"]] as const;
+    const kv = site.client();
+    await Promise.all(
+      ways.map(async (signals, at) => {
+        const name = `stubborn ${at}`;
+        const holder = site.command(
+          ...(at % 2 ? ["elect", name, "me"] : ["lock", name]),
+          "--ttl=5s",
+          ...STUBBORN,
+        );
+        const pids = await pidsOf(holder, 3);
+        assert.is(alive(pids).length, 3);
+        const ending = setInterval(() => signals.map((signal) => holder.process.kill(signal)), 100);
+        await kv.lock(name).finally(() => clearInterval(ending));
+        assert.equal(alive(pids), [], signals.join());
+      }),
+    );
+  },
+
+  async "the lock is held until what the command has left running has ended"(site) {
+    const holder = site.command("lock", "left", "--", "sh", "-c", "sleep 600 & echo pid $!; exit 7");
+    const [pid] = await pidsOf(holder, 1);
+    await printed(holder, new RegExp(`waiting for .* ${pid}`));
+    const taken = await site.command("lock", "left", "--wait=0", "-E", "75", "--", "true").ended;
+    assert.is(taken.code, 75);
+    process.kill(pid!);
+    assert.is((await holder.ended).code, 7);
+    assert.is((await site.command("lock", "left", "--wait=0", "-E", "75", "--", "false").ended).code, 1);
+  },
+
+  async "lock exits with 5 if its lock was deleted after the last renewal"(site) {
+    const deletion = [
+      process.execPath,
+      KV_CLIENT,
+      "del",
+      "--prefix=deleted/",
+      "--with-locks",
+      "--timeout=60s",
+    ];
+    assert.is((await site.command("lock", "deleted", "--ttl=10m", "--", ...deletion).ended).code, 5);
+  },
+
+  async "one Ctrl-C lets a job under two locks clean up"(site) {
+    const script = "trap 'trap : TERM; sleep 1; echo cleaned; exit' TERM; echo pid $PPID; sleep 600 & wait";
+    const inner = [process.execPath, KV_CLIENT, "lock", "inner", "--", "sh", "-c", script];
+    const outer = site.command("lock", "outer", "--", ...inner);
+    const [pid] = await pidsOf(outer, 1);
+    for (const one of [pid!, outer.pid]) process.kill(one, "SIGINT");
+    assert.match((await outer.ended).stdout, "cleaned");
+    assert.is(await site.client().count({ prefix: "inner/" }), 0);
+  },
+
+  async "elect leads for as long as its command runs"(site) {
+    const leader = site.command("elect", "office", "Ann", ...WILLING);
+    const pids = await pidsOf(leader, 1);
+    const holders = site.client().holders("office");
+    assert.is((await holders.next()).value?.value.toString(), "Ann");
+    leader.process.kill("SIGTERM");
+    assert.equal(await holders.next(), { value: undefined, done: false });
+    assert.equal(alive(pids), []);
+  },
+
+  async "put --ttl keeps its key while the command runs, also one that has expired meanwhile"(site) {
+    const kv = site.client();
+    const service = site.command("put", "web/1", "here", "--ttl=2s", ...WILLING);
+    const [pid] = await pidsOf(service, 1);
+    const changes = kv.watch({ key: "web/1", withState: true });
+    const next = async () => (await changes.next()).value?.kind;
+    assert.is(await next(), "state");
+    service.process.kill("SIGSTOP");
+    assert.is(await next(), "delete");
+    service.process.kill("SIGCONT");
+    assert.is(await next(), "put");
+    process.kill(pid!);
+    assert.is((await service.ended).code, 143);
+    assert.is(await kv.get("web/1"), undefined);
+  },
+
+  async "watch passes SIGTERM on to its command, and leaves no orphan when it is killed"(site) {
+    await site.client().put("config", "1");
+    const polite = site.command("watch", "config", "--with-state", ...WILLING);
+    const first = await pidsOf(polite, 1);
+    polite.process.kill("SIGTERM");
+    assert.is((await polite.ended).code, 0);
+    assert.equal(alive(first), []);
+    const killed = site.command("watch", "config", "--with-state", ...STUBBORN);
+    const second = await pidsOf(killed, 3);
+    killed.process.kill("SIGKILL");
+    await gone(second);
+  },
+});
+
+test.run();

@@ -1,0 +1,177 @@
+/** The driver of `KvClient`; see `../driver.ts`. */
+import { once } from "node:events";
+import { createInterface } from "node:readline";
+import {
+  certificates,
+  type KvBatch,
+  type KvCallOptions,
+  KvClient,
+  KvError,
+  type KvLock,
+} from "../../../../src/kv/index.ts";
+
+const [servers = "", timeoutMs, tryTimeoutMs, certs = ""] = process.argv.slice(2);
+const clientOptions = {
+  servers: servers.split(","),
+  timeoutMs: Number(timeoutMs),
+  tryTimeoutMs: Number(tryTimeoutMs) || undefined,
+  ...(certs === "" ? {} : { transport: certificates(certs) }),
+};
+let kv = new KvClient(clientOptions);
+let batches: AsyncGenerator<KvBatch, void>;
+let holders: ReturnType<KvClient["holders"]>;
+let lease: Awaited<ReturnType<KvClient["leases"]["grant"]>>;
+let lock: KvLock;
+/** The limits for the command that is starting. */
+let limits: KvCallOptions = {};
+let watchController: AbortController;
+let background: { readonly answer: Promise<string>; readonly controller: AbortController };
+
+const lost = async ({ signal }: KvLock): Promise<void> =>
+  void (signal.aborted || (await once(signal, "abort")));
+
+const ifRevision = (text: string | undefined): object =>
+  text === undefined ? {} : { ifRevision: Number(text) };
+
+const COMMANDS: Record<string, (...words: string[]) => Promise<unknown>> = {
+  put: async (key, value, revision) =>
+    (await kv.put(key, value, { ...limits, ...ifRevision(revision) })).revision,
+  expiring: async (key, ttlMs, revision) =>
+    (await kv.put(key, "", { ttlMs: Number(ttlMs), ...ifRevision(revision) })).revision,
+  get: async (key, revision = "0") => (await kv.get(key, { ...limits, revision: Number(revision) }))?.value,
+  delete: async (key, revision) => (await kv.delete(key, ifRevision(revision))) !== undefined,
+  update: async (key, value) => (await kv.put(key, value, { ifExists: true })).revision,
+  "add-existing": (key) => kv.add(key, 1, { ifExists: true }),
+  add: (key) => kv.add(key, 1, limits),
+  async race(key, count) {
+    return new Set(await Promise.all(Array.from({ length: Number(count) }, () => kv.add(key, 1)))).size;
+  },
+  async scan(prefix, limit, reverse) {
+    const pairs = [];
+    for await (const { key, value } of kv.scan({
+      prefix,
+      limit: Number(limit),
+      reverse: reverse !== undefined,
+    }))
+      pairs.push(`${key}=${value}`);
+    return pairs.join(" ");
+  },
+  async levels(prefix) {
+    const keys = [];
+    for await (const { entries } of kv.list({ prefix, separator: "/" }))
+      keys.push(...entries.map(({ key }) => key));
+    return keys.join(" ");
+  },
+  count: (prefix) => kv.count({ prefix }),
+  clear: (prefix) => kv.deleteRange({ prefix }),
+  async reserve(key, value) {
+    const done = await kv.txn().if(key).isMissing().put(key, value).else().get(key).commit();
+    return done.branch === 0 ? "reserved" : done.results[0]?.value;
+  },
+  async watch(prefix, after) {
+    watchController = new AbortController();
+    batches = kv.watchBatches({ prefix, withState: true, after, signal: watchController.signal });
+  },
+  /** The next batch that is not progress: its kind and position, and those of each change. */
+  async next() {
+    let batch: KvBatch;
+    do batch = (await batches.next()).value!;
+    while (batch.kind === "progress");
+    const changes = batch.changes.map(
+      ({ kind, key, value, position }) => ` ${kind},${key},${value}@${position}`,
+    );
+    return `${batch.kind}@${batch.position}${changes.join("")}`;
+  },
+  async lease(ttlMs) {
+    lease = await kv.leases.grant(Number(ttlMs));
+  },
+  leased: async (key, revision) => (await kv.put(key, "", { lease, ...ifRevision(revision) })).revision,
+  end: async () => void (await lease.end()),
+  async lock(name, ttlMs, value, noWait) {
+    lock = await kv.lock(name, {
+      ttlMs: Number(ttlMs),
+      value,
+      waitMs: noWait ? 0 : limits.timeoutMs,
+      signal: limits.signal,
+    });
+    return lock.ticket;
+  },
+  held: async () => lock.isHeld,
+  lost: () => lost(lock),
+  fenced: async (key) => (await kv.txn().if(lock.place).exists().put(key, "").commit()).revision,
+  release: () => lock.release(),
+  async observe(name) {
+    holders = kv.holders(name);
+  },
+  holder: async () => (await holders.next()).value?.value,
+  close: async () => kv.close(),
+  /** Replaces the client with one that prefers the nearest server. */
+  async nearest() {
+    kv.close();
+    kv = new KvClient({ ...clientOptions, preferNearest: true });
+  },
+  shutdown: () => kv.shutdown(),
+  /** Runs a command with a deadline. For `lock`, this limits the wait. */
+  within: (timeoutMs, ...words) => answerTo(words, { timeoutMs: Number(timeoutMs) }),
+  /** Runs a command in the background. `cancel` and `result` refer to it. */
+  async start(...words) {
+    const controller = words[0] === "next" ? watchController : new AbortController();
+    background = { controller, answer: answerTo(words, { signal: controller.signal }) };
+  },
+  cancel: async () => background.controller.abort(),
+  result: () => background.answer,
+  async bulk(prefix, count, bytes) {
+    const value = Buffer.alloc(Number(bytes));
+    await Promise.all(Array.from({ length: Number(count) }, (_, at) => kv.put(prefix + at, value)));
+    return count;
+  },
+  size: async (key) => (await kv.get(key))?.value.length,
+  /** Writes three keys from one buffer, and reads them back. */
+  async reuse(prefix) {
+    const buffer = Buffer.alloc(1);
+    const txn = kv.txn();
+    for (const letter of "abc") txn.put(prefix + letter, buffer.fill(letter));
+    await txn.commit();
+    const values = [];
+    for (const letter of "abc") values.push((await kv.get(prefix + letter))?.value);
+    return values.join("");
+  },
+  "lease-held": async () => !lease.signal.aborted,
+  async keep(id) {
+    const kept = await kv.leases.keep(id);
+    if (kept === undefined) return "error GONE";
+    lease = kept;
+    return undefined;
+  },
+  /** Runs a block under a lock. The block ends normally once the lock is lost. */
+  guarded: (name, ttlMs) => kv.withLock(name, lost, { ttlMs: Number(ttlMs) }),
+  async history(key) {
+    const words = [];
+    for await (const { changes } of kv.history(key))
+      words.push(...changes.map(({ kind, value }) => `${kind},${value}`));
+    return words.join(" ");
+  },
+  async entries(prefix) {
+    const words = [];
+    for await (const { entries } of kv.entries({ prefix }))
+      words.push(...entries.map(({ key, size }) => `${key}=${size}`));
+    return words.join(" ");
+  },
+};
+
+async function answerTo(
+  [command = "", ...words]: readonly string[],
+  options: KvCallOptions,
+): Promise<string> {
+  limits = options;
+  try {
+    return String((await COMMANDS[command]!(...words)) ?? "-");
+  } catch (error) {
+    if (!(error instanceof KvError)) throw error;
+    console.error(error.message);
+    return `error ${error.code}`;
+  }
+}
+
+for await (const line of createInterface(process.stdin)) console.log(await answerTo(line.split(" "), {}));
+process.exit();

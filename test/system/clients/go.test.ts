@@ -1,0 +1,12 @@
+// test-mostly-waits
+// test-limit-ms: 400000
+// test-budget-s: 25
+import { join } from "node:path";
+import { test } from "uvu";
+import { ROOT } from "../../support/child-programs.ts";
+import { goCommand, lackOfGo } from "../../support/languages.ts";
+import { testScenarios } from "./scenarios.ts";
+
+testScenarios("Go", lackOfGo(), () => goCommand(join(ROOT, "test/system/clients/drivers/driver.go")));
+
+test.run();

@@ -1,0 +1,11 @@
+// test-mostly-waits
+// test-limit-ms: 400000
+// test-budget-s: 30
+import { test } from "uvu";
+import { lackOfPython } from "../../support/languages.ts";
+import { pythonDriver } from "./python-driver.ts";
+import { testScenarios } from "./scenarios.ts";
+
+testScenarios("Python", lackOfPython(), () => pythonDriver("blocking"));
+
+test.run();

@@ -1,0 +1,71 @@
+/** How every client behaves, whatever its language. A language brings a driver, see `driver.ts`. */
+
+import { test } from "uvu";
+import { CERTIFICATE_TOOLS_MISSING } from "../../support/certificates.ts";
+import { lackOf, testThatNeeds } from "../../support/needs.ts";
+import { RealCluster } from "../../support/real-cluster.ts";
+import { TcpProxy } from "../../support/tcp-proxy.ts";
+import { Driver } from "./driver.ts";
+import { CANCELLATION_SCENARIOS } from "./scenarios/cancellation.ts";
+import { CERTIFICATE_SCENARIOS } from "./scenarios/certificates.ts";
+import { DEADLINE_SCENARIOS } from "./scenarios/deadlines.ts";
+import { LEASE_SCENARIOS } from "./scenarios/leases.ts";
+import { RESULT_SCENARIOS } from "./scenarios/results.ts";
+import { RETRY_SCENARIOS } from "./scenarios/retries.ts";
+import { type SecureServer, startSecureServer } from "./scenarios/secure-server.ts";
+import { SERVER_SCENARIOS } from "./scenarios/servers.ts";
+import type { Scenarios, Stage } from "./scenarios/stage.ts";
+import { WATCH_SCENARIOS } from "./scenarios/watches.ts";
+
+export const SCENARIOS: Scenarios = {
+  ...SERVER_SCENARIOS,
+  ...DEADLINE_SCENARIOS,
+  ...RETRY_SCENARIOS,
+  ...LEASE_SCENARIOS,
+  ...WATCH_SCENARIOS,
+  ...CANCELLATION_SCENARIOS,
+  ...CERTIFICATE_SCENARIOS,
+  ...RESULT_SCENARIOS,
+};
+
+/** `SUNDIAL_SCENARIOS=^8` runs only the scenarios whose titles match this regular expression. */
+const SELECTED = new RegExp(process.env["SUNDIAL_SCENARIOS"] ?? "");
+
+/** @param build  makes the command that starts the driver */
+export function testScenarios(
+  language: string,
+  lack: string | undefined,
+  build: () => Promise<string[]>,
+): void {
+  let shared: Promise<[string[], RealCluster]> | undefined;
+  let secure: Promise<SecureServer> | undefined;
+  const secureServer = (): Promise<SecureServer> => {
+    secure ??= startSecureServer();
+    return secure;
+  };
+  const play = (scenario: (stage: Stage) => Promise<void>) => async (): Promise<void> => {
+    shared ??= build().then(async (command) => [command, await RealCluster.start({ size: 1 })]);
+    const [command, cluster] = await shared;
+    const { port } = cluster.server(1);
+    const proxy = await TcpProxy.listen(port);
+    const kv = cluster.client();
+    const drivers: Driver[] = [];
+    const drive: Stage["drive"] = (options = {}, servers = [`${proxy.host}:${proxy.port}`]) => {
+      drivers.push(new Driver(command, servers, options));
+      return drivers.at(-1)!;
+    };
+    try {
+      await scenario({ drive, proxy, port, kv, secureServer });
+    } finally {
+      for (const driver of drivers) driver.signal("SIGKILL");
+      kv.close();
+      await proxy.close();
+    }
+  };
+  for (const [name, scenario] of Object.entries(SCENARIOS)) {
+    const lackOfTools = name in CERTIFICATE_SCENARIOS ? lackOf(CERTIFICATE_TOOLS_MISSING) : undefined;
+    if (SELECTED.test(name)) testThatNeeds(lack ?? lackOfTools, `${language}: ${name}`, play(scenario));
+  }
+  test.after(async () => void (await (await secure)?.cluster.stop()));
+  test.after(async () => void (await (await shared)?.[1].stop()));
+}

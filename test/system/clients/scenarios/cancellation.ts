@@ -1,0 +1,86 @@
+import * as assert from "uvu/assert";
+import { eventually } from "../../../support/eventually.ts";
+import { LONG, NO_TIMEOUTS, next, queueLength, type Scenarios, timesSent } from "./stage.ts";
+
+export const CANCELLATION_SCENARIOS: Scenarios = {
+  async "8.1: calls, lock waits and watches can be cancelled while the server hangs"({ drive, proxy, port }) {
+    const client = drive(NO_TIMEOUTS);
+    await client.says("watch cancelled → -");
+    assert.is(await next(client), "ready");
+    proxy.isHung = true;
+    for (const call of ["get k", "put k v", "next", "lock cancelled 10000 me"]) {
+      const before = proxy.connections;
+      proxy.redirect(port);
+      await client.says(`start ${call} → -`);
+      await eventually("it connects", () => proxy.connections > before || undefined);
+      await client.says("cancel → -", "result → error ABORTED");
+    }
+  },
+
+  async "8.2, 8.3: a waiter leaves the queue after a timeout, a cancellation and close"({ drive, kv }) {
+    const client = drive();
+    await kv.lock("left", { ttlMs: LONG });
+    assert.match(await client.ask(`within 200 lock left ${LONG} me`), /^error /);
+    await queueLength(kv, "left", 1);
+    for (const [command, code] of [
+      ["cancel", "ABORTED"],
+      ["close", "CLOSED"],
+    ]) {
+      await client.says(`start lock left ${LONG} me → -`);
+      await queueLength(kv, "left", 2);
+      await client.says(`${command} → -`, `result → error ${code}`);
+      await queueLength(kv, "left", 1);
+    }
+  },
+
+  async "8.2: a lock that is granted after its wait was cancelled is released"({ drive, proxy, kv }) {
+    const client = drive();
+    // A call of the same kind opens the connection first, because a new connection needs a response before a write.
+    await client.says(`lock unwanted ${LONG} me → #`, "release → -");
+    await proxy.holdReplies(async () => {
+      await client.says(`start lock unwanted ${LONG} me → -`);
+      await queueLength(kv, "unwanted", 1);
+      await client.says("cancel → -");
+    });
+    await client.says("result → error ABORTED");
+    await queueLength(kv, "unwanted", 0);
+  },
+
+  async "8.3: close reports locks and leases as lost, but does not release them"({ drive, kv }) {
+    const client = drive();
+    await client.says(
+      `lock closed ${LONG} me → #`,
+      `lease ${LONG} → -`,
+      "leased closed-key → #",
+      "close → -",
+    );
+    await client.says("held → false", "lease-held → false", "get k → error CLOSED");
+    assert.is(await kv.count({ prefix: "closed" }), 2);
+  },
+
+  async "8.4: shutdown finishes a write, and releases only the client's own locks and leases"({
+    drive,
+    proxy,
+    kv,
+  }) {
+    const client = drive();
+    const foreign = await kv.leases.grant(LONG);
+    await client.says(`keep ${foreign.id} → -`, "leased foreign → #");
+    await client.says(`lock own ${LONG} me → #`, `lease ${LONG} → -`, "leased own-key → #");
+    proxy.delayMs = 150;
+    await client.says("start add drained → -");
+    await eventually("it is sent", () => timesSent(proxy, "drained") || undefined);
+    await client.says("shutdown → -", "result → 1", "held → false", "get k → error CLOSED");
+    assert.equal([await kv.count({ prefix: "own" }), await kv.count({ prefix: "foreign" })], [0, 1]);
+  },
+
+  async "8.4: shutdown cancels a lock wait, and has left the queue when it returns"({ drive, kv }) {
+    const client = drive(NO_TIMEOUTS);
+    await kv.lock("awaited", { ttlMs: LONG });
+    await client.says(`start lock awaited ${LONG} me → -`);
+    await queueLength(kv, "awaited", 2);
+    await client.says("shutdown → -");
+    assert.is(await kv.count({ prefix: "awaited/" }), 1);
+    await client.says("result → error CLOSED");
+  },
+};

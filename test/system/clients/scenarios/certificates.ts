@@ -1,0 +1,102 @@
+import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import * as assert from "uvu/assert";
+import { RpcServer } from "../../../../src/oncrpc/index.ts";
+import { Authority, certificateFolder } from "../../../support/certificates.ts";
+import type { Driver } from "../driver.ts";
+import { LONG, next, repeatUntil, type Scenarios } from "./stage.ts";
+
+export const CERTIFICATE_SCENARIOS: Scenarios = {
+  async "9.1, 12.1: a missing permission is denied, and an untrusted server is not called"({
+    drive,
+    secureServer,
+  }) {
+    const { cluster, folder } = await secureServer();
+    const admin = folder("admin");
+    const stranger = new Authority("stranger");
+    const as = (certs: string): Driver => drive({ certs }, cluster.addresses);
+    await as(admin).says("put k secret → #");
+    await as(folder("bob")).says("put k v → error DENIED", "lock l 2000 me → error DENIED", "get k → secret");
+    const writeOnly = as(folder("web"));
+    await writeOnly.says(
+      `expiring w/1 ${LONG} → #`,
+      `lease ${LONG} → -`,
+      "leased w/2 → #",
+      "leased w/3 0 → #",
+    );
+    await writeOnly.says("leased k 0 → error CONFLICT", "update w/1 v → #", "update w/9 v → error CONFLICT");
+    await writeOnly.says(`lock w ${LONG} me → #`, "release → -", "clear w/ → 3", "end → -");
+    await writeOnly.says("get k → error DENIED", "add n → error DENIED", "reserve k v → error DENIED");
+    await as(folder("eve")).says("watch k → -", "next → error DENIED");
+    await as(folder("admin", stranger)).says("put k v → error UNAVAILABLE");
+    assert.match(await as("").ask("put k v"), /^error (DENIED|UNAVAILABLE)$/);
+    await as(admin).says("get k → secret");
+  },
+
+  async "9.1: a host name in the common name does not identify a server"({ drive }) {
+    const authority = new Authority("cluster");
+    const { cert, key } = authority.issue({ commonName: "localhost" });
+    let calls = 0;
+    const server = new RpcServer({
+      services: [],
+      tls: { cert, key, ca: authority.cert },
+      authenticate({ credential }) {
+        calls += 1;
+        return { credential };
+      },
+    });
+    const { port } = await server.listen({ port: 0 });
+    const certs = certificateFolder("client", authority.issue(), authority.cert);
+    await drive({ certs }, [`localhost:${port}`])
+      .says("get k → error UNAVAILABLE")
+      .finally(() => server.close());
+    assert.is(calls, 0);
+  },
+
+  async "2.1: calls whose deadline is too short for the handshakes succeed eventually"({
+    drive,
+    proxy,
+    secureServer,
+  }) {
+    const { port, folder } = await secureServer();
+    proxy.redirect(port);
+    proxy.delayMs = 100;
+    await repeatUntil(drive({ certs: folder("admin") }), "within 450 get far", /^-$/);
+  },
+
+  async "9.2, 9.3: a new connection uses replaced files once they are complete"({
+    drive,
+    proxy,
+    secureServer,
+  }) {
+    const { port, folder } = await secureServer();
+    const certs = folder("bob");
+    const renewed = folder("admin");
+    const replaceAndDisconnect = (file: string): void => {
+      copyFileSync(join(renewed, file), join(certs, file));
+      proxy.redirect(port);
+    };
+    proxy.redirect(port);
+    const client = drive({ certs });
+    await client.says("watch renewed → -");
+    assert.is(await next(client), "ready");
+    replaceAndDisconnect("client.key");
+    await client.says("start next → -", "get renewed → -", "put renewed 1 → error DENIED");
+    replaceAndDisconnect("client.crt");
+    await client.says("put renewed 2 → #");
+    assert.match(await client.ask("result"), "put,renewed,2");
+  },
+
+  async "9.4: DER files and a chain that starts with its issuer are accepted"({ drive, secureServer }) {
+    const { cluster, authority, folder } = await secureServer();
+    const der = folder("admin");
+    for (const name of ["ca.crt", "client.crt", "client.key"]) {
+      const base64 = readFileSync(join(der, name), "utf8").replace(/-----.*-----/g, "");
+      writeFileSync(join(der, name), base64, "base64");
+    }
+    const issuer = authority.delegate("issuer");
+    const own = issuer.issue({ commonName: "admin", keyUsages: "clientAuth" });
+    const reversed = certificateFolder("client", { ...own, cert: issuer.cert + own.cert }, authority.cert);
+    for (const certs of [der, reversed]) await drive({ certs }, cluster.addresses).says("put forms v → #");
+  },
+};

@@ -1,0 +1,153 @@
+import * as assert from "uvu/assert";
+import { eventually } from "../../../support/eventually.ts";
+import { gone, LONG, leaseWithTtl, outliveLease, queueLength, type Scenarios } from "./stage.ts";
+
+export const LEASE_SCENARIOS: Scenarios = {
+  async "6.1: keys go away with their lease"({ drive }) {
+    await drive().says(
+      `lease ${LONG} → -`,
+      "leased l/1 → #",
+      "leased l/2 0 → #",
+      "leased l/2 0 → error CONFLICT",
+      "count l/ → 2",
+      "end → -",
+      "count l/ → 0",
+      "leased l/1 → error GONE",
+    );
+  },
+
+  async "6.6: a put with a time that is refused leaves no lease"({ drive, kv }) {
+    const ttlMs = LONG + 1_000;
+    await drive().says(`expiring refused ${ttlMs} 7 → error CONFLICT`);
+    await eventually("the lease is gone", async () => {
+      for await (const lease of kv.leases.list()) if (lease.ttlMs === ttlMs) return undefined;
+      return true;
+    });
+  },
+
+  async "6.1, 6.6: locks and leases are renewed beyond their time, and a key with a time is not"({
+    drive,
+    kv,
+  }) {
+    const client = drive();
+    // A machine that stands still for a second may cost them. A client that does not renew them never succeeds.
+    await eventually("they last", async () => {
+      await client.says("lock renewed 2000 me → #", "lease 2000 → -");
+      await client.ask("leased renewed-key");
+      // It must not fail here: the next round would wait for the lock of this one.
+      const isPut = /^\d+$/.test(await client.ask("expiring clock 2500"));
+      await gone(kv, "clock");
+      const state = [await client.ask("held"), await client.ask("count renewed")];
+      await client.says("release → -", "end → -");
+      return (isPut && state.join() === "true,2") || undefined;
+    });
+  },
+
+  async "6.7, 8.3: a lock goes from one to the next, and an observer sees each leader"({ drive }) {
+    const [ann, bob] = [drive(), drive()];
+    await ann.says("observe vote → -", "holder → -");
+    const first = await ann.ask(`lock vote ${LONG} Ann`);
+    await bob.says(`lock vote ${LONG} Bob now → error CONFLICT`);
+    const second = bob.ask(`lock vote ${LONG} Bob`);
+    await eventually("Bob waits", async () => (await ann.ask("count vote/")) === "2" || undefined);
+    await ann.says(
+      "holder → Ann",
+      "held → true",
+      "fenced f → #",
+      "release → -",
+      "held → false",
+      "holder → Bob",
+    );
+    assert.ok(Number(await second) > Number(first));
+    await bob.says("close → -", "lost → -", "held → false");
+  },
+
+  async "6.7: a job in a queue is not taken for the holder of a lock"({ drive }) {
+    await drive().says("put queue/0000000000000001 job → #", "observe queue → -", "holder → error INVALID");
+  },
+
+  async "6.7: the holder of a lock with a longer name is not reported, not even as a successor"({
+    drive,
+    kv,
+  }) {
+    const leader = await kv.lock("shard", { value: "Ann" });
+    const worker = await kv.lock("shard/001");
+    const observer = drive();
+    await observer.says("observe shard → -", "holder → Ann");
+    await leader.release();
+    await observer.says("holder → error INVALID", "observe shard → -", "holder → error INVALID");
+    await worker.release();
+  },
+
+  async "6.3: a holder that was paused knows at once that the lock is lost, and cannot write"({ drive, kv }) {
+    const client = drive();
+    await client.says("lock paused 2000 me → #");
+    client.signal("SIGSTOP");
+    const lock = await kv.lock("paused");
+    const held = client.ask("held");
+    client.signal("SIGCONT");
+    assert.is(await held, "false");
+    await client.says("lost → -", "fenced late → error CONFLICT", "release → -");
+    await lock.release();
+  },
+
+  async "6.3: a holder that is cut off has lost the lock before another one has it"({ drive, proxy, kv }) {
+    const client = drive();
+    await client.says("lock cut 2000 me → #");
+    proxy.redirect(undefined);
+    const lock = await kv.lock("cut");
+    await client.says("held → false", "lost → -");
+    await lock.release();
+  },
+
+  async "6.1: a lease that another process created is renewed by its id"({ drive, kv }) {
+    const client = drive();
+    await client.says("keep 0123456789abcdef → error GONE");
+    const lease = await kv.leases.grant(3_000, { keepAlive: false });
+    await client.says(`keep ${lease.id} → -`, "leased adopted → #");
+    await outliveLease(kv, 3_500);
+    await client.says("count adopted → 1", "lease-held → true", "end → -", "count adopted → 0");
+  },
+
+  async "6.2: a lock and a lease survive the client's own uploads on a slow link"({ drive, proxy }) {
+    const client = drive();
+    await client.says("lock narrow 4000 me → #", "lease 4000 → -", "leased narrow-key → #");
+    proxy.bytesPerSecond = 300_000;
+    await client.says("bulk large/ 2 1000000 → 2", "held → true", "lease-held → true", "count narrow → 2");
+  },
+
+  async "6.4: a lease whose response took longer than its TTL is still valid"({ drive, proxy, kv }) {
+    const client = drive();
+    // A call of the same kind opens the connection first, because a new connection needs a response before a write.
+    await client.says(`lease ${LONG} → -`, "end → -");
+    let granted: Promise<void> | undefined;
+    await proxy.holdReplies(async () => {
+      granted = client.says("lease 3125 → -");
+      await leaseWithTtl(kv, 3_125);
+      await outliveLease(kv, 3_200);
+    });
+    await granted;
+    await client.says("lease-held → true", "leased fresh → #");
+  },
+
+  async "6.5: a block whose lock was lost fails"({ drive, kv }) {
+    const client = drive();
+    await client.says("start guarded revoked 3000 → -");
+    await queueLength(kv, "revoked", 1);
+    await kv.deleteRange({ prefix: "revoked/" });
+    await client.says("result → error GONE");
+  },
+
+  async "6.6: a put with a TTL replaces a lease that ended before the put arrived"({ drive, proxy, kv }) {
+    const ttlMs = LONG + 2_000;
+    const client = drive();
+    await client.says("get replaced → -");
+    let put: Promise<void> | undefined;
+    await proxy.holdReplies(async () => {
+      put = client.says(`expiring replaced ${ttlMs} → #`);
+      await kv.leases.revoke(await leaseWithTtl(kv, ttlMs));
+    });
+    await put;
+    assert.is((await kv.entry("replaced"))?.lease?.ttlMs, ttlMs);
+  },
+};

@@ -1,0 +1,178 @@
+// test-budget-s: 20
+/** The bulk commands across an upgrade, and for a user with limited permissions. */
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { certificates, KvClient } from "../../../src/kv/index.ts";
+import { Authority, CERTIFICATE_TOOLS_MISSING, certificateFolder } from "../../support/certificates.ts";
+import { KV_SERVER } from "../../support/child-programs.ts";
+import { freePorts } from "../../support/free-ports.ts";
+import { withLocalServer } from "../../support/local-server.ts";
+import { lackOf, testThatNeeds } from "../../support/needs.ts";
+import { RealServer } from "../../support/real-server.ts";
+import { runKvClient } from "../../support/run-kv-client.ts";
+import { scratchDirectory } from "../../support/scratch-directory.ts";
+import {
+  beforeEachTransaction,
+  contents,
+  EXPIRING,
+  file,
+  fill,
+  numbered,
+} from "../behaviour/commands/support.ts";
+import { Release } from "../released/release.ts";
+
+async function newServer(...flags: string[]): Promise<RealServer> {
+  const [port] = await freePorts(1);
+  return new RealServer({ id: 1, port: port!, dataDir: scratchDirectory(), flags });
+}
+
+async function exitsWith(expected: number, { address }: RealServer, line: string): Promise<string> {
+  const { exitCode, stdout, stderr } = await runKvClient({ addresses: [address] }, [
+    "--timeout=60s",
+    ...line.split(" "),
+  ]);
+  assert.is(exitCode, expected, `${line}: ${stderr}`);
+  return stdout + stderr;
+}
+
+/** Rewrites the last key after the first page of an export has been read. */
+async function checkLiveExport({ address }: RealServer, kv: KvClient): Promise<void> {
+  await fill(kv, "live/", { ...numbered(2_000), z: "old" });
+  const { entries } = KvClient.prototype;
+  KvClient.prototype.entries = async function* (options) {
+    for await (const page of entries.call(this, options)) {
+      await kv.put("live/z", "new");
+      yield page;
+    }
+  };
+  try {
+    const { stdout } = await runKvClient({ addresses: [address] }, ["--timeout=60s", "export", "--plain"]);
+    assert.match(stdout, '{"key":"live/z","value":"old"}');
+  } finally {
+    KvClient.prototype.entries = entries;
+  }
+}
+
+test("import skips a value above the server's own limit, and writes the other keys", async () => {
+  const server = await newServer("--max-value-bytes=1024");
+  const lines = ["", "x".repeat(2_000), ""].map((value, at) => JSON.stringify({ key: `k${at}`, value }));
+  server.start();
+  try {
+    assert.match(await exitsWith(6, server, `import ${file(lines.join("\n"))}`), /2 written.*"k1"/s);
+  } finally {
+    await server.kill("SIGKILL");
+  }
+});
+
+test("expiry that release 0.3.0 did not record is unknown, and that release still opens the data", async () => {
+  const server = await newServer();
+  const released = await new Release("0.3.0").program("kv_server");
+  const restartWith = async (executable: string): Promise<void> => {
+    if (server.isRunning) await server.kill("SIGTERM");
+    server.executable = executable;
+    server.start();
+  };
+  const kv = new KvClient({ servers: [server.address], timeoutMs: 60_000 });
+  try {
+    await restartWith(released);
+    await kv.put("k/session", "", EXPIRING);
+    const old = await fill(kv, "k/", { changed: "1", same: "1" });
+    await kv.put("k/changed", "2");
+    const checkUnknown = async (): Promise<void> => {
+      assert.match(
+        await exitsWith(0, server, `ls -l k/ --revision ${old}`),
+        /unknown\tk\/changed\n.*none\tk\/same\n.*\ds\tk\/session/,
+      );
+      assert.match(await exitsWith(0, server, `export --revision ${old}`), '"isExpiryUnknown":true');
+      assert.match(await exitsWith(1, server, `rollback --prefix k/ --to ${old}`), "--assume-permanent");
+    };
+    await checkUnknown();
+    await exitsWith(6, server, `export --plain --revision ${old}`);
+    await checkLiveExport(server, kv);
+    await restartWith(KV_SERVER);
+    await kv.txn().delete("k/same").delete("k/session").commit();
+    await restartWith(KV_SERVER);
+    await checkUnknown();
+    await exitsWith(0, server, `rollback --prefix k/ --to ${old} --assume-permanent`);
+    await restartWith(released);
+    assert.equal(await contents(kv, "k/"), ["changed=1", "same=1"]);
+    // The key of unknown expiry comes after more deletions than fit in one transaction.
+    const { revision } = await kv.put("m/z", "1");
+    await kv.delete("m/z");
+    for (let batch = 0; batch < 5; batch++)
+      await fill(kv, `m/${batch}/`, Object.fromEntries(Array.from({ length: 1000 }, (_, at) => [at, ""])));
+    await exitsWith(1, server, `rollback --prefix m/ --to ${revision}`);
+    assert.is(await kv.count({ prefix: "m/" }), 5000);
+  } finally {
+    kv.close();
+    await server.kill("SIGKILL");
+  }
+});
+
+testThatNeeds(
+  lackOf(CERTIFICATE_TOOLS_MISSING),
+  "a user can move and roll back a prefix, and a denied move leaves no lease",
+  async () => {
+    const ca = new Authority();
+    const serverCertificate = ca.issue({
+      altNames: "DNS:localhost,IP:127.0.0.1",
+      keyUsages: "serverAuth,clientAuth",
+    });
+    const server = await newServer(`--certs=${certificateFolder("server", serverCertificate, ca.cert)}`);
+    const admin = certificateFolder("client", ca.issue({ commonName: "admin" }), ca.cert);
+    const ann = certificateFolder("client", ca.issue({ commonName: "ann" }), ca.cert);
+    const kv = new KvClient({ servers: [server.address], transport: certificates(admin), timeoutMs: 60_000 });
+    server.start();
+    try {
+      for (const rule of ["user:admin admin", "user:ann read,write ann/", "user:ann write inbox/"])
+        await exitsWith(0, server, `--certs=${admin} access grant ${rule}`);
+      await kv.put("ann/a/session", "", EXPIRING);
+      const leaseCount = async (): Promise<number> =>
+        (await exitsWith(0, server, `--certs=${admin} lease list`)).split("\n").length;
+      const leases = await leaseCount();
+      await exitsWith(4, server, `--certs=${ann} mv --prefix ann/a/ bob/`);
+      assert.is(await leaseCount(), leases);
+      await exitsWith(0, server, `--certs=${ann} mv --prefix ann/a/ inbox/`);
+      assert.ok((await kv.entry("inbox/session"))!.lease);
+      await exitsWith(0, server, `--certs=${ann} del --prefix inbox/`);
+      const { revision } = await kv.put("ann/mistake", "");
+      assert.match(await exitsWith(4, server, `--certs=${ann} rollback --undo ${revision}`), "--prefix");
+      await exitsWith(0, server, `--certs=${ann} rollback --undo ${revision} --prefix ann/`);
+      assert.equal(await contents(kv, ""), []);
+    } finally {
+      kv.close();
+      await server.kill("SIGKILL");
+    }
+  },
+);
+
+test("rollback --to 0 reverses the first writes to a new store", () =>
+  withLocalServer(async (server) => {
+    await fill(server.kv, "", { "a/1": "1", b: "2" });
+    const { exitCode, stderr } = await runKvClient(server, [
+      "--timeout=60s",
+      "rollback",
+      "--prefix=a/",
+      "--to=0",
+    ]);
+    assert.is(exitCode, 0, stderr);
+    assert.equal(await contents(server.kv, ""), ["b=2"]);
+  }));
+
+test("a rollback that a compaction interrupts names the revision that reverses it", () =>
+  withLocalServer(async (server) => {
+    const old = await fill(server.kv, "compacted/", { a: "1" });
+    const start = await fill(server.kv, "compacted/", numbered(1_001));
+    const { stderr } = await beforeEachTransaction(
+      async () => {
+        if ((await server.kv.count({ prefix: "compacted/n" })) === 1_001) return;
+        await server.kv.compact(start);
+        // This read fails as the rollback's next page would, which saves filling several pages.
+        await server.kv.count({ prefix: "compacted/", revision: old });
+      },
+      () => runKvClient(server, ["--timeout=60s", "rollback", "--prefix=compacted/", `--to=${old}`]),
+    );
+    assert.ok(Number(/cannot be finished.*--to (\d+)/.exec(stderr)?.[1]) >= start, stderr);
+  }));
+
+test.run();

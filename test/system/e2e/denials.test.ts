@@ -1,0 +1,145 @@
+// test-limit-ms: 300000
+/** A denial leaves nothing behind, is audited, and is not mistaken for an outage. */
+import { X509Certificate } from "node:crypto";
+import { once } from "node:events";
+import { readFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { KvDeniedError } from "../../../src/kv/index.ts";
+import { certificates } from "../../../src/kv/platform/certs/transport.ts";
+import { AuthStat } from "../../../src/oncrpc/index.ts";
+import { eventually } from "../../support/eventually.ts";
+import { failureOfClass } from "../../support/failure.ts";
+import { FakeCluster } from "../../support/fake-kv-server.ts";
+import { type SecureHttp, startSecureHttp } from "../../support/http-cluster.ts";
+import { type CommandResult, runKvClient } from "../../support/run-kv-client.ts";
+import { scratchDirectory } from "../../support/scratch-directory.ts";
+
+const auditFile = join(scratchDirectory(), "audit");
+let secure: SecureHttp;
+
+function runAs(user: string, ...args: string[]): Promise<CommandResult> {
+  const { addresses } = secure.cluster;
+  return runKvClient({ addresses }, [`--certs=${join(secure.home, user)}`, "--timeout=60s", ...args]);
+}
+
+test.before(async () => {
+  secure = await startSecureHttp([`--audit=${auditFile}`]);
+  await runAs("root", "access", "grant", "user:ann", "write", "drop/");
+});
+
+test.after(async () => {
+  await secure.cluster.stop();
+});
+
+test("a write-only HTTP waiter with an Idempotency-Key leaves the queue when its wait ends", async () => {
+  const { root, ann } = secure;
+  const body = { ttlMs: 600_000, waitMs: 1 };
+  assert.is(await root.outcome("POST locks/drop/l", { body }), "201");
+  const headers = { "idempotency-key": "1" };
+  assert.is(await ann.outcome("POST locks/drop/l", { body, headers }), "409 CONFLICT");
+  assert.is((await root.ask("GET locks/drop/l")).json.queue.length, 1);
+});
+
+test("leaving a queue does not let a write-only user count other keys", async () => {
+  const kv = secure.cluster.client({ transport: certificates(join(secure.home, "ann")) });
+  const place = "drop/m/0000000000000009";
+  const lowest = place.slice(0, -1);
+  const leave = (start: string, end: string, count: number): Promise<unknown> =>
+    kv.txn().if({ start, end }).hasAtLeast(count).delete(place).else().commit();
+  await leave(lowest, place, 1);
+  await failureOfClass(KvDeniedError, leave("b", place, 1));
+  await failureOfClass(KvDeniedError, leave(lowest, "z", 1));
+  await failureOfClass(KvDeniedError, leave(lowest, place, 2));
+});
+
+test("a write-only range deletion warns about lock keys only if it deleted something", async () => {
+  await runAs("ann", "put", "drop/d/a", "1");
+  assert.match((await runAs("ann", "del", "--prefix", "drop/d/")).stderr, "lock keys");
+  assert.not.match((await runAs("ann", "del", "--prefix", "drop/d/")).stderr, "lock keys");
+});
+
+test("access revoke warns when it removes a denial", async () => {
+  await runAs("root", "access", "grant", "user:bob", "read,write", "own/");
+  await runAs("root", "access", "deny", "user:bob", "write", "config/");
+  assert.is((await runAs("root", "access", "revoke", "user:bob", "read")).stderr, "");
+  const { exitCode, stderr } = await runAs("root", "access", "revoke", "user:bob", "write");
+  assert.is(exitCode, 0);
+  assert.match(stderr, /warning.*config\//);
+});
+
+test("a revocation is named by status, by a lost lock and by the audit of HTTP requests", async () => {
+  const home = join(secure.home, "ann");
+  const lock = await secure.cluster.client({ transport: certificates(home) }).lock("drop/held");
+  const lost = once(lock.signal, "abort");
+  assert.match((await runAs("root", "cert", "revoke", home)).stderr, "CN=ann");
+
+  assert.is(await secure.ann.outcome("PUT keys/drop/x?ttlMs=5000"), "403 DENIED");
+  const line = /"user":"ann".*"request":"PUT \/v1\/keys\/drop\/x","outcome":"DENIED".*revoked/;
+  await eventually("the request is audited", () => line.exec(readFileSync(auditFile, "utf8")) ?? undefined);
+
+  // The server may close the connection before it responds.
+  await eventually("status names the revocation", async () => {
+    const { stderr } = await runAs("ann", "status", "--check");
+    return /health is unknown.*revoked/.exec(stderr) ?? undefined;
+  });
+  await lost;
+  assert.match(lock.signal.reason.message, "certificate was revoked");
+});
+
+test("a revoked client tries each server once, even if one is down", async () => {
+  const cluster = new FakeCluster(2);
+  cluster.servers[0]!.isDown = true;
+  // A second attempt would succeed.
+  cluster.servers[1]!.faults.push({ kind: "deny", isApplied: false, authStat: AuthStat.AUTH_BADCRED });
+  const { exitCode, stderr } = await runKvClient(cluster, ["put", "key", "value"]);
+  assert.is(exitCode, 4);
+  assert.match(stderr, "revoked");
+});
+
+test("revoking a directory covers its replaced certificates, and --undo does not restore those", async () => {
+  const directory = join(secure.home, "carol");
+  const serials: string[] = [];
+  for (const role of ["client", "client", "client", "server"]) {
+    await runAs(".", "cert", role, "carol");
+    serials.push(
+      new X509Certificate(readFileSync(join(directory, `${role}.crt`))).serialNumber.replace(/^0+/, ""),
+    );
+  }
+  const revokedAfter = async (...args: string[]): Promise<string[]> => {
+    await runAs("root", "cert", "revoke", ...args);
+    const { stdout } = await runAs("root", "access", "list");
+    return serials.filter((serial) => stdout.includes(serial));
+  };
+  assert.equal(await revokedAfter(directory), serials);
+  assert.equal(await revokedAfter(directory, "--undo"), serials.slice(0, 2));
+  assert.equal(await revokedAfter(join(directory, "replaced.pem"), "--undo"), []);
+});
+
+test("revoking a directory covers a stale client.p12 that no renewal recorded", async () => {
+  const directory = join(secure.home, "erin");
+  await runAs(".", "cert", "client", "erin", "--p12");
+  const { serialNumber } = new X509Certificate(readFileSync(join(directory, "client.crt")));
+  await runAs(".", "cert", "client", "erin");
+  rmSync(join(directory, "replaced.pem"));
+  assert.match((await runAs("root", "cert", "revoke", directory)).stdout, serialNumber.replace(/^0+/, ""));
+  const file = join(directory, "client.p12");
+  for (const args of [[file, "--undo"], [file]])
+    assert.match((await runAs("root", "cert", "revoke", ...args)).stdout, serialNumber.replace(/^0+/, ""));
+});
+
+test("access test rejects a name without user: or group:", async () => {
+  assert.is((await runAs("root", "access", "test", "ann", "write", "drop/a")).exitCode, 2);
+});
+
+test("the last administrator cannot deny admin to her own group", async () => {
+  await runAs(".", "cert", "client", "root", "--group=ops");
+  const deny = (): Promise<CommandResult> => runAs("root", "access", "deny", "group:ops", "admin");
+  assert.match((await deny()).stderr, "last administrator");
+  assert.is((await runAs("root", "access", "grant", "user:dave", "admin")).exitCode, 0);
+  await deny();
+  assert.is((await runAs("root", "access", "list")).exitCode, 4);
+});
+
+test.run();

@@ -1,0 +1,53 @@
+/**
+ * `tsx test/system/etcd-versions/histories.ts [ROUNDS]` records what clients see through two gateways while etcd's members are
+ * killed and restarted, and checks that the history is linearizable. `SUNDIAL_ETCD` selects the etcd program.
+ */
+import { KvClient } from "../../../src/kv/index.ts";
+import { Programs } from "../../faults/torture/programs.ts";
+import { brokenInHistory } from "../../faults/torture/verdict.ts";
+import { Workload } from "../../faults/torture/workload.ts";
+import { eventually } from "../../support/eventually.ts";
+import { RealEtcd } from "../../support/real-etcd.ts";
+import { CompactingClient, withCompactedDetails } from "./compacted-details.ts";
+
+const WORKERS = 6;
+const WRITES_PER_STEP = 100;
+
+const rounds = Number(process.argv[2] ?? 3);
+const etcd = await RealEtcd.start({ size: 3 });
+const gateways = [await etcd.gateway(), await etcd.gateway()];
+const clients = Array.from(
+  { length: WORKERS },
+  (_, at) => new KvClient({ servers: [gateways[at % gateways.length]!.address], timeoutMs: 30_000 }),
+);
+const compacting = new CompactingClient({ servers: [gateways[0]!.address], timeoutMs: 60_000 });
+try {
+  const workload = new Workload(clients, { largeRounds: 50, pauseMs: 20 });
+  const programs = new Programs(compacting);
+  const progress = (): Promise<true> => {
+    const goal = workload.acknowledged + WRITES_PER_STEP;
+    return eventually("writes continue", () => workload.acknowledged >= goal || undefined);
+  };
+  for (let round = 0; round < rounds; round++) {
+    for (const member of etcd.urls.keys()) {
+      await progress();
+      await etcd.kill(member);
+      await progress();
+      etcd.startMember(member);
+      await eventually("all members are healthy", () => etcd.ctl("endpoint", "health"));
+    }
+  }
+  await programs.stop();
+  const events = withCompactedDetails(await workload.stop(gateways[1]!.kv), compacting.compactions);
+  // Session records and the programs use revisions too, so the history does not explain every revision.
+  const violations = [...brokenInHistory(events, undefined, false), ...programs.broken];
+  for (const violation of violations) console.log(violation);
+  const { software } = (await gateways[0]!.stub.status()).status;
+  console.log(
+    `${software}: ${events.length} operations, ${programs.steps} program steps, ${rounds * etcd.urls.length} restarts, ${violations.length} violations`,
+  );
+  process.exitCode = violations.length === 0 ? 0 : 1;
+} finally {
+  for (const client of [...clients, compacting]) client.close();
+  await etcd.stop();
+}

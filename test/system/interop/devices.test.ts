@@ -1,0 +1,177 @@
+/** What NFS servers and simple instruments ask of a client, and a machine with several addresses of a server. */
+import { execFileSync } from "node:child_process";
+import { createSocket } from "node:dgram";
+import { once } from "node:events";
+import { type AddressInfo, createServer, type Socket } from "node:net";
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import {
+  AuthStat,
+  boundTransport,
+  boundUdp,
+  parseAddress,
+  RpcBindingError,
+  RpcClient,
+  RpcDeniedError,
+  RpcServer,
+  RpcTimeoutError,
+  RpcTransportError,
+  RpcUdpClient,
+  tcpTransport,
+} from "../../../src/oncrpc/index.ts";
+import { RpcbindServer } from "../../../src/rpcbind/index.ts";
+import { concat, words } from "../../support/bytes.ts";
+import { ECHO, echoService, NULL } from "../../support/echo-service.ts";
+import { failureOfClass } from "../../support/failure.ts";
+import { enterNamespaces } from "../../support/namespaces.ts";
+import { testThatNeeds } from "../../support/needs.ts";
+
+const LACK = enterNamespaces();
+const { prog, vers } = ECHO;
+const LAST = 0x8000_0000;
+const host = "127.0.0.1";
+
+async function ping(rpc: RpcClient | RpcUdpClient) {
+  try {
+    await rpc.call(NULL, undefined);
+    return rpc.local;
+  } finally {
+    rpc.close();
+  }
+}
+
+testThatNeeds(
+  LACK,
+  "clients call from a reserved port, to a server that a port mapper in its process names",
+  async () => {
+    const server = new RpcServer({
+      services: [echoService()],
+      authenticate: ({ peer }) => (parseAddress(peer).port < 1024 ? AuthStat.AUTH_OK : AuthStat.AUTH_TOOWEAK),
+    });
+    const rpcbind = await RpcbindServer.start();
+    const at = await server.listen();
+    const unregister = rpcbind.register({ prog, vers, netid: "tcp", at });
+    rpcbind.register({ prog, vers, netid: "udp", at: await server.listenUdp() });
+    assert.throws(
+      () => rpcbind.register({ prog, vers, netid: "tcp", at: { host, port: 1 } }),
+      /another address/,
+    );
+    assert.match(
+      (await failureOfClass(RpcDeniedError, ping(new RpcClient(tcpTransport(at))))).message,
+      "reservedPort",
+    );
+    const local = { reservedPort: true, localAddress: "127.0.0.9" };
+    // So many at a time that some find their first port taken.
+    const ends = await Promise.all(
+      Array.from({ length: 60 }, () => [
+        ping(new RpcClient(boundTransport({ host, prog, vers, ...local }))),
+        ping(new RpcUdpClient(boundUdp({ host, prog, vers }), local)),
+      ]).flat(),
+    );
+    assert.equal(
+      ends.filter((end) => end?.host !== local.localAddress || end.port >= 1024),
+      [],
+    );
+    unregister();
+    const in6 = rpcbind.register({ prog, vers, netid: "tcp6", at: await server.listen({ host: "::1" }) });
+    assert.is(
+      (await ping(new RpcClient(boundTransport({ host: "localhost", prog, vers, reservedPort: true }))))
+        ?.host,
+      "::1",
+    );
+    in6();
+    const gone = await failureOfClass(
+      RpcTransportError,
+      ping(new RpcClient(boundTransport({ host, prog, vers }))),
+    );
+    assert.instance(gone.cause, RpcBindingError);
+    await Promise.all([server.close(), rpcbind.stop()]);
+  },
+);
+
+/** A server that answers each chunk by hand. */
+async function withDevice(
+  answer: (socket: Socket, call: Buffer) => void,
+  use: (port: number) => Promise<unknown>,
+) {
+  const device = createServer((socket) =>
+    socket.on("error", () => {}).on("data", (call) => answer(socket, call)),
+  );
+  await once(device.listen(0, host), "listening");
+  await use((device.address() as AddressInfo).port).finally(() => device.close());
+}
+
+const reply = (call: Buffer, mark: number, ...rest: number[]) =>
+  concat(words(mark + 20 + 4 * rest.length, call.readUInt32BE(4), 1, 0, 0, 0), words(...rest));
+
+testThatNeeds(
+  LACK,
+  "port mappers that know only GETPORT are reached, however they end their answer",
+  async () => {
+    const server = new RpcServer({ services: [echoService()] });
+    const { port } = await server.listen();
+    for (const [mark, ...results] of [
+      [LAST, port],
+      [LAST, port, 0],
+      [0, port],
+    ])
+      await withDevice(
+        (socket, call) => call.readUInt32BE(20) === 2 && socket.write(reply(call, mark!, 0, ...results)),
+        (rpcbindPort) => ping(new RpcClient(boundTransport({ host, prog, vers, rpcbindPort }))),
+      );
+    await server.close();
+  },
+);
+
+testThatNeeds(
+  LACK,
+  "a device that never sets the last-fragment bit is named in the time-out, and reached by an option",
+  () =>
+    withDevice(
+      (socket, call) => socket.write(reply(call, 0, 0)),
+      async (port) => {
+        const rpc = new RpcClient(tcpTransport({ host, port }));
+        let message = "";
+        // Until the fragment has come before the time is up.
+        while (!message.includes("lastFragmentAfterBytes"))
+          ({ message } = await failureOfClass(RpcTimeoutError, rpc.call(NULL, undefined, { timeoutMs: 50 })));
+        rpc.close();
+        await ping(new RpcClient(tcpTransport({ host, port }), { lastFragmentAfterBytes: 1 }));
+      },
+    ),
+);
+
+testThatNeeds(
+  LACK,
+  "a server on all addresses answers from the one that was called, and a client can accept another",
+  async () => {
+    const addresses = ["10.9.0.1", "10.9.0.2"];
+    for (const command of [
+      "link add one type veth peer name two",
+      ...addresses.map((address) => `addr add ${address}/24 dev one`),
+      "link set one up",
+      "link set two up",
+    ])
+      execFileSync("ip", command.split(" "));
+    const server = new RpcServer({ services: [echoService()] });
+    const privileged = await server.listenUdp({ host: "0.0.0.0", port: 900 });
+    const shared = await server.listenUdp({ host: "0.0.0.0" }, { oneSocket: false });
+    for (const { port } of [privileged, shared]) {
+      for (const address of addresses)
+        await ping(new RpcUdpClient({ host: address, port }, { localAddress: host, anyAddress: false }));
+      await failureOfClass(RpcTransportError, server.listenUdp({ host: "0.0.0.0", port }));
+    }
+
+    // By default, a port that any user may bind is not shared.
+    const alone = await server.listenUdp({ host: "0.0.0.0" });
+    const other = createSocket({ type: "udp4", reuseAddr: true });
+    assert.is((await once(other.bind(alone.port), "error"))[0].code, "EADDRINUSE");
+    other.close();
+    await ping(
+      new RpcUdpClient({ host: addresses[1]!, port: alone.port }, { localAddress: host, anyAddress: true }),
+    );
+    await server.close();
+  },
+);
+
+test.run();

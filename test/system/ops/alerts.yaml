@@ -1,0 +1,240 @@
+# promtool test rules: what must raise an alert, and what must not.
+rule_files: [../../../ops/prometheus-rules.yaml]
+evaluation_interval: 15s
+tests:
+  - name: a server that two others miss is told of once, and one that a single server misses is not
+    interval: 30s
+    input_series:
+      - { series: 'sundial_peer_reachable{job="s",instance="a",to="3"}', values: "1 0x10" }
+      - { series: 'sundial_peer_reachable{job="s",instance="b",to="3"}', values: "1 0x10" }
+      - { series: 'sundial_peer_reachable{job="s",instance="a",to="2"}', values: "1 0x10" }
+      - { series: 'sundial_peer_reachable{job="s",instance="c",to="2"}', values: "1x11" }
+    alert_rule_test:
+      - alertname: SundialServerDown
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { severity: look, job: s, to: "3" }
+            exp_annotations:
+              summary: Server 3 is unreachable from the leader
+              action: Restart the server, or replace it if it is permanently lost.
+  - name: an election is no reason to wake somebody, a cluster without a leader is
+    interval: 10s
+    input_series:
+      - { series: 'sundial_has_leader{instance="a"}', values: "1 0 1x10" }
+      - { series: 'sundial_has_leader{instance="b"}', values: "1 0x11" }
+    alert_rule_test:
+      - alertname: SundialNoLeader
+        eval_time: 90s
+        exp_alerts:
+          - exp_labels: { severity: page, instance: b }
+            exp_annotations:
+              summary: "b has no leader and can serve only serializable reads"
+              action: Start the servers that are down; kv_client status lists them.
+  - name: a quota without a limit is never used up
+    interval: 1m
+    input_series:
+      - { series: 'sundial_live_bytes{instance="a"}', values: "900x20" }
+      - {
+          series: 'sundial_quota_bytes{instance="a"}',
+          values: "Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf",
+        }
+    alert_rule_test:
+      - { alertname: SundialQuotaSoonUsed, eval_time: 15m, exp_alerts: [] }
+  - name: when all servers are gone nobody is left to say so, and one that still answers is enough
+    interval: 30s
+    input_series:
+      - { series: 'up{job="s",instance="a"}', values: "1 0x10" }
+      - { series: 'up{job="s",instance="b"}', values: "1 0x10" }
+      - { series: 'sundial_has_leader{job="s",instance="a"}', values: "1 stale" }
+      - { series: 'sundial_has_leader{job="s",instance="b"}', values: "1 stale" }
+      - { series: 'up{job="t",instance="c"}', values: "1 0x10" }
+      - { series: 'up{job="t",instance="d"}', values: "1x11" }
+      - { series: 'sundial_has_leader{job="t",instance="c"}', values: "1 stale" }
+      - { series: 'sundial_has_leader{job="t",instance="d"}', values: "1x11" }
+      - { series: 'up{job="other",instance="e"}', values: "0x11" }
+    alert_rule_test:
+      - alertname: SundialNobodyAnswers
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { severity: page, job: s }
+            exp_annotations:
+              summary: No server of s can be scraped
+              action: "Start the servers. If they are running, check the network path from Prometheus to their --http ports."
+  - name: a voter that lags for minutes raises an alert, and a short lag does not
+    interval: 1m
+    input_series:
+      - { series: 'sundial_alarm{instance="a",alarm="voter_lags"}', values: "1x6" }
+      - { series: 'sundial_alarm{instance="b",alarm="voter_lags"}', values: "0x4 1 1" }
+    alert_rule_test:
+      - alertname: SundialVoterLags
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: look, instance: a, alarm: voter_lags }
+            exp_annotations:
+              summary: A voter does not keep up with the leader a
+              action: Run kv_client status to find the voter. Do not stop any other server.
+  - name: what a server finds in checking itself is told at once, each alarm by its own alert
+    interval: 30s
+    input_series:
+      - { series: 'sundial_alarm{instance="a",alarm="stalled"}', values: "0 1x3" }
+      - { series: 'sundial_alarm{instance="b",alarm="store_differs"}', values: "0 1x3" }
+      - { series: 'sundial_alarm{instance="c",alarm="fault"}', values: "0 1x3" }
+      - { series: 'sundial_alarm{instance="d",alarm="stalled"}', values: "0x4" }
+    alert_rule_test:
+      - alertname: SundialWorkStalled
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: { severity: look, instance: a, alarm: stalled }
+            exp_annotations:
+              summary: Background work on a makes no progress
+              action: The server log names the task; see "makes no progress" in docs/troubleshooting.md.
+      - alertname: SundialStoresDiffer
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: { severity: page, instance: b, alarm: store_differs }
+            exp_annotations:
+              summary: b has data that differs from another server
+              action: The server log describes the difference; see "STORE DIFFERS" in docs/troubleshooting.md.
+      - alertname: SundialWriteUndecided
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: { severity: look, instance: c, alarm: fault }
+            exp_annotations:
+              summary: An internal error made a write fail on c
+              action: Find the error in the server log and report it as a bug.
+  - name: a server that the leader misses is down, whatever a follower says
+    interval: 1m
+    input_series:
+      - { series: 'sundial_is_leader{job="s",instance="a"}', values: "1x5" }
+      - { series: 'sundial_is_leader{job="s",instance="b"}', values: "0x5" }
+      - { series: 'sundial_peer_reachable{job="s",instance="a",to="3"}', values: "1 0x4" }
+      - { series: 'sundial_peer_reachable{job="s",instance="b",to="3"}', values: "1x5" }
+      - { series: 'sundial_peer_reachable{job="s",instance="a",to="2"}', values: "1x5" }
+      - { series: 'sundial_peer_reachable{job="s",instance="c",to="2"}', values: "0x5" }
+    promql_expr_test:
+      - expr: count by (to) (ALERTS{alertname="SundialServerDown",alertstate="firing"})
+        eval_time: 3m
+        exp_samples: [{ labels: '{to="3"}', value: 1 }]
+  - name: one server that is not scraped, but no target of another kind
+    interval: 1m
+    input_series:
+      - { series: 'up{instance="bad"}', values: "1 0x4" }
+      - { series: 'up{instance="good"}', values: "1 0x4" }
+      - { series: 'sundial_has_leader{instance="bad"}', values: "1 stale" }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="SundialServerNotScraped",alertstate="firing"})
+        eval_time: 3m
+        exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
+  - name: four changes of the leader, but not one
+    interval: 1m
+    input_series:
+      - { series: 'sundial_leader_changes_total{instance="bad"}', values: "0+1x10" }
+      - { series: 'sundial_leader_changes_total{instance="good"}', values: "0 1x10" }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="SundialLeaderChanges",alertstate="firing"})
+        eval_time: 10m
+        exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
+  - name: writes that keep failing, but not one
+    interval: 1m
+    input_series:
+      - { series: 'sundial_proposals_failed_total{instance="bad"}', values: "0+5x10" }
+      - { series: 'sundial_proposals_failed_total{instance="good"}', values: "0 1x10" }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="SundialWritesFail",alertstate="firing"})
+        eval_time: 10m
+        exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
+  - name: the first fault
+    interval: 1m
+    input_series:
+      - { series: 'sundial_calls_total{instance="bad",status="FAILED"}', values: "0 0 1x5" }
+      - { series: 'sundial_calls_total{instance="good",status="FAILED"}', values: "0x7" }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="SundialFaults",alertstate="firing"})
+        eval_time: 4m
+        exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
+  - name: an alarm that stops writes, but no other
+    interval: 1m
+    input_series:
+      - { series: 'sundial_alarm{instance="bad",alarm="disk_full"}', values: "0 1x4" }
+      - { series: 'sundial_alarm{instance="good",alarm="far_behind"}', values: "1x5" }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="SundialAlarm",alertstate="firing"})
+        eval_time: 3m
+        exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
+  - name: a quota that is nearly used up
+    interval: 1m
+    input_series:
+      - { series: 'sundial_live_bytes{instance="bad"}', values: "90x15" }
+      - { series: 'sundial_live_bytes{instance="good"}', values: "70x15" }
+      - { series: 'sundial_quota_bytes{instance="bad"}', values: "100x15" }
+      - { series: 'sundial_quota_bytes{instance="good"}', values: "100x15" }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="SundialQuotaSoonUsed",alertstate="firing"})
+        eval_time: 12m
+        exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
+  - name: memory that is nearly full of keys
+    interval: 1m
+    input_series:
+      - { series: 'sundial_key_memory_bytes{instance="bad"}', values: "90x15" }
+      - { series: 'sundial_key_memory_bytes{instance="good"}', values: "70x15" }
+      - { series: 'sundial_key_memory_limit_bytes{instance="bad"}', values: "100x15" }
+      - { series: 'sundial_key_memory_limit_bytes{instance="good"}', values: "100x15" }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="SundialKeyMemorySoonUsed",alertstate="firing"})
+        eval_time: 12m
+        exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
+  - name: a disk that fills within a day, but not within a week
+    interval: 1m
+    input_series:
+      - { series: 'sundial_disk_free_bytes{instance="bad"}', values: "1000-1x45" }
+      - { series: 'sundial_disk_free_bytes{instance="good"}', values: "10000-1x45" }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="SundialDiskSoonFull",alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
+  - name: syncs of a second, but not of a tenth
+    interval: 1m
+    input_series:
+      - { series: 'sundial_log_sync_seconds_bucket{instance="bad",le="0.1"}', values: "0x20" }
+      - { series: 'sundial_log_sync_seconds_bucket{instance="good",le="0.1"}', values: "0+60x20" }
+      - { series: 'sundial_log_sync_seconds_bucket{instance="bad",le="1"}', values: "0+60x20" }
+      - { series: 'sundial_log_sync_seconds_bucket{instance="good",le="1"}', values: "0+60x20" }
+      - { series: 'sundial_log_sync_seconds_bucket{instance="bad",le="+Inf"}', values: "0+60x20" }
+      - { series: 'sundial_log_sync_seconds_bucket{instance="good",le="+Inf"}', values: "0+60x20" }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="SundialSlowDisk",alertstate="firing"})
+        eval_time: 15m
+        exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
+  - name: a thread that is always busy, but not half of the time
+    interval: 1m
+    input_series:
+      - { series: 'sundial_busy_seconds_total{instance="bad"}', values: "0+59x20" }
+      - { series: 'sundial_busy_seconds_total{instance="good"}', values: "0+30x20" }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="SundialBusy",alertstate="firing"})
+        eval_time: 18m
+        exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
+  - name: a certificate near its end, but not a new one for a day
+    interval: 1m
+    input_series:
+      - { series: 'sundial_certificate_expiry_seconds{instance="bad"}', values: "3600x3" }
+      - { series: 'sundial_certificate_expiry_seconds{instance="good"}', values: "86400x3" }
+      - { series: 'sundial_alarm{instance="bad",alarm="certificate_ends"}', values: "1x3" }
+      - { series: 'sundial_alarm{instance="good",alarm="certificate_ends"}', values: "0x3" }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="SundialCertificateEnds",alertstate="firing"})
+        eval_time: 2m
+        exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
+  - name: a hung disk raises an alert at the first scrape that shows it
+    interval: 15s
+    input_series:
+      - { series: 'sundial_alarm{instance="a",alarm="disk_hung"}', values: "0 1" }
+      - { series: 'sundial_alarm{instance="b",alarm="disk_hung"}', values: "0 0" }
+    alert_rule_test:
+      - alertname: SundialDiskHung
+        eval_time: 15s
+        exp_alerts:
+          - exp_labels: { severity: page, instance: a, alarm: disk_hung }
+            exp_annotations:
+              summary: The disk of a does not respond, so the server cannot store writes
+              action: Check the disk or replace the server. Do not stop any other server.

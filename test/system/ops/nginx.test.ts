@@ -1,0 +1,143 @@
+// test-budget-s: 25
+// test-limit-ms: 300000
+/** The API, event streams and the key browser through `ops/nginx.conf`, while servers are killed. */
+import { once } from "node:events";
+import { Agent, get } from "node:https";
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { BROWSER_LACK, launchBrowser } from "../../support/browser.ts";
+import { followInBrowser } from "../../support/event-source.ts";
+import { eventually } from "../../support/eventually.ts";
+import { HttpCaller } from "../../support/http-api.ts";
+import { testThatNeeds } from "../../support/needs.ts";
+import { PageUser } from "../../support/page-user.ts";
+import { NGINX_LACK, type NginxCluster, withNginx } from "./nginx-cluster.ts";
+
+const WRITERS = 8;
+
+async function checkIdentityAndLimits({ http, credentials: { ca } }: NginxCluster): Promise<void> {
+  assert.ok((await http.ask("GET whoami")).json.names.includes("user:proxy"));
+  const anonymous = new HttpCaller(http.port, { ca, host: "localhost", family: 4 });
+  assert.is((await anonymous.open("GET whoami")).resume().statusCode, 400);
+  assert.is(await http.outcome(`PUT keys/${"%ff".repeat(4_096)}`, { body: Buffer.alloc(1 << 20) }), "201");
+  const lock = `POST locks/${"%ff".repeat(4_000)}`;
+  const { url } = (await http.ask(lock, { body: { ttlMs: 600_000 } })).json;
+  assert.is(await http.outcome(lock, { body: { waitMs: 10 } }), "409 CONFLICT");
+  assert.is(await http.outcome(`DELETE ${url.slice(4)}`), "200");
+}
+
+/** A resumed session would skip the check of the client certificate's expiry. */
+async function checkNoResumption({ http: { port }, credentials }: NginxCluster): Promise<void> {
+  const agent = new Agent({ ...credentials, family: 4 });
+  for (let connection = 0; connection < 2; connection++) {
+    const [response] = await once(get({ host: "localhost", port, path: "/v1/whoami", agent }), "response");
+    assert.is(response.socket.isSessionReused(), false);
+    await once(response.resume(), "end");
+  }
+}
+
+/** Creates keys without an Idempotency-Key while the leader is killed. Returns the values that were stored. */
+async function createDuringKill({ http, cluster }: NginxCluster): Promise<string[]> {
+  const leader = await cluster.leader();
+  const outcomes = new Map<string, string>();
+  let sent = 0;
+  let created = 0;
+  const write = async (): Promise<void> => {
+    while (created < 8 * WRITERS) {
+      const body = String(sent++);
+      const outcome = await http.outcome(`PUT keys/seat/${body}`, {
+        body,
+        headers: { "if-none-match": "*" },
+      });
+      assert.match(outcome, /^(201|503|504)/);
+      outcomes.set(body, outcome);
+      if (outcome === "201" && ++created === 3 * WRITERS) await leader.kill("SIGKILL");
+    }
+  };
+  await Promise.all(Array.from({ length: WRITERS }, write));
+  const { entries } = (await http.ask("GET keys?prefix=seat/&values")).json;
+  const stored: string[] = entries.map(({ value }: { value: string }) => value);
+  for (const [value, outcome] of outcomes)
+    if (outcome !== "504 UNCERTAIN") assert.is(stored.includes(value), outcome === "201", outcome);
+  return stored;
+}
+
+testThatNeeds(
+  NGINX_LACK ?? BROWSER_LACK,
+  "responses stay true, and streams and the page recover from an outage",
+  () =>
+    withNginx(async (running) => {
+      const {
+        cluster,
+        http,
+        credentials: { cert, key },
+      } = running;
+      await checkIdentityAndLimits(running);
+      await checkNoResumption(running);
+      const origin = `https://localhost:${http.port}`;
+      const browser = await launchBrowser();
+      try {
+        const page = await browser.newPage({
+          ignoreHTTPSErrors: true,
+          clientCertificates: [{ origin, cert, key }],
+        });
+        await page.goto(`${origin}/keys`);
+        const stream = await followInBrowser(page, "/v1/events?prefix=seat/");
+        const stored = await createDuringKill(running);
+
+        for (const server of cluster.running) await server.kill("SIGKILL");
+        assert.is(await http.outcome("GET keys/a"), "503 UNAVAILABLE");
+        assert.is(await http.outcome("GET events"), "503 UNAVAILABLE");
+        assert.is(await http.outcome("PUT keys/a"), "504 UNCERTAIN");
+        await stream.reopened();
+        for (const server of cluster.servers.slice(1)) server.start();
+        for (const name of ["seat/last", "motto"]) {
+          const sent = { body: "last", headers: { "idempotency-key": name } };
+          await eventually(
+            "a put succeeds",
+            async () => (await http.outcome(`PUT keys/${name}`, sent)) === "201" || undefined,
+          );
+        }
+        assert.equal((await stream.values(stored.length + 1)).sort(), [...stored, "last"].sort());
+
+        const user = new PageUser(page, "mouse");
+        await user.activate(page.locator("#entries").getByText("motto"));
+        await user.press("Edit");
+        await user.fill("Value", "edited");
+        await user.press("Save");
+        await eventually(
+          "it is saved",
+          async () => String((await http.ask("GET keys/motto")).bytes) === "edited" || undefined,
+        );
+      } finally {
+        await browser.close();
+      }
+    }),
+);
+
+testThatNeeds(NGINX_LACK, "locks are renewed and taken while a follower hangs", () =>
+  withNginx(async ({ cluster, http }) => {
+    const leader = await cluster.leader();
+    const follower = cluster.running.find((server) => server !== leader)!;
+    // Three requests in a row reach all three servers, and leave an idle connection to each.
+    const names = ["a", "b", "c"];
+    for (const name of names) await http.ask(`PUT keys/${name}`);
+    const take = (name: string) => http.ask(`POST locks/${name}`, { body: {} });
+    const held = await Promise.all(names.map(take));
+    follower.signal("SIGSTOP");
+    try {
+      const responses = await Promise.all([
+        ...held.map(({ json }) => http.ask(`POST ${json.url.slice(4)}`)),
+        ...names.map((name) => take(`free-${name}`)),
+      ]);
+      assert.equal(
+        responses.map(({ status }) => status),
+        [200, 200, 200, 201, 201, 201],
+      );
+    } finally {
+      follower.signal("SIGCONT");
+    }
+  }),
+);
+
+test.run();

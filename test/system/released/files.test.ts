@@ -1,0 +1,71 @@
+/** Today's `kv_client` reads the export files and contexts files of each release. */
+import { copyFileSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import type { KvClient } from "../../../src/kv/index.ts";
+import { KV_CLIENT } from "../../support/child-programs.ts";
+import { succeed } from "../../support/languages.ts";
+import { enterNamespaces } from "../../support/namespaces.ts";
+import { testThatNeeds } from "../../support/needs.ts";
+import { seatsFrom9001, withCluster } from "../../support/real-cluster.ts";
+import { scratchDirectory } from "../../support/scratch-directory.ts";
+import { RELEASED } from "./release.ts";
+import { type FilesTruth, pairsOf } from "./truth.ts";
+
+async function valuesOf(kv: KvClient): Promise<Record<string, string>> {
+  return Object.fromEntries((await pairsOf(kv)).map(([key, { value }]) => [key, value]));
+}
+
+const lack = enterNamespaces();
+
+for (const release of RELEASED.filter((one) => one.has("files"))) {
+  const files = join(release.kept, "files");
+  const expected: FilesTruth = JSON.parse(readFileSync(join(files, "expected.json"), "utf8"));
+
+  testThatNeeds(lack, `an export file of ${release.version} is imported completely`, () =>
+    withCluster({ size: 1 }, async (cluster) => {
+      const server = `--server=${cluster.addresses.join()}`;
+      const command = [process.execPath, KV_CLIENT, server, "import", join(files, "export.jsonl")];
+      await succeed(command);
+      assert.equal(await valuesOf(cluster.client()), expected.permanent);
+      await succeed([...command, "--with-expiring"]);
+      assert.equal(await valuesOf(cluster.client()), { ...expected.permanent, ...expected.expiring });
+    }),
+  );
+
+  for (const part of ["part.jsonl", "part"].filter((name) => release.has(join("files", name))))
+    testThatNeeds(lack, `the prefix and exclusions that ${release.version} recorded in ${part} apply`, () =>
+      withCluster({ size: 1 }, async (cluster) => {
+        const kv = cluster.client();
+        for (const key of ["cfg/number", "cfg/stale", "other"]) await kv.put(key, "kept");
+        const command = [process.execPath, KV_CLIENT, `--server=${cluster.addresses.join()}`, "import"];
+        const prefix = part === "part" ? ["--prefix=cfg/"] : [];
+        await succeed([...command, join(files, part), "--delete-others", ...prefix]);
+        assert.equal(await valuesOf(kv), {
+          "cfg/empty": "",
+          "cfg/lines": expected.permanent["cfg/lines"],
+          "cfg/number": "kept",
+          other: "kept",
+        });
+      }),
+    );
+
+  testThatNeeds(
+    lack,
+    `a contexts file of ${release.version} keeps its contexts, and the current one applies`,
+    () =>
+      withCluster({ seats: seatsFrom9001(1) }, async (cluster) => {
+        const env = { SUNDIAL_CONFIG: join(scratchDirectory(), "config.json") };
+        copyFileSync(join(files, "contexts"), env.SUNDIAL_CONFIG);
+        const kvClient = (...args: string[]): Promise<string> =>
+          succeed([process.execPath, KV_CLIENT, ...args], { env });
+        await cluster.client().put("key", "value");
+        assert.is(JSON.parse(await kvClient("get", "key")).value, "value");
+        await kvClient("context", "use", "local");
+        assert.is(await kvClient("context", "list", "--output=json"), expected.contexts);
+      }),
+  );
+}
+
+test.run();

@@ -1,0 +1,49 @@
+/** Records the files that a release's `kv_client` writes, each with its expected contents in `expected.json`. */
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { succeed } from "../../../support/languages.ts";
+import { withCluster } from "../../../support/real-cluster.ts";
+import type { Release } from "../release.ts";
+import { type FilesTruth, toBytes } from "../truth.ts";
+
+const PERMANENT = {
+  "binary \0\xff": "\xfe\0\x01",
+  "cfg/empty": "",
+  "cfg/lines": 'one\r\n"two"\\\n',
+  "cfg/number": "007",
+  "utf-8 \xc3\xa4": "\xe2\x82\xac",
+};
+const EXPIRING = { "web/1": "10.0.0.7:80" };
+
+export async function recordFiles(release: Release): Promise<void> {
+  const into = join(release.kept, "files");
+  rmSync(into, { recursive: true, force: true });
+  mkdirSync(into);
+  const program = await release.program("kv_client");
+  const env = { SUNDIAL_CONFIG: join(into, "contexts") };
+  const kvClient = (...args: string[]): Promise<string> =>
+    succeed([process.execPath, program, ...args], { env });
+
+  await withCluster({ size: 1, executable: await release.program("kv_server") }, async (cluster) => {
+    const kv = cluster.client();
+    for (const [key, value] of Object.entries(PERMANENT)) await kv.put(toBytes(key), toBytes(value));
+    for (const [key, value] of Object.entries(EXPIRING)) await kv.put(key, value, { ttlMs: 3_600_000 });
+    await kvClient(`--server=${cluster.addresses.join()}`, "export", join(into, "export.jsonl"));
+    const part = [`--server=${cluster.addresses.join()}`, "export", "--prefix=cfg/", "--exclude=number"];
+    await kvClient(...part, join(into, "part.jsonl"));
+    await kvClient(...part, `--dir=${join(into, "part")}`);
+  });
+
+  await kvClient(
+    "context",
+    "set",
+    "secure",
+    "--server=localhost:9002,localhost:9003",
+    "--certs=/etc/sundial",
+  );
+  await kvClient("context", "set", "local", "--server=localhost:9001", "--output=json");
+  await kvClient("context", "use", "local");
+  const contexts = await kvClient("context", "list", "--output=json");
+  const expected: FilesTruth = { permanent: PERMANENT, expiring: EXPIRING, contexts };
+  writeFileSync(join(into, "expected.json"), JSON.stringify(expected));
+}

@@ -1,0 +1,88 @@
+// test-limit-ms: 300000
+// test-budget-s: 45
+/**
+ * The Python and Go clients work across versions. The program in each test is the driver that was written for the release,
+ * so it also checks that today's libraries keep their interfaces.
+ */
+import { join } from "node:path";
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { KV_SERVER, ROOT } from "../../support/child-programs.ts";
+import { goCommand, lackOfGo, lackOfPython, PYTHON } from "../../support/languages.ts";
+import { testThatNeeds } from "../../support/needs.ts";
+import { withCluster } from "../../support/real-cluster.ts";
+import { Driver } from "../clients/driver.ts";
+import { RELEASED, type Release } from "./release.ts";
+
+interface Language {
+  readonly name: string;
+  readonly lack: string | undefined;
+  /** Returns the command that runs the release's driver with the client library of the package in `root`. */
+  readonly build: (release: Release, root: string) => Promise<string[]>;
+}
+
+function python(name: string, style: "blocking" | "asyncio"): Language {
+  return {
+    name,
+    lack: lackOfPython(),
+    build: async ({ kept, version }, root) => [
+      "env",
+      `PYTHONPATH=${join(root, "clients", "python")}`,
+      PYTHON,
+      "-B",
+      join(kept, "drivers", "driver.py"),
+      // That release has only the blocking client, and its driver does not take this argument.
+      ...(version === "0.3.0" ? [] : [style]),
+    ],
+  };
+}
+
+const GO: Language = {
+  name: "Go",
+  lack: lackOfGo(),
+  build: ({ kept }, root) => goCommand(join(kept, "drivers", "driver.go"), join(root, "clients", "go")),
+};
+
+function languagesOf({ version }: Release): Language[] {
+  const asyncio = version === "0.3.0" ? [] : [python("Python asyncio", "asyncio")];
+  return [python("Python", "blocking"), ...asyncio, GO];
+}
+
+async function requireWorking(command: readonly string[], executable: string): Promise<void> {
+  await withCluster({ size: 1, executable }, async (cluster) => {
+    const client = new Driver(command, cluster.addresses, { tryTimeoutMs: 60_000 });
+    const nextBatch = async (): Promise<string> => (await client.ask("next")).replace(/@\S+/g, "");
+    try {
+      await client.says("get a → -", "put a one 0 → 1", "put a two 0 → error CONFLICT", "put a two 1 → 2");
+      await client.says("get a 1 → one", "get a 99 → error FUTURE_REVISION", "add a → error INVALID");
+      await client.says("reserve seat Ann → reserved", "reserve seat Bob → Ann", "watch s/ → -");
+      assert.is(await nextBatch(), "ready");
+      await client.says("add s/0/n → 1", "expiring s/1 600000 → #");
+      assert.is(await nextBatch(), "changes put,s/0/n,1");
+      await client.says("scan s/ 9 → s/0/n=1 s/1=", "levels s/ → s/0/ s/1", "clear s/ → 2");
+      await client.says("lease 600000 → -", "leased l/1 → #", "leased l/1 0 → error CONFLICT");
+      await client.says("end → -", "count l/ → 0", "leased l/1 → error GONE");
+      await client.says("lock jobs 600000 Ann → #", "observe jobs → -", "holder → Ann", "fenced f → #");
+      await client.says("release → -", "held → false", "delete a → true");
+      await cluster.client().compact(3);
+      await client.says("get a 1 → error COMPACTED");
+    } finally {
+      client.signal("SIGKILL");
+    }
+  });
+}
+
+for (const release of RELEASED.filter((one) => one.has("drivers"))) {
+  for (const { name, lack, build } of languagesOf(release)) {
+    testThatNeeds(lack, `the ${name} client of ${release.version} works with today's server`, async () =>
+      requireWorking(await build(release, await release.package()), KV_SERVER),
+    );
+    testThatNeeds(
+      lack,
+      `today's ${name} client works with a program and a server of ${release.version}`,
+      async () => requireWorking(await build(release, ROOT), await release.program("kv_server")),
+    );
+  }
+}
+
+test.run();

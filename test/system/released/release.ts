@@ -1,0 +1,146 @@
+/** The versions that people have, as README.md says: their packages, and what they wrote. */
+import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { ROOT } from "../../support/child-programs.ts";
+import type { Seat } from "../../support/real-cluster.ts";
+import { scratchDirectory } from "../../support/scratch-directory.ts";
+import { unpack } from "./archive.ts";
+import type { Exchange } from "./transcript.ts";
+import type { BrokenTruth, Truth } from "./truth.ts";
+
+const RELEASES = join(ROOT, "test", "system", "released");
+export const VERSION_NAME: RegExp = /^\d+\.\d+\.\d+$/;
+
+/** What a program can import of a package. */
+const ENTRIES = {
+  "sundial-kv": "kv",
+  "sundial-kv/xdr": "xdr",
+  "sundial-kv/oncrpc": "oncrpc",
+  "sundial-kv/gssapi": "gssapi",
+  "sundial-kv/rpcgen": "rpcgen",
+  "sundial-kv/json": "json",
+  "sundial-kv/rpcbind": "rpcbind",
+  "sundial-kv/nfs": "nfs",
+  "sundial-kv/server": "server",
+} as const;
+type EntryName = keyof typeof ENTRIES;
+
+export class Release {
+  readonly version: string;
+  /** Where it is kept in this repository. */
+  readonly kept: string;
+  private unpacked: Promise<string> | undefined;
+
+  constructor(version: string) {
+    this.version = version;
+    this.kept = join(RELEASES, version);
+  }
+
+  /** The package as npm installs it, beside the dependencies of this repository. */
+  package(): Promise<string> {
+    this.unpacked ??= this.install();
+    return this.unpacked;
+  }
+
+  /** Whether the release's folder has this file or directory. Older releases lack the newer interfaces. */
+  has(name: string): boolean {
+    return existsSync(join(this.kept, name));
+  }
+
+  /** A program of the package, such as `kv_server`. */
+  async program(name: string): Promise<string> {
+    return join(await this.package(), "bin", name);
+  }
+
+  /** What a program can import of it, each with its folder in `dist/`. */
+  async entries(): Promise<[entry: EntryName, folder: string][]> {
+    const dist = join(await this.package(), "dist");
+    const all = Object.entries(ENTRIES) as [EntryName, string][];
+    return all.filter(([, folder]) => existsSync(join(dist, folder, "index.js")));
+  }
+
+  /** What the package exports, to be used with the types of today. */
+  async import<Module>(entry: EntryName): Promise<Module> {
+    const path = join(await this.package(), "dist", ENTRIES[entry], "index.js");
+    return (await import(pathToFileURL(path).href)) as Module;
+  }
+
+  /** The requests that were sent to its HTTP API, with the responses. */
+  get httpFile(): string {
+    return join(this.kept, "http.json");
+  }
+
+  /** What its `kv_client` said to its own servers. */
+  get transcriptFile(): string {
+    return join(this.kept, "kv_client.json");
+  }
+
+  get transcript(): Exchange[] {
+    return JSON.parse(readFileSync(this.transcriptFile, "utf8"));
+  }
+
+  /** The names of the data directories that it wrote. */
+  get dataSets(): string[] {
+    return readdirSync(join(this.kept, "data"))
+      .filter((name) => name.endsWith(".json"))
+      .map((name) => name.slice(0, -".json".length));
+  }
+
+  truth(dataSet: string): Truth {
+    return JSON.parse(readFileSync(join(this.kept, "data", `${dataSet}.json`), "utf8"));
+  }
+
+  /** Files of `kv_client snapshot save`, named like the data directories that they are of. */
+  get snapshots(): { readonly file: string; readonly truth: Truth }[] {
+    return this.dataSets
+      .map((name) => ({ file: join(this.kept, "data", `${name}.sundial`), truth: this.truth(name) }))
+      .filter(({ file }) => existsSync(file));
+  }
+
+  /** Unpacks data directories that it wrote. Their ports are fixed: the caller has a network of its own. */
+  data(dataSet: string): Promise<Seat[]> {
+    return seatsIn(join(this.kept, "data", `${dataSet}.tar.br`), this.truth(dataSet).members);
+  }
+
+  /** The same for those that it left broken. */
+  async broken(name: string): Promise<BrokenTruth & { readonly seats: Seat[] }> {
+    const path = join(this.kept, "broken", name);
+    const truth: BrokenTruth = JSON.parse(readFileSync(`${path}.json`, "utf8"));
+    return { ...truth, seats: await seatsIn(`${path}.tar.br`, truth.members) };
+  }
+
+  private async install(): Promise<string> {
+    const modules = join(scratchDirectory(), "node_modules");
+    const directory = join(modules, "sundial-kv");
+    await unpack(join(this.kept, "package.tar.br"), directory);
+    const { dependencies } = JSON.parse(readFileSync(join(directory, "package.json"), "utf8"));
+    for (const name of Object.keys(dependencies)) linkModule(name, modules);
+    return directory;
+  }
+}
+
+/** The servers whose directories are in an archive, where they were when they wrote them. */
+async function seatsIn(archive: string, members: Truth["members"]): Promise<Seat[]> {
+  const directory = scratchDirectory();
+  await unpack(archive, directory);
+  return members
+    .map(({ server, address }) => ({
+      id: server,
+      port: Number(address.split(":")[1]),
+      dataDir: join(directory, `server-${server}`),
+      flags: [],
+    }))
+    .filter(({ dataDir }) => existsSync(dataDir));
+}
+
+function linkModule(name: string, modules: string): void {
+  const installed = join(ROOT, "node_modules", name);
+  if (!existsSync(installed)) throw new Error(`${name} is not installed here, and a release needs it`);
+  mkdirSync(join(modules, name, ".."), { recursive: true });
+  symlinkSync(installed, join(modules, name));
+}
+
+export const RELEASED: readonly Release[] = readdirSync(RELEASES)
+  .filter((name) => VERSION_NAME.test(name))
+  .map((version) => new Release(version));

@@ -1,0 +1,78 @@
+/** What `kv_client` prints and how it ends, command by command. */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { ROOT, run } from "../../support/child-programs.ts";
+import type { RealCluster } from "../../support/real-cluster.ts";
+import { scratchDirectory } from "../../support/scratch-directory.ts";
+
+export interface Exchange {
+  readonly command: readonly string[];
+  readonly code: number;
+  readonly stdout: string;
+}
+
+const RUN_COMMANDS = join(ROOT, "test", "system", "released", "run-commands.mjs");
+
+/** Their numbers depend on the moment, and a later version may say more. */
+const REPORTS: ReadonlySet<string> = new Set(["status", "member", "bench", "settings", "cert"]);
+
+/** `sale.txt`, for `kv_client txn`. Kept transcripts depend on it. */
+const SALE = `
+if shop/seat missing
+if shop/stock >= 1
+put shop/seat "Ann B."
+add shop/stock -1
+put --numbered shop/sold/ Ann
+else
+get shop/seat
+range --prefix shop/sold/
+`;
+
+/** Runs commands one after the other, against a new cluster of three with the ports 9001 to 9003. */
+export async function converse(
+  cluster: RealCluster,
+  kvClient: string,
+  commands: readonly (readonly string[])[],
+): Promise<Exchange[]> {
+  const cwd = scratchDirectory();
+  writeFileSync(join(cwd, "sale.txt"), SALE);
+  const env = { SUNDIAL_SERVERS: cluster.addresses.join() };
+  await cluster.voting(...cluster.servers);
+  const { stdout, stderr } = await run([process.execPath, RUN_COMMANDS, kvClient, JSON.stringify(commands)], {
+    cwd,
+    env,
+  });
+  const ends = [...stdout.matchAll(/(.*?)<exit (\d+)>/gs)];
+  if (ends.length !== commands.length) throw new Error(`kv_client stopped half way:\n${stdout}\n${stderr}`);
+  return ends.map(([, said, code], i) => {
+    const command = commands[i]!;
+    return { command, code: Number(code), stdout: comparable(command, said!) };
+  });
+}
+
+/** The same result is the same text; a report also says the same when it says more in between. */
+export function saysTheSame(released: Exchange, today: Exchange): boolean {
+  if (released.code !== today.code) return false;
+  if (!REPORTS.has(released.command[0]!)) return released.stdout === today.stdout;
+  const said = wordsOf(today.stdout);
+  let at = 0;
+  // Releases named a file that exists neither in a clone nor after an installation.
+  return wordsOf(released.stdout.replace("./kv_server", "kv_server")).every((word) => {
+    at = said.indexOf(word, at) + 1;
+    return at > 0;
+  });
+}
+
+function wordsOf(text: string): string[] {
+  return text.match(/\w+|[^\w\s]/g) ?? [];
+}
+
+/** Without what is always different, or may be: sessions are drawn, and how they are kept is nobody's business. */
+function comparable([command]: readonly string[], text: string): string {
+  if (command === "snapshot")
+    return text.replace(/\b[0-9a-f]{64}\b/g, "<hash>").replace(/\d+(?= bytes)|(?<="bytes":)\d+/g, "0");
+  if (command === "export") return text.replace(/^\{.*$/gm, (line) => JSON.stringify(JSON.parse(line)));
+  if (command === "lease") return text.replace(/\b[0-9a-f]{16}\b/g, "<lease>");
+  if (!REPORTS.has(command!)) return text;
+  return text.replace(/(?<!localhost:|\d)\d+(\.\d+)?/g, "0").replace(/ {2,}/g, " ");
+}
