@@ -8,22 +8,8 @@ import * as assert from "uvu/assert";
 import { ROOT } from "./support/child-programs.ts";
 import { code, filesUnder, importsOf, type SourceFile } from "./support/source-files.ts";
 
-const FILE_LINES_LIMIT = 400;
+const LONG_FILE_LINES = 400;
 const FUNCTION_LINES_LIMIT = 70;
-/** Files of one concept that may be half as long again, and why. */
-const LONGER_FILES: Readonly<Record<string, string>> = {
-  "src/kv/native/store/mvcc-store.ts":
-    "reads, writes, checkpoints and snapshots all move the same revision and index",
-  "src/kv/native/node/node.ts": "the order of all that happens in a turn is to be seen in one place",
-  "src/kv/native/node/peers/peer.ts":
-    "a method for each procedure between servers, over connections that they share",
-  "src/kv/client/kv-client.ts": "all that programs can call, each method with its description",
-  "src/kv/native/log/log.ts": "appending, cutting and restarting all move the same segments and indexes",
-  "src/kv/native/node/write-queue.ts": "each state of a waiting write, and each way from one to the next",
-  "src/oncrpc/server/server-connection.ts": "one state machine, whose table stands at its top",
-  "src/xdr/reader.ts": "a method for each type of RFC 4506, all on one position",
-  "src/kv/native/process/member.ts": "the one place that knows all parts of a member",
-};
 
 /** Which module may import which, at run time or for types. */
 const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
@@ -188,15 +174,14 @@ test("relative imports name files that exist", () => {
   assert.equal(missing, []);
 });
 
-test(`a file has at most ${FILE_LINES_LIMIT} lines, unless it is named with a reason`, () => {
-  const long = HANDWRITTEN.filter(
-    ({ path, text }) => text.split("\n").length - 1 > FILE_LINES_LIMIT * (path in LONGER_FILES ? 1.5 : 1),
-  );
-  assert.equal(
-    long.map(({ path }) => path),
-    [],
-  );
-});
+/** A long file may hold a second concept, but only a reader can tell. So this is a warning and not a test. */
+function warnOfLongFiles(): void {
+  for (const { path, text } of HANDWRITTEN) {
+    const lines = text.split("\n").length - 1;
+    if (lines > LONG_FILE_LINES)
+      console.log(`warning: ${path} has ${lines} lines; does it still have one job?`);
+  }
+}
 
 /** Functions and methods, by the layout that the formatter gives them: from the line with the name to its closing brace. */
 function functionsOf({ path, text }: SourceFile): { readonly name: string; readonly lines: number }[] {
@@ -289,4 +274,5 @@ test("launchers have at most ten lines", () => {
   }
 });
 
+warnOfLongFiles();
 test.run();

@@ -15,6 +15,7 @@ const HARMLESS: readonly string[] = [
   "test/system/released/release.ts",
   "test/run.ts",
   "test/tidy.test.ts",
+  "test/comments.test.ts",
   "test/support/runner/changed.ts",
   "test/support/runner/changed.test.ts",
   "test/support/runner/started.ts",

@@ -9,7 +9,11 @@ const CONCERNS_ALL =
   /^(package(-lock)?\.json|tsconfig.*\.json|tools\/bundle\.ts|src\/cli\/load-script\.ts|test\/run\.ts|test\/support\/runner\/.*)$/;
 const OWN_PROCESS: readonly string[] = ["test/support/namespaces.ts", "test/support/bundle.ts"];
 /** They read whatever there is. */
-const CONCERNED_BY_ALL: readonly string[] = ["test/tidy.test.ts", "test/support/runner/changed.test.ts"];
+const CONCERNED_BY_ALL: readonly string[] = [
+  "test/tidy.test.ts",
+  "test/comments.test.ts",
+  "test/support/runner/changed.test.ts",
+];
 
 /**
  * The files that differ from a commit, those included that git does not know yet.

@@ -40,7 +40,7 @@ export function judge(file: TestFile, ending: Ending): Outcome {
   return { ...ending, file, passed, failed: problem === undefined ? failed : failed + 1, skipped, problem };
 }
 
-/** The lines for one file: all that it said, if something failed or was skipped. */
+/** The lines for one file: its whole output if something failed or was skipped, and otherwise only its warnings. */
 export function describe(outcome: Outcome): string {
   const { file, passed, failed, skipped, problem, output, seconds, cpuSeconds } = outcome;
   const told = skipped > 0 ? `${passed} passed, ${skipped} skipped` : `${passed} passed`;
@@ -48,6 +48,7 @@ export function describe(outcome: Outcome): string {
   const lines = [`${failed === 0 ? "ok  " : "FAIL"}  ${file.path}  ${told}  ${took}`];
   if (problem !== undefined) lines.push(`      ${problem}`);
   if (failed > 0 || skipped > 0) lines.push(withSourceLines(output).replace(/^/gm, "      ").trimEnd());
+  else lines.push(...(output.match(/^warning: .*/gm) ?? []).map((warning) => `      ${warning}`));
   return lines.join("\n");
 }
 
