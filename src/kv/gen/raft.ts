@@ -1267,7 +1267,8 @@ export const raftStoreHashResCodec: Codec<RaftStoreHashRes> = {
  *
  * RAFT_STATE_HASH returns, as of an entry of the log: the number of keys; a hash of the revisions of their
  * records; one
- * of the leases; one of rights and settings (src/kv/native/state/recent-states.ts). Later versions may append more.
+ * of the leases; one of rights and settings (src/kv/native/state/recent-states.ts). Later versions may append
+ * more.
  */
 export const RAFT_HASHES_MAX = 16;
 
@@ -1291,7 +1292,8 @@ export const raftStateHashArgsCodec: Codec<RaftStateHashArgs> = {
 };
 
 /**
- * RAFT_RECORDS_HASH returns one hash of some records as they are on the disk (src/kv/native/store/record-check.ts).
+ * RAFT_RECORDS_HASH returns one hash of some records as they are on the disk
+ * (src/kv/native/store/record-check.ts).
  */
 export interface RaftRecordsHashArgs {
   readonly header: RaftHeader;

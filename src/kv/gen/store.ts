@@ -482,8 +482,8 @@ export const storeHistoryCodec: Codec<StoreHistory> = {
 };
 
 /**
- * The file store.keys is an image of the in-memory key index (src/kv/native/store/index/key-image.ts), which saves
- * reading all
+ * The file store.keys is an image of the in-memory key index (src/kv/native/store/index/key-image.ts), which
+ * saves reading all
  * records at start-up. It can be removed at any time. It holds, in order: pieces of memory of up to 1 MiB
  * each; the
  * places of the keys in key order, as native unsigned ints, in pieces of the same size; the CRC-32 of the
