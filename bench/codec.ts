@@ -5,11 +5,12 @@ import type { Comparison, Target } from "./harness/comparison.ts";
 import { packageVersion } from "./harness/package-version.ts";
 import type { Part, PartContext, PartReport } from "./harness/part.ts";
 import { runForJson, runProgram } from "./harness/run-program.ts";
-import { buildWorkers, ROOT, workerArgs } from "./harness/workers.ts";
+import { buildPeer, buildWorkers, ROOT, workerArgs } from "./harness/workers.ts";
 import type { Workspace } from "./harness/workspace.ts";
 import type { CodecTiming } from "./workers/codec.ts";
 
 const JS_XDR = "@stellar/js-xdr";
+const JS_XDR_PEER = "bench/peers/js-xdr";
 const JS_XDR_TARGET: Target = { kind: "atLeast", ratio: 10 };
 const XDRMEM_TARGET: Target = { kind: "atLeast", ratio: 0.3 };
 const NANOSECONDS_A_SECOND = 1e9;
@@ -41,13 +42,14 @@ export const codec: Part = {
   name: "codec",
   run: async (context: PartContext): Promise<PartReport> => {
     const { workspace, quick } = context;
-    const version = packageVersion(JS_XDR);
+    const version = packageVersion(JS_XDR, join(ROOT, JS_XDR_PEER));
     if (version === undefined) {
-      return { comparisons: [], measured: [], missing: [`${JS_XDR}: npm ci`] };
+      return { comparisons: [], measured: [], missing: [`${JS_XDR}: npm ci --prefix ${JS_XDR_PEER}`] };
     }
     const packages = missingCPackages();
     const missing = packages.length === 0 ? [] : [`libtirpc: apt install ${packages.join(" ")}`];
     await buildWorkers(workspace);
+    await buildPeer(workspace, JS_XDR_PEER);
     context.progress("codecs");
     const args = quick ? ["--rounds", "1", "--sample-ms", "40"] : ["--rounds", "5", "--sample-ms", "300"];
     if (packages.length === 0) args.push("--xdrmem", buildXdrmem(workspace));

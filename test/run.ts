@@ -1,17 +1,20 @@
 /**
- * The test runner: `tsx test/run.ts [--all] [--changed[=REVISION]] [part-of-a-path …]`.
+ * The test runner: `tsx test/run.ts [--full | --rest] [--all] [--changed[=REVISION]] [part-of-a-path …]`.
+ *
+ * Without arguments it runs the quick suite (`support/runner/suites.ts`). `--rest` runs the other files, and every other
+ * argument selects among all files.
  *
  * uvu exits 0 for a file that forgot `.run()`, that ran no test, or that threw something other than an Error.
  * So each `*.test.ts` file has a time limit, and its summary is read: a file without one, or with no test in it, has
  * failed. The last line is always `N passed, N failed, N skipped`.
  *
- * Which files share a process, and which begin first, is said in `runner/jobs.ts`; what a file may ask for in comments,
- * in `runner/test-file.ts`.
+ * Which files share a process, and which begin first, is said in `support/runner/jobs.ts`; what a file may ask for in comments,
+ * in `support/runner/test-file.ts`.
  *
  * `--all` also runs the cases whose turn is on other days (`support/day.ts`).
  *
  * `--changed` runs only what a change can reach: since this branch left `main`, or since REVISION, with all that is not
- * committed (`runner/changed.ts`).
+ * committed (`support/runner/changed.ts`).
  */
 
 import { spawnSync } from "node:child_process";
@@ -24,6 +27,7 @@ import { groupsOf, jobsOf } from "./support/runner/jobs.ts";
 import { describe, describeTimes, type Outcome } from "./support/runner/outcome.ts";
 import { runJob } from "./support/runner/run-job.ts";
 import { runAll } from "./support/runner/schedule.ts";
+import { isQuick } from "./support/runner/suites.ts";
 import { TestFile } from "./support/runner/test-file.ts";
 
 // The contexts of whoever runs the tests may name a real cluster.
@@ -32,13 +36,17 @@ delete process.env["SUNDIAL_CONTEXT"];
 // Under `nohup npm test`, this variable would make the tested programs ignore SIGHUP.
 delete process.env["_"];
 
+const FLAGS = ["--full", "--rest", "--all"];
 const CHANGED = /^--changed(?:=(.+))?$/;
 /** What a build writes near its end. */
 const BUILT = join(ROOT, "dist", "cli", "kv-server", "script.js");
 
 function chosenFiles(args: readonly string[], reach: Reach): TestFile[] {
-  const unknown = args.find((arg) => arg.startsWith("-") && arg !== "--all" && !CHANGED.test(arg));
-  if (unknown !== undefined) throw new Error(`${unknown}: there are only --all and --changed[=REVISION]`);
+  const unknown = args.find((arg) => arg.startsWith("-") && !FLAGS.includes(arg) && !CHANGED.test(arg));
+  if (unknown !== undefined)
+    throw new Error(
+      `unknown option ${unknown}; the options are ${FLAGS.join(", ")} and --changed[=REVISION]`,
+    );
   const patterns = args.filter((arg) => !arg.startsWith("-"));
   const paths = readdirSync(join(ROOT, "test"), { recursive: true, encoding: "utf8" })
     .filter((path) => path.endsWith(".test.ts"))
@@ -48,7 +56,9 @@ function chosenFiles(args: readonly string[], reach: Reach): TestFile[] {
   const changed = args.map((arg) => CHANGED.exec(arg)).find((match) => match !== null);
   const chosen = changed === undefined ? paths : reach.testsFor(changedFiles(changed[1]), paths);
   if (changed !== undefined) console.log(`${chosen.length} of ${paths.length} files reach what has changed`);
-  return chosen.map((path) => new TestFile(path));
+  const files = chosen.map((path) => new TestFile(path));
+  if (args.length === 0) return files.filter((file) => isQuick(file, reach));
+  return args.includes("--rest") ? files.filter((file) => !isQuick(file, reach)) : files;
 }
 
 /** Tests that start programs of `bin/` run what was built last, which must not be older than the sources. */

@@ -1,4 +1,4 @@
-import { mkdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { runProgram } from "./run-program.ts";
@@ -28,6 +28,17 @@ async function build(workspace: Workspace): Promise<void> {
   mkdirSync(BUILD_DIRECTORY, { recursive: true });
   writeFileSync(join(BUILD_DIRECTORY, "package.json"), '{ "type": "module" }\n');
   await runProgram(workspace, process.execPath, [TSC, "-p", join(ROOT, "bench", "tsconfig.json")]);
+}
+
+/**
+ * Compiles a peer that has its own `package.json`, and lets the compiled code find that peer's packages.
+ * @param folder  relative to the root of the repository
+ */
+export async function buildPeer(workspace: Workspace, folder: string): Promise<void> {
+  await runProgram(workspace, process.execPath, [TSC, "-p", join(ROOT, folder)]);
+  const link = join(BUILD_DIRECTORY, folder, "node_modules");
+  rmSync(link, { force: true });
+  symlinkSync(join(ROOT, folder, "node_modules"), link);
 }
 
 /** The arguments with which Node runs a program of bench/workers. */

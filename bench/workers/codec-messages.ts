@@ -1,7 +1,13 @@
-import type { XdrType } from "@stellar/js-xdr";
 import { KV_SESSION_SIZE, type KvPutArgs, KvWhen, kvPutArgsCodec } from "../../src/kv/gen/kv.ts";
 import { type RaftAppendArgs, RaftEntryKind, raftAppendArgsCodec } from "../../src/kv/gen/raft.ts";
-import { AuthFlavor, MsgType, RPC_VERSION, type RpcMsg, rpcMsgCodec } from "../../src/oncrpc/gen/rpc.ts";
+import {
+  AuthFlavor,
+  type CallBody,
+  MsgType,
+  RPC_VERSION,
+  type RpcMsg,
+  rpcMsgCodec,
+} from "../../src/oncrpc/gen/rpc.ts";
 import type { Codec } from "../../src/xdr/index.ts";
 import {
   type Block,
@@ -17,30 +23,24 @@ import {
   type Samples,
   samplesCodec,
 } from "../gen/messages.ts";
-import { type JsXdrPutArgs, putArgsSchema } from "../peers/js-xdr/kv.ts";
-import {
-  blockSchema,
-  directoryListingSchema,
-  fileAttributesSchema,
-  jobSchema,
-  samplesSchema,
-} from "../peers/js-xdr/messages.ts";
-import { appendArgsSchema, type JsXdrAppendArgs } from "../peers/js-xdr/raft.ts";
-import { type JsXdrCall, rpcMsgSchema } from "../peers/js-xdr/rpc.ts";
 
-/** A message, for both libraries. */
-export interface Message<Ours, Theirs> {
+/** A message of the codec benchmarks. */
+export interface Message<Value> {
   readonly name: string;
   /** What rpcgen calls its type. */
   readonly type: string;
-  readonly codec: Codec<Ours>;
-  readonly value: Ours;
-  readonly schema: XdrType<Theirs>;
-  readonly jsXdrValue: Theirs;
+  readonly codec: Codec<Value>;
+  readonly value: Value;
+}
+
+/** How another library encodes the value of one message, and decodes its bytes. */
+export interface PeerCodec {
+  readonly encode: () => Uint8Array;
+  readonly decode: (bytes: Uint8Array) => unknown;
 }
 
 /** Calls `visit` with each message; each has types of its own. */
-export function forEachMessage(visit: <Ours, Theirs>(message: Message<Ours, Theirs>) => void): void {
+export function forEachMessage(visit: <Value>(message: Message<Value>) => void): void {
   visit(appendEntries);
   visit(callHeader);
   visit(put);
@@ -57,7 +57,7 @@ const INCARNATION = 0x0f1e_2d3c_4b5a;
 
 const values = Array.from({ length: 20 }, (_, i) => new Uint8Array(VALUE_BYTES).fill(i + 1));
 
-const appendEntries: Message<RaftAppendArgs, JsXdrAppendArgs> = {
+export const appendEntries: Message<RaftAppendArgs> = {
   name: "AppendEntries of 20 entries",
   type: "raft_append_args",
   codec: raftAppendArgsCodec,
@@ -72,61 +72,48 @@ const appendEntries: Message<RaftAppendArgs, JsXdrAppendArgs> = {
     needsSnapshot: false,
     entries: values.map((data) => ({ term: 7, kind: RaftEntryKind.RAFT_COMMAND, data })),
   },
-  schema: appendArgsSchema,
-  jsXdrValue: {
-    header: { cluster: BigInt(CLUSTER_ID), from: 1, incarnation: BigInt(INCARNATION), to: 2 },
-    term: 7n,
-    prevIndex: 123_456n,
-    prevTerm: 7n,
-    commitIndex: 123_440n,
-    discardIndex: 100_000n,
-    round: 9_001n,
-    needsSnapshot: false,
-    entries: values.map((data) => ({ term: 7n, kind: RaftEntryKind.RAFT_COMMAND, data })),
-  },
 };
 
 const none = { flavor: AuthFlavor.AUTH_NONE, body: new Uint8Array(0) };
 const cbody = { rpcvers: RPC_VERSION, prog: 0x2000_4b56, vers: 1, proc: 2, cred: none, verf: none };
-const call: RpcMsg & JsXdrCall = { xid: 0x1357_9bdf, body: { mtype: MsgType.CALL, cbody } };
+export const CALL: {
+  readonly xid: number;
+  readonly body: { readonly mtype: typeof MsgType.CALL; readonly cbody: CallBody };
+} = { xid: 0x1357_9bdf, body: { mtype: MsgType.CALL, cbody } };
 
-const callHeader: Message<RpcMsg, JsXdrCall> = {
+const callHeader: Message<RpcMsg> = {
   name: "call header",
   type: "rpc_msg",
   codec: rpcMsgCodec,
-  value: call,
-  schema: rpcMsgSchema,
-  jsXdrValue: call,
+  value: CALL,
 };
 
-const putArgs = {
+export const PUT_ARGS: Omit<KvPutArgs, "sequence" | "condition"> & {
+  readonly condition: { readonly when: typeof KvWhen.KV_ALWAYS };
+} = {
   session: new Uint8Array(KV_SESSION_SIZE).fill(0x5e),
   key: Buffer.from("bench/0123456789"),
   value: new Uint8Array(VALUE_BYTES).fill(1),
   condition: { when: KvWhen.KV_ALWAYS },
 };
 
-const put: Message<KvPutArgs, JsXdrPutArgs> = {
+export const put: Message<KvPutArgs> = {
   name: "put of 256 bytes",
   type: "kv_put_args",
   codec: kvPutArgsCodec,
-  value: { ...putArgs, sequence: 42 },
-  schema: putArgsSchema,
-  jsXdrValue: { ...putArgs, sequence: 42n },
+  value: { ...PUT_ARGS, sequence: 42 },
 };
 
-/** A message for which both libraries have the same values. */
-function shared<T>(name: string, type: string, codec: Codec<T>, schema: XdrType<T>, value: T): Message<T, T> {
-  return { name, type, codec, value, schema, jsXdrValue: value };
+function messageOf<T>(name: string, type: string, codec: Codec<T>, value: T): Message<T> {
+  return { name, type, codec, value };
 }
 
 const time = { seconds: 1_700_000_000, nanoseconds: 123_456_789 };
 
-const attributes: Message<FileAttributes, FileAttributes> = shared(
+export const attributes: Message<FileAttributes> = messageOf(
   "attributes of a file",
   "file_attributes",
   fileAttributesCodec,
-  fileAttributesSchema,
   {
     type: FileType.FILE_REGULAR,
     mode: 0o644,
@@ -155,15 +142,14 @@ function directory(): DirectoryEntry | null {
   return entries;
 }
 
-const listing: Message<DirectoryListing, DirectoryListing> = shared(
+export const listing: Message<DirectoryListing> = messageOf(
   "listing of 64 names",
   "directory_listing",
   directoryListingCodec,
-  directoryListingSchema,
   { entries: directory(), eof: true },
 );
 
-const strings: Message<Job, Job> = shared("record of 11 short strings", "job", jobCodec, jobSchema, {
+export const strings: Message<Job> = messageOf("record of 11 short strings", "job", jobCodec, {
   number: 4711,
   printer: "laser-2nd-floor",
   user: "johanna",
@@ -179,14 +165,10 @@ const strings: Message<Job, Job> = shared("record of 11 short strings", "job", j
   duplex: true,
 });
 
-const numbers: Message<Samples, Samples> = shared(
-  "array of 1,000 ints",
-  "samples",
-  samplesCodec,
-  samplesSchema,
-  { values: Array.from({ length: 1000 }, (_, i) => Math.imul(i, 0x9e37_79b9)) },
-);
+export const numbers: Message<Samples> = messageOf("array of 1,000 ints", "samples", samplesCodec, {
+  values: Array.from({ length: 1000 }, (_, i) => Math.imul(i, 0x9e37_79b9)),
+});
 
-const block: Message<Block, Block> = shared("8 KiB opaque", "block", blockCodec, blockSchema, {
+export const block: Message<Block> = messageOf("8 KiB opaque", "block", blockCodec, {
   data: new Uint8Array(8192).fill(0xa5),
 });

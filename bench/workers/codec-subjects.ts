@@ -1,5 +1,5 @@
 import { decodeXdr, encodeXdr, XdrWriter } from "../../src/xdr/index.ts";
-import { forEachMessage, type Message } from "./codec-messages.ts";
+import { forEachMessage, type Message, type PeerCodec } from "./codec-messages.ts";
 
 /** What all contestants do to the same message, each in its own way. */
 export interface Subject {
@@ -15,6 +15,10 @@ export interface Subject {
   readonly xdrmem: "encode" | "decode" | undefined;
 }
 
+/** This is a variable, so that the compiler does not need the peer, which is installed separately. */
+const JS_XDR_MODULE = "../peers/js-xdr/contestants.js";
+const { JS_XDR_CODECS }: { JS_XDR_CODECS: Readonly<Record<string, PeerCodec>> } = await import(JS_XDR_MODULE);
+
 export function codecSubjects(): Subject[] {
   const subjects: Subject[] = [];
   forEachMessage((message) => subjects.push(...subjectsOf(message)));
@@ -22,10 +26,11 @@ export function codecSubjects(): Subject[] {
 }
 
 /** @throws Error when the two libraries do not make the same bytes of the message */
-function subjectsOf<Ours, Theirs>(message: Message<Ours, Theirs>): Subject[] {
-  const { name, type, codec, value, schema, jsXdrValue } = message;
+function subjectsOf<Value>(message: Message<Value>): Subject[] {
+  const { name, type, codec, value } = message;
+  const jsXdr = JS_XDR_CODECS[type]!;
   const bytes = encodeXdr(codec, value).slice();
-  if (Buffer.compare(bytes, schema.encode(jsXdrValue)) !== 0) {
+  if (Buffer.compare(bytes, jsXdr.encode()) !== 0) {
     throw new Error(`${name}: Sundial and js-xdr make different bytes of it`);
   }
   const writer = new XdrWriter();
@@ -35,7 +40,7 @@ function subjectsOf<Ours, Theirs>(message: Message<Ours, Theirs>): Subject[] {
       type,
       bytes,
       sundial: () => encodeXdr(codec, value),
-      jsXdr: () => schema.encode(jsXdrValue),
+      jsXdr: jsXdr.encode,
       xdrmem: undefined,
     },
     {
@@ -55,7 +60,7 @@ function subjectsOf<Ours, Theirs>(message: Message<Ours, Theirs>): Subject[] {
       type,
       bytes,
       sundial: () => decodeXdr(codec, bytes),
-      jsXdr: () => schema.decode(bytes),
+      jsXdr: () => jsXdr.decode(bytes),
       xdrmem: "decode",
     },
   ];

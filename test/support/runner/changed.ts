@@ -8,6 +8,7 @@ import { STARTED } from "./started.ts";
 const CONCERNS_ALL =
   /^(package(-lock)?\.json|tsconfig.*\.json|tools\/bundle\.ts|src\/cli\/load-script\.ts|test\/run\.ts|test\/support\/runner\/.*)$/;
 const OWN_PROCESS: readonly string[] = ["test/support/namespaces.ts", "test/support/bundle.ts"];
+const DECLARES_NEED = /(?<!function )\btestThatNeeds\(/;
 /** They read whatever there is. */
 const CONCERNED_BY_ALL: readonly string[] = [
   "test/tidy.test.ts",
@@ -43,10 +44,12 @@ function git(...args: string[]): string {
 /** Which module reaches which: by importing it, by its path in a text, and as `STARTED` says. */
 export class Reach {
   private readonly files: readonly SourceFile[];
+  private readonly declaringNeeds: readonly string[];
   private readonly next: ReadonlyMap<string, readonly string[]>;
 
   constructor() {
     this.files = ["src", "test", "bench", "examples", "tools"].flatMap(filesUnder);
+    this.declaringNeeds = this.files.filter(({ text }) => DECLARES_NEED.test(text)).map(({ path }) => path);
     this.next = new Map(
       this.files.map((file) => [
         file.path,
@@ -77,6 +80,12 @@ export class Reach {
   needsOwnProcess(test: string): boolean {
     const reached = this.from(test);
     return this.startsPrograms([test]) || OWN_PROCESS.some((path) => reached.has(path));
+  }
+
+  /** Whether a test, or a module that it imports, declares tests that need more than Node.js. */
+  needsMoreThanNode(test: string): boolean {
+    const reached = this.from(test);
+    return this.declaringNeeds.some((path) => reached.has(path));
   }
 
   /** All that a module reaches, itself included. */

@@ -21,6 +21,10 @@ export class TestFile {
   readonly runsAlone: boolean;
   /** `// test-compiles-at-run-time`: the file loads TypeScript that it has just made, together with modules of `src`. */
   readonly compilesAtRunTime: boolean;
+  /** `// test-quick`: `npm test` runs the file, although it is a system test or a fault test. */
+  readonly isMarkedQuick: boolean;
+  /** Whether the file declares that it computes or waits for long. */
+  readonly isSlow: boolean;
 
   constructor(path: string) {
     this.path = path;
@@ -36,5 +40,7 @@ export class TestFile {
     this.computes = asked("computes") !== undefined;
     this.runsAlone = asked("alone") !== undefined;
     this.compilesAtRunTime = asked("compiles-at-run-time") !== undefined;
+    this.isMarkedQuick = asked("quick") !== undefined;
+    this.isSlow = this.mostlyWaits || this.budgetSeconds > DEFAULT_BUDGET_S;
   }
 }

@@ -1,3 +1,4 @@
+// test-quick
 // test-limit-ms: 180000
 // test-budget-s: 25
 /**
