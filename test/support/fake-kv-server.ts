@@ -43,10 +43,10 @@ import {
 } from "../../src/kv/gen/kv.ts";
 import { unformedKvHandlers } from "../../src/kv/native/handlers/unformed.ts";
 import { conditionOf, withoutCondition } from "../../src/kv/protocol/access-condition.ts";
+import { SETTINGS } from "../../src/kv/protocol/argument-checks.ts";
 import { callHandler, type KvHandlers } from "../../src/kv/protocol/handlers.ts";
 import { Access } from "../../src/kv/protocol/model/access.ts";
 import { spanMatcher } from "../../src/kv/protocol/model/span-index.ts";
-import { SETTINGS } from "../../src/kv/protocol/procedures.ts";
 import type { ByteStream, ClientTransport, HostPort } from "../../src/oncrpc/index.ts";
 import { AuthStat, CallRefusal, memoryTransport, RpcServer } from "../../src/oncrpc/index.ts";
 import type { CallContext } from "../../src/oncrpc/procedure.ts";

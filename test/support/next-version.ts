@@ -26,13 +26,12 @@ const ADDITIONS: Readonly<Record<string, readonly (readonly [before: string, add
     ],
   ],
   "src/kv/protocol/procedures.ts": [
-    ["KV_PUT,\n  KV_QUOTA_BYTES", "KV_PLANTED,\n"],
+    ["KV_PUT,\n  KV_RANGE", "KV_PLANTED,\n"],
     [
-      "null: { call: KV_NULL",
-      `planted: { call: KV_PLANTED, route: "log", touches: writesKey, again: "inSession", since: ${FEATURE_LEVEL + 1} },\n`,
+      "null: {\n    call: KV_NULL",
+      `planted: { call: KV_PLANTED, route: "log", touches: writesKey, again: "inSession", cost: costs.none, since: ${FEATURE_LEVEL + 1} },\n`,
     ],
   ],
-  "src/kv/front/fairness/call-costs.ts": [["put: none,", "planted: none,\n"]],
   "src/kv/native/state/writes.ts": [
     [
       "put: {\n    decide",

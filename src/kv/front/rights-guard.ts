@@ -7,9 +7,7 @@ import { encodeXdr } from "../../xdr/index.ts";
 import {
   KV_MAY_READ,
   KV_MAY_WRITE,
-  KV_WITH_LEASE_NAMES,
   type KvChangeAccessArgs,
-  type KvEntriesArgs,
   type KvHeader,
   KvStatus,
   type KvWhoamiRes,
@@ -19,18 +17,17 @@ import { holderOf } from "../platform/certs/certificate.ts";
 import { conditionOf, withoutCondition } from "../protocol/access-condition.ts";
 import type { AnyHandler } from "../protocol/handlers.ts";
 import { type Access, type Names, RIGHTS_CHANGED } from "../protocol/model/access.ts";
-import { isWrite, type KvName, nameOf, PROCEDURES, type Touched } from "../protocol/procedures.ts";
+import { type KvProcedure, nameOf, PROCEDURES, type Touched } from "../protocol/procedures.ts";
 import { refusal, statusOfAnswer } from "../protocol/refusal.ts";
 import { withHandlers } from "./guard.ts";
-import { rightsForTransaction } from "./transaction-rights.ts";
 
-/** The rights that a server knows. */
+/** The cluster's permissions, as far as this server has applied them. */
 export interface KnownRights {
   readonly access: Access;
   /** Resolves with true once the server has all acknowledged writes, or false if it cannot get them. */
   catchUp(): Promise<boolean>;
   readonly header: KvHeader;
-  /** Of the other servers that call this one. Default: none. */
+  /** The addresses of the other servers in the cluster. Default: none. */
   readonly peerAddresses?: readonly string[];
 }
 
@@ -60,7 +57,7 @@ export type CertificateInUse = readonly [owner: string, certificate: X509Certifi
  * was checked against, and is not applied after a later version. The server catches up before it denies a call,
  * so a right granted before the call always counts. A known revocation applies even if the server cannot catch up.
  *
- * @param known  null: the server takes part in no cluster, and answers nothing that needs a right
+ * @param known  returns null while the server is in no cluster, and so answers no call that needs a permission
  * @param certificates  undefined if the server runs without TLS
  */
 export function withRights(
@@ -69,15 +66,13 @@ export function withRights(
   certificates?: CertificateChecks,
 ): RpcService {
   return withHandlers(service, (proc, row) => {
-    const name = nameOf(proc)!;
-    const isChange = name === "changeAccess";
+    const procedure = PROCEDURES[nameOf(proc)!] as AnyProcedure;
+    const isChange = procedure.accessControl === "changes";
     const handler = isChange
       ? conditional(row.handler as AnyHandler, known)
-      : forCaller(name, row.handler, known);
-    const touches = (name === "txn" ? rightsForTransaction : PROCEDURES[name].touches) as (
-      args: unknown,
-    ) => Touched;
-    const isWritten = isWrite(name);
+      : forCaller(procedure, row.handler, known);
+    const { permissions = procedure.touches } = procedure;
+    const isWritten = procedure.route === "log";
     const problem = (member: KnownRights, args: unknown, context: CallContext): string | undefined => {
       const { access } = member;
       const shown = context.tls?.peerCertificate;
@@ -85,7 +80,7 @@ export function withRights(
       if (access.isOpen && !isChange) return undefined;
       const caller = namesOf(context);
       if (isChange && caller.size === 0) return "changing permissions requires a client certificate";
-      return access.isOpen ? undefined : missingIn(access, touches(args), caller);
+      return access.isOpen ? undefined : missingIn(access, permissions(args), caller);
     };
     const require = (member: KnownRights, args: unknown, context: CallContext): void => {
       const found = problem(member, args, context);
@@ -126,21 +121,26 @@ export function withRights(
       const member = known();
       if (member === null) return handler(args, context);
       const isAllowed =
-        !mustCatchUp(name, args, context, member) && problem(member, args, context) === undefined;
+        !mustCatchUp(procedure, args, context, member) && problem(member, args, context) === undefined;
       return isAllowed ? answer(member, args, context) : answerWhenCurrent(member, args, context);
     };
   });
 }
 
 /** Whether the call must be checked against the latest rights, even if those that this server knows allow it. */
-function mustCatchUp(name: KvName, args: unknown, context: CallContext, { access }: KnownRights): boolean {
-  if (name === "changeAccess") return (conditionOf(args as KvChangeAccessArgs) ?? 0) > access.version;
+function mustCatchUp(
+  { accessControl, route, touches }: AnyProcedure,
+  args: unknown,
+  context: CallContext,
+  { access }: KnownRights,
+): boolean {
+  if (accessControl === "changes") return (conditionOf(args as KvChangeAccessArgs) ?? 0) > access.version;
   // The leader does not check forwarded calls again.
-  const { route, touches } = PROCEDURES[name];
-  const isDoneElsewhere = route === "leader" && touches(args as never).cluster === true;
+  const isDoneElsewhere = route === "leader" && touches(args).cluster === true;
   return isDoneElsewhere && (!access.isOpen || context.tls !== undefined);
 }
 
+type AnyProcedure = KvProcedure<unknown, unknown>;
 type Handler = (args: unknown, context: CallContext) => unknown;
 
 /**
@@ -163,9 +163,13 @@ function conditional(handler: AnyHandler, known: () => KnownRights | null): Hand
   };
 }
 
-/** Engines do not know who calls, and two answers depend on that. */
-function forCaller(name: KvName, handler: Handler, known: () => KnownRights | null): Handler {
-  if (name === "whoami")
+/** Adapts a handler whose result depends on the caller, because engines do not know the caller's identity. */
+function forCaller(
+  { accessControl, withoutAdmin }: AnyProcedure,
+  handler: Handler,
+  known: () => KnownRights | null,
+): Handler {
+  if (accessControl === "reportsCaller")
     return async (args, context) => {
       const res = (await handler(args, context)) as KvWhoamiRes;
       const ok = known()?.access.of(namesOf(context));
@@ -173,17 +177,16 @@ function forCaller(name: KvName, handler: Handler, known: () => KnownRights | nu
         ? { ...res, result: { ...res.result, ok } }
         : res;
     };
-  if (name !== "entries") return handler;
+  if (withoutAdmin === undefined) return handler;
   return (args, context) => {
     const access = known()?.access;
     if (access?.isOpen === true || access?.mayAdminister(namesOf(context)) === true)
       return handler(args, context);
-    const asked = args as KvEntriesArgs;
-    return handler({ ...asked, flags: asked.flags & ~KV_WITH_LEASE_NAMES }, context);
+    return handler(withoutAdmin(args), context);
   };
 }
 
-/** The refusal of a revocation that would shut out the caller or a server: without a majority, nobody could undo it. */
+/** Refuses to revoke the certificate of the caller or of a server. Without a quorum, nobody could undo that. */
 async function lockOut(
   member: KnownRights,
   { granted }: KvChangeAccessArgs,

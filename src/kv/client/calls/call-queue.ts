@@ -1,5 +1,5 @@
 import { onAbort } from "../../../oncrpc/client/abort-watch.ts";
-import { KV_LEASE_RENEW, KV_LOCK_WAIT, KV_REPLICAS, KV_WATCH } from "../../gen/kv.ts";
+import { isLongPoll, renewsLease } from "../../protocol/procedures.ts";
 import type { ClientWorld } from "../client-world.ts";
 import { Tasks } from "./tasks.ts";
 
@@ -12,12 +12,7 @@ export const QUEUE_SHARE = 0.9;
 
 /** Renewals must not be late, and long polls would occupy their slots for too long. */
 export function bypassesQueue(proc: number): boolean {
-  return (
-    proc === KV_LEASE_RENEW.proc ||
-    proc === KV_LOCK_WAIT.proc ||
-    proc === KV_WATCH.proc ||
-    proc === KV_REPLICAS.proc
-  );
+  return renewsLease(proc) || isLongPoll(proc);
 }
 
 interface QueuedCall {

@@ -1,7 +1,8 @@
 import type { ConnectionBudget } from "../../../oncrpc/connection-budget.ts";
 import type { RpcConnection } from "../../../oncrpc/server/rpc-connection.ts";
-import { KV_LEASE_RENEW, KV_LOCK_WAIT, KV_PROGRAM } from "../../gen/kv.ts";
+import { KV_PROGRAM } from "../../gen/kv.ts";
 import { holderOf } from "../../platform/certs/certificate.ts";
+import { isLongPoll, renewsLease } from "../../protocol/procedures.ts";
 import type { ThrottleReason } from "../monitor/meters.ts";
 import type { TurnBudget, TurnShare } from "./turn-budget.ts";
 import { WINDOW_BYTES, type WindowUser } from "./work-window.ts";
@@ -22,11 +23,8 @@ export function isRenewal(message: Uint8Array): boolean {
   if (length < PROCEDURE_AT + 4 || length > URGENT_BYTES_MAX || wordAt(message, PROGRAM_AT) !== KV_PROGRAM)
     return false;
   const procedure = wordAt(message, PROCEDURE_AT);
-  // The last field of KV_LOCK_WAIT is its waiting time.
-  return (
-    procedure === KV_LEASE_RENEW.proc ||
-    (procedure === KV_LOCK_WAIT.proc && wordAt(message, length - 4) === 0)
-  );
+  // The last argument of a renewal that can wait is its waiting time.
+  return renewsLease(procedure) && (!isLongPoll(procedure) || wordAt(message, length - 4) === 0);
 }
 
 function wordAt(bytes: Uint8Array, at: number): number {

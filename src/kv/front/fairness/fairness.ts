@@ -1,19 +1,21 @@
 /**
- * Keeps one client from hurting the others (docs/limits.md, ADR 31). Every call passes three budgets:
+ * This folder keeps one client from hurting the others (docs/limits.md, ADR 31). Every call passes three budgets:
  *
  * - `TurnBudget` divides the CPU time of each turn of the event loop between the connections.
  * - A `MemoryPool` bounds what waiting calls hold. Long polls have their own pool, so they cannot crowd out other calls.
  * - `WorkWindow` bounds the work that is queued inside the engine.
+ *
+ * Start reading at `Fairness.admitting`.
  */
 import { getHeapStatistics } from "node:v8";
 import type { CallContext } from "../../../oncrpc/procedure.ts";
 import type { BudgetFactory } from "../../../oncrpc/server/rpc-connection.ts";
 import { type KvHeader, KvStatus } from "../../gen/kv.ts";
 import type { Clock } from "../../platform/ports.ts";
-import { type KvName, PROCEDURES } from "../../protocol/procedures.ts";
+import { baseCost } from "../../protocol/call-costs.ts";
+import { type KvName, type KvProcedure, PROCEDURES } from "../../protocol/procedures.ts";
 import { refusal } from "../../protocol/refusal.ts";
 import type { Meters, ThrottleReason } from "../monitor/meters.ts";
-import { costFunction, holdsStoredData } from "./call-costs.ts";
 import { ClientBudget, isRenewal } from "./client-budget.ts";
 import { MemoryPool } from "./memory-pool.ts";
 import { Reservation } from "./reservation.ts";
@@ -21,10 +23,8 @@ import { ThrottleLog } from "./throttle-log.ts";
 import { TurnBudget } from "./turn-budget.ts";
 import { WorkWindow } from "./work-window.ts";
 
-/** An eighth of V8's heap limit, and enough for the largest call. */
+/** The size of a memory pool: an eighth of V8's heap limit, but at least enough for the largest call. */
 const POOL_BYTES = Math.max(32 << 20, getHeapStatistics().heap_size_limit / 8);
-/** The results of these procedures have no status, so they can be delayed but not refused. */
-const UNREFUSABLE: readonly KvName[] = ["null", "status", "storage", "metrics", "journal"];
 
 const OUT_OF_MEMORY =
   "this connection's requests hold too much of the server's memory; send fewer at a time, or retry later";
@@ -74,26 +74,24 @@ export class Fairness {
 
   /** Wraps a procedure's handler so that each call reserves its cost first. The server must use `budgetFor`. */
   admitting(name: KvName, handler: Handler): Handler {
-    const costOf = costFunction(name);
-    const waitMs = PROCEDURES[name].waitMs as ((args: unknown) => number) | undefined;
-    const isWrite = PROCEDURES[name].route === "log";
-    const isRefusable = !UNREFUSABLE.includes(name);
+    const procedure = PROCEDURES[name] as KvProcedure<unknown, unknown>;
+    const { cost, waitMs, priority, isRefusable = true } = procedure;
+    const isWrite = procedure.route === "log";
     return (args, context) => {
       const client = context.budget as ClientBudget;
       const message = context.message!;
       const isEager = this.options.isEager();
-      const bytes = costOf(args, message.length, isEager);
+      const bytes = baseCost(message.length) + cost(args, isEager);
       const isPoll = waitMs !== undefined && waitMs(args) > 0;
       const account = isPoll ? client.polling : client.active;
       const pool = isPoll ? this.pollingPool : this.activePool;
       if (isRefusable && !pool.admits(account.bytes, bytes)) return this.refuse(client, OUT_OF_MEMORY);
-      const holdsData = holdsStoredData(name, args, isEager);
+      const holdsData = procedure.holdsData?.(args, isEager) ?? false;
       const call = new Reservation(this.window, client, { pool, account, bytes, holdsData });
       context.reservation = call;
       // A long poll that only reads causes no work while it waits, so it stays out of the window.
       if (isPoll && !isWrite) return handler(args, context);
-      // A client takes a connection for dead if its pings get no response.
-      if (name === "null") return handler(args, context);
+      if (priority === "ping") return handler(args, context);
       if (this.window.admits(client, bytes)) {
         call.start();
         return handler(args, context);

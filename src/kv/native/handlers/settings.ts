@@ -6,8 +6,8 @@ import {
   KV_QUOTA_BYTES,
   KvStatus,
 } from "../../gen/kv.ts";
+import { SETTINGS } from "../../protocol/argument-checks.ts";
 import type { KvHandlers } from "../../protocol/handlers.ts";
-import { SETTINGS } from "../../protocol/procedures.ts";
 import { BEGINNING_MS, limitOf } from "../state/limits.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import { countChangesAfter } from "../store/change-counts.ts";

@@ -1,6 +1,6 @@
 import type { PendingResult } from "../../../oncrpc/pending-result.ts";
 import type { Term } from "../../../raft/index.ts";
-import { KV_LEASE_RENEW, KV_LOCK_WAIT, KvStatus } from "../../gen/kv.ts";
+import { KvStatus } from "../../gen/kv.ts";
 import type { KvCall } from "../../protocol/procedures.ts";
 import { refusal } from "../../protocol/refusal.ts";
 import type { WriteResult } from "../state/writes.ts";
@@ -30,11 +30,6 @@ export interface PendingWrite {
   term: Term;
   /** An earlier try may have been applied. */
   uncertain: boolean;
-}
-
-/** Whether a procedure keeps a lease or a lock alive. Such a write may overtake others. */
-export function renewsLease(proc: number): boolean {
-  return proc === KV_LEASE_RENEW.proc || proc === KV_LOCK_WAIT.proc;
 }
 
 export function answer(write: PendingWrite, answered: WriteAnswer): void {

@@ -3,7 +3,7 @@ import type { LogIndex, Raft, ServerId, Term } from "../../../raft/index.ts";
 import { KV_SESSION_MIN_MS, KvStatus } from "../../gen/kv.ts";
 import { LOG_ENTRY_MAX } from "../../gen/log.ts";
 import type { Clock } from "../../platform/ports.ts";
-import type { KvCall } from "../../protocol/procedures.ts";
+import { type KvCall, renewsLease } from "../../protocol/procedures.ts";
 import { refusal, statusOfReply } from "../../protocol/refusal.ts";
 import type { Log } from "../log/log.ts";
 import { commandArgs, encodeCommand, stampCommand } from "../state/command.ts";
@@ -20,7 +20,6 @@ import {
   giveUpUncertain,
   isTrueOf,
   type PendingWrite,
-  renewsLease,
   uncertainOr,
   type WriteAnswer,
 } from "./pending-write.ts";

@@ -8,7 +8,8 @@ import type { UnreadResult } from "../../../../src/kv/native/state/transactions.
 import type { WriteResult } from "../../../../src/kv/native/state/writes.ts";
 import type { Change } from "../../../../src/kv/native/store/change.ts";
 import type { MvccStore } from "../../../../src/kv/native/store/mvcc-store.ts";
-import { PROCEDURES, SETTINGS } from "../../../../src/kv/protocol/procedures.ts";
+import { SETTINGS } from "../../../../src/kv/protocol/argument-checks.ts";
+import { PROCEDURES } from "../../../../src/kv/protocol/procedures.ts";
 import { EntryRun } from "../../../../src/raft/index.ts";
 import { type Codec, encodeXdr } from "../../../../src/xdr/index.ts";
 import { rangeOf } from "../../../support/store-calls.ts";

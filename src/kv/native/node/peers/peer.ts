@@ -27,10 +27,10 @@ import {
 } from "../../../platform/liveness/watched-link.ts";
 import type { Link, Network } from "../../../platform/ports.ts";
 import { SITES_LEVEL } from "../../../protocol/feature-level.ts";
+import { renewsLease } from "../../../protocol/procedures.ts";
 import type { Membership } from "../../members/membership.ts";
 import { NOTHING_MISSING } from "../../store/format/record-chain.ts";
 import type { RecordSpan } from "../../store/record-check.ts";
-import { renewsLease } from "../pending-write.ts";
 import { APPEND } from "./append-call.ts";
 import { MemberLink, NEVER, PEER_TIMEOUT_MS } from "./member-link.ts";
 import { fromAppendOk, fromVoteOk, toAppendArgs } from "./raft-wire.ts";

@@ -1,7 +1,7 @@
 import { type KvBranch, type KvCheck, KvField, KvOpKind, KvRelation, type KvTxnArgs } from "../gen/kv.ts";
-import { lockOf, looksLikePlace, queueOf, startOfPlaces } from "../protocol/lease.ts";
-import type { Touched } from "../protocol/procedures.ts";
-import { touchedByTransaction } from "../protocol/transaction.ts";
+import type { KeySpan } from "./arguments.ts";
+import { lockOf, looksLikePlace, queueOf, startOfPlaces } from "./lease.ts";
+import { touchedByTransaction } from "./transaction.ts";
 
 const SINGLE_KEY_WRITES: readonly KvOpKind[] = [
   KvOpKind.KV_OP_PUT,
@@ -14,7 +14,7 @@ const SINGLE_KEY_WRITES: readonly KvOpKind[] = [
  * it puts or deletes without read permission, because a conditional KV_PUT reveals that revision to any writer.
  * Likewise, leaving a lock's queue needs only the permission to join it, because KV_LOCK reveals who is first.
  */
-export function rightsForTransaction(args: KvTxnArgs): Touched {
+export function rightsForTransaction(args: KvTxnArgs): { reads: KeySpan[]; writes: KeySpan[] } {
   const branches = args.branches.map(({ checks, ops }) => {
     if (leavesQueueUnlessFirst({ checks, ops })) {
       const { start, end } = queueOf(lockOf(ops[0]!.key));
