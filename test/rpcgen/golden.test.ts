@@ -15,13 +15,13 @@ import { type CompileOptions, compile, compileModules, RpcgenError, Source } fro
 import { ROOT, readGolden } from "./support.ts";
 
 const IN_REPOSITORY: CompileOptions = {
-  importXdr: "../../src/xdr/index.ts",
-  importOncrpc: "../../src/oncrpc/index.ts",
+  importXdr: "../../../src/xdr/index.ts",
+  importOncrpc: "../../../src/oncrpc/index.ts",
   readFile: (path) => readFileSync(join(ROOT, path), "utf8"),
 };
 
 /** `included.x` has a module of its own, and a type of which only the name is known one that is written by hand. */
-const IMPORTS = { "included.x": "./included.ts", fingerprint: "../rpcgen/fingerprint.ts" };
+const IMPORTS = { "included.x": "./included.ts", fingerprint: "../fingerprint.ts" };
 
 /** Which file comes out of which, with which options. */
 const GOLDEN: readonly (readonly [file: string, from: string, options: CompileOptions])[] = [

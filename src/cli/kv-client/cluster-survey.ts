@@ -1,12 +1,11 @@
+import { isGateway, type ServerReport } from "../../kv/client/admin/server-report.ts";
 import { KvUnavailableError } from "../../kv/client/errors.ts";
 import type { KvClient } from "../../kv/client/kv-client.ts";
 import {
   byNewestLog,
-  isGateway,
   isUnformed,
   type MemberView,
   mainCluster,
-  type ServerReport,
   viewOf,
 } from "../../kv/front/diagnosis/cluster-view.ts";
 import { diagnose } from "../../kv/front/diagnosis/diagnosis.ts";

@@ -1,4 +1,3 @@
-import type { ServerReport } from "../front/diagnosis/cluster-view.ts";
 import {
   KV_CHANGE_SETTINGS,
   KV_COMPACT,
@@ -24,7 +23,7 @@ import type { KvCall } from "../protocol/procedures.ts";
 import { KvAccess } from "./admin/kv-access.ts";
 import { KvCluster } from "./admin/kv-cluster.ts";
 import type { KvSnapshot } from "./admin/kv-snapshot.ts";
-import { reportOf, reportWithStorage } from "./admin/server-report.ts";
+import { reportOf, reportWithStorage, type ServerReport } from "./admin/server-report.ts";
 import { type KvSettingChanges, type KvSettings, readSettings, settingsArgs } from "./admin/settings.ts";
 import { copyKey } from "./arguments/argument-copies.ts";
 import { ArgumentError } from "./arguments/argument-error.ts";

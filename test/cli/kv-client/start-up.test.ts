@@ -34,7 +34,7 @@ for (const command of ["get", "put"]) {
   test(`kv_client ${command} loads the client, and nothing of servers, consensus or storage`, () => {
     const outside = [...files].filter(
       (file) =>
-        !/^src\/(base|xdr|cli\/kv-client|kv\/client|kv\/liveness)\//.test(file) &&
+        !/^src\/(base|xdr|cli\/kv-client|kv\/client|kv\/platform\/liveness)\//.test(file) &&
         ![
           "src/cli/kv-client/program.ts",
           "src/cli/command-line.ts",
@@ -46,7 +46,9 @@ for (const command of ["get", "put"]) {
           "src/kv/protocol/key-prefix.ts",
           "src/kv/protocol/lease.ts",
           "src/kv/protocol/feature-level.ts",
-          "src/kv/protocol/transaction.ts",
+          "src/kv/protocol/transaction-rights.ts",
+          "src/kv/protocol/argument-checks.ts",
+          "src/kv/protocol/call-costs.ts",
           "src/kv/protocol/procedures.ts",
           "src/kv/protocol/refusal.ts",
           "src/kv/protocol/span-text.ts",

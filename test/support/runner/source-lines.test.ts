@@ -3,7 +3,7 @@ import * as assert from "uvu/assert";
 import { withSourceLines } from "./source-lines.ts";
 
 test("a stack trace of this file's bundle names the line of its source", () => {
-  assert.match(withSourceLines(new Error().stack!), "/test/runner/source-lines.test.ts:6:32");
+  assert.match(withSourceLines(new Error().stack!), "/test/support/runner/source-lines.test.ts:6:32");
 });
 
 test("places without a map stay as they are", () => {

@@ -1,5 +1,5 @@
 import type { Command } from "commander";
-import type { ServerReport } from "../../../kv/front/diagnosis/cluster-view.ts";
+import type { ServerReport } from "../../../kv/client/admin/server-report.ts";
 import { isCertificateFailure } from "../../../kv/front/diagnosis/problems.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { ClusterSurvey, type Survey } from "../cluster-survey.ts";

@@ -1,11 +1,5 @@
-import {
-  alarmsOf,
-  haveOtherData,
-  isGateway,
-  isUnformed,
-  type ServerReport,
-  type UpReport,
-} from "../../../kv/front/diagnosis/cluster-view.ts";
+import { isGateway, type ServerReport, type UpReport } from "../../../kv/client/admin/server-report.ts";
+import { alarmsOf, haveOtherData, isUnformed } from "../../../kv/front/diagnosis/cluster-view.ts";
 import {
   KV_ALARM_CERTIFICATE,
   KV_ALARM_DIFFERS,

@@ -1,5 +1,4 @@
-import { isGateway, type ServerReport } from "../../front/diagnosis/cluster-view.ts";
-import { KV_ROUND_TRIPS, KV_STATUS, KV_STORAGE } from "../../gen/kv.ts";
+import { KV_ROUND_TRIPS, KV_STATUS, KV_STORAGE, type KvRoundTrip, type KvStorage } from "../../gen/kv.ts";
 import { distantTimeout } from "../../platform/liveness/distant-timeout.ts";
 import { LOOKUP_ALLOWANCE_MS } from "../../platform/liveness/timeouts.ts";
 import type { Endpoint } from "../calls/endpoint.ts";
@@ -8,6 +7,23 @@ import { settlesInTime } from "../calls/tasks.ts";
 import { failureOfError, LOOKUP_PENDING } from "../calls/try-failure.ts";
 import { KvCancelledError, KvUnavailableError } from "../errors.ts";
 import type { KvServerReport } from "../keys/results.ts";
+
+/** The report of a server that responds. */
+export type UpReport = Extract<KvServerReport, { up: true }> & {
+  /** Undefined if it is not known, as with servers of release 0.3.0 and earlier. */
+  readonly storage?: KvStorage | undefined;
+  readonly roundTrips?: readonly KvRoundTrip[] | undefined;
+};
+
+export type ServerReport = UpReport | Extract<KvServerReport, { up: false }>;
+
+/**
+ * Whether the server is a gateway, whose members are etcd's and do not speak ONC RPC. A server that waits for an id
+ * (`--id=auto`) also has the id 0, but lists itself as a member.
+ */
+export function isGateway({ header, status }: UpReport): boolean {
+  return header.server === 0 && status.members.every(({ server }) => server !== 0);
+}
 
 const CLOSE_CHECK_MS = 100;
 

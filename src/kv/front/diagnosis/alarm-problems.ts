@@ -1,3 +1,4 @@
+import type { UpReport } from "../../client/admin/server-report.ts";
 import {
   KV_ALARM_CERTIFICATE,
   KV_ALARM_DIFFERS,
@@ -12,7 +13,7 @@ import {
   KV_ALARM_STALLED,
   KV_ALARM_TLS_OFF,
 } from "../../gen/kv.ts";
-import { alarmsOf, type UpReport } from "./cluster-view.ts";
+import { alarmsOf } from "./cluster-view.ts";
 import type { Problem } from "./problems.ts";
 
 interface Alarm {

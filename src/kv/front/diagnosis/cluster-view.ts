@@ -1,22 +1,11 @@
-import type { KvServerReport } from "../../client/keys/results.ts";
+import { isGateway, type ServerReport, type UpReport } from "../../client/admin/server-report.ts";
 import {
   KV_ALARM_DIFFERS,
   KV_ALARM_DISK_HUNG,
   KV_ALARM_SNAPSHOT,
   KV_ALARM_STALLED,
-  type KvRoundTrip,
   type KvSeat,
-  type KvStorage,
 } from "../../gen/kv.ts";
-
-/** The report of a server that responds. */
-export type UpReport = Extract<KvServerReport, { up: true }> & {
-  /** Undefined if it is not known, as with servers of release 0.3.0 and earlier. */
-  readonly storage?: KvStorage | undefined;
-  readonly roundTrips?: readonly KvRoundTrip[] | undefined;
-};
-
-export type ServerReport = UpReport | Extract<KvServerReport, { up: false }>;
 
 /** One member of a cluster, and the report of the server at its address. */
 export interface MemberView {
@@ -96,14 +85,6 @@ function lastIndexOf({ storage, status }: UpReport): number {
 /** Whether the server is not an active member of any cluster: it waits to form one, to join or to return. */
 export function isUnformed(report: UpReport): boolean {
   return report.header.cluster === 0 && !isGateway(report);
-}
-
-/**
- * Whether the server is a gateway, whose members are etcd's and do not speak ONC RPC. A server that waits for an id
- * (`--id=auto`) also has the id 0, but lists itself as a member.
- */
-export function isGateway({ header, status }: UpReport): boolean {
-  return header.server === 0 && status.members.every(({ server }) => server !== 0);
 }
 
 /** The server's alarms, without the general alarm that accompanies a hung disk. */

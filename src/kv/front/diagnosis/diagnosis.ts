@@ -1,3 +1,4 @@
+import { isGateway, type UpReport } from "../../client/admin/server-report.ts";
 import { isOfRevoked } from "../../client/calls/try-failure.ts";
 import {
   KV_ALARM_DISK_FULL,
@@ -7,15 +8,7 @@ import {
   KvStanding,
 } from "../../gen/kv.ts";
 import { alarmProblems } from "./alarm-problems.ts";
-import {
-  clusterOf,
-  haveOtherData,
-  isGateway,
-  isUnformed,
-  type MemberView,
-  mainCluster,
-  type UpReport,
-} from "./cluster-view.ts";
+import { clusterOf, haveOtherData, isUnformed, type MemberView, mainCluster } from "./cluster-view.ts";
 import { diagnoseGateways } from "./gateway-diagnosis.ts";
 import {
   CHECK_CERTIFICATES,

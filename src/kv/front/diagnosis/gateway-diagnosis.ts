@@ -1,3 +1,4 @@
+import type { UpReport } from "../../client/admin/server-report.ts";
 import {
   KV_ALARM_CERTIFICATE,
   KV_ALARM_DIFFERS,
@@ -7,7 +8,7 @@ import {
   KV_LEADER_UNTOLD,
   KV_MEMBERS_MAX,
 } from "../../gen/kv.ts";
-import type { MemberView, UpReport } from "./cluster-view.ts";
+import type { MemberView } from "./cluster-view.ts";
 import {
   CHECK_CERTIFICATES,
   concluded,

@@ -1,5 +1,5 @@
+import type { ServerReport } from "../../client/admin/server-report.ts";
 import { isOfCertificates, isOfRevoked } from "../../client/calls/try-failure.ts";
-import type { ServerReport } from "./cluster-view.ts";
 
 /** Something that is not as it should be, and what to do about it. */
 export interface Problem {

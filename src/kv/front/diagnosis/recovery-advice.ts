@@ -1,4 +1,5 @@
-import { byNewestLog, type UpReport } from "./cluster-view.ts";
+import type { UpReport } from "../../client/admin/server-report.ts";
+import { byNewestLog } from "./cluster-view.ts";
 
 const STEPS =
   'Run "kv_server --data-dir=DIRECTORY --salvage=FILE" there, stop all servers, and start each with an empty data directory and --restore=FILE (see docs/backup.md)';

@@ -1,5 +1,5 @@
+import { isGateway } from "../../client/admin/server-report.ts";
 import { type KvMetric, KvRole, KvSeverity, KvStanding } from "../../gen/kv.ts";
-import { isGateway } from "../diagnosis/cluster-view.ts";
 import { diagnose } from "../diagnosis/diagnosis.ts";
 import type { Problem } from "../diagnosis/problems.ts";
 import type { ClusterWatch, ObservedMember } from "./cluster-watch.ts";

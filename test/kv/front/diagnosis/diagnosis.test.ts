@@ -1,8 +1,9 @@
 /** The advice of `kv_client status` for a cluster without a leader. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import type { ServerReport, UpReport } from "../../../../src/kv/client/admin/server-report.ts";
 import { KvUnavailableError } from "../../../../src/kv/client/errors.ts";
-import { type ServerReport, type UpReport, viewOf } from "../../../../src/kv/front/diagnosis/cluster-view.ts";
+import { viewOf } from "../../../../src/kv/front/diagnosis/cluster-view.ts";
 import { diagnose } from "../../../../src/kv/front/diagnosis/diagnosis.ts";
 import { KV_ALARM_DISK_HUNG, KV_ALARM_STALLED, KvRole, KvStanding } from "../../../../src/kv/gen/kv.ts";
 
