@@ -7,7 +7,7 @@ export interface AccessAnswerParts extends AnswerHeaderParts {
   readonly machine: StateMachine;
 }
 
-/** Lists the rights, as far as this server has applied the log. */
+/** Returns the handlers that list permissions, as of this server's applied index. */
 export function accessAnswers(parts: AccessAnswerParts): Pick<KvHandlers, "access" | "whoami"> {
   return {
     access: () => {

@@ -9,7 +9,7 @@ export interface AnswerHeaderParts {
   readonly machine: Pick<StateMachine, "revision">;
 }
 
-/** What every answer to a client begins with. */
+/** Builds the header with which every response to a client begins. */
 export function answerHeader({ membership, raft, machine }: AnswerHeaderParts): KvHeader {
   return {
     cluster: membership.clusterId,

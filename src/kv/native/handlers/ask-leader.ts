@@ -7,31 +7,28 @@ import { refusal } from "../../protocol/refusal.ts";
 import type { LeaderLine } from "../node/peers/leader-line.ts";
 import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
 
-export interface HandOverParts {
+export interface ForwardingParts {
   readonly raft: Pick<Raft, "role" | "leader">;
   readonly line: Pick<LeaderLine, "forward">;
 }
 
-export interface LeaderQuestionParts extends HandOverParts, AnswerHeaderParts {
+export interface LeaderQuestionParts extends ForwardingParts, AnswerHeaderParts {
   readonly raft: Pick<Raft, "role" | "leader" | "term">;
   readonly clock: Clock;
-  /** A client gets an answer within this time, whatever happens. */
+  /** The longest time that a client waits for a response. */
   readonly requestTimeoutMs: number;
 }
 
-/** Between two tries to find the leader. */
+/** The pause between two attempts to reach the leader. */
 const RETRY_MS = 20;
-/**
- * How much more time the leader gets than this server has, so that the leader is the one to say that time is
- * over.
- */
+/** Added to the timeout of a forwarded call, so that the leader reports a timeout before this server gives up. */
 const FORWARD_SLACK_MS = 200;
 
 /**
- * Answers here, or lets the leader answer; where that one changes meanwhile, the next one.
- *
- * @param answer  answers as the leader; null: this server does not lead any more
- * @param otherwise  the answer when a leader was asked and did not answer
+ * Runs a request that only the leader can answer: locally if this server leads, and otherwise by forwarding it. Retries
+ * across leader changes until the request times out.
+ * @param answer  handles the request locally, or returns null if this server has lost the leadership
+ * @param otherwise  the status to return if there was a leader, but it did not respond in time
  */
 export async function askLeader<Args, Res extends { readonly result: { readonly status: KvStatus } }>(
   parts: LeaderQuestionParts,
@@ -49,7 +46,7 @@ export async function askLeader<Args, Res extends { readonly result: { readonly 
     const res =
       raft.role === "leader"
         ? await answer(deadlineMs)
-        : await handOver(parts, procedure, args, leftMs + FORWARD_SLACK_MS);
+        : await forwardToLeader(parts, procedure, args, leftMs + FORWARD_SLACK_MS);
     if (res !== null) return res;
     await new Promise<void>((resolve) => {
       clock.after(RETRY_MS, resolve);
@@ -59,9 +56,9 @@ export async function askLeader<Args, Res extends { readonly result: { readonly 
   return { header: answerHeader(parts), result } as unknown as Res;
 }
 
-/** Has the leader answer; null: it did not lead, or gave no answer. */
-export async function handOver<Args, Res>(
-  { raft, line }: HandOverParts,
+/** Forwards a call to the leader. Returns null if that server is no longer the leader or does not respond. */
+export async function forwardToLeader<Args, Res>(
+  { raft, line }: ForwardingParts,
   { proc, args: argsCodec, result }: Procedure<Args, Res>,
   args: Args,
   timeoutMs: number,

@@ -1,7 +1,7 @@
 import type { EntryRun } from "../../../raft/index.ts";
 import type { Log } from "../log/log.ts";
 
-/** Twice what a leader has in flight. Only its retries to a hung disk add up to more. */
+/** The limit on delayed entries: twice what a leader has in flight. Only its retries to a hung disk exceed this. */
 const HELD_BYTES_MAX = 16 << 20;
 
 /** Delays a leader's entries, in order, until the log knows whether it has room for them. */

@@ -13,7 +13,7 @@ import { answerHeader } from "./answer-header.ts";
 import { type PairAnswerParts, revisionFor, unreadable } from "./pairs.ts";
 import { eventOf } from "./watch-events.ts";
 
-/** The changes of one key, from the revisions that the key index has of it. */
+/** Returns the handler that lists the past changes of one key, newest first. */
 export function historyAnswers(parts: PairAnswerParts): Pick<KvHandlers, "history"> {
   return {
     history: (args) =>
@@ -32,7 +32,8 @@ function historyOf({ machine, limits }: PairAnswerParts, args: KvHistoryArgs): K
   let bytes = 0;
   for (let at = revisionFor(machine, args.revision); at >= oldestRevision; ) {
     const record = store.lastChangeAt(located, at);
-    // Of compacted history each server may still have something else, but all have the value that is visible.
+    // Stop at compacted history, which servers remove at different times. Only the value that is visible at the oldest
+    // revision is on all of them.
     if (record <= oldestRevision && store.recordAt(located, at) === 0) break;
     const change = store.changes.at(record);
     if (change === undefined)

@@ -1,3 +1,8 @@
+/**
+ * The native engine's RPC handlers: the KV program for clients, and the Raft program for other servers
+ * (`raft-service.ts`). Start reading at `kvHandlers` below, then `routes.ts`, which sends writes to the log and makes
+ * reads linearizable.
+ */
 import { NO_REPORTS, type Reports, reportAnswers } from "../../front/reports.ts";
 import type { KvHandlers } from "../../protocol/handlers.ts";
 import { type AccessAnswerParts, accessAnswers } from "./access.ts";
@@ -25,7 +30,7 @@ export type KvServiceParts = RouteParts &
   WatchAnswerParts &
   LeaseAnswerParts &
   ServerStatusParts & {
-    /** Default: nothing is counted. */
+    /** The source of monitoring reports. By default, no metrics are collected. */
     readonly reports?: Reports | undefined;
   };
 

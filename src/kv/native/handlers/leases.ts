@@ -12,7 +12,7 @@ export interface LeaseAnswerParts extends AnswerHeaderParts {
   readonly machine: StateMachine;
 }
 
-/** All leases, as this server knows them. */
+/** Returns the handler that lists all leases, one page per call. */
 export function leaseAnswers(parts: LeaseAnswerParts): Pick<KvHandlers, "leases"> {
   return {
     leases: ({ from }) =>

@@ -25,7 +25,7 @@ type Refusal = Exclude<KvListRes["result"], { readonly ok: unknown }>;
 const TOO_LONG = "timed out while scanning the keys; retry later";
 const NOTHING: Pick<KvListOk, "pairs" | "keys" | "next"> = { pairs: [], keys: [], next: new Uint8Array(0) };
 
-/** Reads by level, backwards, without values, with sizes and leases, and counts. */
+/** Returns the handlers that count keys or list them: by level, backwards, without values, or with sizes and leases. */
 export function listAnswers(parts: PairAnswerParts): Pick<KvHandlers, "list" | "entries"> {
   return {
     list: (args) => {
@@ -37,7 +37,7 @@ export function listAnswers(parts: PairAnswerParts): Pick<KvHandlers, "list" | "
   };
 }
 
-/** At the current revision a full count costs almost nothing. */
+/** Counts the keys of a range at the current revision, which is cheap enough to do in one step. */
 function countNow({ machine }: PairAnswerParts, args: KvListArgs): KvListRes["result"] {
   const { revision, store } = machine;
   const obstacle = unreadable(machine, 0, KvStatus.KV_COMPACTED);
@@ -53,7 +53,7 @@ interface Answer<Ok> {
   readonly result: { readonly status: typeof KvStatus.KV_OK; readonly ok: Ok } | Refusal;
 }
 
-/** Finds the keys, and reads them when the answer is written. */
+/** Searches for the matching keys, and defers `read` until the response is about to be sent. */
 function searched<Ok>(
   parts: PairAnswerParts,
   args: KvListArgs,
@@ -81,7 +81,7 @@ function searched<Ok>(
   const obstacle = unreadable(machine, revision, KvStatus.KV_COMPACTED);
   if (obstacle !== undefined) return answer(obstacle);
   const search = begin();
-  // A search that takes too long is answered with what it has found. The caller goes on from there.
+  // If the search times out, return the keys found so far. The client continues from there.
   return searches
     .complete(search)
     .then((isDone) =>

@@ -11,8 +11,8 @@ import { patienceOf } from "../../protocol/model/locks.ts";
 import { isFirst } from "../state/locks.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 
-/** A wait may end up to a sixteenth early, see KV_WATCH. */
-const FULL_PART = 15 / 16;
+/** A wait that lasted this fraction of its time has timed out, because KV_WATCH may end up to a sixteenth early. */
+const TIMED_OUT_FRACTION = 15 / 16;
 
 /**
  * The waiting part of KV_LOCK_WAIT. A write to the log decides whether it is the caller's turn. If not, the
@@ -43,16 +43,16 @@ export function waitForTurn(
     const patienceMs = patienceOf(args, validMs);
     const spans = [{ start: behind, end: behind }];
     const flags = KV_WATCH_NO_PUTS | KV_WATCH_NO_VALUES;
-    // Its reply is not opened: whatever it says, the place is looked at next.
+    // The watch serves only to wait. Its result is ignored, because the lock is checked again below.
     await handlers.watch(
       { cluster: 0, from: revision + 1, spans, flags, waitMs: patienceMs, gatherMs: 0 },
       context,
     );
     const waitedMs = Math.floor(clock.nowMs() - beganMs);
-    // Nothing has changed, and asking again would cost a write.
-    if (waitedMs >= patienceMs * FULL_PART) return before;
+    // The wait timed out, so the lock has not changed. Checking it again would cost a write.
+    if (waitedMs >= patienceMs * TIMED_OUT_FRACTION) return before;
     if (machine.access.version === version && isFirst(machine, place)) {
-      // The caller counts from before its call, so the validity of the first answer still applies.
+      // The client measures `validMs` from the start of its call, so the value in the first response still applies.
       const { revision } = machine.store;
       const ok = { ...before.result.ok, held: true, behind: new Uint8Array(0), revision };
       return { header: { ...before.header, revision }, result: { ...before.result, ok } };
@@ -60,7 +60,7 @@ export function waitForTurn(
     const now = await ask();
     if (!("ok" in now.result)) return now;
     const { ok } = now.result;
-    // The caller counts from before its call.
+    // The client measures `validMs` from the start of its call, so add the time spent waiting.
     return { ...now, result: { ...now.result, ok: { ...ok, validMs: ok.validMs + waitedMs } } };
   };
 }

@@ -28,7 +28,7 @@ export interface MemberAnswerParts extends AnswerHeaderParts, LeaderQuestionPart
   readonly peers: Pick<Peers, "isReachable" | "roundTrips">;
 }
 
-/** The procedures about the members of the cluster: only the leader can answer them. */
+/** Returns the membership handlers. The leader answers all of these calls, except a serializable listing. */
 export function memberAnswers(
   parts: MemberAnswerParts,
 ): Pick<KvHandlers, "members" | "changeMembers" | "moveLeader"> {

@@ -23,7 +23,8 @@ export interface PairAnswerParts extends AnswerHeaderParts {
   readonly searches: Searches;
 }
 
-export const TAKING_IN = "this server was far behind and is installing a snapshot; try another server";
+export const INSTALLING_SNAPSHOT =
+  "this server was far behind and is installing a snapshot; try another server";
 
 /** The space that a range response needs besides its pairs, and that a pair needs besides its key and value. */
 const RESPONSE_OVERHEAD_BYTES = 128;
@@ -31,14 +32,14 @@ const PAIR_OVERHEAD_BYTES = 40;
 
 type UnreadableStatus = typeof KvStatus.KV_FUTURE_REVISION | typeof KvStatus.KV_UNAVAILABLE;
 
-/** Reads of the store as this server has it. */
+/** Returns the get and range handlers, which read this server's local store. */
 export function pairAnswers(parts: PairAnswerParts): Pick<KvHandlers, "get" | "range"> {
   return {
     get: (args) => new LateResult(() => ({ header: answerHeader(parts), result: readPair(parts, args) })),
     range: (args) => {
-      // At the current revision, a range costs what it returns.
+      // At the current revision the cost is proportional to the result, so the search can run in one step.
       if (args.revision === 0) return new LateResult(() => readRange(parts, searchFor(parts, args)));
-      return rangeOfThePast(parts, args);
+      return readPastRange(parts, args);
     },
   };
 }
@@ -46,41 +47,40 @@ export function pairAnswers(parts: PairAnswerParts): Pick<KvHandlers, "get" | "r
 function readPair({ machine }: PairAnswerParts, { key, revision }: KvGetArgs): KvGetRes["result"] {
   const obstacle = unreadable(machine, revision, KvStatus.KV_INVALID);
   if (obstacle !== undefined) return obstacle;
-  // A late result is encoded at once.
+  // `peek` does not copy the value. That is safe, because the result is encoded as soon as it is returned.
   const pair = machine.store.peek(key, revisionFor(machine, revision));
   return pair === undefined ? refusal(KvStatus.KV_NOT_FOUND) : { status: KvStatus.KV_OK, pair };
 }
 
-export const LEFT_OUT: string = `${HISTORY_COMPACTED} or lost: the cluster was restored from a backup that is older than this revision`;
+export const LOST_IN_RESTORE: string = `${HISTORY_COMPACTED} or lost: the cluster was restored from a backup that is older than this revision`;
 
 /**
- * Why the store cannot be read as of `revision`; undefined: it can.
- * @param compacted  the status for a revision that is gone: clients of the first procedures do not know
- *   KV_COMPACTED
+ * Returns the reason why the store cannot be read at `revision`, or undefined if it can.
+ * @param compacted  the status for a compacted revision. Clients of the oldest procedures do not know KV_COMPACTED.
  */
 export function unreadable<Compacted extends typeof KvStatus.KV_INVALID | typeof KvStatus.KV_COMPACTED>(
   { revision: latest, store: { oldestRevision, isBetweenHistories, changes } }: StateMachine,
   revision: number,
   compacted: Compacted,
 ): { readonly status: UnreadableStatus | Compacted; readonly message: string } | undefined {
-  if (isBetweenHistories) return refusal(KvStatus.KV_UNAVAILABLE, TAKING_IN);
+  if (isBetweenHistories) return refusal(KvStatus.KV_UNAVAILABLE, INSTALLING_SNAPSHOT);
   if (revision > latest) return refusal(KvStatus.KV_FUTURE_REVISION);
   if (revision === 0) return undefined;
   if (revision >= oldestRevision)
-    return changes.leapOver(revision) === undefined ? undefined : refusal(compacted, LEFT_OUT);
+    return changes.leapOver(revision) === undefined ? undefined : refusal(compacted, LOST_IN_RESTORE);
   const message = `${HISTORY_COMPACTED}: the oldest revision that can be read is ${oldestRevision}`;
   return refusal(compacted, message);
 }
 
 /**
- * The revision at which to read the store, from the one that a call names. 0 means before the first change,
- * which no call can name.
+ * Converts a request's revision, in which 0 means the latest, to the revision at which to read the store. A result of 0
+ * means the state before the first change.
  */
 export function revisionFor({ store }: StateMachine, revision: number): number {
   return revision === 0 ? store.revision : store.changes.lastUpTo(revision);
 }
 
-async function rangeOfThePast(parts: PairAnswerParts, args: KvRangeArgs): Promise<Reply<KvRangeRes>> {
+async function readPastRange(parts: PairAnswerParts, args: KvRangeArgs): Promise<Reply<KvRangeRes>> {
   const refused = (result: KvRangeRes["result"]): KvRangeRes => ({ header: answerHeader(parts), result });
   const obstacle = unreadable(parts.machine, args.revision, KvStatus.KV_INVALID);
   if (obstacle !== undefined) return refused(obstacle);
@@ -96,10 +96,10 @@ function searchFor({ machine }: PairAnswerParts, { start, end, limit, revision }
   return machine.store.search({ start, end, limit: limitPairs, revision: revisionFor(machine, revision) });
 }
 
-/** A kv_range_res. Its pairs go from their records to the wire without becoming objects. */
+/** Builds the response to a range request. Pairs are encoded straight from their records, without creating objects. */
 function readRange(parts: PairAnswerParts, search: ListSearch): KvRangeRes | EncodedResult {
   const header = answerHeader(parts);
-  // History may have been compacted while it was looked for.
+  // History may have been compacted during the search.
   const obstacle = unreadable(parts.machine, search.revision, KvStatus.KV_INVALID);
   if (obstacle !== undefined) return { header, result: obstacle };
   if (!search.isDone) search.advance(Number.POSITIVE_INFINITY);

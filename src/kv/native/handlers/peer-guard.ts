@@ -9,16 +9,16 @@ import type { RaftHeader, RaftHelloArgs, RaftMember } from "../../gen/raft.ts";
 import { isOfServer } from "../../platform/certs/certificate.ts";
 
 /**
- * The server that a call claims to come from. Most calls have a header; a server that is not known yet
- * introduces itself.
+ * The arguments that identify the calling server. Most calls have a `header`. A server that is not known yet sends
+ * `self` or `server` instead.
  */
-type Introduced =
+type CallerIdentity =
   | { readonly header?: RaftHeader; readonly self?: RaftMember; readonly server?: number }
   | undefined;
 
 /**
- * The program for calls between servers. A caller must show the certificate of the server that it claims to
- * be. Calls without TLS pass here, because an earlier check decides whether they are allowed.
+ * Adds certificate checks to the Raft program. A caller must show the certificate of the server that it claims to be.
+ * Calls without TLS pass here, because an earlier check decides whether they are allowed.
  *
  * Any server may ask for the member list, but only a certificate for a known member's host may supply one.
  *
@@ -30,34 +30,34 @@ export function forServers(
   isRevoked: (shown: X509Certificate) => boolean,
 ): RpcService {
   const known = new WeakMap<X509Certificate, Set<string>>();
-  return withHandlers(service, (proc, { handler }) => (args: Introduced, context: CallContext) => {
+  return withHandlers(service, (proc, { handler }) => (args: CallerIdentity, context: CallContext) => {
     const certificate = context.tls?.peerCertificate;
     if (proc === 0 || certificate === undefined) return handler(args, context);
-    if (isRevoked(certificate)) throw notFor("it was revoked");
+    if (isRevoked(certificate)) throw invalidCertificate("it was revoked");
     const server = args?.header?.from ?? args?.server;
     const address = args?.self?.address ?? members().find((member) => member.server === server)?.address;
     const names = known.get(certificate) ?? new Set();
     if (!names.has(address ?? "")) {
-      if (!isOfServer(certificate)) throw notFor("it is not a server certificate");
+      if (!isOfServer(certificate)) throw invalidCertificate("it is not a server certificate");
       if (address !== undefined && !isForHost(certificate, parseAddress(address).host))
-        throw notFor(`it is not for ${address}`);
+        throw invalidCertificate(`it is not for ${address}`);
       known.set(certificate, names.add(address ?? ""));
     }
-    const isFromNonMember = args?.self !== undefined && !isOfMember(certificate, members());
+    const isFromNonMember = args?.self !== undefined && !isMemberCertificate(certificate, members());
     return handler(isFromNonMember ? withoutMemberList(args as RaftHelloArgs) : args, context);
   });
 }
 
-function isOfMember(certificate: X509Certificate, members: readonly RaftMember[]): boolean {
+function isMemberCertificate(certificate: X509Certificate, members: readonly RaftMember[]): boolean {
   return members.some(({ address }) => isForHost(certificate, parseAddress(address).host));
 }
 
-/** A list with index 0 is never newer than the receiver's, so it is ignored. */
+/** Empties the member list of a hello. A list with index 0 is never newer than the receiver's, so it is ignored. */
 function withoutMemberList(hello: RaftHelloArgs): RaftHelloArgs {
   return { ...hello, cluster: { id: hello.cluster.id, index: 0, members: [], lastServer: 0 } };
 }
 
-function notFor(problem: string): CallRefusal {
+function invalidCertificate(problem: string): CallRefusal {
   return new CallRefusal(`the certificate is not valid for a server: ${problem}`, {
     authStat: AuthStat.AUTH_TOOWEAK,
   });

@@ -39,16 +39,16 @@ export interface RaftServiceParts {
   readonly peers: Pick<Peers, "noteCallFrom">;
   readonly isDiskHung: (() => boolean) | undefined;
   readonly reads: ReadBarriers;
-  /** The KV program, for calls that a follower hands over. */
+  /** The KV handlers, which run the client calls that followers forward. */
   readonly kv: KvHandlers;
-  /** False: entries of this size would not fit on the disk. */
+  /** Whether entries of this total size fit on the disk. */
   readonly hasRoomFor: (bytes: number, entries: number) => boolean;
   readonly log: Pick<Log, "shortage" | "pendingRoomFor">;
   readonly snapshots: Pick<SnapshotSource, "openFor" | "read" | "history">;
   readonly machine: Pick<StateMachine, "store" | "states">;
   readonly hashCheck: Pick<HashCheck, "confirm">;
   readonly changes: Pick<MemberChanges, "readmit">;
-  /** What this server understands, see `feature-level.ts`. */
+  /** The highest feature level that this server supports. See `kv/protocol/feature-level.ts`. */
   readonly level: number;
 }
 
@@ -67,21 +67,20 @@ function refused<Status extends Exclude<RaftStatus, typeof RAFT_OK>>(
   return { status, refusal: { message: fitting(message) } };
 }
 
-/** The Raft program, version 1: what members of the cluster ask of this server. */
+/** Returns the handlers of the Raft program, version 1, which the other members call. */
 export function raftHandlers(parts: RaftServiceParts): RaftHandlers {
   const { membership, reads, changes } = parts;
   return {
     null: () => {},
 
     /**
-     * A stranger may have been added a moment ago. So a majority is asked before it is turned away.
-     * @throws CallRefusal (the promise) when there is none: a newcomer that is told that it is a stranger
-     *   gives up
+     * Exchanges identities and member lists. An unknown caller may have been added a moment ago, so this server first
+     * confirms with a quorum that its list is current. Without a quorum it rejects with CallRefusal, because a new
+     * server gives up if it receives a list that omits it.
      */
     hello: ({ self, cluster }) => {
       membership.hear(cluster);
-      // The stranger goes by the cluster in this answer, which is that of the last change known to be
-      // committed.
+      // A new server relies on the member list in this response, which is the last one known to be committed.
       const isKnown = cluster.id !== 0 || memberOf(membership.cluster, self.server)?.address === self.address;
       if (isKnown) return membership.hello(self);
       return reads.pass().then((isCurrent) => {
@@ -105,11 +104,11 @@ export function raftHandlers(parts: RaftServiceParts): RaftHandlers {
     },
 
     ...consensusHandlers(parts),
-    ...helpingHandlers(parts),
+    ...auxiliaryHandlers(parts),
   };
 }
 
-/** Checks the caller before anything else, and refuses strangers. */
+/** Wraps a handler so that it rejects callers that are not members of this cluster. */
 function forMembers<Args extends { readonly header: RaftHeader }, Res>(
   { membership, peers }: RaftServiceParts,
   answer: (args: Args, context: CallContext) => Res,
@@ -117,7 +116,7 @@ function forMembers<Args extends { readonly header: RaftHeader }, Res>(
   return (args, context) => {
     const refusal = membership.check(args.header);
     if (refusal !== null) return refused(refusal.status, refusal.message) as Res;
-    // Servers reach each other however many clients there are.
+    // Never close a member's connection to make room for clients.
     context.keepConnection?.();
     peers.noteCallFrom(args.header.from);
     return answer(args, context);
@@ -167,8 +166,8 @@ function consensusHandlers(
       return held.hold(request.entries)?.then(() => append(request)) ?? append(request);
     }),
 
-    // Two servers that are stopped at once, or whose disks are full, would hand leadership to each other for
-    // ever.
+    // Decline the leadership if this server cannot use it. Otherwise two servers that are both stopping, or whose disks
+    // are full, would transfer it back and forth for ever.
     timeoutNow: forMembers(parts, ({ header: { from, to }, term }) => {
       if (node.isLeaving) return refused(RAFT_LEAVING, `server ${server} is being stopped`);
       if (!hasRoomFor(0, 1)) return diskFull();
@@ -185,8 +184,8 @@ function consensusHandlers(
   };
 }
 
-/** What servers do for others: their clients' calls, snapshots, and a second opinion of their stores. */
-function helpingHandlers(
+/** Returns the handlers that are not part of consensus: forwarded client calls, snapshots and hash comparisons. */
+function auxiliaryHandlers(
   parts: RaftServiceParts,
 ): Omit<RaftHandlers, "null" | "hello" | "readmit" | keyof ReturnType<typeof consensusHandlers>> {
   const { snapshots, hashCheck } = parts;
@@ -198,7 +197,7 @@ function helpingHandlers(
       answerForwarded(parts, proc, args, rightsVersion, context),
     ),
 
-    // A damaged store must not spread: a second server that gets it from here could make it the majority.
+    // Never send a store that may be damaged: with a second copy, the damaged version could become the majority.
     snapshotOpen: forMembers(parts, async ({ header }) => {
       if (!(await hashCheck.confirm())) return STORE_IN_DOUBT;
       const ok = await snapshots.openFor(header.from);
@@ -240,7 +239,10 @@ function hashesAt(at: number, hashes: readonly number[] | undefined): RaftHashes
   return { status: RAFT_OK, ok: { known: hashes !== undefined, at, hashes: hashes ?? [] } };
 }
 
-/** @param rightsVersion  as of which the caller was found to have the rights to it, at the server that was called */
+/**
+ * Runs a client's call that a follower has forwarded, if this server is the leader.
+ * @param rightsVersion  the version of the permissions against which the follower checked the client
+ */
 function answerForwarded(
   { raft, kv }: RaftServiceParts,
   proc: number,

@@ -6,8 +6,8 @@ import type { MvccStore } from "../store/mvcc-store.ts";
 import type { Searches } from "./searches.ts";
 
 /**
- * The answer to a transaction that was sent again, or reads much. Where its results cannot be found in time, it has none.
- * @throws StoreDamagedError (the promise)
+ * Rebuilds a transaction's results from history, because it was retried or reads too much to do so while it is applied.
+ * If that times out, the response has no results. Rejects with StoreDamagedError if the store is damaged.
  */
 export async function answerByReplay(
   store: MvccStore,

@@ -8,9 +8,9 @@ import type { ReadBarriers } from "../node/read-barriers.ts";
 import type { ReplicaCounter } from "../node/replica-counter.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
-import { type HandOverParts, handOver } from "./ask-leader.ts";
+import { type ForwardingParts, forwardToLeader } from "./ask-leader.ts";
 
-export interface ReplicaAnswerParts extends AnswerHeaderParts, HandOverParts {
+export interface ReplicaAnswerParts extends AnswerHeaderParts, ForwardingParts {
   readonly raft: Pick<Raft, "role" | "leader" | "term">;
   readonly machine: Pick<StateMachine, "revision" | "appliedIndex">;
   readonly reads: Pick<ReadBarriers, "pass">;
@@ -18,15 +18,12 @@ export interface ReplicaAnswerParts extends AnswerHeaderParts, HandOverParts {
   readonly clock: Clock;
 }
 
-/**
- * How long the leader is asked to wait at a time. On a connection that is silent for much longer it would
- * seem dead.
- */
+/** The longest wait in one call to the leader. A connection that is silent for much longer would be considered dead. */
 const FORWARDED_WAIT_MS = 500;
 /** How much longer than the wait itself a call to the leader may take. */
 const ANSWER_SLACK_MS = 1_000;
 
-/** On how many disks a revision is: the leader counts. */
+/** Returns the handler that reports how many servers have a revision on disk. The leader does the counting. */
 export function replicaAnswers(parts: ReplicaAnswerParts): Pick<KvHandlers, "replicas"> {
   return {
     replicas: (args, context) => {
@@ -34,7 +31,7 @@ export function replicaAnswers(parts: ReplicaAnswerParts): Pick<KvHandlers, "rep
         if (parts.raft.role !== "leader") return askForReplicas(parts, args, waitMs, isGone);
         return { header: answerHeader(parts), result: await countReplicas(parts, args, waitMs) };
       };
-      // Stop waiting when the caller has hung up: a connection with a call on it keeps its place.
+      // Stop waiting when the client disconnects, because a pending call keeps its connection slot occupied.
       return new Promise((resolve, reject) => {
         let isGone = false;
         const forget = context.onGone(() => {
@@ -55,16 +52,16 @@ async function countReplicas(
   waitMs: number,
 ): Promise<KvReplicasRes["result"]> {
   if (revision > machine.revision) {
-    // A new leader has not applied yet all that the one before it acknowledged.
+    // A new leader may not yet have applied all writes that its predecessor acknowledged.
     if (!(await reads.pass())) return refusal(KvStatus.KV_UNAVAILABLE);
     if (revision > machine.revision) return refusal(KvStatus.KV_FUTURE_REVISION);
   }
-  // What is applied holds the revision that was asked for, and is at most a little younger.
+  // Count replicas of the applied index, which includes the requested revision and is at most a little newer.
   const count = await replicas.count(machine.appliedIndex, waitMs);
   return count === null ? refusal(KvStatus.KV_UNAVAILABLE) : { status: KvStatus.KV_OK, ok: count };
 }
 
-/** Asks the leader, again and again as long as some server has not got it and there is time. */
+/** Polls the leader until all voters have the revision, `waitMs` has passed, or the client disconnects. */
 async function askForReplicas(
   parts: ReplicaAnswerParts,
   { revision }: KvReplicasArgs,
@@ -77,7 +74,7 @@ async function askForReplicas(
     const leftMs = Math.max(0, deadlineMs - clock.nowMs());
     const stepMs = Math.min(Math.ceil(leftMs), FORWARDED_WAIT_MS);
     const asked = { revision, waitMs: stepMs };
-    const res = await handOver(parts, KV_REPLICAS, asked, stepMs + ANSWER_SLACK_MS);
+    const res = await forwardToLeader(parts, KV_REPLICAS, asked, stepMs + ANSWER_SLACK_MS);
     if (res === null) return { header: answerHeader(parts), result: refusal(KvStatus.KV_UNAVAILABLE) };
     const { result } = res;
     const mayGrow = result.status === KvStatus.KV_OK && result.ok.replicas < result.ok.members;

@@ -22,7 +22,7 @@ import { numberedAmongPlaces } from "../state/locks.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
 
-/** The procedures that servers answer by themselves: all but writes, whose answers follow from the log. */
+/** The handlers of all procedures except writes, whose results come from applying the log. */
 export type KvAnswers = Omit<KvHandlers, WriteName>;
 
 export interface RouteParts extends AnswerHeaderParts {
@@ -37,21 +37,24 @@ export interface RouteParts extends AnswerHeaderParts {
   readonly isFetchingSnapshot: () => boolean;
 }
 
-/** Puts before each answer the way to it that the procedure declares, see `Route`. */
+/**
+ * Builds the complete handlers. Each validates its arguments and then follows the procedure's `Route`: a write goes to
+ * the write queue, and a linearizable read first waits for a read barrier.
+ */
 export function routed(answers: KvAnswers, parts: RouteParts): KvHandlers {
   const answer = (result: unknown): unknown => ({ header: answerHeader(parts), result });
   return handlersFrom((name) => {
     const { problem } = PROCEDURES[name];
-    const way = wayTo(name, answers, parts);
-    if (problem === undefined) return way;
+    const handler = handlerFor(name, answers, parts);
+    if (problem === undefined) return handler;
     return (args, context) => {
       const found = problem(args as never, parts.limits);
-      return found === undefined ? way(args, context) : answer(found);
+      return found === undefined ? handler(args, context) : answer(found);
     };
   });
 }
 
-function wayTo(name: KvName, answers: KvAnswers, parts: RouteParts): AnyHandler {
+function handlerFor(name: KvName, answers: KvAnswers, parts: RouteParts): AnyHandler {
   const { writes, reads } = parts;
   const { route, call, since, again, frees } = PROCEDURES[name];
   if (isWrite(name)) {
@@ -74,7 +77,7 @@ function wayTo(name: KvName, answers: KvAnswers, parts: RouteParts): AnyHandler 
   }
   const answer = answers[name] as AnyHandler;
   if (route !== "read") return answer;
-  // Gets are the most frequent reads. Their answers are never promises, so they can wait without one.
+  // Gets are the most frequent reads. Their handler is synchronous, so they can wait without a promise each.
   const passBarrier = name === "get" ? sharedBarrier(reads) : () => reads.pass();
   return (args, context) => {
     if (args.consistency === KvConsistency.KV_SERIALIZABLE) return answer(args, context);
@@ -107,8 +110,8 @@ function sharedBarrier(reads: RouteParts["reads"]): () => PendingResult<boolean>
 }
 
 /**
- * The leader decides whether there is room for a write, and whether it would mix a queue with a lock. One that was
- * carried out before only wants its result.
+ * On the leader, returns a refusal if a write exceeds the memory limit or quota, or would put a numbered key among a
+ * lock's keys. A retry of an applied write is not refused, because it only fetches the earlier result.
  */
 function obstacleTo(
   name: WriteName,
@@ -127,8 +130,8 @@ function obstacleTo(
 }
 
 /**
- * Why this server may lack what a reader must see, where that is its own fault; undefined: nobody confirms
- * what that is.
+ * Returns a message that explains why this server cannot catch up for a linearizable read. Returns undefined if there
+ * is no local cause, which means that no leader has confirmed the read.
  */
 export function whyBehind({
   isDiskFull,

@@ -3,7 +3,7 @@ import type { Clock } from "../../platform/ports.ts";
 /** Work that can be done in steps, with other work in between. */
 export interface Search {
   readonly isDone: boolean;
-  /** Goes on, and looks at up to `keys` more keys. Returns how many it has looked at. */
+  /** Continues the search over at most `keys` more keys. Returns the number of keys visited. */
   advance(keys: number): number;
 }
 
@@ -14,12 +14,12 @@ export interface SearchPace {
   readonly nextTurn: (callback: () => void) => void;
 }
 
-/** This takes about as long as one connection may use in a turn. */
+/** Visiting this many keys takes about as long as one connection may use in a turn of the event loop. */
 const KEYS_PER_TURN = 2_000;
-/** How many searches, one after the other, can have a part of a turn. */
+/** The number of slices into which a turn's budget of keys is divided. A search advances one slice at a time. */
 const SLICES = 10;
-/** The fixed cost of a search, as a part of a slice. */
-const BEGINNING_SHARE = 0.02;
+/** The fixed cost of advancing a search, as a fraction of a slice. */
+const OVERHEAD_SHARE = 0.02;
 
 interface Waiting {
   readonly search: Search;
@@ -37,7 +37,7 @@ export class Searches {
   private readonly timeoutMs: number;
   private readonly pace: SearchPace;
   private waiting: Waiting[] = [];
-  /** What is left of this turn. */
+  /** How many more keys may be visited in this turn of the event loop. */
   private keysLeft: number;
 
   constructor(
@@ -66,17 +66,17 @@ export class Searches {
     while (this.keysLeft > 0 && this.waiting.length > 0) {
       const first = this.waiting.shift()!;
       try {
-        this.keysLeft -= BEGINNING_SHARE * sliceKeys + first.search.advance(sliceKeys);
+        this.keysLeft -= OVERHEAD_SHARE * sliceKeys + first.search.advance(sliceKeys);
         if (first.search.isDone) first.settle(true);
         else this.waiting.push(first);
       } catch (error) {
         first.fail(error);
       }
     }
-    if (isFresh && this.keysLeft < keysPerTurn) nextTurn(() => this.goOn());
+    if (isFresh && this.keysLeft < keysPerTurn) nextTurn(() => this.resume());
   }
 
-  private goOn(): void {
+  private resume(): void {
     this.keysLeft = this.pace.keysPerTurn;
     const nowMs = this.clock.nowMs();
     for (const { deadlineMs, settle } of this.waiting) if (deadlineMs <= nowMs) settle(false);

@@ -39,10 +39,10 @@ export interface ServerStatusParts {
   readonly checks: Pick<SelfChecks, "alarms">;
   readonly followers: Pick<FollowerHealth, "isAnyLagging">;
   readonly isDiskFull: () => boolean;
-  /** Default: the disk is not watched. */
+  /** Whether the disk has stopped responding. By default, the disk is not monitored. */
   readonly isDiskHung?: (() => boolean) | undefined;
   readonly isFetchingSnapshot: () => boolean;
-  /** Default: there are no certificates. */
+  /** Returns the alarm bits for TLS certificates. Omitted if the server has no certificates. */
   readonly certificateAlarms?: (() => number) | undefined;
 }
 
@@ -52,7 +52,7 @@ const KV_ROLES: Readonly<Record<Role, KvRole>> = {
   leader: KvRole.KV_LEADER,
 };
 
-/** The state of this server, as far as it knows by itself. */
+/** Returns this server's status, without contacting other servers. */
 export function serverStatus(parts: ServerStatusParts): KvServerStatus {
   const { machine } = parts;
   const { role, leader, lastIndex, commitIndex } = parts.raft.status();
@@ -79,7 +79,7 @@ function alarms(parts: ServerStatusParts): number {
     (parts.followers.isAnyLagging ? KV_ALARM_VOTER_LAGS : 0) |
     (parts.certificateAlarms?.() ?? 0) |
     (isDiskFull() ? KV_ALARM_DISK_FULL : 0) |
-    // Released clients and alert rules know only the second alarm.
+    // Also raise KV_ALARM_STALLED, because older clients and alert rules do not know KV_ALARM_DISK_HUNG.
     (parts.isDiskHung?.() === true ? KV_ALARM_DISK_HUNG | KV_ALARM_STALLED : 0) |
     (isFetchingSnapshot() ? KV_ALARM_SNAPSHOT : 0) |
     (levels.isWaiting ? KV_ALARM_OLDER_MEMBER : 0) |

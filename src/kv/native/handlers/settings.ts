@@ -17,7 +17,7 @@ export interface SettingsAnswerParts extends AnswerHeaderParts {
   readonly machine: StateMachine;
 }
 
-/** The settings of the cluster, and what this server knows to be used of each. */
+/** Returns the handler that lists the cluster's settings, with the current usage of each limit. */
 export function settingsAnswers(parts: SettingsAnswerParts): Pick<KvHandlers, "settings"> {
   const { machine } = parts;
   return {
@@ -43,7 +43,7 @@ function usedOf(machine: StateMachine): Readonly<Record<number, number>> {
   return {
     [KV_HISTORY_BYTES]: historyBytes,
     [KV_HISTORY_MS]: historyMs(machine),
-    // Nobody can read as of revision 0.
+    // The oldest readable revision is at least 1.
     [KV_HISTORY_CHANGES]: countChangesAfter(machine.store, Math.max(1, oldestRevision)),
     [KV_QUOTA_BYTES]: liveBytes,
   };

@@ -11,19 +11,19 @@ export interface SnapshotAnswerParts extends AnswerHeaderParts {
 }
 
 const NOT_OPEN = refusal(KvStatus.KV_NOT_FOUND, "no such snapshot is open");
-const UNEXPLAINED = refusal(
+const CLIENT_TOO_OLD = refusal(
   KvStatus.KV_INVALID,
   "this client is too old to save a store with compacted history; upgrade the client",
 );
 
-/** The whole store, piece by piece. */
+/** Returns the handlers with which a client downloads a snapshot of the whole store, piece by piece. */
 export function snapshotAnswers(
   parts: SnapshotAnswerParts,
 ): Pick<KvHandlers, "snapshotOpen" | "snapshotRead" | "snapshotHistory"> {
   const { machine, snapshots } = parts;
   return {
     snapshotOpen: async ({ revision, consistency }): Promise<KvSnapshotOpenRes> => {
-      // Another server has it, or this one will: no reason to give up.
+      // Return a retryable status: another server has the revision, or this one soon will.
       if (revision > machine.revision) {
         const message = `this server has only reached revision ${machine.revision}`;
         return { header: answerHeader(parts), result: refusal(KvStatus.KV_BUSY, message) };
@@ -38,7 +38,7 @@ export function snapshotAnswers(
     },
     snapshotRead: (args) => {
       const ok = snapshots.read(args);
-      if (ok === "unexplained") return { header: answerHeader(parts), result: UNEXPLAINED };
+      if (ok === "unexplained") return { header: answerHeader(parts), result: CLIENT_TOO_OLD };
       return { header: answerHeader(parts), result: ok === null ? NOT_OPEN : { status: KvStatus.KV_OK, ok } };
     },
   };

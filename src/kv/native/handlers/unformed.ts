@@ -7,8 +7,8 @@ import { NOT_FORMED, refusal } from "../../protocol/refusal.ts";
 import type { RaftHandlers } from "../node/peers/append-call.ts";
 
 /**
- * What a server answers to clients as long as it takes part in no cluster.
- * @param isReturning  it belongs to one, and has to be told of its place there
+ * Returns the KV handlers for a server that has not joined a cluster yet. They serve only status and reports.
+ * @param isReturning  whether the server already belongs to a cluster, and is waiting to be accepted back
  */
 export function unformedKvHandlers(
   server: number,
@@ -42,9 +42,7 @@ export function unformedKvHandlers(
   return { ...handlersFrom(() => refused), ...answered };
 }
 
-/**
- * What a server answers to other servers until it takes part in its cluster: only who it is, as `hello` says.
- */
+/** Returns the Raft handlers for a server that has not joined its cluster yet. They serve only `null` and `hello`. */
 export function unformedRaftHandlers(hello: (args: RaftHelloArgs) => RaftHelloRes): RaftHandlers {
   const refusal: RaftRefusal = { message: "the receiver has not joined its cluster yet" };
   const refused = (): { status: typeof RaftStatus.RAFT_NOT_FORMED; refusal: RaftRefusal } => ({

@@ -24,7 +24,8 @@ export function compacted(oldest: number): Extract<Result, { readonly message: s
 }
 
 /**
- * The events of the changes that were found: whole revisions, as many as fit into `limitBytes`, and at least one.
+ * Builds a watch result from the changes that were found. It contains as many whole revisions as fit into `limitBytes`,
+ * and at least one.
  * @throws StoreDamagedError
  */
 export function watchResult(
@@ -57,7 +58,10 @@ export function watchResult(
   return answer(events, next);
 }
 
-/** The changes of a revision always fit into a reply; the end of a lease may leave no room for earlier pairs. */
+/**
+ * Builds a successful result, dropping the previous values that exceed the size limit. The changes of one revision
+ * always fit, but a lease that ends with many keys may leave no room for their previous values.
+ */
 function answer(all: readonly KvEvent[], next: number): Result {
   let room = all.reduce((left, { pair }) => left - PAIR_BYTES - bytesOf(pair), RESULT_BYTES_MAX);
   const events = all.map((event) => {
@@ -77,8 +81,8 @@ export function eventOf(change: Change, previous: Pair | null, flags: number): K
 }
 
 /**
- * What the key was before the change; null: there was none, or it is not known any more.
- * @param room  a larger pair is left out, unless the change is the only one of its revision
+ * Returns the key and value before a change, or null if the key did not exist or that history is gone.
+ * @param room  the bytes left in the response. A larger pair is omitted, unless the change is alone in its revision.
  */
 function pairBefore(
   store: MvccStore,

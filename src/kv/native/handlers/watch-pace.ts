@@ -2,10 +2,10 @@ import type { Clock } from "../../platform/ports.ts";
 import { THIS_SERVER } from "../../protocol/handlers.ts";
 import { RoundRobinQueue } from "../../protocol/model/round-robin-queue.ts";
 
-/** How many answers leave in one turn of the event loop. */
+/** The maximum number of watch responses in one turn of the event loop. */
 const ANSWERS_PER_TURN = 10;
 /** For each millisecond that answers to watchers take, this many are left to other work. */
-const REST = 9;
+const PAUSE_FACTOR = 9;
 
 /**
  * Clients that watch busy keys call again as soon as they get an answer. Many such clients would starve all
@@ -15,7 +15,7 @@ const REST = 9;
 export class WatchPace {
   private readonly clock: Clock;
   private readonly waiting = new RoundRobinQueue<string, () => void>();
-  /** Answers of this turn. */
+  /** The number of responses sent in this turn of the event loop. */
   private answers = 0;
   private isResting = false;
 
@@ -23,17 +23,17 @@ export class WatchPace {
     this.clock = clock;
   }
 
-  /** Resolves when an answer may leave: at once, as a rule. Callers that have to wait take turns. */
+  /** Resolves when a watch response may be sent, which is usually at once. Waiting callers are served round-robin. */
   turn(caller: string): Promise<void> {
     // The audit log looks up the keys of writes, and must keep up with them.
     if (caller === THIS_SERVER) return Promise.resolve();
     return new Promise((resolve) => {
       this.waiting.add(caller, resolve);
-      this.goOn();
+      this.resume();
     });
   }
 
-  private goOn(): void {
+  private resume(): void {
     while (!this.isResting && this.answers < ANSWERS_PER_TURN && !this.waiting.isEmpty) {
       if (this.answers === 0) this.measure();
       this.answers += 1;
@@ -41,16 +41,16 @@ export class WatchPace {
     }
   }
 
-  /** The cost of answers is known only after they have been sent. */
+  /** Measures how long this turn's responses take to send, and then pauses responses for a multiple of that time. */
   private measure(): void {
     const { clock } = this;
     const beganMs = clock.nowMs();
     clock.endOfTurn(() => {
       this.answers = 0;
       this.isResting = true;
-      clock.after(REST * (clock.nowMs() - beganMs), () => {
+      clock.after(PAUSE_FACTOR * (clock.nowMs() - beganMs), () => {
         this.isResting = false;
-        this.goOn();
+        this.resume();
       });
     });
   }

@@ -24,7 +24,7 @@ import { ChangeSearch } from "../store/change-search.ts";
 import { isLeap } from "../store/format/leap.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
-import { LEFT_OUT, TAKING_IN } from "./pairs.ts";
+import { INSTALLING_SNAPSHOT, LOST_IN_RESTORE } from "./pairs.ts";
 import { type RouteParts, whyBehind } from "./routes.ts";
 import type { Searches } from "./searches.ts";
 import { compacted, watchResult } from "./watch-events.ts";
@@ -40,30 +40,30 @@ export interface WatchAnswerParts
   readonly waiters: Pick<ChangeWaiters, "wait">;
   readonly clock: Clock;
   readonly random: Pick<Random, "identifier">;
-  /** How many connections may be used only for waiting. */
+  /** The maximum number of connections that may have a watch waiting. */
   readonly watchersLimit: number;
 }
 
 /**
- * How much of the past is searched at once. As a rule that covers what has happened since the last question.
+ * How many past changes are scanned before a search is queued. This usually covers all since the client's last call.
  */
-const GLANCE = 200;
+const FIRST_SCAN_CHANGES = 200;
 /**
  * Waits are shortened at random by up to this part, so that waits that began together do not end together for
  * ever.
  */
-const EARLIER = 1 / 16;
+const WAIT_JITTER = 1 / 16;
 const RANDOM_RANGE = 2 ** 53;
 
 const TOO_MANY = "too many clients are watching at this server; try another server";
 const STOPPING = "this server is stopping; try another server";
 const NO_LEADER = "the cluster has no leader, so changes cannot be reported; retry, or try another server";
 
-/** Reports changes, waiting for them if necessary. No state is kept between calls. */
+/** Returns the watch handler, a long poll that waits until there are changes. No state is kept between calls. */
 export function watchAnswers(parts: WatchAnswerParts): Pick<KvHandlers, "watch"> {
   const slots = new WatcherSlots(parts.watchersLimit);
   const pace = new WatchPace(parts.clock);
-  const finds = new RecentFinds(parts.clock);
+  const finds = new SearchCache(parts.clock);
   return {
     watch: async (args, context) => {
       const { flags } = args;
@@ -86,7 +86,7 @@ export function watchAnswers(parts: WatchAnswerParts): Pick<KvHandlers, "watch">
 }
 
 /** Caches search results for one turn of the event loop, since many watchers may ask for the same changes. */
-class RecentFinds {
+class SearchCache {
   private readonly clock: Clock;
   private readonly found = new Map<string, Found>();
 
@@ -107,7 +107,7 @@ class RecentFinds {
 
 type Refusal = Extract<KvWatchRes["result"], { readonly message: string }>;
 
-/** Finds a position after all writes acknowledged so far. */
+/** Returns the position at which a watch "from now" starts, which is after all writes acknowledged so far. */
 async function findPresent(parts: WatchAnswerParts): Promise<Found | Refusal> {
   if (!(await parts.reads.pass())) return refusal(KvStatus.KV_UNAVAILABLE, whyBehind(parts));
   const next = parts.machine.revision + 1;
@@ -116,7 +116,7 @@ async function findPresent(parts: WatchAnswerParts): Promise<Found | Refusal> {
 
 /** Looks for changes in the past, and waits if there are none. */
 async function changesFrom(
-  parts: WatchAnswerParts & { readonly pace: WatchPace; readonly finds: RecentFinds },
+  parts: WatchAnswerParts & { readonly pace: WatchPace; readonly finds: SearchCache },
   args: KvWatchArgs,
   context: KvContext,
 ): Promise<Found | Refusal> {
@@ -129,7 +129,7 @@ async function changesFrom(
     hasKey ??= spanMatcher(args.spans);
     return interest.wants(change) && hasKey(change.key) && !isLeap(change);
   };
-  const waitMs = PROCEDURES.watch.waitMs!(args) * (1 - (EARLIER * random.identifier()) / RANDOM_RANGE);
+  const waitMs = PROCEDURES.watch.waitMs!(args) * (1 - (WAIT_JITTER * random.identifier()) / RANDOM_RANGE);
   const deadlineMs = clock.nowMs() + waitMs;
   const onGone = (listener: () => void): (() => void) => context.onGone(listener);
   let { from } = args;
@@ -138,13 +138,13 @@ async function changesFrom(
       await pace.turn(context.peer);
       const isKept = obstacleTo(store, from) === undefined;
       if (isKept && store.changes.leapOver(from - 1) !== undefined)
-        return refusal(KvStatus.KV_COMPACTED, LEFT_OUT);
+        return refusal(KvStatus.KV_COMPACTED, LOST_IN_RESTORE);
       if (isKept) from = store.changes.firstWith(from);
     }
     const known = finds.get(interest, from);
     if (known !== undefined) return known;
     const search = new ChangeSearch(store, { from, isSought, limitBytes: limits.rangeBytes });
-    search.advance(GLANCE);
+    search.advance(FIRST_SCAN_CHANGES);
     const isWhole = search.isDone || (await searches.complete(search));
     const { revisions, next } = search;
     if (revisions.length > 0) return finds.keep(interest, from, { revisions, next });
@@ -164,7 +164,7 @@ async function changesFrom(
     if (waited.kind === "look") continue;
     isTimeUp = true;
     from = waited.next;
-    // An answer without changes means that there were none.
+    // An empty response asserts that nothing changed, so first confirm that this server is up to date.
     if (!(await reads.pass())) return refusal(KvStatus.KV_UNAVAILABLE, whyBehind(parts));
   }
 }
@@ -179,9 +179,9 @@ function interestOf(args: KvWatchArgs): Interest {
   };
 }
 
-/** Why the changes from `from` on cannot be reported. */
+/** Returns the reason why changes from revision `from` on cannot be reported, or undefined if they can. */
 function obstacleTo({ oldestRevision, isBetweenHistories }: MvccStore, from: number): Refusal | undefined {
-  if (isBetweenHistories) return refusal(KvStatus.KV_UNAVAILABLE, TAKING_IN);
+  if (isBetweenHistories) return refusal(KvStatus.KV_UNAVAILABLE, INSTALLING_SNAPSHOT);
   return oldestRevision > 0 && from <= oldestRevision ? compacted(oldestRevision) : undefined;
 }
 
