@@ -10,7 +10,7 @@ import type { LogIndex, Term } from "./types.ts";
  */
 export class FollowerLog {
   private readonly state: ServerState;
-  /** Up to here the log is known to equal that of the leader of `verifiedTerm`. */
+  /** The index up to which the log is known to match the log of the leader of `verifiedTerm`. */
   private verifiedIndex: LogIndex = 0;
   private verifiedTerm: Term = 0;
   /** The latest term in which the leader has said that it has discarded entries which this server needs. */
@@ -20,7 +20,7 @@ export class FollowerLog {
     this.state = state;
   }
 
-  /** The leader of the current term has discarded what this server needs next. */
+  /** Whether the current leader has discarded the entries that this server needs next. */
   get needsSnapshot(): boolean {
     return this.strandedIn === this.state.currentTerm && this.state.role === "follower";
   }
@@ -65,8 +65,9 @@ export class FollowerLog {
   }
 
   /**
-   * Committed entries are in the log of each later leader (§5.4.3). If the leader has another entry there, a
-   * majority has forgotten what it had on its disks, and this server must not mix its entries with theirs.
+   * Throws if a request contradicts a committed entry. Committed entries are in the log of each later leader (§5.4.3).
+   * If the leader has another entry there, a majority has forgotten what it had on its disks, and this server must not
+   * mix its entries with theirs.
    */
   private requireAgreement({ from, prevIndex, prevTerm, entries }: AppendRequest): void {
     const { log, commitIndex } = this.state;
@@ -86,18 +87,15 @@ export class FollowerLog {
     for (let index = entries.firstIndex; index <= last; index++) check(index, entries.termAt(index));
   }
 
-  /**
-   * The leader of `term` has committed up to `index`; so has this server, as far as the logs are known to be
-   * equal.
-   */
+  /** Advances the commit index towards the leader's `index`, as far as this log is known to match the leader's. */
   learnCommit(term: Term, index: LogIndex): void {
     if (term !== this.verifiedTerm) return;
     this.state.commitThrough(Math.min(index, this.verifiedIndex));
   }
 
   /**
-   * Appends what is not there yet. Only where an entry differs is the log cut (§5.3): a request that was
-   * overtaken by a later one must not take that one's entries away.
+   * Appends the entries that the log lacks. The log is truncated only at a conflicting entry (§5.3), so that a delayed
+   * request does not remove the entries of a later one.
    */
   private writeMissing(entries: EntryRun): void {
     const { log } = this.state;

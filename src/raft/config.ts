@@ -2,30 +2,29 @@ import type { ReadConfiguration } from "./configuration.ts";
 import { invariant } from "./invariant.ts";
 import type { ServerId, Term } from "./types.ts";
 
-/** What a server is told when it starts. Times are in ticks: the owner decides how long a tick is. */
+/** The settings of the consensus core. Times are in ticks, whose length the caller chooses. */
 export interface RaftConfig {
   readonly id: ServerId;
   /** Reads the members from the data of a CONFIGURATION entry. */
   readonly readConfiguration: ReadConfiguration;
   /** How often an idle leader sends a heartbeat. */
   readonly heartbeatTicks: number;
-  /** A follower stands for election after a silence of one to two times this time. */
+  /** The election timeout. A follower starts an election after one to two times this long without a leader. */
   readonly electionTicks: number;
   /**
-   * The first term in which this server may stand for election. If its disk, and others, were put back to an
-   * earlier state, this term is later than all terms that they have forgotten, so that new entries can be
-   * told from forgotten ones. 0: any term.
+   * The lowest term in which this server may stand for election, or 0 for any term. If disks were restored from older
+   * copies, it must exceed all terms that they have forgotten, so that new entries are not confused with lost ones.
    */
   readonly firstTerm: Term;
   /** Seed of the random election time-outs; servers of a cluster should have different ones. */
   readonly seed: number;
-  /** Bytes of entry data in one AppendEntries; a larger single entry still goes, alone. */
+  /** The maximum bytes of entry data in one AppendEntries. A larger entry is sent alone. */
   readonly messageBytesLimit: number;
-  /** Entries in one AppendEntries. */
+  /** The maximum number of entries in one AppendEntries. */
   readonly messageEntriesLimit: number;
-  /** AppendEntries with entries that may be on their way to one follower. */
+  /** The maximum number of non-empty AppendEntries in flight to one follower. */
   readonly inflightMessagesLimit: number;
-  /** Bytes of entry data that may be on their way to one follower. */
+  /** The maximum bytes of entry data in flight to one follower. */
   readonly inflightBytesLimit: number;
   /** How many bytes of entry data a leader accepts before they are committed. */
   readonly uncommittedBytesLimit: number;

@@ -3,7 +3,7 @@ import type { LogIndex, ServerId } from "./types.ts";
 
 /** The members of the cluster (dissertation §4.1). */
 export interface Configuration {
-  /** Their votes and their disks count for majorities. */
+  /** The members that count towards the quorum, in elections and for commits. */
   readonly voters: readonly ServerId[];
   /** Learners receive the committed entries, but count for no majority (dissertation §4.2.1). */
   readonly learners: readonly ServerId[];
@@ -11,7 +11,7 @@ export interface Configuration {
 
 /** The content of a configuration entry. */
 export interface ConfigurationEntry {
-  /** 0: the initial configuration, which has no entry. */
+  /** The entry's log index, or 0 for the initial configuration, which has no entry. */
   readonly index: LogIndex;
   readonly data: Uint8Array;
 }
@@ -29,10 +29,10 @@ export type ReadConfiguration = (data: Uint8Array) => Configuration;
  */
 export class ConfigurationLog {
   private readonly read: ReadConfiguration;
-  /** Ascending; the first is the base. */
+  /** The configurations in log order, starting with the committed base configuration. */
   private placed: PlacedConfiguration[];
 
-  /** @param entries  the base, and those that were found in the log after it */
+  /** @param entries  the base configuration, followed by the later configurations in the log */
   constructor(read: ReadConfiguration, entries: readonly ConfigurationEntry[]) {
     this.read = read;
     invariant(entries.length > 0, "there is no configuration");
@@ -61,12 +61,12 @@ export class ConfigurationLog {
     this.placed.push(this.place(entry));
   }
 
-  /** The log was cut: `index` and all after it are void. */
+  /** Drops the configurations at or after `index`, because the log was truncated there. */
   truncateFrom(index: LogIndex): void {
     while (this.placed.length > 1 && this.current.index >= index) this.placed.pop();
   }
 
-  /** The log is void. It restarts where `base` was in force. */
+  /** Resets to the snapshot's configuration `base` after the log was discarded, unless the current base is newer. */
   restart(base: ConfigurationEntry): void {
     const before = this.placed[0]!;
     this.placed = [base.index > before.index ? this.place(base) : before];

@@ -5,15 +5,15 @@ import type { HardState, LogIndex, LogPosition } from "./types.ts";
 /** A batch that was handed out and is not known to be on disk. */
 interface PendingBatch {
   readonly id: number;
-  /** Last index of the log that is durable with it; lowered when a later batch cuts the log below. */
+  /** The last log index that this batch makes durable. It is lowered if a later batch truncates the log. */
   lastIndex: LogIndex;
 }
 
 /**
- * What is on disk, what is on its way there, and what a message has to wait for.
+ * Tracks which changes are on disk, and which disk write each outgoing message has to wait for.
  *
- * Changes collect in one batch until `takeBatch`; batches become durable in order. Nothing here waits: a
- * message that depends on a change carries the number of the batch that holds it.
+ * Changes collect in one batch until `takeBatch`; batches become durable in order. Nothing here waits: a message that
+ * depends on a change carries the number of the batch that holds it.
  */
 export class Durability {
   private nextId = 1;
@@ -31,12 +31,12 @@ export class Durability {
     this.durable = durableIndex;
   }
 
-  /** The log is on disk up to here, as it is now. */
+  /** The index up to which the log's current entries are on disk. It decreases if entries are replaced. */
   get durableIndex(): LogIndex {
     return this.durable;
   }
 
-  /** The batch that must be on disk before a message may show the current term or vote; 0: it is. */
+  /** The batch that must be on disk before a message may carry the current term or vote, or 0 if they are durable. */
   get afterHardState(): number {
     return this.hardStateBatch > this.persistedId ? this.hardStateBatch : 0;
   }
@@ -50,13 +50,13 @@ export class Durability {
     return batchId <= this.persistedId;
   }
 
-  /** Term or vote have changed. */
+  /** Records that the term or vote has changed, and must be saved with the next batch. */
   changedHardState(): void {
     this.hardStateChanged = true;
     this.hardStateBatch = this.nextId;
   }
 
-  /** The log has new entries at its end; those at and after the first one's index are void. */
+  /** Adds entries to the next batch. They replace all existing entries from the index of the first one on. */
   changedEntries(entries: EntryRun): void {
     if (entries.length === 0) return;
     const before = entries.firstIndex - 1;
@@ -71,7 +71,9 @@ export class Durability {
     this.entriesBatch = this.nextId;
   }
 
-  /** The log is void, and restarts after `position`. Nothing of it is on disk before its batch is. */
+  /**
+   * Records that the log was discarded and restarts after `position`. None of it is durable until the next batch is.
+   */
   restarted(position: LogPosition): void {
     this.durable = 0;
     for (const batch of this.pending) batch.lastIndex = 0;

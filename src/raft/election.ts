@@ -34,7 +34,7 @@ export class Election {
     this.won = won;
   }
 
-  /** Stands for election; `transfer` when the leader itself asked for it, and so needs no pre-vote. */
+  /** Starts an election. `transfer` means that the leader requested it, so the pre-vote is skipped. */
   campaign(transfer: boolean): void {
     this.patience = this.state.role === "candidate" ? Math.min(2 * this.patience, 1) : FIRST_PATIENCE;
     if (transfer) this.requestVotes(true);
@@ -42,10 +42,10 @@ export class Election {
   }
 
   /**
-   * Stands for election soon, since the leader seems to be gone. All followers notice that at the same
-   * moment, so they go by rank, some ticks apart: were they to stand together, each would vote for itself.
+   * Shortens the election timeout, because the leader seems to be down. All followers notice that at the same moment,
+   * so their timeouts are staggered by server id to avoid a split vote.
    */
-  expectVacancy(): void {
+  scheduleEarlyElection(): void {
     const { state } = this;
     const rank = state.voters.filter((voter) => voter !== state.leader && voter < state.config.id).length;
     const spacing = Math.ceil(state.config.electionTicks / 25);
@@ -56,9 +56,8 @@ export class Election {
   }
 
   /**
-   * Gives or refuses this server's vote. For a real request of a new term, this server has entered that term
-   * before.
-   * @param isHeard  false: the request is refused because a leader is alive
+   * Grants or refuses a vote. The caller has already entered the request's term, if that was necessary.
+   * @param isHeard  false if the request must be refused because a leader is alive
    */
   handleRequest(request: VoteRequest, isHeard: boolean): void {
     const granted = isHeard && this.wouldVoteFor(request);
@@ -78,7 +77,7 @@ export class Election {
     this.countVotes();
   }
 
-  /** A batch is on disk: perhaps the one with the candidate's vote for itself. */
+  /** Counts the candidate's vote for itself once it is on disk. Call whenever a batch has become durable. */
   persisted(): void {
     if (this.state.role !== "candidate" || this.phase !== "vote") return;
     if (!this.state.durability.isPersisted(this.ownVoteBatch)) return;
@@ -157,8 +156,8 @@ export class Election {
   }
 
   /**
-   * A granted pre-vote names the term that was asked for, everything else the responder's own,
-   * so that a candidate that has fallen behind learns the term from the refusal.
+   * Sends a vote response. A granted pre-vote carries the requested term. Any other response carries this server's
+   * term, so that a candidate that has fallen behind learns it from the refusal.
    */
   private answer(request: VoteRequest, granted: boolean): void {
     const { state } = this;

@@ -3,7 +3,7 @@ import type { Entry, EntryKind, LogIndex, Term } from "./types.ts";
 
 const KIND_AT = 8;
 const SIZE_AT = 12;
-/** Term, kind, and the size of the data. */
+/** The size of an encoded entry's header: its term, kind and data length. */
 export const ENTRY_FIXED_BYTES = 16;
 const TWO_32 = 0x1_0000_0000;
 
@@ -18,10 +18,10 @@ export class EntryRun implements Iterable<Entry> {
   readonly firstIndex: LogIndex;
   /** How many entries there are. */
   readonly length: number;
-  /** Holds the entries, and perhaps other things around them. */
+  /** The buffer that contains the encoded entries. It may have other data before and after them. */
   readonly bytes: Uint8Array;
   private readonly starts: readonly number[];
-  /** The entry that `starts[0]` is of. Slices share the array. */
+  /** The log index of the entry at offset `starts[0]`. Slices share the `starts` array. */
   private readonly base: LogIndex;
 
   /** @param starts  where in `bytes` each well-formed entry from `base` on begins, and where the last ends */
@@ -52,7 +52,7 @@ export class EntryRun implements Iterable<Entry> {
     return new EntryRun(firstIndex, bytes, starts);
   }
 
-  /** One run of several that follow each other. They are copied unless their bytes do, too. */
+  /** Concatenates consecutive runs. Their bytes are copied unless they are already adjacent in one buffer. */
   static join(runs: readonly EntryRun[]): EntryRun {
     const [first = EntryRun.NONE] = runs;
     if (runs.length <= 1) return first;
@@ -82,14 +82,14 @@ export class EntryRun implements Iterable<Entry> {
     return this.bytes.subarray(this.start, this.end);
   }
 
-  /** The size of all its data. */
+  /** The total size of the entries' data, without headers and padding. */
   get dataBytes(): number {
     let bytes = 0;
     for (let index = this.firstIndex; index <= this.lastIndex; index++) bytes += this.sizeAt(index);
     return bytes;
   }
 
-  /** Where in `bytes` an entry begins; for the one after the last, where the run ends. */
+  /** Returns an entry's offset in `bytes`, or the end of the run for `lastIndex + 1`. */
   startOf(index: LogIndex): number {
     return this.starts[index - this.base]!;
   }
@@ -110,7 +110,7 @@ export class EntryRun implements Iterable<Entry> {
     return wordAt(this.bytes, this.startOf(index) + SIZE_AT);
   }
 
-  /** A view. */
+  /** Returns an entry's data, without copying it. */
   dataAt(index: LogIndex): Uint8Array {
     const at = this.startOf(index) + ENTRY_FIXED_BYTES;
     return this.bytes.subarray(at, at + this.sizeAt(index));
@@ -120,7 +120,7 @@ export class EntryRun implements Iterable<Entry> {
     return { index, term: this.termAt(index), kind: this.kindAt(index), data: this.dataAt(index) };
   }
 
-  /** Those of its entries from `from` to `to`, both included, without a copy. */
+  /** Returns the entries `from` to `to` inclusive, without copying them. */
   slice(from: LogIndex, to: LogIndex = this.lastIndex): EntryRun {
     if (from <= this.firstIndex && to >= this.lastIndex) return this;
     const first = Math.max(from, this.firstIndex);
@@ -141,7 +141,10 @@ export class EntryRun implements Iterable<Entry> {
   }
 }
 
-/** One that is in use for longer outlives young collections, and stays until a full one. */
+/**
+ * The size limit of a shared encoding buffer. A larger buffer would be in use long enough to survive young-generation
+ * garbage collections, and would then stay until a full collection.
+ */
 const SLAB_BYTES_MAX = 1 << 18;
 
 /** Encodes new entries. One run lies right after the other, so that `EntryRun.join` seldom has to copy. */
@@ -169,7 +172,7 @@ function encodedSize(data: Uint8Array): number {
   return ENTRY_FIXED_BYTES + ((data.length + 3) & ~3);
 }
 
-/** Into zeros, of which the padding remains. Returns where the entry ends. */
+/** Encodes an entry at offset `at`, and returns its end. The buffer must be zeroed, because padding is not written. */
 function writeEntry(bytes: Uint8Array, at: number, term: Term, kind: EntryKind, data: Uint8Array): number {
   setWord(bytes, at, Math.floor(term / TWO_32));
   setWord(bytes, at + 4, term);

@@ -1,5 +1,5 @@
 /**
- * The Raft consensus algorithm as a pure state machine.
+ * The Raft consensus algorithm as a pure state machine. Start reading at `raft.ts`, after the outline below.
  *
  * Sources: D. Ongaro and J. Ousterhout, "In Search of an Understandable Consensus Algorithm (Extended
  * Version)" (sections are cited as §n) and D. Ongaro's dissertation "Consensus: Bridging Theory and Practice"
@@ -44,16 +44,16 @@
  * A map of the files, in the order in which to read them:
  *
  *     types, messages, ready   the vocabulary: entries, messages between servers, and the owner's work
- *     entry-run                entries as they travel: in runs of bytes
+ *     entry-run                consecutive entries in their encoded form
  *     raft                     the entry point: takes inputs and returns a Ready
- *     server-state             what every server has (figure 2)
- *     election                 how a leader comes to be (§5.2, §5.4.1; pre-vote)
- *     leadership, progress     how it replicates, commits (§5.3, §5.4) and keeps to its majority
- *     append-entries           how a follower follows, and learns that only a snapshot helps it (§7)
+ *     server-state             the state that all roles share (figure 2)
+ *     election                 leader election (§5.2, §5.4.1; pre-vote)
+ *     leadership, progress     the leader: replication, commits (§5.3, §5.4) and quorum checks
+ *     append-entries           the follower: appending entries, and detecting that it needs a snapshot (§7)
  *     read-index               reads without log entries (dissertation §6.4)
- *     leader-transfer          handing over (dissertation §3.10)
- *     configuration            who takes part, and how that changes (dissertation §4)
- *     durability               what a message has to wait for
+ *     leader-transfer          leadership transfer (dissertation §3.10)
+ *     configuration            membership changes (dissertation §4)
+ *     durability               which disk write each message has to wait for
  *     log-positions            terms and sizes of the log, which is all that the core needs of it
  */
 export { DEFAULT_LIMITS, type RaftConfig } from "./config.ts";

@@ -21,8 +21,8 @@ export class LeaderTransfer {
   }
 
   /**
-   * The voter that would be ready soonest, which is the one with most of the log, as far as is known; 0 when
-   * none can be reached. A new leader does not know yet how far the others are.
+   * Returns the reachable voter with the highest match index, or 0 if there is none. A new leader may not know the
+   * match indexes yet.
    */
   static bestTarget(state: ServerState, leadership: Leadership): ServerId {
     let best = 0;
@@ -42,7 +42,7 @@ export class LeaderTransfer {
     return Math.max(0, this.state.responseTicks - this.elapsedTicks - 1);
   }
 
-  /** Returns false when the time is over and the transfer is given up. */
+  /** Advances the transfer's timer. Returns false if the transfer has timed out. */
   tick(): boolean {
     this.elapsedTicks += 1;
     return this.elapsedTicks < this.state.responseTicks;

@@ -11,10 +11,7 @@ import { EntryKind, type LogIndex, type ServerId } from "./types.ts";
 
 const NO_DATA = new Uint8Array(0);
 
-/**
- * A leader's side of one term: it appends, sends, counts, commits, and confirms that it still leads (§5.3,
- * §5.4, §8).
- */
+/** The leader's role during one term: appends, replicates and commits entries, and confirms reads (§5.3, §5.4, §8). */
 export class Leadership {
   private readonly state: ServerState;
   private readonly progress = new Map<ServerId, Progress>();
@@ -22,14 +19,14 @@ export class Leadership {
   readonly reads: ReadIndexQueue;
   /** Index of the first entry of this term. */
   private readonly termStart: LogIndex;
-  /** Counts only this term's entries. */
+  /** The data size of this term's uncommitted entries. */
   private uncommittedBytes = 0;
   /** The commit index when the quorum was checked last. */
   private checkedCommitIndex: LogIndex = 0;
   private heartbeatElapsed = 0;
   private heartbeatDue = false;
 
-  /** Takes office: the first entry of the term is empty, so that the commit index can be known (§8). */
+  /** Becomes the leader, and appends an empty entry in order to learn the commit index (§8). */
   constructor(state: ServerState) {
     this.state = state;
     state.role = "leader";
@@ -40,7 +37,7 @@ export class Leadership {
     this.termStart = this.append(EntryKind.NOOP, [NO_DATA]);
   }
 
-  /** False: too much is uncommitted to accept more. */
+  /** Whether the uncommitted entries are below their size limit, so that more can be proposed. */
   get hasRoom(): boolean {
     return this.uncommittedBytes < this.state.config.uncommittedBytesLimit;
   }
@@ -79,9 +76,9 @@ export class Leadership {
   }
 
   /**
-   * Changes who takes part. One change at a time, and none before this leader has committed an entry of its
-   * own term: otherwise a change of an earlier leader, which this leader does not know, could still be
-   * committed (checklist 21).
+   * Appends a membership change. One change at a time, and none before this leader has committed an entry of its own
+   * term: otherwise a change of an earlier leader, which this leader does not know, could still be committed (checklist
+   * 21).
    */
   changeConfiguration(data: Uint8Array): ConfigurationResult {
     const { log, commitIndex, configurations, config, currentTerm } = this.state;
@@ -147,7 +144,7 @@ export class Leadership {
     else this.refused(progress, response);
   }
 
-  /** A message to `peer` was lost, or the peer cannot be reached: what is on its way may be lost as well. */
+  /** Handles a failed request to `peer`, assuming that the other messages in flight may be lost too. */
   unreachable(peer: ServerId): void {
     this.progress.get(peer)?.lost();
   }
@@ -169,10 +166,7 @@ export class Leadership {
     state.commitThrough(index);
   }
 
-  /**
-   * Queues what is to be sent now: at most one message of a kind to each peer, however much came in
-   * meanwhile.
-   */
+  /** Queues the heartbeats and entries that are due. Everything since the last call is batched into few messages. */
   flush(): void {
     if (this.reads.beginRound() || this.heartbeatDue) {
       this.heartbeatDue = false;
@@ -221,7 +215,7 @@ export class Leadership {
     const isStale = progress.state === "probe" && response.prevIndex !== progress.nextIndex - 1;
     if (!wasCompared || isStale || progress.state === "stranded") return;
     const next = this.state.log.lastIndexOfTermAtMost(response.hintIndex, response.hintTerm) + 1;
-    // In `replicate` this only says that answers came in another order.
+    // Rejecting an acknowledged index shows data loss only in `probe`. In `replicate`, responses may be reordered.
     const hasForgotten = progress.state === "probe" && response.prevIndex <= progress.matchIndex;
     if (hasForgotten) progress.forgets(Math.min(next, response.prevIndex) - 1);
     progress.becomeProbe(Math.min(next, response.prevIndex));
@@ -247,9 +241,7 @@ export class Leadership {
     return !isStuck;
   }
 
-  /**
-   * Followers learn a new commit index from the next entries; a follower that gets none learns it from this.
-   */
+  /** Sends a heartbeat with the new commit index to idle followers. The others receive it with their next entries. */
   private shareCommitIndex(): void {
     for (const [to, progress] of this.progress) {
       if (progress.isIdle && progress.sentCommitIndex < this.state.commitIndex)
@@ -275,7 +267,7 @@ export class Leadership {
   private sendEntries(to: ServerId, progress: Progress): void {
     const { log, config } = this.state;
     const sendableIndex = this.lastSendableIndex(progress);
-    if (progress.nextIndex > sendableIndex || this.hadBetterWait(progress)) return;
+    if (progress.nextIndex > sendableIndex || this.shouldBatch(progress)) return;
     while (progress.maySend && progress.nextIndex <= sendableIndex) {
       if (progress.nextIndex < log.firstIndex) {
         progress.becomeStranded();
@@ -307,7 +299,7 @@ export class Leadership {
    * Whether to hold the next message for more entries, since the follower cannot write it yet. A full message
    * is never held.
    */
-  private hadBetterWait(progress: Progress): boolean {
+  private shouldBatch(progress: Progress): boolean {
     const { log, config, durability } = this.state;
     if (!progress.isGathering(durability.durableIndex)) return false;
     const { messageBytesLimit, messageEntriesLimit } = config;

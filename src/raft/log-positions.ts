@@ -51,7 +51,7 @@ export class LogPositions {
     return this.runs[this.runOf(index)]!.term;
   }
 
-  /** True when the log has this very entry at `index`. */
+  /** Whether the entry at `index` has this term. */
   matches(index: LogIndex, term: Term): boolean {
     return this.termAt(index) === term;
   }

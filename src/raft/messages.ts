@@ -43,11 +43,11 @@ interface AppendHeader extends Envelope {
   readonly commitIndex: LogIndex;
   /** All members have the log on disk up to here. */
   readonly discardIndex: LogIndex;
-  /** Numbers the leader's heartbeats within its term; an answer shows that it led when it sent this round. */
+  /** The number of the leader's heartbeat round in this term. Responses echo it, to confirm leadership for reads. */
   readonly round: number;
   /**
-   * The receiver lacks entries that the sender has discarded: it is to fetch a snapshot (§7), unless
-   * `prevIndex` fits.
+   * Set if the leader has discarded entries that the receiver lacks. The receiver must then fetch a snapshot (§7),
+   * unless its log matches at `prevIndex`.
    */
   readonly needsSnapshot: boolean;
 }
@@ -58,9 +58,9 @@ export interface AppendRequest extends AppendHeader {
 }
 
 /**
- * AppendEntries as the leader's core sends it: which entries go, not what is in them. The owner of the log
- * adds the data, from memory or from disk: `prevIndex + 1` to `lastIndex`. When this server is no longer in
- * `term` by then, the message must not be sent: other entries may stand there now.
+ * An outgoing AppendEntries without its entries. The log's owner attaches entries `prevIndex + 1` to `lastIndex`, from
+ * memory or disk. It must drop the message if the server has left `term` by then, because the entries may have been
+ * replaced.
  */
 export interface AppendDirective extends AppendHeader {
   readonly lastIndex: LogIndex;
@@ -73,17 +73,14 @@ export interface AppendResponse extends Envelope {
   /** `prevIndex` of the request. */
   readonly prevIndex: LogIndex;
   /**
-   * success: the follower's log equals the leader's, and is on disk, up to here. (Where the follower goes on
-   * to a later term before the entries are written, they may never be: its answer still arrives, but no
-   * majority can complete it.)
+   * On success, the index up to which the follower's log matches the leader's and is on disk. If the follower enters a
+   * later term before the entries are written, they may never be. Its response still arrives, but cannot be part of a
+   * majority.
    */
   readonly matchIndex: LogIndex;
-  /**
-   * failure: the logs cannot match after this index of the follower (not before `prevIndex`: they were not
-   * compared) …
-   */
+  /** On failure, the last index at which the logs can match. It is `prevIndex` or more if they were not compared. */
   readonly hintIndex: LogIndex;
-  /** … and its entry there is of this term. */
+  /** On failure, the term of the follower's entry at `hintIndex`. */
   readonly hintTerm: Term;
   readonly round: number;
 }

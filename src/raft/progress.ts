@@ -30,9 +30,9 @@ export class Progress {
   matchIndex: LogIndex = 0;
   nextIndex: LogIndex;
   state: "probe" | "replicate" | "stranded" = "probe";
-  /** Its answers count for majorities. */
+  /** Whether the follower is a voter. */
   votes: boolean;
-  /** An answer came since the last check of the quorum. */
+  /** Whether the follower has responded since the last quorum check. */
   recentlyActive = true;
   /** The highest heartbeat round that was answered. */
   ackedRound = 0;
@@ -83,7 +83,6 @@ export class Progress {
     return isUnderWay && !this.hasWaited && durableIndex + 1 < this.nextIndex;
   }
 
-  /** One tick. */
   tick(): void {
     this.hasWaited = true;
   }
@@ -100,7 +99,7 @@ export class Progress {
     this.inflightBytes += bytes;
   }
 
-  /** The follower has the log on disk up to `matchIndex`. Returns true when that is news. */
+  /** Records that the follower has the log on disk up to `matchIndex`. Returns whether its match index advanced. */
   acknowledged(matchIndex: LogIndex): boolean {
     while (this.inflights.length > 0 && this.inflights[0]!.lastIndex <= matchIndex) {
       this.inflightBytes -= this.inflights.shift()!.bytes;
@@ -112,14 +111,14 @@ export class Progress {
   }
 
   /**
-   * The follower does not have what it acknowledged: its disk has lost the end of the log. This violates
-   * Raft's assumptions and may have lost the only copy of an entry, but the leader still resends what it has.
+   * Lowers the match index, because the follower's disk has lost the end of the log. This violates Raft's assumptions
+   * and may have lost the only copy of an entry, but the leader still resends what it has.
    */
   forgets(matchIndex: LogIndex): void {
     this.matchIndex = Math.min(this.matchIndex, matchIndex);
   }
 
-  /** The logs match at `matchIndex`: entries may follow each other. */
+  /** Starts pipelining entries, now that the logs are known to match at `matchIndex`. */
   becomeReplicate(): void {
     this.state = "replicate";
     this.clearInflights();
@@ -148,7 +147,7 @@ export class Progress {
     this.clearInflights();
   }
 
-  /** The follower answered something, so a probe that waited for a sign of life may go. */
+  /** Records a response from the follower. Probing resumes if it was paused after a lost message. */
   heardFrom(): void {
     this.recentlyActive = true;
     if (this.awaits === "signOfLife") this.awaits = "nothing";

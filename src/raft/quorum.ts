@@ -5,7 +5,7 @@ export function majorityOf(members: number): number {
 
 /**
  * The largest value that a majority has reached.
- * @param values  one of each member; reordered by the call
+ * @param values  one value per voter. The array is sorted in place.
  */
 export function reachedByMajority(values: number[]): number {
   values.sort((a, b) => b - a);

@@ -50,7 +50,7 @@ export class Raft {
   /**
    * @param hardState  what was persisted last; all zeros for a server that never ran
    * @param log  positions of the entries that were found on disk
-   * @param configurations  one that is known to be committed, and those that were found in the log after it
+   * @param configurations  a configuration that is known to be committed, and those that were found in the log after it
    */
   constructor(
     config: RaftConfig,
@@ -61,7 +61,7 @@ export class Raft {
     checkConfig(config);
     this.state = new ServerState(config, hardState, log, configurations);
     this.follower = new FollowerLog(this.state);
-    this.election = new Election(this.state, () => this.takeOffice());
+    this.election = new Election(this.state, () => this.becomeLeader());
   }
 
   get role(): Role {
@@ -72,7 +72,7 @@ export class Raft {
     return this.state.currentTerm;
   }
 
-  /** The leader, as far as this server knows; 0: none. */
+  /** The leader's id, or 0 if this server knows of no leader. */
   get leader(): ServerId {
     return this.state.leader;
   }
@@ -200,7 +200,7 @@ export class Raft {
   }
 
   /**
-   * Asks for a read index; the answer comes as a confirmed or refused read with this `id`. False: this server
+   * Asks for a read index; the answer comes as a confirmed or refused read with this `id`. Returns false if this server
    * does not lead.
    * @param requester  the follower that asks, with the term that it was in after its reads arrived
    */
@@ -217,29 +217,29 @@ export class Raft {
     this.leadership?.advanceCommit();
   }
 
-  /** A request to `peer` will get no answer. */
+  /** Reports that a request to `peer` has failed, and will get no response. */
   unreachable(peer: ServerId): void {
     this.leadership?.unreachable(peer);
     if (this.transfer?.target === peer) this.transfer = null;
   }
 
   /**
-   * The leader is probably gone: its connections broke and cannot be made again. Stands for election soon
-   * instead of at the end of the time-out; the pre-vote keeps a leader in office that a majority still hears.
-   * `leader` 0: none is known, and this server has just started.
+   * Reports that the leader is probably down, because reconnecting to it failed. This server then starts an election
+   * early. The pre-vote protects a leader that a majority can still reach.
+   * @param leader  the suspected leader, or 0 at start-up, when no leader is known
    */
   suspectLeader(leader: ServerId): void {
-    if (this.leadership === null && this.state.leader === leader) this.election.expectVacancy();
+    if (this.leadership === null && this.state.leader === leader) this.election.scheduleEarlyElection();
   }
 
-  /** The leader of `term` is known to have committed up to `index`, by other means than its AppendEntries. */
+  /** Reports a commit index that the leader of `term` sent outside AppendEntries, such as in a ReadIndex response. */
   learnCommit(term: Term, index: LogIndex): void {
     if (this.leadership === null && term === this.state.currentTerm) this.follower.learnCommit(term, index);
   }
 
   /**
-   * Begins to hand leadership over. Returns the server that shall lead; 0 when this server does not lead or
-   * no other one answers, or `to` has no vote.
+   * Starts a leadership transfer to `to`, or to the best voter if `to` is 0. Returns the target, or 0 if this server
+   * does not lead, no voter is reachable, or `to` is not a voter.
    */
   transferLeadership(to: ServerId = 0): ServerId {
     if (this.leadership === null) return 0;
@@ -250,14 +250,14 @@ export class Raft {
   }
 
   /**
-   * Reports an installed snapshot (§7): another server's state machine as of `position` is now on disk. Does
-   * nothing if this server has already reached that position.
+   * Reports an installed snapshot (§7): another server's state machine as of `position` is now on disk. Does nothing if
+   * this server has already reached that position.
    *
-   * It does not matter whether that server leads, or is in office still: what a server has applied is
-   * committed, and so in the log of whoever leads in its term or a later one.
+   * It does not matter whether that server is the leader: what a server has applied is committed, and so in the log of
+   * whoever leads in its term or a later one.
    *
-   * @param configuration  the one that was in force at `position`, or a later one that is committed
-   * @param term  of the other server, at that time or later
+   * @param configuration  the configuration that was in force at `position`, or a later one that is committed
+   * @param term  the other server's term, at that time or later
    */
   restore(position: LogPosition, configuration: ConfigurationEntry, term: Term): void {
     const { state } = this;
@@ -276,7 +276,7 @@ export class Raft {
     this.state.log.discardThrough(Math.min(index, this.state.commitIndex));
   }
 
-  /** All that is to be done since the last call. */
+  /** Returns the work that has accumulated since the last call: what to persist, send and apply. */
   takeReady(): Ready {
     const isDismissed = this.leadership?.isDismissed === true;
     if (isDismissed) this.leadership!.announceCommit();
@@ -298,7 +298,7 @@ export class Raft {
     };
   }
 
-  /** Another server is to lead soon: what is proposed now might not be committed any more. */
+  /** Whether this leader is transferring its leadership or being removed, so that new proposals might not commit. */
   private get isLeaving(): boolean {
     return this.transfer !== null || !this.state.voters.includes(this.state.config.id);
   }
@@ -307,7 +307,7 @@ export class Raft {
     if (this.state.mayStandForElection) this.election.campaign(isTransfer);
   }
 
-  private takeOffice(): void {
+  private becomeLeader(): void {
     this.leadership = new Leadership(this.state);
   }
 
@@ -346,8 +346,8 @@ export class Raft {
   }
 
   /**
-   * The sender's term is over. The sender may be leader of the term in this response by the time it arrives,
-   * so the hint must rule out nothing: the logs were not compared.
+   * Rejects an AppendEntries from an earlier term. The sender may be leader of the term in this response by the time it
+   * arrives, so the hint must rule out nothing: the logs were not compared.
    */
   private refuseOldTerm(request: AppendRequest): void {
     const { state } = this;

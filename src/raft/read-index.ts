@@ -77,7 +77,7 @@ export class ReadIndexQueue {
     return this.confirming.length > 0;
   }
 
-  /** A member has answered a round. */
+  /** Confirms the reads of the current heartbeat round, if a majority has acknowledged it. */
   collectConfirmed(): void {
     if (this.confirming.length === 0) return;
     const { voters, config } = this.state;
@@ -87,7 +87,7 @@ export class ReadIndexQueue {
     this.confirming = [];
   }
 
-  /** This server does not lead (any more). */
+  /** Refuses all unconfirmed reads, because this server is no longer the leader. */
   refuseAll(): void {
     for (const read of this.confirming) this.refused.push(read.id);
     for (const id of this.waiting) this.refused.push(id);

@@ -6,14 +6,14 @@ export type Role = "follower" | "candidate" | "leader";
 
 /** The work that has accumulated since the last `takeReady`, as data for the owner to act on. */
 export interface Ready {
-  /** To be written in this order, batch after batch; `Raft.persisted(id)` when it is on disk. */
+  /** The next batch to write, if any. Write batches in order, and call `Raft.persisted(id)` when each is on disk. */
   readonly persist: PersistBatch | null;
   readonly messages: readonly HeldMessage[];
   /** Entries up to here are committed and may be applied. */
   readonly commitIndex: LogIndex;
   /** All members have the log on disk up to here: older entries are needed by none of them. */
   readonly discardIndex: LogIndex;
-  /** The leader to fetch a snapshot from, since it has discarded entries this server needs (§7); 0: none. */
+  /** The leader to fetch a snapshot from because it has discarded needed entries (§7), or 0 if none is needed. */
   readonly snapshotFrom: ServerId;
   /** Reads that may be answered once the entries up to `index` are applied. */
   readonly confirmedReads: readonly ConfirmedRead[];
@@ -26,13 +26,13 @@ export interface PersistBatch {
   readonly id: number;
   /** Always included: repeating the state is cheaper than tracking whether it changed. */
   readonly hardState: HardState;
-  /** Not null: all that the log holds is void, and it restarts after this position, with the entries. */
+  /** If set, the whole log is discarded and restarts after this position, before `entries` are appended. */
   readonly restart: LogPosition | null;
-  /** The first may take the place of an older entry; all after that one are then void. */
+  /** The entries to append. They replace all existing entries from the index of the first one on. */
   readonly entries: EntryRun;
 }
 
-/** A message that must not leave before the batch `after` is on disk; 0: at once. */
+/** A message that may be sent only once batch `after` is on disk, or immediately if `after` is 0. */
 export interface HeldMessage {
   readonly after: number;
   readonly message: OutgoingMessage;

@@ -29,7 +29,7 @@ export class ServerState {
   currentTerm: Term;
   votedFor: ServerId;
   role: Role = "follower";
-  /** 0: not known. */
+  /** The leader's id, or 0 if it is not known. */
   leader: ServerId = 0;
   commitIndex: LogIndex;
   /** All members have the log on disk up to here, as far as this server has heard. */
@@ -110,7 +110,7 @@ export class ServerState {
     this.durability.changedHardState();
   }
 
-  /** Follows in `term`; `leader` 0 when it is not known who leads. A vote given in the same term stands. */
+  /** Becomes a follower in `term`, keeping any vote cast in that term. `leader` is 0 if it is not known. */
   becomeFollower(term: Term, leader: ServerId): void {
     if (term > this.currentTerm) this.enterTerm(term, 0);
     this.role = "follower";
@@ -119,8 +119,8 @@ export class ServerState {
   }
 
   /**
-   * Time-outs are drawn again each time, so that a split vote is not split again (§5.2): between one and two
-   * times `electionTicks`, or that part of it, plus two round trips.
+   * Restarts the election timer with a new random timeout, so that a split vote is not repeated (§5.2). The timeout is
+   * one to two times `part * electionTicks`, plus two to three round trips.
    */
   restartElectionTimer(part: number = 1): void {
     const ticks = Math.max(2, Math.ceil(this.config.electionTicks * part));
@@ -133,9 +133,9 @@ export class ServerState {
     return this.config.electionTicks + 2 * this.roundTripTicks;
   }
 
-  /** A leader was heard of within the shortest election time-out: no other server may take its place yet. */
+  /** Whether a leader has been in contact within the minimum election timeout. Votes are refused meanwhile. */
   get hasLiveLeader(): boolean {
-    // A leader's timer runs until its next quorum check, which takes longer than that on a slow network.
+    // A leader's timer runs until its next quorum check, which can exceed `electionTicks` on a slow network.
     if (this.role === "leader") return true;
     return this.leader !== 0 && this.electionElapsed < this.config.electionTicks;
   }
@@ -161,11 +161,9 @@ export class ServerState {
   }
 
   /**
-   * The state machine has everything up to `position`, which is committed, from another server. A log with
-   * that very entry equals the other server's up to there, and goes on. Any other one is of no use: it ends
-   * before, or has entries that will never be committed.
-   *
-   * @param configuration  the one that was in force there
+   * Commits up to the `position` of an installed snapshot. If the log has that entry, it matches the sender's up to
+   * there and is kept. Otherwise it is discarded, because it ends earlier or has entries that will never commit.
+   * @param configuration  the configuration in force at `position`
    */
   restore(position: LogPosition, configuration: ConfigurationEntry): void {
     invariant(position.index > this.commitIndex, `entry ${position.index} is committed here already`);

@@ -6,7 +6,7 @@ export type LogIndex = number;
 
 export type Term = number;
 
-/** An entry, or the place before the first one. */
+/** The index and term of an entry, or of the position before the first entry. */
 export interface LogPosition {
   readonly index: LogIndex;
   readonly term: Term;
@@ -17,15 +17,12 @@ export const EntryKind = {
   COMMAND: 1,
   /** The members from now on, see `Configuration`. */
   CONFIGURATION: 2,
-  /** Sets what the log's owner may append from now on. */
+  /** Raises the cluster's feature level, which determines the commands that later entries may contain. */
   LEVEL: 3,
 } as const;
 export type EntryKind = (typeof EntryKind)[keyof typeof EntryKind];
 
-/**
- * One entry of the replicated log. Its data mean nothing to the consensus core, but for those of a
- * configuration.
- */
+/** One entry of the replicated log. Its data is opaque to the consensus core, except in a configuration entry. */
 export interface Entry {
   readonly index: LogIndex;
   readonly term: Term;
@@ -39,7 +36,7 @@ export interface Entry {
  */
 export interface HardState {
   readonly currentTerm: Term;
-  /** The server that this one has voted for in `currentTerm`; 0: none. */
+  /** The server that this server voted for in `currentTerm`, or 0 if it has not voted. */
   readonly votedFor: ServerId;
   /** How far the log was known to be committed. A hint for restarts, not a promise: it may lag. */
   readonly commitIndex: LogIndex;

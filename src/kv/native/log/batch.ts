@@ -1,15 +1,15 @@
 import type { EntryRun } from "../../../raft/entry-run.ts";
 import type { HardState, LogIndex, LogPosition, Term } from "../../../raft/types.ts";
 
-/** What must become durable together with, or after, all that was appended before. */
+/** Changes to persist. A batch becomes durable together with, or after, all earlier batches. */
 export interface LogBatch {
-  /** Grows from batch to batch. */
+  /** The batch's number, which increases with each batch. */
   readonly id: number;
-  /** null: unchanged. */
+  /** The new term, vote and commit index, or null if they are unchanged. */
   readonly hardState: HardState | null;
   /** The log discards all entries and restarts after this position. Default: null, no restart. */
   readonly restart?: LogPosition | null;
-  /** The first may take the place of an older entry; all after that one are then void. */
+  /** The entries to append. They replace all existing entries from the index of the first one on. */
   readonly entries: EntryRun;
 }
 
@@ -18,7 +18,7 @@ export function changesTermOrVote(before: HardState, { currentTerm, votedFor }: 
 }
 
 /**
- * Term and vote never go back (§5.1, §5.2).
+ * Checks that the term does not decrease, and that a vote does not change within a term (§5.1, §5.2).
  * @throws RangeError
  */
 export function requireForward(before: HardState, { currentTerm, votedFor }: HardState): void {
@@ -42,7 +42,7 @@ export function requirePlace(index: LogIndex, firstIndex: LogIndex, lastIndex: L
 }
 
 /**
- * Terms that do not go back, data that fit.
+ * Checks that the entries' terms never decrease, and that no entry exceeds `limitBytes`.
  * @throws RangeError
  */
 export function requireRun(entries: EntryRun, prevTerm: Term, limitBytes: number): void {

@@ -2,11 +2,11 @@ import type { LogIndex } from "../../../raft/types.ts";
 
 const INITIAL_CAPACITY = 1024;
 
-/** Eight bytes an entry: the size of its data, and where in its segment the record begins that holds it. */
+/** An in-memory table of each entry's data size and its record's offset in the segment. Uses eight bytes per entry. */
 export class EntryTable {
   private sizes = new Uint32Array(INITIAL_CAPACITY);
   private offsets = new Uint32Array(INITIAL_CAPACITY);
-  /** The entry that slot 0 stands for. */
+  /** The log index that corresponds to slot 0 of the arrays. */
   private base: LogIndex;
   private first: LogIndex;
   private end: LogIndex;
@@ -29,7 +29,7 @@ export class EntryTable {
     return this.sizes[index - this.base]!;
   }
 
-  /** 0 while the entry has not been written. */
+  /** Returns the segment offset of the record that holds an entry, or 0 if the entry has not been written yet. */
   recordOffsetAt(index: LogIndex): number {
     return this.offsets[index - this.base]!;
   }
@@ -42,10 +42,7 @@ export class EntryTable {
     this.end += 1;
   }
 
-  /**
-   * Notes where the record with the entries `from` to `to` went; those that were cut off meanwhile are
-   * skipped.
-   */
+  /** Stores the offset of the record that holds entries `from` to `to`. Skips entries that were truncated meanwhile. */
   place(from: LogIndex, to: LogIndex, recordOffset: number): void {
     const last = Math.min(to, this.end - 1);
     if (last >= from) this.offsets.fill(recordOffset, from - this.base, last + 1 - this.base);
@@ -66,7 +63,7 @@ export class EntryTable {
     this.first = Math.min(Math.max(this.first, index), this.end);
   }
 
-  /** Moves what is in use to the front; into larger arrays when that alone would not make much room. */
+  /** Moves the slots in use to the front of the arrays, and doubles the arrays if they are more than half full. */
   private makeRoom(): void {
     const from = this.first - this.base;
     const count = this.end - this.first;

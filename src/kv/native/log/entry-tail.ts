@@ -8,7 +8,7 @@ const COMPACT_AFTER = 64;
  * allows.
  */
 export class EntryTail {
-  /** Those before `head` are let go, and the one at `head` may begin before `first`. */
+  /** The cached runs of entries. Runs before `head` are evicted, and the run at `head` may begin before `first`. */
   private runs: EntryRun[] = [];
   private head = 0;
   private first: LogIndex;
@@ -30,7 +30,7 @@ export class EntryTail {
     return this.bytes;
   }
 
-  /** @param run  not empty */
+  /** Appends a run of entries, which must not be empty. */
   push(run: EntryRun): void {
     this.runs.push(run);
     this.bytes += run.dataBytes;
@@ -56,7 +56,7 @@ export class EntryTail {
     }
   }
 
-  /** Lets the oldest entries go while the limit is exceeded, but none after `durableIndex`. */
+  /** Evicts the oldest entries while the limit is exceeded, but none after `durableIndex`. */
   evict(durableIndex: LogIndex): void {
     while (this.bytes > this.limitBytes && this.first <= durableIndex) this.dropFirst();
     this.compact();
@@ -89,7 +89,7 @@ export class EntryTail {
     return slices;
   }
 
-  /** Of the run that holds the entry. */
+  /** Returns the position in `runs` of the run that holds entry `index`. */
   private placeOf(index: LogIndex): number {
     let low = this.head;
     let high = this.runs.length - 1;

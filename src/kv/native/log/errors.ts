@@ -1,16 +1,15 @@
 import { DAMAGE_ADVICE } from "../../platform/server-error.ts";
 
 /**
- * The log on disk is not what this server wrote. Nothing was changed, and nothing of it may be served.
- *
- * A torn record at the very end, which a crash leaves, is no damage and does not come here.
+ * The log on disk is corrupt, and none of it may be served. The files were left unchanged. A torn last record is normal
+ * after a crash, and does not cause this error.
  */
 export class LogDamagedError extends Error {
   override readonly name: string = "LogDamagedError";
   readonly code = "LOG_DAMAGED";
   /** Path of the segment. */
   readonly file: string;
-  /** Where in it the first bad byte range begins. */
+  /** The offset in the file at which the damage begins. */
   readonly offset: number;
   readonly problem: string;
 

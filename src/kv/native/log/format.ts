@@ -15,40 +15,38 @@ import { LogDamagedError } from "./errors.ts";
 export const HEADER_BYTES = 88;
 export const FRAME_BYTES = 16;
 export const HARD_STATE_BYTES = 20;
-/**
- * What a record takes at most besides its entries: frame, first_index, prev_term, count, and the hard state.
- */
+/** The maximum size of a record without its entries: frame, first_index, prev_term, count, and the hard state. */
 export const RECORD_OVERHEAD_BYTES: number = FRAME_BYTES + 20 + 4 + HARD_STATE_BYTES;
 
 const CHECKSUM_BYTES = 4;
 const MAGIC: Uint8Array = Buffer.from("sundial\n", "latin1");
 const TWO_32 = 0x1_0000_0000;
 
-/** What a segment begins with. */
+/** The header at the start of each segment file. */
 export interface SegmentHeader {
   readonly logId: number;
   /** The number in the file's name. */
   readonly segment: number;
   /** Sequence number of the first record. */
   readonly sequence: number;
-  /** Position before the first record: the entries of the segment go on after it. */
+  /** The index of the entry that precedes this segment's first entry. */
   readonly prevIndex: LogIndex;
   readonly prevTerm: Term;
-  /** As of the end of the segment before. */
+  /** The hard state at the end of the previous segment. */
   readonly hardState: HardState;
-  /** The entries of older segments are void. */
+  /** Whether the log restarts with this segment, which makes the entries of older segments obsolete. */
   readonly beginsAnew: boolean;
   readonly fileBytes: number;
-  /** The log goes on in the next segment, which was on the disk when this was written. */
+  /** Whether a next segment exists. It is set once that segment is durable, so that its loss can be detected. */
   readonly isFollowed: boolean;
 }
 
-/** Where the checksums of all records of a log start from. */
+/** Returns the initial CRC value for the checksums of a log's records. */
 export function checksumSeed(logId: number): number {
   return crc32(encodeXdr(uhyperNumberCodec, logId));
 }
 
-/** @param record  a whole record with its frame; the checksum in it does not matter */
+/** Computes the checksum of a whole framed record, skipping its checksum field. */
 export function recordChecksum(record: Uint8Array, seed: number): number {
   return crc32(record.subarray(CHECKSUM_BYTES), seed);
 }
@@ -89,8 +87,8 @@ export function decodeHeader(bytes: Uint8Array, path: string, segment: number): 
 }
 
 /**
- * Malformed content with a valid checksum was already wrong when it was written.
- * @param damaged  makes the error out of the problem
+ * Decodes bytes that have passed their checksum. If they are malformed, they were already wrong when written.
+ * @param damaged  creates the error to throw from a description of the problem
  */
 export function decodeChecked<T>(
   codec: Codec<T>,
@@ -110,7 +108,7 @@ export function asBuffer(bytes: Uint8Array): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
-/** A record that was found whole. */
+/** A complete record with a valid checksum. */
 export interface FramedRecord {
   readonly sequence: number;
   /** The XDR form of a `log_record`, as a view. */

@@ -5,7 +5,7 @@ import { RecordBuilder } from "./record-builder.ts";
 import type { SegmentWriter } from "./segment-writer.ts";
 
 export interface GroupCommitEvents {
-  /** The record is durable, at `offset` in the current segment. `durable` follows. */
+  /** Called when a record is durable at `offset` in the current segment, before the `durable` event. */
   written(record: RecordBuilder, offset: number): void;
   /** All batches up to this one are durable. */
   durable(batchId: number): void;
@@ -15,9 +15,8 @@ export interface GroupCommitEvents {
 const WRITERS_KEPT = 2;
 
 /**
- * One write with its sync is in flight; whatever comes meanwhile joins the next record.
- *
- * A record may wait for room for the next segment; it stays open for more as long as it does.
+ * Batches appends into records. One write and its sync are in flight at a time, and appends that arrive meanwhile join
+ * the next record. A record that is waiting for the next segment also keeps accepting entries.
  */
 export class GroupCommit {
   private readonly segmentWriter: SegmentWriter;
@@ -79,17 +78,16 @@ export class GroupCommit {
   }
 
   /**
-   * Term and vote ride along with the next record that is written. That may be one that was begun before:
-   * they are on the disk earlier than asked, never later. This does not apply to the commit index, which
-   * refers to entries.
+   * Sets the hard state. The term and vote go into the next record written, even one that is already queued, so they
+   * may be durable early but never late. The commit index is never written early, because it refers to entries.
    */
   setHardState(hardState: HardState): void {
     if (!isSame(hardState, this.newestHardState)) this.newestHardState = hardState;
   }
 
   /**
-   * Adds the entries to the open record, and to new ones where that is full or they do not follow on it.
-   * @param prevTerm  of the entry before the first
+   * Adds entries to the last queued record. Starts new records if it is full or the entries do not continue it.
+   * @param prevTerm  the term of the entry that precedes `entries`
    */
   addEntries(entries: EntryRun, prevTerm: Term): void {
     const open = this.queue[this.queue.length - 1];
@@ -101,7 +99,7 @@ export class GroupCommit {
     }
   }
 
-  /** The log restarts, with a record of its own, which takes the entries that follow. */
+  /** Queues a record that restarts the log at `firstIndex`. Later entries are added to that record. */
   beginAnew(firstIndex: LogIndex, prevTerm: Term): void {
     this.beginRecord(firstIndex, prevTerm, true);
   }
@@ -111,9 +109,7 @@ export class GroupCommit {
     if (this.queue.length === 0) this.beginRecord(nextIndex, lastTerm);
   }
 
-  /**
-   * The batch is complete: it is durable with the newest record, or already when none is left to be written.
-   */
+  /** Ends batch `id`. It is reported as durable with the newest pending record, or right away if there is none. */
   endBatch(id: number): void {
     const newest = this.queue[this.queue.length - 1] ?? this.inFlight;
     if (newest === undefined) {
@@ -134,9 +130,7 @@ export class GroupCommit {
     return valid;
   }
 
-  /**
-   * Writes what waits, and a commitIndex that is still to ride along. Ends early when there is no more room.
-   */
+  /** Writes the queued records and any unsaved hard state. Returns early if no space will become available. */
   async flush(nextIndex: LogIndex, lastTerm: Term): Promise<void> {
     if (!isSame(this.newestHardState, this.savedHardState)) this.requireRecord(nextIndex, lastTerm);
     this.startWriting();

@@ -8,8 +8,8 @@ export interface LogOptions {
   /** Bytes in a segment. Default: 16 MiB. */
   readonly segmentBytes?: number;
   /**
-   * Bytes in the first segment of a new log. Default: as in the others, which must hold all that a server accepts
-   * before it learns that the disk is full.
+   * The size of a new log's first segment. Default: `segmentBytes`. Later segments must be large enough for everything
+   * that a server accepts before it learns that the disk is full.
    */
   readonly firstSegmentBytes?: number;
   /**
@@ -20,22 +20,22 @@ export interface LogOptions {
   /** An append that would make a record larger begins the next one. Default: a sixteenth of a segment. */
   readonly recordLimitBytes?: number;
   /**
-   * The store holds everything up to this position. If the log lacks the entry there, it discards its
-   * contents and restarts after the position. null: not known yet; a truncated log is then left untouched,
+   * The store holds everything up to this position. If the log lacks the entry there, it discards its contents and
+   * restarts after the position. Pass null if the position is not known yet. A truncated log is then left untouched,
    * and must be reopened before anything is appended.
    */
   readonly reach?: LogReach | null;
-  /** There is a log in the directory, and no new one is to be made. Default: false. */
+  /** Whether to fail instead of creating a new log if the directory has none. Default: false. */
   readonly isExpected?: boolean;
 }
 
-/** Opens the log; supplied by an owner that knows the other options. */
+/** The options that depend on the state of the data directory. The log's owner supplies the rest. */
 export type LogOpening = Pick<LogOptions, "reach" | "isExpected">;
 
 /** The content of the log when it was opened. */
 export interface RecoveredLog {
   readonly hardState: HardState;
-  /** The configurations in it, ascending. */
+  /** The configuration entries in the log, in index order. */
   readonly configurations: readonly ConfigurationEntry[];
   readonly firstIndex: LogIndex;
   readonly lastIndex: LogIndex;

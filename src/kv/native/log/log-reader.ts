@@ -33,9 +33,8 @@ export class LogReader {
   }
 
   /**
-   * Entries from `from` on: up to `to`, up to the end of their segment, as many as fit `limitBytes`, at least
-   * one.
-   * @throws LogDamagedError; also for what passes its checksum but is not what was written there
+   * Reads entries `from` to `to`. Stops at the end of the segment or at `limitBytes`, but reads at least one entry.
+   * @throws LogDamagedError if a record fails its checksum, or is not the record that was written there
    */
   async read(from: LogIndex, to: LogIndex, limitBytes: number): Promise<EntryRun> {
     const segment = this.segments.find(from);

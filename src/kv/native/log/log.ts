@@ -1,9 +1,9 @@
 /**
- * The write-ahead log: entries and hard state in one stream of records, in preallocated segments (`idl/log.x`).
+ * The write-ahead log, which stores entries and hard state as one stream of records in preallocated segment files
+ * (`idl/log.x`). Start reading at `Log.append` below, then `group-commit.ts`. `recovery.ts` reads the log at start-up.
  *
- * Group commit without a timer: one write with its sync is in flight at a time, and whatever is appended
- * meanwhile is the next one. The order of the stream is the order of the appends; an entry never is on the disk
- * before the term it belongs to.
+ * Group commit needs no timer: one write and its sync are in flight at a time, and everything appended meanwhile forms
+ * the next write. Records are written in the order of the appends, so an entry is never on disk before its term.
  */
 import { type Shortage, shortageOf } from "../../../base/shortage.ts";
 import { ENTRY_FIXED_BYTES, type EntryRun } from "../../../raft/entry-run.ts";
@@ -26,9 +26,9 @@ import { SPARE_NAME, SpareSegment } from "./spare-segment.ts";
 import type { TermRuns } from "./term-runs.ts";
 
 const DEFAULT_SEGMENT_BYTES = 16 << 20;
-/** Twice what may be in flight to a follower. Keeping more would only add work for the garbage collector. */
+/** The entry cache holds twice what may be in flight to a follower. More would only burden the garbage collector. */
 const DEFAULT_TAIL_LIMIT_BYTES = 16 << 20;
-/** The part of a segment that `hasRoomFor` keeps for votes and the like when the disk is full. */
+/** On a full disk, `hasRoomFor` reserves 1/64 of a segment for votes and other small records. */
 const RESERVE_PART = 64;
 const RECORD_PART = 16;
 const XDR_PADDING_MAX = 3;
@@ -133,7 +133,7 @@ export class Log {
     return this.table.lastIndex;
   }
 
-  /** The log as it is now is on disk up to here. */
+  /** The index up to which the log's current entries are on disk. It decreases if entries are replaced. */
   get durableIndex(): LogIndex {
     return this.durable;
   }
@@ -153,7 +153,7 @@ export class Log {
     return this.shortage !== null;
   }
 
-  /** The resource that the system has run out of; null: none. */
+  /** The resource that the system has run out of, or null if there is no shortage. */
   get shortage(): Shortage | null {
     return this.spare.shortage;
   }
@@ -185,9 +185,9 @@ export class Log {
   }
 
   /**
-   * Whether `bytes` more may be appended: always while the disk has room, and otherwise as long as a reserve for votes and
-   * other small records stays. To be asked before entries are accepted; what is appended without asking, and does
-   * not fit, waits for room, and all behind it too.
+   * Whether entries of this size may be appended. On a full disk they must fit into the current segment and leave a
+   * reserve for votes and other small records. Check this before accepting entries: an append that does not fit waits
+   * for space, and blocks all later appends.
    */
   hasRoomFor(dataBytes: number, entryCount: number = 1): boolean {
     if (!this.full) return true;
@@ -221,7 +221,7 @@ export class Log {
     const { id, hardState, restart = null, entries } = batch;
     const before = this.commit.hardState;
     if (hardState !== null) requireForward(before, hardState);
-    if (entries.length > 0) this.requireJoining(entries, restart);
+    if (entries.length > 0) this.requireContiguous(entries, restart);
     const mustWrite = hardState !== null && changesTermOrVote(before, hardState);
     if (hardState !== null) this.commit.setHardState(hardState);
     if (restart !== null) this.beginAnew(restart);
@@ -231,12 +231,10 @@ export class Log {
   }
 
   /**
-   * Entries `from` to `to`, both included, as many as fit `limitBytes` of data, at least one: at once when they
-   * are in memory, else read from disk, and then maybe fewer (up to the end of a segment).
-   *
-   * @throws RangeError when the log does not hold them all
-   * @throws LogDamagedError (the promise) when they are not what was written there
-   * @throws EntriesGoneError (the promise) when they were replaced while they were read
+   * Returns entries `from` to `to` inclusive: as many as fit `limitBytes` of data, but at least one. Cached entries are
+   * returned synchronously. A read from disk returns a promise, and stops at the end of a segment. It rejects with
+   * LogDamagedError if the entries are corrupt, or with EntriesGoneError if they were replaced during the read.
+   * @throws RangeError if the log does not hold the whole range
    */
   entriesFrom(from: LogIndex, to: LogIndex, limitBytes: number): EntryRun[] | Promise<EntryRun[]> {
     this.requireIndex(from, this.firstIndex);
@@ -246,7 +244,7 @@ export class Log {
   }
 
   /**
-   * Notes that the server is in a term, and has voted in it. Nothing may have been appended yet. Durable when it resolves.
+   * Saves a term and a vote, and resolves when they are durable. Must be called before the first append.
    * @throws the disk's error
    */
   async enterTerm(currentTerm: Term, votedFor: ServerId): Promise<void> {
@@ -290,8 +288,8 @@ export class Log {
   }
 
   /**
-   * Writes a commitIndex that would otherwise wait for the next record. A failure is told as that of any write.
-   * @param commitIndex  of an entry that was appended
+   * Writes a commit index now, instead of with the next record. Errors are reported through `onFailure`.
+   * @param commitIndex  the index of an entry that has been appended
    */
   saveCommitIndex(commitIndex: LogIndex): void {
     const { hardState } = this.commit;
@@ -337,7 +335,7 @@ export class Log {
   }
 
   private recordWritten(record: RecordBuilder, offset: number): void {
-    // What it held is void by now.
+    // A queued restart of the log has made this record's entries obsolete.
     if (this.commit.willBeginAnew) return;
     if (record.beginsAnew) void this.discardThrough(record.firstIndex - 1);
     else if (record.isWithoutEntries) return;
@@ -392,7 +390,7 @@ export class Log {
     this.onFailure(error);
   }
 
-  private requireJoining(entries: EntryRun, restart: LogPosition | null): void {
+  private requireContiguous(entries: EntryRun, restart: LogPosition | null): void {
     const end = restart ?? { index: this.lastIndex, term: 0 };
     const firstIndex = restart === null ? this.firstIndex : restart.index + 1;
     const prevIndex = requirePlace(entries.firstIndex, firstIndex, end.index) - 1;
@@ -408,7 +406,7 @@ export class Log {
   }
 }
 
-/** What fits into a segment of its own. */
+/** Returns the data size of the largest entry that fits into an empty segment. */
 function largestEntryIn(segmentBytes: number): number {
   return segmentBytes - HEADER_BYTES - RECORD_OVERHEAD_BYTES - ENTRY_FIXED_BYTES - XDR_PADDING_MAX;
 }

@@ -7,11 +7,7 @@ import { FRAME_BYTES, HARD_STATE_BYTES, recordChecksum } from "./format.ts";
 const LENGTH_AT = 4;
 const COUNT_AT = FRAME_BYTES + 16;
 
-/**
- * One record of the log while it is being filled: what is appended goes straight into its XDR form.
- *
- * `finish` closes it; until then anything may still join.
- */
+/** Builds one log record directly in its XDR form. Entries can be added until `finish` is called. */
 export class RecordBuilder {
   readonly writer: XdrWriter;
   readonly sequence: number;
@@ -21,11 +17,11 @@ export class RecordBuilder {
   readonly beginsAnew: boolean;
   /** The newest batch that becomes durable with this record. */
   lastBatchId = 0;
-  /** The commit index as of that batch. A newer one may refer to replacement entries in a later record. */
+  /** The commit index as of batch `lastBatchId`. A newer one may refer to replacement entries in a later record. */
   commitIndex: LogIndex;
   private entryCount = 0;
 
-  /** @param writer  an empty one, the builder's until the record is written */
+  /** @param writer  an empty writer, which the builder owns until the record is written */
   constructor(
     writer: XdrWriter,
     sequence: number,
@@ -48,7 +44,7 @@ export class RecordBuilder {
     writer.uint32(0);
   }
 
-  /** One past its last entry. */
+  /** The index after the record's last entry. */
   get endIndex(): LogIndex {
     return this.firstIndex + this.entryCount;
   }
@@ -57,7 +53,7 @@ export class RecordBuilder {
     return this.entryCount === 0;
   }
 
-  /** How large the record would be now, at most. */
+  /** An upper bound on the record's size if it were finished now. */
   get sizeBytes(): number {
     return this.writer.position + 4 + HARD_STATE_BYTES;
   }

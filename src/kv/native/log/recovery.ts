@@ -60,7 +60,7 @@ export interface RecoveredState {
   readonly isShort: boolean;
 }
 
-/** How far the store beside the log has come. */
+/** The log position up to which the store has applied entries. */
 export interface LogReach extends LogPosition {
   /** The position was committed in this term or before. */
   readonly inTerm: Term;
@@ -75,10 +75,10 @@ export async function createFirstSegment(
 ): Promise<RecoveredState> {
   const hardState: HardState = { currentTerm: 0, votedFor: 0, commitIndex: 0 };
   const position = { segment: 1, sequence: 1, prevIndex: 0, prevTerm: 0 };
-  const fate = { beginsAnew: false, fileBytes: segmentBytes, isFollowed: false };
+  const attributes = { beginsAnew: false, fileBytes: segmentBytes, isFollowed: false };
   return {
     logId,
-    segments: [await createSegment(disk, { logId, ...position, hardState, ...fate })],
+    segments: [await createSegment(disk, { logId, ...position, hardState, ...attributes })],
     terms: new TermRuns(0, 0),
     table: new EntryTable(1),
     tail: new EntryTail(1, tailLimitBytes),
@@ -90,7 +90,7 @@ export async function createFirstSegment(
   };
 }
 
-/** Makes a segment without records; it gets its name when it is whole. */
+/** Creates an empty segment under a temporary name, and renames it once it is durable. */
 async function createSegment(disk: Disk, header: SegmentHeader): Promise<Segment> {
   if ((await disk.list()).includes(SPARE_NAME)) await disk.remove(SPARE_NAME);
   const file = await disk.create(SPARE_NAME);
@@ -101,9 +101,9 @@ async function createSegment(disk: Disk, header: SegmentHeader): Promise<Segment
   return newSegment(file, header, HEADER_BYTES);
 }
 
-/** The end of the last segment, and what has to be written there before it may be trusted. */
+/** Describes the end of the last segment, which recovery rewrites before the log is used. */
 interface SegmentEnd {
-  /** Where the last whole record begins; 0 when there is none: then the header is meant. */
+  /** The offset of the last complete record, or 0 (the header's offset) if the segment has no records. */
   readonly lastRecordAt: number;
   readonly usedBytes: number;
   readonly tornBytes: number;
@@ -147,7 +147,7 @@ class Recovery {
   private hardState: HardState = { currentTerm: 0, votedFor: 0, commitIndex: 0 };
   private configurations: ConfigurationEntry[] = [];
   private nextSequence = 0;
-  /** Bytes of the segment read last, and where in it the first position is that holds no record. */
+  /** The contents of the segment that was read last. `end` describes where its records end. */
   private bytes: Buffer = Buffer.alloc(0);
   private end: SegmentEnd = { lastRecordAt: 0, usedBytes: 0, tornBytes: 0 };
   private isShort = false;
@@ -184,11 +184,11 @@ class Recovery {
     await this.markSecondLast();
     this.isShort = this.bytes.length < last.capacityBytes;
     await this.confirmLastRecord(last);
-    if (reach && !this.holds(reach)) await this.beginBehind(reach, segmentBytes);
+    if (reach && !this.holds(reach)) await this.restartAfter(reach, segmentBytes);
     else if (reach !== null && (this.isShort || this.end.tornBytes > 0)) await this.clearEnd(last);
   }
 
-  private async beginBehind(reach: LogReach, segmentBytes: number): Promise<void> {
+  private async restartAfter(reach: LogReach, segmentBytes: number): Promise<void> {
     const { currentTerm } = this.hardState;
     if (reach.inTerm > currentTerm)
       this.hardState = { ...this.hardState, currentTerm: reach.inTerm, votedFor: 0 };
@@ -196,8 +196,8 @@ class Recovery {
     const segment = this.header!.segment + 1;
     const { nextSequence: sequence, hardState } = this;
     const { index: prevIndex, term: prevTerm } = reach;
-    const fate = { beginsAnew: true, fileBytes: segmentBytes, isFollowed: false };
-    this.header = { logId, segment, sequence, prevIndex, prevTerm, hardState, ...fate };
+    const attributes = { beginsAnew: true, fileBytes: segmentBytes, isFollowed: false };
+    this.header = { logId, segment, sequence, prevIndex, prevTerm, hardState, ...attributes };
     this.beginAnew(this.header);
     this.segments.push(await createSegment(this.disk, this.header));
   }
@@ -244,7 +244,7 @@ class Recovery {
     }
   }
 
-  /** Takes in all records of a segment, up to the first position where there is none. */
+  /** Loads a segment's records, stopping at the first position that holds no valid next record. */
   private readRecords(segment: Segment): void {
     let at = HEADER_BYTES;
     let lastRecordAt = 0;
@@ -344,14 +344,14 @@ class Recovery {
     await segment.file.sync();
   }
 
-  /** A segment with which the log restarts; what older ones hold is void. */
+  /** Handles a segment that restarts the log, by dropping the entries of all older segments. */
   private beginAnew({ prevIndex, prevTerm, hardState }: SegmentHeader): void {
     this.hardState = hardState;
     this.noteEntriesFrom(prevIndex + 1);
     this.restartAt(prevIndex, prevTerm);
   }
 
-  /** Older segments are gone, or void: the log begins after this position. */
+  /** Resets the recovered log to an empty one that begins after `prevIndex`. */
   private restartAt(prevIndex: LogIndex, prevTerm: Term): void {
     this.terms = new TermRuns(prevIndex, prevTerm);
     this.table = new EntryTable(prevIndex + 1);

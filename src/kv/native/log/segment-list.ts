@@ -5,7 +5,7 @@ import { encodeHeader, type SegmentHeader, segmentName } from "./format.ts";
 /** One file of the log. */
 export interface Segment {
   readonly number: number;
-  /** Differs from the open file's own, which dates from when it was the spare. */
+  /** The current file name. `file` may still carry the temporary name under which it was preallocated. */
   readonly name: string;
   readonly file: DiskFile;
   readonly header: SegmentHeader;
@@ -35,7 +35,7 @@ export function newSegment(file: DiskFile, header: SegmentHeader, usedBytes: num
 
 /**
  * Marks a segment as having a durable successor, whose loss would otherwise go unnoticed.
- * @param carryOut  does the write. Default: at once
+ * @param carryOut  runs the write, for example with retries. By default it is run once.
  */
 export async function markFollowed(
   { file, header }: Segment,
@@ -59,7 +59,7 @@ export class SegmentList {
     this.segments = segments;
   }
 
-  /** The one that is written to. */
+  /** The segment to which records are appended. */
   get current(): Segment {
     return this.segments[this.segments.length - 1]!;
   }
@@ -84,10 +84,7 @@ export class SegmentList {
     this.segments.push(segment);
   }
 
-  /**
-   * Entries from `index` on are now in the current segment, also where an older one had others in their
-   * place.
-   */
+  /** Records that entries from `index` on are in the current segment, superseding any in older segments. */
   noteEntriesFrom(index: LogIndex): void {
     for (let at = this.segments.length - 1; at >= 0; at--) {
       const segment = this.segments[at]!;

@@ -18,7 +18,7 @@ export async function writeZeros(file: DiskFile, from: number, to: number): Prom
 export interface SpareSegmentEvents {
   /** The spare became ready, or lacks space or file descriptors; or a write stalled, or then completed. */
   changed(): void;
-  /** It could not be prepared for any other reason. */
+  /** Called when preparing the spare fails for a reason other than a lack of space or file descriptors. */
   failed(error: unknown): void;
 }
 
@@ -50,7 +50,7 @@ export class SpareSegment {
     this.events = events;
   }
 
-  /** Why preparing failed, until it succeeds, or why a write waits; null: all is well. */
+  /** The resource whose lack blocks the next segment or a write, or null if nothing is blocked. */
   get shortage(): Shortage | null {
     return this.blocked ? "space" : this.lack;
   }
@@ -99,7 +99,7 @@ export class SpareSegment {
     );
   }
 
-  /** Resolves to true when there is a prepared file, to false when there will be none: it was closed. */
+  /** Resolves with true once the spare file is ready, or with false if the spare was closed. */
   async ready(): Promise<boolean> {
     while (this.file === undefined && !this.closed) {
       await new Promise<void>((resolve) => {
@@ -132,7 +132,7 @@ export class SpareSegment {
     try {
       for (let at = 0; at < this.capacityBytes && !this.closed; at += PIECE_BYTES) {
         await writeZeros(file, at, Math.min(at + PIECE_BYTES, this.capacityBytes));
-        // Piece by piece: the syncs of the log wait behind at most one piece.
+        // Sync each piece, so that a sync of the log never waits behind more than one piece.
         await file.sync();
       }
     } catch (error) {

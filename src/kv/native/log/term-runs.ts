@@ -8,7 +8,7 @@ export class TermRuns {
   private starts: LogIndex[];
   private terms: Term[];
 
-  /** Knows only the position before the first entry. */
+  /** Starts with an empty log that begins after the given position. */
   constructor(prevIndex: LogIndex, prevTerm: Term) {
     this.starts = [prevIndex];
     this.terms = [prevTerm];
@@ -36,7 +36,7 @@ export class TermRuns {
     this.terms.push(term);
   }
 
-  /** Forgets all but a new position before the first entry. */
+  /** Resets to an empty log that begins after the given position. */
   restart(prevIndex: LogIndex, prevTerm: Term): void {
     this.starts = [prevIndex];
     this.terms = [prevTerm];

@@ -5,12 +5,11 @@ import { findExclusion } from "./exclusion.ts";
 import { removedError } from "./identity.ts";
 
 /**
- * Decides whether a server takes part in a cluster that exists, from what its members say (RAFT_HELLO): it
- * was added there, or has moved to another address. The latest answer counts, and one is enough, since each
- * member asks a majority before it answers.
- *
- * @param answers  by the address that was asked
- * @param clusterId  the cluster that it was a member of before, and that it has to be; 0: it was in none
+ * Decides from RAFT_HELLO responses whether this server may join an existing cluster, after it was added or has changed
+ * its address. The newest configuration counts. One response is enough, because each member checks with a quorum before
+ * it responds.
+ * @param answers  the responses, by the address that was called
+ * @param clusterId  the cluster to which this server already belongs, or 0 if there is none
  * @throws KvServerError `REMOVED`
  */
 export function admitToCluster(

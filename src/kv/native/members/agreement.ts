@@ -3,12 +3,12 @@ import type { RaftCluster, RaftHelloRes, RaftMember } from "../../gen/raft.ts";
 import { foundingCluster, hasLeft, memberOf } from "./cluster.ts";
 import { findExclusion } from "./exclusion.ts";
 
-/** What a server that has not joined a cluster knows of itself. */
+/** The identity and start-up options of a server that has not joined a cluster yet. */
 export interface Newcomer {
   readonly self: RaftMember;
   /** The other servers' addresses, as given by `--peers`. */
   readonly peerAddresses: readonly string[];
-  /** Their ids by address, where `--peers` names them. */
+  /** The other servers' ids by address, if `--peers` includes ids. */
   readonly peerIds?: ReadonlyMap<string, number>;
   /** See `Identity.beganWith`. */
   readonly beganWith?: string | undefined;
@@ -18,10 +18,10 @@ export type Agreement =
   | {
       readonly kind: "waiting";
       readonly forAddresses: readonly string[];
-      /** The problem, if the server has answered and is started wrongly. */
+      /** The error message, if the awaited server has responded but was started with the wrong options. */
       readonly problem?: string;
     }
-  /** It waits to be added. */
+  /** This server is not a member, and waits for the operator to add it. */
   | { readonly kind: "excluded"; readonly message: string }
   | { readonly kind: "agreed"; readonly cluster: RaftCluster }
   | { readonly kind: "disagreement"; readonly message: string };
@@ -39,7 +39,7 @@ export function agreeOnMembers(newcomer: Newcomer, answers: ReadonlyMap<string, 
   for (const [address, answer] of answers) {
     const problem = findProblem(newcomer, address, answer) ?? findSharedId(address, answer, answers);
     if (problem === undefined) continue;
-    // It is the other server that has to be started again. When it asks this one, it learns that, and ends.
+    // The other server is the one that lacks `--restore`. It detects that when it calls this server, and exits.
     if (lacksSnapshot(newcomer, answer)) return { kind: "waiting", forAddresses: [address], problem };
     return { kind: "disagreement", message: problem };
   }
@@ -56,7 +56,7 @@ export function agreeOnMembers(newcomer: Newcomer, answers: ReadonlyMap<string, 
   return { kind: "agreed", cluster: foundingCluster(clusterIdOf(members), members) };
 }
 
-/** What a server says of itself to one that asks, until it has joined its cluster. */
+/** Builds the RAFT_HELLO response of a server that has not joined its cluster yet. */
 export function introduce(
   self: RaftMember,
   peerAddresses: readonly string[],
@@ -68,10 +68,9 @@ export function introduce(
 }
 
 /**
- * The answer of a member that is not back in its cluster yet. It does not name the members, since its
- * knowledge may be old. The exception is a question from a server with an empty directory in the place of
- * another member, which would otherwise take both servers for new ones. And a server that was removed forms no
- * cluster with anybody.
+ * Builds the RAFT_HELLO response of a member that has not rejoined its cluster yet. It omits the member list, which may
+ * be outdated, except in two cases where the caller might otherwise form a new cluster with this server: the caller has
+ * replaced a member's data directory with an empty one, or this server was removed.
  */
 export function introduceAbsentee(
   introduction: RaftHelloRes,
@@ -86,9 +85,7 @@ export function introduceAbsentee(
     : introduction;
 }
 
-/**
- * The id of the cluster that these servers form: it follows from them, so that each comes to the same one.
- */
+/** Derives a new cluster's id from its members, so that each of them computes the same id. */
 function clusterIdOf(unsorted: readonly RaftMember[]): number {
   const members = [...unsorted].sort((a, b) => a.server - b.server);
   const text = members.map((member) => `${member.server} ${member.incarnation} ${member.address}\n`).join("");
@@ -103,7 +100,7 @@ function findProblem(newcomer: Newcomer, address: string, answer: RaftHelloRes):
     return `--peers lists this server as ${address}, but it advertises ${self.address}; start it with --advertise=${address}, or list it as ${self.address} in --peers`;
   }
   const isFormed = answer.cluster.id !== 0;
-  const difference = isFormed ? undefined : findOtherBeginning(newcomer.beganWith ?? "", address, answer);
+  const difference = isFormed ? undefined : findRestoreMismatch(newcomer.beganWith ?? "", address, answer);
   if (difference !== undefined) return difference;
   if (answer.self.server === self.server) {
     return `the server at ${address} also has --id=${self.server}; give each server a unique id`;
@@ -132,8 +129,11 @@ function lacksSnapshot({ beganWith = "" }: Newcomer, answer: RaftHelloRes): bool
   return beganWith !== "" && answer.cluster.id === 0 && answer.beganWith.length === 0;
 }
 
-/** Servers of one cluster must begin with the same store, or they would never have the same again. */
-function findOtherBeginning(
+/**
+ * Returns an error message if this server and a peer were not restored from the same snapshot. All servers of a cluster
+ * must start with the same store, or their stores would differ for ever.
+ */
+function findRestoreMismatch(
   ours: string,
   address: string,
   { self, beganWith }: RaftHelloRes,

@@ -1,19 +1,15 @@
 import type { LogIndex, ServerId } from "../../../raft/index.ts";
 
 interface Round {
-  /**
-   * The round ends when the server has the log up to this entry on its disk, the last one when the round
-   * began.
-   */
+  /** The leader's last index when the round began. The round ends when the new server has stored that entry. */
   readonly untilIndex: LogIndex;
   readonly startedMs: number;
 }
 
 /**
- * Tells when a new server has caught up, and so can become a voter without costing the cluster its majority
- * for a while (dissertation §4.2.1, checklist 24). It gets the log in rounds, each up to where the log ended
- * when it began. While there is much to catch up with rounds take long; the server is there when one takes no
- * longer than an election.
+ * Detects when a new server has caught up, so that making it a voter does not stall the quorum (dissertation §4.2.1,
+ * checklist 24). Replication is timed in rounds, each up to the leader's last index at the start of the round. The
+ * server has caught up when a round takes no longer than an election timeout.
  */
 export class CatchUp {
   private readonly roundLimitMs: number;

@@ -29,7 +29,7 @@ export type ChangeOutcome =
 
 export interface OtherMembers {
   isReachable(server: ServerId): boolean;
-  /** Which data directory answers for another member; 0: none does. */
+  /** Returns the incarnation (data directory id) that a member reports now, or 0 if it does not respond. */
   incarnationNow(server: ServerId): Promise<number>;
 }
 
@@ -50,7 +50,7 @@ export interface MemberChangesParts {
   readonly membership: Pick<Membership, "self" | "clusterId" | "incarnationOf" | "refusalToReadmit">;
   readonly peers: OtherMembers;
   readonly clock: Clock;
-  /** Asks for a turn in which what was proposed is written and sent. */
+  /** Wakes the main loop, so that proposed entries are written and sent. */
   readonly wake: () => void;
   readonly electionTimeoutMs: number;
 }
@@ -59,17 +59,17 @@ export interface MemberChangesParts {
 const PROMOTION_WAIT_MS = 1_000;
 /** How long a change waits for the voters that it depends on to store an entry that is newer than the request. */
 const LAG_WAIT_MS = 2_000;
-/** After this time a server that wants to be readmitted gets an answer, and asks again. */
+/** How long the leader works on a readmission request before the caller has to retry. */
 const READMISSION_WAIT_MS = 2_000;
 /** How often the result of a step is checked. */
-const LOOK_MS = 10;
+const POLL_MS = 10;
 
 /**
- * The leader's part in changing who takes part in the cluster: one change at a time, each an entry of the
- * log. Servers that are joining become voters by themselves when they have caught up.
+ * Carries out membership changes on the leader, one at a time, each as a log entry. Joining servers are promoted to
+ * voters automatically when they have caught up.
  *
- * A change is carried out step by step, each planned from what there is by then (`plan-change.ts`). So it
- * does not matter whether a step was made by an earlier try, or by another leader.
+ * Each step is planned from the current configuration (`plan-change.ts`), so a retry or a new leader can continue a
+ * change that was interrupted.
  */
 export class MemberChanges {
   private readonly parts: MemberChangesParts;
@@ -79,7 +79,7 @@ export class MemberChanges {
   private joining: readonly RaftSeat[] = [];
   /** The term that this server led last, and since when. */
   private ledTerm: Term = 0;
-  private tookOfficeMs = 0;
+  private electedMs = 0;
   private isStopped = false;
 
   constructor(parts: MemberChangesParts) {
@@ -97,7 +97,8 @@ export class MemberChanges {
     const freshIndex = raft.status().lastIndex + 1;
     while (raft.role === "leader" && !this.isStopped) {
       const configuration = decodeConfiguration(raft.configuration.data);
-      // No server has the fresh entry at first, so a refusal based on it would name healthy servers too.
+      // Check reachability alone first. No server has stored `freshIndex` yet, so a refusal based on that entry would
+      // name healthy servers too.
       const planIgnoringLag = planChange(change, this.situationIn(configuration, 0));
       if (planIgnoringLag.kind === "refuse") return planIgnoringLag;
       const plan = planChange(change, this.situationIn(configuration, freshIndex));
@@ -119,10 +120,9 @@ export class MemberChanges {
   }
 
   /**
-   * Replaces a member by itself with a new incarnation, which has to catch up before it votes: its disk has
-   * lost the end of its log. Asking again gives the same answer.
-   *
-   * @returns why it cannot be; null when another server is to be asked, or this one again
+   * Readmits a member that has lost the end of its log. It gets its new incarnation, and must catch up before it votes
+   * again. The call is idempotent.
+   * @returns the new configuration or a refusal, or null if the caller should retry here or at another server
    */
   async readmit(args: RaftReadmitArgs): Promise<RaftReadmitOk | Refusal | null> {
     const { raft, membership, clock } = this.parts;
@@ -141,7 +141,7 @@ export class MemberChanges {
         const isVoter = seat!.standing === RaftStanding.RAFT_VOTER;
         const standing = isVoter ? RaftStanding.RAFT_JOINING : seat!.standing;
         const changes = { incarnation: args.incarnation, standing };
-        // Something else may have changed meanwhile.
+        // The configuration may have changed during the wait.
         if (placed === raft.configuration)
           this.propose(withChangedMember(configuration, args.server, changes));
       }
@@ -151,8 +151,8 @@ export class MemberChanges {
   }
 
   /**
-   * Hands leadership over, to whichever server is ready soonest where `to` is 0. Resolves with null when the
-   * next leader is to be asked.
+   * Transfers the leadership to server `to`, or to the most up-to-date voter if `to` is 0. Resolves with null if the
+   * request should be retried at the next leader.
    */
   async moveLeader(to: ServerId, deadlineMs: number): Promise<ChangeOutcome | null> {
     const { raft, membership, clock, wake } = this.parts;
@@ -176,24 +176,24 @@ export class MemberChanges {
     return to === 0 || to === leader ? { status: KvStatus.KV_OK, server: leader } : null;
   }
 
-  /** To be called at each turn. */
+  /** Promotes the joining servers that have caught up. Call in each turn of the main loop. */
   check(): void {
     const { raft, clock } = this.parts;
     if (raft.role !== "leader") {
       this.seen = null;
       return;
     }
-    if (raft.term !== this.ledTerm) this.tookOfficeMs = clock.nowMs();
+    if (raft.term !== this.ledTerm) this.electedMs = clock.nowMs();
     this.ledTerm = raft.term;
     this.promoteWhoCaughtUp();
   }
 
-  /** The server stops: nobody is waited for any more. */
+  /** Ends the waits of all changes in progress, because the server is stopping. */
   stop(): void {
     this.isStopped = true;
   }
 
-  /** Why a server cannot be readmitted, for now or for good. A copy of its data must not take its place. */
+  /** Returns why a server cannot be readmitted, or null if it can. A copy of its directory must not replace it. */
   private async obstacleTo(
     { server, incarnation, former }: RaftReadmitArgs,
     configuration: RaftConfiguration,
@@ -248,31 +248,34 @@ export class MemberChanges {
   private advance(plan: Plan): void {
     const { raft, wake } = this.parts;
     if (plan.kind === "propose") this.propose(plan.configuration);
-    if (plan.kind !== "handOver" || raft.isTransferring || this.isNewInOffice) return;
+    if (plan.kind !== "handOver" || raft.isTransferring || this.isNewLeader) return;
     raft.transferLeadership();
     wake();
   }
 
   /**
-   * A new leader may have taken over in order to remove the previous one. If it is to be removed
-   * itself and handed over at once, the two would take turns for ever.
+   * Whether this server has led for less than an election timeout. It may have taken over in order to remove the
+   * previous leader. If it is to be removed too and handed over at once, the two would alternate for ever.
    */
-  private get isNewInOffice(): boolean {
+  private get isNewLeader(): boolean {
     const { raft, clock, electionTimeoutMs } = this.parts;
-    return raft.term !== this.ledTerm || clock.nowMs() - this.tookOfficeMs < electionTimeoutMs;
+    return raft.term !== this.ledTerm || clock.nowMs() - this.electedMs < electionTimeoutMs;
   }
 
-  /** Where another change is under way, or it is too early, it is tried again. */
+  /** Proposes a configuration. Callers retry if another change is pending or this leader has committed nothing yet. */
   private propose(configuration: RaftConfiguration): ConfigurationResult {
     const result = this.parts.raft.changeConfiguration(encodeConfiguration(configuration));
     if (result.outcome === "accepted") this.parts.wake();
     return result;
   }
 
-  /** The entry that makes a server a voter says which data directory speaks for it: no other one ever may. */
+  /**
+   * Promotes a joining server that has caught up. The entry records its incarnation, so that no other data directory
+   * can vote under its id.
+   */
   private promoteWhoCaughtUp(): void {
     const { raft, clock, membership } = this.parts;
-    if (raft.configuration !== this.seen) this.lookWhoIsJoining(raft.configuration);
+    if (raft.configuration !== this.seen) this.updateJoining(raft.configuration);
     if (this.joining.length === 0) return;
     const { matchIndex, lastIndex } = raft.status();
     const nowMs = clock.nowMs();
@@ -286,7 +289,7 @@ export class MemberChanges {
     }
   }
 
-  private lookWhoIsJoining(configuration: PlacedConfiguration): void {
+  private updateJoining(configuration: PlacedConfiguration): void {
     this.seen = configuration;
     const { members } = decodeConfiguration(configuration.data);
     this.joining = members.filter(({ standing }) => standing === RaftStanding.RAFT_JOINING);
@@ -305,7 +308,7 @@ export class MemberChanges {
 
   private pause(): Promise<void> {
     return new Promise((resolve) => {
-      this.parts.clock.after(LOOK_MS, resolve);
+      this.parts.clock.after(POLL_MS, resolve);
     });
   }
 }

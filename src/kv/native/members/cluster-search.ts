@@ -5,20 +5,20 @@ import { agreeOnMembers } from "./agreement.ts";
 import { Formation, type FormationOptions, type OnWaiting } from "./formation.ts";
 import { findOwnSeat, type Seeking } from "./own-seat.ts";
 
-/** What `--peers` says: where the other servers are. */
+/** The other servers, as listed in `--peers`. */
 export interface PeerList {
   readonly addresses: readonly string[];
-  /** By address; empty where ids are not named. */
+  /** The server ids by address. Empty if `--peers` includes no ids. */
   readonly ids: ReadonlyMap<string, number>;
 }
 
-/** How a server finds its cluster, if the data directory does not say it. */
+/** How a server finds its cluster, if the data directory does not determine it. */
 export type Approach =
-  /** It forms one with these. */
+  /** Form a new cluster with `peers`. */
   | { readonly kind: "form"; readonly peers: PeerList }
-  /** It forms one with these, or takes the seat that theirs has for its address. */
+  /** Form a new cluster with `peers`, or join their existing cluster as the member that has this server's address. */
   | ({ readonly kind: "seek"; readonly peers: PeerList } & Seeking)
-  /** It was added to the cluster of these, or has moved; `clusterId` 0: it was in none before. */
+  /** Join the cluster of `members`, after being added or moved. `clusterId` is 0 if the server is new. */
   | {
       readonly kind: "join";
       readonly members: readonly string[];
@@ -38,7 +38,7 @@ export interface ClusterSearchOptions {
   readonly onExcluded?: FormationOptions["onExcluded"];
 }
 
-/** Between two rounds of questions to servers that do not answer yet. */
+/** The pause between two rounds of calls to servers that have not responded yet. */
 const RETRY_MS = 100;
 const HELLO_TIMEOUT_MS = 2_000;
 const FALLBACK_AFTER_MS = 5_000;
@@ -57,7 +57,7 @@ export class ClusterSearch {
   }
 
   /**
-   * @returns the cluster; null when it was stopped before there was one
+   * @returns the cluster, or null if `stop` was called before it was found
    * @throws KvServerError `DISAGREEMENT`
    */
   async run(): Promise<RaftCluster | null> {

@@ -14,7 +14,7 @@ import {
  * changes.
  */
 
-/** What an entry with this configuration holds. */
+/** Encodes a configuration as the data of a log entry. */
 export function encodeConfiguration(configuration: RaftConfiguration): Uint8Array {
   return encodeXdr(raftConfigurationCodec, configuration);
 }
@@ -34,7 +34,7 @@ export function readConfiguration(data: Uint8Array): Configuration {
   return { voters: idsOf(true), learners: idsOf(false) };
 }
 
-/** What a cluster begins with: all of these vote. */
+/** Returns a new cluster's initial configuration, in which all members are voters. */
 export function foundingCluster(id: number, unsorted: readonly RaftMember[]): RaftCluster {
   const members = unsorted
     .map(({ server, incarnation, address }) => ({
@@ -47,10 +47,7 @@ export function foundingCluster(id: number, unsorted: readonly RaftMember[]): Ra
   return { id, index: 0, members, lastServer: Math.max(0, ...members.map(({ server }) => server)) };
 }
 
-/**
- * Whether the server with this id took part once, and does not any more. Ids are not given twice, so that is
- * for good.
- */
+/** Whether server `id` was removed from the cluster. That is permanent, because ids are never reused. */
 export function hasLeft({ members, lastServer }: RaftConfiguration, id: number): boolean {
   return id <= lastServer && members.every(({ server }) => server !== id);
 }
@@ -63,7 +60,7 @@ export function votersOf({ members }: Pick<RaftConfiguration, "members">): RaftS
   return members.filter(({ standing }) => standing === RaftStanding.RAFT_VOTER);
 }
 
-/** With a new member, which gets the next id. */
+/** Returns a copy of the configuration with a new member, which gets the next id. */
 export function withNewMember(
   { members, lastServer }: RaftConfiguration,
   address: string,
@@ -77,7 +74,7 @@ export function withoutMember({ members, lastServer }: RaftConfiguration, id: nu
   return { members: members.filter(({ server }) => server !== id), lastServer };
 }
 
-/** With something else about one of the members. */
+/** Returns a copy of the configuration with `changes` applied to member `id`. */
 export function withChangedMember(
   { members, lastServer }: RaftConfiguration,
   id: number,

@@ -2,8 +2,8 @@ import type { RaftCluster, RaftMember } from "../../gen/raft.ts";
 import { hasLeft, memberOf } from "./cluster.ts";
 
 /**
- * Why a cluster that exists does not count this server among its members, and what to do; undefined when it
- * does.
+ * Returns a message that explains why this server is not a member of `cluster` and what to do about it, or undefined if
+ * it is a member.
  */
 export function findExclusion(self: RaftMember, address: string, cluster: RaftCluster): string | undefined {
   const { server } = self;

@@ -5,29 +5,29 @@ import type { Clock } from "../../platform/ports.ts";
 import { KvServerError } from "../../platform/server-error.ts";
 import { type Agreement, agreeOnMembers, introduce, type Newcomer } from "./agreement.ts";
 
-/** Asks the server at an address who it is; rejects when there is none. */
+/** Calls RAFT_HELLO at an address. Rejects if no server responds. */
 export type AskHello = (address: string, args: RaftHelloArgs) => Promise<RaftHelloRes>;
 
 export interface FormationOptions {
   readonly clock: Clock;
   readonly ask: AskHello;
-  /** What the answers come to. Default: the servers that are named form a cluster, see `agreeOnMembers`. */
+  /** Decides from the peers' responses which cluster to join. Default: `agreeOnMembers`, which forms a new one. */
   readonly decide?: (newcomer: Newcomer, answers: ReadonlyMap<string, RaftHelloRes>) => Agreement;
-  /** The pause between two rounds of questions, apart from the first few. */
+  /** The pause between two rounds of RAFT_HELLO calls, apart from the first few. */
   readonly retryMs: number;
   readonly onWaiting: OnWaiting;
-  /** Told why this server is no member yet, when that changes and every ten seconds. */
+  /** Called with the reason why this server is not a member yet, whenever it changes and every ten seconds. */
   readonly onExcluded?: ((message: string) => void) | undefined;
 }
 
 /** A server whose answer is missing. */
 export interface Awaited {
   readonly address: string;
-  /** Why, as far as that is known; one line for people. */
+  /** A one-line explanation of why the server is still awaited, if the cause is known. */
   readonly reason: string | undefined;
 }
 
-/** Called when other servers are waited for than before, and again every ten seconds. */
+/** Called when the set of awaited servers changes, and again every ten seconds. */
 export type OnWaiting = (awaited: readonly Awaited[]) => void;
 
 const REMINDER_MS = 10_000;
@@ -37,11 +37,9 @@ const QUICK_ROUNDS = 10;
 const QUICK_RETRY_MS = 10;
 
 /**
- * Finds out to which cluster a server belongs, at its first start: asks others who they are until that is
- * clear. Either they form one together, or it joins one that there is.
- *
- * A server that is asked learns nothing from it: each forms the cluster for itself, from answers to its own
- * questions, and comes to the same result.
+ * Finds a server's cluster at its first start, by calling RAFT_HELLO on its peers until they either agree on a new
+ * cluster or report an existing one. Incoming calls play no part: each server decides from the responses to its own
+ * calls, and all reach the same result.
  */
 export class Formation {
   private readonly newcomer: Newcomer;
@@ -49,7 +47,7 @@ export class Formation {
   private readonly answers = new Map<string, RaftHelloRes>();
   private stopped = false;
   private wasAsked = false;
-  /** Why those that have not answered did not. */
+  /** The reason why the last call failed, by peer address. */
   private readonly failures = new Map<string, string>();
   private waitingFor = "";
   private reportedMs = 0;
@@ -59,7 +57,7 @@ export class Formation {
     this.options = options;
   }
 
-  /** What this server says to a peer that asks, until it belongs to a cluster. */
+  /** Returns this server's RAFT_HELLO response while it belongs to no cluster. */
   hello(): RaftHelloRes {
     const { self, peerAddresses, beganWith } = this.newcomer;
     return introduce(self, peerAddresses, beganWith);
@@ -70,7 +68,7 @@ export class Formation {
   }
 
   /**
-   * @returns the cluster; null when it was stopped before there was one
+   * @returns the cluster, or null if `stop` was called before it was found
    * @throws KvServerError `DISAGREEMENT`
    */
   async run(): Promise<RaftCluster | null> {
@@ -79,11 +77,12 @@ export class Formation {
       if (agreement.kind === "disagreement") throw new KvServerError("DISAGREEMENT", agreement.message);
       if (agreement.kind === "agreed") return agreement.cluster;
       if (agreement.kind === "waiting") this.reportWaiting(agreement);
-      else if (this.wasAsked && this.isNews(agreement.message)) this.options.onExcluded?.(agreement.message);
+      else if (this.wasAsked && this.shouldReport(agreement.message))
+        this.options.onExcluded?.(agreement.message);
       await this.askAll();
       const { kind } = this.decide();
       if (kind === "waiting") await this.pause(round <= QUICK_ROUNDS ? QUICK_RETRY_MS : this.options.retryMs);
-      // A member asks a majority before it answers a stranger.
+      // Retry less often, because each call from a non-member costs the cluster a quorum check.
       if (kind === "excluded") await this.pause(EXCLUDED_RETRY_MS);
     }
     return null;
@@ -114,7 +113,7 @@ export class Formation {
     this.wasAsked = true;
   }
 
-  private isNews(now: string): boolean {
+  private shouldReport(now: string): boolean {
     const nowMs = this.options.clock.nowMs();
     if (now === this.waitingFor && nowMs - this.reportedMs < REMINDER_MS) return false;
     this.waitingFor = now;
@@ -123,7 +122,7 @@ export class Formation {
   }
 
   private reportWaiting({ forAddresses, problem }: Extract<Agreement, { kind: "waiting" }>): void {
-    if (this.answers.size + forAddresses.length === 0 || !this.isNews(forAddresses.join())) return;
+    if (this.answers.size + forAddresses.length === 0 || !this.shouldReport(forAddresses.join())) return;
     this.options.onWaiting(
       forAddresses.map((address) => ({ address, reason: problem ?? this.failures.get(address) })),
     );

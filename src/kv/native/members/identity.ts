@@ -13,44 +13,41 @@ export type PeerVersions = Readonly<Record<number, RaftVersionOk>>;
 /** The server and cluster that a data directory belongs to. */
 export interface Identity {
   readonly server: number;
-  /**
-   * Drawn at random with the directory: tells this disk from any other that was ever used for the same server
-   * id.
-   */
+  /** A random id of this data directory, which distinguishes it from any other used with the same server id. */
   readonly incarnation: number;
   /**
-   * Under which the members know this server, when the disk has lost the end of its log since: it has
-   * forgotten what it promised under that one, and takes part in nothing until they have readmitted it under
-   * the new one.
+   * The previous incarnation, set after the disk has lost the end of its log. The server may have forgotten votes and
+   * acknowledged entries, so it stays out of the cluster until it is readmitted under its new incarnation.
    */
   readonly former?: number;
   /** host:port under which the other servers reach this one. */
   readonly address: string;
   /**
-   * The cluster it belongs to, null until there is one, with the latest configuration that is known to be
-   * committed: the log may be cut after its entry. Incarnation 0: not heard of yet.
+   * The server's cluster, or null until it has joined one. The latest committed configuration is kept here, because its
+   * entry may be trimmed from the log. A member's incarnation is 0 until it is known.
    */
   readonly cluster: RaftCluster | null;
-  /** Lets the feature level rise while a member is down. Release 0.3.0 and earlier did not record it. */
+  /**
+   * The other members' last reported versions, which let the feature level rise while a member is down. Release 0.3.0
+   * and earlier did not record them.
+   */
   readonly versions?: PeerVersions;
-  /** The hash, in hex, of the snapshot file that its store began with; absent: it began with nothing. */
+  /** The hash, in hex, of the snapshot file from which the store was restored. Absent if the store started empty. */
   readonly beganWith?: string;
   /** The absolute path that `--restore` named. Release 0.3.0 and earlier did not record it. */
   readonly restoredFrom?: string;
-  /** The surviving server whose directory its store began with, as `cluster/id`. */
+  /** The server, as `cluster/id`, from whose surviving data directory this store was restored. */
   readonly heirOf?: string;
-  /** The store was restored, and has still to leap over the revisions of the old cluster (ADR 10). */
+  /** Set if the store was restored, and its revision has yet to jump past those of the old cluster (ADR 10). */
   readonly mustLeap?: true;
-  /** The directory was emptied when the cluster added its server (`--id=auto`), whatever `--restore` said. */
+  /** Set if the directory was emptied, despite any `--restore`, when a cluster added this server (`--id=auto`). */
   readonly wasAdded?: true;
 }
 
 /**
- * The identity of a data directory: what is in it, or a new one that was made durable. When its address is
- * not `address`, the server has moved, and the cluster has not told it yet that it knows.
- *
- * @throws KvServerError when the directory belongs to another server, or to one that was removed, or the file
- *   makes no sense
+ * Reads a data directory's identity, or creates and saves a new one. If the returned address differs from `address`,
+ * the server has moved, and has not yet seen the cluster confirm its new address.
+ * @throws KvServerError if the directory belongs to another server or a removed one, or the file is damaged
  */
 export async function loadIdentity(
   disk: Disk,
@@ -87,8 +84,8 @@ export async function loadIdentity(
 }
 
 /**
- * The same for a server without an id of its own: the directory's id counts, also that of a removed server.
- * @param founder  its id as long as it belongs to no cluster
+ * Like `loadIdentity`, for `--id=auto`. It uses the id stored in the directory, even that of a removed server.
+ * @param founder  the id to use while the server belongs to no cluster
  */
 export async function loadAnyIdentity(
   disk: Disk,
@@ -106,13 +103,12 @@ export async function loadAnyIdentity(
 }
 
 /**
- * Gives the directory a new incarnation, since it has lost a part of what it promised. Durable when the
- * promise resolves.
- * @throws KvServerError `DAMAGED` when there is nobody who could readmit the server
+ * Gives the directory a new incarnation, because it has lost the end of its log. Durable when the promise resolves.
+ * @throws KvServerError `DAMAGED` when no other voter could readmit the server
  */
 export async function renewIdentity(disk: Disk, random: Random, identity: Identity): Promise<Identity> {
   const { server, cluster, incarnation, former } = identity;
-  // A server that was not readmitted after the last loss has promised nothing since then.
+  // A server that still awaits readmission after an earlier loss has not voted or acknowledged entries since.
   if (cluster === null || former !== undefined) return identity;
   if (votersOf(cluster).every((voter) => voter.server === server))
     throw new KvServerError(
@@ -124,17 +120,13 @@ export async function renewIdentity(disk: Disk, random: Random, identity: Identi
   return renewed;
 }
 
-/**
- * The members have readmitted the server, or have to do without what it has lost. Durable when it resolves.
- */
+/** Durably clears the `former` incarnation, after the server was readmitted or its data loss was accepted. */
 export async function settleIdentity(disk: Disk, { former: _, ...identity }: Identity): Promise<Identity> {
   await saveIdentity(disk, identity);
   return identity;
 }
 
-/**
- * A server that is no member any more. Its id is not used again, and its data are of no use to the cluster.
- */
+/** Returns the error with which a removed server exits. Its id is never reused, and its data is no longer needed. */
 export function removedError(): KvServerError {
   return new KvServerError(
     "REMOVED",
@@ -142,7 +134,7 @@ export function removedError(): KvServerError {
   );
 }
 
-/** Replaces the file so that after a crash there is the old one or the new one. */
+/** Replaces the identity file atomically and durably. */
 export async function saveIdentity(disk: Disk, identity: Identity): Promise<void> {
   const temporary = `${FILE}.new`;
   if ((await disk.list()).includes(temporary)) await disk.remove(temporary);
@@ -170,10 +162,7 @@ export async function readIdentity(disk: Disk): Promise<Identity | undefined> {
   }
 }
 
-/**
- * A digit that turned into another one would make a server of another cluster, or one that looks for others
- * elsewhere.
- */
+/** Returns the identity file's checksum. Without it, one corrupt digit could change the cluster id or an address. */
 function checksumOf(content: object): number {
   return crc32(JSON.stringify(content));
 }
@@ -184,7 +173,7 @@ function parseIdentity(text: string, disk: Disk): Identity {
     const { format, ...identity } = content;
     if (checksum === checksumOf(content) && format === FORMAT) return identity;
   } catch {
-    // Falls through: what does not parse is as damaged as what parses to something else.
+    // Invalid JSON is reported below, in the same way as a wrong checksum.
   }
   throw new KvServerError("DAMAGED", `${disk.path}/${FILE} is damaged: ${DAMAGE_ADVICE}`);
 }

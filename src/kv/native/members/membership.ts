@@ -1,3 +1,7 @@
+/**
+ * Cluster membership: a server's identity, forming or joining a cluster, and adding, moving or removing members. Start
+ * reading at `Membership` below, then `formation.ts` for the first start and `changes.ts` for later changes.
+ */
 import { logFor } from "../../../base/debug-log.ts";
 import type { ConfigurationEntry } from "../../../raft/index.ts";
 import {
@@ -18,27 +22,26 @@ const debug = logFor("kv:membership");
 /** Why a call of another server, or a call to it, is refused. */
 export interface Refusal {
   readonly status: Exclude<RaftStatus, typeof RaftStatus.RAFT_OK>;
-  /** For the operator of the server that is refused. */
+  /** An explanation for the operator of the refused server. */
   readonly message: string;
 }
 
 /**
- * Knows which servers belong to the cluster, and which data directory speaks for each.
+ * Tracks which servers belong to the cluster, and the incarnation (data directory id) of each.
  *
- * Every call between servers names the cluster, the sender, the sender's incarnation and the receiver. All
- * four are checked here before anything else in the call is looked at, so that a stranger's high term deposes
- * nobody.
+ * Every call between servers names the cluster, the sender, the sender's incarnation and the receiver. All four are
+ * checked here before anything else in the call is looked at, so that a non-member's high term cannot depose the
+ * leader.
  *
- * A server accepts the members of two configurations: the latest in its log, which may not be committed yet,
- * and the latest that is known to be committed. It learns that one from its log or from other servers: so a
- * server that was away for long finds the current leader. The committed configuration is kept on the disk,
- * since the log is cut.
+ * A server accepts the members of two configurations: the latest in its log, which may not be committed yet, and the
+ * latest that is known to be committed. It learns that one from its log or from other servers: so a server that was
+ * away for long finds the current leader. The committed configuration is kept on the disk, since the log is trimmed.
  */
 export class Membership {
   readonly self: RaftMember;
   readonly clusterId: number;
   private readonly beganWith: Uint8Array;
-  /** Called when other servers than before are members, or at other addresses. */
+  /** Called when the members or their addresses may have changed. */
   onChange: () => void = () => {};
   private readonly write: (cluster: RaftCluster, versions: PeerVersions) => Promise<void>;
   private versions: PeerVersions;
@@ -47,15 +50,15 @@ export class Membership {
   /** The latest configuration in the log, unless `committed` is later. */
   private current: RaftConfiguration;
   private seen: readonly ConfigurationEntry[] = [];
-  /** Up to where configurations are on disk. */
+  /** The log index of the last configuration saved in the identity file. */
   private savedIndex: number;
-  /** Incarnations of members that are met for the first time, until they are on disk. */
+  /** The incarnations of members that have connected for the first time, kept here until they are saved. */
   private readonly learning = new Map<number, number>();
   private saving: Promise<void> = Promise.resolve();
   private isSavingDue = false;
   private hasFailed = false;
 
-  /** @param write  makes what is known of the cluster durable */
+  /** @param write  durably saves the configuration and the members' versions */
   constructor(identity: Identity, cluster: RaftCluster, write: Membership["write"]) {
     this.self = { server: identity.server, incarnation: identity.incarnation, address: identity.address };
     this.clusterId = cluster.id;
@@ -67,7 +70,7 @@ export class Membership {
     this.versions = identity.versions ?? {};
   }
 
-  /** By the latest configuration, committed or not. */
+  /** The members of the latest configuration, whether or not it is committed. */
   get members(): readonly RaftSeat[] {
     return this.current.members;
   }
@@ -95,7 +98,7 @@ export class Membership {
     return this.committed.index > this.savedIndex ? this.savedIndex : Number.POSITIVE_INFINITY;
   }
 
-  /** Which data directory speaks for a server; 0: it was never heard of. */
+  /** Returns a member's incarnation (data directory id), or 0 if it is not known yet. */
   incarnationOf(server: number): number {
     return memberOf(this.current, server)?.incarnation || memberOf(this.committed, server)?.incarnation || 0;
   }
@@ -113,7 +116,7 @@ export class Membership {
     this.save();
   }
 
-  /** What goes in front of every call to `to`. */
+  /** Builds the header for a call to server `to`. */
   headerFor(to: number): RaftHeader {
     return { cluster: this.clusterId, from: this.self.server, incarnation: this.self.incarnation, to };
   }
@@ -122,15 +125,14 @@ export class Membership {
     return memberOf(this.current, server)?.address;
   }
 
-  /** What this server says of itself and of the cluster to one that asks. */
+  /** Builds the RAFT_HELLO response, which has this server's identity and the committed configuration. */
   hello(asker: RaftMember): RaftHelloRes {
     const { self, committed: cluster, beganWith } = this;
     return { self, cluster, called: this.addressOf(asker.server) ?? "", beganWith };
   }
 
   /**
-   * To be called at each turn with the configurations of the log: the latest, and the latest that is
-   * committed.
+   * Updates the members from the log's latest and last committed configurations. Call in each turn of the main loop.
    */
   follow(latest: ConfigurationEntry, committed: ConfigurationEntry): void {
     if (latest === this.seen[0] && committed === this.seen[1]) return;
@@ -140,7 +142,7 @@ export class Membership {
     this.onChange();
   }
 
-  /** Another server says which configuration is the latest that is committed. */
+  /** Adopts a committed configuration that another server has reported, if it is newer than the known one. */
   hear(cluster: RaftCluster): void {
     if (cluster.id !== this.clusterId || cluster.index <= this.committed.index) return;
     const isLatest = (this.seen[0]?.index ?? 0) <= cluster.index;
@@ -149,21 +151,19 @@ export class Membership {
     this.onChange();
   }
 
-  /** Writes what could not be written before. To be called now and then. */
+  /** Saves the configuration again if the last attempt failed. Call periodically. */
   retry(): void {
     if (this.hasFailed) this.save();
   }
 
-  /** Resolves when nothing is being written; with false when what is known of the cluster could not be. */
+  /** Waits for pending saves, and returns whether the committed configuration is on disk. */
   async secure(): Promise<boolean> {
     this.retry();
     await this.saving;
     return this.committed.index <= this.savedIndex;
   }
 
-  /**
-   * Checks as which member another server knows this one, provided that it has heard as much of the cluster.
-   */
+  /** Returns a refusal if an up-to-date peer lists this server with another incarnation, and null otherwise. */
   exclusionBy({ cluster }: RaftHelloRes): Refusal | null {
     const incarnation = memberOf(cluster, this.self.server)?.incarnation ?? 0;
     const isOther = incarnation !== 0 && incarnation !== this.self.incarnation;
@@ -171,9 +171,7 @@ export class Membership {
     return isUpToDate && isOther ? otherDirectory(this.self.server) : null;
   }
 
-  /**
-   * Why a server that was known by the incarnation `former` is not to be taken for another one; null: it is.
-   */
+  /** Returns a refusal if `server` is not a member or is known by an incarnation other than `former`, or else null. */
   refusalToReadmit(server: number, former: number): Refusal | null {
     if (memberOf(this.current, server) === undefined) return this.notMember(server);
     const known = this.incarnationOf(server);
@@ -181,9 +179,8 @@ export class Membership {
   }
 
   /**
-   * Looks at who answers at the address of `member`. Its answers count only when it is known to be the
-   * member, with the data directory it always had: it could vote twice, or confirm entries that it has lost
-   * since.
+   * Checks that a RAFT_HELLO response comes from the expected member, with its original data directory. With another
+   * directory it could vote twice, or lack entries that it has acknowledged. Returns null if the check passes.
    */
   async meet(
     { server, address }: Pick<RaftMember, "server" | "address">,
@@ -220,8 +217,8 @@ export class Membership {
   }
 
   /**
-   * A member that was just added is known by its id alone. It is taken for the first data directory that
-   * speaks for it, and for that one only from then on. What it says counts only once that is on disk.
+   * Checks a sender's id and incarnation. A newly added member has no incarnation yet, so the first one that it
+   * presents is recorded permanently. Its calls are accepted only once that is on disk.
    */
   private checkSender(server: number, incarnation: number): Refusal | null {
     const isCommitted = memberOf(this.committed, server) !== undefined;
@@ -246,10 +243,7 @@ export class Membership {
     return refusal(RaftStatus.RAFT_NOT_MEMBER, `server ${server} is not a member of the cluster of ${ids}`);
   }
 
-  /**
-   * A configuration may know a member by its id alone. If this server has met that member, it keeps the
-   * incarnation that it has seen.
-   */
+  /** Adopts and saves a newer committed configuration. Incarnations that it lacks are kept if they are known here. */
   private adopt(cluster: RaftCluster): void {
     if (cluster.index <= this.committed.index) return;
     const members = cluster.members.map((member) => ({
@@ -260,7 +254,7 @@ export class Membership {
     this.save();
   }
 
-  /** One write at a time: each replaces the file, with all that is known by then. */
+  /** Schedules a save of the identity file. Saves run one at a time, and each writes the latest state. */
   private save(): void {
     if (this.isSavingDue) return;
     this.isSavingDue = true;

@@ -1,11 +1,11 @@
 import type { RaftCluster, RaftHelloRes, RaftSeat } from "../../gen/raft.ts";
 import { type Agreement, agreeOnMembers, type Newcomer } from "./agreement.ts";
 
-/** What a server without an id of its own (`--id=auto`) may do. */
+/** The constraints under which a server started with `--id=auto` looks for its cluster. */
 export interface Seeking {
-  /** It is one of the servers that form the cluster, if there is none yet. */
+  /** Whether this server is one of the founders, and so may form the cluster if none exists yet. */
   readonly mayFound: boolean;
-  /** The cluster from which it was removed, and whose data it still has; 0: none. */
+  /** The id of the cluster from which this server was removed and whose data it still has, or 0 if there is none. */
   readonly formerCluster: number;
 }
 
@@ -14,11 +14,10 @@ export function seatAt({ members }: RaftCluster, address: string): RaftSeat | un
 }
 
 /**
- * Decides where a server belongs that is known by its address alone, from what the others say (RAFT_HELLO). It takes
- * a seat that is its directory's, or that no directory has had. Otherwise it waits for the operator: under the id of
- * another directory it would have forgotten that one's votes.
- *
- * @param answers  by the address that was asked
+ * Finds the cluster of a server started with `--id=auto`, from its peers' RAFT_HELLO responses. The server becomes the
+ * member listed at its address, if that member has this data directory or has never had one. Otherwise it waits for the
+ * operator, because it would not remember the votes cast from the other directory.
+ * @param answers  the responses, by the address that was called
  */
 export function findOwnSeat(
   newcomer: Newcomer,

@@ -15,18 +15,18 @@ import { hasLeft, memberOf, votersOf, withChangedMember, withNewMember, withoutM
 export interface Situation {
   readonly configuration: RaftConfiguration;
   readonly leader: ServerId;
-  /** Of the leader itself: whether the others find it where the configuration says. */
+  /** Whether a server is reachable. The leader counts as reachable if it runs at its configured address. */
   readonly isReachable: (server: ServerId) => boolean;
 }
 
-/** What to do next about a change; `server` is the one that it is about. */
+/** The next step of a membership change. `server` is the member being changed. */
 export type Plan =
   /** Nothing is left to be done. */
   | { readonly kind: "done"; readonly server: ServerId }
   | { readonly kind: "propose"; readonly server: ServerId; readonly configuration: RaftConfiguration }
-  /** The cluster does the rest by itself. */
+  /** The change will complete automatically once the server has caught up. */
   | { readonly kind: "wait"; readonly server: ServerId }
-  /** It can be made only while another server leads. */
+  /** The leadership must be transferred before the change can be made. */
   | { readonly kind: "handOver"; readonly server: ServerId }
   | { readonly kind: "refuse"; readonly status: Refused; readonly message: string };
 
@@ -54,8 +54,7 @@ function planAddition({ address: text, learner }: KvAddMember, situation: Situat
   const address = checkedAddress(text);
   if (typeof address !== "string") return address;
   const member = configuration.members.find((one) => one.address === address);
-  // A voter cannot be the result of an earlier try whose answer was lost. Somebody wants to replace a dead
-  // server.
+  // If a voter has this address, the request is not a retry. The operator probably wants to replace a dead server.
   if (member?.standing === RaftStanding.RAFT_VOTER)
     return refuse(
       KvStatus.KV_INVALID,
@@ -111,8 +110,8 @@ function planMove({ server, address: text }: KvUpdateMember, situation: Situatio
   if (other !== undefined && other !== member) return addressTaken(address, other);
   const danger = member.standing === RaftStanding.RAFT_VOTER ? dangerOfMoving(server, situation) : null;
   if (danger !== null) return refuse(KvStatus.KV_UNSAFE, danger);
-  // The others look for the server at an address where it does not run yet, so they have to agree without it.
-  // If they are no majority, as with two servers, it has to lead: a leader finds the others.
+  // The server does not run at its new address yet, so the other voters must commit the change without it. If they are
+  // not a majority, as in a cluster of two, the moving server must lead, because it can still call them.
   const voters = votersOf(configuration);
   const others = voters.filter((voter) => voter.server !== server);
   const isMajority = others.length * 2 > voters.length;
@@ -120,10 +119,7 @@ function planMove({ server, address: text }: KvUpdateMember, situation: Situatio
   return { kind: "propose", server, configuration: withChangedMember(configuration, server, { address }) };
 }
 
-/**
- * Why a server that has lost a part of its log cannot be made one that does not vote for now; null: nothing
- * speaks against it.
- */
+/** Returns an error message if the other voters lack the quorum to readmit `server`, or null if that is safe. */
 export function dangerOfReadmitting(server: ServerId, situation: Situation): string | null {
   const { configuration, isReachable } = situation;
   const others = votersOf(configuration).filter((voter) => voter.server !== server);
@@ -132,7 +128,7 @@ export function dangerOfReadmitting(server: ServerId, situation: Situation): str
   return `readmission requires a quorum of the other servers, but ${namesOf(gone)} cannot be reached or must also be readmitted; if this persists, see --accept-loss in docs/troubleshooting.md`;
 }
 
-/** Why a voter must not go; null: nothing speaks against it. */
+/** Returns an error message if removing a voter would leave no quorum, or null if that is safe. */
 function dangerOfLosing({ server }: RaftSeat, { configuration, isReachable }: Situation): string | null {
   const others = votersOf(configuration).filter((voter) => voter.server !== server);
   if (others.length === 0)
@@ -143,7 +139,8 @@ function dangerOfLosing({ server }: RaftSeat, { configuration, isReachable }: Si
 }
 
 /**
- * A server that moves cannot be reached until it is started at its new address, and that may be a wrong one.
+ * Returns an error message if changing a voter's address would leave no quorum, or null if that is safe. The voter is
+ * unreachable until it starts at the new address, which may also be wrong.
  */
 function dangerOfMoving(server: ServerId, { configuration, isReachable }: Situation): string | null {
   const voters = votersOf(configuration);
@@ -153,7 +150,7 @@ function dangerOfMoving(server: ServerId, { configuration, isReachable }: Situat
   return `moving server ${server} would leave no quorum, because ${namesOf(gone)} cannot be reached or has not stored the latest entries; repair the failed servers first`;
 }
 
-/** Ignores unreachable members, because another server may have taken over their port. */
+/** Finds the member at `address`. Ignores unreachable members, because another server may have taken their port. */
 function reachableMemberAt(address: string, { configuration, isReachable }: Situation): RaftSeat | undefined {
   return configuration.members.find(
     (member) => isSameEndpoint(member.address, address) && isReachable(member.server),
@@ -168,7 +165,7 @@ function namesOf(members: readonly RaftSeat[]): string {
   return members.map(({ server }) => server).join(", ");
 }
 
-/** As all servers write it. */
+/** Returns the address in its canonical form, or a refusal if it is invalid. */
 function checkedAddress(text: string): string | Plan {
   try {
     return memberAddress(text);

@@ -13,35 +13,34 @@ import { type Identity, removedError, settleIdentity } from "./identity.ts";
 
 const debug = logFor("kv:readmission");
 
-/** Between two rounds of questions. */
+/** The pause between two rounds of readmission requests. */
 const RETRY_MS = 100;
 const CALL_TIMEOUT_MS = 5_000;
 
 export interface ReadmissionOptions {
   readonly identity: Identity & { readonly cluster: RaftCluster; readonly former: number };
-  /** Other members, as far as they are known. */
+  /** The known addresses of the other members. */
   readonly members: readonly string[];
   readonly network: Network;
   readonly clock: Clock;
-  /** The leader says what stands against it for now. */
+  /** Called with the reason why the server cannot be readmitted yet. */
   readonly onObstacle: (message: string) => void;
 }
 
 /**
- * Brings a server back to its cluster whose disk has lost the end of its log (`Identity.former`).
+ * Brings a server back into its cluster after its disk has lost the end of its log (`Identity.former`).
  *
- * What is lost may be votes, or entries that a majority was made of. Were the server to vote as if it had
- * never had them, it could help a leader into office that lacks a committed entry. So it does nothing but ask
- * for the leader, which makes it one that is joining: from then on its majorities are made without it, until
- * it has caught up. That is committed by a majority of the others; when there is none, it is right that
- * nothing goes on.
+ * The server may have lost votes, or entries that counted towards a quorum. If it voted now, it could help to elect a
+ * leader that lacks a committed entry. So it only asks the leader to make it a joining member, which counts towards no
+ * quorum until it has caught up. A majority of the other voters must commit that change. Without such a majority,
+ * waiting is the only safe choice.
  */
 export class Readmission {
   private readonly options: ReadmissionOptions;
-  /** To all members of whom it has heard, by their addresses. */
+  /** The links to all known members, by address. */
   private readonly links = new Map<string, Link>();
   private isStopped = false;
-  private readonly toldObstacles = new Set<string>();
+  private readonly reportedObstacles = new Set<string>();
 
   constructor(options: ReadmissionOptions) {
     this.options = options;
@@ -52,7 +51,7 @@ export class Readmission {
   }
 
   /**
-   * @returns the cluster with this server as another one in it; null when it was stopped before
+   * @returns the configuration with this server's new incarnation, or null if `stop` was called first
    * @throws KvServerError `REMOVED`, or `DISAGREEMENT` when another data directory has taken its place
    */
   async run(): Promise<RaftReadmitOk | null> {
@@ -77,7 +76,7 @@ export class Readmission {
     this.links.set(address, this.options.network.link(address, { onConnect() {}, onDisconnect() {} }));
   }
 
-  /** null: this server cannot say, or not yet. */
+  /** Requests readmission from one member. Returns null if that member cannot grant it now. */
   private async ask(address: string, link: Link): Promise<RaftReadmitOk | null> {
     const { server, incarnation, former, cluster } = this.options.identity;
     const args = { cluster: cluster.id, server, incarnation, former };
@@ -100,14 +99,14 @@ export class Readmission {
       // Another cluster may have the address of a member that left.
       case RaftStatus.RAFT_WRONG_CLUSTER:
       case RaftStatus.RAFT_NOT_NOW:
-        this.tell(res.refusal.message);
+        this.reportObstacle(res.refusal.message);
         return null;
       default:
         return null;
     }
   }
 
-  /** The leader may be a server that was added while this one was away. */
+  /** Fetches a member's list of servers, because the leader may have been added while this server was down. */
   private async askForMembers(called: string, client: RaftV1Client): Promise<void> {
     const { cluster, ...self } = this.options.identity;
     const answer = await client.hello({ self, cluster, called }, { timeoutMs: CALL_TIMEOUT_MS });
@@ -115,17 +114,14 @@ export class Readmission {
     for (const { address } of answer.cluster.members) this.learnOf(address);
   }
 
-  private tell(obstacle: string): void {
-    if (this.toldObstacles.has(obstacle)) return;
-    this.toldObstacles.add(obstacle);
+  private reportObstacle(obstacle: string): void {
+    if (this.reportedObstacles.has(obstacle)) return;
+    this.reportedObstacles.add(obstacle);
     this.options.onObstacle(obstacle);
   }
 }
 
-/**
- * The first that is not null, however long the others take; null when all are. Rejects with the first that
- * does.
- */
+/** Resolves with the first non-null result, or with null if all are null. Rejects if a promise rejects first. */
 function firstOf<T>(answers: readonly Promise<T | null>[]): Promise<T | null> {
   return new Promise((resolve, reject) => {
     for (const answer of answers) {
@@ -138,9 +134,9 @@ function firstOf<T>(answers: readonly Promise<T | null>[]): Promise<T | null> {
 }
 
 /**
- * What a server does with the answer before it takes part in anything. Before the leader's term it may have
- * refused what it would take now, and in that very term have voted for somebody else who still counts on it:
- * so it enters the term, with its vote spent. Only when that is on the disk it is a member like any other.
+ * Completes a readmission, by durably entering the leader's term with the vote already cast. In earlier terms the
+ * server might now accept requests that it once refused, and in this term it may have forgotten a vote. It must not act
+ * as a member until this has resolved.
  */
 export async function settleReadmission(
   { log, disk }: { readonly log: Log; readonly disk: Disk },

@@ -10,12 +10,12 @@ import type { MvccStore } from "../store/mvcc-store.ts";
 const ANSWERS_PER_TURN = 250;
 /** The number of matches between changes and watched ranges that applying one slice of the log may cause. */
 const MATCHES_MAX = 100_000;
-/** The number of ranges of ended groups that each sweep removes from the index. */
+/** How many key ranges of finished watcher groups each sweep removes from the index. */
 const PURGED_PER_SWEEP = 1_000;
 
-/** The changes that a watcher wants to hear of. */
+/** A watch's filter, which selects the changes to report. */
 export interface Interest {
-  /** Equal interests have equal names. */
+  /** A canonical encoding of the filter, by which identical watches are grouped. */
   readonly name: string;
   readonly spans: readonly KeySpan[];
   /** How long to wait for further changes after the first one. */
@@ -32,11 +32,11 @@ export interface Found {
 
 /** Why a wait has ended. */
 export type Waited =
-  /** Watchers with identical requests share this object. */
+  /** Matching changes were found. Watchers with identical requests share this object. */
   | { readonly kind: "found"; readonly found: Found }
-  /** The watcher has to search the changes itself, from where it was. */
+  /** The caller has to search the stored changes itself, starting at its current position. */
   | { readonly kind: "look" }
-  /** There was nothing before `next`. */
+  /** The wait timed out, and there is no matching change before revision `next`. */
   | { readonly kind: "timeIsUp"; readonly next: number }
   /** There has been no leader for an election time-out. */
   | { readonly kind: "noLeader" }
@@ -54,7 +54,7 @@ interface Group {
   readonly revisions: number[];
   bytes: number;
   cancelGathering: (() => void) | undefined;
-  /** The changes that all of them get. */
+  /** The outcome for all watchers in the group, or undefined while they are still waiting. */
   end: Waited | undefined;
 }
 
@@ -87,9 +87,9 @@ export class ChangeWaiters {
   /** Groups whose answer is full, apart from the rest of the current transaction. */
   private full: Group[] = [];
   /** Groups with a match among the changes being scanned. */
-  private ripe: Group[] = [];
+  private matched: Group[] = [];
   private answersLeft = ANSWERS_PER_TURN;
-  /** The last revision that was looked at. */
+  /** The last revision that has been matched against the watchers. */
   private seen: number;
   private oldest: number;
   private ledMs: number;
@@ -109,7 +109,7 @@ export class ChangeWaiters {
   /**
    * Waits for a change of interest.
    * @param from  the first revision that the watcher has not received
-   * @param onGone  tells when nobody waits for the answer any more
+   * @param onGone  registers a listener for the client's disconnection
    */
   wait(
     interest: Interest,
@@ -144,7 +144,7 @@ export class ChangeWaiters {
     });
   }
 
-  /** Entries were applied: to be called before anything else can happen to the store. */
+  /** Wakes the watchers of newly applied changes. Call right after applying entries, before the store changes again. */
   applied(): void {
     const { revision, oldestRevision, changes } = this.options.store;
     const first = this.seen + 1;
@@ -153,15 +153,15 @@ export class ChangeWaiters {
       else this.match(first, revision);
     }
     this.seen = revision;
-    for (const group of this.ripe) this.endWithFound(group);
-    this.ripe = [];
-    // The gathered changes are about to be compacted.
+    for (const group of this.matched) this.endWithFound(group);
+    this.matched = [];
+    // Report the gathered changes now, before compaction removes them.
     if (oldestRevision !== this.oldest) for (const group of [...this.groups]) this.endWithFound(group);
     this.oldest = oldestRevision;
     for (const waiter of this.ahead) if (waiter.from <= revision + 1) this.endAhead(waiter, { kind: "look" });
   }
 
-  /** Checks that there is still a leader to receive changes from. */
+  /** Ends all waits if there has been no leader for an election timeout, and removes finished groups from the index. */
   sweep(nowMs: number): void {
     const { raft, electionTimeoutMs } = this.options;
     this.purge(PURGED_PER_SWEEP);
@@ -200,7 +200,7 @@ export class ChangeWaiters {
   private match(first: number, last: number): void {
     this.matchesLeft = MATCHES_MAX;
     this.options.store.changes.scan(first, last, (change) => {
-      this.tell(change);
+      this.addToGroups(change);
       return this.matchesLeft > 0;
     });
     if (this.matchesLeft > 0) return;
@@ -217,13 +217,13 @@ export class ChangeWaiters {
     }
   }
 
-  private tell(change: Change): void {
+  private addToGroups(change: Change): void {
     const { revision, key, value } = change;
     this.index.forEach(key, (group) => {
       const { revisions, interest } = group;
       this.matchesLeft -= 1;
       if (!this.groups.has(group)) return;
-      // Several of its spans may have the key.
+      // Record the change only once, even if the key is in several of the group's ranges.
       if (revisions.at(-1) === revision || !interest.wants(change)) return;
       revisions.push(revision);
       group.bytes += key.length + value.length;
@@ -240,7 +240,7 @@ export class ChangeWaiters {
   private begin(group: Group): void {
     const { name, gatherMs } = group.interest;
     this.open.delete(name);
-    if (gatherMs === 0) this.ripe.push(group);
+    if (gatherMs === 0) this.matched.push(group);
     else group.cancelGathering = this.options.clock.after(gatherMs, () => this.endWithFound(group));
   }
 

@@ -12,31 +12,31 @@ export interface FeatureLevelsParts {
   readonly machine: Pick<StateMachine, "featureLevel">;
   readonly membership: Pick<Membership, "members" | "self" | "incarnationOf" | "versionOf">;
   readonly clock: Clock;
-  /** Asks for a turn in which what was proposed is written and sent. */
+  /** Wakes the main loop, so that proposed entries are written and sent. */
   readonly wake: () => void;
-  /** What this server understands. */
+  /** The highest feature level that this server supports. */
   readonly level: number;
 }
 
-/** How often to check whether the cluster has come to the level. */
-const LOOK_MS = 10;
+/** The polling interval while waiting for a new feature level to be applied. */
+const POLL_MS = 10;
 
 /**
- * Enables new features only when every member supports them, see `feature-level.ts`.
+ * Enables new features only when every member supports them, see `kv/protocol/feature-level.ts`.
  *
- * Members exchange their levels on each new connection (RAFT_VERSION). The leader then appends an entry,
- * after which the new level applies on every server. No request before that entry can prevent a downgrade.
+ * Members exchange their levels on each new connection (RAFT_VERSION). The leader then appends an entry, after which
+ * the new level applies on every server. No request before that entry can prevent a downgrade.
  */
 export class FeatureLevels {
   private readonly parts: FeatureLevelsParts;
-  /** By the level that is wanted. */
+  /** The attempts in progress to raise the feature level, by target level. */
   private readonly reaching = new Map<number, Promise<string | undefined>>();
 
   constructor(parts: FeatureLevelsParts) {
     this.parts = parts;
   }
 
-  /** @throws KvServerError when the cluster has gone on to what this server does not understand */
+  /** @throws KvServerError if the cluster's feature level is higher than this server supports */
   requireKnown(): void {
     const { machine, level } = this.parts;
     if (machine.featureLevel <= level) return;
@@ -44,26 +44,21 @@ export class FeatureLevels {
     throw new KvServerError("DISAGREEMENT", `${problem}: start a newer version with this directory`);
   }
 
-  /** What the log may hold by now. */
+  /** The cluster's current feature level, which determines the commands that the log may contain. */
   get reached(): number {
     return this.parts.machine.featureLevel;
   }
 
-  /**
-   * Something that this server understands is not used yet, since a member does not, or has not said that it
-   * does.
-   */
+  /** Whether the cluster is kept below this server's feature level by a member whose version is older or unknown. */
   get isWaiting(): boolean {
     const { machine, level } = this.parts;
     return machine.featureLevel < level && this.obstacleTo(level) !== undefined;
   }
 
-  /**
-   * Why the cluster cannot go to `level`, in one line for people; undefined: this server knows of no reason.
-   */
+  /** Returns a message that explains why the cluster cannot rise to `level`, or undefined if no reason is known. */
   obstacleTo(level: number): string | undefined {
     const { raft, membership, level: own } = this.parts;
-    // The leader may have met members that this server has not.
+    // A follower checks only the leader's version, because the leader may know versions that the follower does not.
     const asked =
       raft.role === "leader"
         ? membership.members
@@ -84,8 +79,8 @@ export class FeatureLevels {
   }
 
   /**
-   * Brings the cluster to `level`; only a leader can.
-   * @returns undefined when it is there, or this server does not lead any more; else what stands against it
+   * Raises the cluster's feature level to `level`. Only the leader can do this.
+   * @returns the reason why that is impossible, or undefined once the level is reached or leadership is lost
    */
   reach(level: number): Promise<string | undefined> {
     const asked = this.reaching.get(level) ?? this.propose(level).finally(() => this.reaching.delete(level));
@@ -105,7 +100,7 @@ export class FeatureLevels {
         wake();
       }
       await new Promise<void>((resolve) => {
-        clock.after(LOOK_MS, resolve);
+        clock.after(POLL_MS, resolve);
       });
     }
     return undefined;

@@ -1,11 +1,11 @@
-/** Emptied slots at the front are given back when there are this many. */
+/** The array is compacted only when at least this many slots at its front are empty. */
 const SLACK = 4096;
 
 /**
- * Items by an index that counts up, such as that of their log entry. They mostly go in the order they came.
+ * A map from increasing indexes, such as log indexes, to items that are mostly removed in insertion order.
  *
- * A Map would do, but one that is filled and emptied all the time keeps replacing its table, and the dead
- * tables hold their items through young collections.
+ * A Map that is constantly filled and emptied keeps replacing its hash table, and the old tables keep their items alive
+ * through young-generation garbage collections. An array avoids that.
  */
 export class IndexQueue<Item> {
   private slots: (Item | undefined)[] = [];
@@ -35,7 +35,7 @@ export class IndexQueue<Item> {
     this.count += 1;
   }
 
-  /** Returns the item; undefined: there was none. */
+  /** Removes and returns the item at `index`, or returns undefined if there is none. */
   delete(index: number): Item | undefined {
     const { slots } = this;
     const at = index - this.base;
@@ -53,7 +53,7 @@ export class IndexQueue<Item> {
     this.count = 0;
   }
 
-  /** Items may be deleted meanwhile. */
+  /** Yields the items in index order. Items may be deleted during the iteration. */
   *[Symbol.iterator](): Generator<[number, Item], void> {
     for (let at = this.head; at < this.slots.length; at++) {
       const item = this.slots[at];

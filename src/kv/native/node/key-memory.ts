@@ -1,11 +1,11 @@
 import { ARENA_LIMIT_BYTES } from "../store/index/ref.ts";
 import type { CapacityLimit, SpaceEffect } from "./quota.ts";
 
-/** How much more memory deletes may use: a deletion costs memory until history is compacted. */
+/** Deletes are accepted up to this multiple of the memory limit. A deletion costs memory until it is compacted. */
 const DELETING_SHARE = 4 / 3;
-/** The log takes entries for longer than that, or the compaction that frees memory could not be committed. */
+/** The log accepts entries up to this higher multiple, so that a compaction that frees memory can still commit. */
 const LOGGING_SHARE = 1.45;
-/** Start-up allows a little more still, because everything that was written must load again. */
+/** Start-up allows the highest multiple of the limit, because everything that was written must load again. */
 const OPENING_SHARE = 3 / 2;
 
 /** Near the largest limit these shares would exceed what the index can address, so each has a ceiling. */
@@ -24,9 +24,9 @@ export interface KeyMemoryParts {
 }
 
 /**
- * All keys are in memory, with the revisions that changed them (`store/index/key-index.ts`). If memory ran out, the
- * system would kill the process, and again at every start; servers with equal memory would all die on the
- * same write. So writes are refused before that point.
+ * Enforces the memory limit of the key index. All keys are in memory, with the revisions that changed them
+ * (`store/index/key-index.ts`). If memory ran out, the system would kill the process, and again at every start; servers
+ * with equal memory would all die on the same write. So writes are refused before that point.
  */
 export class KeyMemory implements CapacityLimit {
   private readonly parts: KeyMemoryParts;
@@ -45,7 +45,7 @@ export class KeyMemory implements CapacityLimit {
     return this.taken > LOGGING_SHARE || this.parts.store.indexBytes > LOGGING_BYTES_MAX;
   }
 
-  /** Why a write is refused, in one line for people; undefined: it is not. */
+  /** Returns the error message if there is too little memory for a write, or undefined if it may proceed. */
   obstacleTo({ adds, frees }: SpaceEffect): string | undefined {
     if (frees === true && !this.isExhausted) return undefined;
     const mayDelete = this.taken <= DELETING_SHARE && this.parts.store.indexBytes <= DELETING_BYTES_MAX;

@@ -4,17 +4,15 @@ import { BEGINNING_MS } from "../state/limits.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 
 /**
- * A leader may stand still for longer than this, since its process or the whole machine was paused. During
- * that time it cannot hear of its clients: what others sent meanwhile waits to be read. So that time does not
- * count.
+ * A longer gap between two calls of `beat` means that the leader's process or machine was paused. The excess does not
+ * count as log time, because the leader could not read its clients' requests during the pause.
  */
 const PAUSE_MS = 500;
 
 /**
- * Time as the replicated log tells it: milliseconds for which the cluster has had a leader. A leader
- * continues from the last time in its log, by its own monotonic clock; nobody's wall clock is asked. Between
- * two leaders it stands still, so sessions and leases can only live longer by a change of leader, never
- * shorter.
+ * Tracks log time: the number of milliseconds for which the cluster has had a leader. A leader continues from the last
+ * time in its log, by its own monotonic clock; no wall clock is used. Between two leaders it stands still, so sessions
+ * and leases can only live longer by a change of leader, never shorter.
  */
 export class LogTime {
   private readonly clock: Clock;
@@ -22,23 +20,23 @@ export class LogTime {
   private baseMs: number | undefined;
   private since = 0;
 
-  /** @param pauseMs  where the time between two beats is longer, the rest of it does not count */
+  /** @param pauseMs  the most that log time advances between two calls of `beat` */
   constructor(clock: Clock, pauseMs: number = PAUSE_MS) {
     this.clock = clock;
     this.pauseMs = pauseMs;
   }
 
   /**
-   * This server begins to lead. An entry that it has not applied yet may have a later time, or the first one.
+   * Resumes log time from the applied state when this server becomes leader. Entries that are not applied yet may carry
+   * a later time, which `follow` picks up.
    */
   lead({ hasTime, logTimeMs }: Pick<StateMachine, "hasTime" | "logTimeMs">): void {
     this.continueFrom(hasTime ? logTimeMs : undefined);
   }
 
   /**
-   * This server leads in `term`, and has applied more.
-   * @returns true when time has begun by that: all that there was before is applied, and none of it had a
-   *   time
+   * Moves the leader's log time forward to that of the applied entries. Call after applying entries in `term`.
+   * @returns true if this call started log time, because all earlier entries are applied and none had a timestamp
    */
   follow(machine: Pick<StateMachine, "hasTime" | "logTimeMs" | "appliedTerm">, term: Term): boolean {
     const isBeginning = !machine.hasTime && machine.appliedTerm === term && this.baseMs === undefined;
@@ -53,20 +51,20 @@ export class LogTime {
     this.since = this.clock.nowMs();
   }
 
-  /** undefined: as long as it is not known whether time has begun. */
+  /** Returns the current log time, or undefined until this leader knows whether the log already has timestamps. */
   nowMs(): number | undefined {
     return this.baseMs === undefined
       ? undefined
       : this.baseMs + Math.floor(this.passedMs(this.clock.nowMs()));
   }
 
-  /** To be called many times a second: for longer than `pauseMs` time does not go on without it. */
+  /** Keeps log time running. Call many times a second, because the time stops `pauseMs` after the last call. */
   beat(): void {
     if (this.baseMs === undefined) return;
     const nowMs = this.clock.nowMs();
     const passedMs = this.passedMs(nowMs);
     this.baseMs += Math.floor(passedMs);
-    // The part of a millisecond counts with the next beat.
+    // Carry the fraction of a millisecond over to the next call.
     this.since = nowMs - (passedMs % 1);
   }
 

@@ -1,3 +1,8 @@
+/**
+ * The main loop of a native server, which connects the consensus core to the log, the state machine and the network.
+ * Start reading at `Node.pump` below. Writes enter through `write-queue.ts`, and linearizable reads through
+ * `read-barriers.ts`.
+ */
 import { AcceptStat, CallRefusal } from "../../../oncrpc/index.ts";
 import {
   type AppendRequest,
@@ -34,7 +39,7 @@ import type { ReplicaCounter } from "./replica-counter.ts";
 import { TICK_MS, Ticker } from "./ticker.ts";
 import type { WriteQueue } from "./write-queue.ts";
 
-/** What the operator should know of. */
+/** Events to report to the operator. */
 export interface NodeEvents {
   onRoleChange(role: Role, leader: ServerId, term: Term): void;
   /** This server has asked another one to lead. */
@@ -42,15 +47,15 @@ export interface NodeEvents {
   /** A voter does not keep up with this leader. */
   onLag(message: string): void;
   /**
-   * The disk failed or returns what was not written, or the program has a fault: the process must end at
-   * once, without another word to anyone.
+   * Called after a disk failure, data corruption or an internal error. The process must exit at once, without sending
+   * any more messages.
    */
   onFailure(error: unknown): void;
 }
 
 /** Gets a snapshot from another server as long as this one needs it, see `SnapshotFetcher`. */
 export interface SnapshotsWanted {
-  /** @param from  who has one; 0: none is needed */
+  /** @param from  the server to fetch a snapshot from, or 0 if no snapshot is needed */
   need(from: ServerId): void;
 }
 
@@ -67,29 +72,26 @@ export interface NodeParts {
   readonly checkpointer: Checkpointer;
   readonly snapshots: SnapshotsWanted;
   readonly housekeeper: Pick<Housekeeper, "look">;
-  /** They watch the followers, and may hand the leadership to one that is better suited. */
+  /** Periodic checks of the followers, which may transfer the leadership to a better-suited server. */
   readonly leaderChecks: readonly { check(): void }[];
   readonly logTime: LogTime;
   readonly levels: Pick<FeatureLevels, "requireKnown">;
-  /** What comes of each request is reported by `receive` or `lost`. */
+  /** Sends requests to other servers. The outcome of each comes back through `Node.receive` or `Node.lost`. */
   readonly peers: Pick<Peers, "send" | "longestRoundTripMs" | "areReceivingBulk">;
   readonly clock: Clock;
   readonly events: NodeEvents;
 }
 
-/** Ticks between two looks for clients whose time is over. */
+/** The number of ticks between two sweeps, which time out requests and run periodic work. */
 const SWEEP_TICKS = 10;
 
-/**
- * A long log is applied in slices, so that other things go on: some thousand small writes take ten
- * milliseconds.
- */
+/** How many bytes of log are applied before yielding to other work. A few thousand small writes take 10 ms. */
 const APPLY_SLICE_BYTES = 1 << 19;
 /** An entry of a few bytes can take a thousand times as long as a put, so a slice also ends after this time. */
 const APPLY_SLICE_MS = 20;
-/** Without a commit for this long, no record is about to carry the commit index. */
+/** After this long without a commit, the commit index is saved by itself instead of with the next log record. */
 const IDLE_MS = 100;
-/** The last entries, the request to take over, and the vote. */
+/** The round trips in a leadership transfer: the last entries, the TimeoutNow request, and the vote. */
 const HAND_OVER_ROUND_TRIPS = 3;
 
 export type ResponseMessage = VoteResponse | AppendResponse;
@@ -101,11 +103,11 @@ interface Responder {
 }
 
 /**
- * The I/O loop around the consensus core: does what `Ready` says, once a turn of the event loop.
+ * The I/O loop around the consensus core. It processes one `Ready` per turn of the event loop.
  *
- * A turn collects inputs (calls, answers, ticks, finished writes). At its end `pump` proposes what clients
- * asked for, takes one Ready for all of it, starts one write to the log, sends, applies and answers. What
- * comes together so shares a disk write and a message to each peer, without a timer.
+ * A turn collects inputs: calls, responses, ticks and completed disk writes. At its end, `pump` proposes the clients'
+ * writes, takes the Ready, starts a log write, sends messages, applies entries and responds. Requests that arrive
+ * together therefore share one disk write and one message to each peer, without a batching timer.
  */
 export class Node {
   private readonly parts: NodeParts;
@@ -114,7 +116,7 @@ export class Node {
   private readonly responders = new Map<number, Responder>();
   private nextReplyTo = 1;
   private pumpIsDue = false;
-  /** Entries to be applied, on their way from the disk; null: none are. */
+  /** The pending disk read of the next entries to apply, or null if there is none. */
   private reading: Promise<readonly EntryRun[]> | null = null;
   private isHeld = false;
   private isStopped = false;
@@ -160,7 +162,7 @@ export class Node {
     this.wake();
   }
 
-  /** Ends all activity; what waits is answered. The log and the store are not closed. */
+  /** Stops the loop and ends all pending requests. The log and the store are not closed. */
   stop(): void {
     this.isStopped = true;
     this.ticker.stop();
@@ -173,17 +175,14 @@ export class Node {
     this.responders.clear();
   }
 
-  /** Asks for a `pump` at the end of this turn. */
+  /** Schedules `pump` for the end of this turn of the event loop. */
   wake(): void {
     if (this.pumpIsDue || this.isStopped) return;
     this.pumpIsDue = true;
     this.parts.clock.endOfTurn(() => this.attempt(() => this.pump()));
   }
 
-  /**
-   * A request of another server. Resolves when the answer may leave, that is, when it is as durable as it
-   * says.
-   */
+  /** Handles a vote or append request. Resolves with the response once the state that it reports is on disk. */
   request(message: VoteRequest | AppendRequest): Promise<ResponseMessage> {
     if (this.isStopped) return Promise.reject(stopping());
     return new Promise((resolve, reject) => {
@@ -197,7 +196,7 @@ export class Node {
     });
   }
 
-  /** An answer, or a request that wants none. */
+  /** Passes a message to the consensus core. Use `request` for a message that needs a response. */
   receive(message: Message): void {
     this.ticker.catchUp();
     if (this.isStopped) return;
@@ -205,19 +204,19 @@ export class Node {
     this.wake();
   }
 
-  /** A request to `server` will get no answer. */
+  /** Reports to the consensus core that a request to `server` has failed. */
   lost(server: ServerId): void {
     this.parts.raft.unreachable(server);
     this.wake();
   }
 
-  /** The connection to `server` broke and cannot be made again. */
+  /** Reports that `server` is probably down, because reconnecting failed. If it led, an election starts early. */
   gone(server: ServerId): void {
     this.parts.raft.suspectLeader(server);
     this.wake();
   }
 
-  /** No entry is applied until `resumeApplying`: the state machine is given another state. */
+  /** Stops applying entries until `resumeApplying`, so that a snapshot can be installed. */
   holdApplying(): void {
     this.isHeld = true;
     this.reading = null;
@@ -231,7 +230,7 @@ export class Node {
     this.wake();
   }
 
-  /** The server is about to be stopped: as `handOver`, and it is not to be asked to lead. */
+  /** Prepares for shutdown: transfers the leadership as `handOver` does, and declines transfers to this server. */
   leave(timeoutMs: number): Promise<void> {
     this.leaving = true;
     return this.handOver(timeoutMs);
@@ -272,7 +271,7 @@ export class Node {
     reads.flush();
     const ready = raft.takeReady();
     if (ready.persist !== null) log.append(ready.persist);
-    // Some of the messages may be for servers that are new.
+    // Update the members first, because some messages may be addressed to new servers.
     membership.follow(raft.configuration, raft.committedConfiguration);
     this.outbox.post(ready.messages);
     for (const read of ready.confirmedReads) reads.confirmed(read);
@@ -289,7 +288,10 @@ export class Node {
     this.ticker.plan();
   }
 
-  /** Otherwise a server that starts without a majority would not know the last writes to be committed. */
+  /**
+   * Saves the commit index once writes have stopped. Otherwise a server that restarts without a quorum would not know
+   * that the last writes are committed.
+   */
   private saveCommitWhenIdle(): void {
     const { raft, log, clock } = this.parts;
     const { commitIndex } = raft;
@@ -310,24 +312,24 @@ export class Node {
     if (this.isStopped) return;
     this.parts.raft.persisted(batchId);
     this.outbox.persisted(batchId);
-    this.askForNews();
-    // A follower has just sent its answers, and one that defers applying does the rest at the next tick.
+    this.requestCommitIndex();
+    // The acknowledgements are sent. A follower that defers applying can leave the rest until the next tick.
     if (!this.isDeferring) this.wake();
   }
 
   /**
-   * A follower learns of the last commit with the next entries, or some milliseconds later. Where somebody
-   * waits for changes, and no more entries are on their way to the disk, it asks.
+   * Fetches the commit index from the leader if watchers are waiting and all entries are on disk. Otherwise a follower
+   * learns it only with the next entries, or some milliseconds later.
    */
-  private askForNews(): void {
+  private requestCommitIndex(): void {
     const { raft, log, reads, waiters } = this.parts;
     const isLast = log.durableIndex === log.lastIndex && raft.commitIndex < log.lastIndex;
     if (isLast && waiters.areAny && raft.role === "follower") void reads.pass();
   }
 
   /**
-   * While entries keep coming, a follower on which nobody waits applies them once a tick: in one long stretch
-   * they cost much less.
+   * Whether applying can wait for the next tick. While entries keep arriving, a follower with no waiting readers or
+   * watchers applies them once per tick, because large batches are much cheaper.
    */
   private mayDeferApplying(): boolean {
     const { raft, reads, waiters } = this.parts;
@@ -345,7 +347,7 @@ export class Node {
     else this.applyEntries(entries);
   }
 
-  /** What was read may be of no use by then: the state machine has got it otherwise. */
+  /** Applies entries once they have been read from disk, unless a snapshot installation has cancelled the read. */
   private async applyWhenRead(reading: Promise<readonly EntryRun[]>): Promise<void> {
     this.reading = reading;
     try {
@@ -450,10 +452,7 @@ export class Node {
     this.parts.events.onFailure(error);
   }
 
-  /**
-   * What cannot be gone on with in the middle of it, for example an entry that is no command, ends the
-   * server.
-   */
+  /** Runs `step`, and stops the server if it throws. An error such as an undecodable entry is not recoverable. */
   private attempt(step: () => void): void {
     try {
       step();

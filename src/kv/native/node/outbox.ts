@@ -1,8 +1,8 @@
 import type { HeldMessage, OutgoingMessage } from "../../../raft/index.ts";
 
 /**
- * Messages on their way out, each held back until what it depends on is on disk.
- * A message that waits does not hold up one that need not.
+ * Holds each outgoing Raft message until the log batch that it depends on is on disk. A held message does not delay
+ * other messages.
  */
 export class Outbox {
   private readonly send: (message: OutgoingMessage) => void;
@@ -20,7 +20,7 @@ export class Outbox {
     }
   }
 
-  /** All batches up to `batchId` are on disk. */
+  /** Sends the messages that were waiting for batches up to `batchId`, which are now on disk. */
   persisted(batchId: number): void {
     this.persistedId = batchId;
     if (this.held.length === 0) return;

@@ -5,30 +5,27 @@ import type { KvCall } from "../../protocol/procedures.ts";
 import { refusal } from "../../protocol/refusal.ts";
 import type { WriteResult } from "../state/writes.ts";
 
-/**
- * The answer to a write: computed here, or by the leader to which the call was handed (its reply, as it
- * came).
- */
+/** The outcome of a write: a local result, or the leader's encoded response if the write was forwarded. */
 export type WriteAnswer = WriteResult | Uint8Array;
 
-/** A write whose client waits. */
+/** A client's write that has not been answered yet. */
 export interface PendingWrite {
   readonly procedure: KvCall;
-  /** See `Command`. */
+  /** The version of the permissions against which the client was checked. See `Command`. */
   readonly rightsVersion: number;
-  /** Each proposal stamps it with a time; the log gets a copy. */
+  /** The encoded command. Each proposal overwrites its timestamp, which is safe because the log makes a copy. */
   readonly command: Buffer;
-  /** It carries a session, so it may be tried again though an earlier try may have been applied. */
+  /** Whether the write is safe to retry after an attempt that may have been applied, as it is with a session. */
   readonly exactlyOnce: boolean;
   readonly deadlineMs: number;
-  /** By the time of day. */
+  /** The wall-clock time at which the write was received. */
   readonly takenAtMs: number;
-  /** Gets what `reply` makes of the answer. */
+  /** The caller's pending result, which is resolved with the return value of `reply`. */
   readonly result: Pick<PendingResult<unknown>, "resolve">;
   readonly reply: (answer: WriteAnswer) => unknown;
-  /** In which term it was proposed here last; 0: it never was. */
+  /** The term in which this server last proposed the write, or 0 if it never did. */
   term: Term;
-  /** An earlier try may have been applied. */
+  /** Whether an earlier attempt may have been applied. */
   uncertain: boolean;
 }
 
@@ -49,7 +46,7 @@ export function giveUpBusy(write: PendingWrite): void {
   answer(write, refusal(uncertainOr(write, KvStatus.KV_BUSY)));
 }
 
-/** A refusal is only true when no earlier try may have been applied. */
+/** Returns the failure `status`, or KV_UNCERTAIN if an earlier attempt at the write may have been applied. */
 export function uncertainOr<Status extends KvStatus>(
   write: PendingWrite,
   status: Status,
@@ -57,18 +54,20 @@ export function uncertainOr<Status extends KvStatus>(
   return write.uncertain ? KvStatus.KV_UNCERTAIN : status;
 }
 
-/** What came out of the last try holds for all tries, also where an earlier one may have been applied. */
-export function isTrueOf(write: PendingWrite, status: KvStatus): boolean {
+/** Whether the last attempt's status is the write's definite outcome, taking earlier attempts into account. */
+export function isDefiniteOutcome(write: PendingWrite, status: KvStatus): boolean {
   switch (status) {
     case KvStatus.KV_OK:
     case KvStatus.KV_NOT_FOUND:
     case KvStatus.KV_CONFLICT:
     case KvStatus.KV_INVALID:
     case KvStatus.KV_SEQUENCE_OLD:
-      // By the session table, which would have known the earlier one, unless the client has gone on since.
+      // These statuses come after the session check, which detects an applied earlier attempt unless the client has
+      // since moved on to a later write.
       return true;
     default:
-      // KV_SESSION_EXPIRED too: the earlier try may still come, behind a late write that opens the session.
+      // This includes KV_SESSION_EXPIRED: the earlier attempt may still arrive, after a delayed write that opens the
+      // session.
       return !write.uncertain;
   }
 }

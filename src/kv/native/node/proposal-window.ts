@@ -34,7 +34,7 @@ export class ProposalWindow {
     this.unappliedBytes += bytes;
   }
 
-  /** Returns whether the entry has made room. */
+  /** Records that the entry at `index` was applied. Returns whether that freed space in the window. */
   applied(index: LogIndex): boolean {
     const oldest = this.batches[0];
     if (oldest === undefined || oldest.lastIndex > index) return false;

@@ -6,13 +6,13 @@ import type { StateMachine } from "../state/state-machine.ts";
 /** What a write does to the size of the store. */
 export interface SpaceEffect {
   readonly adds: boolean;
-  /** It changes no key, and may be the way to make room. */
+  /** Whether the write changes no key and may free space, as a compaction does. */
   readonly frees?: boolean | undefined;
 }
 
 /** A limited resource that writes use up. */
 export interface CapacityLimit {
-  /** Why a write is refused, in one line for people; undefined: it is not. */
+  /** Returns the error message if this limit forbids the write, or undefined if it may proceed. */
   obstacleTo(write: SpaceEffect): string | undefined;
 }
 

@@ -8,10 +8,10 @@ export interface ReadBarriersOptions {
   readonly raft: Pick<Raft, "role" | "leader" | "term" | "readIndex" | "learnCommit">;
   readonly line: Pick<LeaderLine, "readIndex">;
   readonly clock: Clock;
-  /** Asks for a `flush` at the end of this turn. */
+  /** Schedules `flush` for the end of this turn of the event loop. */
   readonly wake: () => void;
   readonly machine: Pick<StateMachine, "appliedIndex">;
-  /** A reader gets an answer within this time, whatever happens. */
+  /** The longest time that a read waits for its barrier. */
   readonly requestTimeoutMs: number;
 }
 
@@ -20,19 +20,19 @@ interface Reader {
   readonly deadlineMs: number;
 }
 
-/** Readers that are confirmed, and pass when the entries up to `index` are applied. */
-interface RipeReaders {
+/** Reads that the leader has confirmed, and that may proceed once the entries up to `index` are applied. */
+interface ConfirmedReaders {
   readers: Reader[];
   readonly index: LogIndex;
 }
 
-/** A question to another server on behalf of readers here. */
-interface Question {
+/** A ReadIndex request to the leader, and the local reads that wait for it. */
+interface LeaderRequest {
   readonly leader: ServerId;
   readers: Reader[];
 }
 
-/** A question that is put to the consensus core, for readers here or for a follower that asks. */
+/** A ReadIndex request to the local consensus core, on behalf of local reads or of a follower. */
 type Confirmation =
   | { readonly kind: "readers"; readers: Reader[] }
   | {
@@ -42,19 +42,20 @@ type Confirmation =
     };
 
 /**
- * Linearizable reads on every server (dissertation §6.4): a reader passes once the leader has confirmed that
- * it leads, and this server has applied what was committed then. Readers of one turn share one confirmation;
- * on a follower one question to the leader is on its way at a time, and readers that arrive meanwhile share
- * the next.
+ * Provides linearizable reads on every server (ReadIndex, dissertation §6.4). A read may proceed once the leader has
+ * confirmed its leadership, and this server has applied the entries that were committed at that time.
+ *
+ * Reads in one turn of the event loop share one confirmation. A follower has one request to the leader in flight at a
+ * time, and reads that arrive meanwhile share the next.
  */
 export class ReadBarriers {
   private readonly options: ReadBarriersOptions;
   private waiting: Reader[] = [];
-  /** By the id of the question. */
+  /** The ReadIndex requests that the consensus core has yet to confirm, by request id. */
   private readonly confirming = new Map<number, Confirmation>();
-  private question: Question | null = null;
-  private ripe: RipeReaders[] = [];
-  /** What the readers of this turn share. They are one in `waiting`. */
+  private request: LeaderRequest | null = null;
+  private awaitingApply: ConfirmedReaders[] = [];
+  /** The barrier that all reads in this turn of the event loop share. It has a single item in `waiting`. */
   private joinable: Promise<boolean> | null = null;
   private nextId = 1;
   private stopped = false;
@@ -63,9 +64,7 @@ export class ReadBarriers {
     this.options = options;
   }
 
-  /**
-   * Resolves with true when a linearizable read may be made here, with false when that cannot be had in time.
-   */
+  /** Resolves with true once a local read is linearizable, or with false on a timeout or shutdown. */
   pass(): Promise<boolean> {
     if (this.stopped) return Promise.resolve(false);
     this.joinable ??= new Promise((resolve) => {
@@ -75,10 +74,7 @@ export class ReadBarriers {
     return this.joinable;
   }
 
-  /**
-   * The read index for a follower that asks; null when this server does not lead, or cannot show that it
-   * does.
-   */
+  /** Resolves with a read index for a follower, or with null if this server cannot confirm that it is the leader. */
   readIndexForPeer(requester?: ReadRequester): Promise<LogIndex | null> {
     const id = this.nextId++;
     if (this.stopped || !this.options.raft.readIndex(id, requester)) return Promise.resolve(null);
@@ -90,20 +86,20 @@ export class ReadBarriers {
 
   /** Some readers wait only for entries to be applied. */
   get awaitEntries(): boolean {
-    return this.ripe.length > 0;
+    return this.awaitingApply.length > 0;
   }
 
   flush(): void {
     this.joinable = null;
     const { raft } = this.options;
-    if (this.question !== null && raft.leader !== 0 && raft.leader !== this.question.leader)
-      this.leaveFormerLeader(this.question);
+    if (this.request !== null && raft.leader !== 0 && raft.leader !== this.request.leader)
+      this.retryAtNewLeader(this.request);
     if (this.waiting.length === 0) return;
     if (raft.role === "leader") {
       const id = this.nextId++;
       raft.readIndex(id);
       this.confirming.set(id, { kind: "readers", readers: this.takeWaiting() });
-    } else if (raft.leader !== 0 && this.question === null) {
+    } else if (raft.leader !== 0 && this.request === null) {
       void this.ask({ leader: raft.leader, readers: this.takeWaiting() });
     }
   }
@@ -111,33 +107,33 @@ export class ReadBarriers {
   confirmed({ id, index }: ConfirmedRead): void {
     const confirmation = this.takeConfirmation(id);
     if (confirmation?.kind === "peer") confirmation.resolve(index);
-    else if (confirmation !== undefined) this.ripen(confirmation.readers, index);
+    else if (confirmation !== undefined) this.releaseWhenApplied(confirmation.readers, index);
   }
 
-  /** This server lost its leadership before it could confirm: the readers ask the next leader. */
+  /** Handles a request that was not confirmed before leadership was lost. Its reads retry at the next leader. */
   refused(id: number): void {
     const confirmation = this.takeConfirmation(id);
     if (confirmation?.kind === "peer") confirmation.resolve(null);
     else if (confirmation !== undefined) this.waitAgain(confirmation.readers);
   }
 
-  /** Entries up to `index` are applied. */
+  /** Releases the reads that were waiting for entries up to `index` to be applied. */
   applied(index: LogIndex): void {
-    if (this.ripe.length === 0) return;
-    const unripe = this.ripe.filter((ripe) => ripe.index > index);
-    for (const ripe of this.ripe) if (ripe.index <= index) settle(ripe.readers, true);
-    this.ripe = unripe;
+    if (this.awaitingApply.length === 0) return;
+    const remaining = this.awaitingApply.filter((group) => group.index > index);
+    for (const group of this.awaitingApply) if (group.index <= index) settle(group.readers, true);
+    this.awaitingApply = remaining;
   }
 
-  /** Turns away the readers whose time is over. */
+  /** Fails the reads that have timed out. */
   sweep(nowMs: number): void {
     this.joinable = null;
-    this.waiting = withoutLate(this.waiting, nowMs);
-    if (this.question !== null) this.question.readers = withoutLate(this.question.readers, nowMs);
-    for (const ripe of this.ripe) ripe.readers = withoutLate(ripe.readers, nowMs);
+    this.waiting = failExpired(this.waiting, nowMs);
+    if (this.request !== null) this.request.readers = failExpired(this.request.readers, nowMs);
+    for (const group of this.awaitingApply) group.readers = failExpired(group.readers, nowMs);
     for (const [id, confirmation] of this.confirming) {
       if (confirmation.kind === "readers") {
-        confirmation.readers = withoutLate(confirmation.readers, nowMs);
+        confirmation.readers = failExpired(confirmation.readers, nowMs);
       } else if (confirmation.deadlineMs <= nowMs) {
         this.confirming.delete(id);
         confirmation.resolve(null);
@@ -145,43 +141,43 @@ export class ReadBarriers {
     }
   }
 
-  /** The server stops: all readers are turned away, and later ones at once. */
+  /** Fails all pending and future reads, because the server is stopping. */
   stop(): void {
     this.stopped = true;
     this.sweep(Number.POSITIVE_INFINITY);
-    this.question = null;
+    this.request = null;
   }
 
-  private async ask(question: Question): Promise<void> {
+  private async ask(request: LeaderRequest): Promise<void> {
     const { line, clock, raft, wake } = this.options;
-    this.question = question;
-    const lastDeadlineMs = question.readers[question.readers.length - 1]!.deadlineMs;
+    this.request = request;
+    const lastDeadlineMs = request.readers[request.readers.length - 1]!.deadlineMs;
     let answer: { index: LogIndex; term: Term } | null = null;
     try {
-      answer = await line.readIndex(question.leader, Math.max(1, lastDeadlineMs - clock.nowMs()), raft.term);
+      answer = await line.readIndex(request.leader, Math.max(1, lastDeadlineMs - clock.nowMs()), raft.term);
     } catch {
       // No answer: the readers wait for the next leader, or for this one to come back.
     }
-    if (this.question !== question) return;
-    this.question = null;
+    if (this.request !== request) return;
+    this.request = null;
     if (answer === null) {
-      this.waitAgain(question.readers);
+      this.waitAgain(request.readers);
       return;
     }
     raft.learnCommit(answer.term, answer.index);
-    this.ripen(question.readers, answer.index);
+    this.releaseWhenApplied(request.readers, answer.index);
     wake();
   }
 
-  /** Another server leads than the one that was asked, whose answer may never come. */
-  private leaveFormerLeader({ readers }: Question): void {
-    this.question = null;
+  /** Requeues the reads after a leader change, because the former leader may never respond. */
+  private retryAtNewLeader({ readers }: LeaderRequest): void {
+    this.request = null;
     this.waitAgain(readers);
   }
 
-  private ripen(readers: Reader[], index: LogIndex): void {
+  private releaseWhenApplied(readers: Reader[], index: LogIndex): void {
     if (index <= this.options.machine.appliedIndex) settle(readers, true);
-    else this.ripe.push({ readers, index });
+    else this.awaitingApply.push({ readers, index });
   }
 
   private waitAgain(readers: Reader[]): void {
@@ -205,8 +201,8 @@ export class ReadBarriers {
   }
 }
 
-/** Turns the readers away whose time is over, and returns the others. */
-function withoutLate(readers: Reader[], nowMs: number): Reader[] {
+/** Fails the reads that have timed out, and returns the others. */
+function failExpired(readers: Reader[], nowMs: number): Reader[] {
   if (readers.every(({ deadlineMs }) => deadlineMs > nowMs)) return readers;
   settle(
     readers.filter(({ deadlineMs }) => deadlineMs <= nowMs),

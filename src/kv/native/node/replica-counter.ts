@@ -2,21 +2,21 @@ import type { LogIndex, RaftStatus } from "../../../raft/index.ts";
 import type { Clock } from "../../platform/ports.ts";
 
 export interface ReplicaCount {
-  /** Servers that are known to have it on disk. */
+  /** The number of voters that are known to have the entry on disk. */
   readonly replicas: number;
   readonly members: number;
 }
 
 interface Waiter {
   readonly index: LogIndex;
-  /** When the caller stops waiting. */
+  /** Whether the caller's wait has timed out. */
   isOver: boolean;
   readonly resolve: (count: ReplicaCount | null) => void;
 }
 
 /**
- * Says on how many disks a log entry is, once it is on all or the caller's time is over. Only a leader knows
- * this. The disks of learners do not count.
+ * Counts the voters that have a log entry on disk, waiting until all do or the wait times out. Only the leader has this
+ * information. Learners are not counted.
  */
 export class ReplicaCounter {
   private readonly status: () => RaftStatus;
@@ -29,7 +29,7 @@ export class ReplicaCounter {
     this.clock = clock;
   }
 
-  /** null: this server does not lead, or not any more. */
+  /** Waits up to `waitMs` for all voters to store `index`. Resolves with null if this server is not the leader. */
   count(index: LogIndex, waitMs: number): Promise<ReplicaCount | null> {
     return new Promise((resolve) => {
       const cancel = this.clock.after(waitMs, () => {
@@ -46,12 +46,12 @@ export class ReplicaCounter {
     });
   }
 
-  /** To be called when something may have become durable somewhere. */
+  /** Resolves the waits that are complete. Call whenever a match index may have advanced. */
   check(): void {
     if (this.waiters.length > 0) this.settle();
   }
 
-  /** The server stops: all are answered now, and later ones at once. */
+  /** Makes all pending and future counts resolve at once, because the server is stopping. */
   stop(): void {
     this.stopped = true;
     this.check();

@@ -41,14 +41,14 @@ export function startRaft(parts: RaftParts): Raft {
       seed: random.identifier(),
       ...DEFAULT_LIMITS,
     },
-    // What was applied was committed, also if the log does not say so yet.
+    // Applied entries are committed, even if the commit index saved in the log is older.
     { ...hardState, commitIndex: Math.max(hardState.commitIndex, machine.appliedIndex) },
     positions,
     configurationsOf(membership, log),
   );
 }
 
-/** The latest that is known to be committed, and those in the log after it. */
+/** Returns the latest configuration that is known to be committed, followed by the later ones in the log. */
 function configurationsOf({ cluster }: Membership, log: Log): ConfigurationEntry[] {
   const base = { index: cluster.index, data: encodeConfiguration(cluster) };
   return [base, ...log.recovered.configurations.filter(({ index }) => index > base.index)];

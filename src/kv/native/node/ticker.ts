@@ -3,30 +3,30 @@ import type { Clock } from "../../platform/ports.ts";
 /** Time between two ticks of the consensus core. */
 export const TICK_MS = 10;
 
-/** A timer that is on time must not find its tick missing by the last digit of a sum. */
+/** A tolerance for floating-point error, so that a timer that fires exactly on time counts its tick. */
 const ROUNDING = 1e-6;
 
-/** What time is counted for. */
+/** The receiver of ticks. */
 export interface Ticking {
   tick(): void;
-  /** For how many ticks from now nothing happens but that they are counted. */
+  /** Returns how many of the next ticks will only advance counters, and so need no timer. */
   quietTicks(): number;
 }
 
 /**
- * Counts time in ticks, and wakes the process only for ticks that have an effect: an idle server would
- * otherwise be woken a hundred times a second.
+ * Generates ticks, but wakes the process only for ticks that have an effect. An idle server would otherwise wake a
+ * hundred times a second.
  *
- * `catchUp` before each input makes up for those that passed in between, so that to the core it is as if each
- * had come at its time. Never for more than were awaited, though: where the process stood still, the others'
- * messages of that time wait to be read, and must not come too late.
+ * Before each input, `catchUp` delivers the skipped ticks, so the core behaves as if each had come on time. It never
+ * delivers more ticks than the timer was set for: after a pause of the process, queued messages from peers must be read
+ * before timeouts fire.
  */
 export class Ticker {
   private readonly clock: Clock;
   private readonly ticking: Ticking;
   /** When the last tick was due. */
   private lastMs = 0;
-  /** Ticks from then to the one that is awaited. */
+  /** The number of ticks from `lastMs` until the timer fires. */
   private awaited = 0;
   private cancelTimer: (() => void) | null = null;
   private isStopped = true;
@@ -47,7 +47,7 @@ export class Ticker {
     this.cancelTimer?.();
   }
 
-  /** Counts the ticks that have passed. */
+  /** Delivers the ticks that have become due since the last call. */
   catchUp(): void {
     if (this.isStopped) return;
     const nowMs = this.clock.nowMs();
@@ -59,7 +59,7 @@ export class Ticker {
     for (let i = 0; i < counted; i++) this.ticking.tick();
   }
 
-  /** To be called when something has happened that may have made a tick matter earlier. */
+  /** Sets the timer for the next tick that has an effect. Call after any input that may have brought it forward. */
   plan(): void {
     if (this.isStopped) return;
     const ticks = this.ticking.quietTicks() + 1;

@@ -18,7 +18,7 @@ import {
   giveUp,
   giveUpBusy,
   giveUpUncertain,
-  isTrueOf,
+  isDefiniteOutcome,
   type PendingWrite,
   uncertainOr,
   type WriteAnswer,
@@ -32,7 +32,7 @@ interface ProposedWrite {
   readonly write: PendingWrite;
 }
 
-/** A write in the hands of another server, which leads or did. */
+/** A write that has been forwarded to the current or a former leader. */
 interface Forward {
   readonly number: number;
   readonly write: PendingWrite;
@@ -43,22 +43,19 @@ export interface WriteQueueOptions {
   readonly raft: Pick<Raft, "role" | "leader" | "propose">;
   readonly line: Pick<LeaderLine, "forward">;
   readonly clock: Clock;
-  /** Asks for a `flush` at the end of this turn. */
+  /** Schedules `flush` for the end of this turn of the event loop. */
   readonly wake: () => void;
   readonly levels: Pick<FeatureLevels, "reached" | "reach" | "obstacleTo">;
-  /** To stamp commands with; as long as it is not known they wait. */
+  /** The source of the commands' timestamps. No write is proposed until the log time is known. */
   readonly logTime: Pick<LogTime, "nowMs">;
-  /** Finds the results that a transaction lacks. It never rejects. */
+  /** Reads from history the results that were not collected when a transaction was applied. Never rejects. */
   readonly replay: (argBytes: Uint8Array, unread: UnreadResult) => Promise<WriteResult>;
-  /** False: entries of this total size do not fit on the disk. */
+  /** Whether entries of this total size fit on the disk. */
   readonly hasRoomFor: (bytes: number, entries: number) => boolean;
   readonly log: Pick<Log, "pendingRoomFor" | "shortage">;
   /** A client gets an answer within this time, unless bulk data is being replicated. */
   readonly requestTimeoutMs: number;
-  /**
-   * Commands that wait to be proposed, here or by the leader, in bytes; beyond, writes are answered KV_BUSY.
-   * Default: 64 MiB.
-   */
+  /** The size limit for queued and forwarded commands, above which new writes get KV_BUSY. Default: 64 MiB. */
   readonly waitingBytesLimit?: number;
 }
 
@@ -69,37 +66,37 @@ export const TRANSFER_WAIT_MS = 30_000;
 const OUT_OF_FILES =
   "the leader has too many open files; nothing was written, but reads still work; raise its limit (ulimit -n)";
 
-const asItIs = (answered: WriteAnswer): WriteAnswer => answered;
+const unchanged = (answered: WriteAnswer): WriteAnswer => answered;
 
 /**
- * Writes on their way into the log. A write waits here until this server can propose it (when it leads) or
- * hand it to the leader, then until its entry is applied; if leadership moves meanwhile it is tried again
- * where that cannot apply it twice. What cannot be known is answered KV_UNCERTAIN, never as a plain failure.
+ * Tracks each write from its arrival until its response. The leader proposes the write and waits for its entry to be
+ * applied. A follower forwards it to the leader. After a leader change the write is retried, unless that could apply it
+ * twice. An unknown outcome is reported as KV_UNCERTAIN, never as a plain failure.
  */
 export class WriteQueue {
   private readonly options: WriteQueueOptions;
   private waiting: PendingWrite[] = [];
   private waitingBytes = 0;
   private reading = 0;
-  /** Proposed in this term of office, by the index of their entries. */
+  /** The writes proposed in the current term, by log index. */
   private readonly proposed = new IndexQueue<PendingWrite>();
-  /** Proposed in earlier ones, without a session: what becomes of their entries must be awaited. */
+  /** Writes proposed in earlier terms that are unsafe to retry. Their outcome is known once their index is applied. */
   private undecided: ProposedWrite[] = [];
   /** Calls to the leader whose answers are awaited. */
   private readonly forwards = new IndexQueue<Forward>();
   private nextForward = 1;
   private forwardedBytes = 0;
-  /** Writes that are newer than what the log may hold, until it may. */
+  /** Writes that are waiting for the cluster to reach the feature level that they need. */
   private readonly held = new Set<PendingWrite>();
   private heldBytes = 0;
-  /** The leader that was asked last. */
+  /** The last known leader, which is kept to detect a leader change. */
   private askedLeader: ServerId = 0;
   /**
-   * The last entry whose write timed out, until it is applied; 0: none. Nothing is proposed meanwhile. Retries
-   * could otherwise fill the log faster than slow disks take it, and no write would ever be in time again.
+   * The last entry whose write timed out, until it is applied, or 0 if there is none. Nothing is proposed meanwhile.
+   * Retries could otherwise fill the log faster than slow disks take it, and no write would ever be in time again.
    */
   private overdueIndex: LogIndex = 0;
-  /** The times of the writes that have come in this turn. */
+  /** The deadline and arrival time shared by all writes that arrive in this turn of the event loop. */
   private turn: Pick<PendingWrite, "deadlineMs" | "takenAtMs"> | null = null;
   private readonly window: ProposalWindow;
   /** Until this time, writes may exceed their deadlines by `TRANSFER_WAIT_MS`. */
@@ -113,20 +110,23 @@ export class WriteQueue {
     this.window = new ProposalWindow(options.clock);
   }
 
-  /** Writes that are not answered yet. */
+  /** The number of writes that have not been answered yet. */
   get size(): number {
     const inHand = this.waiting.length + this.held.size + this.forwards.size;
     return inHand + this.proposed.size + this.undecided.length;
   }
 
-  /** @param argBytes  the XDR form of valid arguments; copied */
+  /**
+   * Queues a write, and resolves with its outcome.
+   * @param argBytes  the validated arguments in XDR, which are copied
+   */
   submit(
     procedure: KvCall,
     argBytes: Uint8Array,
     exactlyOnce: boolean,
     rightsVersion: number = 0,
   ): PromiseLike<WriteAnswer> {
-    return this.submitFor(asItIs, procedure, argBytes, exactlyOnce, rightsVersion);
+    return this.submitFor(unchanged, procedure, argBytes, exactlyOnce, rightsVersion);
   }
 
   /** The same as `submit(…).then(reply)`, without a promise. */
@@ -165,18 +165,18 @@ export class WriteQueue {
     return result;
   }
 
-  /** Moves what waits: into the log, when this server leads; to the leader, when it is known. */
+  /** Proposes the queued writes if this server is the leader, or forwards them if another leader is known. */
   flush(): void {
     this.turn = null;
     const { raft } = this.options;
-    if (raft.leader !== 0 && raft.leader !== this.askedLeader) this.leaveFormerLeader(raft.leader);
-    this.holdNewer();
+    if (raft.leader !== 0 && raft.leader !== this.askedLeader) this.retryAtNewLeader(raft.leader);
+    this.holdForFeatureLevel();
     if (this.waiting.length === 0) return;
     if (raft.role === "leader") this.proposeWaiting();
     else if (raft.leader !== 0) this.forwardWaiting(raft.leader);
   }
 
-  /** The entry at `index` was applied with this result (null: it was no write). */
+  /** Completes the write whose entry at `index` was just applied. `result` is null if the entry was not a write. */
   applied(index: LogIndex, term: Term, result: WriteResult | null): void {
     const write = this.proposed.delete(index);
     if (write !== undefined) this.decide(write, term, result);
@@ -186,9 +186,9 @@ export class WriteQueue {
   }
 
   /**
-   * This server does not lead any more. Its writes may be lost or may be applied later by the next leader:
-   * those with a session are tried again at once, the others when their index is applied. That can be long
-   * after this server has proposed something else there in another term of office.
+   * Handles the loss of leadership. Proposed writes may be lost, or committed by the next leader. Writes with a session
+   * are retried at once. The others wait until their index is applied, which can be long after this server has proposed
+   * another entry at that index in a later term.
    */
   leadershipLost(): void {
     for (const [index, write] of this.proposed) {
@@ -204,12 +204,12 @@ export class WriteQueue {
     this.overdueIndex = 0;
   }
 
-  /** Bulk data is being replicated. Timing writes out now would only make their clients send them again. */
+  /** Extends deadlines while bulk data is replicated. Timing writes out would only make their clients resend them. */
   allowForTransfer(): void {
     this.transferEndsMs = this.options.clock.nowMs() + this.options.requestTimeoutMs / 2;
   }
 
-  /** Answers the writes whose time is over. */
+  /** Fails the writes that have timed out. */
   sweep(nowMs: number): void {
     this.turn = null;
     this.expireOwn(nowMs < this.transferEndsMs ? nowMs - TRANSFER_WAIT_MS : nowMs);
@@ -240,13 +240,16 @@ export class WriteQueue {
     this.undecided = this.undecided.filter(({ write }) => write.deadlineMs > nowMs);
   }
 
-  /** The server stops: all writes are answered now, and later ones at once. */
+  /** Fails all pending and future writes, because the server is stopping. */
   stop(): void {
     this.stopped = true;
     this.sweep(Number.POSITIVE_INFINITY);
   }
 
-  /** The log has caught up. Writes with little time left would only time out in it, and delay the others. */
+  /**
+   * Resumes proposing once the timed-out entries are applied. Writes that are near their deadline are rejected, because
+   * they would only time out in the log and delay the others.
+   */
   private resume(): void {
     const { clock, requestTimeoutMs, wake } = this.options;
     this.overdueIndex = 0;
@@ -258,16 +261,19 @@ export class WriteQueue {
     wake();
   }
 
-  /** The ranges of the last entry are being read. The next one has to wait: it may compact them away. */
+  /**
+   * Whether the last applied transaction is still reading its ranges. The next entry must wait, because it might
+   * compact that history.
+   */
   get isReading(): boolean {
     return this.reading > 0;
   }
 
   private decide(write: PendingWrite, term: Term, result: WriteResult | null): void {
-    // Another leader's entry stands in its place: it was not applied, and can be tried again.
+    // Another leader's entry has replaced this write, so it was not applied and is safe to retry.
     if (write.term !== term || result === null) this.tryAgain(write);
     else if ("before" in result) void this.answerAfterReplay(write, result as UnreadResult);
-    else if (isTrueOf(write, result.status)) answer(write, result);
+    else if (isDefiniteOutcome(write, result.status)) answer(write, result);
     else giveUp(write);
   }
 
@@ -307,20 +313,20 @@ export class WriteQueue {
   }
 
   /**
-   * What is newer than the log may hold waits until the cluster has come to its level, or is refused where
-   * that cannot be.
+   * Sets aside the writes that need a higher feature level until the cluster has reached it. Rejects them if a member's
+   * version prevents that.
    */
-  private holdNewer(): void {
+  private holdForFeatureLevel(): void {
     const { levels, raft, wake } = this.options;
-    const isNewer = ({ procedure: { since = 1 } }: PendingWrite): boolean => since > levels.reached;
-    if (!this.waiting.some(isNewer)) return;
+    const needsHigherLevel = ({ procedure: { since = 1 } }: PendingWrite): boolean => since > levels.reached;
+    if (!this.waiting.some(needsHigherLevel)) return;
     const waiting = this.takeWaiting();
     for (const write of waiting) {
       const { since = 1 } = write.procedure;
-      const obstacle = isNewer(write) ? levels.obstacleTo(since) : undefined;
+      const obstacle = needsHigherLevel(write) ? levels.obstacleTo(since) : undefined;
       if (obstacle !== undefined)
         answer(write, refusal(uncertainOr(write, KvStatus.KV_UNAVAILABLE), obstacle));
-      else if (!isNewer(write) || raft.role !== "leader") this.enqueue(write);
+      else if (!needsHigherLevel(write) || raft.role !== "leader") this.enqueue(write);
       else {
         this.held.add(write);
         this.heldBytes += write.command.length;
@@ -332,7 +338,7 @@ export class WriteQueue {
     }
   }
 
-  /** Returns false when it was answered meanwhile. */
+  /** Ends a write's wait for a feature level. Returns false if the write has already been answered. */
   private release(write: PendingWrite): boolean {
     if (!this.held.delete(write)) return false;
     this.heldBytes -= write.command.length;
@@ -359,7 +365,7 @@ export class WriteQueue {
     }
     for (const write of batch) stampCommand(write.command, nowMs);
     const result = raft.propose(batch.map((write) => write.command));
-    // While leadership is handed over, or too much is uncommitted, they go on waiting.
+    // During a leadership transfer, or while too much is uncommitted, the writes stay queued.
     if (result.outcome !== "accepted") return;
     this.waiting = rest;
     this.waitingBytes -= batchBytes;
@@ -422,14 +428,14 @@ export class WriteQueue {
     else this.tryAgainUncertain(write);
   }
 
-  /** @param result  null: the other server does not lead, and did nothing */
+  /** Handles the response to a forwarded write. `result` is null if the receiver did not lead, and so did nothing. */
   private forwarded(write: PendingWrite, result: Uint8Array | null): void {
     if (result === null) this.tryAgain(write);
-    else if (!write.uncertain || isTrueOf(write, statusOfReply(result))) answer(write, result);
+    else if (!write.uncertain || isDefiniteOutcome(write, statusOfReply(result))) answer(write, result);
     else giveUp(write);
   }
 
-  /** Returns false when its answer is not awaited any more. */
+  /** Stops tracking a forwarded write. Returns false if it has already timed out or been retried. */
   private endForward(forward: Forward): boolean {
     if (this.forwards.delete(forward.number) === undefined) return false;
     this.forwardedBytes -= forward.write.command.length;
@@ -437,10 +443,10 @@ export class WriteQueue {
   }
 
   /**
-   * Another server leads than the one that was asked, whose answer may never come. Where that cannot apply a
-   * write twice, the new one is asked.
+   * After a leader change, requeues the forwarded writes that are safe to retry, because the former leader may never
+   * respond.
    */
-  private leaveFormerLeader(leader: ServerId): void {
+  private retryAtNewLeader(leader: ServerId): void {
     this.askedLeader = leader;
     for (const [, forward] of this.forwards) {
       if (forward.leader === leader || !forward.write.exactlyOnce) continue;
@@ -450,8 +456,8 @@ export class WriteQueue {
   }
 
   /**
-   * But not if this machine has slept so long that the session may be forgotten: the write would be applied
-   * again.
+   * Retries a write that may have been applied. Gives up instead if this machine was suspended for so long that the
+   * session may have expired, because the write could then be applied twice.
    */
   private tryAgainUncertain(write: PendingWrite): void {
     write.uncertain = true;

@@ -1,3 +1,8 @@
+/**
+ * Transfers snapshots of the store, to followers that need discarded log entries and to clients that make backups.
+ * Start reading at `SnapshotFetcher` below, then `installer.ts`. The sending side is in `source.ts` and
+ * `for-clients.ts`.
+ */
 import { logFor } from "../../../base/debug-log.ts";
 import type { Raft, ServerId } from "../../../raft/index.ts";
 import { decodeXdr, XdrError } from "../../../xdr/index.ts";
@@ -12,39 +17,39 @@ import type { MvccStore } from "../store/mvcc-store.ts";
 
 const debug = logFor("kv:snapshot-fetcher");
 
-/** After a call that failed, or a snapshot that the other server has no more. */
+/** The retry delay after a call has failed, or the sender has closed the snapshot. */
 const RETRY_MS = 200;
-/** After a full disk. */
+/** The retry delay after the disk was full. */
 const FULL_RETRY_MS = 1_000;
-/** After a snapshot that is not what it says: somebody has to look. */
+/** The retry delay after a snapshot failed verification, which needs an operator's attention. */
 const REFUSED_RETRY_MS = 30_000;
-/** Between two lines about how far it has come. */
-const TELL_MS = 5_000;
+/** The interval between two progress messages. */
+const REPORT_MS = 5_000;
 
 /**
- * A piece that took longer than this to write is followed by a rest as long: the disks and processors are
- * busy, and clients that write meanwhile need them too …
+ * If a piece takes longer than this to write, the transfer pauses for as long as the write took. That leaves disk and
+ * CPU time for clients' writes.
  */
-const PRESSED_MS = 10;
-/** … but no longer than this, or a slow disk would make it endless. */
+const SLOW_WRITE_MS = 10;
+/** The longest pause between two pieces, so that a transfer to a slow disk still finishes. */
 const REST_MAX_MS = 100;
 
-/** Another server, as far as snapshots go. Both reject when there is no answer. */
+/** The snapshot calls to another server. Each rejects if the server does not respond. */
 export interface SnapshotPeer {
-  /** null: it has none. */
+  /** Opens a snapshot, or returns null if the server has none to offer. */
   openSnapshot(): Promise<RaftSnapshotOpenOk | null>;
-  /** What is missing in it, since history was compacted there; null: it has that one no more. */
+  /** Returns which history the snapshot lacks because of compaction, or null if it is no longer open. */
   snapshotHistory(id: number): Promise<MissingHistory | null>;
-  /** null: it has that one no more. */
+  /** Returns the next piece of the snapshot, or null if it is no longer open. */
   readSnapshot(id: number, fromRevision: number, fromSession: number): Promise<RaftSnapshotReadOk | null>;
 }
 
-/** All of a snapshot, checked, and not yet in the place of what this server has. */
+/** A snapshot that has been completely received and verified, but not installed yet. */
 export interface FetchedSnapshot {
   readonly from: ServerId;
   readonly offer: RaftSnapshotOpenOk;
   readonly incoming: IncomingSnapshot;
-  /** The items of all sections as they came, piece by piece, each ordered by their last use. */
+  /** The replicated state other than keys, such as sessions. Each received piece is sorted by last use. */
   readonly sessions: readonly (readonly (readonly [id: string, item: Item])[])[];
 }
 
@@ -53,35 +58,35 @@ export interface SnapshotFetcherParts {
   readonly store: Pick<MvccStore, "receiveSnapshot">;
   readonly peers: { readonly byServer: ReadonlyMap<ServerId, SnapshotPeer> };
   readonly clock: Clock;
-  /** Puts it in the place of what this server has. Resolves with false when it is of no use any more. */
+  /** Replaces this server's state with the snapshot. Resolves with false if the snapshot is no longer needed. */
   readonly install: (snapshot: FetchedSnapshot) => Promise<boolean>;
   readonly events: SnapshotEvents;
   /** Called when the server cannot go on. */
   readonly onFailure: (error: unknown) => void;
 }
 
-/** What the operator should know of. */
+/** The progress of a snapshot transfer, to report to the operator. */
 export interface SnapshotEvents {
-  /** @param percent  of the records that are missing */
+  /** @param percent  the percentage of the missing records that has arrived */
   onReceiving(from: ServerId, percent: number): void;
   onReceived(from: ServerId, revision: number): void;
   onSnapshotRefused(from: ServerId, problem: string): void;
 }
 
-/** The fetch was given up, since another server is to be asked, or none. */
+/** The fetch was cancelled, because the leader has changed or this server is stopping. */
 class AbandonedError extends Error {}
 
-/** The other server does not answer, or will not. */
+/** A call to the server that sends the snapshot has failed. */
 class NoAnswerError extends Error {}
 
 /**
- * Fetches a snapshot from the leader when only that helps: piece by piece, the next on its way while one is
- * written. What has come stays of use when the leader, or this server, goes down in the middle of it.
+ * Fetches a snapshot when the leader has discarded entries that this server needs. It requests the next piece while it
+ * writes the current one. Received records are reused if either server goes down during the transfer.
  */
 export class SnapshotFetcher {
   private readonly parts: SnapshotFetcherParts;
   private running: Promise<void> | null = null;
-  /** The server that the current fetch reads from; 0: none. */
+  /** The server that the current fetch reads from, or 0 if no fetch is running. */
   private asked: ServerId = 0;
   private abandon: () => void = () => {};
   private notBeforeMs = 0;
@@ -89,7 +94,7 @@ export class SnapshotFetcher {
   private incoming: IncomingSnapshot | null = null;
   private firstRevision = 0;
   private percent: number | undefined;
-  private toldMs = Number.NEGATIVE_INFINITY;
+  private reportedMs = Number.NEGATIVE_INFINITY;
   private outOfSpace = false;
   private isStopped = false;
 
@@ -102,7 +107,7 @@ export class SnapshotFetcher {
     return this.running !== null;
   }
 
-  /** The percentage of the missing records that has arrived; undefined: no transfer is in progress. */
+  /** The percentage of the missing records that has arrived, or undefined if no transfer is in progress. */
   get receivedPercent(): number | undefined {
     return this.percent;
   }
@@ -111,7 +116,7 @@ export class SnapshotFetcher {
     return this.outOfSpace;
   }
 
-  /** To be called at each turn, with the server from which a snapshot is needed; 0: none is. */
+  /** Starts fetching from server `from`, or does nothing if it is 0. Call in each turn of the main loop. */
   need(from: ServerId): void {
     if (from === 0) return;
     if (this.running !== null) {
@@ -126,7 +131,7 @@ export class SnapshotFetcher {
     }
   }
 
-  /** Resolves when nothing of it happens any more. */
+  /** Cancels any fetch in progress, and resolves when it has ended. */
   async stop(): Promise<void> {
     this.isStopped = true;
     this.abandon();
@@ -164,7 +169,7 @@ export class SnapshotFetcher {
     const peer = this.parts.peers.byServer.get(from);
     if (peer === undefined) return;
     const offer = await this.unlessAbandoned(peer.openSnapshot());
-    if (offer === null || !this.isOfUse(offer)) return;
+    if (offer === null || !this.isUseful(offer)) return;
     const missing = await this.unlessAbandoned(peer.snapshotHistory(offer.id));
     if (missing === null) return;
     const incoming = this.incomingFor(offer, missing);
@@ -184,18 +189,18 @@ export class SnapshotFetcher {
    */
   private incomingFor({ revision }: RaftSnapshotOpenOk, missing: MissingHistory): IncomingSnapshot {
     const before = this.incoming;
-    const isOfUse =
+    const isUseful =
       before !== null &&
       !before.isOvertaken &&
       before.nextRevision <= revision + 1 &&
       before.goOnWith(missing);
-    if (isOfUse) return before;
+    if (isUseful) return before;
     this.incoming = this.parts.store.receiveSnapshot(missing);
     this.firstRevision = this.incoming.nextRevision;
     return this.incoming;
   }
 
-  /** Returns false when the snapshot is gone, or is of no use any more. */
+  /** Fetches and stores a snapshot's records. Returns false if the snapshot was closed or is no longer needed. */
   private async fetchRecords(
     from: ServerId,
     peer: SnapshotPeer,
@@ -205,10 +210,10 @@ export class SnapshotFetcher {
     while (incoming.takeLeftovers(offer.revision)) await this.pause();
     let asking = askRecords(peer, offer, incoming.nextRevision);
     for (;;) {
-      this.tell(from, offer, incoming);
+      this.reportProgress(from, offer, incoming);
       if (incoming.nextRevision > offer.revision) return true;
       const piece = await this.unlessAbandoned(asking);
-      if (piece === null || !this.isOfUse(offer)) return false;
+      if (piece === null || !this.isUseful(offer)) return false;
       const { records } = piece;
       if (records.length === 0) throw new SnapshotError("it ends before its last record");
       // The next piece is on its way while this one goes to the disk: never more than two are in memory.
@@ -216,7 +221,7 @@ export class SnapshotFetcher {
       const beganMs = this.parts.clock.nowMs();
       await incoming.addRecords(records);
       const tookMs = this.parts.clock.nowMs() - beganMs;
-      if (tookMs > PRESSED_MS) await this.rest(Math.min(tookMs, REST_MAX_MS));
+      if (tookMs > SLOW_WRITE_MS) await this.rest(Math.min(tookMs, REST_MAX_MS));
     }
   }
 
@@ -231,7 +236,7 @@ export class SnapshotFetcher {
       const piece = await this.unlessAbandoned(
         peer.readSnapshot(offer.id, offer.revision + 1, incoming.sessionCount),
       );
-      if (piece === null || !this.isOfUse(offer)) return null;
+      if (piece === null || !this.isUseful(offer)) return null;
       if (piece.sessions.length === 0) throw new SnapshotError("it ends before its last session");
       const sessions = incoming
         .addSessions(piece.sessions)
@@ -241,18 +246,22 @@ export class SnapshotFetcher {
     return pieces;
   }
 
-  /** This server may have come past it by other ways, or lead by now. */
-  private isOfUse({ appliedIndex }: RaftSnapshotOpenOk): boolean {
+  /** Whether the snapshot is still needed. This server may have caught up from the log, or become the leader. */
+  private isUseful({ appliedIndex }: RaftSnapshotOpenOk): boolean {
     const { raft } = this.parts;
     return !this.isStopped && raft.role !== "leader" && appliedIndex > raft.commitIndex;
   }
 
-  private tell(from: ServerId, { revision }: RaftSnapshotOpenOk, { nextRevision }: IncomingSnapshot): void {
+  private reportProgress(
+    from: ServerId,
+    { revision }: RaftSnapshotOpenOk,
+    { nextRevision }: IncomingSnapshot,
+  ): void {
     const missing = revision + 1 - this.firstRevision;
     this.percent = missing === 0 ? 100 : Math.floor((100 * (nextRevision - this.firstRevision)) / missing);
     const nowMs = this.parts.clock.nowMs();
-    if (nowMs - this.toldMs < TELL_MS) return;
-    this.toldMs = nowMs;
+    if (nowMs - this.reportedMs < REPORT_MS) return;
+    this.reportedMs = nowMs;
     this.parts.events.onReceiving(from, this.percent);
   }
 
@@ -279,7 +288,7 @@ function askRecords(
 ): Promise<RaftSnapshotReadOk | null> {
   if (firstRevision > revision) return Promise.resolve(null);
   const asking = peer.readSnapshot(id, firstRevision, 0);
-  // When a record cannot be written meanwhile, nobody is there to hear that it failed.
+  // Avoid an unhandled rejection: this promise is never awaited if writing the previous piece fails.
   asking.catch(() => {});
   return asking;
 }

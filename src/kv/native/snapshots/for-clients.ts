@@ -11,7 +11,10 @@ import type { MissingHistory } from "../store/format/record-chain.ts";
 import { revisionOf } from "../store/format/record-codec.ts";
 import { OpenSnapshots, PIECE_ITEMS } from "./open-snapshots.ts";
 
-/** Each has its sessions in memory: up to 10 MB, or 24 bytes for each of the millions in the archive. */
+/**
+ * The maximum number of open snapshots. Each keeps its sessions in memory: up to 10 MB, or 24 bytes for each of the
+ * millions that may be archived.
+ */
 const OPEN_LIMIT = 4;
 
 export interface ClientSnapshotsParts {
@@ -19,13 +22,13 @@ export interface ClientSnapshotsParts {
   readonly checkpointer: Pick<Checkpointer, "reach">;
   readonly clock: Clock;
   readonly random: Random;
-  /** Bytes in one answer, but for a single larger record. */
+  /** The maximum size of one response, unless a single record is larger. */
   readonly pieceBytes: number;
   /** How long an answer may wait for a checkpoint. */
   readonly requestTimeoutMs: number;
 }
 
-/** Why there is no snapshot now. */
+/** The reason why a snapshot cannot be opened now. */
 export interface NoSnapshot {
   readonly status: typeof KvStatus.KV_BUSY | typeof KvStatus.KV_UNAVAILABLE;
   readonly message: string;
@@ -57,9 +60,9 @@ const NOTHING: NoSnapshot = { status: KvStatus.KV_UNAVAILABLE, message: "the sto
 export class ClientSnapshots {
   private readonly parts: ClientSnapshotsParts;
   private readonly open: OpenSnapshots<number>;
-  /** Those whose readers know what is missing. */
+  /** The ids of the snapshots whose clients have asked which history is missing. */
   private readonly explained = new Set<number>();
-  /** On their way to being open. */
+  /** The number of snapshots that are being opened. */
   private opening = 0;
 
   constructor(parts: ClientSnapshotsParts) {
@@ -68,10 +71,8 @@ export class ClientSnapshots {
   }
 
   /**
-   * Opens a snapshot of what is applied now.
-   *
-   * @param isLastGoodEnough  take the last checkpoint where the disk has no room for another one
-   * @throws StoreDamagedError (the promise)
+   * Opens a snapshot of the currently applied state. Rejects with StoreDamagedError if the store is damaged.
+   * @param isLastGoodEnough  whether to use the last checkpoint if the disk has no room for a new one
    */
   async openNow(isLastGoodEnough: boolean): Promise<KvSnapshotOpenOk | NoSnapshot> {
     this.open.dropIdle();
@@ -87,7 +88,7 @@ export class ClientSnapshots {
       if (snapshot === null) return NOTHING;
       if (snapshot.isBeingCleaned) return UNCLEAN;
       const id = random.identifier();
-      // An empty snapshot has no pieces to come back for.
+      // An empty snapshot is not kept open, because the client has nothing to read.
       if (snapshot.position.sessions + snapshot.position.revision > 0) this.open.set(id, id, snapshot);
       return { id, ...snapshot.position };
     } finally {
@@ -95,22 +96,22 @@ export class ClientSnapshots {
     }
   }
 
-  /** What is missing in a snapshot; null when it is not open any more. */
+  /** Returns which history a snapshot lacks, or null if it is no longer open. */
   history(id: number): MissingHistory | null {
     const missing = this.open.use(id, id)?.missing;
     if (missing !== undefined) this.explained.add(id);
     return missing ?? null;
   }
 
-  /** History must not be cleaned now: records would go that a reader has still to get. */
+  /** Whether any snapshot is open. Compacted history must not be removed meanwhile, because a client may need it. */
   get areOpen(): boolean {
     this.open.dropIdle();
     return this.opening + this.open.size > 0;
   }
 
   /**
-   * The next piece; null when the snapshot is not open any more, as after its last record; "unexplained"
-   * where records are missing in it, and the reader has not asked which.
+   * Returns the next piece of a snapshot, or null if it is closed, as it is after its last record. Returns
+   * "unexplained" if the snapshot lacks some history and the client has not called `history`.
    * @throws StoreDamagedError
    */
   read({ id, fromSession, fromRevision }: KvSnapshotReadArgs): KvSnapshotReadOk | "unexplained" | null {
@@ -123,7 +124,7 @@ export class ClientSnapshots {
     if ((compacted > 0 || gapsUntil > 0) && !this.explained.has(id)) return "unexplained";
     const first = Math.max(1, fromRevision);
     const records = snapshot.recordsFrom(first, PIECE_ITEMS, pieceBytes);
-    // A reader that does not get this answer opens another snapshot for the rest.
+    // Close the snapshot after its last record. If this response is lost, the client opens another for the rest.
     const last = records.at(-1);
     if (last === undefined || revisionOf(last) === snapshot.position.revision) this.open.delete(id);
     return { sessions: [], records };

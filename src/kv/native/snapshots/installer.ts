@@ -12,11 +12,11 @@ import { CheckpointError } from "../store/format/errors.ts";
 import type { FetchedSnapshot } from "./fetcher.ts";
 
 /**
- * How many bytes of sessions are taken in within one turn of the event loop: some thousand sessions, or a
- * page of the archive.
+ * How many bytes of sessions are restored in one turn of the event loop: some thousand sessions, or a page of the
+ * archive.
  */
 const SLICE_BYTES = 60_000;
-/** What a session costs besides its last result. */
+/** The approximate size of a session without its last result. */
 const SESSION_BYTES = 30;
 
 export interface SnapshotInstallerParts {
@@ -27,7 +27,7 @@ export interface SnapshotInstallerParts {
   readonly checkpointer: Pick<Checkpointer, "suspend" | "resume" | "restored">;
   readonly node: Pick<Node, "holdApplying" | "resumeApplying" | "wake">;
   readonly clock: Clock;
-  /** Bytes of records that are taken in between two turns of the event loop. */
+  /** How many bytes of records are loaded in one turn of the event loop. */
   readonly pieceBytes: number;
 }
 
@@ -56,11 +56,9 @@ export class SnapshotInstaller {
   }
 
   /**
-   * @param snapshot  all of it, verified
-   * @returns false when this server has come as far by itself
-   * @throws CheckpointError (the promise): `ENOSPC` when it may be tried again later; nothing has changed
-   *   then
-   * @throws StoreDamagedError, RaftInvariantError (the promise)
+   * Installs a complete, verified snapshot. Rejects with CheckpointError `ENOSPC` if nothing has changed and it can be
+   * retried later. It can also reject with StoreDamagedError or RaftInvariantError.
+   * @returns false if this server has already caught up without the snapshot
    */
   async install(snapshot: FetchedSnapshot): Promise<boolean> {
     const { checkpointer, node } = this.parts;
@@ -71,14 +69,14 @@ export class SnapshotInstaller {
       isInstalled = await this.switchTo(snapshot);
     } catch (error) {
       // After any other failure the state in memory may be neither the old one nor the new one.
-      if (error instanceof CheckpointError) this.goOn();
+      if (error instanceof CheckpointError) this.resume();
       throw error;
     }
-    this.goOn();
+    this.resume();
     return isInstalled;
   }
 
-  private goOn(): void {
+  private resume(): void {
     this.parts.checkpointer.resume();
     this.parts.node.resumeApplying();
   }
@@ -103,7 +101,7 @@ export class SnapshotInstaller {
     return true;
   }
 
-  /** They must be filled in the order of last use; each piece is in that order already. */
+  /** Rebuilds the sessions and other sections. Items must be added in order of last use, so the pieces are merged. */
   private async sectionsOf(pieces: FetchedSnapshot["sessions"]): Promise<Sections> {
     const sections = this.parts.machine.sections.successor();
     let slice: (readonly [string, Item])[] = [];
@@ -127,8 +125,8 @@ export class SnapshotInstaller {
 }
 
 /**
- * The items of all pieces in the order of their ranks, one by one as they are asked for. Each piece is in
- * that order already. For a few hundred pieces at most: all are looked at for each item.
+ * Lazily merges pieces that are each sorted by rank. It scans all pieces for each item, so it suits at most a few
+ * hundred pieces.
  */
 export function* mergeOrdered<T>(
   pieces: readonly (readonly T[])[],

@@ -1,12 +1,9 @@
 import type { Clock } from "../../platform/ports.ts";
 import type { OutgoingSnapshot } from "../store/outgoing-snapshot.ts";
 
-/**
- * What one answer holds at most, but for a single larger record: reading and checking it takes some
- * milliseconds.
- */
+/** The maximum number of records or sessions in one response. Reading and checking them takes a few milliseconds. */
 export const PIECE_ITEMS = 1_000;
-/** A reader that has asked for nothing for this long has ended, or has gone to another server. */
+/** A snapshot is closed after this long without a request. Its reader has exited or moved to another server. */
 const IDLE_LIMIT_MS = 30_000;
 
 interface Open {
@@ -15,7 +12,7 @@ interface Open {
   usedMs: number;
 }
 
-/** Snapshots that are being read, one a reader, each as long as its reader comes back for more. */
+/** The open snapshots, at most one per reader. Each stays open while its reader keeps requesting pieces. */
 export class OpenSnapshots<Reader> {
   private readonly clock: Clock;
   private readonly open = new Map<Reader, Open>();
@@ -32,7 +29,7 @@ export class OpenSnapshots<Reader> {
     return this.open.has(reader);
   }
 
-  /** Opens one, in the place of that which the reader had. */
+  /** Registers a reader's snapshot, replacing any that it had open. */
   set(reader: Reader, id: number, snapshot: OutgoingSnapshot): void {
     this.open.set(reader, { id, snapshot, usedMs: this.clock.nowMs() });
   }

@@ -9,7 +9,7 @@ import { OpenSnapshots, PIECE_ITEMS } from "./open-snapshots.ts";
 
 const debug = logFor("kv:snapshot-source");
 
-/** A server that asks for nothing new within this time cannot take in what it gets: its disk may be full. */
+/** A receiver that requests no new piece for this long is considered stuck. Its disk may be full. */
 const STUCK_MS = 60_000;
 
 export interface SnapshotSourceParts {
@@ -18,7 +18,7 @@ export interface SnapshotSourceParts {
   readonly membership: Pick<Membership, "cluster">;
   readonly clock: Clock;
   readonly random: Random;
-  /** Bytes in one answer, but for a single larger record. */
+  /** The maximum size of one response, unless a single record is larger. */
   readonly pieceBytes: number;
   readonly events: {
     /** A server begins to fetch a snapshot up to this revision. */
@@ -27,17 +27,16 @@ export interface SnapshotSourceParts {
 }
 
 /**
- * Gives snapshots to other servers, piece by piece as they ask. Each has one open at most; what that costs is
- * its sessions in memory (up to 10 MB, or 24 bytes for each of the millions in the archive) and the log
- * after it, which is kept for as long: until the server has come past the snapshot, or has not asked for
- * half a minute.
+ * Serves snapshots to other servers, piece by piece, with at most one open per server. An open snapshot keeps its
+ * sessions in memory (up to 10 MB, or 24 bytes for each of the millions that may be archived), and retains the log
+ * after its position. It is closed when the receiver has caught up with it, or has made no request for 30 seconds.
  */
 export class SnapshotSource {
   private readonly parts: SnapshotSourceParts;
   private readonly open: OpenSnapshots<ServerId>;
-  /** The furthest that each has asked for, and when that was. */
+  /** For each receiver, the furthest position that it has requested, and when it did so. */
   private readonly progress = new Map<ServerId, { readonly asked: number; readonly atMs: number }>();
-  /** On their way to being open. */
+  /** The number of snapshots that are being opened. */
   private opening = 0;
 
   constructor(parts: SnapshotSourceParts) {
@@ -46,8 +45,8 @@ export class SnapshotSource {
   }
 
   /**
-   * Opens the last checkpoint for a server, in the place of one that it had open; null when there is none.
-   * @throws StoreDamagedError (the promise)
+   * Opens the last checkpoint as a snapshot for `server`, replacing any that it had open. Returns null if there is no
+   * checkpoint. Rejects with StoreDamagedError if the store is damaged.
    */
   async openFor(server: ServerId): Promise<RaftSnapshotOpenOk | null> {
     const { store, raft, membership, random, events } = this.parts;
@@ -60,21 +59,20 @@ export class SnapshotSource {
     const id = random.identifier();
     this.open.set(server, id, snapshot);
     this.noteProgress(server, 0);
-    // What is in a checkpoint was committed in a term of which this server knows, so in this one at the
-    // latest; but for a snapshot that was installed just now, of whose term the core has not heard yet.
+    // The checkpoint's entries were committed in the current term or earlier. The exception is a snapshot that was
+    // installed just now, whose term the consensus core does not know yet.
     const term = Math.max(raft.term, snapshot.originTerm);
     return { id, term, ...snapshot.position, cluster: membership.cluster };
   }
 
-  /** What is missing in a snapshot; null when it is not open any more. */
+  /** Returns which history a snapshot lacks, or null if it is no longer open. */
   history(server: ServerId, id: number): MissingHistory | null {
     return this.open.use(server, id)?.missing ?? null;
   }
 
   /**
-   * History is to be cleaned, and a server may still need some of the records. Servers that make progress are
-   * waited for; others have to open another one.
-   * @returns false when somebody is waited for
+   * Closes the snapshots of stuck receivers, so that compacted history can be removed. They must open a new one.
+   * @returns false if the removal has to wait for a receiver that is making progress
    */
   makeWay(): boolean {
     this.open.dropIdle();
@@ -102,16 +100,13 @@ export class SnapshotSource {
       : { records: snapshot.recordsFrom(Math.max(1, fromRevision), PIECE_ITEMS, pieceBytes), sessions: [] };
   }
 
-  /** @param asked  grows as long as the server takes in what it gets */
+  /** @param asked  the requested position, which grows as long as the receiver makes progress */
   private noteProgress(server: ServerId, asked: number): void {
     if (asked > (this.progress.get(server)?.asked ?? -1))
       this.progress.set(server, { asked, atMs: this.parts.clock.nowMs() });
   }
 
-  /**
-   * Up to where servers have their snapshots, and will need the log from there on; infinite when none has one
-   * open.
-   */
+  /** Returns the lowest index of any open snapshot, after which the log must be kept, or infinity if none is open. */
   heldIndex(): LogIndex {
     if (this.open.size === 0) return Number.POSITIVE_INFINITY;
     const { matchIndex } = this.parts.raft.status();

@@ -56,9 +56,9 @@ function loseNextLeader(
   };
   for (const candidate of candidates) {
     const { raft } = candidate;
-    const takeOffice = raft["takeOffice"].bind(raft);
-    raft["takeOffice"] = () => {
-      takeOffice();
+    const becomeLeader = raft["becomeLeader"].bind(raft);
+    raft["becomeLeader"] = () => {
+      becomeLeader();
       if (!isArmed || operator.isHasty) return;
       isArmed = false;
       const others = candidates.filter((other) => other !== candidate).map(({ address }) => address);

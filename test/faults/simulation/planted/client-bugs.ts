@@ -12,7 +12,7 @@ export const CLIENT_BUGS: readonly PlantedBug[] = [
     name: "checklist 17: a follower takes its own word for what is committed",
     file: "src/kv/native/node/read-barriers.ts",
     find: "void this.ask({ leader: raft.leader, readers: this.takeWaiting() });",
-    replace: "this.ripen(this.takeWaiting(), this.options.machine.appliedIndex);",
+    replace: "this.releaseWhenApplied(this.takeWaiting(), this.options.machine.appliedIndex);",
   },
   {
     name: "checklist 17: who does not lead any more still lets its readers pass",

@@ -1,3 +1,7 @@
+/**
+ * A server's background work: checkpoints, compaction, lease expiry, reclaiming disk space, and integrity checks. Start
+ * reading at `Checkpointer` below, then `housekeeper.ts` and `self-checks.ts`.
+ */
 import { logFor } from "../../../../base/debug-log.ts";
 import { shortageOf } from "../../../../base/shortage.ts";
 import type { LogIndex, Raft } from "../../../../raft/index.ts";
@@ -9,17 +13,14 @@ import { ReclaimSchedule, type ReclaimScheduleParts } from "./reclaim-schedule.t
 
 const debug = logFor("kv:checkpointer");
 
-/**
- * A checkpoint is due when this much was written since the last one, or when the log is too long and cannot
- * be cut …
- */
+/** A checkpoint is due after this many bytes of changes. It is also due if an oversized log cannot be trimmed. */
 const DUE_BYTES = 16 << 20;
 /**
- * … or this much, while there is history to be cleaned: if one checkpoint followed the other, nothing else
- * would ever be done, and the disk would fill with what was compacted long ago …
+ * Replaces `DUE_BYTES` while compacted history awaits removal. Back-to-back checkpoints would leave no time for the
+ * removal, and the disk would fill up.
  */
 const DUE_BESIDE_CLEANING_BYTES = 128 << 20;
-/** … or when anything at all was written, and the last checkpoint was this long ago. */
+/** A checkpoint is due this long after the last one, if anything has been written. */
 const DUE_MS = 10_000;
 /**
  * A steady load gets small, frequent checkpoints. One with thousands of records would delay calls by tens of
@@ -27,11 +28,11 @@ const DUE_MS = 10_000;
  */
 const STEADY_BYTES = 64 << 10;
 const STEADY_MS = 1_000;
-/** After the disk was full. */
+/** How long to wait before retrying a checkpoint that failed on a full disk. */
 const RETRY_MS = 1_000;
 /** How much is kept in memory when checkpoints cannot be written. Beyond that, writes are refused. */
 const UNCHECKPOINTED_LIMIT_BYTES = 256 << 20;
-/** The log is cut only if this much of it is not needed any more, or if the disk is full. */
+/** The log is trimmed only when at least this many entries can be dropped, or the disk is full. */
 const CUT_STEP_ENTRIES = 4_096;
 /**
  * How many times longer the log may be for a server that fetches a snapshot. Otherwise that server might need
@@ -45,21 +46,21 @@ export interface CheckpointerParts extends ReclaimScheduleParts {
   readonly membership: Pick<Membership, "heldIndex">;
   /** Bytes of log that are kept, at most, for members that lack them. */
   readonly logRetainBytes: number;
-  /** Up to where members have or fetch a snapshot, and will need the log from there on. */
+  /** Reports the index after which members that are fetching a snapshot will need the log. */
   readonly source: { heldIndex(): LogIndex };
-  /** Called with the time that a checkpoint took. Default: nobody is. */
+  /** Called with the duration of each completed checkpoint. */
   readonly onDone?: ((ms: number) => void) | undefined;
   /** Keeps the key index on the disk, so that a start is quick. */
   readonly images?: Pick<ImageKeeper, "consider" | "savedRevision"> | undefined;
 }
 
-/** Somebody who needs a checkpoint that holds this entry. */
+/** A caller that is waiting for a checkpoint that includes the entry at `index`. */
 interface Awaited {
   readonly index: LogIndex;
   readonly settle: (outcome: Reached) => void;
 }
 
-/** `late`: there is none yet. `full`: the disk has no room for one. */
+/** The outcome of waiting for a checkpoint. `late` means that the wait timed out, and `full` that the disk is full. */
 export type Reached = "reached" | "late" | "full";
 
 /**
@@ -71,7 +72,7 @@ export type Reached = "reached" | "late" | "full";
  * snapshot instead.
  */
 export class Checkpointer {
-  /** It uses the time between checkpoints. */
+  /** Reclaims disk space in the time between checkpoints. */
   readonly reclaiming: ReclaimSchedule;
   private readonly parts: CheckpointerParts;
   private readonly logWait: LogWait;
@@ -80,16 +81,16 @@ export class Checkpointer {
   private lastMs: number;
   private running: Promise<void> | null = null;
   private outOfSpace = false;
-  /** A snapshot is being installed: until that is over, what is in memory is no state to be kept. */
+  /** Whether a snapshot is being installed. The state in memory must not be checkpointed until that is done. */
   private isSuspended = false;
-  /** The last checkpoint came as a snapshot. */
-  private isForeign = false;
+  /** Whether the last checkpoint is a snapshot received from another server. */
+  private isFromSnapshot = false;
   private awaited: Awaited[] = [];
   private isEnding = false;
 
   constructor(parts: CheckpointerParts) {
     this.parts = parts;
-    const mustStop = (): boolean => this.isEnding || this.isSuspended || this.isForeign;
+    const mustStop = (): boolean => this.isEnding || this.isSuspended || this.isFromSnapshot;
     this.reclaiming = new ReclaimSchedule(parts, mustStop, () => this.isDue());
     this.logWait = new LogWait(parts.log);
     this.checkpointIndex = parts.machine.appliedIndex;
@@ -106,7 +107,7 @@ export class Checkpointer {
     return this.outOfSpace;
   }
 
-  /** False: with `bytes` more, too much would be in memory only. */
+  /** Whether `bytes` more of changes stay within the limit on data that is not checkpointed yet. */
   hasRoomFor(bytes: number): boolean {
     return this.parts.machine.store.uncheckpointedBytes + bytes < UNCHECKPOINTED_LIMIT_BYTES;
   }
@@ -126,10 +127,7 @@ export class Checkpointer {
     else this.reclaiming.consider();
   }
 
-  /**
-   * Makes a checkpoint that holds this applied entry, unless there is one, and waits for it, but not for
-   * longer than this time.
-   */
+  /** Requests a checkpoint that includes the applied entry `index`, and waits for it for at most `timeoutMs`. */
   reach(index: LogIndex, timeoutMs: number): Promise<Reached> {
     if (this.checkpointIndex >= index) return Promise.resolve("reached");
     return new Promise((resolve) => {
@@ -156,11 +154,11 @@ export class Checkpointer {
     this.isSuspended = false;
   }
 
-  /** A snapshot has taken the place of the last checkpoint. */
+  /** Records that an installed snapshot has replaced the last checkpoint. */
   restored(appliedIndex: LogIndex): void {
     this.checkpointIndex = appliedIndex;
     this.cutIndex = Math.max(this.cutIndex, this.parts.log.firstIndex - 1);
-    this.isForeign = true;
+    this.isFromSnapshot = true;
   }
 
   /** A last checkpoint, so that the next start has nothing to apply. */
@@ -180,12 +178,12 @@ export class Checkpointer {
 
   private isDue(): boolean {
     const { machine, clock, log } = this.parts;
-    const isNews = machine.appliedIndex > this.checkpointIndex || this.isForeign;
+    const hasChanges = machine.appliedIndex > this.checkpointIndex || this.isFromSnapshot;
     const mayWait = !log.full && !this.isEnding;
-    if (!isNews || !(mayWait || this.isLogDurable)) return false;
-    // As long as a snapshot is the last checkpoint, it cannot be told from one that the log has not followed
-    // yet.
-    if (this.isForeign && !this.outOfSpace) return true;
+    if (!hasChanges || !(mayWait || this.isLogDurable)) return false;
+    // Checkpoint soon after a snapshot. Until then, a restart cannot tell whether the log has already been reset to the
+    // snapshot's position.
+    if (this.isFromSnapshot && !this.outOfSpace) return true;
     const elapsedMs = clock.nowMs() - this.lastMs;
     if (this.outOfSpace) return elapsedMs >= RETRY_MS;
     if (this.awaited.length > 0) return true;
@@ -223,7 +221,7 @@ export class Checkpointer {
       debug("checkpoint at entry %d", appliedIndex);
       onDone?.(clock.nowMs() - beganMs);
       this.checkpointIndex = appliedIndex;
-      this.isForeign = false;
+      this.isFromSnapshot = false;
       this.outOfSpace = false;
     } catch (error) {
       if (shortageOf(error) !== undefined) this.outOfSpace = true;
@@ -243,7 +241,9 @@ export class Checkpointer {
     void log.discardThrough(this.cutIndex);
   }
 
-  /** Up to here the log is longer than it is to be, whoever may lack it. */
+  /**
+   * Returns the index through which the log must be trimmed to fit its size limit, even if members lack the entries.
+   */
   private excessIndex(): LogIndex {
     const { log, logRetainBytes, source } = this.parts;
     if (log.sizeBytes <= logRetainBytes) return 0;

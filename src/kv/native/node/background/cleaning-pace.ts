@@ -1,16 +1,16 @@
 import type { Clock } from "../../../platform/ports.ts";
 import type { MvccStore } from "../../store/mvcc-store.ts";
 
-/** What is cleaned for each new change: more than one, so that history shrinks. */
+/** How many old records are removed for each new change. It is more than one, so that history shrinks. */
 const PACE = 1.25;
-/** Records in addition, for the time that checkpoints take from cleaning. */
+/** Extra records to remove per millisecond, which make up for the time when checkpoints block the removal. */
 const FOR_EACH_MS = 2;
-/** Fewer are not worth a transaction. */
+/** The smallest number of records whose removal is worth a database transaction. */
 const RECORDS_MIN = 150;
 /** The store is busy if it gets this many changes in this time. Otherwise there is time to spare. */
 const BUSY_CHANGES = 500;
 const BUSY_MS = 500;
-/** How far cleaning may fall behind that pace in bytes: new values can be larger than old ones. */
+/** How many bytes the removal may fall behind before it runs at full speed. New values can be larger than old ones. */
 const OWED_BYTES_MAX = 16 << 20;
 
 type Store = Pick<MvccStore, "revision" | "historyBytes" | "historyBytesEver"> & {
@@ -18,8 +18,8 @@ type Store = Pick<MvccStore, "revision" | "historyBytes" | "historyBytesEver"> &
 };
 
 /**
- * How fast compacted history is removed. At full speed that takes most of the processor from clients that write,
- * so it goes only a little faster than they do, as long as that is enough.
+ * Limits the rate at which compacted history is removed from disk. At full speed the removal would take most of the CPU
+ * time from writes, so it runs only a little faster than they do, as long as that is enough.
  */
 export class CleaningPace {
   private readonly store: Store;
@@ -33,14 +33,14 @@ export class CleaningPace {
   private owedBytes = 0;
   private balance: number | undefined;
 
-  /** @param isUrgent  writes are refused until cleaning has made room */
+  /** @param isUrgent  whether writes are being refused until space is freed */
   constructor(store: Store, clock: Pick<Clock, "nowMs">, isUrgent: () => boolean) {
     this.store = store;
     this.clock = clock;
     this.isUrgent = isUrgent;
   }
 
-  /** To be called when the store may have changed. */
+  /** Updates the measurements of write load and backlog. Call whenever the store may have changed. */
   look(): void {
     const { store } = this;
     const removedBytes = store.historyBytesEver - store.historyBytes;
@@ -55,7 +55,7 @@ export class CleaningPace {
     this.countedMs = nowMs;
   }
 
-  /** How many records may be cleaned now; 0: none yet. */
+  /** How many records may be removed now, or 0 if the removal has to wait. */
   get allowed(): number {
     const nowMs = this.clock.nowMs();
     if (this.owedBytes > OWED_BYTES_MAX || nowMs >= this.busyUntilMs || this.isUrgent())
@@ -64,7 +64,7 @@ export class CleaningPace {
     return earned < RECORDS_MIN ? 0 : earned;
   }
 
-  /** Uses up what is allowed. */
+  /** Returns how many records may be removed now, and resets that allowance. */
   take(): number {
     const { allowed } = this;
     this.slicedRevision = this.store.revision;

@@ -9,7 +9,9 @@ import type { StateMachine } from "../../state/state-machine.ts";
 import type { HashedSpan, RecordSpan } from "../../store/record-check.ts";
 import type { Peer } from "../peers/peer.ts";
 
-/** A damaged server may be restarted at once, and must not serve for long. */
+/**
+ * The delay before the first comparison. It is short, so that a damaged server cannot serve for long after a restart.
+ */
 const FIRST_MS = 100;
 const LONGEST_MS = 10_000;
 
@@ -20,28 +22,31 @@ export interface HashCheckParts {
   readonly membership: Pick<Membership, "members" | "peers" | "self">;
   readonly peers: ReadonlyMap<number, AskedPeer>;
   readonly clock: Clock;
-  /** For the operator: stores differ, and this one is not known to be wrong. */
+  /** Logs a warning that stores differ, when this server is not known to be the damaged one. */
   readonly tell: (message: string) => void;
-  /** The store of this server is not what it should be. */
+  /** Called when a majority shows that this server's store is damaged. */
   readonly onFailure: (error: KvServerError) => void;
 }
 
-/** The voters that had other hashes when they last answered, and whether a majority had those of this server. */
+/** Maps each voter whose hashes last differed from this server's to whether a majority agreed with this server. */
 type Differing = Map<number, boolean>;
 
-/** Something of which all servers have the same hashes at the same position. */
+/** A kind of data to compare (history, state or records). Its hashes must be equal on all servers at each position. */
 interface Subject {
   readonly differing: Differing;
-  /** null: it does not answer. */
+  /** Requests a peer's hashes at position `at`. Resolves with null if it does not respond. */
   ask(peer: AskedPeer, at: number, server: number): Promise<RaftHashesOk | null>;
-  /** For people. */
+  /** Describes a mismatch for the operator. */
   difference(at: number, own: readonly number[], theirs: readonly number[]): string;
 }
 
-/** `partly`: servers of an earlier release have nothing to compare. `unanswered`: too few can say anything now. */
+/**
+ * The outcome of comparing records. `partly` means that some servers are too old to supply hashes, and `unanswered`
+ * that no majority could supply them now.
+ */
 export type Comparison = "compared" | "partly" | "unanswered";
 
-/** What the servers say that know, by their ids. */
+/** The responses of the servers that know the requested position, by server id. */
 type Answers = ReadonlyMap<number, RaftHashesOk>;
 
 /**
@@ -60,7 +65,7 @@ export class HashCheck {
   private isStopped = false;
   /** The revision of each other server's last checkpoint. */
   private readonly saved = new Map<number, number>();
-  /** Records that some server has otherwise. They are compared again, until none has. */
+  /** A range of records whose hash differed on some server. It is compared again until all agree. */
   private doubted: RecordSpan | undefined;
   private readonly doubters: Differing = new Map();
 
@@ -84,7 +89,7 @@ export class HashCheck {
     this.parts = parts;
   }
 
-  /** Compares soon, and then less and less often. */
+  /** Schedules comparisons: the first after `pauseMs`, and the rest at growing intervals. */
   start(pauseMs: number = FIRST_MS): void {
     this.cancel();
     if (this.isStopped) return;
@@ -99,7 +104,7 @@ export class HashCheck {
     this.cancel();
   }
 
-  /** Some voter has other data than this server, and either runs or may be the one that is right. */
+  /** Whether some voter's data differs from this server's, and that voter is reachable or has not been outvoted. */
   get isInDoubt(): boolean {
     const all = [this.history.differing, this.state.differing, this.doubters];
     return this.others().some((server) =>
@@ -108,8 +113,8 @@ export class HashCheck {
   }
 
   /**
-   * Looks at the others' hashes now.
-   * @returns false when a server that answers has another store, and no majority says that this one is right
+   * Compares hashes with the other servers now.
+   * @returns false if a responding server's store differs, and no majority agrees with this server
    */
   async confirm(): Promise<boolean> {
     const { store, states } = this.parts.machine;
@@ -131,7 +136,7 @@ export class HashCheck {
   }
 
   async compareRecords(span: HashedSpan): Promise<Comparison> {
-    // A copy: that a server agrees on these records does not clear it.
+    // Work on a copy, because agreement on these records must not erase a server's mismatch on other records.
     const differing = new Map(this.doubters);
     const answers = await this.judgeRecords(span, differing);
     for (const [server, isOutvoted] of differing) {
@@ -143,7 +148,7 @@ export class HashCheck {
     return [...answers.values()].every(hasHashes) ? "compared" : "partly";
   }
 
-  /** Every other member has said that all changes up to here are in a checkpoint of its own. */
+  /** The highest revision that every other member has reported as checkpointed. */
   get savedRevision(): number {
     // A member whose removal is not yet committed may remain a member.
     return Math.min(...this.parts.membership.peers.map(({ server }) => this.saved.get(server) ?? 0));
@@ -157,7 +162,7 @@ export class HashCheck {
     return this.parts.peers.get(server)?.reachable === true;
   }
 
-  /** A server that cannot say anything of the records this time is no reason to trust them. */
+  /** Compares the mismatched records again. A server that cannot supply their hash now still counts as differing. */
   private async compareDoubted(): Promise<boolean> {
     const { store } = this.parts.machine;
     const { doubted, doubters } = this;
@@ -171,7 +176,7 @@ export class HashCheck {
     );
   }
 
-  /** The voters but for this server. */
+  /** Returns the ids of the other voters. */
   private others(): number[] {
     const { membership } = this.parts;
     return votersOf(membership)
@@ -186,7 +191,7 @@ export class HashCheck {
       .filter((server) => !voters.includes(server));
   }
 
-  /** At the latest position that enough servers, including this one, have reached. */
+  /** Compares hashes at the latest position that enough servers, including this one, have reached. */
   private async compareLatest(
     subject: Subject,
     ownLatest: () => number | undefined,
@@ -261,7 +266,7 @@ export class HashCheck {
   }
 }
 
-/** A server of an earlier release has none to give. */
+/** Whether a response contains hashes. Servers of earlier releases supply none. */
 function hasHashes({ hashes }: RaftHashesOk): boolean {
   return hashes.length > 0;
 }

@@ -8,7 +8,7 @@ import { advanceByChanges, countChangesAfter } from "../../store/change-counts.t
 const KEPT_SHARE = 3 / 4;
 /** The share that remains for other history even if deleted keys alone exceed the budget. */
 const SPARED_SHARE = 1 / 4;
-/** How many more changes than wanted may gather, so that history is compacted in few steps. */
+/** The fraction by which the number of changes may exceed its limit, so that history is compacted in few steps. */
 const SURPLUS_SHARE = 1 / 16;
 
 /** While memory is full, each step gives up this share of history, and at least a whole transaction. */
@@ -38,7 +38,7 @@ export class HistoryBudget {
   }
 
   /**
-   * The revision to compact to; 0: there is nothing to do.
+   * Returns the revision to compact to, or 0 if no compaction is needed.
    * @param nowMs  in log time
    * @param isMemoryFull  see `KeyMemory`
    */
@@ -55,12 +55,12 @@ export class HistoryBudget {
     return (hasAgeLimit ? machine.revision : this.lastSurplusChange()) > floor;
   }
 
-  /** A compaction up to here changes nothing. */
+  /** The oldest readable revision. Compacting to it, or to an earlier one, has no effect. */
   get floor(): number {
     return Math.max(1, this.machine.store.oldestRevision);
   }
 
-  /** History gives way to new keys, except in a cluster that keeps it whatever its size. */
+  /** Returns the revision to compact to when memory is full. History is kept if its size is set to be unlimited. */
   private goalByMemory(): number {
     const { store } = this.machine;
     const { oldestRevision, historyBytes, isClean } = store;
@@ -77,7 +77,7 @@ export class HistoryBudget {
     const keptBytes = Math.max(KEPT_SHARE * limit, deletedBytes + (SPARED_SHARE / 2) * limit);
     const share = (historyBytes - keptBytes) / (historyBytes - deletedBytes);
     const goal = advanceByChanges(store, this.floor, Math.ceil(countChangesAfter(store, this.floor) * share));
-    // To the end of a transaction: from its middle, compaction would go back to where it was.
+    // Round up to the end of a transaction. Compaction would round down, and might then make no progress.
     return revisionFor(changes.glance(goal));
   }
 

@@ -20,10 +20,10 @@ import { HistoryBudget } from "./history-budget.ts";
 import { LeaseKeeper, type LeaseKeeperParts } from "./lease-keeper.ts";
 
 /** The interval between checks, which stay off the write path. */
-const LOOK_MS = 1_000;
-/** The step of log time when only the age of history depends on it. */
+const CHECK_MS = 1_000;
+/** How often an idle leader records the log time, if only the age of history depends on it. */
 const TIME_STEP_MS = 60_000;
-/** The first step of log time under a new leader. */
+/** The initial interval at which a new leader records the log time. */
 const FIRST_STEP_MS = 100;
 
 const NO_CHANGE = { session: new Uint8Array(KV_SESSION_SIZE), sequence: 0, changes: [] };
@@ -46,7 +46,7 @@ export interface HousekeeperParts extends Pick<LeaseKeeperParts, "onExpired"> {
  */
 export class Housekeeper {
   private readonly parts: HousekeeperParts;
-  private nextLookMs = 0;
+  private nextCheckMs = 0;
   private readonly budget: HistoryBudget;
   private isWriting = false;
   /** `HistoryBudget.isAging` as of the last check. */
@@ -81,7 +81,7 @@ export class Housekeeper {
     return this.budget.isExceeded || this.budget.goal(nowMs, memory.isFull) > 0;
   }
 
-  /** To be called from time to time. */
+  /** Starts any work that is due, if this server is the leader. Call periodically. */
   look(): void {
     const { raft, machine, levels, clock } = this.parts;
     if (raft.role !== "leader") return;
@@ -96,16 +96,17 @@ export class Housekeeper {
 
   private compactIfDue(logTimeMs: number): void {
     const { memory, clock } = this.parts;
-    if (clock.nowMs() < this.nextLookMs) return;
-    this.nextLookMs = clock.nowMs() + LOOK_MS;
+    if (clock.nowMs() < this.nextCheckMs) return;
+    this.nextCheckMs = clock.nowMs() + CHECK_MS;
     this.isAging = this.budget.isAging;
     const revision = this.budget.goal(logTimeMs, memory.isFull);
     if (revision > 0) void this.write(KV_COMPACT, encodeXdr(kvCompactArgsCodec, { revision }));
   }
 
   /**
-   * The time since the last entry is lost when the leader changes. A new leader therefore starts with short steps and
-   * doubles them, so that log time also advances under a series of short-lived leaders.
+   * Records the log time with an empty write, if that is due. The time since the last entry is lost when the leader
+   * changes. A new leader therefore starts with short steps and doubles them, so that log time also advances under a
+   * series of short-lived leaders.
    */
   private recordTimeIfDue(logTimeMs: number): void {
     const { machine, clock } = this.parts;
@@ -119,11 +120,11 @@ export class Housekeeper {
 
   /** Without writes, log time advances in steps of this size. A new leader continues from the last step. */
   private get timeStepMs(): number {
-    if (this.parts.machine.leases.size > 0) return LOOK_MS;
+    if (this.parts.machine.leases.size > 0) return CHECK_MS;
     return this.isAging ? TIME_STEP_MS : Number.POSITIVE_INFINITY;
   }
 
-  /** The result is ignored: the next check sees the effect. */
+  /** Submits an internal write. Its result is ignored, because the next check sees the effect. */
   private async write({ proc }: { readonly proc: number }, args: Uint8Array): Promise<void> {
     this.isWriting = true;
     await this.parts.writes.submit(

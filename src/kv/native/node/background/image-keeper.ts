@@ -12,7 +12,7 @@ const FILE = "store.keys";
 const UNFINISHED = "store.keys.new";
 export const IMAGE_FILES: readonly string[] = [FILE, UNFINISHED];
 
-/** Fewer changes than this can be replayed in under two seconds. */
+/** The minimum number of changes between two images. Fewer can be replayed at start-up in under two seconds. */
 const CHANGES_MIN = 300_000;
 /** A large image is costly, so it is rewritten only when the changes reach this fraction of the key count. */
 const CHANGES_SHARE = 1 / 8;
@@ -20,7 +20,7 @@ const CHANGES_SHARE = 1 / 8;
 const PAUSE_MS = 5;
 /** No image is written unless this much disk space would remain. */
 const SPARE_BYTES = 1 << 30;
-/** After a try that failed. */
+/** How long to wait after failing to write an image. */
 const RETRY_MS = 600_000;
 
 export interface ImageKeeperParts {
@@ -57,7 +57,7 @@ export class ImageKeeper {
   private hasLooked = false;
   private work: Promise<void> | null = null;
   private isStopped = false;
-  /** An image waits for a checkpoint with this revision; 0: none does. */
+  /** The revision that must be checkpointed before the new image gets its final name, or 0 if no image is waiting. */
   private waitsFor = 0;
   private notBeforeMs = 0;
 
@@ -67,12 +67,12 @@ export class ImageKeeper {
     this.durableRevision = parts.store.imageRevision;
   }
 
-  /** Changes up to here are in the image that a start would find; infinite when there is none. */
+  /** The revision of the image that a restart would load, or infinity if there is no image. */
   get savedRevision(): number {
     return this.durableRevision === 0 ? Number.POSITIVE_INFINITY : this.durableRevision;
   }
 
-  /** Does what is due. */
+  /** Starts writing, finishing or removing an image, if one of these is due. */
   consider(): void {
     if (this.work !== null || this.isStopped) return;
     const { clock, store } = this.parts;
@@ -100,7 +100,8 @@ export class ImageKeeper {
 
   private get isDue(): boolean {
     const { store, memory, changesMin = CHANGES_MIN } = this.parts;
-    // Deleted keys are purged only as far as the image knows of them, and full memory admits no more changes.
+    // Tombstones are purged only up to the image's revision. With full memory no further changes would trigger a new
+    // image, so write it now.
     if (store.oldestRevision > this.savedRevision && store.reclaimer.hasDeleted && memory.isFull) return true;
     return store.revision - this.lastRevision >= Math.max(changesMin, CHANGES_SHARE * store.keysEver);
   }

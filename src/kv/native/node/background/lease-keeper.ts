@@ -16,9 +16,9 @@ import type { WriteAnswer } from "../pending-write.ts";
 import type { WriteQueue } from "../write-queue.ts";
 
 export interface ExpiredLeases {
-  /** Those that were overdue. One that was renewed at the last moment has not ended. */
+  /** The ids of the overdue leases. A lease that was renewed at the last moment is listed, but has not ended. */
   readonly leases: readonly Uint8Array[];
-  /** How many keys went with them, and the store's revision after that. */
+  /** The number of keys deleted with the leases. `revision` is the store's revision afterwards. */
   readonly deleted: number;
   readonly revision: number;
 }
@@ -28,20 +28,20 @@ export interface LeaseKeeperParts {
   readonly machine: Pick<StateMachine, "leases" | "access" | "revision">;
   readonly writes: Pick<WriteQueue, "submitFor">;
   readonly logTime: Pick<LogTime, "nowMs">;
-  /** Default: nobody is told. */
+  /** Called after expired leases have been revoked. */
   readonly onExpired?: ((expired: ExpiredLeases) => void) | undefined;
 }
 
-/** What one log entry ends. */
+/** The leases that one log entry revokes, and the number of their keys. */
 interface Batch {
   readonly ids: Set<string>;
   keys: number;
 }
 
-/** Each pass checks this many leases … */
-const LOOK_MIN = 2_000;
-/** … or this fraction of them, so that every lease is checked within a second. */
-const LOOK_PART = 1 / 8;
+/** The minimum number of leases that each check examines. */
+const CHECKED_MIN = 2_000;
+/** The fraction of all leases that each check examines, so that every lease is examined within a second. */
+const CHECKED_FRACTION = 1 / 8;
 
 /**
  * On the leader, finds leases that were not renewed in time and proposes to revoke them. Whether they end is
@@ -50,7 +50,7 @@ const LOOK_PART = 1 / 8;
 export class LeaseKeeper {
   private readonly parts: LeaseKeeperParts;
   private left: Iterator<Lease> | undefined;
-  /** It was found overdue when the batch before was full. */
+  /** An overdue lease that did not fit into the previous batch. */
   private carried: Lease | undefined;
   private isWriting = false;
 
@@ -58,7 +58,7 @@ export class LeaseKeeper {
     this.parts = parts;
   }
 
-  /** To be called ten times a second. */
+  /** Examines some leases, and proposes to revoke the overdue ones. Call ten times a second. */
   look(): void {
     const { raft, machine, logTime } = this.parts;
     const nowMs = logTime.nowMs();
@@ -70,7 +70,7 @@ export class LeaseKeeper {
   private findLate(nowMs: number): Batch {
     const { leases } = this.parts.machine;
     const batch: Batch = { ids: new Set(), keys: 0 };
-    for (let looks = Math.max(LOOK_MIN, leases.size * LOOK_PART); looks > 0; looks--) {
+    for (let looks = Math.max(CHECKED_MIN, leases.size * CHECKED_FRACTION); looks > 0; looks--) {
       const lease = this.next();
       if (lease === undefined) break;
       if (nowMs < lease.deadlineMs || batch.ids.has(lease.id)) continue;
@@ -85,7 +85,7 @@ export class LeaseKeeper {
     return batch;
   }
 
-  /** undefined: a pass over all leases has ended. */
+  /** Returns the next lease to examine, or undefined at the end of a pass over all leases. */
   private next(): Lease | undefined {
     const { carried } = this;
     this.carried = undefined;
@@ -115,7 +115,7 @@ export class LeaseKeeper {
       machine.access.version,
     );
     this.isWriting = false;
-    // Many leases may expire at once, for example after a network outage. Whichever limit cut the batch, there is more.
+    // Many leases may expire at once, for example after a network outage. If the batch was full, continue at once.
     if (this.carried !== undefined && "status" in answer && answer.status === KvStatus.KV_OK) this.look();
   }
 }

@@ -1,15 +1,15 @@
 import type { LogIndex } from "../../../../raft/index.ts";
 import type { Log } from "../../log/log.ts";
 
-/** The checkpoint is not to be written after all. */
+/** Cancels a checkpoint that was waiting for the log to become durable. */
 export class WaitEndedError extends Error {}
 
 /**
- * Holds back a checkpoint until the log on this disk has come as far. A restart would otherwise find a log that ends
- * too early, or is in an earlier term than one in which this server knows an entry to be committed.
+ * Delays a checkpoint until the local log is durable up to the checkpoint's index. Otherwise a restart could find a log
+ * that ends too early, or whose term is older than one in which this server saw an entry committed.
  *
- * What is applied was committed by the fastest disks. On a slower one the log is behind for as long as writes keep
- * coming, so a checkpoint cannot wait for a moment when it is level: it takes the state of now, and is written later.
+ * Entries are committed by the fastest disks, so on a slower disk the log lags behind the applied index for as long as
+ * writes continue. A checkpoint therefore captures the current state, and is written once the log has reached it.
  */
 export class LogWait {
   private readonly log: Pick<Log, "durableIndex" | "isTermDurable" | "full">;
@@ -24,9 +24,8 @@ export class LogWait {
   }
 
   /**
-   * One at a time.
-   * @returns undefined when there is nothing to wait for
-   * @throws WaitEndedError (the promise)
+   * Waits until the log is durable up to `index`. Only one wait may be pending at a time.
+   * @returns a promise that rejects with WaitEndedError if it is cancelled, or undefined if no wait is needed
    */
   until(index: LogIndex): Promise<void> | undefined {
     if (this.isDurable(index)) return undefined;
@@ -35,7 +34,10 @@ export class LogWait {
     });
   }
 
-  /** To be called when the log may have come further. A full one may never, and cleaning must not wait behind it. */
+  /**
+   * Resolves the wait if the log has caught up. Cancels it if the disk is full, because the log may then never catch
+   * up, and the checkpoint would block the removal of old history.
+   */
   look(): void {
     if (this.waiting === undefined) return;
     if (this.isDurable(this.waiting.index)) {

@@ -7,11 +7,11 @@ import type { ImageKeeper } from "./image-keeper.ts";
 
 const debug = logFor("kv:checkpointer");
 
-/** After the disk was full. */
+/** How long to wait before removing history again, after that failed on a full disk. */
 const CLEAN_RETRY_MS = 1_000;
 /** The pause between two slices of a copy that makes the store's file smaller: others need the disk, too. */
 const SHRINK_PAUSE_MS = 5;
-/** After a copy that was given up. */
+/** How long to wait between two attempts to shrink the store's file. */
 const SHRINK_RETRY_MS = 10_000;
 
 export interface ReclaimScheduleParts {
@@ -19,29 +19,32 @@ export interface ReclaimScheduleParts {
   readonly clock: Clock;
   /** The image of the key index from which this server would start. */
   readonly images?: { readonly savedRevision: ImageKeeper["savedRevision"] } | undefined;
-  /** All other members have the changes up to here in their checkpoints. Default: nobody knows. */
+  /** Returns the highest revision that all other members have checkpointed. Default: 0. */
   readonly savedElsewhere?: () => number;
-  /** Memory or disk is full. Default: never. */
+  /** Whether the memory or the disk is full. Default: false. */
   readonly lacksRoom?: () => boolean;
-  /** Somebody reads a snapshot, so no record may be removed. */
+  /** Whether a snapshot is being read, in which case no record may be removed. */
   readonly isBeingRead: () => boolean;
   /** The disk failed for another reason than being full. */
   readonly onFailure: (error: unknown) => void;
 }
 
-/** Something more important is to be done. */
+/** Aborts the shrinking of the store's file, because the server is stopping or installing a snapshot. */
 class ShrinkingEndedError extends Error {}
 
-/** Decides when the store reclaims disk space: it cleans and purges between checkpoints, and shrinks beside them. */
+/**
+ * Decides when the store reclaims disk space. Cleaning (removing compacted history) and purging (removing tombstones)
+ * run between checkpoints. Shrinking the file runs concurrently with them.
+ */
 export class ReclaimSchedule {
   private readonly parts: ReclaimScheduleParts;
   private readonly mustStop: () => boolean;
   private readonly isCheckpointDue: () => boolean;
   private readonly pace: CleaningPace;
   private cleaning: Promise<void> | null = null;
-  /** There was no room for it before. */
+  /** The earliest time at which to retry cleaning, after it failed on a full disk. */
   private cleanFromMs = 0;
-  /** The store's file is being made smaller, beside checkpoints. */
+  /** The running task that shrinks the store's file, or null. Checkpoints continue meanwhile. */
   private shrinking: Promise<void> | null = null;
   private shrinkFromMs = 0;
   /** Something was removed, so the store's file may have become too large. */
@@ -55,17 +58,17 @@ export class ReclaimSchedule {
     this.pace = new CleaningPace(parts.machine.store, parts.clock, () => parts.lacksRoom?.() ?? false);
   }
 
-  /** No checkpoint may begin meanwhile. */
+  /** Whether records are being removed. No checkpoint may begin meanwhile. */
   get isCleaning(): boolean {
     return this.cleaning !== null;
   }
 
-  /** To be called when the store may have changed. */
+  /** Updates the rate limit for cleaning. Call whenever the store may have changed. */
   look(): void {
     this.pace.look();
   }
 
-  /** Begins what is due. Not while it is cleaning, or a checkpoint is under way. */
+  /** Starts cleaning or shrinking if either is due. Must not be called during cleaning or a checkpoint. */
   consider(): void {
     if (this.hasWork && this.isIdle) {
       this.cleaning = this.clean().finally(() => {
@@ -79,13 +82,13 @@ export class ReclaimSchedule {
     }
   }
 
-  /** Resolves when nothing is under way, which is soon once it must stop. */
+  /** Resolves when cleaning and shrinking have ended, which happens soon after `mustStop` becomes true. */
   async ended(): Promise<void> {
     await this.shrinking;
     await this.cleaning;
   }
 
-  /** Something lies on the disk that nobody can see any more. */
+  /** Whether the disk holds compacted history or tombstones that can be removed. */
   get hasWork(): boolean {
     const { reclaimer } = this.parts.machine.store;
     return reclaimer.isToBeCleaned || (reclaimer.hasDeleted && reclaimer.isToBePurged(this.knownRevision));
@@ -100,7 +103,7 @@ export class ReclaimSchedule {
     return Math.min(savedElsewhere(), images?.savedRevision ?? Number.POSITIVE_INFINITY);
   }
 
-  /** Cleaning can wait for everything else. */
+  /** Whether cleaning may run now. All other work has priority over it. */
   private get isIdle(): boolean {
     const { clock, isBeingRead } = this.parts;
     if (this.mustStop() || this.shrinking !== null) return false;

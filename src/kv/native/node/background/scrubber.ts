@@ -2,18 +2,18 @@ import type { Clock } from "../../../platform/ports.ts";
 import type { MvccStore } from "../../store/mvcc-store.ts";
 import type { HashCheck } from "./hash-check.ts";
 
-/** Between two slices, which take a millisecond or two on each server: while nobody writes, and otherwise. */
+/** The pauses between two slices, on an idle and on a busy store. Checking a slice takes 1 to 2 ms on each server. */
 const IDLE_PAUSE_MS = 50;
 const BUSY_PAUSE_MS = 1_000;
 /** The store is busy if it gets more changes than this in a millisecond. */
 const BUSY_CHANGES = 1;
-/** After a slice of which too few servers could say anything. */
+/** How long to wait before retrying a slice for which too few servers returned a hash. */
 const RETRY_MS = 1_000;
 const NARROWING = 4;
 const WIDENING = 1.25;
-/** From the end of one pass to the next. */
+/** The pause between two passes over all records. */
 const REST_MS = 86_400_000;
-/** The same while some server is not upgraded yet. */
+/** The pause between two passes while some server is too old to compare records. */
 const SHORT_REST_MS = 600_000;
 
 export interface ScrubberParts {
@@ -34,12 +34,14 @@ export class Scrubber {
   private readonly parts: ScrubberParts;
   private first = 1;
   private last = 0;
-  /** How many revisions a slice may cover: where this server has removed many records, others may have too many. */
+  /**
+   * The most revisions in one slice. A range that is sparse here may have too many records for other servers to hash.
+   */
   private width = Number.POSITIVE_INFINITY;
   private restMs = REST_MS;
   private revision = 0;
   private slicedMs = 0;
-  /** Grows with each pass, which ends the one before. */
+  /** The number of the current pass. Incrementing it cancels the pass in progress. */
   private pass = 0;
   private isStopped = false;
   private cancel: () => void = () => {};
@@ -48,7 +50,7 @@ export class Scrubber {
     this.parts = parts;
   }
 
-  /** The next record of the pass; undefined: it has ended. */
+  /** The next revision to check, or undefined if the pass has ended. */
   get position(): number | undefined {
     return this.first <= this.last ? this.first : undefined;
   }
@@ -60,7 +62,7 @@ export class Scrubber {
     this.cancel();
     this.first = 1;
     this.restMs = REST_MS;
-    // While a snapshot is taken in, the disk is ahead of the key index.
+    // While a snapshot is being installed, the disk is ahead of the key index.
     this.last = Math.min(this.parts.store.savedRevision, this.parts.store.revision);
     this.continueAfter(IDLE_PAUSE_MS);
   }

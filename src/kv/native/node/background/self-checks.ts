@@ -9,20 +9,20 @@ import type { Housekeeper } from "./housekeeper.ts";
 import { Scrubber } from "./scrubber.ts";
 import { type Job, StallWatch } from "./stall-watch.ts";
 
-const LOOK_MS = 5_000;
+const CHECK_MS = 5_000;
 const PATIENCE_MS = 60_000;
-/** For work that waits while a backup is read, or the store's file is copied. */
+/** The stall timeout for work that has to wait while a backup is read or the store's file is copied. */
 const LONG_PATIENCE_MS = 1_800_000;
-/** How many leases each look goes through for an overdue one. */
-const LOOKED_LEASES = 10_000;
-/** For how long a fault raises its alarm. */
+/** How many leases each check examines in search of an overdue lease. */
+const CHECKED_LEASES = 10_000;
+/** How long the alarm stays raised after an internal error. */
 const FAULT_MS = 3_600_000;
 
-/** What the operator should know of. */
+/** Results of the self-checks to report to the operator. */
 export interface CheckEvents {
-  /** Something is not as it should be, or is again; the server continues. */
+  /** Called when a problem is found or has cleared. The server keeps running. */
   onFinding(message: string): void;
-  /** The program is wrong, and a write was refused for that. */
+  /** Called when a write was refused because of an internal error. */
   onFault(error: unknown, procedure: string, index: number): void;
 }
 
@@ -32,13 +32,13 @@ export interface SelfCheckParts extends Omit<HashCheckParts, "tell"> {
   readonly checkpointer: Pick<Checkpointer, "savedIndex" | "reclaiming" | "reach">;
   readonly housekeeper: Pick<Housekeeper, "hasToCompact">;
   readonly logTime: Pick<LogTime, "nowMs">;
-  /** Another alarm says why the store stands still: the disk is full, or a snapshot comes. */
+  /** Whether another alarm already explains a lack of progress: the disk is full, or a snapshot is being received. */
   readonly isExcused: () => boolean;
   readonly events: CheckEvents;
   readonly onFailure: (error: unknown) => void;
 }
 
-/** All that a server does to notice that it is wrong: about its data, or in work that nobody waits for. */
+/** Runs the checks with which a server detects damaged data and stalled background work. */
 export class SelfChecks {
   readonly hashCheck: HashCheck;
   readonly scrubber: Scrubber;
@@ -46,8 +46,8 @@ export class SelfChecks {
   private readonly stalls: StallWatch;
   private cancel: () => void = () => {};
   private faultMs = Number.NEGATIVE_INFINITY;
-  private toldFaultMs = Number.NEGATIVE_INFINITY;
-  private toldStrays = 0;
+  private reportedFaultMs = Number.NEGATIVE_INFINITY;
+  private reportedStrays = 0;
   private leases: Iterator<Lease> | undefined;
   private overdue: Lease | undefined;
 
@@ -61,7 +61,7 @@ export class SelfChecks {
     machine.onFault = (error, name) => this.faulted(error, name);
   }
 
-  /** As in `kv_server_status`. */
+  /** The alarm bits that these checks contribute to `kv_server_status`. */
   get alarms(): number {
     return (
       (this.stalls.isAnyStalled ? KV_ALARM_STALLED : 0) |
@@ -73,7 +73,7 @@ export class SelfChecks {
   start(): void {
     this.hashCheck.start();
     this.scrubber.start();
-    this.lookLater();
+    this.scheduleCheck();
   }
 
   stop(): void {
@@ -82,12 +82,12 @@ export class SelfChecks {
     this.cancel();
   }
 
-  private lookLater(): void {
-    this.cancel = this.parts.clock.after(LOOK_MS, () => {
-      this.lookLater();
+  private scheduleCheck(): void {
+    this.cancel = this.parts.clock.after(CHECK_MS, () => {
+      this.scheduleCheck();
       try {
-        this.stalls.look(LOOK_MS);
-        this.tellOfStrays();
+        this.stalls.look(CHECK_MS);
+        this.reportStrays();
       } catch (error) {
         this.parts.onFailure(error);
       }
@@ -119,7 +119,9 @@ export class SelfChecks {
     ];
   }
 
-  /** The same one, for as long as it is overdue. */
+  /**
+   * Returns an overdue lease, if it finds any. It returns the same lease while that is overdue, which reveals a stall.
+   */
   private overdueLease(): Lease | undefined {
     const { raft, machine, logTime } = this.parts;
     const nowMs = logTime.nowMs();
@@ -127,7 +129,7 @@ export class SelfChecks {
     const { leases } = machine;
     const isOverdue = (lease: Lease | undefined): boolean =>
       lease !== undefined && nowMs >= lease.deadlineMs && leases.late(lease.id, nowMs).includes(lease);
-    for (let looks = 0; looks < LOOKED_LEASES && !isOverdue(this.overdue); looks++) {
+    for (let looks = 0; looks < CHECKED_LEASES && !isOverdue(this.overdue); looks++) {
       this.leases ??= leases.all();
       this.overdue = this.leases.next().value;
       if (this.overdue !== undefined) continue;
@@ -137,27 +139,27 @@ export class SelfChecks {
     return isOverdue(this.overdue) ? this.overdue : undefined;
   }
 
-  private tellOfStrays(): void {
+  private reportStrays(): void {
     const { machine, events } = this.parts;
-    const count = machine.store.reclaimer.straysRemoved - this.toldStrays;
+    const count = machine.store.reclaimer.straysRemoved - this.reportedStrays;
     if (count === 0) return;
-    this.toldStrays += count;
+    this.reportedStrays += count;
     events.onFinding(
       `removed from the disk ${count} of the records that compaction had left there by mistake`,
     );
   }
 
   /**
-   * A server of another version may decide the write, and so may this one after an upgrade. So the refusal goes
-   * into a checkpoint at once, and the others are asked soon (ADR 28).
+   * Handles a write that was refused because of an internal error. Another version might apply that write, on a peer or
+   * here after an upgrade. So the refusal is checkpointed at once, and hashes are compared soon (ADR 28).
    */
   private faulted(error: unknown, procedure: string): void {
     const { machine, checkpointer, clock, events } = this.parts;
     this.faultMs = clock.nowMs();
-    void checkpointer.reach(machine.appliedIndex, LOOK_MS);
-    // Its client sends the write again and again.
-    if (this.faultMs < this.toldFaultMs + LOOK_MS) return;
-    this.toldFaultMs = this.faultMs;
+    void checkpointer.reach(machine.appliedIndex, CHECK_MS);
+    // Limit the rate of reports, because the client keeps retrying the write.
+    if (this.faultMs < this.reportedFaultMs + CHECK_MS) return;
+    this.reportedFaultMs = this.faultMs;
     events.onFault(error, procedure, machine.appliedIndex);
     this.hashCheck.start();
   }

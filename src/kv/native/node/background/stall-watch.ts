@@ -1,14 +1,14 @@
-/** Work in the background, as it looks from outside. */
+/** A background task whose progress is monitored. */
 export interface Job {
-  /** For people: "compacting history". */
+  /** The task's name in log messages, such as "compacting history". */
   readonly name: string;
-  /** How long it may stand still while it has something to do. */
+  /** How long the task may have work but make no progress before it counts as stalled. */
   readonly patienceMs: number;
-  /** Where it stands: any value that changes with its progress; undefined: there is nothing to do. */
+  /** Returns any value that changes as the task progresses, or undefined if it has no work. */
   position(): unknown;
 }
 
-/** Notices work that has something to do, and makes no progress. */
+/** Detects background tasks that have work to do but make no progress. */
 export class StallWatch {
   private readonly jobs: readonly Job[];
   private readonly tell: (message: string) => void;
@@ -23,7 +23,10 @@ export class StallWatch {
     return this.jobs.some((job) => this.isStalled(job));
   }
 
-  /** @param passedMs  since the last look, without any time for which the whole process stood still */
+  /**
+   * Checks each task, and logs when it stalls or resumes.
+   * @param passedMs  the time since the last check, excluding pauses of the whole process
+   */
   look(passedMs: number): void {
     for (const job of this.jobs) {
       const wasStalled = this.isStalled(job);

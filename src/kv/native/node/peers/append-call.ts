@@ -13,14 +13,15 @@ import {
   raftV1Service,
 } from "../../../gen/raft.ts";
 
-/** The arguments of RAFT_APPEND, with the entries left as the bytes that they are. */
+/** The arguments of RAFT_APPEND, with the entries still encoded. */
 export interface AppendArgs extends Omit<RaftAppendArgs, "entries"> {
   readonly entries: EntryRun;
 }
 
 /**
- * RAFT_APPEND. It writes the same bytes as the generated one, and accepts and refuses the same; a test holds it to that.
- * It does not count what it writes: the core's `messageEntriesLimit` is a quarter of `RAFT_ENTRIES_MAX`.
+ * RAFT_APPEND with a hand-written codec that leaves the entries encoded. A test checks that it writes, accepts and
+ * rejects the same bytes as the generated codec. The encoder does not check the number of entries, because the core's
+ * `messageEntriesLimit` is a quarter of `RAFT_ENTRIES_MAX`.
  */
 export const APPEND: Procedure<AppendArgs, RaftAppendRes> = {
   ...RAFT_APPEND,
@@ -52,7 +53,7 @@ export const APPEND: Procedure<AppendArgs, RaftAppendRes> = {
   },
 };
 
-/** The run is a view of the call, and keeps that in memory: hardly anything else is in it. */
+/** Validates the entries and returns a view of them. That keeps the call's buffer alive, but it holds little else. */
 function readEntries(reader: XdrReader, firstIndex: LogIndex): EntryRun {
   const count = reader.arrayLength(RAFT_ENTRIES_MAX, ENTRY_FIXED_BYTES, "raft_append_args.entries");
   if (count === 0) return EntryRun.NONE;
@@ -71,9 +72,9 @@ export interface RaftHandlers extends Omit<RaftV1Handlers, "append"> {
   append(args: AppendArgs, context: CallContext): RaftAppendRes | Promise<RaftAppendRes>;
 }
 
-/** The generated service, with `APPEND` in it. */
+/** Returns the generated Raft service, with its append procedure replaced by `APPEND`. */
 export function raftService(handlers: RaftHandlers): RpcService {
-  // Only its row for appends would call the one handler that differs.
+  // The cast is safe: only the append handler has another type, and its procedure is replaced below.
   const service = raftV1Service(handlers as Omit<RaftHandlers, "append">);
   const handler: RaftHandlers["append"] = (args, context) => handlers.append(args, context);
   const procedures = new Map(service.procedures).set(APPEND.proc, { procedure: APPEND, handler });

@@ -19,7 +19,7 @@ export interface EntrySenderParts {
  */
 export class EntrySender {
   private readonly parts: EntrySenderParts;
-  /** For each follower whose entries are being read from disk, the sending of its last message. */
+  /** For each follower whose entries are being read from disk, a promise that its last queued message has been sent. */
   private readonly lastSends = new Map<ServerId, Promise<void>>();
 
   constructor(parts: EntrySenderParts) {

@@ -2,7 +2,7 @@ import { RpcError } from "../../../../oncrpc/errors.ts";
 import type { LogIndex, ServerId, Term } from "../../../../raft/index.ts";
 import type { Peer } from "./peer.ts";
 
-/** The way of reads and writes to the leader, when it is another server. */
+/** Sends a follower's ReadIndex requests and forwarded calls to the leader. */
 export class LeaderLine {
   private readonly peers: ReadonlyMap<ServerId, Pick<Peer, "readIndex" | "forward">>;
 
@@ -11,8 +11,8 @@ export class LeaderLine {
   }
 
   /**
-   * The read index of `leader`, and the term in which it is valid; null when it does not lead, or cannot show
-   * it. Rejects when there is no answer.
+   * Requests the read index from `leader`, with the term in which it is valid. Resolves with null if that server cannot
+   * confirm that it leads. Rejects if it does not respond.
    */
   async readIndex(
     leader: ServerId,

@@ -14,7 +14,7 @@ export interface MemberLinkEvents {
   /** The member has identified itself on a new connection. Calls wait for the returned promise. */
   onIdentified(): Promise<void> | void;
   onDisconnect(): void;
-  /** The server responds, but refuses to be in one cluster with this one. */
+  /** Called when the server responds, but belongs to another cluster or rejects this server's data directory. */
   onRefused(message: string): void;
 }
 
@@ -31,9 +31,9 @@ export class MemberLink {
   private readonly membership: Membership;
   private readonly events: MemberLinkEvents;
   /** The last connection on which the member identified itself, and its incarnation there. */
-  private metOn = NEVER;
-  private metIncarnation = 0;
-  private meeting: Promise<void> | null = null;
+  private verifiedOn = NEVER;
+  private verifiedIncarnation = 0;
+  private verifying: Promise<void> | null = null;
 
   constructor(
     member: MemberLink["member"],
@@ -48,7 +48,7 @@ export class MemberLink {
       onConnect: () => {},
       onDisconnect: () => {
         this.connection += 1;
-        this.meeting = null;
+        this.verifying = null;
         events.onDisconnect();
       },
     });
@@ -60,48 +60,48 @@ export class MemberLink {
     return timeoutOn(this.link, workMs);
   }
 
-  /** Makes the next call repeat the check. */
-  forgetMeeting(): void {
-    this.metOn = NEVER;
+  /** Makes the next call verify the member's identity again. */
+  resetVerification(): void {
+    this.verifiedOn = NEVER;
   }
 
-  /** The server at the other end of the connection is the member. */
-  get isMet(): boolean {
+  /** Whether the server on the current connection has been verified to be the member. */
+  get isVerified(): boolean {
     const { server } = this.member;
-    const isSame = this.metIncarnation === this.membership.incarnationOf(server);
-    return this.metOn === this.connection && this.link.connected && isSame;
+    const isSame = this.verifiedIncarnation === this.membership.incarnationOf(server);
+    return this.verifiedOn === this.connection && this.link.connected && isSame;
   }
 
-  whenMet<Res>(call: () => Promise<Res>): Promise<Res> {
-    return this.isMet ? call() : this.meet().then(call);
+  whenVerified<Res>(call: () => Promise<Res>): Promise<Res> {
+    return this.isVerified ? call() : this.verify().then(call);
   }
 
-  /** Asks who is there. @throws (the promise) when nobody answers, or it is not the member */
-  meet(): Promise<void> {
-    this.meeting ??= this.greet(this.connection);
-    return this.meeting;
+  /** Verifies the identity of the server on this connection. Rejects if it does not respond or is not the member. */
+  verify(): Promise<void> {
+    this.verifying ??= this.handshake(this.connection);
+    return this.verifying;
   }
 
-  private async greet(connection: number): Promise<void> {
+  private async handshake(connection: number): Promise<void> {
     const { membership, member } = this;
     try {
       const answer = await this.hello();
       const excluded = membership.exclusionBy(answer);
       const refusal = excluded ?? (await membership.meet(member, answer));
-      // That the other server has lost its data is told to its own operator.
+      // If the other server has lost its data, that is reported in its own log and not here.
       if (excluded !== null || refusal?.status === RaftStatus.RAFT_WRONG_CLUSTER)
         this.events.onRefused(refusal!.message);
       if (refusal !== null) throw new Error(refusal.message);
       if (connection !== this.connection) throw new Error("the connection broke");
       await this.events.onIdentified();
-      this.metOn = connection;
-      this.metIncarnation = answer.self.incarnation;
+      this.verifiedOn = connection;
+      this.verifiedIncarnation = answer.self.incarnation;
     } finally {
-      if (connection === this.connection) this.meeting = null;
+      if (connection === this.connection) this.verifying = null;
     }
   }
 
-  /** The two tell each other who the members are. */
+  /** Exchanges identities and member lists with the other server. */
   async hello(timeoutMs?: number): Promise<RaftHelloRes> {
     const { self, cluster } = this.membership;
     const answer = await this.client.hello(

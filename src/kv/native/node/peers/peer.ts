@@ -37,25 +37,25 @@ import { fromAppendOk, fromVoteOk, toAppendArgs } from "./raft-wire.ts";
 
 const debug = logFor("kv:peer");
 
-/** The time-out of questions for whose answer somebody waits. */
-const WHO_TIMEOUT_MS = 1_000;
+/** The timeout for identity and hash queries. It is short, because other work waits for them. */
+const QUERY_TIMEOUT_MS = 1_000;
 /** Allows for a checkpoint before a snapshot, and for a piece of 1 MiB on the slowest link. */
 const SNAPSHOT_OPTIONS: CallOptions = { timeoutMs: 20_000 };
 /** Far fewer than a server accepts on one connection, so that renewals cannot block votes. */
 const CONTROL_RENEWALS_MAX = 256;
 
-/** After this many calls of `keepConnected`, the member has missed two pings. */
+/** A member that makes no call during this many runs of `keepConnected` has missed two pings. */
 const ONE_WAY_CHECKS = 10;
 
-/** It has no RAFT_VERSION. */
+/** The version assumed for a server that lacks the RAFT_VERSION procedure. */
 const FIRST_RELEASE: RaftVersionOk = { software: "sundial 0.1.0", level: 1 };
 
 export interface PeerEvents {
-  /** The answer to a request that was sent. */
+  /** Called with the response to a vote or append request. */
   onResponse(message: Message): void;
-  /** A request has got no answer, and never will. */
+  /** Called when a request to `server` has failed or was refused. */
   onLost(server: number): void;
-  /** The server has taken entries, or has no room for them. */
+  /** Reports whether `server` had disk space for the entries sent to it. */
   onRoom(server: number, hasRoom: boolean): void;
   /** The connection broke and cannot be made again: the server is probably down. */
   onGone(server: number): void;
@@ -85,21 +85,24 @@ export class Peer {
   /** The forwarded renewals in flight on the control link. */
   private controlRenewals = 0;
   /**
-   * For calls of clients that are handed over. There can be more of them than a server takes on one
-   * connection at a time, and they may wait for an election whose calls must not wait for them.
+   * The link for forwarded client calls. They can exceed a server's limit on calls per connection, and may be waiting
+   * for an election, so votes must not queue behind them.
    */
   private readonly forwardLink: Link;
   private readonly forwardClient: RaftV1Client;
-  /** How many of them have no answer yet. */
+  /** The number of forwarded calls in flight. */
   private forwarded = 0;
   /** A separate link for snapshots, so that their pieces delay nothing else. */
   private readonly snapshotLink: Link;
   private readonly snapshotClient: RaftV1Client;
-  private saidVersion: RaftVersionOk | undefined;
-  /** On which connection it said so. */
-  private saidOn = NEVER;
+  private reportedVersion: RaftVersionOk | undefined;
+  /** The number of the control connection on which the member last reported its version. */
+  private reportedOn = NEVER;
   private lastRefusal = "";
-  /** Counts checks instead of time, so that a pause of this process is not taken for the member's silence. */
+  /**
+   * The number of checks since the member last called this server. Counting checks instead of time means that a pause
+   * of this process is not mistaken for the member's silence.
+   */
   private checksWithoutCall = 0;
   private closed = false;
   private readonly forwardAnswered = (res: RaftForwardRes): Uint8Array | null => {
@@ -115,10 +118,10 @@ export class Peer {
     this.member = member;
     this.membership = membership;
     this.events = events;
-    const onRefused = (message: string): void => this.tell(message);
+    const onRefused = (message: string): void => this.reportRefusal(message);
     this.control = new MemberLink(member, membership, network, {
       onIdentified: () => this.askForVersion(),
-      onDisconnect: () => void this.findOut(),
+      onDisconnect: () => void this.checkIfDown(),
       onRefused,
     });
     this.replication = new MemberLink(member, membership, network, {
@@ -145,9 +148,9 @@ export class Peer {
     return this.replication.link.unconfirmedBytes >= BULK_BYTES;
   }
 
-  /** The member answers, and not something else that listens at its address. */
+  /** Whether the control link is connected, and the server at its other end is verified to be the member. */
   get reachable(): boolean {
-    return this.control.isMet;
+    return this.control.isVerified;
   }
 
   /** Whether the member responds to this server, but its own calls do not arrive. */
@@ -159,21 +162,21 @@ export class Peer {
     this.checksWithoutCall = 0;
   }
 
-  /** What the member runs and understands, as it said when it was met last; undefined: it has not yet. */
+  /** The software version and feature level that the member last reported, or undefined if it has not yet. */
   get version(): RaftVersionOk | undefined {
-    return this.saidVersion;
+    return this.reportedVersion;
   }
 
-  /** Makes the connection if there is none, so that its end will tell when the server goes down. */
+  /** Connects if necessary, so that a broken connection reveals at once when the member goes down. */
   keepConnected(): void {
     const shouldPing = this.reachable && (this.version?.level ?? 0) >= SITES_LEVEL;
     this.checksWithoutCall = shouldPing ? this.checksWithoutCall + 1 : 0;
     const problem = (error: unknown): void => debug("%s: %s", this.member.address, error);
-    if (!this.control.isMet) this.control.meet().catch(problem);
-    // The other server may not have met this one when it was asked.
-    else if (this.saidOn !== this.control.connection) this.askForVersion().catch(problem);
-    // A new leader can then replicate at once.
-    if (this.control.isMet && !this.replication.isMet) this.replication.meet().catch(problem);
+    if (!this.control.isVerified) this.control.verify().catch(problem);
+    // Ask again, because the member may not have known this server yet at the first request.
+    else if (this.reportedOn !== this.control.connection) this.askForVersion().catch(problem);
+    // Open the replication link in advance, so that this server can replicate as soon as it is elected.
+    if (this.control.isVerified && !this.replication.isVerified) this.replication.verify().catch(problem);
   }
 
   /**
@@ -181,7 +184,7 @@ export class Peer {
    * with a member's call on it, however many clients it has.
    */
   ping(): void {
-    if (!this.control.isMet) return;
+    if (!this.control.isVerified) return;
     const header = this.membership.headerFor(this.member.server);
     void Promise.allSettled([
       this.control.client.null(),
@@ -190,15 +193,15 @@ export class Peer {
     ]);
   }
 
-  /** Asks for the latest configuration that it has heard of. */
+  /** Asks the member for the latest committed configuration that it knows. */
   askForMembers(): void {
     this.control.hello().catch((error: unknown) => debug("%s: %s", this.member.address, error));
   }
 
-  /** The incarnation of whichever server answers at the member's address now; 0: none does. */
+  /** Returns the incarnation that the member's address reports now, or 0 if no server with its id responds there. */
   async incarnationNow(): Promise<number> {
     try {
-      const { self } = await this.control.hello(WHO_TIMEOUT_MS);
+      const { self } = await this.control.hello(QUERY_TIMEOUT_MS);
       return self.server === this.member.server ? self.incarnation : 0;
     } catch {
       return 0;
@@ -208,7 +211,7 @@ export class Peer {
   requestVote(request: VoteRequest): void {
     const { server } = this.member;
     this.control
-      .whenMet(() =>
+      .whenVerified(() =>
         this.control.client.vote(
           { header: this.membership.headerFor(server), ...request },
           this.control.timeout(),
@@ -230,7 +233,7 @@ export class Peer {
     const count = entries.length === 0 ? 0 : 1;
     this.appendsInFlight += count;
     via
-      .whenMet(() => {
+      .whenVerified(() => {
         const args = toAppendArgs(this.membership.headerFor(server), request);
         pingBeforeUpload(via.link, entries.dataBytes);
         return via.link.call(APPEND, args, timeoutOn(via.link, PEER_TIMEOUT_MS, entries.dataBytes));
@@ -254,7 +257,7 @@ export class Peer {
   timeoutNow(term: number): void {
     const { server } = this.member;
     this.control
-      .whenMet(() =>
+      .whenVerified(() =>
         this.control.client.timeoutNow(
           { header: this.membership.headerFor(server), term },
           this.control.timeout(),
@@ -271,7 +274,7 @@ export class Peer {
   /** The leader's read index; null when it cannot confirm that it leads. */
   async readIndex(timeoutMs: number, term: number): Promise<{ index: number; term: number } | null> {
     const header = this.membership.headerFor(this.member.server);
-    const res = await this.control.whenMet(() =>
+    const res = await this.control.whenVerified(() =>
       (this.version?.level ?? 0) >= SITES_LEVEL
         ? this.control.client.readIndexInTerm({ header, term }, { timeoutMs })
         : this.control.client.readIndex({ header }, { timeoutMs }),
@@ -281,7 +284,7 @@ export class Peer {
       : null;
   }
 
-  /** Hands a client's call over; null when the peer does not lead, and so did nothing. */
+  /** Forwards a client's call. Resolves with the encoded result, or null if the peer does not lead and did nothing. */
   forward(
     proc: number,
     args: Uint8Array,
@@ -305,31 +308,31 @@ export class Peer {
     return call.then(this.forwardAnswered, this.forwardFailed);
   }
 
-  /** Asks for its last checkpoint; null when it has none to give. Rejects when there is no answer. */
+  /** Opens the peer's last checkpoint as a snapshot, or returns null if it offers none. Rejects if the call fails. */
   async openSnapshot(): Promise<RaftSnapshotOpenOk | null> {
     const header = this.membership.headerFor(this.member.server);
-    const res = await this.control.whenMet(() =>
+    const res = await this.control.whenVerified(() =>
       this.snapshotClient.snapshotOpen({ header }, SNAPSHOT_OPTIONS),
     );
     return res.status === RaftStatus.RAFT_OK ? res.ok : null;
   }
 
-  /** What is missing in an open snapshot; null when that is gone. Rejects when there is no answer. */
+  /** Returns which history a snapshot lacks, or null if it is no longer open. Rejects if the call fails. */
   async snapshotHistory(id: number): Promise<RaftSnapshotHistoryOk | null> {
     const header = this.membership.headerFor(this.member.server);
     try {
-      const res = await this.control.whenMet(() =>
+      const res = await this.control.whenVerified(() =>
         this.snapshotClient.snapshotHistory({ header, id }, SNAPSHOT_OPTIONS),
       );
       return res.status === RaftStatus.RAFT_OK ? res.ok : null;
     } catch (error) {
-      // Release 0.1.0, which has all records.
+      // Release 0.1.0 lacks this procedure, but its snapshots always contain the whole history.
       if (isWithoutProcedure(error)) return NOTHING_MISSING;
       throw error;
     }
   }
 
-  /** The next piece of an open snapshot; null when that is gone. Rejects when there is no answer. */
+  /** Returns the next piece of a snapshot, or null if it is no longer open. Rejects if the call fails. */
   async readSnapshot(
     id: number,
     fromRevision: number,
@@ -337,16 +340,18 @@ export class Peer {
   ): Promise<RaftSnapshotReadOk | null> {
     const header = this.membership.headerFor(this.member.server);
     const args = { header, id, fromRevision, fromSession };
-    const res = await this.control.whenMet(() => this.snapshotClient.snapshotRead(args, SNAPSHOT_OPTIONS));
+    const res = await this.control.whenVerified(() =>
+      this.snapshotClient.snapshotRead(args, SNAPSHOT_OPTIONS),
+    );
     return res.status === RaftStatus.RAFT_OK ? res.ok : null;
   }
 
-  /** The hash that its store had at `revision`, or has now where that is 0; null when it does not answer. */
+  /** Returns the hash of the peer's store at `revision` (0 for the latest), or null if the call fails. */
   async storeHash(revision: number): Promise<RaftStoreHashOk | null> {
     const header = this.membership.headerFor(this.member.server);
     try {
-      const res = await this.control.whenMet(() =>
-        this.control.client.storeHash({ header, revision }, this.control.timeout(WHO_TIMEOUT_MS)),
+      const res = await this.control.whenVerified(() =>
+        this.control.client.storeHash({ header, revision }, this.control.timeout(QUERY_TIMEOUT_MS)),
       );
       return res.status === RaftStatus.RAFT_OK ? res.ok : null;
     } catch {
@@ -354,39 +359,39 @@ export class Peer {
     }
   }
 
-  /** The hashes of its state after the entry `index`, or now where that is 0; null when it does not answer. */
+  /** Returns the hashes of the peer's state after entry `index` (0 for the latest), or null if the call fails. */
   stateHash(index: number): Promise<RaftHashesOk | null> {
     return this.hashes((header) =>
-      this.control.client.stateHash({ header, index }, this.control.timeout(WHO_TIMEOUT_MS)),
+      this.control.client.stateHash({ header, index }, this.control.timeout(QUERY_TIMEOUT_MS)),
     );
   }
 
-  /** The hash of these records on its disk; null when it does not answer. */
+  /** Returns the hash of a range of records on the peer's disk, or null if the call fails. */
   recordsHash({ first, last, oldest }: RecordSpan): Promise<RaftHashesOk | null> {
     return this.hashes((header) =>
-      this.control.client.recordsHash({ header, first, last, oldest }, this.control.timeout(WHO_TIMEOUT_MS)),
+      this.control.client.recordsHash(
+        { header, first, last, oldest },
+        this.control.timeout(QUERY_TIMEOUT_MS),
+      ),
     );
   }
 
   private async hashes(call: (header: RaftHeader) => Promise<RaftHashesRes>): Promise<RaftHashesOk | null> {
     try {
-      const res = await this.control.whenMet(() => call(this.membership.headerFor(this.member.server)));
+      const res = await this.control.whenVerified(() => call(this.membership.headerFor(this.member.server)));
       return res.status === RaftStatus.RAFT_OK ? res.ok : null;
     } catch (error) {
       return isWithoutProcedure(error) ? { known: true, at: 0, hashes: [] } : null;
     }
   }
 
-  /** What waits for an answer is lost; nothing is told any more. */
+  /** Closes all links. Calls in flight fail, and the peer is not reported as down. */
   close(): void {
     this.leave();
     this.forwardLink.close();
   }
 
-  /**
-   * The same, but clients get their answers first. That the server is to be looked for elsewhere may be what
-   * one of them asked for.
-   */
+  /** Like `close`, but lets forwarded calls finish. One of them may be the request that changed this peer's address. */
   leave(): void {
     this.closed = true;
     this.control.link.close();
@@ -409,27 +414,27 @@ export class Peer {
   private async askForVersion(): Promise<void> {
     const { connection } = this.control;
     const header = this.membership.headerFor(this.member.server);
-    const said = await this.control.client.version({ header }, this.control.timeout()).then(
+    const reported = await this.control.client.version({ header }, this.control.timeout()).then(
       (res) => (res.status === RaftStatus.RAFT_OK ? res.ok : undefined),
       (error: unknown) => {
         if (isWithoutProcedure(error)) return FIRST_RELEASE;
         throw error;
       },
     );
-    if (said === undefined) return;
-    this.saidVersion = said;
-    this.saidOn = connection;
-    if (!this.closed) this.membership.recordVersion(this.member.server, said);
+    if (reported === undefined) return;
+    this.reportedVersion = reported;
+    this.reportedOn = connection;
+    if (!this.closed) this.membership.recordVersion(this.member.server, reported);
   }
 
   /**
-   * The connection ended. If another one is refused, the server is down. Where there is no answer at all the
-   * network may be to blame, in one direction alone: the server may well be heard meanwhile.
+   * Reconnects after the connection broke, and reports the server as down if that is refused. A timeout proves nothing,
+   * because the network may have failed in only one direction.
    */
-  private async findOut(): Promise<void> {
+  private async checkIfDown(): Promise<void> {
     if (this.closed) return;
     try {
-      await this.control.meet();
+      await this.control.verify();
     } catch (error) {
       if (!this.closed && !isTimeout(error)) this.events.onGone(this.member.server);
     }
@@ -449,16 +454,16 @@ export class Peer {
   private refused(status: RaftStatus, refusal: RaftRefusal): void {
     this.events.onLost(this.member.server);
     if (status === RaftStatus.RAFT_NOT_MEMBER || status === RaftStatus.RAFT_REMOVED) {
-      // One of the two has not heard yet who the members are now: they tell each other when they meet again.
-      this.control.forgetMeeting();
-      this.replication.forgetMeeting();
+      // One of the two servers has an outdated member list. Repeating the handshake updates it.
+      this.control.resetVerification();
+      this.replication.resetVerification();
     } else if (status !== RaftStatus.RAFT_NOT_FORMED) {
-      // Servers that form a cluster do not come to it in the same moment; that is no news.
-      this.tell(refusal.message);
+      // RAFT_NOT_FORMED is not worth logging, because the servers of a new cluster join at different moments.
+      this.reportRefusal(refusal.message);
     }
   }
 
-  private tell(message: string): void {
+  private reportRefusal(message: string): void {
     if (message === this.lastRefusal) return;
     this.lastRefusal = message;
     this.events.onRefused(this.member.server, message);

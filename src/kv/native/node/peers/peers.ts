@@ -1,16 +1,20 @@
+/**
+ * The connections and calls to the other members, and the leader's checks of their health. Start reading at `Peers`
+ * below, then `peer.ts`, which makes the calls to one member.
+ */
 import type { AppendRequest, Message, ServerId, VoteRequest } from "../../../../raft/index.ts";
 import type { KvRoundTrip } from "../../../gen/kv.ts";
 import type { Clock, Network } from "../../../platform/ports.ts";
 import type { Membership } from "../../members/membership.ts";
 import { Peer, type PeerEvents } from "./peer.ts";
 
-/** How often connections to other servers are looked after. */
+/** How often missing connections to other servers are reopened. */
 const KEEP_CONNECTED_MS = 500;
 const PING_MS = 2_000;
 
-/** The other servers of the cluster, as the members change. */
+/** Maintains a `Peer` for each other member of the cluster, following membership changes. */
 export class Peers {
-  /** By their ids; always the same map. */
+  /** The peers by server id. The map is updated in place, so callers may keep a reference to it. */
   readonly byServer: ReadonlyMap<ServerId, Peer>;
   private readonly peers = new Map<ServerId, Peer>();
   private readonly membership: Membership;
@@ -90,9 +94,9 @@ export class Peers {
   }
 
   /**
-   * Keeps connections to all from now on, so that their ends tell when a server goes down.
-   * @param isLeaderless  no leader is heard: the others may look for this server elsewhere, or have removed
-   *   it
+   * Starts keeping connections open to all peers, so that a broken connection reveals when a server goes down.
+   * @param isLeaderless  whether no leader is known. The member list is then polled, because the cluster may have
+   *   removed this server or changed its address.
    */
   keepConnected(isLeaderless: () => boolean): void {
     const isPingDue = this.clock.nowMs() >= this.nextPingMs;

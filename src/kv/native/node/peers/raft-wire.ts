@@ -10,7 +10,7 @@ import type { RaftAppendOk, RaftHeader, RaftVoteArgs, RaftVoteOk } from "../../.
 import type { AppendArgs } from "./append-call.ts";
 
 /*
- * The Raft program's arguments and results as messages of the consensus core. Those of appends are
+ * The Raft program's arguments and results as messages of the consensus core. Appends are
  * copied field by field: a spread with further fields takes V8 microseconds.
  */
 
@@ -42,7 +42,7 @@ export function fromAppendArgs(args: AppendArgs): AppendRequest {
   };
 }
 
-/** The same message with these entries, or to be answered under this number. */
+/** Copies an append message, setting its entries and the `replyTo` id that pairs it with its response. */
 export function appendRequestOf(
   message: AppendDirective | AppendRequest,
   entries: EntryRun,
