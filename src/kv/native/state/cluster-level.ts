@@ -3,8 +3,9 @@ import { type Item, lastingItem, type Section } from "./section.ts";
 const ID = "level";
 
 /**
- * What the log may hold, see `feature-level.ts`. Its item has no content, which a session of level 1 must have: so a
- * server that does not know levels refuses it.
+ * The cluster's feature level, which limits the entries that the log may contain (see `feature-level.ts`).
+ * Its checkpoint item has no content. A server that predates feature levels takes every item for a session, which must
+ * have content, and so rejects the checkpoint.
  */
 export class ClusterLevel implements Section {
   private level = 1;

@@ -3,9 +3,9 @@ import { KV_PREFERRED_LEADER, type KvSetting } from "../../gen/kv.ts";
 import { type StoreMark, storeUpkeepCodec } from "../../gen/store.ts";
 import { mixed } from "../store/format/store-hash.ts";
 
-/** Two marks are at least this far apart … */
+/** The minimum interval between two marks. A mark records the store's revision at a point in time. */
 const SPACING_MS = 15_000;
-/** … and, when they are old, this share of their age: a year needs a few hundred. */
+/** Old marks are thinned out to an interval of this fraction of their age, so a year needs only a few hundred. */
 const SPACING_SHARE = 0.05;
 
 const NEVER: StoreMark = { logTimeMs: -SPACING_MS, revision: 0 };
@@ -18,17 +18,17 @@ export class ClusterSettings {
   private readonly limits = new Map<number, number>();
   /** The ids of the servers that should lead. */
   preferredLeaders: readonly number[] = [];
-  /** The oldest first. */
+  /** The store's revision at various log times, oldest first. */
   private marks: StoreMark[] = [];
   private isChanged = false;
   private sum = 0;
 
-  /** Of the limits that were set. */
+  /** A hash of the settings that have been set explicitly. */
   get hash(): number {
     return this.sum;
   }
 
-  /** The value of a setting, see `idl/kv.x`. 0: no limit; undefined: never set. */
+  /** Returns the value of a setting (see `idl/kv.x`), or undefined if it was never set. 0 means no limit. */
   limitOf(name: number): number | undefined {
     return this.limits.get(name);
   }
@@ -39,8 +39,9 @@ export class ClusterSettings {
   }
 
   /**
-   * An entry of log time `nowMs` follows one of `timeMs`, after which the store was at `revision`. So the
-   * last of many changes gets its own time, however long nothing happened after it.
+   * Records that the store was at `revision` at log time `timeMs`, unless the previous mark is too recent.
+   * It is called when the next entry is applied, at `nowMs`. The last of a burst of changes therefore gets its own
+   * time, however long the cluster was idle afterwards.
    */
   mark(timeMs: number, revision: number, nowMs: number): void {
     const last = this.marks[this.marks.length - 1] ?? NEVER;
@@ -50,24 +51,24 @@ export class ClusterSettings {
     this.isChanged = true;
   }
 
-  /** The latest revision that is known to be as old as `timeMs` at least; 0: none is. */
+  /** Returns the latest revision that is known to have existed at log time `timeMs`, or 0 if there is none. */
   revisionAt(timeMs: number): number {
     return this.marks.findLast(({ logTimeMs }) => logTimeMs <= timeMs)?.revision ?? 0;
   }
 
-  /** The earliest time for which the age of revisions is known; undefined: there is none. */
+  /** The earliest log time for which the store's revision is known, or undefined if there are no marks. */
   get knownSinceMs(): number | undefined {
     return this.marks[0]?.logTimeMs;
   }
 
-  /** The store cannot be read as of earlier revisions any more. */
+  /** Drops the marks before `revision`, after the store has been compacted to that revision. */
   forgetBefore(revision: number): void {
     const kept = this.marks.filter((mark) => mark.revision >= revision);
     this.isChanged ||= kept.length < this.marks.length;
     this.marks = kept;
   }
 
-  /** Whether a checkpoint has to write it again. */
+  /** Returns whether the settings or marks have changed since the last call, so that a checkpoint must save them. */
   takeChanged(): boolean {
     const { isChanged } = this;
     this.isChanged = false;

@@ -3,7 +3,7 @@ import { XdrError, XdrReader } from "../../../xdr/index.ts";
 import { type ArgsOf, type KvCall, WRITES_BY_NUMBER, type WriteName } from "../../protocol/procedures.ts";
 
 /**
- * What a COMMAND entry of the log holds: a write as its client sent it, and when the leader took it on.
+ * What a COMMAND entry of the log holds: a write as its client sent it, and when the leader accepted it.
  *
  *     unsigned hyper log_time_ms;     since the cluster was formed
  *     unsigned int   proc;            KV_PUT, KV_DELETE, …
@@ -16,7 +16,7 @@ import { type ArgsOf, type KvCall, WRITES_BY_NUMBER, type WriteName } from "../.
  */
 export interface Command {
   readonly logTimeMs: number;
-  /** 0: there were no rights yet. */
+  /** The version of the permissions that the caller was checked against, or 0 if the cluster had none. */
   readonly rightsVersion: number;
   readonly name: WriteName;
   readonly args: ArgsOf<WriteName>;
@@ -28,9 +28,9 @@ const RIGHTS_BYTES = 8;
 const TWO_32 = 0x1_0000_0000;
 
 /**
- * A command with the time 0, see `stampCommand`.
- * @param argBytes  XDR arguments that were decoded once, and so are known to be well-formed; they are copied
- * @param rightsVersion  see `Command`
+ * Encodes a write for the log. Its log time is 0 until `stampCommand` sets it.
+ * @param argBytes the XDR arguments, which have already been decoded and so are well-formed. They are copied.
+ * @param rightsVersion see `Command`
  */
 export function encodeCommand({ proc }: KvCall, argBytes: Uint8Array, rightsVersion: number = 0): Buffer {
   const headerBytes = rightsVersion === 0 ? HEADER_BYTES : HEADER_BYTES + RIGHTS_BYTES;
@@ -42,7 +42,7 @@ export function encodeCommand({ proc }: KvCall, argBytes: Uint8Array, rightsVers
   return bytes;
 }
 
-/** Sets the time at which a leader takes the command on. */
+/** Sets the log time of an encoded command, which is the time at which the leader accepts it. */
 export function stampCommand(command: Buffer, logTimeMs: number): void {
   command.writeUInt32BE(Math.floor(logTimeMs / TWO_32), 0);
   command.writeUInt32BE(logTimeMs >>> 0, 4);
@@ -53,11 +53,11 @@ export function commandArgs(command: Uint8Array): Uint8Array {
   return command.subarray(command[8]! < 0x80 ? HEADER_BYTES : HEADER_BYTES + RIGHTS_BYTES);
 }
 
-/** Reads commands; views in the result are of the entries. One decoder serves one log, one command at a time. */
+/** Decodes the commands of one log, one at a time. Byte arrays in a result share memory with the log entries. */
 export class CommandDecoder {
   private readonly reader = new XdrReader(new Uint8Array(0));
 
-  /** @throws XdrError for bytes that are no command, which a log of committed entries never holds */
+  /** @throws XdrError if the entry is not a valid command, which never happens for a committed entry */
   decode(entries: EntryRun, index: LogIndex): Command {
     const { reader } = this;
     const start = entries.startOf(index) + ENTRY_FIXED_BYTES;

@@ -9,12 +9,12 @@ import type { MvccStore } from "../store/mvcc-store.ts";
 import type { LeasedState } from "./leases.ts";
 import { StoreNow } from "./store-views.ts";
 
-/** Of the name and the value of a place that is given in a full store. */
+/** The maximum combined size of the name and value in a lock request that a full store still accepts. */
 const PLACE_BYTES_MAX = 512;
 
 /**
- * Whether a write may be needed to make room in a full store: the lock under which a cleaner works, or a write that, as
- * the store is now, adds less than it takes away.
+ * Returns whether a full store should accept a write because it may help to free space. That applies to a small lock
+ * request, since a cleanup job may run under a lock, and to a write that currently removes more bytes than it adds.
  */
 export function isWayOut(state: LeasedState, name: WriteName, args: ArgsOf<WriteName>): boolean {
   const { store } = state;

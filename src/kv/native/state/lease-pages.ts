@@ -21,7 +21,10 @@ export class LeasePages {
     this.put(this.open, lease);
   }
 
-  /** @param keys  how many more keys are bound to it */
+  /**
+   * Marks the lease's page for the next checkpoint, and moves the lease to another page if its own overflows.
+   * @param keys the change in the number of keys attached to the lease
+   */
   changed(lease: Lease, keys: number = 0): void {
     const page = lease.page!;
     page.bytes += KEY_BYTES * keys;

@@ -46,7 +46,7 @@ export function renewLeases(
   });
 }
 
-/** Each lease ends in a revision of its own. */
+/** Decides a request to revoke leases. The keys of each lease are deleted in a separate revision. */
 export function revokeLeases(
   { store, leases, logTimeMs, featureLevel }: LeasedState & { readonly featureLevel: number },
   { leases: ids, onlyLate }: KvLeaseRevokeArgs,
@@ -60,9 +60,9 @@ export function revokeLeases(
     else if (lease !== undefined) ending.add(lease);
   }
   for (const lease of ending) keys += lease.keys.length;
-  // A lease and the place of a lock can have the same id, and then no call names fewer.
-  const areFewest = ending.size === 1 || (ids.length === 1 && featureLevel >= LATE_TWINS_LEVEL);
-  if (keys > KV_OPS_MAX && !areFewest)
+  // The limit is waived if the request cannot be split. One id can name both a lease and a place in a lock's queue.
+  const isIndivisible = ending.size === 1 || (ids.length === 1 && featureLevel >= LATE_TWINS_LEVEL);
+  if (keys > KV_OPS_MAX && !isIndivisible)
     return refusal(
       KvStatus.KV_TOO_LARGE,
       `${keys} keys would be deleted with these leases, and ${KV_OPS_MAX} can be at a time: revoke fewer`,
@@ -76,7 +76,10 @@ export function revokeLeases(
   });
 }
 
-/** Sorted, so that the order is the same on all servers, whenever they loaded their leases from a checkpoint. */
+/**
+ * Returns the deletions of a lease's keys. They are sorted, so that the order is the same on all servers, whenever each
+ * loaded its leases from a checkpoint.
+ */
 function deletionsOf(store: LeasedState["store"], { keys }: Lease): KeyChange[] {
   return keys.toSorted((a, b) => a - b).map((record) => ({ at: store.locateByRecord(record), value: null }));
 }

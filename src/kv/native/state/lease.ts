@@ -1,12 +1,15 @@
 import type { StoreLeaseKind } from "../../gen/store.ts";
 
-/** Its id is the eight bytes of the wire as a latin1 string. */
+/** A lease and its attached keys. The id is the eight-byte id of the protocol, as a latin1 string. */
 export interface Lease {
   readonly id: string;
-  /** A place in the queue of a lock ends with its only key, which stays bound to it whoever changes it. */
+  /**
+   * Distinguishes a plain lease, a lease that ends with its last key, and a place in a lock's queue. A place ends with
+   * its only key, which stays attached even if it is overwritten.
+   */
   readonly kind: StoreLeaseKind;
   ttlMs: number;
-  /** In log time. The lease is ended by a log entry some time after this. */
+  /** The log time at which the lease expires. A log entry revokes it some time later. */
   deadlineMs: number;
   /** For each bound key, the record of its last change. */
   readonly keys: number[];

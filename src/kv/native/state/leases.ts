@@ -8,7 +8,7 @@ import type { LeaseHistory } from "./lease-history.ts";
 import { LeasePages } from "./lease-pages.ts";
 import { type Item, lastingItem, type Section } from "./section.ts";
 
-/** The item of a page has this id, followed by its number. */
+/** The id prefix of the checkpoint items that hold leases. The page number follows it. */
 export const LEASES_ID = "leases, page ";
 
 const { STORE_LEASE, STORE_PLACE } = StoreLeaseKind;
@@ -22,7 +22,7 @@ export const LEASE_KEYS_MAX = 1000;
 export interface LeasedState {
   readonly store: MvccStore;
   readonly leases: LeaseTable;
-  /** Of the entry that is being applied. */
+  /** The log time of the entry that is being applied. */
   readonly logTimeMs: number;
 }
 
@@ -38,32 +38,32 @@ export class LeaseTable implements Section {
   private readonly places = new Map<string, Lease>();
   private readonly owners = new Map<number, Lease>();
   private readonly pages = new LeasePages();
-  /** They are about to get keys, and so survive the loss of their last one. */
+  /** The leases that are about to get new keys, and so must survive the loss of their last key. */
   private kept: ReadonlySet<Lease> | undefined;
   private sum = 0;
   private readonly history: LeaseHistory | undefined;
 
-  /** @param history  receives each record that leaves its lease */
+  /** @param history is notified of each record that is detached from its lease */
   constructor(history?: LeaseHistory) {
     this.history = history;
   }
 
-  /** Of all leases with their times and keys, in whatever order they came. */
+  /** An order-independent hash of all leases, including their TTLs, deadlines and keys. */
   get hash(): number {
     return this.sum >>> 0;
   }
 
-  /** Includes the places of locks. */
+  /** The number of leases, including those of lock holders and waiters. */
   get size(): number {
     return this.leases.size + this.places.size;
   }
 
-  /** In no order, and without the places of locks. */
+  /** The leases that were granted to clients, in no particular order. Excludes those of lock holders and waiters. */
   get granted(): Iterable<Lease> {
     return this.leases.values();
   }
 
-  /** Includes the places of locks. */
+  /** Yields every lease, including those of lock holders and waiters. */
   *all(): Generator<Lease, void> {
     yield* this.leases.values();
     yield* this.places.values();
@@ -101,11 +101,11 @@ export class LeaseTable implements Section {
     this.pages.changed(lease);
   }
 
-  /** Forgets the lease. Its keys are the caller's business. */
+  /** Removes the lease. The caller must delete its keys. */
   end(lease: Lease): void {
     for (const record of lease.keys) this.disown(lease, record);
     this.count(-hashOfTimes(lease));
-    this.thoseLike(lease).delete(lease.id);
+    this.tableFor(lease).delete(lease.id);
     this.pages.remove(lease);
   }
 
@@ -123,7 +123,7 @@ export class LeaseTable implements Section {
     this.kept = undefined;
   }
 
-  /** A key's last change, `record`, was superseded by `next`; 0: the key was deleted. */
+  /** Updates a key's lease after its latest record was superseded by `next`, which is 0 if the key was deleted. */
   replaced(record: number, next: number): void {
     if (this.owners.size === 0) return;
     const lease = this.owners.get(record);
@@ -158,7 +158,7 @@ export class LeaseTable implements Section {
   }
 
   private enter(lease: Lease): void {
-    this.thoseLike(lease).set(lease.id, lease);
+    this.tableFor(lease).set(lease.id, lease);
     this.count(hashOfTimes(lease));
     for (const record of lease.keys) this.own(lease, record);
   }
@@ -178,7 +178,7 @@ export class LeaseTable implements Section {
     this.sum = (this.sum + hash) | 0;
   }
 
-  private thoseLike({ kind }: Lease): Map<string, Lease> {
+  private tableFor({ kind }: Lease): Map<string, Lease> {
     return kind === STORE_PLACE ? this.places : this.leases;
   }
 }

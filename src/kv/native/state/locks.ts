@@ -72,7 +72,7 @@ export function rememberedPlace(argBytes: Uint8Array, before: number, result: Re
 }
 
 /** The answer to a resent request for a place. */
-export function placeAgain(
+export function retriedLockResult(
   state: LeasedState,
   { name }: KvLockArgs,
   argBytes: Uint8Array,
@@ -85,7 +85,10 @@ export function placeAgain(
   return keepPlace(state, { place: placeOf(name, ticket), waitMs: 0 });
 }
 
-/** Why a transaction must not put its numbered keys, as the store is now. A worker would take a place for a job. */
+/**
+ * Returns a problem if a transaction would put numbered keys into a range that currently holds a lock's queue. A worker
+ * that consumes the numbered keys would mistake the lock's keys for jobs.
+ */
 export function numberedAmongPlaces(state: LeasedState, args: KvTxnArgs): Problem | undefined {
   for (const { start, end } of queuesMetBy(args)) {
     const first = nearest(state.store, start, end, false);
@@ -111,7 +114,7 @@ function placeBefore(store: MvccStore, place: Uint8Array): Uint8Array | undefine
   return nearest(store, startOfPlaces(lockOf(place)), place, true);
 }
 
-/** The first or the last key from `start` to `end`; undefined: there is none. */
+/** Returns the first key in the range (the last if `isBackwards`), or undefined if the range is empty. */
 function nearest(
   store: MvccStore,
   start: Uint8Array,
@@ -124,7 +127,7 @@ function nearest(
   return key === undefined ? undefined : Uint8Array.from(key);
 }
 
-/** Derived from the revision that created the key, whereas clients choose random lease ids. */
+/** Returns the lease id for a lock holder or waiter: the revision that created its key. Clients use random ids. */
 function idOfPlace(ticket: number): string {
   const bytes = Buffer.alloc(8);
   bytes.writeBigUInt64BE(BigInt(ticket));

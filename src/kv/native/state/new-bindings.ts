@@ -10,13 +10,13 @@ import { LEASE_KEYS_MAX, type LeaseTable } from "./leases.ts";
 export class NewBindings {
   private readonly store: MvccStore;
   private readonly leases: LeaseTable;
-  /** The lease for each change; undefined: the change does not bind its key. */
+  /** For each change, the lease to attach its key to, or undefined if there is none. */
   private readonly owners: readonly (Lease | undefined)[];
   private readonly bound: ReadonlySet<Lease>;
 
   /**
-   * Makes sure that all can be bound, before anything is changed.
-   * @throws TransactionRefusal when a lease has ended, or has too many keys
+   * Checks that every key can be attached to its lease, without changing anything.
+   * @throws TransactionRefusal if a lease has ended, or would have too many keys
    */
   constructor(store: MvccStore, leases: LeaseTable, changes: readonly Drafted[]) {
     this.store = store;
@@ -29,7 +29,7 @@ export class NewBindings {
     if (this.bound.size > 0) this.requireRoom(changes);
   }
 
-  /** @param change  makes the changes in the store */
+  /** Calls `change`, which must write the changes to the store, and then attaches the keys to their leases. */
   make(change: () => void): void {
     const first = this.store.revision + 1;
     this.leases.keeping(this.bound, change);

@@ -11,29 +11,28 @@ import type { SessionLimits } from "./sessions.ts";
 import { StateMachine } from "./state-machine.ts";
 
 export interface StateLimits {
-  /** What keys and their history may take in memory. Default: anything. */
+  /** The memory limit for the index of keys and their history. Default: unlimited. */
   readonly indexBytes?: number;
-  /** See `RecoveryOptions`. */
+  /** The size of the record cache. See `RecoveryOptions`. */
   readonly cacheBytes?: number;
-  /** Fewer deleted keys are not looked for. Default: what is worth it. */
+  /** The minimum number of deleted keys that justifies a scan to purge them. Default: chosen by the store. */
   readonly purgedMin?: number;
-  /** See `KeyIndex`. */
+  /** The key for the index's hash function. See `KeyIndex`. */
   readonly hashKey?: HashKey;
-  /** Others than all servers have, for simulations. */
+  /** Overrides the standard limits of the session table, for simulations. */
   readonly sessions?: SessionLimits;
 }
 
 /**
- * The state machine as its last checkpoint left it.
- *
- * @param image  of the key index. Default: all records are read.
+ * Loads the state machine from its last checkpoint.
+ * @param image a saved copy of the key index. Without it, the index is rebuilt from all records.
  * @throws StoreDamagedError, StoreTooLargeError
  */
 export function openStateMachine(records: RecordStore, limits?: StateLimits, image?: KeyImage): StateMachine {
   return allAtOnce(openingStateMachine(records, limits, image));
 }
 
-/** The same in steps. */
+/** Like `openStateMachine`, but yields between steps so that the caller can do other work. */
 export function* openingStateMachine(
   records: RecordStore,
   { indexBytes: indexLimitBytes, hashKey, purgedMin, cacheBytes, ...limits }: StateLimits = {},

@@ -15,8 +15,8 @@ interface State {
 }
 
 /**
- * Hashes of what clients would read, after each of the latest entries (RAFT_STATE_HASH). A start computes them
- * from what is on the disk, so they do not depend on the history that led there.
+ * Hashes of the client-visible state after each recent log entry, which servers compare (RAFT_STATE_HASH). They are
+ * recomputed from the disk at startup, so they do not depend on the history that led to the state.
  */
 export class RecentStates {
   private readonly keys = new RecentHashes();
@@ -41,13 +41,13 @@ export class RecentStates {
     for (const hashes of this.all) hashes.forget();
   }
 
-  /** undefined: that is not known, or not any more. */
+  /** Returns the hashes after the log entry `index`, or undefined if that entry is not among the recent ones. */
   at(index: number): number[] | undefined {
     return this.keys.at(index) === undefined ? undefined : this.all.map((hashes) => hashes.at(index)!);
   }
 }
 
-/** In which way a state differs from another one, for people. */
+/** Describes the first difference between two servers' state hashes, for use in a message. */
 export function differenceOf(own: readonly number[], other: readonly number[]): string {
   if (own[0] !== other[0]) return `it has ${own[0]} keys, and they have ${other[0]}`;
   if (own[1] !== other[1]) return "its keys or values differ";

@@ -7,8 +7,9 @@ import { OUT_OF_STEPS, StoreAsOf } from "./store-views.ts";
 import type { UnreadResult } from "./transactions.ts";
 
 /**
- * Finds the results of a transaction that was sent again or reads much, by running its operations on the store as it was
- * before. Only the server that answers does so, in steps: the past may have any number of keys to pass over.
+ * Computes the results of a transaction that was retried or reads a lot of data, by running its operations against the
+ * revision before it. Only the responding server does this. It works in steps, because a read of an old revision may
+ * have to skip any number of keys.
  */
 export class Replay {
   private readonly store: MvccStore;
@@ -20,7 +21,7 @@ export class Replay {
   private readonly results: KvOpResult[] = [];
   private end: KvTxnResult | undefined;
 
-  /** @param args  their bytes must not change */
+  /** @param args the transaction. Its byte arrays are not copied, and must not change during the replay. */
   constructor(store: MvccStore, args: KvTxnArgs, unread: UnreadResult) {
     this.store = store;
     this.unread = unread;
@@ -34,14 +35,14 @@ export class Replay {
     return this.end !== undefined;
   }
 
-  /** Without the results of the operations, as long as these are not known. */
+  /** The transaction's result. It lacks the results of the individual operations until they have been computed. */
   get result(): KvTxnResult {
     return this.end ?? { status: KvStatus.KV_OK, ok: this.unread.ok };
   }
 
   /**
-   * Continues for this many steps, or until an operation has read all of its pairs.
-   * @returns how many it has taken
+   * Continues the replay for about `steps` units of work. An operation that is reading its values may exceed that.
+   * @returns the number of steps used
    * @throws StoreDamagedError
    */
   advance(steps: number): number {
@@ -58,7 +59,10 @@ export class Replay {
     return past.steps - firstSteps;
   }
 
-  /** Equal checksums do not prove equal calls: this one must also come to as many changes as the first. */
+  /**
+   * Runs the remaining operations, or returns undefined if the steps run out. Equal checksums do not prove that a retry
+   * is the same call, so it must also produce as many changes as the original did.
+   */
   private run(): KvTxnResult | undefined {
     const { branch, results, past } = this;
     const { before, ok } = this.unread;

@@ -2,9 +2,9 @@ import type { Codec } from "../../../xdr/index.ts";
 
 /** A piece of the replicated state, as checkpoints, snapshots and backups hold it (`store_session`). */
 export interface Item {
-  /** Its section says what this means. */
+  /** A number whose meaning depends on the section, such as a session's sequence or a page number. */
   readonly number: number;
-  /** When it was last used, in log time and by which entry. Zeros where its section has no use for that. */
+  /** The log time and log index of the item's last use. Both are 0 for items that do not expire. */
   readonly lastUsedMs: number;
   readonly lastUsedIndex: number;
   readonly content: Uint8Array;
@@ -15,9 +15,9 @@ export interface Section {
   owns(id: string): boolean;
   /** The ids of the items that have changed, or are gone, since the last call. */
   takeChanged(): Iterable<string>;
-  /** undefined: there is no such item. */
+  /** Returns the item to write to a checkpoint, or undefined if it does not exist. */
   save(id: string): Item | undefined;
-  /** Items come in the order of their last use, before the first entry is applied. */
+  /** Loads an item from a checkpoint. Items arrive in the order of their last use, before any entry is applied. */
   restore(id: string, item: Item): void;
 }
 
@@ -32,12 +32,12 @@ export const itemCodec: Codec<Item> = {
     const number = reader.uhyperNumber("item.number");
     const lastUsedMs = reader.uhyperNumber("item.last_used_ms");
     const lastUsedIndex = reader.uhyperNumber("item.last_used_index");
-    // A copy: what it is read from is much larger.
+    // Copy the content, so that it does not keep the much larger source buffer alive.
     return { number, lastUsedMs, lastUsedIndex, content: new Uint8Array(reader.rest()) };
   },
 };
 
-/** An item that does not age. */
+/** Creates an item that never expires, and so has no time of last use. */
 export function lastingItem(number: number, content: Uint8Array): Item {
   return { number, lastUsedMs: 0, lastUsedIndex: 0, content };
 }

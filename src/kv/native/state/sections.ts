@@ -20,7 +20,7 @@ export class Sections {
   private readonly all: readonly Section[];
   private readonly limits: SessionLimits | undefined;
 
-  /** @param limits  Default: those of all servers. */
+  /** @param limits the limits of the session table. Default: the standard limits. */
   constructor(limits?: SessionLimits) {
     this.limits = limits;
     this.sessions = new SessionTable(this.featureLevel, limits);
@@ -34,21 +34,22 @@ export class Sections {
     ];
   }
 
-  /** Empty ones, to be filled with what another server has. */
+  /** Creates empty sections with the same limits, to be filled from another server's snapshot. */
   successor(): Sections {
     return new Sections(this.limits);
   }
 
   /**
-   * Takes in items of a checkpoint, in any order. Those of a later call must have been used later. An item
-   * that no section owns is of a higher level, with which this server does not go on.
+   * Loads checkpoint items. Their order within a call is free, but each call's items must have been used more recently
+   * than the previous call's. An item that no section owns is ignored: it belongs to a higher feature level, at which
+   * this server refuses to run.
    */
   restore(items: readonly (readonly [id: string, item: Item])[]): void {
     const oldestFirst = [...items].sort(([, a], [, b]) => a.lastUsedIndex - b.lastUsedIndex);
     for (const [id, item] of oldestFirst) this.all.find((section) => section.owns(id))?.restore(id, item);
   }
 
-  /** What the next checkpoint has to write, or to remove. */
+  /** Returns the items that have changed since the last call, for the next checkpoint to write or remove. */
   takeChanges(): SessionChange[] {
     return this.all.flatMap((section) =>
       Array.from(section.takeChanged(), (id) => {

@@ -14,7 +14,7 @@ export interface LastUse {
   readonly lastUsedIndex: number;
 }
 
-/** Some sessions, in the order of their last use. Its times are those of the last one. */
+/** A buffer of archived sessions, in the order of their last use. `LastUse` describes the newest of them. */
 interface Page extends LastUse {
   readonly number: number;
   readonly bytes: Uint8Array;
@@ -24,7 +24,7 @@ interface Page extends LastUse {
 }
 
 export interface ArchiveLimits {
-  /** When there are this many pages, the oldest one goes as soon as it may. */
+  /** The number of pages at which the archive is full. The oldest page is then dropped once it is old enough. */
   readonly pages: number;
   readonly pageBytes: number;
 }
@@ -36,18 +36,19 @@ const TWO_16 = 0x1_0000;
 const TWO_32 = 0x1_0000_0000;
 
 /**
- * Sessions that were idle for longest, with some thirty bytes for each. In a page an entry is
+ * A compact table of the sessions that have been idle longest, at about 30 bytes each. An entry in a page has:
  *
- * the id, 8 bytes the length of what follows before it was packed, 2 bytes packed (`zero-packing.ts`): the
- * sequence, an unsigned hyper, and the bytes by which the last write is remembered
+ * - the session id, 8 bytes
+ * - the unpacked length of the rest, 2 bytes
+ * - the sequence (an unsigned hyper) and the saved result of the last write, packed by `zero-packing.ts`
  *
- * Entries are only added, and pages go as a whole, the oldest first. An entry whose session was used again
- * since stays where it is, and means nothing: that session has a later ref. Since no later ref goes
- * before an earlier one, reading the pages of a checkpoint in order rebuilds the same state.
+ * Entries are only appended, and pages are dropped whole, oldest first. If a session is used again, its old entry stays
+ * in the page but is no longer referenced. A newer entry is never dropped before an older one, so reading a
+ * checkpoint's pages in order rebuilds the same state.
  */
 export class SessionArchive implements IdsByRef<string> {
   private readonly limits: ArchiveLimits;
-  /** The oldest one first; their numbers are consecutive. */
+  /** The pages, oldest first. Their numbers are consecutive. */
   private readonly pages: Page[] = [];
   private nextNumber = 1;
   private readonly refs = new RefTable<string>(this);
@@ -57,7 +58,7 @@ export class SessionArchive implements IdsByRef<string> {
     this.limits = limits;
   }
 
-  /** Sessions that are found here. */
+  /** The number of sessions in the archive. */
   get size(): number {
     return this.refs.size;
   }
@@ -83,14 +84,14 @@ export class SessionArchive implements IdsByRef<string> {
     return { sequence, last: write.subarray(SEQUENCE_BYTES) };
   }
 
-  /** The session was used again, and is elsewhere now. */
+  /** Removes a session from the archive's index, because it has become active again. */
   forget(id: string): void {
     if (this.refs.size > 0) this.refs.delete(id, hashOf(id));
   }
 
   /**
-   * Takes in a session that was used later than all that are here.
-   * @throws RangeError when a page has no room for what is remembered of it, see `Write.remembered`
+   * Archives a session, which must have been used more recently than all archived sessions.
+   * @throws RangeError if its saved result does not fit in a page (see `Write.remembered`)
    */
   add(id: string, { sequence, last }: ArchivedWrite, { lastUsedMs, lastUsedIndex }: LastUse): void {
     const write = new Uint8Array(SEQUENCE_BYTES + last.length);
@@ -124,10 +125,7 @@ export class SessionArchive implements IdsByRef<string> {
     this.changed.add(page.number);
   }
 
-  /**
-   * The numbers of the pages that changed since the last call; one that `page` does not find any more is
-   * gone.
-   */
+  /** Returns the numbers of the pages that were changed or dropped since the last call. */
   takeChanged(): Iterable<number> {
     const taken = this.changed;
     this.changed = new Set();
@@ -142,7 +140,7 @@ export class SessionArchive implements IdsByRef<string> {
     return { number, lastUsedMs, lastUsedIndex, content: bytes.subarray(0, Math.ceil(usedBytes / 4) * 4) };
   }
 
-  /** Loads a page from a checkpoint, the one after those that are here. */
+  /** Loads a page from a checkpoint. Pages must be loaded in ascending order. */
   restore({ number, content, lastUsedMs, lastUsedIndex }: Item): void {
     const bytes = new Uint8Array(Math.max(this.limits.pageBytes, content.length));
     bytes.set(content);
@@ -191,7 +189,7 @@ function endOf(bytes: Uint8Array, at: number): number {
   return packedEnd(bytes, lengthFrom + LENGTH_BYTES, lengthAt(bytes, lengthFrom));
 }
 
-/** Without the padding, which is shorter than any entry. */
+/** Returns the length of a saved page without its XDR padding, which is shorter than any entry. */
 function usedBytesOf(content: Uint8Array): number {
   let used = 0;
   while (used + ID_BYTES <= content.length) used = endOf(content, used);
@@ -206,7 +204,7 @@ function idAt(bytes: Uint8Array, at: number): string {
   return Buffer.prototype.latin1Slice.call(bytes, at, at + ID_BYTES);
 }
 
-/** In 32 bits: the lower half of the page's number, and where in the page it begins. */
+/** Encodes an entry's location in 32 bits: the low 16 bits of the page number, and the offset in the page. */
 function refOf({ number }: Page, at: number): number {
   return (number % TWO_16) * TWO_16 + at + REF_MIN;
 }

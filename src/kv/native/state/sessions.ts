@@ -6,32 +6,29 @@ import type { Item, Section } from "./section.ts";
 import { type ArchiveLimits, SessionArchive } from "./session-archive.ts";
 import { type DoneWrite, rememberedBytes } from "./writes.ts";
 
-/**
- * A session that was not used for this time is forgotten. It is twice the promised time, since servers'
- * clocks may run apart.
- */
+/** The idle time after which a session expires. It is twice the guaranteed lifetime, to allow for clock drift. */
 const SESSION_IDLE_LIMIT_MS = 2 * KV_SESSION_MIN_MS;
 
 /**
- * How much a table holds. All servers of a cluster must have the same limits, so only tests and simulations
- * have others.
+ * The capacity of the session table. All servers of a cluster must use the same limits, so only tests and simulations
+ * override them.
  */
 export interface SessionLimits {
   /**
-   * Sessions at most, as release 0.1.0 has it. With more, the longest idle goes early, but never before the
-   * promised time.
+   * The maximum number of sessions without an archive, as in release 0.1.0. Beyond it, the least recently used session
+   * is evicted early, but never before KV_SESSION_MIN_MS.
    */
   readonly sessions: number;
-  /** With this many sessions the cluster is to go to `ARCHIVE_LEVEL`. */
+  /** The number of sessions at which the cluster should raise its feature level to `ARCHIVE_LEVEL`. */
   readonly many: number;
-  /** From then on: with more, the longest idle ones go to the archive. */
+  /** The number of sessions kept outside the archive, once it is enabled. The least recently used are archived. */
   readonly active: number;
   readonly archive: ArchiveLimits;
 }
 
 /**
- * The archive takes 256 MiB, and 90 MiB for finding what is in it: 11 million sessions, or 38,000 new ones a
- * second for KV_SESSION_MIN_MS. That is more than the log takes.
+ * The standard limits. A full archive takes 256 MiB, plus 90 MiB for its index. It holds 11 million sessions, or 38,000
+ * new sessions a second for KV_SESSION_MIN_MS, which exceeds the log's throughput.
  */
 const LIMITS: SessionLimits = {
   sessions: 131_072,
@@ -41,26 +38,23 @@ const LIMITS: SessionLimits = {
 };
 
 /**
- * How many sessions go to the archive with each write at most. When the cluster comes to `ARCHIVE_LEVEL`
- * there is more than one.
+ * The maximum number of sessions archived per write. It exceeds 1 to clear the backlog that exists when the cluster
+ * reaches `ARCHIVE_LEVEL`.
  */
 const MOVES_MAX = 4;
 
 /** The last write of a session, and its result. */
 export interface Session {
   readonly sequence: number;
-  /** In log time. */
+  /** The log time of the session's last write. */
   readonly lastUsedMs: number;
-  /**
-   * The log entry that used it last. No two sessions have the same, so their order is the same on all
-   * servers.
-   */
+  /** The log index of the session's last write. It is unique, so all servers order sessions in the same way. */
   readonly lastUsedIndex: number;
-  /** As bytes it comes from a checkpoint: only a client that asks again makes them a result. */
+  /** The result of the last write. If it came from a checkpoint, it stays encoded until the client retries. */
   readonly last: DoneWrite | Uint8Array;
 }
 
-/** What a session says to a write: go on, this was its result when it came first, or it cannot be. */
+/** The outcome of checking a write for duplicates: `APPLY`, the saved result of the original, or an error status. */
 export type Admission = typeof APPLY | Session["last"] | SessionRefusal;
 export type SessionRefusal =
   | typeof KvStatus.KV_SESSION_EXPIRED
@@ -69,24 +63,21 @@ export type SessionRefusal =
 
 export const APPLY = "apply";
 
-/** The item of a page of the archive has this id, followed by its number. */
+/** The id prefix of the checkpoint items that hold archive pages. The page number follows it. */
 const PAGE_ID = "archive ";
 
-/**
- * A node in the order of use: a doubly linked ring, so that being used costs the same for any number of
- * sessions.
- */
+/** A node of the sessions' LRU list. The list is a doubly linked ring, so moving a node takes constant time. */
 class LruNode {
   readonly id: string;
-  /** The id as two words, once the node has been among the recent ones. */
+  /** The session id as two 32-bit words. They are set when the node enters the `recent` cache. */
   high = 0;
   low = 0;
   session: Session;
   older: LruNode = this;
   newer: LruNode = this;
-  /** The checkpoint that will be the first to have it as it is. */
+  /** The number of the first checkpoint that includes the session's latest change. */
   changedFor = 0;
-  /** Some checkpoint has it, or was to have it. */
+  /** Whether the session was ever passed to a checkpoint, so that its removal must be saved too. */
   wasSaved = false;
 
   constructor(id: string, session: Session) {
@@ -99,7 +90,7 @@ class LruNode {
     this.newer.older = this.older;
   }
 
-  standBefore(node: LruNode): void {
+  insertBefore(node: LruNode): void {
     this.older = node.older;
     this.newer = node;
     this.older.newer = this;
@@ -107,7 +98,7 @@ class LruNode {
   }
 }
 
-/** A power of two. */
+/** The number of slots in the cache of recently used sessions. It must be a power of two. */
 const RECENT_NODES = 4096;
 
 const NOBODY: Session = {
@@ -127,21 +118,21 @@ const NOBODY: Session = {
  */
 export class SessionTable implements Section {
   private readonly sessions = new Map<string, LruNode>();
-  /** Some of them, by bits of their ids. */
+  /** A direct-mapped cache of recently used sessions, indexed by some bits of the id. */
   private readonly recent = new Array<LruNode | undefined>(RECENT_NODES).fill(undefined);
-  /** Where the ring begins and ends: the longest idle session is the next newer one. */
+  /** The sentinel of the LRU ring. `end.newer` is the least recently used session. */
   private readonly end = new LruNode("", NOBODY);
   private readonly archive: SessionArchive;
-  /** Changed since the last checkpoint. */
+  /** The ids of the sessions that have changed since the last checkpoint. */
   private changed: string[] = [];
-  /** Removed since then, of those that some checkpoint may have. */
+  /** The ids of the sessions that were removed since the last checkpoint, and may still be on disk. */
   private removed: string[] = [];
   private nextCheckpoint = 1;
-  /** Of the session that was asked for last: the one that `record` is most likely called for. */
+  /** The session that was looked up last. It is cached because `record` usually needs it next. */
   private latest: LruNode | undefined;
   private readonly limits: SessionLimits;
   private readonly level: Pick<ClusterLevel, "value">;
-  /** Nothing expires before; it may be later, since sessions are used again. */
+  /** A lower bound for the log time at which the next session expires. */
   private quietUntilMs = 0;
 
   constructor(level: Pick<ClusterLevel, "value">, limits: SessionLimits = LIMITS) {
@@ -154,7 +145,7 @@ export class SessionTable implements Section {
     return this.sessions.size + this.archive.size;
   }
 
-  /** True: there are so many sessions that the archive will be needed soon. */
+  /** Whether there are so many sessions that the archive will be needed soon. */
   get needsArchive(): boolean {
     return !this.hasArchive && this.sessions.size >= this.limits.many;
   }
@@ -175,8 +166,8 @@ export class SessionTable implements Section {
   }
 
   /**
-   * The id of the session that has these eight bytes. For one that keeps writing no string is made and hashed,
-   * here or in `admit`.
+   * Converts an eight-byte session id to its string form. For a recently used session, this avoids allocating and
+   * hashing a string, both here and in `admit`.
    */
   idOf(bytes: Uint8Array): string {
     const high = (bytes[0]! << 24) | (bytes[1]! << 16) | (bytes[2]! << 8) | bytes[3]!;
@@ -194,7 +185,7 @@ export class SessionTable implements Section {
     return node.id;
   }
 
-  /** Decides, before a write is applied at log time `nowMs`, whether it may be. */
+  /** Decides whether a write at log time `nowMs` is new, is a retry, or must be rejected. */
   admit(id: string, sequence: number, nowMs: number): Admission {
     this.expire(nowMs);
     if (this.latest?.id !== id) this.latest = this.sessions.get(id);
@@ -215,14 +206,14 @@ export class SessionTable implements Section {
     const node = latest?.id === id ? latest : (this.sessions.get(id) ?? this.add(id, session));
     node.session = session;
     node.leave();
-    node.standBefore(this.end);
+    node.insertBefore(this.end);
     if (this.hasArchive) this.archiveIdle(session.lastUsedMs);
     if (node.changedFor === this.nextCheckpoint) return;
     node.changedFor = this.nextCheckpoint;
     this.changed.push(id);
   }
 
-  /** A session that is not in the archive. */
+  /** Returns an active session. It does not search the archive. */
   get(id: string): Session | undefined {
     return this.sessions.get(id)?.session;
   }
@@ -267,15 +258,15 @@ export class SessionTable implements Section {
 
   private add(id: string, session: Session): LruNode {
     const node = new LruNode(id, session);
-    node.standBefore(this.end);
+    node.insertBefore(this.end);
     this.sessions.set(id, node);
     this.archive.forget(id);
     return node;
   }
 
   /**
-   * The archive goes first: it may still hold what a session was before it was used again, and that must not
-   * be all that is left of it. A page goes at a time, since each has thousands of sessions.
+   * Removes expired sessions. The archive is expired first, because it may hold a stale entry for an active session,
+   * and that entry must not outlive the session. A call drops at most one page, since each has thousands of sessions.
    */
   private expire(nowMs: number): void {
     if (nowMs <= this.quietUntilMs) return;
@@ -292,7 +283,7 @@ export class SessionTable implements Section {
     while (nowMs - this.end.newer.session.lastUsedMs > SESSION_IDLE_LIMIT_MS) this.remove(this.end.newer);
   }
 
-  /** What is remembered of the longest idle sessions goes where it needs little memory. */
+  /** Moves the least recently used sessions to the archive, where they need less memory. */
   private archiveIdle(nowMs: number): void {
     const { archive, sessions, limits } = this;
     for (let moves = 0; moves < MOVES_MAX && sessions.size > limits.active; moves++) {

@@ -1,3 +1,8 @@
+/**
+ * This folder is the replicated state machine. It applies committed log entries to the store, and keeps the rest of the
+ * replicated state: client sessions, leases, locks and settings. Start reading at `StateMachine.apply`, and continue
+ * with `writes.ts`, which defines each kind of write.
+ */
 import { EntryKind, type EntryRun, type LogIndex, type Term } from "../../../raft/index.ts";
 import { decodeXdr, uint32Codec } from "../../../xdr/index.ts";
 import { KvStatus } from "../../gen/kv.ts";
@@ -15,9 +20,9 @@ import type { LeaseTable } from "./leases.ts";
 import { RecentStates } from "./recent-states.ts";
 import type { Sections } from "./sections.ts";
 import { APPLY, type SessionTable } from "./sessions.ts";
-import { rememberedBytes, resultAgain, type WriteResult, writeOf } from "./writes.ts";
+import { rememberedBytes, retriedWriteResult, type WriteResult, writeOf } from "./writes.ts";
 
-/** Where a state machine stands: what a checkpoint remembers of it besides records and sections. */
+/** The state machine's position in the log. A checkpoint saves it along with the records and sections. */
 export interface AppliedPosition {
   readonly appliedIndex: LogIndex;
   readonly appliedTerm: Term;
@@ -26,14 +31,14 @@ export interface AppliedPosition {
 }
 
 /**
- * What the replicated log means: entry after entry, a change of the store or none, the same on every server.
- * It depends on nothing but the entries: no clock, no chance, no configuration of this server.
+ * Applies log entries to the store, in order and with the same outcome on every server. It is deterministic: it uses no
+ * clock, randomness or local configuration.
  */
 export class StateMachine {
   readonly store: MvccStore;
-  /** Called when a write cannot be decided because the program is wrong. The write has changed nothing. */
+  /** Called when a bug throws an exception while a write is being evaluated. The write has changed nothing. */
   onFault: (error: unknown, name: WriteName) => void = () => {};
-  /** What clients would read after each of the latest entries. */
+  /** Hashes of the client-visible state after each recent entry, for comparison with other servers. */
   readonly states: RecentStates = new RecentStates();
   private parts: Sections;
   private index: LogIndex;
@@ -52,7 +57,7 @@ export class StateMachine {
     this.states.note(this);
   }
 
-  /** As of the last entry that was applied. */
+  /** The replicated state other than keys, as of the last applied entry. */
   get sections(): Sections {
     return this.parts;
   }
@@ -73,7 +78,7 @@ export class StateMachine {
     return this.timeMs;
   }
 
-  /** Some entry had a time. The first one of release 0.1.0 could have the time 0. */
+  /** Whether an entry with a log time has been applied. In release 0.1.0, the first write could have the time 0. */
   get hasTime(): boolean {
     return this.timeMs > 0 || this.revision > 0;
   }
@@ -90,7 +95,7 @@ export class StateMachine {
     return this.parts.access;
   }
 
-  /** What the log may hold, see `feature-level.ts`. */
+  /** The cluster's feature level, which limits the entries that the log may contain. See `feature-level.ts`. */
   get featureLevel(): number {
     return this.parts.featureLevel.value;
   }
@@ -100,8 +105,8 @@ export class StateMachine {
   }
 
   /**
-   * Goes on from a snapshot: the store has all of it by now, and this is the rest. Linearizable reads
-   * wait for the position, so none of them has seen the store on its way there.
+   * Installs a snapshot's log position and sections, after the store has received its records. Linearizable reads wait
+   * for the position, so they never see a partly installed snapshot.
    */
   restore(position: AppliedPosition, sections: Sections): void {
     this.parts = sections;
@@ -131,31 +136,30 @@ export class StateMachine {
   }
 
   private execute(command: Command, entries: EntryRun): WriteResult {
-    // Each leader continues the time of the one before it, but may have heard less of it.
+    // Log time must not go backwards. A new leader continues its predecessor's clock, but may lag behind it.
     const timeMs = Math.max(this.timeMs, command.logTimeMs);
     if (this.featureLevel >= COMPACTION_LEVEL) this.settings.mark(this.timeMs, this.revision, timeMs);
     this.timeMs = timeMs;
     return carryOut(this.decideOrRefuse(command, entries));
   }
 
-  /** Deciding changes nothing, so a mistake in it costs this write alone (ADR 28). */
+  /** Evaluates a write. Evaluation changes no state, so a bug in it fails only this write (ADR 28). */
   private decideOrRefuse(command: Command, entries: EntryRun): Decision<WriteResult> {
     try {
       return this.decide(command, entries);
     } catch (error) {
-      if (isOfTheMachine(error)) throw error;
+      if (isLocalFailure(error)) throw error;
       this.onFault(error, command.name);
       return refusal(KvStatus.KV_UNCERTAIN, FAULT);
     }
   }
 
-  /** A write is carried out unless its session shows that it was before. */
+  /** Computes a write's result and pending effect. A retry, recognised by its session, gets the original result. */
   private decide({ name, args, rightsVersion }: Command, entries: EntryRun): Decision<WriteResult> {
-    // Its caller may not have them any more. The server that was called looks again when the call comes
-    // again.
+    // The permissions have changed since the caller was checked. The receiving server checks again on the retry.
     if (rightsVersion < this.access.version) return refusal(KvStatus.KV_UNAVAILABLE, RIGHTS_CHANGED);
     const write = writeOf(name);
-    // Doing it twice comes to the same.
+    // A write without a session is idempotent, so it needs no duplicate detection.
     if (!("session" in args) || !hasSession(args)) return write.decide(this, args);
     const { sessions, logTimeMs: lastUsedMs, appliedIndex: lastUsedIndex } = this;
     const id = sessions.idOf(args.session);
@@ -166,7 +170,7 @@ export class StateMachine {
     const { again } = write;
     if (admission !== APPLY)
       return again === undefined
-        ? resultAgain(name, admission)
+        ? retriedWriteResult(name, admission)
         : again.answer(this, args, this.argBytesIn(entries), rememberedBytes(admission));
     const decision = write.decide(this, args);
     const result = resultOf(decision);
@@ -177,19 +181,19 @@ export class StateMachine {
     });
   }
 
-  /** Of the command that is being applied. */
+  /** Returns the encoded arguments of the command that is being applied. */
   private argBytesIn(entries: EntryRun): Uint8Array {
     return commandArgs(entries.dataAt(this.index));
   }
 }
 
-/** Other servers do not have these errors, and carry the write out. */
-function isOfTheMachine(error: unknown): boolean {
+/** Returns whether this server's disk or memory caused the error. Other servers then still apply the write. */
+function isLocalFailure(error: unknown): boolean {
   if (!(error instanceof Error)) return false;
-  // LMDB passes on the errors of the system with their numbers.
-  const isOfTheDisk =
+  // LMDB reports operating system errors with a numeric code.
+  const isDiskError =
     error instanceof StoreDamagedError || ("code" in error && typeof error.code === "number");
-  return isOfTheDisk || /allocation failed|failed to allocate/i.test(error.message);
+  return isDiskError || /allocation failed|failed to allocate/i.test(error.message);
 }
 
 const FAULT = "internal server error while applying this write; see the server's log";

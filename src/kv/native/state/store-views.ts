@@ -9,27 +9,27 @@ import type { LeasedState } from "./leases.ts";
 
 const FIRST = new Uint8Array(0);
 
-/** Reading a record takes this many steps, and one more for each of these many bytes. */
+/** The cost of reading a record, in units of work: `RECORD_STEPS`, plus 1 for every `STEP_BYTES` of its value. */
 const RECORD_STEPS = 4;
 const STEP_BYTES = 1024;
 
-/** Fewer hidden keys are quicker to visit. */
+/** The number of keys to exclude from a listing at which skipping them by rank is faster than visiting each. */
 const COUNTED_MIN = 100;
 
-/** What `StoreAsOf.keys` throws when it is to be called again, with the same arguments and more steps. */
+/** Thrown by `StoreAsOf.keys` when its work budget runs out. Raise `stepsMax` and repeat the same call. */
 export const OUT_OF_STEPS: unique symbol = Symbol("out of steps");
 
 type Age = Pick<Pair, "createRevision" | "keyVersion">;
 
 /** The store as the operations of a transaction see it. */
 export class StoreAsOf implements DraftBase {
-  /** How many it has taken. Looking at a key is one. */
+  /** The units of work done so far. Visiting a key costs one step. */
   steps = 0;
-  /** A listing of keys is interrupted when there are this many. */
+  /** The value of `steps` at which a listing of keys is interrupted. */
   stepsMax: number = Number.POSITIVE_INFINITY;
   protected readonly store: MvccStore;
   private readonly revision: number;
-  /** That of an interrupted call of `keys`. */
+  /** The search to resume, if the last call of `keys` was interrupted. */
   private search: ListSearch | undefined;
 
   /** @param revision  the current one, or an earlier one that can still be read */
@@ -48,7 +48,10 @@ export class StoreAsOf implements DraftBase {
     return pair;
   }
 
-  /** Its `modRevision` is that of the record, and only says whether the key existed. */
+  /**
+   * Looks up a key at this view's revision. The result's `modRevision` is a record number, so use it only to test
+   * whether the key existed.
+   */
   locate(key: Uint8Array): LocatedKey {
     const at = this.store.locate(key);
     return { ...at, modRevision: this.store.recordAt(at, this.revision) };
@@ -58,7 +61,10 @@ export class StoreAsOf implements DraftBase {
     return this.get(key) ?? { createRevision: 0, keyVersion: 0 };
   }
 
-  /** @throws OUT_OF_STEPS */
+  /**
+   * Lists up to `limit` keys of a range, excluding the `hidden` keys.
+   * @throws OUT_OF_STEPS
+   */
   keys({ start, end }: KeySpan, limit: number, hidden: readonly LocatedKey[]): FirstKeys {
     const { store, revision } = this;
     const search = this.search ?? store.search({ start, end, limit, revision, hidden });
@@ -72,7 +78,7 @@ export class StoreAsOf implements DraftBase {
 /** The store as a transaction sees it when it is applied. Only values are read from the disk. */
 export class StoreNow extends StoreAsOf implements CheckedStore {
   private readonly leases: LeasedState["leases"];
-  /** How many keys come before each hidden one. */
+  /** Caches the rank of each key that listings exclude, which is the number of keys before it in the store. */
   private readonly ranks = new Map<LocatedKey, number>();
 
   constructor({ store, leases }: LeasedState) {
@@ -88,11 +94,14 @@ export class StoreNow extends StoreAsOf implements CheckedStore {
     return this.store.ageAt(at);
   }
 
-  /** Passes over hidden keys by counting: each of a thousand deletions of a span would visit a thousand. */
+  /**
+   * Lists the keys of a range, and skips the leading `hidden` keys by rank. Otherwise each of a thousand range
+   * deletions in a transaction could visit a thousand keys that are already deleted.
+   */
   override keys(span: KeySpan, limit: number, hidden: readonly LocatedKey[]): FirstKeys {
     if (hidden.length < COUNTED_MIN) return super.keys(span, limit, hidden);
     if (this.count(span) === hidden.length) return { keys: [], more: false };
-    // So many of the hidden keys come before the first one that is not.
+    // Binary search for the number of hidden keys that precede the first visible key.
     let low = 0;
     let high = hidden.length;
     const before = span.start.length === 0 ? 0 : this.count({ start: FIRST, end: span.start });

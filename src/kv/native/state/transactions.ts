@@ -21,20 +21,20 @@ import { StoreNow } from "./store-views.ts";
 type Result = KvTxnRes["result"];
 
 /**
- * Once the operations of a transaction have taken this many steps (`StoreAsOf`), some 2,500 small pairs, further
- * ranges are not read while it is applied. They change nothing, and only the server that answers needs them.
+ * The work budget for range reads while a transaction is applied, in `StoreAsOf` steps: about 2,500 small pairs.
+ * Further range reads are left to `Replay`. They change nothing, and only the responding server needs them.
  */
 const RANGE_STEPS = 12_000;
 
-/** The result of a transaction without what its operations came to: it was sent again, or reads much. */
+/** A transaction's result that still lacks the per-operation results, because it is a retry or reads a lot. */
 export interface UnreadResult extends Extract<Result, { readonly ok: unknown }> {
-  /** The revision on which they ran, see `Replay`. */
+  /** The revision against which the operations ran. See `Replay`. */
   readonly before: number;
-  /** It was carried out just now. */
+  /** True if the transaction was just applied, and false for a retry. */
   readonly isFirst: boolean;
 }
 
-/** The first branch whose checks all hold is carried out, as a whole or not at all. */
+/** Evaluates a transaction. The returned effect atomically applies the first branch whose checks all pass. */
 export function decideTransaction(state: LeasedState, { branches }: KvTxnArgs): Decision<Result> {
   const { store, leases } = state;
   try {
@@ -71,8 +71,8 @@ export function decideTransaction(state: LeasedState, { branches }: KvTxnArgs): 
 }
 
 /**
- * What a session remembers of a transaction: not its results, which can be large.
- * @param before  the revision of the store before it
+ * Encodes the summary of a transaction that its session saves. It omits the operations' results, which can be large.
+ * @param before the store's revision before the transaction
  */
 export function rememberedOf(
   argBytes: Uint8Array,
@@ -91,8 +91,11 @@ export function rememberedOf(
   });
 }
 
-/** What a client gets that sends a transaction again, as far as its session remembers it. */
-export function transactionAgain(argBytes: Uint8Array, remembered: Uint8Array): Result | UnreadResult {
+/** Rebuilds the response to a retried transaction from the summary that its session saved. */
+export function retriedTransactionResult(
+  argBytes: Uint8Array,
+  remembered: Uint8Array,
+): Result | UnreadResult {
   if (!isSameCall(argBytes, remembered)) return refusal(KvStatus.KV_INVALID, OTHER_CALL);
   const { revision, before, branch, failed, message, ...done } = decodeXdr(storeTxnCodec, remembered);
   const status = done.status as KvStatus;
@@ -101,21 +104,23 @@ export function transactionAgain(argBytes: Uint8Array, remembered: Uint8Array): 
   return { status, ok: { branch, revision, results: [] }, before, isFirst: false };
 }
 
-/** By which a session tells calls apart. Two can have the same, by chance or on purpose. */
+/**
+ * Returns the checksum that distinguishes a retry from a different call. Collisions are possible, and can be forged.
+ */
 export function checksumOf(argBytes: Uint8Array): number {
   return crc32(argBytes);
 }
 
-/** Whether `rememberedOf` made these bytes of a call with the same arguments. */
+/** Returns whether a saved summary (see `rememberedOf`) belongs to a call with the same arguments. */
 export function isSameCall(argBytes: Uint8Array, remembered: Uint8Array): boolean {
   return (
-    isOfTransaction(remembered) && decodeXdr(storeTxnCodec, remembered).checksum === checksumOf(argBytes)
+    isTransactionSummary(remembered) && decodeXdr(storeTxnCodec, remembered).checksum === checksumOf(argBytes)
   );
 }
 
-/** Puts and deletes are remembered by 28 bytes. */
+/** The size of the result that a session saves for a put or a delete. */
 const PAIR_OVERHEAD_BYTES = 28;
 
-export function isOfTransaction(remembered: Uint8Array): boolean {
+export function isTransactionSummary(remembered: Uint8Array): boolean {
   return remembered.length !== PAIR_OVERHEAD_BYTES;
 }

@@ -23,13 +23,13 @@ import { OTHER_CALL, refusal } from "../../protocol/refusal.ts";
 import type { ClusterSettings } from "./cluster-settings.ts";
 import { grantLease, renewLeases, revokeLeases } from "./lease-writes.ts";
 import type { LeasedState } from "./leases.ts";
-import { keepPlace, placeAgain, rememberedPlace, takePlace } from "./locks.ts";
+import { keepPlace, rememberedPlace, retriedLockResult, takePlace } from "./locks.ts";
 import {
   decideTransaction,
-  isOfTransaction,
   isSameCall,
+  isTransactionSummary,
   rememberedOf,
-  transactionAgain,
+  retriedTransactionResult,
 } from "./transactions.ts";
 
 /**
@@ -43,7 +43,7 @@ export interface DoneWrite {
   readonly result: WriteResult;
 }
 
-/** What writes change. */
+/** The replicated state that writes read and modify. */
 export interface WrittenState extends LeasedState {
   readonly settings: ClusterSettings;
   readonly access: Access;
@@ -57,20 +57,20 @@ export interface Write<N extends WriteName = WriteName> {
    */
   readonly decide: (state: WrittenState, args: ArgsOf<N>) => Decision<WriteResult<N>>;
   /**
-   * How a session remembers the result, for a client that asks again. The first item is its kv_status.
-   * Checkpoints and snapshots hold these bytes, so they never change. There are 50,000 at most: a page of the
-   * archive has to have room.
+   * The codec with which a session saves the result for retries. The encoding starts with the kv_status, and must never
+   * change, because checkpoints and snapshots contain it. It is limited to 50,000 bytes, to fit in a page of the
+   * session archive.
    */
   readonly remembered: Codec<WriteResult<N>>;
-  /** Where results are too large to be remembered. Default: they are not, and `remembered` is all. */
-  readonly again?: AgainAnswer<N>;
+  /** Handles retries of a write whose result is too large to save. By default, a retry gets the saved result. */
+  readonly again?: RetryHandler<N>;
 }
 
-/** A result that is made again for a client that asks again. */
-export interface AgainAnswer<N extends WriteName = WriteName> {
+/** Rebuilds the result of a retried write from a small summary. */
+export interface RetryHandler<N extends WriteName = WriteName> {
   /**
-   * What a session remembers instead, see `Write.remembered`.
-   * @param before  the revision of the store before the write
+   * Encodes the summary that the session saves instead of the result. See `Write.remembered` for the rules.
+   * @param before the store's revision before the write
    */
   readonly remember: (argBytes: Uint8Array, before: number, result: WriteResult<N>) => Uint8Array;
   readonly answer: (
@@ -81,10 +81,7 @@ export interface AgainAnswer<N extends WriteName = WriteName> {
   ) => Decision<WriteResult<N>>;
 }
 
-/**
- * Put and delete are remembered alike: status, revision, mod_revision of the pair that was there,
- * key_version.
- */
+/** The codec for the saved result of a put or delete: status, revision, previous mod_revision and key_version. */
 const changeOfPair: Codec<KvPutResult> & Pick<Codec<KvPutResult | KvDeleteResult>, "encode"> = {
   encode(writer, result) {
     const ok: Partial<KvPutOk> = "ok" in result ? result.ok : {};
@@ -129,7 +126,7 @@ const WRITES: { readonly [N in WriteName]: Write<N> } = {
     remembered: kvTxnResultCodec,
     again: {
       remember: rememberedOf,
-      answer: (_state, _args, argBytes, remembered) => transactionAgain(argBytes, remembered),
+      answer: (_state, _args, argBytes, remembered) => retriedTransactionResult(argBytes, remembered),
     },
   },
   leaseGrant: { decide: grantLease, remembered: kvLeaseGrantResultCodec },
@@ -138,7 +135,7 @@ const WRITES: { readonly [N in WriteName]: Write<N> } = {
   lock: {
     decide: takePlace,
     remembered: kvLockResultCodec,
-    again: { remember: rememberedPlace, answer: placeAgain },
+    again: { remember: rememberedPlace, answer: retriedLockResult },
   },
   lockWait: { decide: keepPlace, remembered: kvLockResultCodec },
   compact: {
@@ -170,21 +167,20 @@ const WRITES: { readonly [N in WriteName]: Write<N> } = {
   },
 };
 
-/**
- * What a write does. Its arguments and results must be those of `name`, as in a command of the log they are.
- */
+/** Returns the implementation of a write. The caller must pass it arguments that match `name`, as a `Command`'s do. */
 export function writeOf(name: WriteName): Write {
   return WRITES[name] as unknown as Write;
 }
 
 /** The answer to a resent write. If the sequence belongs to a different write, that write's result. */
-export function resultAgain(name: WriteName, last: DoneWrite | Uint8Array): WriteResult {
+export function retriedWriteResult(name: WriteName, last: DoneWrite | Uint8Array): WriteResult {
   if (!(last instanceof Uint8Array) && last.name === name) return last.result;
-  if (last instanceof Uint8Array && isOfTransaction(last)) return refusal(KvStatus.KV_INVALID, OTHER_CALL);
+  if (last instanceof Uint8Array && isTransactionSummary(last))
+    return refusal(KvStatus.KV_INVALID, OTHER_CALL);
   return decodeXdr(writeOf(name).remembered, rememberedBytes(last));
 }
 
-/** What checkpoints hold of a write. */
+/** Returns a write's result in the encoded form that checkpoints store. */
 export function rememberedBytes(last: DoneWrite | Uint8Array): Uint8Array {
   return last instanceof Uint8Array ? last : encodeXdr(writeOf(last.name).remembered, last.result);
 }
@@ -193,7 +189,7 @@ function holds(condition: KvCondition, modRevision: number): boolean {
   return condition.when === KvWhen.KV_ALWAYS || condition.modRevision === modRevision;
 }
 
-/** For a deletion the version is 0, and does not go over the wire. */
+/** Builds the result of a successful put or delete. For a delete, `keyVersion` is 0 and is not sent to the client. */
 function done(revision: number, prevRevision: number, keyVersion: number): KvPutResult {
   return { status: KvStatus.KV_OK, ok: { revision, prevRevision, keyVersion } };
 }

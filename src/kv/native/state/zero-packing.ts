@@ -1,16 +1,16 @@
 /**
- * Bytes that are mostly zero, in fewer: for each eight of them a byte whose bits tell which are not zero, and
- * then those (Cap'n Proto's packing without its runs). XDR's numbers of 64 bits come down to a third.
+ * Compression for data that is mostly zeros. Each group of eight bytes becomes a bit mask of its non-zero bytes,
+ * followed by those bytes (Cap'n Proto's packing without its runs). XDR's 64-bit numbers shrink to about a third.
  */
 
 const GROUP_BYTES = 8;
 
-/** What `length` bytes can come to, at most. */
+/** Returns the maximum packed size of `length` bytes. */
 export function packedBytesMax(length: number): number {
   return length + Math.ceil(length / GROUP_BYTES);
 }
 
-/** Packs `source` to `target`, from `at` on. Returns where it ends. */
+/** Packs `source` into `target` at offset `at`, and returns the end offset. */
 export function pack(source: Uint8Array, target: Uint8Array, at: number): number {
   let end = at;
   for (let group = 0; group < source.length; group += GROUP_BYTES) {
@@ -27,7 +27,7 @@ export function pack(source: Uint8Array, target: Uint8Array, at: number): number
   return end;
 }
 
-/** The `length` bytes that were packed to `source` at `at`. */
+/** Unpacks the data at offset `at` of `source`. `length` is its unpacked size. */
 export function unpack(source: Uint8Array, at: number, length: number): Uint8Array {
   const bytes = new Uint8Array(length);
   let next = at;
@@ -39,7 +39,7 @@ export function unpack(source: Uint8Array, at: number, length: number): Uint8Arr
   return bytes;
 }
 
-/** Where `length` bytes end that were packed to `source` at `at`. */
+/** Returns the end offset of the packed data that starts at `at`. `length` is its unpacked size. */
 export function packedEnd(source: Uint8Array, at: number, length: number): number {
   let next = at;
   for (let group = 0; group < length; group += GROUP_BYTES) {

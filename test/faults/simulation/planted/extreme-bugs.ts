@@ -46,7 +46,7 @@ const BUGS: readonly PlantedBug[] = [
     find: "export function writeOf(",
     replace: `import { Replay } from "./replay.ts";
       WRITES.txn.again.answer = ({ store }, args, argBytes, remembered) => {
-        const result = transactionAgain(argBytes, remembered);
+        const result = retriedTransactionResult(argBytes, remembered);
         if (!("before" in result)) return result;
         const replay = new Replay(store, args, result);
         while (!replay.isDone) replay.advance(Infinity);

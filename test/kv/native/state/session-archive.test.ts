@@ -6,7 +6,7 @@ import { KV_SESSION_MIN_MS, KvStatus } from "../../../../src/kv/gen/kv.ts";
 import { itemCodec } from "../../../../src/kv/native/state/section.ts";
 import { Sections } from "../../../../src/kv/native/state/sections.ts";
 import { APPLY, type SessionLimits, type SessionTable } from "../../../../src/kv/native/state/sessions.ts";
-import { resultAgain, type WriteResult } from "../../../../src/kv/native/state/writes.ts";
+import { retriedWriteResult, type WriteResult } from "../../../../src/kv/native/state/writes.ts";
 import { pack, packedBytesMax, packedEnd, unpack } from "../../../../src/kv/native/state/zero-packing.ts";
 import { ARCHIVE_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import { decodeXdr, encodeXdr } from "../../../../src/xdr/index.ts";
@@ -36,7 +36,7 @@ class Bench {
     this.index += 1;
     const admission = this.table.admit(id, sequence, nowMs);
     if (typeof admission === "number") return refused(admission);
-    if (admission !== APPLY) return resultAgain("put", admission);
+    if (admission !== APPLY) return retriedWriteResult("put", admission);
     this.revision += 1;
     const last = { name: "put", result: putDone(this.revision, this.revision % 3, 1) } as const;
     this.table.record(id, { sequence, lastUsedMs: nowMs, lastUsedIndex: this.index, last });
@@ -163,7 +163,7 @@ test("a table of level 1 that is half full needs the archive, and fills it step 
   assert.is(table.needsArchive, false);
   use("session6", 6);
   assert.is(table.size, 6);
-  assert.equal(resultAgain("put", table.admit("session1", 1, 0) as Uint8Array), last.result);
+  assert.equal(retriedWriteResult("put", table.admit("session1", 1, 0) as Uint8Array), last.result);
 });
 
 test("packed bytes come back as they were", () => {

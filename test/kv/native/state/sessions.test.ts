@@ -6,7 +6,7 @@ import { KV_SESSION_MIN_MS, KvStatus } from "../../../../src/kv/gen/kv.ts";
 import { type Item, itemCodec } from "../../../../src/kv/native/state/section.ts";
 import { Sections } from "../../../../src/kv/native/state/sections.ts";
 import { APPLY, type Session, SessionTable } from "../../../../src/kv/native/state/sessions.ts";
-import { resultAgain, type WriteResult } from "../../../../src/kv/native/state/writes.ts";
+import { retriedWriteResult, type WriteResult } from "../../../../src/kv/native/state/writes.ts";
 import { decodeXdr, encodeXdr } from "../../../../src/xdr/index.ts";
 import { putDone, refused } from "../../../support/write-results.ts";
 
@@ -34,7 +34,7 @@ class Bench {
     this.index += 1;
     const admission = this.table.admit(id, sequence, nowMs);
     if (typeof admission === "number") return refused(admission);
-    if (admission !== APPLY) return resultAgain("put", admission);
+    if (admission !== APPLY) return retriedWriteResult("put", admission);
     this.revision += 1;
     const last = { name: "put", result: putDone(this.revision, 0, 1) } as const;
     this.table.record(id, { sequence, lastUsedMs: nowMs, lastUsedIndex: this.index, last });
@@ -221,7 +221,7 @@ test("a session survives its codec, whatever its last write came to", () => {
     table.restore("a", decodeXdr(itemCodec, saved(session)));
     const copy = table.get("a")!;
     assert.equal({ ...copy, last: session.last }, session);
-    assert.equal(resultAgain("put", copy.last), result);
+    assert.equal(retriedWriteResult("put", copy.last), result);
     assert.equal(saved(copy), saved(session));
   });
   fc.assert(property);
