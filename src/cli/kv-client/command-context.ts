@@ -9,24 +9,27 @@ import {
 import { KvClient } from "../../kv/client/kv-client.ts";
 import { parseAddress } from "../../oncrpc/address.ts";
 import { tcpTransport } from "../../oncrpc/stream/tcp-stream.ts";
-import { durationText, UNIX_PLACE } from "./arguments/option-values.ts";
+import { durationText, UNIX_ADDRESS } from "./arguments/option-values.ts";
 import { type CommandIo, commandIo, type ProcessIo } from "./command-io.ts";
 import type { OutputFormat } from "./output/output-format.ts";
 import { SilenceNote } from "./output/silence-note.ts";
 
 /** The options that every command has. */
 export interface GlobalOptions {
-  /** `host:port` each */
+  /** The servers' addresses, each as `host:port`, or a relay's socket as `unix:FILE`. */
   readonly server: readonly string[];
   readonly preferNearest?: boolean;
   readonly timeout: number;
-  /** The time-out where the user has named one: then it also ends what would otherwise outlast an outage. */
+  /**
+   * Holds `--timeout` only if the user gave it. It then also ends operations, such as watches, that would otherwise
+   * wait out an outage.
+   */
   readonly limit: { readonly timeoutMs?: number };
   readonly output: OutputFormat;
   readonly hex: boolean;
-  /** The directory of the certificates; undefined: calls go in plain text. */
+  /** The directory of the TLS certificates, or undefined to connect without TLS. */
   readonly certs?: string;
-  /** The name of the context that has given them. */
+  /** The name of the saved context (see `kv_client context`) that supplied the options. */
   readonly context?: string;
   /** The output format of the current context, if that context is in use. */
   readonly contextOutput?: OutputFormat;
@@ -34,18 +37,18 @@ export interface GlobalOptions {
   readonly clusterError?: Error;
 }
 
-/** What a program is given instead of the real thing in tests, and in `kv_client shell`. */
+/** The streams and connections that a command line runs with. Tests and `kv_client shell` supply their own. */
 export interface ClientEnvironment {
   readonly io: ProcessIo;
   readonly transport?: TransportFactory;
   readonly session?: Session;
 }
 
-/** What the lines of a shell share. */
+/** The state that all commands of one `kv_client shell` share. */
 export interface Session {
-  /** Its options hold for each line. */
+  /** The parsed command line that started the shell. Its options apply to every command in the shell. */
   readonly program: Command;
-  /** By their options. Commands leave them open. */
+  /** The open clients, keyed by their connection options. Commands reuse them and leave them open. */
   readonly clients: Map<string, KvClient>;
 }
 
@@ -55,15 +58,15 @@ export type RunAgain = (
   overrides: { readonly io: Partial<ProcessIo>; readonly session?: Session },
 ) => Promise<number>;
 
-/** What a command works with. */
+/** The streams, global options and connections that every command handler receives. */
 export interface CommandContext {
   readonly io: CommandIo;
   readonly options: GlobalOptions;
-  /** A client of the servers that the user named, or of others. It is closed when the command has ended. */
+  /** Returns a client for `servers`, by default those of `--server`. It is closed automatically after use. */
   connect(servers?: readonly string[]): KvClient;
   /** A connection to one server, without retries or failover. It is closed when the command has ended. */
   link(address: string): ServerLink;
-  /** Tells the user something beside the result, on standard error; with `--output json` as an object. */
+  /** Prints a remark on standard error. With `--output json`, it is printed as a JSON object. */
   note(text: string): Promise<void>;
   readonly again: RunAgain;
   /** The shell in which the command was entered, if any. */
@@ -107,8 +110,8 @@ export async function runCommand(
   const { transport, session } = environment;
   const io = commandIo(environment.io);
   const { certs, preferNearest } = options;
-  const isRelay = UNIX_PLACE.test(options.server[0]!);
-  // TLS is loaded only where it is wanted. A relay has the certificate itself.
+  const isRelay = UNIX_ADDRESS.test(options.server[0]!);
+  // The TLS code is loaded only when needed. A connection to a relay needs none: the relay has the certificate.
   const tls =
     certs === undefined || isRelay ? undefined : await import("../../kv/platform/certs/transport.ts");
   const plain = isRelay ? await relayTransport(options.server[0]!) : tcpTransport;
@@ -136,7 +139,7 @@ export async function runCommand(
     return client;
   };
   const connect = (places: readonly string[] = options.server): KvClient => {
-    const servers = places.map((place) => (UNIX_PLACE.test(place) ? "relay:1" : place));
+    const servers = places.map((place) => (UNIX_ADDRESS.test(place) ? "relay:1" : place));
     const name = JSON.stringify([
       servers,
       options.server,
@@ -163,7 +166,7 @@ export async function runCommand(
 /** Reaches the host `relay` through the Unix socket at `place`, and all other hosts over TCP. */
 async function relayTransport(place: string): Promise<TransportFactory> {
   const { unixTransport } = await import("../../oncrpc/stream/unix-stream.ts");
-  const toRelay = unixTransport(place.replace(UNIX_PLACE, ""));
+  const toRelay = unixTransport(place.replace(UNIX_ADDRESS, ""));
   return (server) => (server.host === "relay" ? toRelay : tcpTransport(server));
 }
 

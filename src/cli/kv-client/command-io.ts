@@ -92,7 +92,7 @@ export function processIo(): ProcessIo {
   };
 }
 
-/** Node replaces input that it cannot read with an empty stream. */
+/** Returns standard input. Throws for a directory or block device, which Node would treat as an empty stream. */
 function standardInput(): AsyncIterable<Uint8Array> {
   const stats = fstatSync(0);
   if (stats.isDirectory() || stats.isBlockDevice())
@@ -108,7 +108,7 @@ const INTERRUPTS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 /** When one `kv_client` runs another, a Ctrl-C arrives twice within this time: from the terminal and from the parent. */
 const ECHO_MS = 500;
 
-/** The first signal interrupts the wait. A later SIGINT or SIGTERM ends the process. */
+/** Implements `orInterrupted`. The first signal interrupts the wait. A later SIGINT or SIGTERM ends the process. */
 function interrupts(): ProcessIo["orInterrupted"] {
   let isListening = false;
   let wasInterrupted = false;
@@ -156,7 +156,7 @@ class StreamOutput implements Output {
 
   async write(data: string | Uint8Array): Promise<void> {
     const { fd } = this.stream;
-    // Node's stream for a file ignores a short write, which is how a disk that fills up first shows.
+    // Node's stream for a file ignores a short write, which is the first sign of a full disk.
     if (!(this.stream instanceof Socket)) return writeFileSync(fd, data);
     const shown = typeof data === "string" && this.isTerminal ? data.replace(LEFT_BY_JSON, jsonEscape) : data;
     return new Promise((resolve, reject) => {

@@ -10,8 +10,8 @@ export { jsonData } from "../../base/json-data.ts";
 const REPLACEMENT = "\ufffd";
 
 /**
- * A key or value as the user wrote it.
- * @throws CommandFailure USAGE for text that is not hex where it must be, or has lost some of its bytes
+ * Converts a key or value from the command line to bytes.
+ * @throws CommandFailure USAGE if the text is invalid hex or, without `isHex`, was not valid UTF-8
  */
 export function parseData(text: string, isHex: boolean): Uint8Array {
   if (!isHex && text.includes(REPLACEMENT)) {
@@ -30,8 +30,8 @@ export function parseData(text: string, isHex: boolean): Uint8Array {
 }
 
 /**
- * Text on one line: what would break the line or the terminal, or turn its direction, is written as in a C
- * string (`\n`, `\x1b`, `\\`); where the bytes are not UTF-8, so is each byte that is not ASCII.
+ * Formats a key or value on one line. Control characters, line separators, bidirectional controls and backslashes are
+ * escaped as in C (`\n`, `\x1b`, `\\`). If the data is not UTF-8, every non-ASCII byte is escaped too.
  */
 export function formatData(bytes: Buffer, isHex: boolean): string {
   if (isHex) return bytes.toString("hex");
@@ -39,15 +39,12 @@ export function formatData(bytes: Buffer, isHex: boolean): string {
   return bytes.toString("latin1").replace(/[^\x20-\x7e]|\\/g, escaped);
 }
 
-/**
- * Whether a terminal can show the bytes as they are: UTF-8, and of all control characters only tabs and line
- * ends.
- */
+/** Whether the bytes are safe to print on a terminal: UTF-8 with no control characters except tabs and newlines. */
 export function isPrintable(bytes: Buffer): boolean {
   return isUtf8(bytes) && !/[^\P{Cc}\t\n]/u.test(bytes.toString());
 }
 
-/** As part of a message: a key in quotes, shortened where it is long. */
+/** Formats a key or value for a message: escaped, quoted, and truncated if it is long. */
 export function quoteData(bytes: Uint8Array, isHex: boolean): string {
   const text = formatData(Buffer.from(bytes), isHex);
   return `"${text.length > 80 ? `${text.slice(0, 80)}…` : text}"`;

@@ -1,3 +1,8 @@
+/**
+ * The `kv_client` command-line program. Start reading at `runClient`.
+ * Most runs do one thing to one key, so start-up time dominates their cost. `definitions/NAME.ts` has the arguments and
+ * the help of a command; `commands/NAME.ts` does the work, and is loaded only when the command is run.
+ */
 import { Command } from "commander";
 import { SOFTWARE } from "../../base/version.ts";
 import { parseCommandLine } from "../command-line.ts";
@@ -52,11 +57,6 @@ import { addWatch } from "./definitions/watch.ts";
 import { addWhoami } from "./definitions/whoami.ts";
 import { paint } from "./output/paint.ts";
 
-/*
- * Most runs of this program do one thing to one key, so start-up is what they cost. `definitions/NAME.ts` has the
- * arguments and the help of a command; `commands/NAME.ts` does the work, and is loaded when the command is run.
- */
-
 /** The commands under their headings, in the order of the help. */
 const COMMAND_GROUPS = {
   "Keys:": [addPut, addGet, addDel, addRange, addLs, addCount, addIncr, addTtl, addEdit, addTxn],
@@ -75,8 +75,8 @@ interface HelpText {
 }
 
 /**
- * The command line of `kv_client`. Its `parseAsync` rejects with an error that `failureReport` knows, or with
- * commander's own after `--help` and `--version`.
+ * Builds the command-line parser of `kv_client`. Its `parseAsync` rejects with an error for `failureReport`, or with a
+ * `CommanderError` after `--help` and `--version`.
  */
 export function buildProgram(
   environment: ClientEnvironment,
@@ -89,7 +89,7 @@ export function buildProgram(
     async (...args) => {
       const command = args.at(-1) as Command;
       const action = (await load())[name] as (...args: unknown[]) => Promise<void>;
-      // Contexts can be put right when the current one is wrong.
+      // The `context` commands do not load the current context, so that they can repair an invalid one.
       if (command.parent?.name() !== "context") await completeOptions(program, session?.program);
       const again: RunAgain = (words, others) =>
         runClient(["node", "kv_client", ...words], {
@@ -126,7 +126,7 @@ export function buildProgram(
     program.commandsGroup(heading);
     for (const add of definitions) add(program as unknown as TypedCommand, run);
   }
-  // With the arguments of every command, the first column would leave no room to wrap the descriptions.
+  // The help lists commands without their arguments, which would leave no room to wrap the descriptions.
   program.configureHelp({ subcommandTerm: (command) => [command.name(), ...command.aliases()].join(", ") });
   program.command("version", { hidden: true }).action(() => {
     help.stdout += `${SOFTWARE}\n`;
@@ -142,9 +142,7 @@ export function buildProgram(
   return program;
 }
 
-/**
- * Runs one command line. Errors are told to the user here; all that is left for the process is the exit code.
- */
+/** Runs one command line, prints any error, and returns the exit code. */
 export async function runClient(
   argv: readonly string[],
   environment: ClientEnvironment = { io: processIo() },

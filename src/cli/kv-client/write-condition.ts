@@ -3,7 +3,9 @@ import { KvConflictError } from "../../kv/client/errors.ts";
 import { CommandFailure, ExitCode } from "../exit-codes.ts";
 import { quoteData } from "./data-text.ts";
 
-/** Carries out a write, with or without a condition. If the condition does not hold, the error says why. */
+/**
+ * Runs a write, as a compare-and-swap if `ifRevision` is set. A conflict becomes a `CommandFailure` that explains it.
+ */
 export async function withCondition<Result>(
   key: Uint8Array,
   isHex: boolean,

@@ -4,9 +4,9 @@ import { describeSystemError, errnoOf } from "../../../base/system-error.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { OUTPUT_FORMATS, type OutputFormat } from "../output/output-format.ts";
 import { textOfFile } from "../txn/words.ts";
-import { parsePlaces, UNIX_PLACE } from "./option-values.ts";
+import { parseServersOrRelay, UNIX_ADDRESS } from "./option-values.ts";
 
-/** Values for the options of the same names. */
+/** A context: saved values for `--server`, `--certs` and `--output`. */
 export interface NamedContext {
   readonly server: readonly string[];
   readonly certs?: string | undefined;
@@ -14,12 +14,12 @@ export interface NamedContext {
 }
 
 export interface Configuration {
-  /** The one that is taken when no server is named. */
+  /** The name of the context to use when the user names neither a context nor a server. */
   readonly current: string | undefined;
   readonly contexts: ReadonlyMap<string, NamedContext>;
 }
 
-/** A file of this user, where the XDG Base Directory Specification has it. */
+/** Returns the path of a per-user file, following the XDG Base Directory Specification. */
 export function userFile(variable: string, inHome: string, name: string): string {
   const { HOME, USERPROFILE } = process.env;
   return `${process.env[variable] || `${HOME || USERPROFILE || ""}/${inHome}`}/sundial/${name}`;
@@ -41,10 +41,13 @@ export function missingFileError(): CommandFailure | undefined {
 
 /** Makes the path of a relay's socket absolute. Other addresses are returned unchanged. */
 export function absoluteServer(server: string): string {
-  return UNIX_PLACE.test(server) ? `unix:${resolve(server.replace(UNIX_PLACE, ""))}` : server;
+  return UNIX_ADDRESS.test(server) ? `unix:${resolve(server.replace(UNIX_ADDRESS, ""))}` : server;
 }
 
-/** @throws CommandFailure */
+/**
+ * Reads the saved contexts. A missing file counts as empty.
+ * @throws CommandFailure if the file is unreadable or invalid
+ */
 export function readConfiguration(): Configuration {
   const file = configurationFile();
   try {
@@ -55,7 +58,7 @@ export function readConfiguration(): Configuration {
     return { current, contexts: new Map(all.map(([name, fields]) => [name, contextOf(name, fields)])) };
   } catch (error) {
     if (error instanceof CommandFailure) throw error;
-    // A service may run with the HOME of another user.
+    // An inaccessible directory counts as a missing file, because a service may run with another user's HOME.
     const isAbsent = ["ENOENT", "ENOTDIR"].includes(errnoOf(error) ?? "");
     if (isAbsent || (errnoOf(error) === "EACCES" && !existsSync(file)))
       return { current: undefined, contexts: new Map() };
@@ -63,7 +66,7 @@ export function readConfiguration(): Configuration {
   }
 }
 
-/** @throws CommandFailure */
+/** @throws CommandFailure if there is no context with this name */
 export function contextNamed({ contexts }: Configuration, name: string): NamedContext {
   const found = contexts.get(name);
   if (found !== undefined) return found;
@@ -83,7 +86,7 @@ function contextOf(name: string, { server, certs, output, ...rest }: Record<stri
   if (server === undefined) throw new RangeError(`the context "${name}" has no server`);
   if (format !== output)
     throw new RangeError(`the output of "${name}" must be one of ${OUTPUT_FORMATS.join(", ")}`);
-  return { server: parsePlaces(String(server), undefined), certs: certs?.toString(), output: format };
+  return { server: parseServersOrRelay(String(server), undefined), certs: certs?.toString(), output: format };
 }
 
 function refuseOthers(rest: object, known: string): void {

@@ -6,7 +6,7 @@ export function typedWords(command: Command): readonly string[] {
 }
 
 /**
- * commander reads a value such as `-Vq9` as a group of flags, and would print the version and succeed.
+ * Rejects a word such as `-Vq9`, which commander would read as a group of flags, printing the version and succeeding.
  * @throws UsageError
  */
 export function rejectJoinedVersionFlag(program: Command): void {
@@ -33,8 +33,9 @@ export function rejectLostOptions(command: Command): void {
 }
 
 /**
- * Separates the keys from the command to run. commander forgets where `--` stood. If no key stands before
- * `--`, it announces a key that begins with a dash, and the command follows after a second `--`.
+ * Splits positional arguments into the keys before `--` and the command to run after it. Commander drops the `--`, so
+ * it is located in the raw command line, `typed`. If there is no key before `--` and no `--prefix`, it introduces a key
+ * that begins with a dash, and the command follows a second `--`.
  */
 export function atDashes(
   words: readonly string[],
@@ -59,12 +60,12 @@ export function atDashes(
 }
 
 /**
- * The words that follow a command's own arguments, which must stand after `--`.
- * @throws UsageError
+ * Returns the external command to run, given the words that follow a subcommand's own arguments.
+ * @throws UsageError if the words are not preceded by `--`
  */
 export function commandAfterDashes(command: Command, words: readonly string[]): readonly string[] {
   if (words.length === 0) return words;
-  // An earlier `--` announces an argument that begins with a dash, and then this one is among the words.
+  // Commander drops only the first `--`. If that one protected an argument with a dash, the second is still here.
   if (words[0] === "--" && words.length > 1) return words.slice(1);
   if (typedWords(command).at(-words.length - 1) === "--") return words;
   const own = command.registeredArguments.length - 1;

@@ -1,26 +1,30 @@
+/**
+ * This folder parses the options and arguments of `kv_client`, reads saved contexts, and explains usage errors. Start
+ * reading at `addGlobalOptions`.
+ */
 import { type Command, Option } from "commander";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { GlobalOptions } from "../command-context.ts";
 import { OUTPUT_FORMATS } from "../output/output-format.ts";
 import type { NamedContext } from "./contexts.ts";
-import { durationParser, parsePlaces } from "./option-values.ts";
+import { durationParser, parseServersOrRelay } from "./option-values.ts";
 
 /** The servers of `npm start`. */
 const DEFAULT_SERVERS = ["localhost:9001", "localhost:9002", "localhost:9003"];
 const DEFAULT_TIMEOUT_MS = 5_000;
 const TIMEOUT_MAX_MS = 240_000;
 
-/** Options that stand for a cluster. They are never taken from two contexts. */
+/** The options that together select a cluster. They are never combined from two contexts. */
 const CLUSTER_OPTIONS = ["server", "certs", "context", "contextOutput"];
 
 export function addGlobalOptions(program: Command): void {
-  // Compose files set a variable that they have no value for to nothing, which commander takes for a value.
+  // Empty variables are ignored. Compose files set missing variables to "", which commander would take as a value.
   const orFrom = (variable: string, option: Option): Option =>
     process.env[variable] === "" ? option : option.env(variable);
   const servers = new Option(
     "--server <host:port,...>",
     `some or all servers of the cluster, or unix:FILE of a relay (default: ${DEFAULT_SERVERS.join(",")})`,
-  ).argParser(parsePlaces);
+  ).argParser(parseServersOrRelay);
   const certs = new Option("--certs <directory>", "directory with the TLS certificates (see kv_client cert)");
   program
     .addOption(orFrom("SUNDIAL_SERVERS", servers))
@@ -36,7 +40,7 @@ export function addGlobalOptions(program: Command): void {
         .default(DEFAULT_TIMEOUT_MS, "5s"),
     )
     .addOption(new Option("-o, --output <format>", "output format").choices(OUTPUT_FORMATS).default("simple"))
-    // As in etcdctl.
+    // `--write-out` is etcdctl's name for `--output`.
     .addOption(new Option("-w, --write-out <format>").choices(OUTPUT_FORMATS).hideHelp())
     .on("option:write-out", (format: string) => program.setOptionValueWithSource("output", format, "cli"))
     .option("--hex", "read and print keys and values in hexadecimal");

@@ -7,7 +7,7 @@ export { integerParser } from "../../command-line.ts";
  * Parsers for the values of options. The user sees their errors after the name of the option.
  */
 
-/** Addresses with commas between them. If the option is given more than once, the lists are joined. */
+/** Parses comma-separated server addresses. If the option is given more than once, the lists are joined. */
 export function parseServers(text: string, before: readonly string[] | undefined): string[] {
   const addresses = text
     .split(",")
@@ -27,22 +27,22 @@ export function parseServers(text: string, before: readonly string[] | undefined
   return [...(before ?? []), ...addresses];
 }
 
-/** The socket of a relay. With a number after it, `unix` is a host. */
-export const UNIX_PLACE: RegExp = /^unix:(?!\d+(?:,|$))/;
+/** Matches the start of `unix:FILE`, a relay's socket. It does not match `unix:9001`, which is a host and a port. */
+export const UNIX_ADDRESS: RegExp = /^unix:(?!\d+(?:,|$))/;
 
-/** Servers, or `unix:FILE`. */
-export function parsePlaces(text: string, before: readonly string[] | undefined): string[] {
-  return UNIX_PLACE.test(text) ? [text] : parseServers(text, before);
+/** Parses `--server`: a list of addresses, or a relay's socket as `unix:FILE`. */
+export function parseServersOrRelay(text: string, before: readonly string[] | undefined): string[] {
+  return UNIX_ADDRESS.test(text) ? [text] : parseServers(text, before);
 }
 
-/** One address. */
+/** Parses exactly one `host:port` address. */
 export function parseServer(text: string): string {
   const [address, ...more] = parseServers(text, undefined);
   if (more.length > 0) throw new InvalidArgumentError("Name one server.");
   return address!;
 }
 
-/** The id of a lease, as `lease grant` prints it. */
+/** Parses a lease id, as `lease grant` prints it. */
 export function parseLease(text: string): string {
   if (/^[0-9a-f]{16}$/i.test(text) && !/^0+$/.test(text)) return text.toLowerCase();
   throw new InvalidArgumentError("A lease ID has 16 hex digits, as printed by lease grant.");
@@ -62,20 +62,20 @@ export function durationParser(minMs: number, maxMs: number): (text: string) => 
   };
 }
 
-/** A whole number, which may be less than 0. */
+/** Parses an integer, which may be negative. */
 export function parseNumber(text: string): number {
   const number = /^[+-]?\d+$/.test(text) ? Number(text) : Number.NaN;
   if (Number.isSafeInteger(number)) return number;
   throw new InvalidArgumentError("Write a whole number, such as 1 or -5.");
 }
 
-/** As {@link durationParser} reads it. */
+/** Formats a duration, such as `5s`, in the syntax that {@link durationParser} accepts. */
 export function durationText(ms: number): string {
   if (ms >= 86_400_000 && ms % 86_400_000 === 0) return `${ms / 86_400_000}d`;
   return ms % 1_000 === 0 && ms > 0 ? `${ms / 1_000}s` : `${ms}ms`;
 }
 
-/** For an option that may be given several times. */
-export function gathered(value: string, before: readonly string[] = []): readonly string[] {
+/** Collects the values of a repeatable option into an array. */
+export function collectValues(value: string, before: readonly string[] = []): readonly string[] {
   return [...before, value];
 }

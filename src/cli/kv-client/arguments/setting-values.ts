@@ -4,7 +4,7 @@ import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 
 type Kind = "size" | "time" | "number";
 
-/** A setting as people write it. */
+/** Maps a cluster setting's command-line name to its field in `KvSettings` and its kind of value. */
 export interface SettingName {
   readonly name: string;
   readonly key: keyof KvSettings;
@@ -40,7 +40,7 @@ const UNITS: Readonly<Record<Kind, Readonly<Record<string, number>>>> = {
   number: { "": 1 },
 };
 
-/** How each kind is to be written. */
+/** The expected syntax of each kind of value, for error messages. */
 const FORMS: Readonly<Record<Kind, string>> = {
   size: "a size with its unit, such as 500MB or 8GiB",
   time: "a time with its unit, such as 90m, 24h or 7d",
@@ -48,9 +48,8 @@ const FORMS: Readonly<Record<Kind, string>> = {
 };
 
 /**
- * Reads settings such as `quota=8GiB history-age=24h`, with spaces wherever people put them, in upper or
- * lower case.
- * @throws CommandFailure that names what is wrong, and the right form
+ * Parses settings such as `quota=8GiB history-age=24h`, ignoring case and extra spaces.
+ * @throws CommandFailure that names the mistake and the correct syntax
  */
 export function parseSettings(words: readonly string[]): ParsedSettings {
   const changes: ParsedSettings = {};
@@ -71,7 +70,7 @@ export function parseSettings(words: readonly string[]): ParsedSettings {
   return changes;
 }
 
-/** A word without = belongs to the value before it, as in `quota = 8 GiB`. */
+/** Splits text into `name=value` pairs. A word without = belongs to the value before it, as in `quota = 8 GiB`. */
 function pairsIn(text: string): string[] {
   const pairs: string[] = [];
   for (const word of text

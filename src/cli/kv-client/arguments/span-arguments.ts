@@ -4,8 +4,8 @@ import type { CommandContext } from "../command-context.ts";
 import { parseData } from "../data-text.ts";
 
 /**
- * The range of keys that the user has written. A note tells the user if no key can be in it.
- * @throws CommandFailure USAGE (the promise)
+ * Parses START and END, or `--prefix`, into a key range, and prints a note if END does not sort after START. Rejects
+ * with a `CommandFailure` (USAGE) if the arguments are invalid.
  */
 export async function parseSpan(
   { note, options: { hex: isHex } }: CommandContext,

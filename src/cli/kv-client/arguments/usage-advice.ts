@@ -2,8 +2,8 @@ import type { Command } from "commander";
 import { usageText, withSuggestion } from "../../usage-text.ts";
 import type { UsageError } from "./usage-error.ts";
 
-/** Commands and options of etcdctl, consul and redis-cli, and what does that here. */
-const HABITS: Readonly<Record<string, string>> = {
+/** Maps commands and options of etcdctl, consul and redis-cli to their equivalents in `kv_client`. */
+const EQUIVALENTS: Readonly<Record<string, string>> = {
   mget: "get KEY KEY…",
   mset: "txn",
   multi: "txn",
@@ -32,12 +32,12 @@ const HABITS: Readonly<Record<string, string>> = {
   "-recurse": "--prefix",
 };
 
-/** What is wrong with a command line, and what helps. */
+/** Returns the error message for an invalid command line, with advice on correcting it. */
 export function usageAdvice({ command, problem }: UsageError): string {
   const name = fullName(command);
   const [unknown, word = ""] = /unknown (?:command|option) '([^'=]*)[^']*'/.exec(problem.message) ?? [];
-  if (Object.hasOwn(HABITS, word.toLowerCase()))
-    return withAdvice(unknown!, `the equivalent in kv_client is ${HABITS[word.toLowerCase()]}`, name);
+  if (Object.hasOwn(EQUIVALENTS, word.toLowerCase()))
+    return withAdvice(unknown!, `the equivalent in kv_client is ${EQUIVALENTS[word.toLowerCase()]}`, name);
   switch (problem.code) {
     case "commander.help":
       return "missing command; choose one from the list above";
@@ -74,7 +74,7 @@ function commandsOf(command: Command): string {
   return `the commands are ${names.join(", ")}`;
 }
 
-/** What the help says of the argument that is missing. */
+/** Returns the help text of the missing argument that commander's error message names. */
 function aboutArgument(command: Command, message: string): string {
   return command.registeredArguments.find((one) => message.includes(`'${one.name()}'`))?.description ?? "";
 }
@@ -83,7 +83,7 @@ function aboutDashes({ registeredArguments: [first] }: Command): string {
   return first?.name() === "key" ? "write -- before a key or value that begins with a dash" : "";
 }
 
-/** As it is typed. */
+/** Returns a command's name with those of its parents, such as `kv_client member add`. */
 function fullName(command: Command): string {
   return command.parent === null ? command.name() : `${fullName(command.parent)} ${command.name()}`;
 }

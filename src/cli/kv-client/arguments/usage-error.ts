@@ -1,9 +1,9 @@
 import type { Command, CommanderError } from "commander";
 
-/** A command line that makes no sense to commander. */
+/** The error for a command line that commander cannot parse. */
 export class UsageError extends Error {
   override readonly name: string = "UsageError";
-  /** The command that did not understand its arguments. */
+  /** The command whose arguments are invalid. */
   readonly command: Command;
   readonly problem: CommanderError;
 

@@ -1,17 +1,17 @@
 /**
- * Below this many microseconds each microsecond has a bucket of its own. Above, each doubling is divided into
- * half as many buckets.
+ * Latencies below this many microseconds have one bucket per microsecond. Above it, each power of two is divided into
+ * half this number of buckets.
  */
 const EXACT_BUCKETS = 256;
 const EXACT_BITS = 8;
-/** The longest time there are buckets for is 2^32 µs, more than an hour. */
+/** The buckets cover latencies up to 2^32 µs, which is more than an hour. */
 const LONGEST_BITS = 32;
 const LONGEST_US = 2 ** LONGEST_BITS - 1;
 const BUCKETS_PER_DOUBLING = EXACT_BUCKETS / 2;
 
 /**
- * Counts times by their length: to a microsecond below 256 µs, and to 1/128 of the time above. Recording one
- * costs a few nanoseconds, however many there are.
+ * A histogram of latencies. Its resolution is 1 µs below 256 µs, and 1/128 of the value above that. Recording a sample
+ * takes a few nanoseconds, regardless of the number of samples.
  */
 export class LatencyHistogram {
   private readonly counts = new Uint32Array(
@@ -34,10 +34,7 @@ export class LatencyHistogram {
     if (ms > this.longestMs) this.longestMs = ms;
   }
 
-  /**
-   * The time that the fraction `quantile` of all times, e.g. 0.99, does not exceed, in milliseconds; 0
-   * without times.
-   */
+  /** Returns the latency at a quantile such as 0.99, in milliseconds, or 0 if there are no samples. */
   quantileMs(quantile: number): number {
     const rank = Math.max(1, Math.ceil(this.recorded * quantile));
     let seen = 0;
@@ -57,7 +54,7 @@ function bucketOf(us: number): number {
   return EXACT_BUCKETS + doublings * BUCKETS_PER_DOUBLING + within;
 }
 
-/** Where a bucket ends, in microseconds. */
+/** Returns a bucket's upper bound, in microseconds. */
 function topOf(bucket: number): number {
   if (bucket < EXACT_BUCKETS) return bucket + 1;
   const doublings = Math.floor((bucket - EXACT_BUCKETS) / BUCKETS_PER_DOUBLING);

@@ -1,3 +1,4 @@
+/** This folder generates the load of `kv_client bench`, and measures its latency. Start reading at `Load.run`. */
 import type { KvClient } from "../../../kv/client/kv-client.ts";
 import { LatencyHistogram } from "./latency-histogram.ts";
 import { LOAD_KEY_PREFIX } from "./load-keys.ts";
@@ -6,21 +7,21 @@ export type LoadOperation = "put" | "get";
 
 export interface LoadPlan {
   readonly operation: LoadOperation;
-  /** Callers, each with one call under way at a time. */
+  /** The number of concurrent callers. Each has one request in flight at a time. */
   readonly clients: number;
-  /** Calls in all. */
+  /** The total number of requests. */
   readonly total: number;
   /** Bytes in a value. */
   readonly valueSize: number;
-  /** Bytes in a key; shorter ones have no room for their numbers. */
+  /** The size of a key in bytes. It must be at least `LOAD_KEY_BYTES`, so that the key's number fits. */
   readonly keySize: number;
-  /** Different keys: puts go through them in turn, gets take one at random. */
+  /** The number of distinct keys. Puts cycle through them, and gets choose among them at random. */
   readonly keySpace: number;
 }
 
 /**
- * A closed loop: each of many callers makes its next call when its last one has come back. Callers are spread
- * evenly over the connections.
+ * A closed-loop load generator: each caller sends its next request when the previous one has completed. Callers are
+ * spread evenly over the connections.
  */
 export class Load {
   readonly latencies: LatencyHistogram = new LatencyHistogram();
@@ -41,7 +42,7 @@ export class Load {
     this.value = Buffer.alloc(plan.valueSize, "sundial ");
   }
 
-  /** Calls that succeeded, or that failed. */
+  /** The number of completed requests, including failures. */
   get finished(): number {
     return this.latencies.count + this.errorCount;
   }
@@ -50,12 +51,12 @@ export class Load {
     return this.errorCount;
   }
 
-  /** Keys that were read and did not exist. */
+  /** The number of gets whose key did not exist. */
   get misses(): number {
     return this.missCount;
   }
 
-  /** Why calls failed, if any did. */
+  /** The error of the most recent failed request, if any. */
   get problem(): Error | undefined {
     return this.lastError;
   }

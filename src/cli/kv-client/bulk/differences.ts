@@ -12,7 +12,7 @@ export interface KeyVersions {
   readonly current: KvEntry | undefined;
 }
 
-/** A position in a listing. */
+/** A cursor that steps through a paginated listing of keys. */
 class Cursor {
   private readonly pages: AsyncIterator<EntryPage>;
   private page: Omit<EntryPage, "revision"> = { entries: [], more: true };
@@ -64,7 +64,7 @@ export async function* joinByKey(
   }
 }
 
-/** The end of a listing sorts after every key. */
+/** Compares two keys. Undefined marks the end of a listing, and sorts after every key. */
 function compareKeys(a: Buffer | undefined, b: Buffer | undefined): number {
   if (a === undefined) return 1;
   return b === undefined ? -1 : Buffer.compare(a, b);
@@ -80,7 +80,8 @@ export async function keysChangedAt(
   try {
     for await (const { key } of changesBetween(reader.kv, span, revision, revision)) keys.push(key);
   } catch (error) {
-    // A revision of etcd can be too large to watch. Its first revision is always empty.
+    // One etcd revision can be too large for a watch response, so compare listings instead. Revision 1 of etcd never
+    // has changes.
     if (!hasCode(error, "TOO_LARGE")) throw error;
     if (revision === 1) return [];
     const before = reader.pages({ ...span, revision: revision - 1 });

@@ -1,7 +1,7 @@
 import type { KvEntry } from "../../../kv/client/keys/entries.ts";
 import { looksLikePlace } from "../../../kv/protocol/lease.ts";
 
-/** How long a key lives. */
+/** Classifies a key by whether it expires, which decides how bulk commands treat it. */
 export type Expiry =
   | "permanent"
   | "expiring"

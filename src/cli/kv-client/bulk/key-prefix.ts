@@ -9,7 +9,7 @@ export function startsWith(key: Uint8Array, prefix: Uint8Array): boolean {
   return true;
 }
 
-/** The key must start with `from`. */
+/** Replaces the key's prefix `from` with `to`. The key must start with `from`. */
 export function withPrefixChanged(key: Buffer, { from, to }: PrefixChange): Buffer {
   const rest = from.length === 0 ? key : key.subarray(from.length);
   return to.length === 0 ? rest : Buffer.concat([to, rest]);

@@ -6,11 +6,11 @@ const secret = (): HashKey => ({ low: randomInt(2 ** 32), high: randomInt(2 ** 3
 /** A set of keys that stores a 64-bit hash of each. With a million keys, a collision has a chance below 10^-7. */
 export class KeySet {
   private readonly secrets = [secret(), secret()] as const;
-  /** Each slot has two words. A free slot holds zeros. */
+  /** An open-addressing hash table, with two 32-bit words per slot. A free slot holds zeros. */
   private slots = new Uint32Array(2 << 10);
   private size = 0;
 
-  /** Returns false if it was there already. */
+  /** Adds a key. Returns false if the set already contained it. */
   add(key: Uint8Array): boolean {
     if (++this.size * 8 > this.slots.length * 3) this.grow();
     const [first, second] = this.hashOf(key);

@@ -9,7 +9,10 @@ import type { KeySpan } from "../../../kv/protocol/arguments.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { hasCode } from "./store-reader.ts";
 
-/** Each key costs one comparison, and etcd allows 128 in a transaction by default. */
+/**
+ * The most adjacent oversized keys that can be deleted together. Each key costs one comparison, and etcd allows 128 in
+ * a transaction by default.
+ */
 const ADJACENT_MAX = 100;
 
 /** Deletes only the oversized keys of a range. They cannot be named, so it deletes the gaps between the other keys. */
@@ -54,7 +57,7 @@ async function leadingGap(kv: KvClient, span: KeySpan): Promise<{ gap: KeySpan; 
   const { revision } = await count(0, 0);
   for (let limit = 1; limit <= ADJACENT_MAX; limit++) {
     try {
-      // A count returns only the key after its limit.
+      // A count's response contains just one key, the first after its limit. It fails if that key is oversized.
       const { next } = await count(limit, revision);
       return { gap: { start: span.start, end: next.length > 0 ? Buffer.from(next) : span.end }, revision };
     } catch (error) {

@@ -149,7 +149,7 @@ export class Plan {
     if (isNew && expiryOf(current) !== "lock") this.skipped.add(CHANGED, current.key);
   }
 
-  /** Records the key as skipped if it must keep its value. */
+  /** Returns whether a key may be overwritten. If not, records it as skipped. */
   private mayOverwrite(current: KvEntry | undefined): boolean {
     if (current === undefined) return true;
     const expiry = expiryOf(current);

@@ -1,7 +1,9 @@
-/*
- * The planner runs import, cp, mv and rollback. A command describes the keys that it wants (`BulkChange`), `Plan` decides
- * what happens to each key, and `StepWriter` applies the result with revision checks. A plan that fits in one
- * transaction is atomic. A larger plan is streamed in batches.
+/**
+ * This folder changes many keys at once, for import, cp, mv, rollback and range deletion. Start reading at
+ * `applyChange`, which runs the first four.
+ * A command describes the keys that it wants (`BulkChange`), `Plan` decides what happens to each key, and `StepWriter`
+ * applies the result with revision checks. A plan that fits in one transaction is atomic. A larger plan is streamed in
+ * batches.
  */
 import { KvRefusedError } from "../../../kv/client/errors.ts";
 import type { KvSpanOptions } from "../../../kv/client/keys/transaction.ts";
@@ -25,9 +27,9 @@ export interface BulkChange {
   readonly tooLargeAdvice?: string | undefined;
   /** The advice after a compaction has interrupted the change, if a second run would need the same history. */
   readonly compactedAdvice?: string;
-  /** See `StepWriter.writeAtomically`. */
+  /** A key range that must not have changed since the plan's revision. See `StepWriter.writeAtomically`. */
   readonly unchanged?: KvSpanOptions | undefined;
-  /** How often to plan the change if its single transaction meets a conflict. Default: 10. */
+  /** The maximum number of attempts, if the change's single transaction meets conflicts. Default: 10. */
   readonly attempts?: number;
   /** Returns the revision to plan against. It is called for each attempt. */
   revision(): Promise<number>;
@@ -78,7 +80,7 @@ export function adviceToFinish(error: unknown): string {
     : "run the same command again to finish";
 }
 
-/** Holds steps back while they fit in one transaction, and switches to batches when they do not. */
+/** One attempt to apply a change. It buffers steps while they fit in one transaction, then switches to batches. */
 class Attempt {
   private readonly context: CommandContext;
   private readonly change: BulkChange;
@@ -174,7 +176,7 @@ class Attempt {
     await this.stream(this.held.splice(0));
   }
 
-  /** Plans the whole change without applying it, because a key on a later page can stop it too. */
+  /** Plans the whole change without applying it, to detect any key of unknown expiry before the first write. */
   private async checkAllExpiries(): Promise<void> {
     const plan = new Plan(this.plan.revision, this.change.policy);
     for await (const _ of this.change.describe(plan)) {

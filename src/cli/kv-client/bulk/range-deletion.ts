@@ -70,7 +70,7 @@ export async function* deleteListed(
   }
 }
 
-/** A run costs one operation, so that 1,000 keys fit in one transaction on etcd too. */
+/** Deletes each run of adjacent keys with one range deletion, so that 1,000 keys fit in a transaction on etcd too. */
 async function deleteRuns(kv: KvClient, { runs, revision }: DataKeys): Promise<KvKeysDeleted> {
   const spans = runs.map((run) => spanAround([run[0]!, run.at(-1)!]));
   const deleteIf = (guard: (txn: AnyTransaction, at: number) => void): Promise<KvKeysDeleted> => {
@@ -83,7 +83,7 @@ async function deleteRuns(kv: KvClient, { runs, revision }: DataKeys): Promise<K
     return await deleteIf((txn, at) => txn.if(spans[at]!).isUnchangedSince(revision));
   } catch (error) {
     if (!isTooLarge(error)) throw error;
-    // On etcd the first condition costs a comparison for each key. This one only verifies that no run has grown.
+    // On etcd, `isUnchangedSince` costs a comparison for each key. Fall back to checking that no range has grown.
     return deleteIf((txn, at) => txn.if(spans[at]!).hasAtMost(runs[at]!.length));
   }
 }

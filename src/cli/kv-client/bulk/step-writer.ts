@@ -20,7 +20,7 @@ type Guard = (txn: AnyTransaction) => void;
 const BATCH_STEPS = KV_OPS_MAX / 2;
 const BATCH_BYTES = 512 << 10;
 const CONCURRENT_BATCHES = 4;
-/** Slower batches are sent one at a time, because they would time out if they shared a slow link. */
+/** If a batch takes longer than this, batches are sent one at a time, so that they do not time out on a slow link. */
 const FAST_BATCH_MS = 750;
 
 export function bytesOf({ writes }: Step): number {
@@ -118,7 +118,10 @@ export class StepWriter {
     }
   }
 
-  /** Either the batch is too large, or one of its values is. Only the first case makes later batches smaller. */
+  /**
+   * Retries a batch that was rejected as too large in two halves, or skips it if it is a single step. Later batches are
+   * made smaller only if the cause was the batch's size, and not one oversized value.
+   */
   private async splitTooLarge(steps: readonly Step[], { message }: Error): Promise<void> {
     const { skipped } = this.plan;
     if (steps.length === 1) {
@@ -134,7 +137,10 @@ export class StepWriter {
     if (skipped.failures === failures) this.stepsMax = Math.min(this.stepsMax, Math.ceil(steps.length / 2));
   }
 
-  /** When sorted keys are loaded into an empty range, one check of that range is cheaper than a check of each key. */
+  /**
+   * Writes new keys on the condition that their whole range is empty, which is cheaper than a check of each key.
+   * Returns false, without writing, if that shortcut does not apply.
+   */
   private async writeIntoEmptyRange(steps: readonly Step[]): Promise<boolean> {
     const createsKey = ({ checks }: Step): boolean => checks.length === 1 && checks[0]!.modRevision === 0;
     if (!this.expectsEmptyRanges || !steps.every(createsKey)) return false;
@@ -201,7 +207,7 @@ export class StepWriter {
     }
   }
 
-  /** A write whose lease has no id gets a new lease for the remaining time. */
+  /** Grants a new lease, with the source's remaining TTL, for each put whose lease has no id. */
   private async grantLeases(
     puts: readonly PlannedWrite[],
     granted: Map<PlannedWrite, string>,

@@ -32,7 +32,7 @@ export function statusOf({ skipped }: BulkResult): Status {
 }
 
 /**
- * Returns the standard summary.
+ * Returns a bulk command's counts of written, unchanged and deleted keys, in each output format.
  * @param fields  additional fields for `--output json`
  */
 export function countViews(

@@ -1,3 +1,4 @@
+/** This folder creates and renews X.509 certificates for `kv_client cert`. Start reading at `makeCertificate`. */
 import { createPrivateKey, generateKeyPairSync, type KeyObject, randomBytes, webcrypto } from "node:crypto";
 import { isIP } from "node:net";
 import type { Extension, JsonNameParams, X509Certificate } from "@peculiar/x509";
@@ -5,12 +6,12 @@ import { certificatesIn } from "../../../kv/platform/certs/pem.ts";
 
 const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
 const DAY_MS = 86_400_000;
-/** Characters in a name (RFC 5280, ub-common-name and ub-organization-name). */
+/** The maximum length of a name in a certificate (RFC 5280, ub-common-name and ub-organization-name). */
 export const NAME_MAX = 64;
 /** A certificate becomes valid this long before it was made: the clocks of its users may be slow. */
 const SLOW_CLOCK_MS = 10 * 60_000;
 
-/** In PEM form. */
+/** A certificate and its private key, both in PEM format. */
 export interface MadeCertificate {
   readonly certificate: string;
   readonly key: string;
@@ -19,14 +20,11 @@ export interface MadeCertificate {
 /** Who the certificate is for. */
 export type Subject =
   | { readonly kind: "authority"; readonly name: string }
-  /** Names and IP addresses. */
+  /** `hosts` holds the server's DNS names and IP addresses. */
   | { readonly kind: "server"; readonly hosts: readonly string[] }
   | { readonly kind: "client"; readonly user: string; readonly groups: readonly string[] };
 
-/**
- * Makes a new key and a certificate for it, which `authority` signs. Without an authority the key signs its
- * own certificate.
- */
+/** Generates a key and its certificate. The CA `authority` signs the certificate; without a CA, it is self-signed. */
 export async function makeCertificate(
   subject: Subject,
   days: number,
@@ -42,13 +40,13 @@ export async function makeCertificate(
   };
   const name = new x509.Name(nameOf(subject));
   const now = Date.now();
-  const wished = now + days * DAY_MS;
+  const requestedEndMs = now + days * DAY_MS;
   const certificate = await x509.X509CertificateGenerator.create({
     serialNumber: serialNumber(),
     subject: name,
     issuer: issuer?.certificate.subjectName ?? name,
     notBefore: new Date(Math.max(now - SLOW_CLOCK_MS, issuer?.certificate.notBefore.getTime() ?? 0)),
-    notAfter: new Date(Math.min(wished, issuer?.certificate.notAfter.getTime() ?? wished)),
+    notAfter: new Date(Math.min(requestedEndMs, issuer?.certificate.notAfter.getTime() ?? requestedEndMs)),
     publicKey,
     signingKey: await signingKey(issuer?.key ?? keys.privateKey),
     signingAlgorithm: ALGORITHM,
@@ -58,7 +56,7 @@ export async function makeCertificate(
   return { certificate: `${certificate.toString("pem")}\n`, key };
 }
 
-/** A positive number of 16 bytes, which nobody can foresee (CA/Browser Forum, 7.1). */
+/** Returns an unpredictable, positive serial number of 16 bytes (CA/Browser Forum, 7.1). */
 function serialNumber(): string {
   const bytes = randomBytes(16);
   bytes[0] = (bytes[0]! & 0x7f) | 0x40;
@@ -76,7 +74,7 @@ function nameOf(subject: Subject): JsonNameParams {
   }
 }
 
-/** The library gives some strings a special meaning. */
+/** Marks part of a name as a literal UTF8String, because @peculiar/x509 gives some plain strings a special meaning. */
 function text(utf8String: string): { utf8String: string } {
   return { utf8String };
 }
@@ -89,7 +87,7 @@ async function extensionsOf(
   const x509 = await import("@peculiar/x509");
   const { digitalSignature, keyCertSign, cRLSign } = x509.KeyUsageFlags;
   const { serverAuth, clientAuth } = x509.ExtendedKeyUsage;
-  // RFC 5280 §4.2.1.2: it is copied, since authorities compute theirs in different ways.
+  // The issuer's key identifier is copied, because CAs compute it in different ways (RFC 5280 §4.2.1.2).
   const issuerId = issuer?.getExtension(x509.SubjectKeyIdentifierExtension)?.keyId;
   const common = [
     await x509.SubjectKeyIdentifierExtension.create(publicKey),
@@ -105,7 +103,7 @@ async function extensionsOf(
   return [
     new x509.BasicConstraintsExtension(false, undefined, true),
     new x509.KeyUsagesExtension(digitalSignature, true),
-    // Servers call each other.
+    // A server also needs clientAuth, because it connects to its peers as a TLS client.
     new x509.ExtendedKeyUsageExtension(isServer ? [serverAuth, clientAuth] : [clientAuth]),
     ...(isServer ? [new x509.SubjectAlternativeNameExtension(subject.hosts.map(alternativeName))] : []),
     ...common,
@@ -113,7 +111,7 @@ async function extensionsOf(
 }
 
 function alternativeName(host: string): { type: "ip" | "dns"; value: string } {
-  // The library misreads an IPv6 address that ends in an IPv4 one; a URL has it in hex.
+  // @peculiar/x509 misreads an IPv6 address with a dotted IPv4 suffix. `URL` converts that suffix to hex.
   const value =
     isIP(host) === 6 ? new URL(`http://[${host.replace(/%.*/, "")}]`).hostname.slice(1, -1) : host;
   return { type: isIP(host) ? "ip" : "dns", value };

@@ -12,15 +12,15 @@ import {
   SafeContents,
 } from "pkijs";
 
-/* RFC 7292 §4.2 and RFC 2985 §5.5. */
+/* The object identifiers of PKCS #12 bags and their attributes (RFC 7292 §4.2 and RFC 2985 §5.5). */
 const KEY_BAG = "1.2.840.113549.1.12.10.1.2";
 const CERTIFICATE_BAG = "1.2.840.113549.1.12.10.1.3";
 const FRIENDLY_NAME = "1.2.840.113549.1.9.20";
 const LOCAL_KEY_ID = "1.2.840.113549.1.9.21";
-/** The password is random, so guessing need not be made slow. */
+/** The iteration count for key derivation. It can be low, because the password is random. */
 const ITERATIONS = 2_048;
 
-/** A certificate with its key and its intermediate CAs, as browsers import it. */
+/** Builds a PKCS #12 file for browsers, with a certificate, its private key and its intermediate CAs. */
 export async function pkcs12(
   name: string,
   certificate: X509Certificate,

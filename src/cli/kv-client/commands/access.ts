@@ -17,7 +17,7 @@ export interface AccessTestOptions {
   readonly group?: readonly string[];
 }
 
-/** Adds a right, or a denial. */
+/** Runs `access grant` and `access deny`. */
 export async function accessAdd(
   context: CommandContext,
   who: string,
@@ -31,7 +31,7 @@ export async function accessAdd(
     throw new CommandFailure(ExitCode.USAGE, `${who} is a certificate; use kv_client cert revoke`);
   const granted = rightsOf(context, { who, denied, may: mayOf(rights), prefix });
   await context.connect().access.change({ granted });
-  await told(context, `${who} ${denied ? "may not" : "may"} ${granted.map(rightText).join(", ")}`);
+  await printResult(context, `${who} ${denied ? "may not" : "may"} ${granted.map(rightText).join(", ")}`);
 }
 
 /** Revokes the named rights and denials, or all those of a user or group. */
@@ -55,7 +55,7 @@ export async function accessRevoke(
       `${who} has no such permission; kv_client access list shows all permissions`,
     );
   await client.access.change({ revoked });
-  await told(
+  await printResult(
     context,
     revoked
       .map((right) => `revoked: ${who} ${right.denied ? "may not" : "may"} ${rightText(right)}`)
@@ -83,7 +83,7 @@ export async function accessList({ io, options, connect }: CommandContext): Prom
     );
 }
 
-/** Says whether somebody may do something, as the servers would see it. */
+/** Runs `access test`: checks whether a user or group has a permission, by the same rules as the servers. */
 export async function accessTest(
   context: CommandContext,
   who: string,
@@ -109,7 +109,7 @@ export async function accessTest(
           : access.gapIn(span, one, names) === undefined,
       );
   if (!isAllowed) throw new CommandFailure(ExitCode.NO, `no: ${who} does not have this permission`);
-  await told(context, "yes");
+  await printResult(context, "yes");
 }
 
 function mayOf(text: string): number {
@@ -122,34 +122,34 @@ function mayOf(text: string): number {
   );
 }
 
-/** One right for keys and one for the cluster, if both are named. */
+/** Builds the permission entries for a grant or denial: one for read and write on a prefix, and one for admin. */
 function rightsOf(
   { options }: CommandContext,
-  wish: {
+  request: {
     readonly who: string;
     readonly denied: boolean;
     readonly may: number;
     readonly prefix?: string | undefined;
   },
 ): KvRight[] {
-  const { who, denied, may, prefix } = wish;
-  const ofKeys = may & ~KV_MAY_ADMINISTER;
-  if (ofKeys !== 0 && prefix === undefined)
+  const { who, denied, may, prefix } = request;
+  const keyRights = may & ~KV_MAY_ADMINISTER;
+  if (keyRights !== 0 && prefix === undefined)
     throw new CommandFailure(
       ExitCode.USAGE,
       "read and write need a key prefix, such as /app/, or '' for all keys",
     );
-  if (ofKeys === 0 && prefix !== undefined)
+  if (keyRights === 0 && prefix !== undefined)
     throw new CommandFailure(ExitCode.USAGE, "admin applies to the whole cluster: omit the key prefix");
   const start = parseData(prefix ?? "", options.hex);
   const keys = { start, end: endOfPrefix(start) };
   return [
-    ...(ofKeys === 0 ? [] : [{ who, denied, may: ofKeys, ...keys }]),
-    ...(may === ofKeys ? [] : [{ who, denied, may: KV_MAY_ADMINISTER, start: NO_KEY, end: NO_KEY }]),
+    ...(keyRights === 0 ? [] : [{ who, denied, may: keyRights, ...keys }]),
+    ...(may === keyRights ? [] : [{ who, denied, may: KV_MAY_ADMINISTER, start: NO_KEY, end: NO_KEY }]),
   ];
 }
 
-async function told({ io, options }: CommandContext, text: string): Promise<void> {
+async function printResult({ io, options }: CommandContext, text: string): Promise<void> {
   const json = (): unknown => ({ done: text });
   const table = (): never => {
     throw new TypeError("this command has no table output");

@@ -7,7 +7,7 @@ import type { Output } from "../command-io.ts";
 import { render } from "../output/output-format.ts";
 
 export interface BenchOptions extends Omit<LoadPlan, "operation"> {
-  /** Default: one for each server. */
+  /** The number of connections. Default: one for each server. */
   readonly connections?: number;
   /** All connections go to the leader, instead of to all servers in turn. */
   readonly targetLeader?: boolean;
@@ -100,7 +100,7 @@ function missesText(load: Load): string {
   return `${load.misses} of ${load.finished} keys did not exist; "kv_client bench put" writes them`;
 }
 
-/** The servers with the leader, wherever it is, before all others. */
+/** Returns the servers' addresses with the leader's first, even if the user did not name the leader. */
 async function leaderFirst(context: CommandContext): Promise<string[]> {
   const reports = await context.connect().status();
   const leader = leaderAddress(reports);

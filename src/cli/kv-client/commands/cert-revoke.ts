@@ -22,7 +22,7 @@ const ALL = KV_MAY_READ | KV_MAY_WRITE | KV_MAY_ADMINISTER;
 const NO_KEY = new Uint8Array(0);
 const FILES = ["client.crt", "server.crt", "tls.crt"];
 
-/** Has all servers refuse the certificates in a file or directory, or accept them again. */
+/** Revokes the certificates in a file or directory on all servers. With `--undo`, cancels the revocation. */
 export async function certRevoke(
   context: CommandContext,
   which: string,
@@ -95,7 +95,7 @@ async function browserCertificateIn(directory: string, context: CommandContext):
   }
 }
 
-/** Gives the serial number with its leading zeros, as OpenSSL and the audit log print it. */
+/** Describes a certificate's owner. The serial number keeps its leading zeros, as in OpenSSL and the audit log. */
 function describe(certificate: X509Certificate): string {
   const owner = `serial number ${certificate.serialNumber} belongs to ${nameOf(certificate)}`;
   return certificate.ca
@@ -104,7 +104,8 @@ function describe(certificate: X509Certificate): string {
 }
 
 /**
- * Returns the certificates in a file that have issued none of the others: it may hold an old one and its renewal.
+ * Returns the certificates to revoke in a file: all but root CAs and the issuers of its other certificates. There can
+ * be several, such as an old certificate and its renewal.
  */
 async function revocableIn(file: string): Promise<X509Certificate[]> {
   let content: Buffer;

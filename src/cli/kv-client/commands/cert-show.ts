@@ -12,19 +12,19 @@ import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { render } from "../output/output-format.ts";
 
-interface Shown {
+interface CertificateRow {
   readonly file: string;
   readonly kind: "authority" | "server" | "client" | "unreadable";
-  /** Hosts of a server, the user of a client. */
+  /** The hosts of a server certificate, or else the name of the user or CA. */
   readonly names: readonly string[];
   readonly groups: readonly string[];
-  /** The day it ends; empty when it cannot be read. */
+  /** The expiry date, or an empty string if the certificate cannot be read. */
   readonly until: string;
-  /** What is wrong with it, or soon will be. */
+  /** The certificate's problems, including an approaching expiry. */
   readonly notes: readonly string[];
 }
 
-/** Shows the certificates of a directory, and of those in it. */
+/** Lists the certificates in the `--certs` directory and its direct subdirectories. */
 export async function certShow({ io, options }: CommandContext): Promise<void> {
   const directory = options.certs ?? "certs";
   const shown = (await Promise.all([directory, ...foldersIn(directory)].flatMap(certificatesOf))).flat();
@@ -49,7 +49,7 @@ export async function certShow({ io, options }: CommandContext): Promise<void> {
 function foldersIn(directory: string): string[] {
   try {
     const entries = readdirSync(directory).sort();
-    // A Kubernetes secret keeps its files in "..data", too.
+    // Skip directories such as "..data", in which a mounted Kubernetes Secret has the same files again.
     return entries
       .filter((name) => !name.startsWith(".."))
       .map((name) => join(directory, name))
@@ -62,12 +62,12 @@ function foldersIn(directory: string): string[] {
   }
 }
 
-function certificatesOf(directory: string): Promise<Shown[]>[] {
+function certificatesOf(directory: string): Promise<CertificateRow[]>[] {
   const names = readdirSync(directory).filter((name) => name.endsWith(".crt"));
   return names.sort().map((name) => certificatesOfFile(directory, name));
 }
 
-async function certificatesOfFile(directory: string, name: string): Promise<Shown[]> {
+async function certificatesOfFile(directory: string, name: string): Promise<CertificateRow[]> {
   const file = join(directory, name);
   try {
     const certificates = certificatesIn(readFileSync(file), file);
@@ -83,7 +83,7 @@ async function certificatesOfFile(directory: string, name: string): Promise<Show
   }
 }
 
-function described(file: string, certificate: X509Certificate, problems: readonly string[]): Shown {
+function described(file: string, certificate: X509Certificate, problems: readonly string[]): CertificateRow {
   const { user = "", groups = [] } = holderOf(certificate) ?? {};
   const days = daysLeft(certificate);
   const isEnding = endsSoon(certificate) && !hasExpired(certificate);
@@ -98,7 +98,7 @@ function described(file: string, certificate: X509Certificate, problems: readonl
   };
 }
 
-/** Why a server or client would refuse the certificate, and who else could use its key. */
+/** Returns the reason why a TLS peer would reject the certificate, and a warning if others can read its key. */
 async function problemsOf(directory: string, name: string, own: X509Certificate): Promise<string[]> {
   const key = join(directory, name.replace(/\.crt$/, ".key"));
   const mode = statSync(key, { throwIfNoEntry: false })?.mode ?? 0;

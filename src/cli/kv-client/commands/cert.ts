@@ -30,13 +30,13 @@ export interface CertClientOptions extends CertOptions {
   readonly p12?: boolean;
 }
 
-/** Where the authority lies, and below it a directory for each certificate that it has signed. */
+/** The default directory of the CA. It has a subdirectory for each certificate that the CA has issued. */
 const DEFAULT_DIRECTORY = "certs";
-/** The authority's key is rarely needed. `makeDirectory` makes everything else. */
+/** Certificate directories hold private keys, so only their owner has access. */
 const DIRECTORY_MODE = 0o700;
 const PUBLIC_MODE = 0o644;
 
-/** Makes an authority, but never a second one in the same place: nobody would trust what that one signs. */
+/** Creates a CA. Fails if the directory already has one, because its users would not trust the new CA. */
 export async function certCa(context: CommandContext, { days }: CertOptions): Promise<void> {
   const directory = directoryOf(context);
   const keyPath = join(directory, AUTHORITY_KEY_FILE);
@@ -51,14 +51,14 @@ export async function certCa(context: CommandContext, { days }: CertOptions): Pr
       ExitCode.NO,
       `${trustedPath} already exists, and certificates may depend on it; to create a separate CA, choose a new directory with --certs`,
     );
-  // Two authorities with the same name would be confused, and the errors would not help.
+  // The name has a random part, because two CAs with the same name cause misleading TLS errors.
   const name = `Sundial authority ${randomBytes(4).toString("hex")}`;
   const made = await makeCertificate({ kind: "authority", name }, days);
   makeFolder(directory);
   await write(directory, AUTHORITY_KEY_FILE, made.key);
   await write(directory, AUTHORITY_FILE, made.certificate);
   const advice = `whoever has ${keyPath} can make a certificate for anybody: keep it to yourself`;
-  await tell(context, directory, [AUTHORITY_FILE, AUTHORITY_KEY_FILE], made, advice);
+  await printCreated(context, directory, [AUTHORITY_FILE, AUTHORITY_KEY_FILE], made, advice);
 }
 
 export async function certServer(
@@ -92,8 +92,8 @@ export async function certClient(
 }
 
 /**
- * Makes a directory with everything that a server or a client needs, and nothing else. An existing directory
- * gets new certificates.
+ * Issues a certificate, and writes it with its key and ca.crt to a directory for the server or client. If the directory
+ * exists, its certificate is renewed.
  */
 async function certify(
   context: CommandContext,
@@ -131,15 +131,15 @@ async function certify(
     );
   for (const warning of warnings) await context.note(`warning: ${warning}`);
   const files = [AUTHORITY_FILE, certificateFile(role), keyFile(role)];
-  if (!p12) return tell(context, directory, files, made, adviceFor(directory));
+  if (!p12) return printCreated(context, directory, files, made, adviceFor(directory));
   const { pkcs12 } = await import("../certs/pkcs12.ts");
   const password = randomBytes(12).toString("hex");
   const bytes = await pkcs12(name, certificate, intermediates, made.key, password);
   await replaceFile(join(directory, BROWSER_FILE), (put) => put(bytes), "keep");
   const advice = `${adviceFor(directory)}\na browser imports ${BROWSER_FILE} with the password ${password}, and ${AUTHORITY_FILE} as an authority`;
-  // The password is stored nowhere else.
+  // The password is printed only here and is not stored, so a closed pipe must be an error.
   context.io.stdout.requireReader();
-  await tell(context, directory, [...files, BROWSER_FILE], made, advice, password);
+  await printCreated(context, directory, [...files, BROWSER_FILE], made, advice, password);
 }
 
 function directoryOf({ options }: CommandContext): string {
@@ -198,14 +198,17 @@ function makeFolder(path: string): void {
   }
 }
 
-/** A renewed file keeps its owner and mode, so that the program that uses it can still read it. */
+/**
+ * Writes a certificate or key. A renewed file keeps its owner and mode, so that the program that uses it can still read
+ * it.
+ */
 function write(directory: string, name: string, text: string): Promise<void> {
   const mode = name.endsWith(".key") ? undefined : PUBLIC_MODE;
   const path = join(directory, name);
   return replaceFile(path, (put) => put(Buffer.from(text)), existsSync(path) ? "keep" : mode);
 }
 
-async function tell(
+async function printCreated(
   { io, options }: CommandContext,
   directory: string,
   files: readonly string[],
@@ -229,7 +232,7 @@ async function tell(
   await io.stdout.write(text);
 }
 
-/** A name or an IP address, as servers are called by. */
+/** Validates a server's host name or IP address, and returns it without brackets or a final dot. */
 function hostOf(word: string): string {
   const host = /^\[(.*)\]$/.exec(word)?.[1] ?? word;
   if (isIP(host) > 0 || /^[\w-]+(\.[\w-]+)*\.?$/.test(host)) return host.replace(/\.$/, "");
@@ -240,7 +243,7 @@ function hostOf(word: string): string {
   );
 }
 
-/** The name of the user also becomes the name of a directory. */
+/** Validates a user or group name. Its characters are restricted, because a user's name also names a directory. */
 function nameOf(word: string): string {
   const isGood = word.length <= NAME_MAX && /^[\p{L}\p{N}][\p{L}\p{N} ._@+-]*$/u.test(word);
   if (isGood) return word;

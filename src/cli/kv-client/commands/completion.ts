@@ -3,7 +3,10 @@ import type { CommandContext } from "../command-context.ts";
 import { shellLine, shellText } from "../shell/shell-words.ts";
 import { suggest } from "../shell/suggestions.ts";
 
-/* Each script hands over the line up to the cursor. The answer is "files", or "words" and then one a line. */
+/*
+ * The completion script for each shell. It passes the line up to the cursor to `kv_client __complete`, which prints
+ * either "files", or "words" followed by one suggestion per line.
+ */
 const SCRIPTS = {
   bash: `_kv_client() {
   local lines
@@ -43,7 +46,11 @@ export function completion({ io }: CommandContext, shell: keyof typeof SCRIPTS):
   return io.stdout.write(SCRIPTS[shell]);
 }
 
-/** @param replaced  the end of the line that bash replaces, since it breaks words at = and : too, and quotes nothing */
+/**
+ * Runs `__complete`: prints the suggestions for a partial command line.
+ * @param replaced  the end of the line that bash will replace. Bash also splits words at = and :, and does not quote
+ *   the suggestions.
+ */
 export async function complete(
   { io, again }: CommandContext,
   line: string,

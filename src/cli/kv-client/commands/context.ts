@@ -100,7 +100,7 @@ async function update(
   change: (configuration: Configuration) => Configuration,
 ): Promise<Configuration> {
   const file = configurationFile();
-  // If that fails, so does the next step, which names the cause.
+  // An error is ignored here, because locking the file then fails too, and reports the cause.
   await mkdir(dirname(file), { recursive: true }).catch(() => {});
   const saved = await withFileLock(file, async () => {
     const { current, contexts } = change(readConfiguration());

@@ -40,7 +40,7 @@ export async function cp(
   const { prefix = false } = options;
   const from = Buffer.from(parseData(sourceText, hex));
   const target = Buffer.from(parseData(targetText, hex));
-  // As with files, `mv a/b old/` means `old/b`. Binary keys have no levels.
+  // As with files, `mv a/b old/` moves the key to `old/b`. With --hex, a slash has no special meaning.
   const isIntoLevel = !prefix && !hex && target.at(-1) === SLASH;
   const to = isIntoLevel ? Buffer.concat([target, from.subarray(from.lastIndexOf(SLASH) + 1)]) : target;
   if (from.length === 0) throw new CommandFailure(ExitCode.USAGE, "the source must not be empty");

@@ -11,7 +11,7 @@ import { printList } from "../output/listing.ts";
 import { render } from "../output/output-format.ts";
 import type { Page } from "../output/page-json.ts";
 import { Progress } from "../output/progress.ts";
-import { keyLook, printKeys } from "./ls.ts";
+import { keyFormat, printKeys } from "./ls.ts";
 
 interface RangeOptions {
   readonly withLocks?: true;
@@ -30,7 +30,7 @@ export async function showSpan(
   }
   const count = withLocks
     ? await printKeys(context, reader.kv, span)
-    : await printList(context, pages(), keyLook(context.options.hex));
+    : await printList(context, pages(), keyFormat(context.options.hex));
   await requireKeys(context, count, skipped);
   await context.note(`dry run: ${count} would be deleted`);
 }

@@ -61,7 +61,7 @@ async function delKey(context: CommandContext, keyText: string, options: DelOpti
   await context.io.stdout.write(text);
 }
 
-/** An unset variable in a script must not empty the store. */
+/** Parses the key range to delete. Rejects empty bounds, so that an unset shell variable cannot empty the store. */
 function spanOf(words: readonly string[], { prefix }: DelOptions, isHex: boolean): KvSpanOptions {
   if (prefix !== undefined) {
     if (words.length > 0) throw new CommandFailure(ExitCode.USAGE, "give either a key or --prefix, not both");

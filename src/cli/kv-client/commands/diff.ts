@@ -16,7 +16,10 @@ interface Difference {
 
 type Line = readonly [style: Style | undefined, text: string];
 
-/** Values that differ in more lines are shown whole: the search for the fewest takes the square of this. */
+/**
+ * The most differing lines for which a minimal diff is computed, at quadratic cost. Beyond it, both values are shown in
+ * full.
+ */
 const EDITS_MAX = 2_000;
 const STYLES: Readonly<Record<string, Style>> = { "-": "red", "+": "green" };
 
@@ -50,7 +53,7 @@ async function beforeLastChange(kv: KvClient, key: Uint8Array, isHex: boolean): 
   throw keyNotFound([key], isHex);
 }
 
-/** Walks through both revisions side by side. */
+/** Yields each key in `span` whose value differs between the revisions `from` and `to`. */
 async function* differences(
   kv: KvClient,
   span: KvSpanOptions,
@@ -101,7 +104,7 @@ function unified({ key, before, after }: Difference, isHex: boolean): Line[] {
   ];
 }
 
-/** A newline at the end gives an empty last line. What is not plain text is escaped. */
+/** Splits a value into lines, and escapes it if it is not plain text. A final newline gives an empty last line. */
 function linesOf(pair: KvPair | undefined, isHex: boolean): string[] {
   if (pair === undefined) return [];
   if (isHex) return [formatData(pair.value, true)];

@@ -17,7 +17,7 @@ import { withCondition } from "../write-condition.ts";
 
 const NEWLINE = 0x0a;
 const BOM = Buffer.from("\ufeff");
-/** Nobody closes an editor so soon: it has gone into the background. */
+/** An editor that exits within this time is assumed to have forked into the background. */
 const FORKED_MS = 1_000;
 const WAIT_ADVICE = 'some editors need an option to wait, as in EDITOR="code --wait"';
 
@@ -27,28 +27,28 @@ export async function edit(context: CommandContext, keyText: string): Promise<vo
   const kv = context.connect();
   const entry = await kv.entry(key, { values: true });
   const old = entry?.value ?? Buffer.alloc(0);
-  // Editors go by the extension.
+  // The file is named after the key, because editors detect the syntax from the extension.
   const name = /\w[\w.-]{0,60}$/.exec(keyText)?.[0] ?? "value";
   const file = await mkdtemp(join(tmpdir(), "kv_client-"))
     .then(async (directory) => {
       await writeFile(join(directory, name), old, { mode: 0o600 });
       return join(directory, name);
     })
-    .catch(ofFile("a temporary file could not be written"));
+    .catch(throwFileFailure("a temporary file could not be written"));
   let revision: number | undefined;
-  let isTyped = true;
+  let hasUnsavedEdits = true;
   let isQuiet = false;
   const processes = JobProcesses.marked(randomUUID());
   const openedMs = performance.now();
   try {
     const failure = await runEditor(file, processes.variables);
-    const saved = await readFile(file).catch(ofFile("the file could not be read"));
+    const saved = await readFile(file).catch(throwFileFailure("the file could not be read"));
     const value = withoutAddedNewline(withoutAddedBom(saved, old), old);
-    isTyped = !value.equals(old);
-    isQuiet = !isTyped && failure === undefined;
+    hasUnsavedEdits = !value.equals(old);
+    isQuiet = !hasUnsavedEdits && failure === undefined;
     if (failure !== undefined) throw new CommandFailure(ExitCode.NO, `nothing written: ${failure}`);
     const keepLease = entry?.lease !== undefined;
-    if (isTyped) {
+    if (hasUnsavedEdits) {
       const writing = withCondition(key, hex, entry?.modRevision ?? 0, (condition) =>
         kv.put(key, value, { ...condition, keepLease }),
       );
@@ -60,37 +60,40 @@ export async function edit(context: CommandContext, keyText: string): Promise<vo
           "UNCERTAIN",
         );
     }
-    isTyped = false;
+    hasUnsavedEdits = false;
   } catch (error) {
-    if (!isTyped) throw error;
+    if (!hasUnsavedEdits) throw error;
     const { exitCode, message, status } = failureReport(error, undefined);
     throw new CommandFailure(exitCode, `${message}; what you typed is in ${file}`, status);
   } finally {
     const mayBeOpen = isQuiet && (performance.now() - openedMs < FORKED_MS || processes.list().length > 0);
     if (mayBeOpen) await context.note(`the editor may still be open, so ${file} was kept; ${WAIT_ADVICE}`);
     else if (isQuiet) await clearUnchanged(context, file);
-    else if (!isTyped) await clear(context, file);
+    else if (!hasUnsavedEdits) await clear(context, file);
   }
   if (revision !== undefined) context.io.stdout.reportWrite();
-  const said = revision === undefined ? "not changed" : "OK";
+  const outcome = revision === undefined ? "not changed" : "OK";
   const json = (): unknown => ({ status: "OK", changed: revision !== undefined, revision });
-  const table = (): Table => ({ titles: ["RESULT"], rows: [[said]] });
-  await context.io.stdout.write(await render(output, { simple: () => `${said}\n`, json, table }));
+  const table = (): Table => ({ titles: ["RESULT"], rows: [[outcome]] });
+  await context.io.stdout.write(await render(output, { simple: () => `${outcome}\n`, json, table }));
 }
 
-/** The editor may have handed the file to a window that was already open. That window needs the directory to save. */
+/**
+ * Removes the unchanged temporary file, but keeps its directory. The editor may have handed the file to a window that
+ * was already open, and that window needs the directory to save.
+ */
 async function clearUnchanged({ note }: CommandContext, file: string): Promise<void> {
   await rm(file, { force: true });
   await note(`if the editor is still open, it saves to ${file} and not to the store; ${WAIT_ADVICE}`);
 }
 
-/** What else is in the directory, such as a swap file, may hold what was typed. */
+/** Removes the temporary file, and its directory if that is then empty. A leftover swap file may hold user edits. */
 async function clear({ note }: CommandContext, file: string): Promise<void> {
   await rm(file, { force: true });
   await rmdir(dirname(file)).catch(() => note(`the editor has left files in ${dirname(file)}`));
 }
 
-/** @returns what went wrong, if anything did */
+/** Runs the user's editor on a file. Returns an error message, or undefined if the editor succeeded. */
 async function runEditor(file: string, variables: NodeJS.ProcessEnv): Promise<string | undefined> {
   const editor = process.env["VISUAL"] || process.env["EDITOR"] || "vi";
   // Ctrl-C is meant for the editor, so both this process and the shell in between must survive it.
@@ -118,7 +121,7 @@ function withoutAddedNewline(value: Buffer, old: Buffer): Buffer {
   return isAdded ? value.subarray(0, value.at(-2) === 0x0d ? -2 : -1) : value;
 }
 
-function ofFile(problem: string): (error: unknown) => never {
+function throwFileFailure(problem: string): (error: unknown) => never {
   return (error) => {
     throw new CommandFailure(ExitCode.OUTPUT_FAILED, `${problem}: ${describeSystemError(error)}`);
   };

@@ -4,9 +4,9 @@ import { CommandEnd, CommandFailure, EXIT_INTERRUPTED, ExitCode } from "../../ex
 import { commandAfterDashes } from "../arguments/dashes.ts";
 import type { CommandContext, GlobalOptions } from "../command-context.ts";
 import { formatData, jsonData, parseData } from "../data-text.ts";
-import { type LockCommandOptions, runHeld, take } from "./lock.ts";
+import { acquireLock, type LockCommandOptions, runHeld } from "./lock.ts";
 
-/** Leads until the user ends the program, or for as long as a command runs. */
+/** Campaigns in an election, and stays the leader until the user interrupts or the command after `--` exits. */
 export async function elect(
   context: CommandContext,
   name: string,
@@ -18,22 +18,22 @@ export async function elect(
   const toRun = commandAfterDashes(command, words);
   const { io, options } = context;
   const value = parseData(valueText, options.hex);
-  const office = await take(context, name, { ttlMs, value });
-  if (office === undefined && toRun.length > 0) throw new CommandEnd(EXIT_INTERRUPTED);
-  if (office === undefined) return;
-  if (toRun.length > 0) return runHeld(context, toRun, office);
-  const holder = { ticket: office.ticket, value: Buffer.from(value) };
+  const leadership = await acquireLock(context, name, { ttlMs, value });
+  if (leadership === undefined && toRun.length > 0) throw new CommandEnd(EXIT_INTERRUPTED);
+  if (leadership === undefined) return;
+  if (toRun.length > 0) return runHeld(context, toRun, leadership);
+  const holder = { ticket: leadership.ticket, value: Buffer.from(value) };
   const lost = new Promise<"lost">((resolve) => {
-    office.signal.addEventListener("abort", () => resolve("lost"));
+    leadership.signal.addEventListener("abort", () => resolve("lost"));
   });
-  // Without this line, the caller never learns that it is the leader.
+  // A closed pipe must be an error, because the caller learns only from the output that it is the leader.
   io.stdout.requireReader();
   try {
-    await io.stdout.write(options.output === "json" ? lineOf(holder, options) : `${office.ticket}\n`);
+    await io.stdout.write(options.output === "json" ? lineOf(holder, options) : `${leadership.ticket}\n`);
     if ((await io.orInterrupted(lost)) === "lost")
-      throw new CommandFailure(ExitCode.LOCK_LOST, (office.signal.reason as Error).message);
+      throw new CommandFailure(ExitCode.LOCK_LOST, (leadership.signal.reason as Error).message);
   } finally {
-    if (!office.signal.aborted) await office.release();
+    if (!leadership.signal.aborted) await leadership.release();
   }
 }
 

@@ -51,7 +51,10 @@ export async function exportPairs(
   await run.report(file === "-" ? undefined : file);
 }
 
-/** If the shell expands `--exclude *.bak` to two names, the second name becomes the output file. */
+/**
+ * Guards against overwriting an unrelated file. If the shell expands `--exclude *.bak` to two names, the second name
+ * becomes the output file.
+ */
 async function rejectExpandedPattern(file: string, patterns: readonly string[] = []): Promise<void> {
   const localName = patterns.find((pattern) => existsSync(pattern));
   if (localName === undefined || !(await hasOtherContent(file))) return;
@@ -165,7 +168,10 @@ class Export {
   }
 }
 
-/** A server of release 0.3.0 forgets the lease of a value that is replaced during the export. The key's current lease applies. */
+/**
+ * Fills in unknown expiries from each key's current lease. A server of release 0.3.0 forgets the lease of a value that
+ * is replaced during the export.
+ */
 async function withCurrentExpiry(
   reader: StoreReader,
   entries: readonly KvEntry[],

@@ -4,10 +4,10 @@ import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { keyNotFound, parseData } from "../data-text.ts";
 import { printList } from "../output/listing.ts";
-import { pairLook } from "../output/pair-views.ts";
+import { pairFormat } from "../output/pair-views.ts";
 import { range } from "./range.ts";
 
-/** Prints the keys that exist, all as of one revision, before it names those that do not. */
+/** Prints several keys or a prefix, all read at one revision. Then fails with a list of the missing keys, if any. */
 export async function getSeveral(
   context: CommandContext,
   words: readonly string[],
@@ -21,11 +21,11 @@ export async function getSeveral(
   const keys = words.map((word) => parseData(word, hex));
   const kv = context.connect();
   const { revision } = await kv.range({ ...reading, start: keys[0]!, end: keyAfter(keys[0]!), limit: 1 });
-  // Revision 0 cannot be named, and has no keys.
+  // At revision 0 the store is empty. It is not read, because 0 in a request means the latest revision.
   const pairs =
     revision === 0 ? [] : await Promise.all(keys.map((key) => kv.get(key, { ...reading, revision })));
   const items = pairs.filter((pair) => pair !== undefined);
-  await printList(context, [{ items, more: false, revision }], pairLook(hex));
+  await printList(context, [{ items, more: false, revision }], pairFormat(hex));
   const missing = keys.filter((_key, at) => pairs[at] === undefined);
   if (missing.length > 0) throw keyNotFound(missing, hex, reading.revision);
 }

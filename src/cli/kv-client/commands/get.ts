@@ -55,7 +55,7 @@ export async function get(
   await io.stdout.write(text);
 }
 
-/** Servers of release 0.2.0 and earlier do not tell it. */
+/** Reads a key with its lease. Falls back to a plain get on release 0.2.0 and earlier, which do not report leases. */
 function withLease(kv: KvClient, key: Uint8Array, reading: KvReadOptions): Promise<KvPair | undefined> {
   return kv.entry(key, { ...reading, values: true }).catch((error: unknown) => {
     if (areTooOld(error)) return kv.get(key, reading);
@@ -63,10 +63,7 @@ function withLease(kv: KvClient, key: Uint8Array, reading: KvReadOptions): Promi
   });
 }
 
-/**
- * Prints the value as it is and a newline. A terminal gets no control characters: the value may come from
- * strangers.
- */
+/** Prints a value and a newline. On a terminal, control characters are escaped, because the value is untrusted. */
 async function writeValue({ io: { stdout }, note }: CommandContext, value: Buffer): Promise<void> {
   if (!stdout.isTerminal || isPrintable(value)) {
     await stdout.write(Buffer.concat([value, Buffer.from("\n")]));

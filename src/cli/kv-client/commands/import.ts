@@ -49,7 +49,7 @@ export async function importPairs(
   const name = path ?? "standard input";
   const selection = selectionOf(options, context.options.hex);
   const reader = new StoreReader(context, !options.deleteOthers);
-  // A pipe can take long to end, and changes by other clients during that time are conflicts too.
+  // Read the revision before the input. A pipe can be slow, and other clients' changes meanwhile are conflicts too.
   const revision = reader.revisionWithoutKey();
   revision.catch(() => {});
   let source: ImportSource | undefined;
@@ -99,7 +99,10 @@ function selectionOf(options: ImportOptions, isHex: boolean): Selection {
   };
 }
 
-/** With the prefix `cfg`, the file `port` would become `cfgport`, and `--delete-others` would reach `cfg-dev/`. */
+/**
+ * Checks that the prefix for an imported directory ends with a separator. With the prefix `cfg`, the file `port` would
+ * become `cfgport`, and `--delete-others` would reach `cfg-dev/`.
+ */
 async function checkDirectoryPrefix(
   { note }: CommandContext,
   { prefix, addPrefix, deleteOthers }: ImportOptions,
@@ -116,7 +119,10 @@ async function checkDirectoryPrefix(
   );
 }
 
-/** A file may be imported under any prefix, so a missing separator is only an error if a rename drops it. */
+/**
+ * Warns if the prefix for `--delete-others` does not end with a separator. A file may be imported under any prefix, so
+ * a missing separator is only an error if a rename drops it.
+ */
 async function checkDeletionPrefix(
   { note }: CommandContext,
   { prefix, addPrefix = "", stripPrefix }: ImportOptions,

@@ -21,7 +21,7 @@ export async function incr(
   );
   const { revision, results } = await adding.catch(async (error: unknown) => {
     if (!(error instanceof KvRefusedError && error.message.includes(NOT_A_WHOLE_NUMBER))) throw error;
-    // The cause may be invisible, such as the newline of echo.
+    // Show the value, because an invisible character, such as the newline from echo, may be why it is not a number.
     const pair = await kv.get(key).catch(() => undefined);
     const value = pair === undefined ? "" : `: the value is ${quoteData(pair.value, hex)}`;
     const digits = /^\s*(-?\d+)\s+$/.exec(pair?.value.toString() ?? "")?.[1];

@@ -49,14 +49,17 @@ async function keepCopy(file: string, suffix: string, reason: string): Promise<s
   return `${file} was ${reason}, so it is kept as ${kept}`;
 }
 
-/** Two backups of the same revision can differ, for example in their history. */
+/**
+ * Returns a file name that is not in use, adding a number if needed. Two backups of the same revision can differ, for
+ * example in their history.
+ */
 function unusedName(wanted: string): string {
   let name = wanted;
   for (let count = 2; existsSync(name); count++) name = `${wanted}.${count}`;
   return name;
 }
 
-/** Renames the file, because copying would have to read it. */
+/** Preserves an unreadable backup by renaming it, since it cannot be copied. Returns a note for the user. */
 async function keepUnreadable(file: string, error: unknown): Promise<string> {
   const target = await realpath(file);
   const kept = unusedName(`${target}.unreadable-${Date.now()}`);

@@ -9,16 +9,13 @@ import { runJob } from "../job/job-runner.ts";
 
 export interface LockCommandOptions {
   readonly ttl: number;
-  /** Default: for as long as it takes. */
+  /** How long to wait for the lock, in milliseconds. Default: no limit. */
   readonly wait?: number;
-  /** When somebody else has the lock. Default: 1. */
+  /** The exit code if another client still holds the lock after the wait. Default: 1. */
   readonly conflictExitCode?: number;
 }
 
-/**
- * Runs a command while holding a lock, and exits with the command's exit code.
- * @param names  must hold exactly one lock name
- */
+/** Runs a command while holding a lock, and exits with the command's exit code. */
 export async function lock(
   context: CommandContext,
   first: string,
@@ -33,7 +30,7 @@ export async function lock(
       ExitCode.USAGE,
       "write the command after --, as in: kv_client lock jobs -- ./work.sh",
     );
-  const held = await take(context, name, { ttlMs, ...(waitMs !== undefined && { waitMs }) }).catch(
+  const held = await acquireLock(context, name, { ttlMs, ...(waitMs !== undefined && { waitMs }) }).catch(
     (error: unknown) => {
       if (!(error instanceof KvTakenError) || conflictExitCode === undefined) throw error;
       throw new CommandFailure(conflictExitCode as ExitCode, error.message, error.code);
@@ -43,26 +40,26 @@ export async function lock(
   await runHeld(context, toRun, held);
 }
 
-/** Resolves with undefined when the user ends the wait. */
-export async function take(
+/** Acquires a lock. Resolves with undefined if the user interrupts the wait. */
+export async function acquireLock(
   { io, options, connect }: CommandContext,
   name: string,
   wanted: KvLockOptions,
 ): Promise<KvLock | undefined> {
-  const given = new AbortController();
-  const taking = connect().lock(parseData(name, options.hex), {
+  const cancellation = new AbortController();
+  const acquiring = connect().lock(parseData(name, options.hex), {
     ...wanted,
     ...options.limit,
-    signal: given.signal,
+    signal: cancellation.signal,
   });
-  const held = await io.orInterrupted(taking);
+  const held = await io.orInterrupted(acquiring);
   if (held !== undefined) return held;
-  given.abort();
-  await taking.then((late) => late.release()).catch(() => {});
+  cancellation.abort();
+  await acquiring.then((late) => late.release()).catch(() => {});
   return undefined;
 }
 
-/** Runs the command, and releases the lock when nothing of it is left. */
+/** Runs a command under an acquired lock, and releases the lock when all the command's processes have exited. */
 export async function runHeld(
   context: CommandContext,
   toRun: readonly string[],

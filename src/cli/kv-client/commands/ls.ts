@@ -7,7 +7,7 @@ import type { KvClient } from "../../../kv/client/kv-client.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { formatData, jsonData, parseData } from "../data-text.ts";
-import { type Look, printList } from "../output/listing.ts";
+import { type ListFormat, printList } from "../output/listing.ts";
 import type { Page } from "../output/page-json.ts";
 import { leftText } from "../output/pair-views.ts";
 import { matches } from "../wildcard.ts";
@@ -31,21 +31,22 @@ export async function ls(
   const { hex } = context.options;
   const prefix = text === undefined ? undefined : parseData(text, hex);
   const kv = context.connect();
-  const asked = listOptions(prefix, options, hex);
+  const request = listOptions(prefix, options, hex);
   const star = text?.search(/[*?]/) ?? -1;
-  // Keys may have a star in them, and then that is what was meant.
-  const isPattern = star !== -1 && (await kv.count({ ...asked, limit: 1 })) === 0;
-  const isOfRedis = isPattern && command.parent!.args[0] === "keys" && !long;
-  if (long) await printList(context, entryPages(kv, asked), longLook(hex));
-  else if (isOfRedis) await printList(context, matching(context, kv, text!, star, options), keyLook(hex));
-  else await printKeys(context, kv, asked);
-  if (isPattern && !isOfRedis)
+  // Keys can contain * and ?, so the text is a pattern only if no key has it as a literal prefix.
+  const isPattern = star !== -1 && (await kv.count({ ...request, limit: 1 })) === 0;
+  const isRedisPattern = isPattern && command.parent!.args[0] === "keys" && !long;
+  if (long) await printList(context, entryPages(kv, request), longFormat(hex));
+  else if (isRedisPattern)
+    await printList(context, matching(context, kv, text!, star, options), keyFormat(hex));
+  else await printKeys(context, kv, request);
+  if (isPattern && !isRedisPattern)
     await context.note("no key has this prefix; to match a pattern with * and ?, use kv_client keys");
 }
 
-/** @returns how many there were */
-export function printKeys(context: CommandContext, kv: KvClient, asked: KvListOptions): Promise<number> {
-  return printList(context, keyPages(context, kv, asked), keyLook(context.options.hex));
+/** Prints a listing of keys, and returns their number. */
+export function printKeys(context: CommandContext, kv: KvClient, request: KvListOptions): Promise<number> {
+  return printList(context, keyPages(context, kv, request), keyFormat(context.options.hex));
 }
 
 function listOptions(
@@ -58,7 +59,7 @@ function listOptions(
   return { ...reading, ...(prefix !== undefined && { prefix }), ...(!recursive && { separator: byte }) };
 }
 
-export function keyLook(isHex: boolean): Look<KvKeyEntry> {
+export function keyFormat(isHex: boolean): ListFormat<KvKeyEntry> {
   return {
     name: "keys",
     titles: ["KEY"],
@@ -68,8 +69,8 @@ export function keyLook(isHex: boolean): Look<KvKeyEntry> {
   };
 }
 
-function longLook(isHex: boolean): Look<KvEntry> {
-  const short = keyLook(isHex);
+function longFormat(isHex: boolean): ListFormat<KvEntry> {
+  const short = keyFormat(isHex);
   return {
     ...short,
     titles: [">SIZE", ">REVISION", ">CREATED", ">VERSION", ">TTL", "KEY"],
@@ -82,12 +83,12 @@ function longLook(isHex: boolean): Look<KvEntry> {
   };
 }
 
-async function* entryPages(kv: KvClient, asked: KvListOptions): AsyncGenerator<Page<KvEntry>> {
-  for await (const { entries, next, revision } of kv.entries(asked))
+async function* entryPages(kv: KvClient, request: KvListOptions): AsyncGenerator<Page<KvEntry>> {
+  for await (const { entries, next, revision } of kv.entries(request))
     yield { items: entries, more: next !== undefined, revision };
 }
 
-/** All keys that match a pattern, as in redis-cli. Only those that begin as it does are read. */
+/** Yields the keys that match a pattern, like KEYS in Redis. Reads only keys with the pattern's literal prefix. */
 async function* matching(
   context: CommandContext,
   kv: KvClient,
@@ -95,9 +96,9 @@ async function* matching(
   star: number,
   { limit = Number.POSITIVE_INFINITY, ...options }: LsOptions,
 ): AsyncGenerator<Page<KvKeyEntry>> {
-  const asked = listOptions(Buffer.from(pattern.slice(0, star)), { ...options, recursive: true }, false);
+  const request = listOptions(Buffer.from(pattern.slice(0, star)), { ...options, recursive: true }, false);
   let left = limit;
-  for await (const page of keyPages(context, kv, asked)) {
+  for await (const page of keyPages(context, kv, request)) {
     const found = page.items.filter(({ key }) => matches([...pattern], [...key.toString()]));
     yield { ...page, items: found.slice(0, left), more: page.more || found.length > left };
     left -= found.length;
@@ -106,14 +107,15 @@ async function* matching(
 }
 
 /**
- * The keys as they arrive, all from one revision. If that revision is compacted meanwhile, a note says so.
+ * Yields pages of keys from one revision. If it is compacted meanwhile, and the user did not ask for that revision,
+ * prints a note and continues at a newer one.
  */
 async function* keyPages(
   context: CommandContext,
   kv: KvClient,
-  asked: KvListOptions,
+  request: KvListOptions,
 ): AsyncGenerator<Page<KvKeyEntry>> {
-  const pages = kv.list({ ...asked, acrossCompaction: asked.revision === undefined });
+  const pages = kv.list({ ...request, acrossCompaction: request.revision === undefined });
   let before: number | undefined;
   for await (const { entries, more, revision } of pages) {
     if (before !== undefined && revision !== before) {

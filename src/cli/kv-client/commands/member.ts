@@ -90,7 +90,7 @@ function change(
   return explained(request(context.connect().cluster));
 }
 
-/** Puts errors into the words of these commands, which are about servers and not about keys. */
+/** Awaits a membership request, and rewords its errors so that they refer to servers instead of keys. */
 async function explained<T>(answer: Promise<T>): Promise<T> {
   try {
     return await answer;
@@ -141,7 +141,7 @@ function membersTable(members: KvMembersOk, progress?: SnapshotProgress): Table 
   };
 }
 
-/** Only the leader knows how far the logs of the others reach. */
+/** Returns the NOTE column for a member. Its replication lag is shown only if the leader supplied the list. */
 function noteOn(
   member: KvSeat,
   { leader, lastIndex, members }: KvMembersOk,

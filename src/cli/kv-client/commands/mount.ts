@@ -16,7 +16,7 @@ export interface MountOptions {
   readonly prefix?: string;
   readonly revision?: number;
   readonly port?: number;
-  /** In octal. */
+  /** The permission bits of the mounted files, in octal. */
   readonly mode: string;
 }
 
@@ -30,7 +30,7 @@ export async function mount(
   const reader = new StoreReader(context, false);
   const { kv } = reader;
   const prefix = parseData(text, options.hex);
-  // What would fail each read fails the command.
+  // Try one read first, so that an error such as a missing permission fails the command instead of every file access.
   await kv.entries({ prefix, revision, limit: 1 }).next().catch(ifTooLarge);
   const isGateway = await reader.isGateway();
   const position = await currentPosition(kv, prefix, options.timeout);

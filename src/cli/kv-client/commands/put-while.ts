@@ -32,7 +32,7 @@ class Registration {
   }
 
   async register(put: RegisteredKey["put"]): Promise<void> {
-    // If an uncertain put was applied, its key would look like the key of another client.
+    // Revoke the lease of a failed put. If that put was applied after all, its key would look like another client's.
     if (this.granted !== this.held) await this.kv.leases.revoke(this.granted!.id);
     this.granted = await this.kv.leases.grant(this.target.ttlMs, { keepAlive: false });
     await put(this.granted);
@@ -57,7 +57,10 @@ class Registration {
     }
   }
 
-  /** A deletion can be distinguished from an expiry only while the lease exists. */
+  /**
+   * Polls for a deletion of the key by another client. A deletion can be distinguished from an expiry only while the
+   * lease exists.
+   */
   async detectDeletion(signal: AbortSignal): Promise<void> {
     const { kv, target } = this;
     while (!this.wasDeleted) {

@@ -1,3 +1,7 @@
+/**
+ * This folder implements the commands that `../definitions/` declares. Each file is loaded only when its command runs.
+ * Start reading at `put` below, which is a typical handler.
+ */
 import type { Command } from "commander";
 import type { KvPutOptions } from "../../../kv/client/arguments/call-options.ts";
 import { KvError } from "../../../kv/client/errors.ts";
@@ -20,13 +24,13 @@ export interface PutOptions {
   /** The key expires after this many milliseconds. */
   readonly ttl?: number;
   readonly keepTtl?: boolean;
-  /** How long to wait until all servers have the write, in milliseconds; false: do not ask. */
+  /** How long to wait until all servers have the write, in milliseconds, or false to skip counting replicas. */
   readonly wait: number | false;
 }
 
-/** How long the servers may take to count who has a write, in addition to the wait that was asked for. */
+/** The timeout of the request that counts a write's replicas, in addition to `--wait`. */
 const REPLICAS_TIMEOUT_MS = 1_000;
-/** A slower write was delayed by something other than distance. */
+/** The most time that is added to `REPLICAS_TIMEOUT_MS` for network latency. A slower write had some other cause. */
 const DISTANCE_MAX_MS = 5_000;
 const CANNOT_CREATE = "the lease has expired, and --if-exists prevents creating the key again";
 
@@ -70,7 +74,7 @@ export async function put(
     ...(ttlMs !== undefined && { ttlMs }),
     ...(keepLease && { keepLease }),
   });
-  // The count takes the same path as the write, so the duration of the write allows for the distance.
+  // The replica count takes the same network path as the write, so its timeout grows by the write's duration.
   const timeoutMs = REPLICAS_TIMEOUT_MS + Math.min(Math.round(performance.now() - startMs), DISTANCE_MAX_MS);
   if (keepLease && ok.prevRevision === 0)
     await context.note(
@@ -100,7 +104,7 @@ export async function put(
   await io.stdout.write(text);
 }
 
-/** What is known about the servers that have a write. */
+/** The result of counting the servers that have a write. */
 interface Replication {
   /** The text after `OK`. */
   readonly note: string;
@@ -132,7 +136,7 @@ function countText({ replicas, members }: KvReplicasOk): string {
   return replicas === members ? `${members} ${nodes}` : `${replicas} of ${members} ${nodes}`;
 }
 
-/** A caller without read permission may get NaN. */
+/** Formats a revision or version for the table. A user without read permission may get NaN, shown as "unknown". */
 function numberCell(number: number): string {
   return Number.isNaN(number) ? "unknown" : String(number);
 }
@@ -141,7 +145,7 @@ function replicasCell(count: KvReplicasOk | undefined): string {
   return count === undefined ? "a majority" : `${count.replicas} of ${count.members}`;
 }
 
-/** Reads all of standard input, but stops soon after the largest size of a value. */
+/** Reads a value from standard input. Fails as soon as the input exceeds the maximum size of a value. */
 async function readValue(stdin: AsyncIterable<Uint8Array>, hex: boolean): Promise<Uint8Array> {
   // In hex a byte takes two digits, and there may be line ends between them.
   const limitBytes = hex ? 3 * KV_VALUE_MAX : KV_VALUE_MAX;

@@ -5,9 +5,9 @@ import type { KvClient } from "../../../kv/client/kv-client.ts";
 import { parseSpan } from "../arguments/span-arguments.ts";
 import type { CommandContext } from "../command-context.ts";
 import { formatData, jsonData } from "../data-text.ts";
-import { type Look, printList } from "../output/listing.ts";
+import { type ListFormat, printList } from "../output/listing.ts";
 import type { Page } from "../output/page-json.ts";
-import { pairLook } from "../output/pair-views.ts";
+import { pairFormat } from "../output/pair-views.ts";
 
 export interface RangeOptions {
   readonly prefix?: string;
@@ -26,37 +26,37 @@ export async function range(
   end: string | undefined,
   { prefix, keysOnly = false, ...reading }: RangeOptions,
 ): Promise<void> {
-  const asked: KvRangeOptions = { ...reading, ...(await parseSpan(context, start, end, prefix)) };
+  const request: KvRangeOptions = { ...reading, ...(await parseSpan(context, start, end, prefix)) };
   const client = context.connect();
   const { hex } = context.options;
-  const keys: Look<Keyed> = {
+  const keys: ListFormat<Keyed> = {
     name: "pairs",
     titles: ["KEY"],
     cells: ({ key }) => [formatData(key, hex)],
     json: ({ key }) => jsonData("key", key, hex),
   };
-  if (keysOnly) await printList(context, keyPages(client, asked), keys);
-  else await printList(context, pairPages(client, asked), pairLook(hex));
+  if (keysOnly) await printList(context, keyPages(client, request), keys);
+  else await printList(context, pairPages(client, request), pairFormat(hex));
   if (start?.endsWith("/") === true && end === undefined && context.io.stdout.isTerminal)
     await context.note(
       "this range runs from START to the last key; use --prefix to print only the keys with that prefix",
     );
 }
 
-async function* pairPages(client: KvClient, asked: KvRangeOptions): AsyncGenerator<Page<KvPair>> {
-  for await (const { pairs, more, revision } of client.pages(asked)) yield { items: pairs, more, revision };
+async function* pairPages(client: KvClient, request: KvRangeOptions): AsyncGenerator<Page<KvPair>> {
+  for await (const { pairs, more, revision } of client.pages(request)) yield { items: pairs, more, revision };
 }
 
 /** Asks for keys without values. Servers of release 0.1.0 cannot do that, and send both. */
-async function* keyPages(client: KvClient, asked: KvRangeOptions): AsyncGenerator<Page<Keyed>> {
+async function* keyPages(client: KvClient, request: KvRangeOptions): AsyncGenerator<Page<Keyed>> {
   let hasBegun = false;
   try {
-    for await (const { entries, more, revision } of client.list(asked)) {
+    for await (const { entries, more, revision } of client.list(request)) {
       hasBegun = true;
       yield { items: entries, more, revision };
     }
   } catch (error) {
-    if (hasBegun || asked.reverse === true || !areTooOld(error)) throw error;
-    yield* pairPages(client, asked);
+    if (hasBegun || request.reverse === true || !areTooOld(error)) throw error;
+    yield* pairPages(client, request);
   }
 }

@@ -33,11 +33,11 @@ export async function relay({ io, options, link }: CommandContext, { listen }: R
       "relay does not support --prefer-nearest; list the nearest server first in --server",
     );
   const links = servers.map(link);
-  let said = "";
+  let lastProblem = "";
   const relay = new Relay(servers, certificates(certs), {
     onFailed: (problem) => {
-      if (problem !== said) void io.stderr.write(`kv_client: no server can be reached: ${problem}\n`);
-      said = problem;
+      if (problem !== lastProblem) void io.stderr.write(`kv_client: no server can be reached: ${problem}\n`);
+      lastProblem = problem;
     },
   });
   const listener = await listenAt(listen, relay);

@@ -94,7 +94,10 @@ export async function rollback(
   await printSummary(context, result, countViews(result, statusOf(result), fields));
 }
 
-/** Revision 0 is the empty store. It cannot be read, and counts as compacted when revision 1 is. */
+/**
+ * Reads a key range at a revision. Revision 0 is the empty store. It cannot be read, and counts as compacted when
+ * revision 1 is.
+ */
 async function* pagesAt(
   reader: StoreReader,
   span: KvSpanOptions,
@@ -151,7 +154,10 @@ async function* restore(plan: Plan, versions: Versions, removesExpiring: boolean
   }
 }
 
-/** Returns the expiring values that have left their keys. They are not restored, so a moved copy must not be removed. */
+/**
+ * Returns the leased values that their original keys no longer hold. A rollback does not restore them, so it must not
+ * remove a copy that was moved to another key.
+ */
 async function vanishedExpiringValues(versions: Versions): Promise<KeySet> {
   const values = new KeySet();
   for await (const page of versions())

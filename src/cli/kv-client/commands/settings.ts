@@ -9,7 +9,10 @@ import type { CommandContext } from "../command-context.ts";
 import { render } from "../output/output-format.ts";
 import type { Table } from "../output/table.ts";
 
-/** @param words  `name=value` each; empty: the settings are only shown */
+/**
+ * Changes and prints the cluster's settings.
+ * @param words  the changes, each as `name=value`. If there are none, the settings are only printed.
+ */
 export async function settings(context: CommandContext, words: readonly string[]): Promise<void> {
   const { preferredLeaders, ...changes } = parseSettings(words);
   const client = context.connect();

@@ -78,7 +78,7 @@ interface ParsedLine {
 function parseLine(program: Command, line: string): ParsedLine {
   const text = line.replace(/^\s*kv_client\s/, "").trimEnd();
   const { words: typed, open, isContinued } = shellLine(text);
-  // Users of redis-cli write SET and GET.
+  // Command names ignore case, because users of redis-cli write SET and GET.
   const words = typed.map((word, at) => (at === 0 && !word.startsWith("-") ? word.toLowerCase() : word));
   const name = completionState(program, words).command.name();
   if (open !== undefined) return { words, name, problem: `the closing ${open} is missing` };
@@ -149,7 +149,7 @@ async function runLine(
     return wasInterrupted ? code || ExitCode.NO : code;
   } finally {
     process.off("SIGINT", onInterrupt).off("SIGTERM", onStop).off("SIGHUP", onStop);
-    // Watches and renewals end with their client.
+    // Closing the clients stops any watches and lease renewals that the command left running.
     if (isLasting) closeClients(session);
   }
 }

@@ -54,8 +54,8 @@ export async function snapshotSave(
 }
 
 /**
- * A server with a full disk serves its last checkpoint. Without a majority, a server cannot know whether the last entries
- * of its log were acknowledged.
+ * Warns if a `--serializable` snapshot may lack acknowledged writes. A server with a full disk serves its last
+ * checkpoint. Without a majority, a server cannot know whether the last entries of its log were acknowledged.
  */
 async function noteLeftOut(context: CommandContext, kv: KvClient, { revision }: KvSnapshot): Promise<void> {
   const up = (await kv.status()).filter((report) => report.up);
@@ -104,7 +104,7 @@ async function copy(snapshot: KvSnapshot, write: Write, stderr: Output): Promise
   return { revision, keys: progress.keys, bytes, hash: Buffer.from(last).toString("hex") };
 }
 
-/** The new file may replace a file, but not a directory, a device or a pipe. */
+/** Throws if the path is a directory, a device or a pipe, which a backup must not replace. */
 async function requireReplaceable(path: string): Promise<void> {
   const found = await stat(path).catch(() => undefined);
   if (found === undefined || found.isFile()) return;

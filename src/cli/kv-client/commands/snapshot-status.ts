@@ -42,7 +42,7 @@ function positionText(format: OutputFormat, { about }: SnapshotFileReader): Prom
   });
 }
 
-/** Reads the whole file, and so checks it. */
+/** Opens a snapshot file, and verifies it by reading it to the end. */
 async function verified(path: string): Promise<SnapshotFileReader> {
   try {
     const reader = await SnapshotFileReader.open(snapshotFileAt(path));

@@ -9,9 +9,9 @@ import { render } from "../output/output-format.ts";
 import { reportJson, statusTable } from "../output/status-table.ts";
 
 export interface StatusOptions {
-  /** Says in one line whether anything is wrong, and fails if so. */
+  /** Prints only a one-line health summary, and fails if the cluster has a problem. */
   readonly check?: true;
-  /** Repeats the status. */
+  /** Prints the status repeatedly, until the user interrupts. */
   readonly watch?: true;
 }
 
@@ -24,15 +24,15 @@ export async function status(
   options: StatusOptions,
   command: Command,
 ): Promise<void> {
-  // Then a table is about the named servers alone.
+  // With --server on the command line, the table shows only those servers instead of all members.
   const isNamed = command.getOptionValueSourceWithGlobals("server") === "cli";
   const survey = new ClusterSurvey(context);
   if (options.watch === true) return watch(context, survey);
-  const look = await survey.take();
-  const { problems, sentence } = look;
+  const result = await survey.take();
+  const { problems, sentence } = result;
   const { stdout, stderr } = context.io;
-  if (options.check !== true) await stdout.write(await (isNamed ? namedText : wholeText)(context, look));
-  const reports = isNamed ? look.named : look.members.map(({ report }) => report);
+  if (options.check !== true) await stdout.write(await (isNamed ? namedText : wholeText)(context, result));
+  const reports = isNamed ? result.named : result.members.map(({ report }) => report);
   if (!reports.some(knowsLeader)) {
     const isSilent = isNamed && reports.every((report) => !report.up && !isCertificateFailure(report));
     throw new CommandFailure(ExitCode.UNAVAILABLE, isSilent ? "none of the servers answers" : sentence);
@@ -45,10 +45,10 @@ export async function status(
 async function watch(context: CommandContext, survey: ClusterSurvey): Promise<void> {
   const { io } = context;
   for (;;) {
-    const look = await io.orInterrupted(survey.take());
-    if (look === undefined) return;
-    const table = await wholeText(context, look);
-    const text = `${table}${look.sentence}\n`;
+    const result = await io.orInterrupted(survey.take());
+    if (result === undefined) return;
+    const table = await wholeText(context, result);
+    const text = `${table}${result.sentence}\n`;
     await io.stdout.write(io.stdout.isTerminal ? `${CLEAR}${text}` : `${text}\n`);
     if (io.stdout.isClosed) return;
     const pause = new Promise<"over">((resolve) => setTimeout(resolve, WATCH_PAUSE_MS, "over"));

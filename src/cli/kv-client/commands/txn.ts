@@ -14,12 +14,12 @@ import { type AnyTransaction, type Operation, TransactionText } from "../txn/sta
 import { textOfFile, wordsOf } from "../txn/words.ts";
 
 /** The result of an operation in the executed branch. Puts have no result. */
-interface Told {
+interface OperationResult {
   readonly operation: Operation;
   readonly result: unknown;
 }
 
-/** @param file  undefined or "-": standard input */
+/** Runs the transaction in `file`, or on standard input if `file` is undefined or "-". */
 export async function txn(context: CommandContext, file: string | undefined): Promise<void> {
   const { hex, output } = context.options;
   const isInput = file === undefined || file === "-";
@@ -33,13 +33,13 @@ export async function txn(context: CommandContext, file: string | undefined): Pr
       leases.set(ttlMs, await kv.leases.grant(ttlMs, { keepAlive: false, endsWithKeys: true }));
   const endUnused = (ran: readonly Operation[]): Promise<unknown> =>
     Promise.all([...leases].map(([ttlMs, lease]) => ran.some((one) => one.ttlMs === ttlMs) || lease.end()));
-  const asked: AnyTransaction = kv.txn();
+  const transaction: AnyTransaction = kv.txn();
   branches.forEach(({ conditions, operations }, at) => {
-    if (at > 0) asked.else();
-    for (const condition of conditions) condition.addTo(asked);
-    for (const operation of operations) operation.addTo(asked, leases.get(operation.ttlMs)?.id);
+    if (at > 0) transaction.else();
+    for (const condition of conditions) condition.addTo(transaction);
+    for (const operation of operations) operation.addTo(transaction, leases.get(operation.ttlMs)?.id);
   });
-  const done = await (asked.commit() as Promise<KvTransactionOutcome<number, unknown[]>>).catch(
+  const done = await (transaction.commit() as Promise<KvTransactionOutcome<number, unknown[]>>).catch(
     async (error: unknown) => {
       if (!(error instanceof KvConditionsError)) throw error;
       await endUnused([]);
@@ -50,31 +50,34 @@ export async function txn(context: CommandContext, file: string | undefined): Pr
   );
   const { operations } = branches[done.branch]!;
   await endUnused(operations);
-  const told = operations
+  const results = operations
     .filter(({ kind }) => kind !== "put")
-    .map((operation, at): Told => ({ operation, result: done.results[at] }));
+    .map((operation, at): OperationResult => ({ operation, result: done.results[at] }));
   const text = await render(output, {
     simple: () =>
-      [done.branch === 0 ? "OK\n" : "OK else\n", ...told.flatMap((one) => linesOf(one, hex))].join(""),
+      [done.branch === 0 ? "OK\n" : "OK else\n", ...results.flatMap((one) => linesOf(one, hex))].join(""),
     json: () => ({
       status: "OK",
       branch: done.branch,
       revision: done.revision,
-      results: told.map((one) => jsonOf(one, hex)),
+      results: results.map((one) => jsonOf(one, hex)),
     }),
     table: () => ({
       titles: ["KEY", "RESULT"],
-      rows: told.flatMap((one) => linesOf(one, hex).map((line) => line.trimEnd().split("\t"))),
+      rows: results.flatMap((one) => linesOf(one, hex).map((line) => line.trimEnd().split("\t"))),
     }),
   });
   if (operations.some(({ kind }) => kind !== "get" && kind !== "range")) context.io.stdout.reportWrite();
   await context.io.stdout.write(text);
-  // In JSON, `more` says it.
-  if (output !== "json") for (const one of told) await tellOfMore(context, one);
+  // JSON output needs no warning about truncated ranges, because it has the field `more`.
+  if (output !== "json") for (const one of results) await warnIfTruncated(context, one);
 }
 
 /** Warns about a truncated result, so that omitted keys are not mistaken for missing ones. */
-async function tellOfMore({ io, options }: CommandContext, { operation, result }: Told): Promise<void> {
+async function warnIfTruncated(
+  { io, options }: CommandContext,
+  { operation, result }: OperationResult,
+): Promise<void> {
   if (operation.kind !== "range" || !(result as KvTransactionRange).more) return;
   const from = quoteData(Buffer.from(operation.key), options.hex);
   const { length } = (result as KvTransactionRange).pairs;
@@ -83,8 +86,8 @@ async function tellOfMore({ io, options }: CommandContext, { operation, result }
   );
 }
 
-/** A key and its value, or a count of keys. */
-function linesOf({ operation: { kind, key }, result }: Told, isHex: boolean): string[] {
+/** Formats an operation's result as lines, each with a key, a tab and a value. Deletions produce no lines. */
+function linesOf({ operation: { kind, key }, result }: OperationResult, isHex: boolean): string[] {
   const line = (what: Uint8Array, text: string): string =>
     `${formatData(Buffer.from(what), isHex)}\t${text}\n`;
   const pairLine = (pair: KvPair): string => line(pair.key, formatData(pair.value, isHex));
@@ -102,7 +105,10 @@ function linesOf({ operation: { kind, key }, result }: Told, isHex: boolean): st
   }
 }
 
-function jsonOf({ operation: { kind, key }, result }: Told, isHex: boolean): Record<string, unknown> {
+function jsonOf(
+  { operation: { kind, key }, result }: OperationResult,
+  isHex: boolean,
+): Record<string, unknown> {
   const named = jsonData("key", Buffer.from(key), isHex);
   switch (kind) {
     case "get":

@@ -24,14 +24,14 @@ export interface WatchOptions {
 
 /** One run of the command. */
 interface Run extends JobOptions {
-  /** For people. */
+  /** Describes the change that triggered the run, for error messages. */
   readonly what: string;
   readonly position: string;
 }
 
 /**
- * @param keys  one, or where to begin and where to stop
- * @param command  what to run for each change, with its arguments; empty: changes are printed
+ * Prints changes, or runs a command for each.
+ * @param words  a key or the bounds of a key range, optionally followed by the command and its arguments
  */
 export async function watch(
   context: CommandContext,
@@ -59,7 +59,7 @@ export async function watch(
     while (!io.stdout.isClosed) {
       const { value: batch } = (await io.orInterrupted(batches.next())) ?? {};
       if (batch === undefined) break;
-      // In one piece, so that a signal does not end the output within a revision.
+      // The batch is printed with one write, so that a signal cannot end the output in the middle of a revision.
       if (runner === undefined)
         await io.stdout.write(linesOf(batch, options) + (marks ? markOf(batch, options) : ""));
       for (const run of runner === undefined ? [] : runsOf(batch)) {
@@ -116,7 +116,10 @@ function runsOfChanges({ changes }: KvBatch): Run[] {
   }));
 }
 
-/** The pieces of the state are kept until it is complete. */
+/**
+ * Returns a function that maps a watch batch to at most one run of the command, for `--batch`. The pages of the initial
+ * state are buffered, and passed to a single run.
+ */
 function runsOfBatches(
   { withState, after }: WatchOptions,
   options: GlobalOptions,
@@ -160,7 +163,10 @@ function parseKeys(
   throw new CommandFailure(ExitCode.USAGE, "END must sort after START");
 }
 
-/** A watch has no end at which a table could be drawn, so `--output table` prints lines, too. */
+/**
+ * Formats a change as one line. A watch has no end at which a table could be drawn, so `--output table` prints lines,
+ * too.
+ */
 function lineOf(change: KvChange, { hex, output }: GlobalOptions): string {
   const { kind, key, value, modRevision } = change;
   if (output === "json") return `${JSON.stringify(changeJson(change, { hex }))}\n`;

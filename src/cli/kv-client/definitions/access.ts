@@ -1,4 +1,4 @@
-import { gathered } from "../arguments/option-values.ts";
+import { collectValues } from "../arguments/option-values.ts";
 import type { Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
 
@@ -32,6 +32,6 @@ export function addAccess(program: Command, run: Runner): void {
     .description(
       "Check whether a user or group has permissions for a key, or for all keys. Exits with 1 if not.",
     )
-    .option("--group <name>", "assume that the user is in this group; may be repeated", gathered)
+    .option("--group <name>", "assume that the user is in this group; may be repeated", collectValues)
     .action(run(code, "accessTest"));
 }

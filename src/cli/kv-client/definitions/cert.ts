@@ -1,4 +1,4 @@
-import { gathered, integerParser } from "../arguments/option-values.ts";
+import { collectValues, integerParser } from "../arguments/option-values.ts";
 import type { Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
 
@@ -36,7 +36,7 @@ export function addCert(program: Command, run: Runner): void {
     .description(
       "Create a directory with a user's certificate, its key and ca.crt. Servers take the user's name and groups from this certificate. Run the command again to renew it.",
     )
-    .option("--group <name>", "add the user to this group; may be repeated", gathered)
+    .option("--group <name>", "add the user to this group; may be repeated", collectValues)
     .option("--p12", "also create client.p12 for a browser, and print its password")
     .action(run(code, "certClient"));
   cert

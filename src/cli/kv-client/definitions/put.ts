@@ -1,3 +1,7 @@
+/**
+ * This folder declares each command's arguments, options and help, and names its handler in `../commands/`. Start
+ * reading at `addPut` below, which is a typical definition.
+ */
 import { KV_WAIT_MAX_MS } from "../../../kv/gen/kv.ts";
 import { durationParser, parseLease } from "../arguments/option-values.ts";
 import { type Command, Option } from "../arguments/typed-commander.ts";

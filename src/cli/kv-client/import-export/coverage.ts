@@ -5,7 +5,7 @@ import { type ExportMarker, markerText } from "./export-lines.ts";
 interface RecordedRange {
   readonly prefix: Buffer;
   readonly exclusions: Exclusions;
-  /** The number of first lines minus the number of last lines. It is 0 for a complete export. */
+  /** The number of start markers minus the number of end markers for this range. It is 0 for a complete export. */
   balance: number;
   /** False if no key of the file is in the range, which means that its keys were renamed after the export. */
   hasKeys: boolean;
@@ -36,7 +36,10 @@ export class Coverage {
     return [...this.ranges.values()].some(({ balance }) => balance < 0);
   }
 
-  /** @param key  the key of the line that has the marker */
+  /**
+   * Records the marker from the first or last line of an export.
+   * @param key  the key of the line that has the marker
+   */
   add(marker: ExportMarker, key: Buffer): void {
     const name = markerText({ ...marker, first: false, last: false });
     const range = this.ranges.get(name) ?? {

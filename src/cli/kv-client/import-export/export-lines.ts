@@ -25,12 +25,15 @@ const JSON_STRING = /"(?:[^"\\]|\\.)*"/g;
 export class ExportLines {
   private readonly range: ExportRange | undefined;
   private readonly isHex: boolean;
-  /** Whether the data has the word `true`, which JSON cannot escape in the marks. A filter for it also matches them. */
+  /**
+   * Whether a key or value contains `true`. The markers on the first and last lines cannot escape that word, so a text
+   * filter for it also matches those lines.
+   */
   sharesWordWithMarks = false;
   private held: KvEntry | undefined;
   private isFirst = true;
 
-  /** @param range  undefined for the format of release 0.3.0, which rejects newer fields */
+  /** @param range  the exported keys, or undefined to write the format of release 0.3.0, which rejects newer fields */
   constructor(range: ExportRange | undefined, isHex: boolean) {
     this.range = range;
     this.isHex = isHex;

@@ -1,3 +1,7 @@
+/**
+ * This folder reads and writes the formats of `import` and `export`: JSON files and directory trees. Start reading at
+ * `ImportInput` for imports, and at `export-lines.ts` for exports.
+ */
 import { KV_KEY_MAX, KV_VALUE_MAX } from "../../../kv/gen/kv.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { LineError } from "../../json-splitter.ts";
@@ -98,7 +102,7 @@ export class ImportInput {
       }
       progress.add(pairs.length);
     }
-    // The lines with the markers were edited, so only the other lines can show whether a range is still in use.
+    // The keys on the marker lines were renamed, so check whether any other key is still in the recorded ranges.
     if (this.coverage.hasRangeWithoutKeys)
       for await (const pairs of this.source.read()) for (const { key } of pairs) this.coverage.addKey(key);
   }

@@ -21,13 +21,13 @@ interface SourceOptions {
   /** The prefix of the keys of a directory. */
   readonly prefix: Buffer;
   readonly exclusions: Exclusions;
-  /** See `pairsOfFile`. */
+  /** Whether to accept etcdctl output in which no key has a value. See `pairsOfFile`. */
   readonly allowsEmptyValues: boolean;
 }
 
 const CHUNK_BYTES = 1 << 16;
 
-/** @param path  undefined for standard input */
+/** Opens the input of an import: the file, pipe or directory at `path`, or standard input if that is undefined. */
 export async function openSource(
   io: CommandIo,
   path: string | undefined,

@@ -215,7 +215,10 @@ function warningFor(fields: Fields, expiry: Expiry): SkipReason | undefined {
   return expiry === "unrecorded" ? EXPIRY_NOT_RECORDED : undefined;
 }
 
-/** @throws LineError */
+/**
+ * Parses the `export` field of an export's first or last line.
+ * @throws LineError if the field is invalid
+ */
 export function markerOf(marker: unknown, line: number): ExportMarker {
   const { prefix, prefixHex, exclude = [], first, last } = (marker ?? {}) as Fields;
   if (!Array.isArray(exclude) || exclude.some((pattern) => typeof pattern !== "string"))

@@ -8,7 +8,7 @@ export const MARKER_FILE = ".sundial-export";
 const INVALID_NAME = sep === "/" ? /^\.{0,2}$|\0/ : /^$|[. ]$|[\0\\:]/;
 const NAME_MAX = 255;
 
-/** A key must not be able to install a hook in a repository. */
+/** Recognises `.git`, which imports and exports skip, so that a key cannot install a hook in a repository. */
 export function isGitDirectory(name: string): boolean {
   return name.toLowerCase() === ".git";
 }

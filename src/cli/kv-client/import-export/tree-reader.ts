@@ -49,7 +49,7 @@ export class TreeReader {
     let count = 0;
     for (const pair of this.walk(this.root, this.prefix, false)) {
       yield [pair];
-      // Files are read synchronously, so requests in progress need a turn now and then.
+      // Files are read synchronously, so yield to the event loop regularly to let requests make progress.
       if (count++ % FILES_PER_TURN === 0) await setImmediate();
     }
   }
@@ -126,7 +126,10 @@ function parseMarker(text: string): ExportMarker | undefined {
   }
 }
 
-/** Kubernetes keeps the files of a mounted ConfigMap or Secret in a subdirectory, to which the link `..data` points. */
+/**
+ * Returns the directory that really holds the files. Kubernetes keeps the files of a mounted ConfigMap or Secret in a
+ * subdirectory, to which the link `..data` points.
+ */
 function contentOf<Path extends Buffer | string>(directory: Path): Path | string {
   const link = `${directory}/..data`;
   if (lstatSync(link, { throwIfNoEntry: false })?.isSymbolicLink() !== true) return directory;

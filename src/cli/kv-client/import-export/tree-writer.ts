@@ -38,7 +38,7 @@ export class TreeWriter {
   private readonly range: ExportRange;
   private readonly skipped: SkippedKeys;
 
-  /** @throws CommandFailure, or a system error */
+  /** @throws CommandFailure if the directory is not empty, or a system error if it cannot be written */
   constructor(root: string, range: ExportRange, skipped: SkippedKeys) {
     this.root = root;
     this.range = range;
@@ -49,12 +49,12 @@ export class TreeWriter {
         ExitCode.USAGE,
         `${root} is not empty; use an empty directory, so that no files of deleted keys remain`,
       );
-    // The old marker could be a link.
+    // Remove any old marker file first, because writing would follow it if it is a symbolic link.
     this.removeMarker();
     this.writeMarker(false);
   }
 
-  /** Keys must be added in sorted order. */
+  /** Writes a key as a file, or records it as skipped. Keys must be added in sorted order. */
   add(entry: KvEntry): void {
     const reason = NOT_PERMANENT[expiryOf(entry)] ?? this.write(entry);
     if (reason !== undefined) this.skipped.add(reason, entry.key);

@@ -1,10 +1,10 @@
 import { isUtf8 } from "node:buffer";
 import type { KvChange } from "../../../kv/client/watches/watch.ts";
 
-/** Linux lets a variable have 128 KiB with its name, and base64 makes four bytes of three. */
+/** The largest value passed in an environment variable. Linux allows 128 KiB with the name; base64 adds a third. */
 const VARIABLE_MAX_BYTES = 1 << 16;
 
-/** What a command is told of a change. */
+/** Returns the environment variables that describe a change to the command that `watch` runs. */
 export function variablesOf({ kind, key, value, modRevision }: KvChange): Record<string, string | undefined> {
   return {
     SUNDIAL_KIND: kind,
@@ -17,7 +17,7 @@ export function variablesOf({ kind, key, value, modRevision }: KvChange): Record
   };
 }
 
-/** undefined: a variable cannot hold these bytes as they are. */
+/** Returns the bytes as text, or undefined if an environment variable cannot hold them unchanged. */
 function textOf(bytes: Buffer): string | undefined {
   return bytes.length <= VARIABLE_MAX_BYTES && isUtf8(bytes) && !bytes.includes(0)
     ? bytes.toString()

@@ -11,7 +11,10 @@ import {
 } from "../arguments/contexts.ts";
 import type { GlobalOptions } from "../command-context.ts";
 
-/** Lets a `kv_client` in the job distinguish the passed variables from variables that the user set. */
+/**
+ * The content of SUNDIAL_JOB_CLUSTER. Lets a `kv_client` in the job distinguish the passed variables from variables
+ * that the user set.
+ */
 export interface PassedCluster {
   readonly servers: string;
   /** The job's certificates, as an absolute path. */

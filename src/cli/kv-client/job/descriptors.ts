@@ -5,7 +5,10 @@ import { join } from "node:path";
 import { descriptorTarget, readProcessFile } from "./processes.ts";
 
 const FIRST_EXTRA = 3;
-/** Well above the numbers that shells assign, and below 200, which scripts often use with flock. */
+/**
+ * The lowest descriptor for the file that marks a job's processes. It is well above the numbers that shells assign, and
+ * below 200, which scripts often use with flock.
+ */
 const FIRST_MARK_DESCRIPTOR = 150;
 const OPEN_FILES_NEEDED = 256;
 
@@ -22,7 +25,10 @@ interface Descriptor {
   readonly flags: number;
 }
 
-/** Opens an empty, deleted file whose name contains the mark. Returns undefined if that is not possible. */
+/**
+ * Opens an empty, deleted file whose name contains `mark`, the job's random id. The job's processes inherit it, and can
+ * be recognised by it. Returns undefined if the file cannot be opened.
+ */
 export function openMarkFile(mark: string): MarkFile | undefined {
   const limit = Number(/^Max open files\s+(\d+)/m.exec(readProcessFile("self", "limits"))?.[1] ?? 0);
   if (limit < OPEN_FILES_NEEDED) return undefined;
@@ -49,7 +55,10 @@ export function extraStdio(markFile: MarkFile | undefined): (number | "ignore")[
   return Array.from(stdio, (number) => number ?? "ignore").slice(FIRST_EXTRA);
 }
 
-/** Node sets close-on-exec on inherited descriptors, so that flag does not distinguish them from its own. */
+/**
+ * Returns the descriptors from 3 on that this process inherited. Node sets close-on-exec on inherited descriptors, so
+ * that flag does not distinguish them from its own.
+ */
 function inheritedDescriptors(): number[] {
   if (process.platform !== "linux") return [];
   const open = readdirSync("/proc/self/fd")

@@ -6,13 +6,13 @@ import { createInterface } from "node:readline";
 import { type JobIdentity, JobProcesses } from "./processes.ts";
 
 export interface GuardedJob {
-  /** Absent while no job is running. */
+  /** The job to guard, or undefined while no job is running. */
   readonly job?: JobIdentity;
   /** When to kill the job, on the clock of `process.hrtime`, which all processes share. Defaults to never. */
   readonly deadlineMs?: number;
 }
 
-const LOOK_MS = 20;
+const POLL_MS = 20;
 
 let guarded: GuardedJob | undefined;
 
@@ -20,7 +20,7 @@ function kill(): void {
   if (guarded?.job !== undefined) new JobProcesses(guarded.job).kill();
 }
 
-// What ends all processes of a terminal or a service must not end this one first.
+// Ignore the signals that a terminal or service manager sends to all processes: the guardian must outlive the job.
 for (const name of ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGUSR1", "SIGUSR2"])
   process.on(name, () => {});
 
@@ -36,10 +36,10 @@ for await (const line of createInterface({ input: process.stdin })) {
   if (guarded.deadlineMs !== undefined)
     timer = setTimeout(
       kill,
-      Math.min(2 ** 31 - 1, Math.max(LOOK_MS, guarded.deadlineMs - Number(process.hrtime.bigint()) / 1e6)),
+      Math.min(2 ** 31 - 1, Math.max(POLL_MS, guarded.deadlineMs - Number(process.hrtime.bigint()) / 1e6)),
     );
 }
 clearTimeout(timer);
 kill();
-// A command that was just being started has its mark only a moment later.
-if (guarded?.job !== undefined && guarded.job.target === undefined) setTimeout(kill, LOOK_MS);
+// A command that was just being spawned cannot be recognised until it has its environment, so try again shortly.
+if (guarded?.job !== undefined && guarded.job.target === undefined) setTimeout(kill, POLL_MS);

@@ -2,7 +2,7 @@
 
 import { resolve } from "node:path";
 import { absoluteServer, configurationFile, readConfiguration } from "../arguments/contexts.ts";
-import { parsePlaces } from "../arguments/option-values.ts";
+import { parseServersOrRelay } from "../arguments/option-values.ts";
 import type { GlobalOptions } from "../command-context.ts";
 import {
   absoluteCerts,
@@ -26,13 +26,15 @@ export function jobCluster(options: GlobalOptions): JobCluster {
   const other = exportedChoices().find(({ servers }) => !overlap(servers, options.server));
   if (other === undefined) return { variables: passOn(options), warning: warningForOwnCluster(options) };
   return {
-    // What an enclosing job has passed on belongs to yet another cluster.
+    // Restore the user's own values, because those from an enclosing job belong to yet another cluster.
     variables: { SUNDIAL_SERVERS: userServers(), SUNDIAL_CERTS: userCerts(), SUNDIAL_JOB_CLUSTER: undefined },
     warning: `this command uses ${options.server}, but its job uses ${other.source}; to give the job the same servers, unset the variable`,
   };
 }
 
-/** The paths that it adds are absolute, because the job may change its directory. */
+/**
+ * Returns the variables that point a job to this cluster. Added paths are absolute, as the job may change directory.
+ */
 function passOn({ server, certs, contextOutput }: GlobalOptions): NodeJS.ProcessEnv {
   const outerCerts = userCerts();
   const passed: PassedCluster = {
@@ -76,7 +78,7 @@ function exportedChoices(): { readonly servers: readonly string[]; readonly sour
 /** Returns no servers if the list is invalid. Only a `kv_client` that needs the list reports that. */
 function serversIn(list: string): readonly string[] {
   try {
-    return parsePlaces(list, undefined);
+    return parseServersOrRelay(list, undefined);
   } catch {
     return [];
   }
@@ -95,7 +97,7 @@ function serversOfContext(name: string | undefined): readonly string[] {
   }
 }
 
-/** A list may name only some servers of its cluster, so one common server shows that the cluster is the same. */
+/** Whether two lists share a server. That shows that they name the same cluster, as either list may be partial. */
 function overlap(some: readonly string[], others: readonly string[]): boolean {
   const known = new Set(others.map(absoluteServer));
   return some.some((server) => known.has(absoluteServer(server)));

@@ -1,3 +1,7 @@
+/**
+ * This folder runs and supervises jobs. A job is the external command after `--` in lock, elect, put or watch, together
+ * with the processes that it starts. Start reading at `JobRunner.run`.
+ */
 import { type ChildProcess, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { closeSync, existsSync } from "node:fs";
@@ -26,32 +30,35 @@ export interface JobLock {
 }
 
 export interface JobOptions {
-  /** Besides those of this process; undefined removes one. */
+  /** Variables to add to the inherited environment. An undefined value removes the variable. */
   readonly env?: Readonly<Record<string, string | undefined>>;
-  /** Default: it reads what this process would. */
+  /** The command's standard input. By default, it inherits the standard input of this process. */
   readonly input?: Uint8Array | string;
-  /** The job lasts until all that the command has started has ended, too. */
+  /** The lock that the job runs under. If set, the job lasts until the command's descendants have exited too. */
   readonly lock?: JobLock;
   /** Aborted when the job is to get SIGTERM. */
   readonly stop?: AbortSignal;
 }
 
 export interface JobEnd {
-  /** As a shell gives it: 128 plus the number of a signal. */
+  /** The exit code or, as in a shell, 128 plus the number of the signal that ended the command. */
   readonly code: number;
-  /** For people: "exit code 3", "SIGKILL". */
+  /** How the command ended, for messages: "exit code 3" or "SIGKILL". */
   readonly how: string;
-  /** The user has asked to stop. */
+  /** Whether the user interrupted `kv_client` while the job ran. */
   readonly wasInterrupted: boolean;
 }
 
 const TRACK_MS = 100;
-const LOOK_MS = 50;
+const POLL_MS = 50;
 const NOTE_MS = 1_000;
-/** From then on: each look reads all processes of the machine, and what is left may run for days. */
-const LATER_LOOK_MS = 500;
+/**
+ * The interval of polls for background processes after `NOTE_MS`. It is longer because each poll reads all processes of
+ * the machine, and the wait may last for days.
+ */
+const SLOW_POLL_MS = 500;
 
-/** Runs a command, one time after the other, so that none of its processes outlives this one while it works. */
+/** Runs a command, once or repeatedly. A guardian process kills the running job if `kv_client` exits first. */
 export class JobRunner {
   private readonly context: CommandContext;
   private readonly command: readonly string[];
@@ -113,7 +120,7 @@ export class JobRunner {
     });
     if (child.pid !== undefined) job.addCommand(child.pid, leadsSession);
     this.guard(job, lock);
-    // The command does not have to read its input.
+    // Write errors are ignored, because the command does not have to read its input.
     child.stdin?.on("error", () => {}).end(input!);
     return child;
   }
@@ -141,7 +148,7 @@ export class JobRunner {
     whenAborted(lock?.signal, () => job.kill(), over.signal);
     try {
       const ended = this.endOf(child).then(async (end) => {
-        // A script's background processes ignore SIGINT.
+        // After Ctrl-C, send SIGTERM too, because a script's background processes ignore SIGINT.
         if (gotCtrlC) terminate();
         if (lock !== undefined || isTerminating) await this.waitForRest(job);
         return end;
@@ -196,16 +203,16 @@ export class JobRunner {
     });
   }
 
-  /** Waits for what the command has left running. */
+  /** Waits until the command's background processes have exited. */
   private async waitForRest(job: JobProcesses): Promise<void> {
-    for (let waitedMs = 0; ; waitedMs += LOOK_MS) {
+    for (let waitedMs = 0; ; waitedMs += POLL_MS) {
       const left = job.list();
       if (left.length === 0) return;
       if (waitedMs === NOTE_MS)
         void this.context.note(
           `waiting for the background processes of ${this.command[0]}: PID ${left.slice(0, 5).join(", ")}`,
         );
-      await sleep(waitedMs < NOTE_MS ? LOOK_MS : LATER_LOOK_MS);
+      await sleep(waitedMs < NOTE_MS ? POLL_MS : SLOW_POLL_MS);
     }
   }
 }
@@ -215,7 +222,7 @@ function whenAborted(cause: AbortSignal | undefined, act: () => void, until: Abo
   else cause?.addEventListener("abort", act, { signal: until });
 }
 
-/** `dist/` has it. This module runs there as a part of the program's one file, and from `src/` in tests. */
+/** Returns the path of the guardian script in `dist/`, whether this code runs bundled or, in tests, from `src/`. */
 function guardianFile(): string {
   const paths = ["./job/guardian.js", "../../../../dist/cli/kv-client/job/guardian.js"];
   return paths.map((path) => fileURLToPath(new URL(path, import.meta.url))).find(existsSync)!;

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 
-/** Every process of a job inherits this variable, with the job's mark among its words. */
+/** The variable that identifies a job's processes. It lists the random ids (marks) of the job and enclosing jobs. */
 export const MARK_VARIABLE = "SUNDIAL_JOB";
 
 /** Programs that run a command as another user and forward SIGTERM to it. */
@@ -8,7 +8,7 @@ const SIGNAL_FORWARDERS = ["sudo", "su"];
 
 /** Identifies the processes of one run of a command. It is sent to the guardian as JSON. */
 export interface JobIdentity {
-  /** Random text in the job's environment. */
+  /** The job's random id, which its processes inherit in their environment. */
   readonly mark: string;
   /** An inherited file descriptor whose file name contains the mark. Unlike the environment, it survives `su -`. */
   readonly markDescriptor?: number | undefined;
@@ -63,7 +63,10 @@ export class JobProcesses {
     if (entry !== undefined) this.identity.members[pid] = entry.startTicks;
   }
 
-  /** Records new members while their parents still exist. This is cheap, because it skips unrelated processes seen before. */
+  /**
+   * Records the job's new processes while their parents still exist, and returns all its process IDs. This is cheap,
+   * because it skips unrelated processes seen before.
+   */
   track(): number[] {
     return this.scan(this.scanned);
   }
@@ -87,7 +90,7 @@ export class JobProcesses {
     const needsForwarder = this.list().some(isProtected);
     for (const pid of stopped) {
       if (needsForwarder && SIGNAL_FORWARDERS.includes(entryOf(pid)?.name ?? "")) {
-        // Killing it would remove the only way to reach the other user's command.
+        // Killing sudo or su would remove the only way to signal the other user's command.
         signal(pid, "SIGTERM");
         signal(pid, "SIGCONT");
       } else signal(pid, "SIGKILL");

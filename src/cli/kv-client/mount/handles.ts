@@ -3,29 +3,36 @@ import { fileError } from "../../../nfs/index.ts";
 export const Kind = { LEVEL: 0, VALUE: 1, PAST: 2 } as const;
 export type Kind = (typeof Kind)[keyof typeof Kind];
 
-/** What a handle names. Each value that a key has had is a file of its own, so nobody reads parts of two. */
+/**
+ * The file or directory that an NFS handle identifies. Each version of a key is a separate file, so that a reader never
+ * gets parts of two values.
+ */
 export interface HandleTarget {
   readonly kind: Kind;
   /** The revision if the target is below `.at/REVISION`, and otherwise 0. */
   readonly at: number;
-  /** The key without the mount's prefix, a character for each byte. That of a level ends with `/`, or is empty. */
+  /** The key without the mount's prefix, as a Latin-1 string. A directory's path ends with `/`, or is empty. */
   readonly path: string;
-  /** Of a value. */
+  /** For a file, the revision at which its value was written. */
   readonly modRevision: number;
   readonly size: number;
 }
 
 export const ROOT: HandleTarget = { kind: Kind.LEVEL, at: 0, path: "", modRevision: 0, size: 0 };
 
-/** kind 1, tag 4, at 8, modRevision 8, size 3, length of the path 2. Then the path, or its beginning and its hash. */
+/**
+ * The size of a handle's header. Its fields have these sizes in bytes: kind 1, tag 4, at 8, modRevision 8, size 3, path
+ * length 2. The path follows or, if it is too long, its beginning and its hash.
+ */
 const HEAD_BYTES = 26;
 const HANDLE_BYTES = 64;
 const BEGINNING_BYTES = 22;
 
 /**
- * @param tag  tells cluster, prefix and revision of the mount from others. The root has none, so that the mount can be
- *   taken up with others
- * @param hashOf  32 hex digits
+ * Encodes an NFS file handle.
+ * @param tag  identifies the mount's cluster, prefix and revision. The root's handle omits it, so that an existing
+ *   mount can be served again with different ones.
+ * @param hashOf  hashes a path that is too long for the handle to 32 hex digits
  */
 export function handleOf(
   { kind, at, path, modRevision, size }: HandleTarget,
@@ -45,7 +52,7 @@ export function handleOf(
   return handle;
 }
 
-/** With a `hash`, `path` is only the beginning of `length` bytes. */
+/** Decodes an NFS file handle. If `hash` is set, `path` is truncated, and the full path has `length` bytes. */
 export function targetOf(
   bytes: Uint8Array,
   tag: number,

@@ -10,7 +10,7 @@ import { fileError } from "../../../nfs/index.ts";
 import { bytesOf } from "./names.ts";
 
 export const MIB: number = 1024 * 1024;
-/** What an entry of a map costs beside its data. */
+/** The estimated memory overhead of a cache entry, in addition to its data. */
 export const ENTRY_BYTES = 128;
 
 const FILE_ERRORS: Partial<Record<KvErrorCode, string>> = {
@@ -25,7 +25,10 @@ const FILE_ERRORS: Partial<Record<KvErrorCode, string>> = {
 /** Receives each error from the cluster, with the revision that was being read. */
 export type FailureListener = (error: KvError, revision: number) => void;
 
-/** The keys below a prefix, without it and with a character for each byte. Errors are those of files. Revision 0 is the latest. */
+/**
+ * Reads the keys below the mount's prefix, and converts errors to file system errors. A path is a key without the
+ * prefix, as a Latin-1 string. Revision 0 means the latest revision.
+ */
 export class Keys {
   private readonly kv: KvClient;
   private readonly prefix: Buffer;
@@ -49,7 +52,7 @@ export class Keys {
       : this.withFileErrors(this.kv.entry(key, { revision, values }), revision);
   }
 
-  /** One answer about the keys that begin with `path`. */
+  /** Reads one page of the keys that begin with `path`. */
   async page(path: string, options: KvEntriesOptions): Promise<KvEntryList> {
     const prefix = this.keyOf(path);
     if (prefix.length > KV_KEY_MAX) return { entries: [], next: undefined, revision: options.revision ?? 0 };
@@ -96,7 +99,7 @@ export class Keys {
     return read(retained);
   }
 
-  /** Stands for a text that is too long for a name or a handle. */
+  /** Hashes a text that is too long for a file name or handle, and caches it for `findByHash`. */
   readonly hashOf = (text: string): string => {
     const digits = hash("sha256", bytesOf(text), "buffer").toString("hex", 0, 16);
     this.byHash.set(digits, text);
@@ -104,10 +107,10 @@ export class Keys {
   };
 
   /**
-   * The text with a hash. If it is forgotten, it is searched for among what `textsOf` makes of the keys that begin with
-   * `path`; those that are passed are remembered too, since after a restart many will be asked for.
+   * Returns the text whose hash is `digits`. On a cache miss, scans the keys that begin with `path`, and hashes the
+   * candidates that `textsOf` derives from each. All are cached, because many will be needed after a restart.
    */
-  async recall(
+  async findByHash(
     digits: string,
     path: string,
     options: KvEntriesOptions,

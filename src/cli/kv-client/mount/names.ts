@@ -1,12 +1,12 @@
 /**
- * The names of files for the parts of keys between slashes (docs/nfs.md#names). Keys and their parts are strings with a
- * character for each byte.
+ * Converts between file names and the parts of keys between slashes (docs/nfs.md#names). Keys and their parts are
+ * Latin-1 strings, with one character for each byte.
  */
 import { stringFromBytes, stringToBytes } from "../../../xdr/index.ts";
 
-/** Of the directory in the root that has the past. */
+/** The name of the directory, in the mount's root, that holds earlier revisions. */
 export const PAST_NAME = ".at";
-/** In a directory `a`, of the value of the key `a`. */
+/** The name of the file in a directory `a` that holds the value of the key `a` itself. */
 export const VALUE_NAME = "%value";
 
 const NAME_MAX_BYTES = 255;
@@ -19,17 +19,23 @@ const escaped = (part: string): string => `%${part.replaceAll("%", "%25").replac
 const unescaped = (text: string): string =>
   text.replace(/%(25|00)/g, (code) => (code === "%25" ? "%" : "\0"));
 
-/** @param hashOf  32 hex digits, for a part that is too long */
+/**
+ * Returns the file name for one slash-separated part of a key, escaped and shortened as needed.
+ * @param hashOf  hashes a part that is too long to 32 hex digits
+ */
 export function nameOf(part: string, hashOf: (part: string) => string): string {
   const isPlain = !["", ".", "..", PAST_NAME].includes(part) && !part.startsWith("%") && !part.includes("\0");
   const name = isPlain ? part : escaped(part);
   if (name.length <= NAME_MAX_BYTES) return stringFromBytes(bytesOf(name));
-  // Without the last character if it may be cut.
+  // Drop a final multi-byte UTF-8 character, because the cut may have split it.
   const beginning = part.slice(0, BEGINNING_BYTES).replace(/[\xc0-\xff][\x80-\xbf]{0,2}$/, "");
   return stringFromBytes(bytesOf(`${escaped(beginning)}%~${hashOf(part)}`));
 }
 
-/** The part that has a name, if any has: `nameOf` tells. Of a long one only the beginning, and its hash. */
+/**
+ * Converts a file name back to a part of a key. For a shortened name, returns the part's beginning and its hash. The
+ * name is not validated: the caller must check that `nameOf` produces it.
+ */
 export function partOf(name: string): { readonly text: string; readonly hash?: string } {
   const text = Buffer.from(stringToBytes(name)).toString("latin1");
   const [, beginning, hash] = SHORTENED.exec(text) ?? [];

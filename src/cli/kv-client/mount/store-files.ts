@@ -1,3 +1,6 @@
+/**
+ * This folder presents the store as a read-only NFS file system, for `kv_client mount`. Start reading at `StoreFiles`.
+ */
 import { hash } from "node:crypto";
 import { LruCache } from "../../../base/lru-cache.ts";
 import type { KvEntry, KvEntryList } from "../../../kv/client/keys/entries.ts";
@@ -8,7 +11,7 @@ import { nameOf, PAST_NAME, partOf, VALUE_NAME } from "./names.ts";
 
 interface StoreFile extends FileInfo {
   readonly target: HandleTarget;
-  /** At which a directory is read; of a value, its `modRevision`. */
+  /** For a directory, the revision at which it is read. For a file, the `modRevision` of its value. */
   readonly revision: number;
 }
 
@@ -27,34 +30,37 @@ interface ListingStart {
 }
 
 export interface StoreView {
-  /** What is shown, but for `.at`; 0: the latest. */
+  /** The revision that the mount shows outside `.at`, or 0 for the latest. */
   readonly revision: number;
-  /** The same for mounts whose handles mean the same. */
+  /** Identifies the cluster, prefix and revision. Mounts with the same identity accept each other's file handles. */
   readonly identity: string;
   readonly uid: number;
   readonly gid: number;
-  /** Of the files. */
+  /** The permission bits of the files. */
   readonly mode: number;
 }
 
-/** The store has no dates: a revision is as many microseconds after 2000. That of a restored cluster is a date itself. */
+/**
+ * The base of file times. The store has no timestamps, so revision N is shown as N microseconds after the start of
+ * 2000. The revisions of a restored cluster are already timestamps, and are used unchanged.
+ */
 const EPOCH_US = Date.UTC(2000, 0) * 1000;
-/** A cookie is the low bits of the revision that is listed, and a position in that listing. */
+/** An NFS directory cookie combines the low 34 bits of the listed revision with a 28-bit position in that listing. */
 const POSITIONS = 2n ** 28n;
 const REVISIONS = 2 ** 34;
 const SLASH = "/";
 /** The revision of a store without changes. Reading at it would return the latest keys. */
 const EMPTY_STORE = 0;
 
-/** The keys as files that can only be read (docs/nfs.md#mounting-the-store). */
+/** A read-only file system that presents keys as files (docs/nfs.md#mounting-the-store). */
 export class StoreFiles implements FileSystem<StoreFile> {
   private readonly keys: Keys;
   private readonly view: StoreView;
   private readonly tag: number;
   private readonly values = new LruCache<bigint, Buffer>(16 * MIB, ({ length }) => length + ENTRY_BYTES);
-  /** When a file last was its key's value. Its `modRevision` may be long compacted. */
+  /** The last revision at which each file was seen to be current, by file id. Its `modRevision` may be compacted. */
   private readonly seenAt = new LruCache<bigint, number>(10_000);
-  /** Where a listing goes on after a cookie. */
+  /** The key at which a directory listing resumes, by directory id and cookie. */
   private readonly marks = new LruCache<string, Mark & { readonly path: string }>(
     2 * MIB,
     ({ key, listed = [] }) => key.length * (1 + listed.length) + ENTRY_BYTES,
@@ -74,19 +80,20 @@ export class StoreFiles implements FileSystem<StoreFile> {
     const { hash: digits, length, ...target } = targetOf(handle, this.tag);
     const revision = target.at || this.view.revision;
     if (digits !== undefined) {
-      const recallAt = (at: number): Promise<string | undefined> =>
-        this.keys.recall(digits, target.path, { revision: at }, (key) => [key, key.slice(0, length)]);
-      // The key of a file that is open may be deleted.
+      const findPathAt = (at: number): Promise<string | undefined> =>
+        this.keys.findByHash(digits, target.path, { revision: at }, (key) => [key, key.slice(0, length)]);
+      // The key of an open file may have been deleted, so also search at the revision of its value.
       const path =
-        (await recallAt(revision)) ??
-        (target.kind === Kind.VALUE ? await this.keys.atOrAfter(target.modRevision, recallAt) : undefined);
+        (await findPathAt(revision)) ??
+        (target.kind === Kind.VALUE ? await this.keys.atOrAfter(target.modRevision, findPathAt) : undefined);
       if (path === undefined) throw fileError("ESTALE");
       target.path = path;
     }
     if (target.kind !== Kind.VALUE) return this.directoryAt(target);
     const page = await this.keys.pageOfKey(target.path, revision).catch(ifTooLarge);
     const isCurrent = page?.entries[0]?.modRevision === target.modRevision;
-    // Without links it is as a file that was replaced: who has it open reads on, and Linux looks up the name again.
+    // An outdated value has a link count of 0, like a replaced file. Processes that have it open can keep reading, and
+    // Linux looks up the name again.
     const file = this.fileOf(target, target.modRevision, Number(isCurrent));
     if (isCurrent) this.seenAt.set(file.id, page.revision);
     return file;
@@ -110,7 +117,7 @@ export class StoreFiles implements FileSystem<StoreFile> {
     after: bigint,
     expected: number,
   ): AsyncGenerator<DirectoryEntry<StoreFile>> {
-    // Whoever walks the mount would walk all history.
+    // `.at` is listed as empty, because a recursive walk of the mount would otherwise visit every revision.
     if (directory.target.kind === Kind.PAST) return;
     const age = after === 0n ? 0 : (directory.revision + REVISIONS - Number(after / POSITIONS)) % REVISIONS;
     if (age !== 0 && (age < 0 || age >= directory.revision)) throw fileError("EBADCOOKIE");
@@ -142,7 +149,7 @@ export class StoreFiles implements FileSystem<StoreFile> {
         this.keys.entry(target.path, revision, true),
       );
       if (entry?.modRevision !== target.modRevision) throw fileError("ESTALE");
-      // A copy, since small buffers share their memory with others.
+      // Cache a copy, because a small buffer can keep a larger, shared allocation alive.
       value = Buffer.from(new Uint8Array(entry.value).buffer);
       this.values.set(id, value);
     }
@@ -158,7 +165,7 @@ export class StoreFiles implements FileSystem<StoreFile> {
     const part =
       digits === undefined
         ? text
-        : await this.keys.recall(digits, level.path + text, { revision, separator: SLASH }, partsOf);
+        : await this.keys.findByHash(digits, level.path + text, { revision, separator: SLASH }, partsOf);
     if (part === undefined || part.includes(SLASH) || nameOf(part, this.keys.hashOf) !== name)
       return undefined;
     const path = level.path + part;
@@ -177,7 +184,7 @@ export class StoreFiles implements FileSystem<StoreFile> {
     return this.directoryAt({ ...ROOT, at: Number(name) }).catch(ifCompacted);
   }
 
-  /** Of the level `a/`, the key `a`. */
+  /** Returns the `%value` file of a directory `a/`, which holds the value of the key `a`, if that key exists. */
   private async ownValueOf(level: HandleTarget, revision: number): Promise<StoreFile | undefined> {
     const entry = level.path === "" ? undefined : await this.keys.entry(level.path.slice(0, -1), revision);
     return entry && this.childOf(level, entry, revision);
@@ -230,7 +237,7 @@ export class StoreFiles implements FileSystem<StoreFile> {
     return false;
   }
 
-  /** Position 1 is that of the level's own value; each key or level in it has one of those that follow. */
+  /** Lists a directory at one revision. Position 1 is reserved for its `%value` file, and its children follow. */
   private async *listAt(
     { id, target }: StoreFile,
     { revision, after, mark }: ListingStart,
@@ -242,7 +249,7 @@ export class StoreFiles implements FileSystem<StoreFile> {
     let listed: Mark["listed"] = after <= 1n ? [] : mark?.listed;
     let position = mark === undefined ? 1n : after - 1n;
     for (let from: Buffer | undefined = mark?.key ?? Buffer.alloc(0); from !== undefined; ) {
-      // Without a mark, as after a restart, the position is counted out in answers as large as they come.
+      // If the cookie's key is not cached, as after a restart, count up to its position, using the largest pages.
       const most = after - position > limit ? {} : { limit: limit + 2 };
       const { entries, next } = await this.keys.page(target.path, {
         revision,
@@ -256,7 +263,7 @@ export class StoreFiles implements FileSystem<StoreFile> {
         if (++position <= after) continue;
         const path = this.keys.pathOf(entry);
         const cookie = cookieAt(position);
-        // A level takes the name of a key, and may come in a later answer.
+        // A directory `a/` hides the file `a`. The directory may be on a later page.
         const level = path + SLASH;
         if (
           !entry.isLevel &&
@@ -272,7 +279,7 @@ export class StoreFiles implements FileSystem<StoreFile> {
     }
   }
 
-  /** Its time is the store's revision: what clients have cached of names lasts until any key changes. */
+  /** Returns a directory. Its mtime is the store's revision, so NFS clients cache its names until any key changes. */
   private async directoryAt(target: HandleTarget): Promise<StoreFile> {
     return this.fileOf(target, await this.keys.resolve(target.at || this.view.revision));
   }

@@ -18,13 +18,13 @@ export interface FailureReport {
   readonly exitCode: ExitCode;
   /** One word for scripts: a code of `KvError`, or the name of the exit code. */
   readonly status: string;
-  /** One line for people: what is wrong, and what to do. */
+  /** A one-line message that states the problem and how to fix it. */
   readonly message: string;
 }
 
 /**
- * What to tell the user of the error that ended a command.
- * @param command  undefined: it was not begun
+ * Converts the error that ended a command to an exit code and a message.
+ * @param command  the command that failed, or undefined if none had started
  */
 export function failureReport(error: unknown, command: Command | undefined): FailureReport {
   if (error instanceof CommandFailure) return report(error.exitCode, error.message, error.status);
@@ -35,7 +35,7 @@ export function failureReport(error: unknown, command: Command | undefined): Fai
   if (error instanceof KvUncertainError)
     return report(ExitCode.UNAVAILABLE, `${error.message}; read the key before you retry`, error.code);
   if (error instanceof KvUnavailableError) {
-    // Where certificates are the problem, the message has the advice already.
+    // The message of a certificate error already includes advice.
     const advice = isOfCertificates(error) ? "" : `; ${adviceFor(error, command)}`;
     return report(ExitCode.UNAVAILABLE, `${error.message}${advice}`, error.code);
   }

@@ -5,14 +5,14 @@ import { Progress } from "./progress.ts";
 import { renderTable, type Table } from "./table.ts";
 
 /** How the items of a long list are shown. */
-export interface Look<Item> {
-  /** Of the field that has them in JSON. */
+export interface ListFormat<Item> {
+  /** The name of the JSON field that holds the items. It also labels the progress line. */
   readonly name: string;
   readonly titles: Table["titles"];
-  /** In a pipe these are one line, with tabs between them. */
+  /** Returns an item's columns. In a pipe, they are printed on one line, separated by tabs. */
   readonly cells: (item: Item) => readonly string[];
   readonly json: (item: Item) => Record<string, unknown>;
-  /** For `--output table`. Default: the same cells. */
+  /** Builds the table for `--output table`. By default, it is built from `titles` and `cells`. */
   readonly table?: (items: readonly Item[]) => Table;
   readonly style?: (item: Item) => Style | undefined;
 }
@@ -24,10 +24,10 @@ export interface Look<Item> {
 export function printList<Item>(
   { io: { stdout, stderr }, options: { output } }: CommandContext,
   pages: AsyncIterable<Page<Item>> | Iterable<Page<Item>>,
-  look: Look<Item>,
+  format: ListFormat<Item>,
 ): Promise<number> {
-  const { titles, cells, style } = look;
-  return Progress.of(stderr, look.name, async (progress) => {
+  const { titles, cells, style } = format;
+  return Progress.of(stderr, format.name, async (progress) => {
     let count = 0;
     async function* counted(): AsyncGenerator<Page<Item>> {
       for await (const page of pages) {
@@ -38,11 +38,11 @@ export function printList<Item>(
       }
     }
     if (output === "json") {
-      for await (const piece of pageJson(look.name, counted(), look.json)) await stdout.write(piece);
+      for await (const piece of pageJson(format.name, counted(), format.json)) await stdout.write(piece);
     } else if (output === "table") {
       const all: Item[] = [];
       for await (const { items } of counted()) all.push(...items);
-      await stdout.write(renderTable(look.table?.(all) ?? { titles, rows: all.map(cells) }));
+      await stdout.write(renderTable(format.table?.(all) ?? { titles, rows: all.map(cells) }));
     } else if (stdout.isTerminal) {
       for await (const { items } of counted()) {
         const [head, ...lines] = renderTable({ titles, rows: items.map(cells) }).split("\n");

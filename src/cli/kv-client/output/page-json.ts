@@ -1,4 +1,4 @@
-/** The part of a long list that came in one answer. */
+/** The part of a long list that arrived in one response. */
 export interface Page<Item> {
   readonly items: readonly Item[];
   readonly more: boolean;
@@ -6,9 +6,9 @@ export interface Page<Item> {
 }
 
 /**
- * One JSON object, written page by page, so that a store of any size can go through. Its `revision` is that
- * of the first page.
- * @param name  of the field with the list
+ * Streams a list as one JSON object, page by page, so that memory does not limit its size. The object's `revision`
+ * comes from the first page.
+ * @param name  the name of the field that holds the list
  */
 export async function* pageJson<Item>(
   name: string,

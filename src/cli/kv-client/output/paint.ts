@@ -3,7 +3,7 @@ import type { Output } from "../command-io.ts";
 const CODES = { bold: 1, red: 31, green: 32, blue: 34, cyan: 36 } as const;
 export type Style = keyof typeof CODES;
 
-/** Text in a colour, where that goes to a terminal whose user has nothing against it (no-color.org). */
+/** Colours text, if the output is a terminal that supports colours and NO_COLOR is not set (no-color.org). */
 export function paint(output: Output, style: Style | undefined, text: string): string {
   const { NO_COLOR = "", TERM } = process.env;
   const isPlain = style === undefined || !output.isTerminal || NO_COLOR !== "" || TERM === "dumb";

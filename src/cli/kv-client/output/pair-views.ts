@@ -2,7 +2,7 @@ import type { KvEntry } from "../../../kv/client/keys/entries.ts";
 import { pairJson } from "../../../kv/client/keys/json-views.ts";
 import type { KvPair } from "../../../kv/client/keys/results.ts";
 import { formatData } from "../data-text.ts";
-import type { Look } from "./listing.ts";
+import type { ListFormat } from "./listing.ts";
 import type { Table } from "./table.ts";
 
 const WIDEST = 60;
@@ -13,8 +13,8 @@ export function leftText({ lease, isExpiryUnknown }: Pick<KvEntry, "lease" | "is
   return lease === undefined ? "none" : `${Math.ceil(lease.leftMs / 1_000)}s`;
 }
 
-/** A line a pair: the key, and the value. */
-export function pairLook(isHex: boolean): Look<KvPair> {
+/** Returns the list format that prints one key and its value per line. */
+export function pairFormat(isHex: boolean): ListFormat<KvPair> {
   return {
     name: "pairs",
     titles: ["KEY", "VALUE"],
@@ -43,8 +43,9 @@ function shortened(text: string): string {
 }
 
 /**
- * For a key that does not expire, scripts get the five lines that they rely on.
- * @param pair  an entry, unless the servers are too old for that
+ * Formats the output of `get --metadata`. In a pipe, a key without a lease has exactly five lines, which scripts rely
+ * on.
+ * @param pair  a `KvEntry`, or a `KvPair` if the servers are too old to report leases
  */
 export function metadataText(pair: KvPair | KvEntry, hex: boolean, isTerminal: boolean): string {
   const lease = "lease" in pair ? pair.lease : undefined;

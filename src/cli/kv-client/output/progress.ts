@@ -4,7 +4,7 @@ const QUIET_MS = 1_000;
 const EVERY_MS = 250;
 const CLEAR_LINE = "\r\x1b[K";
 
-/** Shows on a terminal how far work has come that takes over a second, and its rate. */
+/** Shows a progress line with a count and a rate on a terminal, once work has taken more than a second. */
 export class Progress {
   private readonly output: Output;
   private readonly what: string;
@@ -13,13 +13,13 @@ export class Progress {
   private done = 0;
   private isShown = false;
 
-  /** @param what  follows the number, as in "keys deleted" */
+  /** @param what  the label after the count, such as "keys deleted" */
   constructor(output: Output, what: string) {
     this.output = output;
     this.what = what;
   }
 
-  /** Runs `work`, and leaves the line empty however that ends. */
+  /** Runs `work` with a progress line, and clears the line when the work succeeds or fails. */
   static async of<Result>(
     output: Output,
     what: string,
@@ -33,7 +33,10 @@ export class Progress {
     }
   }
 
-  /** @param share  of the whole work, from 0 to 1, where that is known */
+  /**
+   * Adds to the count of completed items.
+   * @param share  the completed fraction of the whole work, from 0 to 1, if it is known
+   */
   add(count: number, share?: number): void {
     this.done += count;
     const nowMs = performance.now();

@@ -7,35 +7,35 @@ import { formatAddress, type HostPort } from "../../../oncrpc/address.ts";
 import { RpcError } from "../../../oncrpc/errors.ts";
 import type { Procedure } from "../../../oncrpc/procedure.ts";
 
-/** After this long without any output a user wonders whether anything happens. */
+/** How long a command waits for its first response before it prints a note about the delay. */
 const SILENCE_MS = 1_000;
 
-/** Another try may go better. */
+/** The statuses that do not count as a response, because a retry may succeed. */
 const NO_ANSWER: readonly unknown[] = [KvStatus.KV_UNAVAILABLE, KvStatus.KV_BUSY, KvStatus.KV_UNCERTAIN];
 
 const HOW_TO_FORM =
   "the cluster is not formed yet: start all servers that --peers names (each server logs which ones it is waiting for)";
 
 /**
- * Says, once, that no server has answered yet, and why, when a command has waited for its first answer for a
- * second. If the cluster is not formed, it says so without waiting. The command keeps trying either way,
- * because a script may have started the servers only a moment ago.
+ * Prints one note, with the reason, when a command has waited a second for its first response. If the cluster is not
+ * formed, the note is printed without that wait. The command keeps trying either way, because a script may have started
+ * the servers only a moment ago.
  */
 export class SilenceNote {
-  private readonly say: (why: string) => void;
+  private readonly print: (why: string) => void;
   private endWait: (() => void) | undefined;
   private isOver = false;
   private failure: string | undefined;
   /** The servers that have answered that the cluster is not formed. */
   private readonly unformed = new Set<string>();
-  private hasHeardOfCluster = false;
+  private hasSeenFormedCluster = false;
 
-  /** @param say  is given the reason for the wait */
-  constructor(say: (why: string) => void) {
-    this.say = say;
+  /** @param print  prints the note, given the reason for the wait */
+  constructor(print: (why: string) => void) {
+    this.print = print;
   }
 
-  /** The same world, in which the calls of a client are listened to. */
+  /** Wraps the connections that `world` creates, so that this object observes the outcome of each call. */
   in(world: ClientWorld): ClientWorld {
     const link = (server: HostPort, onConnect: () => void): ServerLink => {
       const real = world.link(server, onConnect);
@@ -75,23 +75,23 @@ export class SilenceNote {
   }
 
   private get isUnformed(): boolean {
-    return this.unformed.size > 0 && !this.hasHeardOfCluster;
+    return this.unformed.size > 0 && !this.hasSeenFormedCluster;
   }
 
-  private tell(): void {
+  private report(): void {
     if (this.isOver) return;
     const reason = this.failure === undefined ? "" : ` (${this.failure})`;
-    this.say(this.isUnformed ? HOW_TO_FORM : `no response yet${reason}`);
+    this.print(this.isUnformed ? HOW_TO_FORM : `no response yet${reason}`);
     this.end();
   }
 
   /**
-   * One refusal proves nothing: that server may be about to join a working cluster. By its second refusal, the
-   * client has tried all the others.
+   * Records a server's rejection. One "not formed" proves nothing, because that server may be about to join a working
+   * cluster. By its second rejection, the client has tried all the others.
    */
   private refused(address: string, message: string | undefined): void {
-    if (message !== NOT_FORMED) this.hasHeardOfCluster = true;
-    else if (this.unformed.has(address) && this.isUnformed) this.tell();
+    if (message !== NOT_FORMED) this.hasSeenFormedCluster = true;
+    else if (this.unformed.has(address) && this.isUnformed) this.report();
     else this.unformed.add(address);
   }
 
@@ -108,8 +108,8 @@ export class SilenceNote {
       this.failure = `${address}: ${why}`;
     };
     const waited = (): void => {
-      // Where nothing changes, a watch waits for long.
-      if (proc !== KV_WATCH.proc || this.failure !== undefined) this.tell();
+      // A watch gets no response while no key changes, so its silence is reported only if a call has failed.
+      if (proc !== KV_WATCH.proc || this.failure !== undefined) this.report();
       this.isOver = true;
     };
     this.endWait ??= world.after(SILENCE_MS, () => {

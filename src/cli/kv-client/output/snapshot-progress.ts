@@ -3,19 +3,22 @@ import { distantTimeout } from "../../../kv/platform/liveness/distant-timeout.ts
 import { RpcError } from "../../../oncrpc/errors.ts";
 import type { CommandContext } from "../command-context.ts";
 
-/** Progress is only a note, so a member that the leader can reach and this client cannot gets little time. */
-const PATIENCE_MS = 500;
+/**
+ * The timeout for reading a member's snapshot progress. It is short, because the progress is optional, and this client
+ * may be unable to reach a member that the leader can reach.
+ */
+const PROGRESS_TIMEOUT_MS = 500;
 
 /** The percentage that each member has received of its snapshot, by server id. */
 export type SnapshotProgress = ReadonlyMap<number, number>;
 
-/** Asks the members that may be behind. Those that receive no snapshot, or do not answer, are left out. */
+/** Reads the snapshot progress of lagging members. Omits members that are not receiving one, or do not respond. */
 export async function snapshotProgress(
   context: CommandContext,
   { members, leader, lastIndex }: KvMembersOk,
 ): Promise<SnapshotProgress> {
   const progress = new Map<number, number>();
-  const timeoutMs = Math.min(PATIENCE_MS, context.options.timeout);
+  const timeoutMs = Math.min(PROGRESS_TIMEOUT_MS, context.options.timeout);
   // Only the leader knows match indexes. In the answer of any other server they are 0.
   const behind = members.filter(
     ({ server, reachable, matchIndex }) =>

@@ -13,7 +13,10 @@ export interface SnapshotSummary {
   readonly hash: string;
 }
 
-/** @param verb  what happened to the file, for people */
+/**
+ * Formats the summary of a snapshot file.
+ * @param verb  the first word of the plain-text output, such as "saved"
+ */
 export function summaryText(
   format: OutputFormat,
   verb: string,

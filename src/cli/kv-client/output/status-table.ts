@@ -20,7 +20,7 @@ import {
 } from "../../../kv/gen/kv.ts";
 import type { Table } from "./table.ts";
 
-/** The answers of the servers that were named. */
+/** Builds the table of `kv_client status`, with a row for each server's report. */
 export function statusTable(reports: readonly ServerReport[]): Table {
   const columns = ["TERM", "REVISION", "LOG", "APPLIED", "KEYS", "SESSIONS", "MEMORY"];
   const notes = comparisonsOf(reports);
@@ -43,9 +43,9 @@ export function statusTable(reports: readonly ServerReport[]): Table {
   };
 }
 
-/** What shows only where servers are compared. */
+/** Returns the notes that come from comparing servers: older versions, differing data and different clusters. */
 function comparisonsOf(reports: readonly ServerReport[]): ReadonlyMap<ServerReport, string> {
-  return new Map([...olderNotes(reports), ...damageNotes(reports), ...strangerNotes(reports)]);
+  return new Map([...olderNotes(reports), ...damageNotes(reports), ...otherClusterNotes(reports)]);
 }
 
 const ETCD_NOTES: Readonly<Record<number, string>> = {
@@ -70,7 +70,7 @@ const ALARM_NOTES: readonly (readonly [alarm: number, note: string])[] = [
   [KV_ALARM_HISTORY_KEPT, "keeps all history: kv_client settings history-size=1GiB limits it"],
 ];
 
-/** What is to be said of a server beside its numbers. */
+/** Returns a server's alarms and connectivity problems, for the NOTE column. */
 function notesOf(report: UpReport): string[] {
   const { header, status } = report;
   return [
@@ -118,7 +118,7 @@ function unreachableNotes(members: readonly KvMember[], self: number): string[] 
   return [`cannot reach ${gone.map(({ server, address }) => `${server} (${address})`).join(", ")}`];
 }
 
-/** Servers that newer ones wait for, before the cluster uses what is new. */
+/** Returns a note for each server whose older version keeps the cluster from enabling new features. */
 function olderNotes(reports: readonly ServerReport[]): Map<ServerReport, string> {
   const up = reports.filter((report) => report.up);
   const newer = up.filter(({ status }) => (status.alarms & KV_ALARM_OLDER_MEMBER) !== 0);
@@ -133,7 +133,7 @@ function olderNotes(reports: readonly ServerReport[]): Map<ServerReport, string>
   );
 }
 
-/** Servers of one cluster with the same revision hold the same, or one of them is damaged. */
+/** Returns a note for each server whose data differs from a peer's at the same revision: one of them is damaged. */
 function damageNotes(reports: readonly ServerReport[]): Map<ServerReport, string> {
   const notes = new Map<ServerReport, string>();
   const firsts = new Map<string, UpReport>();
@@ -149,8 +149,8 @@ function damageNotes(reports: readonly ServerReport[]): Map<ServerReport, string
   return notes;
 }
 
-/** Servers of another cluster than most: at their addresses somebody has started something else. */
-function strangerNotes(reports: readonly ServerReport[]): Map<ServerReport, string> {
+/** Returns a note for each server that belongs to a different cluster than most of the others. */
+function otherClusterNotes(reports: readonly ServerReport[]): Map<ServerReport, string> {
   const formed = reports.filter((report): report is UpReport => report.up && report.header.cluster !== 0);
   const clusters = new Map<number, UpReport[]>();
   for (const report of formed) {

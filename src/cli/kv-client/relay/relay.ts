@@ -1,3 +1,7 @@
+/**
+ * This folder implements `kv_client relay`, a local proxy that forwards plain connections to a healthy server over TLS.
+ * Start reading at `Relay.accept`.
+ */
 import { setMaxListeners } from "node:events";
 import { realClock } from "../../../kv/front/real-ports.ts";
 import { connectInSteps } from "../../../kv/platform/liveness/connect-in-steps.ts";
@@ -8,20 +12,20 @@ import { RelayedSide } from "./relayed-side.ts";
 import type { HealthListener } from "./server-health.ts";
 
 export interface RelayEvents {
-  /** No server could be reached, so a connection was ended. One line for people. */
+  /** Called with a one-line message when a client's connection is closed because no server could be reached. */
   onFailed(problem: string): void;
 }
 
-/** Passes connections of programs without TLS on to the first server that can be reached, and is not to be avoided. */
+/** Forwards connections from programs without TLS to the first reachable server that is not marked as unhealthy. */
 export class Relay implements HealthListener {
   private readonly transports: readonly ClientTransport[];
   private readonly events: RelayEvents;
   private readonly sides = new Set<RelayedSide>();
   private readonly closing = new AbortController();
-  /** The server that was reached last. */
+  /** The index of the server that was reached last. It is tried first. */
   private preferred = 0;
   private avoided: ReadonlySet<number> = new Set();
-  /** The servers' sides, with the places of their servers. */
+  /** Maps each connection to a server to that server's index in `transports`. */
   private readonly servers = new WeakMap<RelayedSide, number>();
 
   constructor(
@@ -31,11 +35,11 @@ export class Relay implements HealthListener {
   ) {
     this.transports = servers.map((server) => transport(parseAddress(server)));
     this.events = events;
-    // Each connection that is being opened has a listener.
+    // Lift the limit on listeners, because each connection attempt in progress adds one to the signal.
     setMaxListeners(0, this.closing.signal);
   }
 
-  /** Takes a connection of a program. */
+  /** Accepts a local program's connection, and joins it to a new connection to a server. */
   readonly accept = (stream: ByteStream): void => {
     const near = this.sideOf(stream);
     void this.reach().then((found) => {
@@ -45,8 +49,8 @@ export class Relay implements HealthListener {
       }
       const far = this.sideOf(found.stream);
       this.servers.set(far, found.at);
-      near.leadTo(far);
-      far.leadTo(near);
+      near.forwardTo(far);
+      far.forwardTo(near);
     });
   };
 

@@ -1,10 +1,10 @@
 import type { ByteStream, ByteStreamReceiver } from "../../../oncrpc/stream/byte-stream.ts";
 
-/** One of two connections that are joined into one, with the bytes that have arrived here for the other. */
+/** One side of a relayed connection: the client's or the server's. It forwards received bytes to the other side. */
 export class RelayedSide implements ByteStreamReceiver {
   private readonly stream: ByteStream;
   private other: RelayedSide | undefined;
-  /** Not taken by the other side yet. */
+  /** The received chunks that have not yet been written to the other side. */
   private readonly waiting: Uint8Array[] = [];
   private hasEnded = false;
   private hasPassedEnd = false;
@@ -19,8 +19,8 @@ export class RelayedSide implements ByteStreamReceiver {
     stream.start(this);
   }
 
-  /** From now on, what arrives here is sent there. Until now it has waited. */
-  leadTo(other: RelayedSide): void {
+  /** Starts forwarding received data to `other`, beginning with the data buffered so far. */
+  forwardTo(other: RelayedSide): void {
     this.other = other;
     this.passOn();
     if (this.isClosed && !this.hasPassedEnd) other.close();
@@ -52,7 +52,7 @@ export class RelayedSide implements ByteStreamReceiver {
     this.onClosed();
   }
 
-  /** Reads no more than the other side takes. */
+  /** Forwards buffered data and the end of the stream. Pauses reading while the other side cannot accept more. */
   private passOn(): void {
     const { other, waiting, stream } = this;
     while (other?.isReady === true && waiting.length > 0) other.take(waiting.shift()!);

@@ -6,7 +6,7 @@ import { RpcError } from "../../../oncrpc/errors.ts";
 import type { RpcCaller } from "../../../oncrpc/procedure.ts";
 
 const POLL_INTERVAL_MS = 1_000;
-/** One bad poll may be an election. */
+/** The number of consecutive failed polls after which a server is avoided. An election can cause a single failure. */
 const BAD_POLLS = 2;
 
 /** Servers are identified by their index in `--server`. */
@@ -25,7 +25,7 @@ interface PolledServer {
   badPolls?: number;
 }
 
-/** Polls each server's status. The links detect hung servers and dead connections, at any distance. */
+/** Polls each server's status. The connections themselves detect hung servers and dropped links, at any latency. */
 export class ServerHealth {
   private readonly servers: readonly PolledServer[];
   private readonly listener: HealthListener;
@@ -67,7 +67,7 @@ export class ServerHealth {
   private record(server: PolledServer, cluster: number | undefined): void {
     const { servers } = this;
     server.cluster = cluster;
-    // All addresses may come to lead to another cluster, as after a restore.
+    // Switch to another cluster id once all servers report it, as they do after a restore.
     if (this.cluster === undefined || servers.every((other) => other.cluster === cluster))
       this.cluster = cluster ?? this.cluster;
     server.badPolls = this.isGood(server) ? 0 : (server.badPolls ?? BAD_POLLS) + 1;

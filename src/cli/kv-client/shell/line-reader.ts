@@ -4,24 +4,25 @@ import { type AsyncCompleter, createInterface } from "node:readline";
 import { PassThrough } from "node:stream";
 import { userFile } from "../arguments/contexts.ts";
 
-/** @returns texts that may replace the end of the line, and that end */
+/** Completes a line for readline. Returns the candidates, and the end of the line that they would replace. */
 export type Completer = (line: string) => Promise<[string[], string]>;
 
 const HISTORY_LINES = 1_000;
 
-/** Lines that somebody types. Between two of them the terminal belongs to the command that runs. */
+/** Reads lines from the terminal, with history. Between reads, it releases the terminal to the running command. */
 export class LineReader {
   private readonly file = userFile("XDG_STATE_HOME", ".local/state", "history");
-  /** Newest first. */
+  /** The command history, newest line first. */
   private readonly history: string[];
   /** Lines that were pasted or typed ahead, and the beginning of the next one. */
   private readonly waiting: string[] = [];
   private begun = "";
 
   constructor() {
-    const lines = tried(() => readFileSync(this.file, "utf8").split("\n").slice(0, -1)) ?? [];
+    const lines = ignoringErrors(() => readFileSync(this.file, "utf8").split("\n").slice(0, -1)) ?? [];
     const kept = lines.slice(-HISTORY_LINES);
-    if (lines.length > 2 * HISTORY_LINES) tried(() => writeFileSync(this.file, `${kept.join("\n")}\n`));
+    if (lines.length > 2 * HISTORY_LINES)
+      ignoringErrors(() => writeFileSync(this.file, `${kept.join("\n")}\n`));
     this.history = kept.reverse();
   }
 
@@ -69,15 +70,15 @@ export class LineReader {
   remember(line: string): void {
     if (line === this.history[0] || line.startsWith(" ")) return;
     this.history.unshift(line);
-    tried(() => {
+    ignoringErrors(() => {
       mkdirSync(dirname(this.file), { recursive: true });
       appendFileSync(this.file, `${line}\n`, { mode: 0o600 });
     });
   }
 }
 
-/** A session works without a history file, too. */
-function tried<Result>(work: () => Result): Result | undefined {
+/** Runs an operation on the history file and ignores errors, because the shell also works without that file. */
+function ignoringErrors<Result>(work: () => Result): Result | undefined {
   try {
     return work();
   } catch {

@@ -1,3 +1,7 @@
+/**
+ * This folder reads, splits and completes command lines, for `kv_client shell` and for tab completion. Start reading at
+ * `LineSource`, which the loop in `../commands/shell.ts` uses.
+ */
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 
 /** Supplies the lines of `kv_client shell`, from a terminal or from a script. */
@@ -37,7 +41,8 @@ export class ScriptLines implements LineSource {
   async input(maxIndent: number): Promise<string[]> {
     const start = this.next;
     const end = this.find(start, (line) => isEnd(line, maxIndent));
-    // Without a terminator, an indented or upper-case `end` may be meant as one. With two, the first may be meant as data.
+    // Look for an ambiguous terminator. If there is no exact `end`, an indented or upper-case one may be meant to end
+    // the input. If there are two, the first may be meant as data.
     const rival =
       end === this.lines.length
         ? this.find(start, (line) => isEnd(line.toLowerCase()))

@@ -1,8 +1,8 @@
 /** A command line, cut into words as a shell does, without expanding anything. */
 export interface ShellLine {
-  /** The last one is empty if the line ends with a space. */
+  /** The words, without their quotes. The last word is empty if the line ends with a space. */
   readonly words: readonly string[];
-  /** Where the last one begins. */
+  /** The offset in the line at which the last word begins. */
   readonly lastAt: number;
   /** The quote that is not closed yet. */
   readonly open: string | undefined;
@@ -31,7 +31,7 @@ export function shellLine(line: string): ShellLine {
   return { words, lastAt, open, isContinued: false };
 }
 
-/** As it has to be typed after the quote that is open, or outside of quotes. */
+/** Escapes text for a shell, either inside the unclosed quote `open` or, if that is undefined, outside quotes. */
 export function shellText(text: string, open: string | undefined): string {
   if (open === "'") return text.replaceAll("'", "'\\''");
   if (open === '"') return text.replace(/["\\$`]/g, "\\$&").replaceAll("!", '"\\!"');

@@ -2,20 +2,20 @@ import type { Command, Option } from "commander";
 import type { RunAgain } from "../command-context.ts";
 import type { Output, ProcessIo } from "../command-io.ts";
 
-/** What may stand in the place of the last word; `files`: the shell knows that best. */
+/** The completions of the last word, or "files" if the shell should complete file names itself. */
 export type Suggestions = readonly string[] | "files";
 
-/** With the start of the program that is within a second. */
-const PATIENCE_MS = 500;
+/** The timeout for fetching suggestions. Including the program's start-up, completion stays within a second. */
+const SUGGESTION_TIMEOUT_MS = 500;
 const KEYS_MAX = 500;
 const KEYS = ["key", "keys", "prefix", "start", "end", "source", "target", "name", "words"];
 const FILES = ["file", "directory", "path", "command"];
-/** These say whom to ask. */
+/** The options that select the cluster. They are passed to the commands that fetch suggestions. */
 const PASSED_ON = ["--server", "--certs", "--context"];
 
 /**
- * Completes the last word of a command line. Keys and members are what other commands print, so they come from the
- * servers that the line names.
+ * Completes the last word of a command line. Keys and member ids are fetched by running `ls` and `member list` against
+ * the servers that the line names.
  */
 export async function suggest(
   program: Command,
@@ -32,7 +32,7 @@ export async function suggest(
   );
   const what = option === undefined ? argument?.name() : /<(.*)>/.exec(option.flags)?.[1];
   const ask = (...asked: string[]): Promise<Record<string, unknown>> =>
-    printed(again, [...passedOn, ...asked]);
+    runForJson(again, [...passedOn, ...asked]);
   const find = async (): Promise<Suggestions> => {
     const help = command.createHelp();
     if (option === undefined && begun.startsWith("-") && !hasDashes)
@@ -49,7 +49,7 @@ export async function suggest(
     if (!KEYS.includes(what) || words.includes("--hex")) return [];
     const { keys } = await ask("ls", "--serializable", `--limit=${KEYS_MAX}`, "--", begun);
     const found = [...fields(keys, "key"), ...fields(keys, "level")];
-    // A shell would complete what a part of the keys has in common.
+    // If the list is truncated, add the typed text, or the shell would insert a prefix that only these keys share.
     return found.length === KEYS_MAX ? [...found, begun] : found;
   };
   const found = await find();
@@ -60,7 +60,7 @@ export async function suggest(
 /** The result of parsing the words before the cursor. */
 interface CompletionState {
   command: Command;
-  /** How many arguments it has. */
+  /** The number of positional arguments that the command has so far. */
   position: number;
   /** The option whose value comes next. */
   awaited: Option | undefined;
@@ -103,8 +103,8 @@ function fields(list: unknown, name: string): string[] {
   return Array.isArray(list) ? list.flatMap((item) => (name in item ? String(item[name]) : [])) : [];
 }
 
-/** What a command prints as JSON; nothing, if it fails or takes too long. */
-async function printed(again: RunAgain, words: readonly string[]): Promise<Record<string, unknown>> {
+/** Runs a `kv_client` command and parses its JSON output. Returns an empty object if it fails or times out. */
+async function runForJson(again: RunAgain, words: readonly string[]): Promise<Record<string, unknown>> {
   let text = "";
   const output = (write: (data: string | Uint8Array) => void): Output => ({
     isTerminal: false,
@@ -118,7 +118,7 @@ async function printed(again: RunAgain, words: readonly string[]): Promise<Recor
     stdin: async function* () {},
     orInterrupted: (wait) => wait,
   };
-  const running = again([`--timeout=${PATIENCE_MS}ms`, "--output=json", ...words], { io });
-  const late = new Promise((resolve) => setTimeout(resolve, PATIENCE_MS).unref());
+  const running = again([`--timeout=${SUGGESTION_TIMEOUT_MS}ms`, "--output=json", ...words], { io });
+  const late = new Promise((resolve) => setTimeout(resolve, SUGGESTION_TIMEOUT_MS).unref());
   return (await Promise.race([running, late])) === 0 ? JSON.parse(text) : {};
 }

@@ -1,9 +1,13 @@
+/**
+ * This folder parses the transaction language of `kv_client txn`. Start reading at `TransactionText`, which takes the
+ * words that `words.ts` produces.
+ */
 import type { KvSpanOptions, KvTransaction } from "../../../kv/client/keys/transaction.ts";
 import { parseLease } from "../arguments/option-values.ts";
 import { parseTtl } from "../definitions/shared-options.ts";
 import { TextError, type TextPosition, type Word } from "./words.ts";
 
-/** Any transaction. The types of its results are known only when the text is read. */
+/** A transaction that is built at run time, so that the compiler cannot know the types of its results. */
 // biome-ignore lint/suspicious/noExplicitAny: as many types as there are texts
 export type AnyTransaction = KvTransaction<any, any, any>;
 
@@ -12,18 +16,18 @@ export interface Condition extends TextPosition {
   readonly addTo: (txn: AnyTransaction) => void;
 }
 
-/** An operation that produces a result. */
+/** One parsed operation of a transaction. */
 export interface Operation {
   readonly kind: "put" | "putNumbered" | "del" | "delSpan" | "add" | "get" | "range";
-  /** For a span, its start. */
+  /** The operation's key, or the start of its key range. */
   readonly key: Uint8Array;
-  /** Of a put that needs a new lease. */
+  /** The `--ttl` of a put, which needs a new lease. */
   readonly ttlMs?: number | undefined;
-  /** @param granted  that lease */
+  /** Adds the operation to a transaction. `granted` is the id of the lease that was created for `ttlMs`. */
   readonly addTo: (txn: AnyTransaction, granted: string | undefined) => void;
 }
 
-/** The conditions of an `if` and what follows them, up to the next `else`. */
+/** One branch of a transaction: its `if` conditions and its operations, up to the next `else`. */
 export interface BranchText {
   readonly conditions: Condition[];
   readonly operations: Operation[];
@@ -33,12 +37,12 @@ const COMMANDS = "if, else, put, del, add, get and range";
 const IF =
   "write: if KEY = VALUE, !=, <, <=, > or >=; if KEY exists; if KEY missing; if KEY revision N; or if KEY lease LEASE";
 
-/** Reads the lines of a transaction, one after the other. */
+/** Parses the lines of a transaction into branches. */
 export class TransactionText {
   readonly branches: BranchText[] = [{ conditions: [], operations: [] }];
   private readonly file: string;
 
-  /** @throws TextError */
+  /** @throws TextError if a line is invalid or the transaction is empty */
   constructor(file: string, lines: readonly (readonly Word[])[]) {
     this.file = file;
     for (const line of lines) this.read(line);
@@ -57,11 +61,11 @@ export class TransactionText {
     switch (command.isQuoted ? undefined : command.text) {
       case "if":
         if (branch.operations.length > 0)
-          throw this.wrong(command, "conditions come first; a second branch begins with else");
+          throw this.syntaxError(command, "conditions come first; a second branch begins with else");
         branch.conditions.push(this.condition(line));
         return;
       case "else":
-        if (branch.conditions.length === 0) throw this.wrong(command, "else needs an if before it");
+        if (branch.conditions.length === 0) throw this.syntaxError(command, "else needs an if before it");
         this.branches.push({ conditions: [], operations: [] });
         if (words.length > 0) this.read(words);
         return;
@@ -103,14 +107,14 @@ export class TransactionText {
         return { kind: "range", key, addTo: (txn) => txn.range(span) };
       }
       default:
-        throw this.wrong(
+        throw this.syntaxError(
           command,
           `unknown command ${JSON.stringify(command.text)}; the commands are ${COMMANDS}`,
         );
     }
   }
 
-  /** Options stand before the key, or after the value. */
+  /** Parses a put. Its options can come before the key or after the value. */
   private put(command: Word, all: readonly Word[]): Operation {
     const words: Word[] = [];
     const options: { numbered?: boolean; ttlMs?: number; lease?: string; keepLease?: boolean } = {};
@@ -123,19 +127,22 @@ export class TransactionText {
       const [name, joined] = word.text.split("=");
       if (name === "--numbered") options.numbered = true;
       else if ((options.ttlMs ?? options.lease ?? options.keepLease) !== undefined)
-        throw this.wrong(word, "write only one of --ttl, --lease and --keep-ttl");
+        throw this.syntaxError(word, "write only one of --ttl, --lease and --keep-ttl");
       else if (name === "--keep-ttl") options.keepLease = true;
       else if (name === "--ttl") options.ttlMs = this.parsed(word, parseTtl, joined ?? all[++at]?.text);
       else if (name === "--lease") options.lease = this.parsed(word, parseLease, joined ?? all[++at]?.text);
       else
-        throw this.wrong(
+        throw this.syntaxError(
           word,
           "write: put KEY VALUE or put --numbered KEY VALUE, with --ttl TIME, --lease ID or --keep-ttl",
         );
     }
     const { numbered = false, ttlMs, keepLease = false } = options;
     if (numbered && keepLease)
-      throw this.wrong(command, "--keep-ttl cannot be used with --numbered, which always creates a new key");
+      throw this.syntaxError(
+        command,
+        "--keep-ttl cannot be used with --numbered, which always creates a new key",
+      );
     const [key, value] = this.take(
       command,
       words,
@@ -154,11 +161,11 @@ export class TransactionText {
     try {
       return parse(text);
     } catch (error) {
-      throw this.wrong(option, (error as Error).message);
+      throw this.syntaxError(option, (error as Error).message);
     }
   }
 
-  /** `--prefix PREFIX` or `--range START END`. */
+  /** Parses a key range, written as `--prefix PREFIX` or `--range START END`. */
   private span(
     command: Word,
     words: readonly Word[],
@@ -168,16 +175,16 @@ export class TransactionText {
     const usage = `${name} --prefix PREFIX or ${name} --range START END`;
     const isRange = isOption(option) && option!.text === "--range";
     if (!isRange && !(isOption(option) && option!.text === "--prefix"))
-      throw this.wrong(option ?? command, `write: ${usage}`);
+      throw this.syntaxError(option ?? command, `write: ${usage}`);
     const [start, end] = this.take(command, bounds, usage, isRange ? 2 : 1);
     if (start.length === 0 || end?.length === 0)
-      throw this.wrong(bounds[0]!, "a prefix or range boundary must not be empty");
+      throw this.syntaxError(bounds[0]!, "a prefix or range boundary must not be empty");
     return [isRange ? { start, end: end! } : { prefix: start }, start];
   }
 
   private condition(line: readonly Word[]): Condition {
     const [command, key, relation, value, ...rest] = line;
-    if (key === undefined || relation === undefined) throw this.wrong(command!, IF);
+    if (key === undefined || relation === undefined) throw this.syntaxError(command!, IF);
     const bytes = key.bytes();
     const place = { line: command!.line, column: command!.column };
     const text = line.map((word) => (word.isQuoted ? `"${word.text}"` : word.text)).join(" ");
@@ -188,7 +195,7 @@ export class TransactionText {
         ? condition((txn) => txn.if(bytes).exists())
         : condition((txn) => txn.if(bytes).isMissing());
     }
-    if (value === undefined) throw this.wrong(relation, IF);
+    if (value === undefined) throw this.syntaxError(relation, IF);
     this.requireEnd(rest[0]);
     switch (relation.text) {
       case "=": {
@@ -201,21 +208,21 @@ export class TransactionText {
       }
       case "lease": {
         if (!/^[0-9a-f]{16}$/i.test(value.text))
-          throw this.wrong(value, "a lease ID must have 16 hex digits");
+          throw this.syntaxError(value, "a lease ID must have 16 hex digits");
         return condition((txn) => txn.if(bytes).hasLease(value.text));
       }
       case "revision": {
         const revision = this.number(value);
-        if (revision < 0) throw this.wrong(value, "a revision must be 0 or greater");
+        if (revision < 0) throw this.syntaxError(value, "a revision must be 0 or greater");
         return condition((txn) => txn.if(bytes).hasRevision(revision));
       }
       default: {
         const compare = NUMBERS[relation.text];
-        if (compare === undefined) throw this.wrong(relation, IF);
+        if (compare === undefined) throw this.syntaxError(relation, IF);
         const { isAtLeast, step } = compare;
         const number = this.number(value) + step;
         if (!Number.isSafeInteger(number))
-          throw this.wrong(value, "the number is outside the range that a key can hold");
+          throw this.syntaxError(value, "the number is outside the range that a key can hold");
         return condition((txn) =>
           isAtLeast ? txn.if(bytes).isAtLeast(number) : txn.if(bytes).isAtMost(number),
         );
@@ -226,7 +233,7 @@ export class TransactionText {
   private number(word: Word): number {
     const number = /^[+-]?\d+$/.test(word.text) ? Number(word.text) : Number.NaN;
     if (Number.isSafeInteger(number)) return number;
-    throw this.wrong(word, `${JSON.stringify(word.text)} is not a whole number`);
+    throw this.syntaxError(word, `${JSON.stringify(word.text)} is not a whole number`);
   }
 
   private take(
@@ -239,25 +246,23 @@ export class TransactionText {
       const comment = (words.at(-1) ?? command).isBeforeComment
         ? "; # begins a comment, unless it is in quotes"
         : "";
-      throw this.wrong(command, `write: ${usage}${comment}`);
+      throw this.syntaxError(command, `write: ${usage}${comment}`);
     }
     this.requireEnd(words[count]);
     return words.map((word) => word.bytes()) as [Uint8Array, ...Uint8Array[]];
   }
 
   private requireEnd(word: Word | undefined): void {
-    if (word !== undefined) throw this.wrong(word, "too many arguments; quote text that contains spaces");
+    if (word !== undefined)
+      throw this.syntaxError(word, "too many arguments; quote text that contains spaces");
   }
 
-  private wrong(place: TextPosition, problem: string): TextError {
+  private syntaxError(place: TextPosition, problem: string): TextError {
     return new TextError(this.file, place, problem);
   }
 }
 
-/**
- * Conditions on the number that is a key's value: that it is at least, or at most, what is written plus
- * `step`.
- */
+/** Expresses each numeric comparison as "at least" or "at most" the operand plus `step`: `< 5` is "at most 4". */
 const NUMBERS: Readonly<Record<string, { readonly isAtLeast: boolean; readonly step: number }>> = {
   "<": { isAtLeast: false, step: -1 },
   "<=": { isAtLeast: false, step: 0 },

@@ -9,18 +9,18 @@ export interface TextPosition {
 }
 
 export interface Word extends TextPosition {
-  /** As it was written, without quotes. */
+  /** The word as it was written, without its quotes. */
   readonly text: string;
   readonly isQuoted: boolean;
   readonly isBeforeComment?: boolean;
   /**
-   * What it stands for.
-   * @throws TextError
+   * Returns the word's bytes, with escape sequences and hex decoded.
+   * @throws TextError if `--hex` is set and the word is not valid hex
    */
   readonly bytes: () => Uint8Array;
 }
 
-/** What is wrong with a text that a person wrote, and where. */
+/** A syntax error in the user's input, with its file, line and column. */
 export class TextError extends CommandFailure {
   constructor(file: string, { line, column }: TextPosition, problem: string) {
     super(ExitCode.USAGE, `${file}:${line}:${column}: ${problem}`);
@@ -33,8 +33,8 @@ export const STARTS_WITH_CURLY_QUOTE: RegExp = /^[\u2018-\u201f]/;
 const UTF_16 = Buffer.of(0xff, 0xfe);
 
 /**
- * A file as people save it: with a byte order mark or without, and in UTF-16, as Windows' shell writes it.
- * @throws TextError
+ * Decodes a text file: UTF-8 with or without a byte order mark, or UTF-16 as Windows PowerShell writes it.
+ * @throws TextError if the file is not valid UTF-8
  */
 export function textOfFile(file: string, bytes: Buffer): string {
   if (bytes.subarray(0, 2).equals(UTF_16)) return bytes.toString("utf16le").slice(1);
@@ -51,9 +51,9 @@ export function textOfFile(file: string, bytes: Buffer): string {
 }
 
 /**
- * The words of each line that has any. A # begins a comment. In double quotes, \", \\, \n, \r, \t and \x with two
- * digits stand for what cannot be written; in single quotes, everything stands for itself.
- * @throws TextError
+ * Splits text into the words of each line, and omits lines without words. A # begins a comment. Double quotes support
+ * the escapes \", \\, \n, \r, \t and \xHH. Text in single quotes is literal.
+ * @throws TextError if a quote or an escape sequence is invalid
  */
 export function wordsOf(file: string, text: string, isHex: boolean): Word[][] {
   return text
