@@ -1,5 +1,6 @@
-import { closeSync, fstatSync, openSync, readFileSync } from "node:fs";
+import { closeSync, openSync, readFileSync } from "node:fs";
 import { isatty } from "node:tty";
+import { descriptorStatus } from "./descriptor-status.ts";
 
 const STANDARD_STREAMS = [0, 1, 2];
 const STDOUT = 1;
@@ -44,6 +45,6 @@ function parentIgnoresHangUp(): boolean {
 
 /** Covers the other shells. A supervisor, which may send SIGHUP on purpose, has no terminal or reads from a pipe. */
 function logsToFileFromTerminal(): boolean {
-  const output = fstatSync(STDOUT);
+  const output = descriptorStatus(STDOUT);
   return !output.isFIFO() && !output.isSocket() && hasControllingTerminal();
 }

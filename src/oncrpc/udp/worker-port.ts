@@ -1,5 +1,6 @@
-import { closeSync, fstatSync } from "node:fs";
+import { closeSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
+import { descriptorStatus } from "../../base/descriptor-status.ts";
 import { describeSystemError } from "../../base/system-error.ts";
 import { timerDelay } from "../../base/timer-delay.ts";
 import { formatAddress, type HostPort } from "../address.ts";
@@ -193,7 +194,7 @@ function portName(place: Place, programs: readonly number[]): string {
 function inodeOf(inherited: InheritedSocket): number {
   const description = describePlace(inherited);
   try {
-    return fstatSync(inherited.fd).ino;
+    return Number(descriptorStatus(inherited.fd).ino);
   } catch (error) {
     throw listenFailed(description, error);
   }

@@ -40,6 +40,7 @@ export const STARTED: Readonly<Record<string, readonly string[]>> = {
   ],
   "test/system/e2e/generated-stub.test.ts": ["src/cli/rpcgen-ts/program.ts", TOOLKIT],
   "test/system/e2e/job-processes.test.ts": [KV_SERVER, KV_CLIENT],
+  "test/system/e2e/linked-packages.test.ts": [KV_CLIENT],
   "test/system/e2e/locks.test.ts": [KV_SERVER, KV_CLIENT],
   "test/system/e2e/npm-start.test.ts": ["src/cli/npm-start.ts", KV_SERVER, KV_CLIENT],
   "test/system/e2e/readme.test.ts": [

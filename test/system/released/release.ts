@@ -1,5 +1,5 @@
 /** The versions that people have, as README.md says: their packages, and what they wrote. */
-import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { ROOT } from "../../support/child-programs.ts";
@@ -115,7 +115,9 @@ export class Release {
     const directory = join(modules, "sundial-kv");
     await unpack(join(this.kept, "package.tar.br"), directory);
     const { dependencies } = JSON.parse(readFileSync(join(directory, "package.json"), "utf8"));
-    for (const name of Object.keys(dependencies)) linkModule(name, modules);
+    for (const name of Object.keys(dependencies)) requireInstalled(name);
+    // As after `npm install`, the indirect dependencies are beside the direct ones.
+    symlinkSync(join(ROOT, "node_modules"), join(directory, "node_modules"));
     return directory;
   }
 }
@@ -134,11 +136,9 @@ async function seatsIn(archive: string, members: Truth["members"]): Promise<Seat
     .filter(({ dataDir }) => existsSync(dataDir));
 }
 
-function linkModule(name: string, modules: string): void {
+function requireInstalled(name: string): void {
   const installed = join(ROOT, "node_modules", name);
   if (!existsSync(installed)) throw new Error(`${name} is not installed here, and a release needs it`);
-  mkdirSync(join(modules, name, ".."), { recursive: true });
-  symlinkSync(installed, join(modules, name));
 }
 
 export const RELEASED: readonly Release[] = readdirSync(RELEASES)
