@@ -4,7 +4,7 @@ import { loadBuiltin } from "./load-builtin.ts";
 /** A logger of the `debug` package, or one that does nothing. */
 export interface Log {
   (format: string, ...values: readonly unknown[]): void;
-  /** False: nothing is listening. Look here before building an expensive argument. */
+  /** Whether this logger writes anything. Check it before building an expensive argument. */
   readonly enabled: boolean;
 }
 
@@ -36,11 +36,11 @@ function plainLog(namespace: string, selection: string): Log {
 
 interface Debug {
   (namespace: string): Log;
-  /** Called by all loggers. By default it writes to standard error, and waits for the reader. */
+  /** The output function of all loggers. By default it writes to standard error, and blocks if the reader is slow. */
   log: (...values: readonly unknown[]) => void;
 }
 
-/** Returns undefined in an application's bundle that cannot reach the package. */
+/** Loads the `debug` package. Returns undefined in an application's bundle that cannot reach the package. */
 function loadDebug(): Debug | undefined {
   try {
     return createRequire(import.meta.url)("debug");

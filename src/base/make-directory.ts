@@ -3,12 +3,12 @@ import { dirname } from "node:path";
 import { errnoOf } from "./system-error.ts";
 
 /**
- * Makes a directory, and the ones above it if need be. Node's own way to do that (`recursive`) never ends
- * where a file system takes no new names, as below /proc.
+ * Creates a directory and any missing parents. Node's `recursive` option is avoided, because it loops forever on a file
+ * system that allows no new entries, such as /proc.
  *
- * @param mode  the rights to those that are made, less what the umask takes away
- * @returns the topmost one that it made; undefined: there was nothing to make
- * @throws Error of the system
+ * @param mode  the permissions of new directories, before the umask is applied
+ * @returns the topmost directory that was created, or undefined if `path` already existed
+ * @throws Error from the operating system
  */
 export function makeDirectory(path: string, mode: number = 0o777): string | undefined {
   try {
@@ -20,7 +20,7 @@ export function makeDirectory(path: string, mode: number = 0o777): string | unde
   return makeOne(path, mode) ? (above ?? path) : above;
 }
 
-/** @returns false where there already is one, be it that somebody else has made it just now */
+/** Creates one directory. Returns false if it already exists, even if another process has only just created it. */
 function makeOne(path: string, mode: number): boolean {
   try {
     mkdirSync(path, mode);
@@ -31,7 +31,7 @@ function makeOne(path: string, mode: number): boolean {
   }
 }
 
-/** False also for a link to what is not there. */
+/** Whether `path` leads to a directory. Returns false for a dangling symbolic link. */
 function isDirectory(path: string): boolean {
   return statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
 }

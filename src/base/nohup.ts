@@ -43,7 +43,10 @@ function parentIgnoresHangUp(): boolean {
   }
 }
 
-/** Covers the other shells. A supervisor, which may send SIGHUP on purpose, has no terminal or reads from a pipe. */
+/**
+ * Detects `nohup` in shells that do not set `_`: the process has a terminal, but its output goes to a file. A
+ * supervisor, which may send SIGHUP on purpose, has no terminal or reads from a pipe.
+ */
 function logsToFileFromTerminal(): boolean {
   const output = descriptorStatus(STDOUT);
   return !output.isFIFO() && !output.isSocket() && hasControllingTerminal();

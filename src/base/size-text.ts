@@ -1,8 +1,8 @@
 const UNITS = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
 
 /**
- * A number of bytes for people: `1.5 GiB`. With three digits, and never rounded up to the next unit.
- * @param gap  between number and unit
+ * Formats a byte count with up to three significant digits, such as `1.5 GiB`.
+ * @param gap  the separator between the number and the unit
  */
 export function sizeText(bytes: number, gap: string = " "): string {
   let value = bytes;

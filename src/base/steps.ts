@@ -1,4 +1,4 @@
-/** Long work that stops now and then, so that its caller can let other things happen. */
+/** A long computation that yields periodically, so that its caller can let the event loop run. */
 export type Steps<Result> = Generator<void, Result, void>;
 
 export function allAtOnce<Result>(steps: Steps<Result>): Result {
@@ -8,7 +8,7 @@ export function allAtOnce<Result>(steps: Steps<Result>): Result {
   }
 }
 
-/** @param pause  is awaited between two steps */
+/** Runs `steps` to completion, awaiting `pause` between steps. */
 export async function stepByStep<Result>(steps: Steps<Result>, pause: () => Promise<void>): Promise<Result> {
   for (;;) {
     const step = steps.next();

@@ -1,7 +1,15 @@
-/** The errno on Linux, and on macOS and the BSDs. Reading it from `node:os` would slow down every `kv_client` start. */
+/*
+ * This folder has small, general helpers that all layers may use, such as error descriptions, debug logging and option
+ * merging. Start reading at `errnoOf` in this file; each other file can be read on its own.
+ */
+
+/**
+ * The errno for "disk quota exceeded" on Linux, and on macOS and the BSDs. Reading it from `node:os` would slow down
+ * every `kv_client` start.
+ */
 const EDQUOT = process.platform === "linux" ? 122 : 69;
 
-/** What the errno codes that a network program meets mean, its output included, in words for people. */
+/** Readable descriptions of the errno codes that are common in network and file I/O. */
 const MEANINGS: Readonly<Record<string, string>> = {
   EACCES: "permission denied",
   EADDRINUSE: "address already in use",
@@ -48,7 +56,10 @@ export function describeSystemError(error: unknown): string {
   return isError(error) && error.message !== "" ? error.message : String(errno ?? error);
 }
 
-/** Unlike `instanceof`, this also recognizes the errors of Node.js from inside a sandbox such as Jest's. */
+/**
+ * Whether `value` is an Error. Unlike `instanceof`, this also recognizes the errors of Node.js from inside a sandbox
+ * such as Jest's.
+ */
 export function isError(value: unknown): value is Error {
   return value instanceof Error || Object.prototype.toString.call(value) === "[object Error]";
 }

@@ -5,15 +5,15 @@ import {
   type Koffi,
   loadKoffi,
   Memory,
+  outParameter,
   type Pointer,
-  place,
   pointerIn,
   type StatusFunction,
 } from "./native.ts";
 
 const LIBRARY = "libgssapi_krb5.so.2";
 
-/** The parameters of the functions that are called: a letter each, `p` for a pointer and `i` for an int. */
+/** The signatures of the C functions. Each letter is a parameter: `p` for a pointer and `i` for an int. */
 const FUNCTIONS = {
   gss_import_name: "pppp",
   gss_display_name: "pppp",
@@ -34,20 +34,20 @@ const FUNCTIONS = {
 type Functions = Readonly<Record<keyof typeof FUNCTIONS, StatusFunction>>;
 
 /**
- * 1.2.840.113554.1.2.1.4, GSS_C_NT_HOSTBASED_SERVICE, and 1.2.840.113554.1.2.2, Kerberos 5 (RFC 2744, RFC
- * 4121).
+ * Encoded OIDs: 1.2.840.113554.1.2.1.4, GSS_C_NT_HOSTBASED_SERVICE, and 1.2.840.113554.1.2.2, Kerberos 5 (RFC 2744,
+ * RFC 4121).
  */
 const HOST_BASED_SERVICE = Buffer.from("2a864886f71201020104", "hex");
 /** 1.2.840.113554.1.2.2.1, GSS_KRB5_NT_PRINCIPAL_NAME (RFC 1964 §2.1.1). */
 const PRINCIPAL = Buffer.from("2a864886f71201020201", "hex");
 const KERBEROS = Buffer.from("2a864886f712010202", "hex");
 
-/** Mutual authentication, confidentiality, integrity; RFC 2203 §5.2.2 wants no more. */
+/** The context flags for mutual authentication, confidentiality and integrity. RFC 2203 §5.2.2 needs no others. */
 const REQUESTED_FLAGS = 2 | 16 | 32;
 /** Errors are in the upper half of a status; GSS_S_CONTINUE_NEEDED is in the lower (RFC 2744 §3.9.1). */
 const ERRORS = 0xffff_0000;
 const CONTINUE_NEEDED = 1;
-/** GSS_C_INDEFINITE, of a lifetime in seconds. */
+/** GSS_C_INDEFINITE: the lifetime of a context that never expires. */
 const INDEFINITE = 0xffff_ffff;
 const TO_INITIATE = 1;
 const CODE_OF_GSS = 1;
@@ -71,7 +71,7 @@ export interface GssInitiateOptions {
 export class Gssapi {
   private readonly functions: Functions;
   private readonly memory: Memory;
-  /** Loaded when it is needed: it is an extension, which not every library has. */
+  /** Loads `gss_acquire_cred_from` on demand, because it is an extension that some libraries lack. */
   private readonly acquireFrom: () => StatusFunction;
 
   private constructor(koffi: Koffi, library: string) {
@@ -111,19 +111,19 @@ export class Gssapi {
   initiate(service: string, options: GssInitiateOptions = {}): GssContext {
     warnOfIgnoredOptions("Gssapi.initiate", options, { reads: ["cache", "keytab"] });
     const { functions, memory } = this;
-    const name = place();
+    const name = outParameter();
     const type = memory.describe(service.includes("/") ? PRINCIPAL : HOST_BASED_SERVICE);
     this.check(functions.gss_import_name, memory.describe(Buffer.from(service)), type, name);
     const target = pointerIn(name);
     const mechanism = memory.describe(KERBEROS);
-    const own = place();
-    const lifetime = place();
+    const own = outParameter();
+    const lifetime = outParameter();
     const context: NativeContext = new NativeContext(this, async (token, output) => {
       const none: Pointer = null;
       const request = [target, mechanism, REQUESTED_FLAGS, 0, none, token, none, output, none, lifetime];
       try {
         if (token === null) await this.acquire(options, own);
-        const status = await this.later(
+        const status = await this.callAsync(
           functions.gss_init_sec_context,
           pointerIn(own),
           context.handle,
@@ -137,20 +137,23 @@ export class Gssapi {
     });
     context.peer = service;
     context.onClose = () => {
-      functions.gss_release_name(place(), name);
-      functions.gss_release_cred(place(), own);
+      functions.gss_release_name(outParameter(), name);
+      functions.gss_release_cred(outParameter(), own);
     };
     return context;
   }
 
-  /** @param own  gets the credential; it stays empty for the default one */
+  /**
+   * Acquires a credential from the given ticket cache or keytab.
+   * @param own  receives the credential's handle. It stays null if the default credential is to be used.
+   */
   private async acquire({ cache, keytab }: GssInitiateOptions, own: Buffer): Promise<void> {
     if (cache === undefined && keytab === undefined) return;
     const ccache = cache ?? (await memoryCacheFor(keytab!));
     const store = this.memory.keyValueSet(
       keytab === undefined ? { ccache } : { ccache, client_keytab: keytab },
     );
-    await this.later(
+    await this.callAsync(
       this.acquireFrom(),
       null,
       0,
@@ -163,17 +166,20 @@ export class Gssapi {
     );
   }
 
-  /** The library tells details only to the thread that has failed. Whether there are tickets can be asked again here. */
+  /**
+   * Adds the service name and advice to an error. The library gives details only to the worker thread on which a call
+   * failed, so the check for missing tickets is repeated on this thread.
+   */
   private explained(error: GssError, service: string, { cache, keytab }: GssInitiateOptions): GssError {
     const from = keytab ?? cache;
     let { message } = error;
     if (error.code === "GSS_S_NO_CRED" && from === undefined) {
-      const minor = place();
-      const own = place();
+      const minor = outParameter();
+      const own = outParameter();
       const mechanisms = this.memory.oidSet(KERBEROS);
       const major = this.functions.gss_acquire_cred(minor, null, 0, mechanisms, TO_INITIATE, own, null, null);
       if (major !== 0) ({ message } = this.errorOf(major, minor.readUInt32LE()));
-      this.functions.gss_release_cred(place(), own);
+      this.functions.gss_release_cred(outParameter(), own);
       message += "; log in with kinit";
     }
     return new GssError(
@@ -188,11 +194,11 @@ export class Gssapi {
     // biome-ignore lint/complexity/noArguments: untyped callers can pass options, but the type must not invite them
     warnOfIgnoredOptions("Gssapi.accept", arguments[0]);
     const { functions } = this;
-    const client = place();
-    const lifetime = place();
+    const client = outParameter();
+    const lifetime = outParameter();
     const context: NativeContext = new NativeContext(this, async (token, output) => {
       const others = [null, client, null, output, null, lifetime, null];
-      const status = await this.later(
+      const status = await this.callAsync(
         functions.gss_accept_sec_context,
         context.handle,
         null,
@@ -213,7 +219,7 @@ export class Gssapi {
     this.check(this.functions[name], ...args);
   }
 
-  /** What a function writes as a description of bytes. @internal */
+  /** Runs `call` with an empty `gss_buffer_desc`, and returns the bytes that the library put there. @internal */
   bytesFrom(call: (output: Buffer) => void): Uint8Array {
     const output = this.memory.description();
     call(output);
@@ -229,22 +235,22 @@ export class Gssapi {
     const text = this.bytesFrom((output) =>
       this.check(this.functions.gss_display_name, pointerIn(name), output, null),
     );
-    this.functions.gss_release_name(place(), name);
+    this.functions.gss_release_name(outParameter(), name);
     return Buffer.from(text).toString();
   }
 
   private check(call: StatusFunction, ...args: readonly (Pointer | number)[]): void {
-    const minor = place();
+    const minor = outParameter();
     const major = call(minor, ...args);
     if ((major & ERRORS) !== 0) throw this.errorOf(major, minor.readUInt32LE());
   }
 
-  /** Calls on another thread, since the function may ask a server. Returns the status. */
-  private async later(call: StatusFunction, ...args: readonly unknown[]): Promise<number> {
-    const minor = place();
+  /** Calls a library function on a worker thread, because it may block on the network. Returns the major status. */
+  private async callAsync(call: StatusFunction, ...args: readonly unknown[]): Promise<number> {
+    const minor = outParameter();
     const major = await new Promise<number>((resolve, reject) => {
       call.async(minor, ...args, (error: Error | null, status: number) => {
-        // The arguments are memory that the function uses until now.
+        // Referring to `args` here keeps their memory from being garbage-collected while the C function runs.
         if (error === null && args.length > 0) resolve(status);
         else reject(error);
       });
@@ -263,7 +269,7 @@ export class Gssapi {
 
   private statusText(status: number, kind: number): string {
     const text = this.bytesFrom((output) => {
-      this.functions.gss_display_status(place(), status >>> 0, kind, null, place(), output);
+      this.functions.gss_display_status(outParameter(), status >>> 0, kind, null, outParameter(), output);
     });
     return Buffer.from(text).toString();
   }
@@ -281,7 +287,7 @@ function expiryOf(lifetime: Buffer): number | undefined {
   return seconds === INDEFINITE ? undefined : Date.now() + 1000 * seconds;
 }
 
-/** One step of establishing a context. Returns the status, whose errors it throws. */
+/** Performs one step of establishing a context. Resolves with the major status, or rejects if that is an error. */
 type Exchange = (token: Buffer | null, output: Buffer) => Promise<number>;
 
 class NativeContext implements GssContext {
@@ -289,7 +295,7 @@ class NativeContext implements GssContext {
   expiresAtMs: number | undefined;
   onClose: () => void = () => {};
   /** Where the library keeps its pointer to the context. */
-  readonly handle: Buffer = place();
+  readonly handle: Buffer = outParameter();
   private readonly gss: Gssapi;
   private readonly exchange: Exchange;
   private isClosed = false;
@@ -308,7 +314,7 @@ class NativeContext implements GssContext {
     try {
       status = await this.exchange(input, output);
     } finally {
-      // The library may have a token for the other side also when it fails: its memory is ours to free.
+      // The library may allocate an output token even when the step fails, and the caller must free it.
       answer = gss.bytesFrom((description) => void description.set(output));
     }
     return {
@@ -333,7 +339,7 @@ class NativeContext implements GssContext {
 
   unwrap(wrapped: Uint8Array): Uint8Array {
     const input = this.gss.describe(wrapped);
-    const isEncrypted = place();
+    const isEncrypted = outParameter();
     const message = this.gss.bytesFrom((output) =>
       this.gss.call("gss_unwrap", this.pointer, input, output, isEncrypted, null),
     );
@@ -344,12 +350,12 @@ class NativeContext implements GssContext {
   close(): void {
     if (this.isClosed) return;
     this.isClosed = true;
-    // There is none where the first step has failed.
+    // The handle is null if the first step failed.
     if (pointerIn(this.handle) !== 0n) this.gss.call("gss_delete_sec_context", this.handle, null);
     this.onClose();
   }
 
-  /** The library trusts it: one that was freed must not reach it. */
+  /** The context's native pointer. Throws after `close`, because the library would use the freed memory. */
   private get pointer(): bigint {
     if (this.isClosed) throw new GssError("the security context is closed", 0);
     return pointerIn(this.handle);

@@ -1,5 +1,5 @@
 /**
- * Kerberos for RPCSEC_GSS, using the system's GSS-API library.
+ * Kerberos for RPCSEC_GSS, using the system's GSS-API library. Start reading at `Gssapi` in gssapi.ts.
  *
  * ```ts
  * const gss = await Gssapi.load();

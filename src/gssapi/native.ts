@@ -1,14 +1,14 @@
 import { GssError } from "../oncrpc/index.ts";
 
-/** A pointer, or memory to point to. null: none. */
+/** A pointer argument of a C function: an address, a buffer whose address is passed, or null for NULL. */
 export type Pointer = bigint | Uint8Array | null;
 
-/** A function of C. All its arguments are pointers or ints; it returns a GSS-API status. */
+/** A C function. All its arguments are pointers or ints; it returns a GSS-API status. */
 export type StatusFunction = ((...args: readonly (Pointer | number)[]) => number) & {
   async(...args: readonly unknown[]): void;
 };
 
-/** What is used of `koffi`, which calls functions of C. */
+/** The subset of `koffi`, the foreign function interface, that this module uses. */
 export interface Koffi {
   load(path: string): { func(name: string, result: string, args: readonly string[]): StatusFunction };
   address(memory: Uint8Array): bigint;
@@ -16,11 +16,11 @@ export interface Koffi {
 }
 
 const POINTER_BYTES = 8;
-/** `gss_buffer_desc` and `gss_OID_desc`: a length and a pointer. */
+/** The size of a `gss_buffer_desc` or `gss_OID_desc`, each of which holds a length and a pointer. */
 const DESCRIPTION_BYTES = 2 * POINTER_BYTES;
 
-/** Memory for a pointer or a number that a function writes. */
-export function place(): Buffer {
+/** Allocates an output parameter, into which a C function writes a pointer or a number. */
+export function outParameter(): Buffer {
   return Buffer.alloc(POINTER_BYTES);
 }
 
@@ -28,7 +28,7 @@ export function pointerIn(memory: Buffer): bigint {
   return memory.readBigUInt64LE();
 }
 
-/** Descriptions of bytes for the library, and bytes that it describes. */
+/** Converts between byte arrays and the C descriptors (a length and a pointer) that GSS-API uses. */
 export class Memory {
   private readonly koffi: Koffi;
   private readonly releaseBuffer: StatusFunction;
@@ -38,7 +38,7 @@ export class Memory {
     this.releaseBuffer = releaseBuffer;
   }
 
-  /** Both lie in one piece of memory, so that what is pointed to lives as long as the pointer. */
+  /** Builds a descriptor for a copy of `bytes`. They share one buffer, so the data lives as long as the pointer. */
   describe(bytes: Uint8Array): Buffer {
     const memory = Buffer.alloc(DESCRIPTION_BYTES + bytes.length);
     memory.writeBigUInt64LE(BigInt(bytes.length), 0);
@@ -47,7 +47,7 @@ export class Memory {
     return memory;
   }
 
-  /** A `gss_OID_set_desc` of one element, which has the form of a description. */
+  /** Builds a `gss_OID_set_desc` with one element. It has the same layout as a buffer descriptor. */
   oidSet(oid: Uint8Array): Buffer {
     const memory = this.describe(this.describe(oid));
     memory.writeBigUInt64LE(1n, 0);
@@ -58,7 +58,7 @@ export class Memory {
     return memory;
   }
 
-  /** A `gss_key_value_set_desc`: a count, and a pointer to pairs of pointers to texts. All in one piece of memory. */
+  /** Builds a `gss_key_value_set_desc` in a single buffer: a count, and a pointer to pairs of C strings. */
   keyValueSet(entries: Readonly<Record<string, string>>): Buffer {
     const texts = Object.entries(entries).flatMap((entry) => entry.map((text) => Buffer.from(`${text}\0`)));
     const memory = this.describe(Buffer.concat([Buffer.alloc(texts.length * POINTER_BYTES), ...texts]));
@@ -74,23 +74,23 @@ export class Memory {
     return memory;
   }
 
-  /** Memory for a description that a function writes. */
+  /** Allocates an empty descriptor for a C function to fill in. */
   description(): Buffer {
     return Buffer.alloc(DESCRIPTION_BYTES);
   }
 
-  /** A copy of what a function has described; its own memory is freed. */
+  /** Copies the bytes out of a descriptor that the library has filled in, and frees the library's buffer. */
   take(description: Buffer): Uint8Array {
     const length = Number(description.readBigUInt64LE(0));
     const pointer = description.readBigUInt64LE(POINTER_BYTES);
     if (pointer === 0n) return new Uint8Array(0);
     const bytes = new Uint8Array(this.koffi.view(pointer, length)).slice();
-    this.releaseBuffer(place(), description);
+    this.releaseBuffer(outParameter(), description);
     return bytes;
   }
 }
 
-/** @throws GssError when the package is not installed, or made for another machine */
+/** @throws GssError if `koffi` is not installed, or was built for another platform */
 export async function loadKoffi(): Promise<Koffi> {
   try {
     const { default: koffi } = await import("koffi");

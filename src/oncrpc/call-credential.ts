@@ -1,26 +1,26 @@
 import type { OpaqueAuth } from "./gen/rpc.ts";
 
-/** The part of a call that says who makes it, and what the server answers to that. */
+/** The client's side of an authentication flavor. It supplies a call's credential and checks the reply's verifier. */
 export interface CallCredential {
-  /** The credential of calls with replies at this moment, as an encoded `opaque_auth`. */
+  /** The current credential for normal calls, as an encoded `opaque_auth`. It may be an AUTH_SHORT token. */
   readonly encoded: Uint8Array;
-  /** The credential of calls without replies. */
+  /** The full encoded credential, never an AUTH_SHORT token. One-way calls use it. */
   readonly full: Uint8Array;
-  /** The server has given out a short form of the credential, which it may forget. */
+  /** Whether `encoded` is an AUTH_SHORT token, which the server may stop accepting at any time. */
   readonly isShort: boolean;
-  /** The server no longer knows the short form. */
+  /** Reverts to the full credential after the server has rejected the AUTH_SHORT token. */
   forgetShort(): void;
   /**
-   * The verifier of a call, as an encoded `opaque_auth`.
+   * Computes the verifier of a call, as an encoded `opaque_auth`.
    * @param header  the message up to the end of the credential
    */
   readonly sign?: (header: Uint8Array) => Uint8Array;
-  /** `onVerifier` sees the verifiers of all accepted replies, even empty ones. */
+  /** If true, `onVerifier` is called for every accepted reply, even if its verifier is empty. */
   readonly expectsVerifier?: boolean;
   /** True for a call that the runtime makes on its own. Such a call neither closes nor confirms a batch. */
   readonly isControl?: boolean;
   /** Receives the errors with which the server rejects one-way calls. All calls of a security context share one function. */
   readonly onRejected?: (error: Error) => void;
-  /** Looks at the verifier of a reply. If it throws, the call fails with that error. */
+  /** Checks the verifier of a reply. If it throws, the call fails with that error. */
   onVerifier(verifier: OpaqueAuth): void;
 }

@@ -17,8 +17,8 @@ export interface ConnectionBudget {
 
 /** The resources that one call holds. */
 export interface CallReservation {
-  /** The call's work is done, but its reply has to wait. */
+  /** Called when the call has been executed, but its reply cannot be written yet. */
   executed(): void;
-  /** The call has ended. `replyBytes` is undefined if no result was sent. */
+  /** Frees the resources when the call has ended. `replyBytes` is undefined if no result was sent. */
   release(replyBytes?: number): void;
 }

@@ -2,9 +2,9 @@ import { loadBuiltin } from "../base/load-builtin.ts";
 import { isPromise } from "./late-result.ts";
 
 /*
- * An error in a connection ends that connection, never the process. What is thrown where the event loop calls in (an
- * event of a socket, a timer, a settled promise) or by a hook of the program goes to the connection's `fail`, which
- * reports it and closes.
+ * An unexpected error closes its connection, but never ends the process. Exceptions from event loop callbacks (socket
+ * events, timers, promises) and from the application's hooks go to the connection's `fail` method, which reports the
+ * error and closes the connection.
  */
 
 /**
@@ -14,7 +14,7 @@ import { isPromise } from "./late-result.ts";
  */
 export type OnConnectionError = (error: unknown, peer: string) => void;
 
-/** Runs `work`. What it throws, or what a promise that it returns is rejected with, goes to `onError`. */
+/** Runs `work`, and passes any exception or promise rejection to `onError`. */
 export function contain(work: () => unknown, onError: (error: unknown) => void): void {
   try {
     const returned = work();
@@ -25,7 +25,7 @@ export function contain(work: () => unknown, onError: (error: unknown) => void):
 }
 
 /**
- * Returns the result of a hook that cannot be waited for.
+ * Returns a hook's result, after checking that the hook was synchronous.
  * @throws TypeError if the result is a promise. This error replaces the promise's own outcome.
  */
 export function synchronous<T>(hook: string, returned: T): T {
@@ -43,12 +43,12 @@ export function errorDetail(error: unknown): string {
   return inspect(error);
 }
 
-/** Where errors go that the program does not ask for. */
+/** The default handler for unexpected connection errors. It emits a process warning. */
 export const warn: OnConnectionError = (error, peer) => {
   process.emitWarning(`internal error in the connection with ${peer}`, { detail: errorDetail(error) });
 };
 
-/** The hook of a program, made so that it never throws. */
+/** Wraps the application's error hook so that it never throws. If the hook fails, both errors become warnings. */
 export function reporter(hook: OnConnectionError = warn): OnConnectionError {
   return (error, peer) =>
     contain(

@@ -41,7 +41,7 @@ export interface GssContext {
   close(): void;
 }
 
-/** From 1 on, RFC 2744 §3.9.1. */
+/** The names of the GSS-API routine errors, in the order of their codes, starting at 1 (RFC 2744 §3.9.1). */
 const ROUTINE_ERRORS =
   `BAD_MECH BAD_NAME BAD_NAMETYPE BAD_BINDINGS BAD_STATUS BAD_MIC NO_CRED NO_CONTEXT DEFECTIVE_TOKEN
   DEFECTIVE_CREDENTIAL CREDENTIALS_EXPIRED CONTEXT_EXPIRED FAILURE BAD_QOP UNAUTHORIZED UNAVAILABLE`.split(
@@ -77,12 +77,12 @@ export interface GssIdentity {
   readonly protection: GssProtection;
 }
 
-/** What the handler of a call, and its reply, need of its security context. */
+/** The server's view of one RPCSEC_GSS call: the caller's identity, and the means to protect the reply. */
 export interface SecuredCall {
   readonly identity: GssIdentity;
-  /** Protects the XDR form of the results. */
+  /** Signs or encrypts the encoded results, as the call's protection level requires. */
   readonly seal: (results: Uint8Array) => Uint8Array;
-  /** The reply comes later, and needs the context until {@link release}. */
+  /** Keeps the security context open until {@link release}, for a reply that is sent asynchronously. */
   readonly hold: () => void;
   readonly release: () => void;
 }

@@ -137,11 +137,11 @@ export function appliedOptionsOf(transport: object): object | undefined {
   return appliedByTransport.get(transport);
 }
 
-/** Returns undefined if the field needs no warning. */
+/** Returns the advice for a misspelled or misplaced option, or undefined if the field needs no warning. */
 function adviceFor(name: string, options: Fields, use: OptionUse): string | undefined {
   const { reads = [], unsupported = [], applied = {} } = use;
   if (reads.includes(name)) return undefined;
-  // Beside the real option, a field that resembles it is the program's own.
+  // If the correctly spelled option is also set, a similar name is assumed to be the application's own field.
   const meant = reads.find((known) => resembles(known, name) && options[known] === undefined);
   const general = unsupported.includes(name) ? UNSUPPORTED : ADVICE.get(name);
   if (meant === undefined && general === undefined) return undefined;

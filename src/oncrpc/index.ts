@@ -1,5 +1,6 @@
 /**
- * ONC RPC version 2 (RFC 5531): a client and a server for the code that `rpcgen-ts` generates.
+ * ONC RPC version 2 (RFC 5531): a client and a server for the code that `rpcgen-ts` generates. Start reading at
+ * procedure.ts, which defines the shared types, and then client/client.ts or server/server.ts.
  *
  * ```ts
  * const server = new RpcServer({ services: [kvV1Service(handlers)] });

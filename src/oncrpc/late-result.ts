@@ -2,8 +2,8 @@ import { type Codec, decodeXdr, encodeXdr, type XdrWriter } from "../xdr/index.t
 import type { SecuredCall } from "./gss-context.ts";
 
 /**
- * A result that is made when its reply is written. So a caller that asks for much and does not read costs no
- * more memory than its questions.
+ * A result that is computed only when its reply is written. A client that requests large results without reading them
+ * therefore costs only the memory of its requests.
  */
 export class LateResult<Result> {
   readonly make: () => Result | EncodedResult;
@@ -13,7 +13,7 @@ export class LateResult<Result> {
   }
 }
 
-/** A result whose XDR form is at hand, from another server for example. */
+/** A result that is already XDR-encoded, for example because another server returned it. */
 export class EncodedResult {
   readonly bytes: Uint8Array;
 
@@ -25,7 +25,7 @@ export class EncodedResult {
 /** What a handler may return in place of its result. */
 export type Reply<Result> = Result | LateResult<Result> | EncodedResult;
 
-/** The result itself, for a caller in the same process. */
+/** Converts a handler's return value to a plain result, for a caller in the same process. */
 export function openReply<Result>(codec: Codec<Result>, reply: Reply<Result>): Result {
   const result = made(reply);
   return result instanceof EncodedResult ? decodeXdr(codec, result.bytes) : result;
@@ -60,10 +60,10 @@ export function seeResult<Result>(
 }
 
 /**
- * Writes what a handler has returned.
+ * Encodes a handler's return value into `writer`.
  *
- * @param secured  seals it, where the call came in a security context
- * @returns the result, as bytes if that is its form
+ * @param secured  signs or encrypts the result of an RPCSEC_GSS call
+ * @returns the result, or its XDR bytes if it was already encoded or `secured` is set
  */
 export function writeResult<Result>(
   writer: XdrWriter,
@@ -81,13 +81,13 @@ export function writeResult<Result>(
   return result;
 }
 
-/** The XDR form of what a handler has returned, see `encodeXdr`. */
+/** Encodes a handler's return value as XDR; see `encodeXdr`. */
 export function encodeResult<Result>(codec: Codec<Result>, returned: Reply<Result>): Uint8Array {
   const result = made(returned);
   return result instanceof EncodedResult ? result.bytes : encodeXdr(codec, result);
 }
 
-/** Whether a handler returned something that has to be waited for. */
+/** Whether a value is a promise or another thenable. */
 export function isPromise<T>(returned: T | Promise<T>): returned is Promise<T> {
   return (
     typeof returned === "object" &&

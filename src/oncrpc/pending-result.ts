@@ -1,23 +1,24 @@
 import { isPromise, LateResult } from "./late-result.ts";
 
 interface Due {
-  tell(): void;
+  notify(): void;
 }
 
-/** Those that have a result and a listener, which is still to be told. */
+/** The resolved results whose listeners will be called in the next microtask. */
 let due: Due[] = [];
 
-function tellAll(): void {
-  const told = due;
+function notifyAll(): void {
+  const batch = due;
   due = [];
-  for (const pending of told) pending.tell();
+  for (const pending of batch) pending.notify();
 }
 
 /**
- * What a handler returns in place of a promise where many calls wait at a time. It has one listener, and is never rejected.
+ * A lightweight substitute for a promise, for handlers that have many calls waiting at once. It has one listener, and
+ * is never rejected.
  *
- * A promise with its resolvers and the function that awaits it is a dozen objects, which each young collection copies
- * for as long as the call waits (ADR 6). As with promises, listeners run after the code that resolved.
+ * A promise, its resolvers and the function that awaits it add up to a dozen objects, which each minor garbage
+ * collection copies while the call waits (ADR 6). As with promises, the listener runs asynchronously.
  */
 export class PendingResult<Result> implements PromiseLike<Result> {
   private result: Result | undefined;
@@ -25,7 +26,7 @@ export class PendingResult<Result> implements PromiseLike<Result> {
   private listener: ((result: Result) => void) | undefined;
   private promise: Promise<Result> | undefined;
 
-  /** Only the first result counts. It must not be a promise, which could be rejected. */
+  /** Sets the result; later calls are ignored. The result must not be a promise, which could be rejected. */
   resolve(result: Result): void {
     if (this.isResolved) return;
     this.isResolved = true;
@@ -33,43 +34,43 @@ export class PendingResult<Result> implements PromiseLike<Result> {
     if (this.listener !== undefined) this.becomeDue();
   }
 
-  /** @param listener  must not throw */
+  /** Sets the only listener, which receives the result and must not throw. */
   listen(listener: (result: Result) => void): void {
     if (this.listener !== undefined) throw new TypeError("a pending result has a listener already");
     this.listener = listener;
     if (this.isResolved) this.becomeDue();
   }
 
-  /** For code that takes it for a promise, and pays for one. */
+  /** Makes this object awaitable, at the cost of allocating a real promise. */
   // biome-ignore lint/suspicious/noThenProperty: it is meant to be awaited
   then<Next = Result>(onResult?: ((result: Result) => Next | PromiseLike<Next>) | null): Promise<Next> {
     this.promise ??= new Promise((resolve) => this.listen(resolve));
     return this.promise.then(onResult);
   }
 
-  /** Only for `tellAll`. */
-  tell(): void {
+  /** Calls the listener. Only `notifyAll` may use this method. */
+  notify(): void {
     this.listener!(this.result!);
   }
 
   private becomeDue(): void {
-    if (due.push(this) === 1) void Promise.resolve().then(tellAll);
+    if (due.push(this) === 1) void Promise.resolve().then(notifyAll);
   }
 }
 
-/** What a handler returns that answers with something made of what another one has returned. */
+/** Transforms a handler's result with `make`, whether it is a plain value, a promise or a `PendingResult`. */
 export function madeOf<Inner, Result>(
   returned: Inner | Promise<Inner> | PendingResult<Inner>,
   make: (inner: Inner) => Result,
 ): Result | Promise<Result> {
   if (!(returned instanceof PendingResult)) return isPromise(returned) ? returned.then(make) : make(returned);
   const outer = new PendingResult<Result>();
-  returned.listen((inner) => outer.resolve(madeOrFailing(make, inner)));
+  returned.listen((inner) => outer.resolve(mapOrDeferError(make, inner)));
   return outer as PromiseLike<Result> as Promise<Result>;
 }
 
-/** If `make` throws, the call fails when its reply is to be written. */
-function madeOrFailing<Inner, Result>(make: (inner: Inner) => Result, inner: Inner): Result {
+/** Returns `make(inner)`. If that throws, returns a `LateResult` that fails the call when its reply is written. */
+function mapOrDeferError<Inner, Result>(make: (inner: Inner) => Result, inner: Inner): Result {
   try {
     return make(inner);
   } catch (error) {

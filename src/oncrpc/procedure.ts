@@ -21,10 +21,7 @@ export interface Procedure<Args, Result> {
 export interface SendOptions {
   /** The credential for this call. Default: the credential of the client or connection. */
   readonly credential?: Credential;
-  /**
-   * Takes the place of `credential` where each call needs one of its own.
-   * @internal
-   */
+  /** The signed RPCSEC_GSS credential for this one call. It overrides `credential`. @internal */
   readonly secured?: CallCredential;
 }
 
@@ -121,11 +118,11 @@ export interface CallContext {
   reservation?: CallReservation | undefined;
 }
 
-/** An observer sees very many calls, so it is passed numbers to avoid an allocation per call. */
+/** Observes the start and end of calls. Its state for a call is a single number, to avoid an allocation per call. */
 export interface CallObserver {
-  /** The returned value, such as a time, is passed to `ended`. */
+  /** Called when the observation of a call starts. The returned value, such as a time, is passed to `ended`. */
   began(): number;
-  /** @param result  what was answered, as bytes if that is its form; or an {@link Unanswered} */
+  /** Called when the call ends. `result` is its result, possibly as XDR bytes, or an {@link Unanswered} reason. */
   ended(began: number, result: unknown, context: CallContext): void;
 }
 

@@ -31,23 +31,23 @@ export type TlsOutcome =
    */
   | { readonly outcome: "failed"; readonly peer: string; readonly reason: string; readonly code?: string };
 
-/** The receiver of the result of a handshake. One of the two methods is called, once, in a later turn. */
+/** Receives the outcome of a TLS handshake. Exactly one method is called, once and asynchronously. */
 export interface TlsUpgradeEvents {
-  /** @param secured  what takes the place of the plain stream; it is listened to before this returns */
+  /**
+   * @param secured  the TLS stream that replaces the plain stream. This method must attach its listeners before it
+   *   returns.
+   */
   onSecured(secured: Duplex, session: TlsSession): void;
   onFailed(error: Error): void;
 }
 
-/** Takes one side of a TLS handshake on a stream that nobody else reads or writes any more. */
+/** Performs one side of a TLS handshake. No other code may read or write `plain` from then on. */
 export type TlsUpgrade = (plain: Duplex, events: TlsUpgradeEvents) => void;
 
-/**
- * Bytes of a ClientHello and of all else in a handshake begin with this one (RFC 8446 §5.1, ContentType
- * handshake).
- */
+/** The first byte of a TLS handshake record, such as a ClientHello (RFC 8446 §5.1, ContentType handshake). */
 export const TLS_HANDSHAKE_BYTE = 0x16;
 
-/** What RPC is called in the ALPN extension (RFC 9289 §7.2). */
+/** The ALPN protocol identifier of RPC (RFC 9289 §7.2). */
 export const ALPN_SUNRPC = "sunrpc";
 
 /**

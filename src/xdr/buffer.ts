@@ -1,4 +1,4 @@
-/** What `XdrWriter` asks of Node's Buffer, for platforms that have none, such as browsers. */
+/** A substitute for the parts of Node's Buffer that `XdrWriter` uses, for platforms such as browsers. */
 class PlainBuffer extends Uint8Array {
   static allocUnsafeSlow(length: number): PlainBuffer {
     return new PlainBuffer(length);

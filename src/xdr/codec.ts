@@ -15,7 +15,7 @@ export interface Codec<T> {
   decode(reader: XdrReader): T;
 }
 
-/** What `encodeXdr` writes to; undefined while it is in use, or after a failure discarded it. */
+/** The writer that `encodeXdr` reuses; undefined while it is in use, or after a failure discarded it. */
 let idleWriter: XdrWriter | undefined;
 const KEPT_BYTES = 128 * 1024;
 

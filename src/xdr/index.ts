@@ -1,6 +1,6 @@
 /**
- * XDR (RFC 4506): a strict reader, a validating writer, and codecs for the primitive types. `rpcgen-ts`
- * generates codecs for the types of a `.x` file.
+ * XDR (RFC 4506): a strict reader, a validating writer, and codecs for the primitive types. `rpcgen-ts` generates
+ * codecs for the types of a `.x` file. Start reading at `Codec` in codec.ts.
  */
 export * from "./codec.ts";
 export * from "./errors.ts";

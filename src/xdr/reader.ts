@@ -26,13 +26,13 @@ export interface XdrReaderOptions {
 const ZERO_WIDTH_ELEMENTS_LIMIT = 4096;
 export const DEFAULT_DEPTH_LIMIT = 128;
 const TWO_32 = 0x1_0000_0000;
-/** The upper half of 2^53 − 1. */
+/** The upper 32 bits of the largest safe integer, 2^53 − 1. */
 const SAFE_HIGH_MAX = 0x1f_ffff;
 
-/** From this many numbers on, a DataView saves more time than it takes to make one. */
+/** The array length from which creating a DataView is faster than reading each number separately. */
 const MANY = 64;
 
-/** Shared by all empty views. */
+/** The array that is returned for every zero-length value, to avoid an allocation. */
 const NO_BYTES = new Uint8Array(0);
 
 /**
@@ -45,7 +45,7 @@ const NO_BYTES = new Uint8Array(0);
 export class XdrReader {
   readonly allowsUnknownEnums: boolean;
   private bytes: Uint8Array;
-  /** Where `bytes` are; looked up when the first view of them is wanted, since many messages have none. */
+  /** The ArrayBuffer behind `bytes`. It is fetched lazily, because many messages need no views of it. */
   private buffer: ArrayBufferLike | undefined;
   private byteOffset = 0;
   private offset: number;
@@ -122,7 +122,7 @@ export class XdrReader {
 
   /**
    * Reads an enum (RFC 4506 §4.3).
-   * @param member  throws for a value that is no member
+   * @param member  throws for a value that the enum does not define
    */
   enumValue<T extends number>(member: (value: number) => T, field?: string): T {
     const value = this.int32(field);
@@ -194,7 +194,7 @@ export class XdrReader {
     return this.view(this.advancePadded(length, field), length);
   }
 
-  /** @internal Checks an opaque<limit> and passes over it. */
+  /** @internal Checks an opaque<limit> and skips it. */
   skipVarOpaque(limit: number, field?: string): void {
     this.advancePadded(this.byteLength(limit, field), field);
   }
@@ -311,7 +311,7 @@ export class XdrReader {
     return this.view(this.advance(length), length);
   }
 
-  /** @internal What was read since `position` had this value, as a view. */
+  /** @internal Returns a view of the bytes that were read from `position` onwards. */
   viewFrom(position: number): Uint8Array {
     return this.view(position, this.offset - position);
   }
@@ -342,7 +342,7 @@ export class XdrReader {
     return length;
   }
 
-  /** Checks that `length` bytes are left. */
+  /** Checks that `count` bytes are left. */
   private require(count: number, field: string | undefined): void {
     if (count > this.remaining) throw this.truncated(count, field);
   }
@@ -359,7 +359,7 @@ export class XdrReader {
   private advancePadded(length: number, field: string | undefined): number {
     const padding = paddingOf(length);
     const at = this.advance(length + padding, field);
-    // The padding is the lower end of the last word.
+    // The padding is in the low-order bytes of the last word.
     if (padding !== 0 && this.checkPadding && this.word(this.offset - 4) << (32 - 8 * padding) !== 0) {
       throw new XdrError("XDR_BAD_PADDING", "padding is not zero", field);
     }
@@ -390,7 +390,7 @@ export class XdrReader {
     return this.buffer;
   }
 
-  /** Eight bytes. */
+  /** Reads eight bytes into the shared scratch buffer, where they can be viewed as a 64-bit number. */
   private toScratch(field: string | undefined): void {
     const at = this.advance(8, field);
     const bytes = this.bytes;

@@ -7,7 +7,7 @@ import { XdrError } from "./errors.ts";
  */
 const BYTES = 0xdc00;
 
-/** How many code units become a string at once: as arguments of a function they take stack. */
+/** The maximum number of code units per call of `String.fromCharCode`, whose arguments use stack space. */
 const UNITS_MAX = 8192;
 
 /** The decoder substitutes this character for invalid UTF-8, which costs far less than an error. */
@@ -97,7 +97,7 @@ function codePoint(bytes: Uint8Array, at: number, length: number): number {
   return code;
 }
 
-/** The byte length of the character at `at`; 0: invalid UTF-8 (Unicode, table 3-7). */
+/** The byte length of the character at `at`, or 0 if it is invalid UTF-8 (Unicode, table 3-7). */
 function utf8Length(bytes: Uint8Array, at: number): number {
   const first = bytes[at]!;
   if (first < 0x80) return 1;

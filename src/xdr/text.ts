@@ -10,12 +10,12 @@ const ASCII_MAX = 0x7f;
 export const SHORT_WRITE_MAX = 40;
 export const SHORT_READ_MAX = 24;
 
-/** Whether text has a form in UTF-8. */
+/** Whether `text` can be encoded as UTF-8, which requires that it has no lone surrogates. */
 export function hasUtf8(text: string): boolean {
   return !LONE_SURROGATE.test(text);
 }
 
-/** @returns false: it is not ASCII; a part of it may have been written */
+/** Writes `text` as ASCII. Returns false if it has other characters; part of it may then have been written. */
 export function writeAscii(bytes: Uint8Array, at: number, text: string): boolean {
   for (let i = 0; i < text.length; i++) {
     const code = text.charCodeAt(i);
@@ -26,9 +26,9 @@ export function writeAscii(bytes: Uint8Array, at: number, text: string): boolean
 }
 
 /**
- * @param bytes  with padding up to a multiple of four after the text (RFC 4506 §4.11)
+ * Decodes a short ASCII string. Returns undefined if the bytes are not ASCII.
+ * @param bytes  must include the padding to a multiple of four after the text (RFC 4506 §4.11)
  * @param length  at most {@link SHORT_READ_MAX}
- * @returns undefined: they are not ASCII
  */
 export function readAscii(bytes: Uint8Array, at: number, length: number): string | undefined {
   let all = 0;

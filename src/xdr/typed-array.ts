@@ -7,7 +7,7 @@ const prototype: Uint8Array = Object.getPrototypeOf(Uint8Array.prototype);
 const { set } = prototype;
 const getBuffer = getter("buffer") as (this: Uint8Array) => ArrayBufferLike;
 const getByteOffset = getter("byteOffset") as (this: Uint8Array) => number;
-/** Yields undefined for anything but a typed array. */
+/** Returns the type name of a typed array, or undefined for any other value. */
 const getTag = getter(Symbol.toStringTag) as (this: unknown) => string | undefined;
 
 function getter(property: string | symbol): () => unknown {
@@ -16,22 +16,22 @@ function getter(property: string | symbol): () => unknown {
   return get;
 }
 
-/** `bytes.buffer` */
+/** A faster equivalent of `bytes.buffer`. */
 export function bufferOf(bytes: Uint8Array): ArrayBufferLike {
   return getBuffer.call(bytes);
 }
 
-/** `bytes.byteOffset` */
+/** A faster equivalent of `bytes.byteOffset`. */
 export function byteOffsetOf(bytes: Uint8Array): number {
   return getByteOffset.call(bytes);
 }
 
-/** `target.set(source, at)` */
+/** A faster equivalent of `target.set(source, at)`. */
 export function copyInto(target: Uint8Array, source: Uint8Array, at: number): void {
   set.call(target, source, at);
 }
 
-/** Whether it is a Uint8Array, or a Buffer, of whatever realm; `instanceof` knows only those of this one. */
+/** Whether `value` is a Uint8Array or a Buffer. Unlike `instanceof`, this also recognises arrays from other realms. */
 export function isUint8Array(value: unknown): boolean {
   return value instanceof Uint8Array || getTag.call(value) === "Uint8Array";
 }

@@ -23,15 +23,15 @@ const INITIAL_BYTES = 1024;
  */
 export class XdrWriter {
   private bytes: Buffer;
-  /** The same bytes: numbers are written faster this way. */
+  /** A DataView of `bytes`, which is the faster way to write numbers. */
   private numbers: DataView;
   private readonly initialBytes: number;
   private capacity: number;
-  /** Where the bytes begin that are not yet handed out. */
+  /** The offset of the first byte that `handOut` has not returned yet. */
   private start = 0;
   private offset = 0;
 
-  /** @param capacityBytes  room to start with; the buffer doubles when it is full */
+  /** @param capacityBytes  the initial size; the buffer doubles when it is full */
   constructor(capacityBytes: number = INITIAL_BYTES) {
     this.initialBytes = capacityBytes;
     this.capacity = Math.max(capacityBytes, 16);
@@ -91,7 +91,7 @@ export class XdrWriter {
   /** Discards the bytes after `position`, for example a partly encoded value. */
   truncate(position: number): void {
     const end = this.start + position;
-    // What lies before `start` is no longer this writer's.
+    // The bytes before `start` were returned by `handOut`, and must not be overwritten.
     if (!(end >= this.start && end <= this.offset)) {
       throw new RangeError(`truncate to ${position}, but only ${this.position} written`);
     }
@@ -282,7 +282,7 @@ export class XdrWriter {
     this.padded(bytes);
   }
 
-  /** Bytes, and zeros up to a multiple of four (RFC 4506 §3). */
+  /** Writes bytes, padded with zeros to a multiple of four (RFC 4506 §3). */
   private padded(value: Uint8Array): void {
     const length = value.length;
     if (length === 0) return;
@@ -290,7 +290,7 @@ export class XdrWriter {
     copyInto(this.bytes, value, at);
   }
 
-  /** @returns false: it is not ASCII, and nothing was written */
+  /** Writes a short ASCII string with its length. Returns false, and writes nothing, if the string is not ASCII. */
   private shortAscii(value: string): boolean {
     const length = value.length;
     const at = this.advancePadded(4 + length);
@@ -315,7 +315,7 @@ export class XdrWriter {
     this.bytes.write(value, start, length, isAscii ? "latin1" : "utf8");
   }
 
-  /** The eight bytes there. */
+  /** Writes the 64-bit value from the shared scratch buffer. */
   private fromScratch(): void {
     const at = this.advance(8);
     this.numbers.setInt32(at, words[HIGH]!);
@@ -325,7 +325,7 @@ export class XdrWriter {
   private advance(count: number): number {
     const at = this.offset;
     const next = at + count;
-    // Not `next > capacity`: a length that is no number must not pass.
+    // The comparison is negated so that a NaN length also takes the slow path, which rejects it.
     if (!(next <= this.capacity)) return this.advanceInLarger(count);
     this.offset = next;
     return at;
@@ -338,7 +338,7 @@ export class XdrWriter {
     return at;
   }
 
-  /** What was handed out stays in the old buffer. */
+  /** Moves to a larger buffer, and reserves `count` bytes there. Bytes returned by `handOut` stay in the old buffer. */
   private advanceInLarger(count: number): number {
     if (!Number.isSafeInteger(count)) throw outOfRange(count, "length", undefined);
     const written = this.bytes.subarray(this.start, this.offset);

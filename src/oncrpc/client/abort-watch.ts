@@ -1,8 +1,6 @@
 type Listener = () => void;
 
-/**
- * For each watched signal: the functions to call, and the one listener that the signal has for all of them.
- */
+/** The functions to call when each signal is aborted. They share a single event listener on the signal. */
 const watched = new WeakMap<AbortSignal, Set<Listener>>();
 
 /**
@@ -25,17 +23,17 @@ export function onAbort(signal: AbortSignal, listener: Listener): () => void {
 function watch(signal: AbortSignal): Set<Listener> {
   const listeners = new Set<Listener>();
   watched.set(signal, listeners);
-  signal.addEventListener("abort", tellAll);
+  signal.addEventListener("abort", notifyAll);
   return listeners;
 }
 
 function unwatch(signal: AbortSignal, listeners: Set<Listener>): void {
   if (watched.get(signal) !== listeners) return;
   watched.delete(signal);
-  signal.removeEventListener("abort", tellAll);
+  signal.removeEventListener("abort", notifyAll);
 }
 
-function tellAll(event: Event): void {
+function notifyAll(event: Event): void {
   const listeners = watched.get(event.target as AbortSignal);
   for (const listener of [...(listeners ?? [])]) listener();
 }

@@ -13,8 +13,8 @@ const DEFAULT_MIN_MS = 20;
 const DEFAULT_MAX_MS = 1000;
 
 /**
- * The wait after `failures` failures in a row: doubling, and drawn from its upper half, so that clients that
- * lost the same server do not come back all at once.
+ * Returns the delay after `failures` consecutive failures. It grows exponentially, and is randomly reduced by up to
+ * half, so that clients that lost the same server do not all reconnect at once.
  *
  * @param random  a number from 0 to 1
  */

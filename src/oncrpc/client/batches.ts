@@ -25,7 +25,7 @@ interface Batch extends XidRange {
  */
 export class Batches {
   private readonly pending: PendingCalls;
-  /** Oldest first. */
+  /** The batches that no reply has confirmed yet, oldest first. */
   private unconfirmed: Batch[] = [];
   /** The batch that the next one-way call joins. */
   private open: Batch | undefined;
@@ -90,7 +90,7 @@ export class Batches {
     batch.hasFailed = true;
     const call = this.firstCallAfter(batch);
     if (call !== undefined) return { call, error: batchFailedError(call.procedure.name, cause) };
-    // If a newer batch has begun, the error of the closing call was the report.
+    // If a newer batch has begun, the closing call has already failed, so no further report is needed.
     if (batch === this.unconfirmed.at(-1)) this.unreported ??= { cause, batch };
     return undefined;
   }

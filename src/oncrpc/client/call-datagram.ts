@@ -4,14 +4,14 @@ export interface DatagramSocket {
   close(): void;
 }
 
-/** The message of a call over UDP, which is sent again, the very same bytes, until there is a reply. */
+/** The retransmission state of a UDP call. The same bytes are resent until a reply arrives. */
 export interface CallDatagram {
   readonly bytes: Uint8Array;
   /** The socket calls this with the result of sending the message. */
   readonly onSent: (error: Error | null) => void;
-  /** How often it was sent. */
+  /** The number of times that the message has been sent. */
   sends: number;
-  /** When to send it again, on the clock of `performance.now()`. */
+  /** The time of the next retransmission, from `performance.now()`. */
   nextMs: number;
   /** The socket that last sent the message. */
   via: DatagramSocket | undefined;

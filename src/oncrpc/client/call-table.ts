@@ -21,30 +21,30 @@ import { type ExtendableCallOptions, type PendingCall, PendingCalls } from "./pe
 export interface CallTableOptions {
   /** The name of the called server, for messages. */
   readonly target: string;
-  /** The timeout for calls that do not set one; `Infinity`: none. */
+  /** The timeout for calls that do not set one. `Infinity` disables it. */
   readonly timeoutMs: number;
   /** The maximum size of a call message. */
   readonly messageLimitBytes: number;
-  /** The option that sets this limit; undefined: nothing can raise it. */
+  /** The option that sets `messageLimitBytes`, for error messages, or undefined if the limit cannot be raised. */
   readonly messageLimitOption: "recordLimitBytes" | "callLimitBytes" | undefined;
   /** The credential of calls without one of their own. */
   readonly credential: ClientCredential;
-  /** How strictly results are read. */
+  /** Options for decoding results. */
   readonly xdr?: XdrReaderOptions | undefined;
 }
 
-/** What the owner of a {@link CallTable} adds to it. */
+/** The callbacks through which a {@link CallTable} reaches its client. */
 export interface CallTableOwner {
   /**
-   * The timer went off, and calls whose time was up have failed.
+   * Called when the timer fires, after the overdue calls have been rejected.
    * @returns the latest time for the timer to fire again, regardless of the calls' deadlines
    */
   onTimer(nowMs: number): number;
-  /** What to add to the message of a time-out. */
+  /** Returns a hint to append to the message of a timeout error. */
   timeoutHint?(): string;
   /** Called for each call that has timed out. */
   onTimeout?(call: PendingCall): void;
-  /** Makes a call. */
+  /** Makes a call. The table uses it to retry a call whose AUTH_SHORT token was rejected. */
   call: RpcCaller["call"];
 }
 
@@ -83,12 +83,12 @@ export class CallTable {
     this.reader = new XdrReader(new Uint8Array(0), options.xdr);
   }
 
-  /** How many calls wait. */
+  /** The number of pending calls. */
   get size(): number {
     return this.pending.size;
   }
 
-  /** Replies to calls that nobody waits for. */
+  /** The number of replies that matched no pending call. */
   get repliesDropped(): number {
     return this.dropped;
   }
@@ -98,9 +98,9 @@ export class CallTable {
   }
 
   /**
-   * The credential for a call with these options. A per-call credential applies to that call alone: an
-   * AUTH_SHORT returned for it is not kept or used for other calls.
-   * @throws XdrError when a part of it is beyond the limits of RFC 5531 appendix A
+   * The credential for a call with these options. A per-call credential applies to that call alone: an AUTH_SHORT
+   * returned for it is not kept or used for other calls.
+   * @throws XdrError if the credential exceeds the limits of RFC 5531 appendix A
    */
   credentialOf(options: SendOptions | undefined): CallCredential {
     if (options?.secured !== undefined) return options.secured;
@@ -128,10 +128,10 @@ export class CallTable {
   }
 
   /**
-   * Appends the message of a call, with an xid that {@link nextXid} gave.
+   * Appends a call message to `writer`, using an xid from {@link nextXid}. On failure, the writer is unchanged.
    *
-   * @throws XdrError when `args` have no XDR form, RpcProtocolError `RECORD_TOO_LARGE`; the writer is then as
-   *   it was
+   * @throws XdrError if `args` do not match their type
+   * @throws RpcProtocolError `RECORD_TOO_LARGE`
    */
   encodeMessage<Args>(
     writer: XdrWriter,
@@ -159,7 +159,7 @@ export class CallTable {
     throw new RpcProtocolError("RECORD_TOO_LARGE", `${procedure.name}: ${problem}`);
   }
 
-  /** Waits for the reply to the call that was encoded with the xid that {@link nextXid} gave last. */
+  /** Registers an encoded call as pending, and starts its timeout. `xid` must be the latest from {@link nextXid}. */
   add<Args, Result>(
     xid: number,
     procedure: Procedure<Args, Result>,
@@ -182,7 +182,7 @@ export class CallTable {
       reject: newReject,
       isSent,
       credential,
-      // A server that has forgotten a short credential has not carried out the call.
+      // A server that rejects an AUTH_SHORT token has not executed the call, so a retry is safe.
       again: credential.isShort ? { args, options } : undefined,
       releaseSignal: undefined,
       datagram: undefined,
@@ -249,7 +249,7 @@ export class CallTable {
     return call;
   }
 
-  /** Ends all calls. */
+  /** Rejects all pending calls. */
   failAll(errorFor: (call: PendingCall) => Error): void {
     this.timer.stop();
     for (const call of this.pending.list()) this.remove(call).reject(errorFor(call));
@@ -276,8 +276,7 @@ export class CallTable {
     this.owner
       .call(call.procedure, again.args, { ...again.options, timeoutMs })
       .then(call.resolve, (reason: Error) => {
-        // The time-out to report is that of the whole call, not that of its second attempt, of which the
-        // caller knows nothing.
+        // Report the timeout of the whole call. The caller does not know about the retry and its shorter timeout.
         call.reject(reason instanceof RpcTimeoutError ? this.timeoutError(call, reason.sent) : reason);
       });
   }
@@ -293,7 +292,7 @@ export class CallTable {
       if (call.deadlineMs <= nowMs) overdue.push(call);
       else nextMs = Math.min(nextMs, call.deadlineMs);
     }
-    // In the order of their deadlines, so that a late timer does not change what the callers see.
+    // Reject the calls in the order of their deadlines, so that a late timer does not change what the callers see.
     overdue.sort((a, b) => a.deadlineMs - b.deadlineMs);
     for (const call of overdue) {
       this.remove(call).reject(this.timeoutError(call, call.isSent));

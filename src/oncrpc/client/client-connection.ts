@@ -9,8 +9,9 @@ import type { TlsSession } from "../tls-session.ts";
 import { Backpressure } from "./backpressure.ts";
 
 /**
- * Once all output is in the kernel, the server's progress is invisible until it closes its side. The wait for that grows
- * with the data sent, so that a hung server does not hold up a process for long because of a few calls.
+ * How long a closing client waits for the server to close its side. Once all output is in the kernel, the server's
+ * progress is invisible until it closes its side. The wait for that grows with the data sent, so that a hung server
+ * does not hold up a process for long because of a few calls.
  */
 const LINGER_MS = 30_000;
 const LINGER_MS_PER_BYTE = 1;
@@ -20,13 +21,16 @@ export interface ClientConnectionOptions extends RecordReaderOptions {
   readonly writeTimeoutMs: number;
 }
 
-/** The receiver of what happens on a {@link ClientConnection}. */
+/** Receives the events of a {@link ClientConnection}. */
 export interface ClientConnectionOwner {
-  /** @throws RpcProtocolError when the record makes no sense; the connection is then given up */
+  /**
+   * Handles a received record.
+   * @throws RpcProtocolError if the record is invalid, which closes the connection
+   */
   onRecord(record: Uint8Array): void;
   /** The connection has ended. Called once, but not if this side closed it. */
   onLost(cause: Error): void;
-  /** Something was thrown that nothing was prepared for. Never throws. */
+  /** Reports an unexpected exception. It never throws. */
   onError(error: unknown): void;
 }
 
@@ -43,7 +47,7 @@ export interface ConnectionTraffic {
   abandon(cause: Error): void;
 }
 
-/** One connection to a server, from when it is made to when it ends: records in, records out. */
+/** A single connection to a server, which sends and receives RPC records. It does not reconnect. */
 export class ClientConnection implements ByteStreamReceiver, ConnectionTraffic {
   readonly output: CorkedOutput;
   readonly backpressure: Backpressure;
@@ -59,7 +63,7 @@ export class ClientConnection implements ByteStreamReceiver, ConnectionTraffic {
   private drainTimer: NodeJS.Timeout | undefined;
   private heardMs: number = performance.now();
 
-  /** Ends the connection for an error that nothing was prepared for. */
+  /** Reports an unexpected exception, and closes the connection. */
   readonly fail = (error: unknown): void => {
     this.owner.onError(error);
     this.abandon(new Error("an internal error", { cause: error }));
@@ -92,12 +96,12 @@ export class ClientConnection implements ByteStreamReceiver, ConnectionTraffic {
     return this.reader.isInsideRecord;
   }
 
-  /** When something last arrived, or else the connection was made; on the clock of `performance.now()`. */
+  /** The time of the last received data, or of connecting if none has arrived, from `performance.now()`. */
   get lastHeardMs(): number {
     return this.heardMs;
   }
 
-  /** Ends it at once. */
+  /** Closes the connection immediately, and discards unsent output. */
   close(): void {
     clearTimeout(this.drainTimer);
     this.drainTimer = undefined;
@@ -131,7 +135,7 @@ export class ClientConnection implements ByteStreamReceiver, ConnectionTraffic {
     }, timerDelay(delayMs)).unref();
   }
 
-  /** Ends the connection at once, and tells the owner. */
+  /** Closes the connection immediately, and calls the owner's `onLost`. */
   abandon(cause: Error): void {
     if (this.drainTimer !== undefined) this.close();
     if (!this.isOpen) return;

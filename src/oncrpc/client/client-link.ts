@@ -16,27 +16,30 @@ export interface ClientLinkOptions extends ClientConnectionOptions {
   readonly onConnectStep?: ((step: number, elapsedMs: number) => void) | undefined;
 }
 
-/** The receiver of what happens on a {@link ClientLink}. */
+/** Receives the events of a {@link ClientLink}. */
 export interface ClientLinkOwner {
   onLinkUp(connection: ClientConnection): void;
-  /** @throws RpcProtocolError when the record makes no sense; the connection is then given up */
+  /**
+   * Handles a received record.
+   * @throws RpcProtocolError if the record is invalid, which closes the connection
+   */
   onRecord(record: Uint8Array): void;
-  /** There is no connection any more (`wasUp`), or none could be made. */
+  /** Called when the connection is lost (`wasUp` is true), or an attempt to connect fails. */
   onLinkDown(error: RpcTransportError, wasUp: boolean): void;
-  /** Something was thrown that nothing was prepared for. Never throws. */
+  /** Reports an unexpected exception. It never throws. */
   onError(error: unknown): void;
 }
 
-/** See the table at {@link ClientLink}. */
+/** The state of a client's connection. See the table at {@link ClientLink}. */
 export type ClientState = "idle" | "waiting" | "connecting" | "connected" | "closed";
 
 /**
- * Makes the connections of a client, one after the other. This class knows nothing of calls.
+ * Connects and reconnects a client, with backoff. It holds at most one connection, and does not track calls.
  *
- * | state | is left by |
+ * | state | transitions |
  * |---|---|
  * | idle: there is no connection | `open` → connecting; or waiting, if the last attempt failed a moment ago |
- * | waiting: for the back-off to pass | its end → connecting |
+ * | waiting: for the back-off to pass | the end of the delay → connecting |
  * | connecting | success → connected; failure, or taking too long → idle |
  * | connected | the end of the connection, from either side → idle |
  * | closed | nothing; every state goes there by `close` |
@@ -47,11 +50,11 @@ export class ClientLink {
   private readonly owner: ClientLinkOwner;
   private current: ClientState = "idle";
   private connection: ClientConnection | undefined;
-  /** The attempt to connect that is under way. */
+  /** Aborts the connection attempt in progress, if there is one. */
   private attempt: AbortController | undefined;
-  /** Ends the waiting, or the attempt to connect. */
+  /** The timer for the backoff delay or the connect timeout. */
   private timer: NodeJS.Timeout | undefined;
-  /** Connections in a row that could not be made or brought no reply. */
+  /** The number of connections that have failed or ended since the last reply. It determines the backoff. */
   private failures = 0;
   private notBeforeMs = 0;
 
@@ -65,7 +68,7 @@ export class ClientLink {
     return this.current;
   }
 
-  /** Ensures that `onLinkUp` follows, or `onLinkDown` with the reason. */
+  /** Starts connecting if the link is idle. The owner then receives `onLinkUp` or `onLinkDown`. */
   open(): void {
     if (this.current !== "idle") return;
     const delayMs = Math.ceil(this.notBeforeMs - performance.now());
@@ -116,14 +119,14 @@ export class ClientLink {
       if (onConnectStep === undefined || attempt !== this.attempt) return;
       this.timer?.refresh();
       const returned: unknown = onConnectStep(steps++, performance.now() - startedMs);
-      // A throw fails the attempt; a rejection may come too late for that.
+      // If the hook throws, the attempt fails. A rejected promise may come too late for that, so it is only reported.
       if (isPromise(returned)) returned.then(undefined, (error) => this.owner.onError(error));
       startedMs = performance.now();
     };
   }
 
   private connected(attempt: AbortController, stream: ByteStream): void {
-    // The connection comes too late: the attempt was given up.
+    // The attempt has already timed out or been cancelled, so discard its connection.
     if (attempt !== this.attempt) {
       stream.destroy();
       return;

@@ -1,3 +1,8 @@
+/*
+ * This folder implements the RPC client for stream transports: reconnection, pending calls, timeouts and batching. The
+ * UDP client and server callbacks reuse its `CallTable`. Start reading at `RpcClient.call` in this file.
+ */
+
 import { type XdrReaderOptions, XdrWriter } from "../../xdr/index.ts";
 import type { HostPort } from "../address.ts";
 import type { CallCredential } from "../call-credential.ts";
@@ -112,7 +117,7 @@ export class RpcClient implements RpcCaller, RpcSender {
   private readonly link: ClientLink;
   private readonly calls: CallTable;
   private connection: ClientConnection | undefined;
-  /** Where calls are encoded that have no connection yet; they wait in `unsent`. */
+  /** The writer for calls that are made while there is no connection. Their records then wait in `unsent`. */
   private readonly unsentWriter = new XdrWriter();
   private unsent: UnsentRecord[] = [];
   private unsentBytes = 0;
@@ -279,7 +284,7 @@ export class RpcClient implements RpcCaller, RpcSender {
     this.failAll((name) => this.closedError(name, sent));
   }
 
-  /** Why no call can be made at all, if so. */
+  /** Returns the error that prevents a new call from starting, or undefined if it can start. */
   private refusal(name: string, signal: AbortSignal | undefined, isOneWay: boolean): Error | undefined {
     if (this.link.state === "closed") return this.closedError(name, false);
     if (signal?.aborted) return abortedError(name, signal, false);
@@ -290,7 +295,7 @@ export class RpcClient implements RpcCaller, RpcSender {
     return new RpcTransportError("SEND_BUFFER_FULL", `${name}: ${problem}`, false);
   }
 
-  /** Keeps what is in `unsentWriter`, the record of `call`, until there is a connection. */
+  /** Moves the record of `call` from `unsentWriter` to the `unsent` queue, and starts connecting. */
   private keepUnsent(call: PendingCall | OneWayCall): void {
     const record = this.unsentWriter.copy();
     this.unsentWriter.truncate(0);
@@ -333,7 +338,7 @@ export class RpcClient implements RpcCaller, RpcSender {
     if (wasUp) contain(() => this.options.onDisconnect?.(error), this.report);
   }
 
-  /** Ends a connection that is silent for too long. Returns when to look again. */
+  /** Drops the connection if `silenceTimeoutMs` has passed without input. Returns the time of the next check. */
   private checkSilence(nowMs: number): number {
     if (this.connection === undefined) return Number.POSITIVE_INFINITY;
     if (this.calls.size === 0 && !this.connection.owesReply) return Number.POSITIVE_INFINITY;

@@ -1,8 +1,8 @@
 import { timerDelay } from "../../base/timer-delay.ts";
 
 /**
- * One timer for any number of deadlines: it is set for the earliest, and whoever owns the deadlines looks at
- * all of them when it goes off. Deadlines that are met cost nothing, since they are never cancelled.
+ * A single timer for any number of deadlines. It fires at the earliest, and its owner then checks them all. Deadlines
+ * are never cancelled, so a call that finishes in time costs no timer operation.
  */
 export class DeadlineTimer {
   private readonly onDue: (nowMs: number) => void;
@@ -11,14 +11,14 @@ export class DeadlineTimer {
   private keepsProcess = true;
 
   /**
-   * @param onDue  called at the earliest deadline, which is then forgotten; it arms the timer for what is
-   *   left. `nowMs` is on the clock of `performance.now()`
+   * @param onDue  called at the earliest deadline, with `performance.now()`. It must call `arm` again for any remaining
+   *   deadlines.
    */
   constructor(onDue: (nowMs: number) => void) {
     this.onDue = onDue;
   }
 
-  /** Makes sure of a call at `deadlineMs`, or sooner. An infinite deadline needs none. */
+  /** Ensures that `onDue` is called at `deadlineMs` or sooner. An infinite deadline is ignored. */
   arm(deadlineMs: number, nowMs: number): void {
     if (deadlineMs >= this.armedForMs) return;
     clearTimeout(this.timer);
@@ -28,14 +28,14 @@ export class DeadlineTimer {
     if (!this.keepsProcess) this.timer.unref();
   }
 
-  /** From now on the timer keeps the process running, as it does at first. */
+  /** Makes the timer keep the process running, which is the default. */
   ref(): void {
     if (this.keepsProcess) return;
     this.keepsProcess = true;
     this.timer?.ref();
   }
 
-  /** From now on the process may end; nobody waits for a deadline. */
+  /** Lets the process exit even if the timer is set. */
   unref(): void {
     this.keepsProcess = false;
     this.timer?.unref();

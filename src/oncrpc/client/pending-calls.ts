@@ -21,33 +21,33 @@ export interface PendingCall {
   // biome-ignore lint/suspicious/noExplicitAny: calls of all types wait in one table; each is consistent in itself
   readonly procedure: Procedure<any, any>;
   readonly timeoutMs: number;
-  /** When the time is up, on the clock of `performance.now()`; may be infinite. */
+  /** The time at which the call times out, from `performance.now()`. It may be infinite. */
   deadlineMs: number;
   readonly extender?: TimeoutExtender | undefined;
   /** Resolves to the result. */
   readonly promise: Promise<unknown>;
   readonly resolve: (result: unknown) => void;
   readonly reject: (error: Error) => void;
-  /** False: the server has certainly not seen it. */
+  /** Whether the call may have reached the server. */
   isSent: boolean;
   /** The credential that the call was sent with. */
   readonly credential: CallCredential;
-  /** Kept for calls that may have to be retried. */
+  /** The arguments and options for a retry. They are kept only if the call uses an AUTH_SHORT token. */
   readonly again: { readonly args: unknown; readonly options: CallOptions | undefined } | undefined;
-  /** Takes the listener off the caller's `AbortSignal`, where there is one. */
+  /** Removes the listener from the caller's `AbortSignal`, if the call has a signal. */
   releaseSignal: (() => void) | undefined;
-  /** Over UDP: what is sent until there is a reply. */
+  /** The retransmission state, for UDP calls only. */
   datagram: CallDatagram | undefined;
 }
 
 const INITIAL_SLOTS = 64;
 
 /**
- * The calls of one client that wait, by xid.
+ * The pending calls of one client, indexed by xid.
  *
- * xids count up from a random start, and the slot of a call is given by the low bits of its xid, so finding
- * the call of a reply is one look into an array. An xid whose slot is taken, by a call that waits for long,
- * is passed over. The table doubles when half full, so that passing over stays rare.
+ * xids count up from a random start. The low bits of an xid select its slot, so matching a reply takes one array
+ * lookup. An xid is skipped if a long-running call still occupies its slot. The table doubles when it is half full, so
+ * skipping is rare.
  */
 export class PendingCalls {
   private slots: (PendingCall | undefined)[] = new Array(INITIAL_SLOTS).fill(undefined);
@@ -59,12 +59,12 @@ export class PendingCalls {
     this.xid = firstXid >>> 0;
   }
 
-  /** How many calls wait. */
+  /** The number of pending calls. */
   get size(): number {
     return this.waiting;
   }
 
-  /** An xid that no waiting call has, and whose slot is free; to be used for the next {@link add}. */
+  /** Returns an unused xid whose slot is free, for the next {@link add}. */
   nextXid(): number {
     if (this.waiting * 2 >= this.slots.length) this.grow();
     do this.xid = (this.xid + 1) >>> 0;
@@ -83,7 +83,7 @@ export class PendingCalls {
     return call !== undefined && call.xid === xid ? call : undefined;
   }
 
-  /** Takes out a call that {@link get} would find. */
+  /** Removes a call, which must be in the table. */
   remove(call: PendingCall): void {
     this.slots[call.xid & this.mask] = undefined;
     this.waiting -= 1;

@@ -14,7 +14,7 @@ const log = logFor("oncrpc:server");
 /** The procedure that a {@link CallHeader} names. */
 export type CalledProcedure = Pick<CallHeader, "xid" | "prog" | "vers" | "proc" | "argsStart">;
 
-/** A call whose credential is passed to the hook. */
+/** A call whose credential is passed to the `authenticate` hook. */
 export interface IncomingCall {
   readonly called: CalledProcedure;
   readonly credential: Credential;

@@ -12,7 +12,7 @@ export interface AuthRequest {
   readonly credential: Credential;
   readonly prog: number;
   readonly vers: number;
-  /** Procedure 0 is customarily open to everybody. */
+  /** The procedure number. Procedure 0 customarily needs no authentication. */
   readonly proc: number;
   readonly transport: TransportKind;
   /** Address of the caller. */

@@ -15,25 +15,25 @@ import type {
 } from "../procedure.ts";
 import type { TlsSession } from "../tls-session.ts";
 
-/** Where calls come from and their replies go to: a connection, say. */
+/** The source of calls and the destination of their replies: a connection, or a single UDP datagram. */
 export interface CallOrigin {
   readonly kind: TransportKind;
-  /** Calls back over the same connection; undefined where there is none. */
+  /** Makes calls back to the client on the same connection. It is undefined over UDP. */
   readonly caller: (RpcCaller & RpcSender) | undefined;
   /** Address of the caller, for logs. */
   readonly peer: string;
   readonly credentials: CredentialReader;
-  /** The TLS session that calls come in; undefined: they come in plaintext. */
+  /** The TLS session, or undefined if calls arrive in plaintext. */
   readonly tls?: TlsSession | undefined;
-  /** Begins TLS, after the reply to the probe that asked for it. undefined: TLS is not offered here. */
+  /** Starts TLS after the reply to an AUTH_TLS probe. It is undefined if TLS is not offered. */
   readonly startTls?: (() => void) | undefined;
   /** Where replies are written. */
   readonly writer: XdrWriter;
-  /** The most bytes in a reply, perhaps infinite. Instead of a larger reply the caller gets SYSTEM_ERR. */
+  /** The maximum size of a reply, which may be infinite. A larger reply is replaced by SYSTEM_ERR. */
   readonly replyLimitBytes: number;
-  /** False: the caller is gone, and no reply can reach it. */
+  /** Whether a reply can still reach the caller. */
   readonly isOpen: boolean;
-  /** False: too many earlier replies wait for the caller to read them. */
+  /** Whether the output buffer can take another reply. It is false while too many replies are unread. */
   readonly hasRoom: boolean;
   /**
    * Resolves when there is room for a reply again, or when the caller is gone. Call it only while there is no
@@ -45,16 +45,16 @@ export interface CallOrigin {
   mayReply(call: Uint8Array): boolean;
   /** Calls `write` when the reply can be written, or when the caller is gone. It must not throw. */
   deferReply(write: () => void): void;
-  /** Begins the message of a reply. Returns where it begins; truncating to there takes it back. */
+  /** Starts a reply, and returns its position in `writer`. Truncating the writer to that position discards it. */
   beginReply(): number;
   endReply(start: number): void;
-  /** A handler returned a promise; {@link callEnded} follows when it is settled. */
+  /** Counts an asynchronous call as in flight, until {@link callEnded}. */
   callBegan(): void;
-  /** The reply to such a call was written, unless `isOpen` is false. */
+  /** Marks the end of an asynchronous call. Its reply, if any, has been written unless `isOpen` is false. */
   callEnded(): void;
   /**
-   * Reports an error that nothing was prepared for, and ends the connection, or the call of a datagram. A reply that
-   * was begun is not sent.
+   * Reports an unexpected exception, and closes the connection or drops the UDP call. A partly written reply is
+   * discarded.
    */
   fail(error: unknown): void;
   /**
@@ -62,10 +62,7 @@ export interface CallOrigin {
    * listener.
    */
   onGone(listener: () => void): () => void;
-  /**
-   * Exempts the connection from eviction, see `CallContext.keepConnection`. undefined: there is no
-   * connection.
-   */
+  /** Exempts the connection from eviction, see `CallContext.keepConnection`. It is undefined over UDP. */
   isKept?: boolean;
 }
 
@@ -75,7 +72,7 @@ interface CallPlace {
   readonly secured?: SecuredCall | undefined;
 }
 
-/** A call is not answered at once: {@link callEnded} follows. */
+/** Counts an asynchronous call as in flight, and keeps its security context open until {@link callEnded}. */
 export function callBegan({ origin, secured }: CallPlace): void {
   secured?.hold();
   origin.callBegan();
@@ -98,9 +95,9 @@ export class ServedCall implements CallContext {
   readonly message: Uint8Array;
   /** Where in `message` the arguments begin. */
   readonly argsStart: number;
-  /** The verifier of the reply; undefined: AUTH_NONE. */
+  /** The verifier of the reply, or undefined for AUTH_NONE. */
   readonly verifier: OpaqueAuth | undefined;
-  /** undefined: it came without RPCSEC_GSS. */
+  /** The call's RPCSEC_GSS state, or undefined if it uses another flavor. */
   readonly secured: SecuredCall | undefined;
   reservation: CallReservation | undefined;
   private oneWay = false;
@@ -145,7 +142,7 @@ export class ServedCall implements CallContext {
     return this.origin.caller;
   }
 
-  /** No reply is to be sent. */
+  /** Whether the handler has called `noReply`. */
   get isOneWay(): boolean {
     return this.oneWay;
   }
@@ -176,10 +173,7 @@ export class ServedCall implements CallContext {
     this.began = synchronous("observer.began", observer.began());
   }
 
-  /**
-   * Only the first report counts.
-   * @param result  as `CallObserver.ended` gets it
-   */
+  /** Releases the call's reservation, and passes `result` to `CallObserver.ended`. Repeated calls have no effect. */
   ended(result: unknown, replyBytes?: number): void {
     const { observer, reservation } = this;
     this.observer = undefined;

@@ -18,10 +18,10 @@ interface Program {
   readonly versions: ReadonlyMap<number, DispatchVersion>;
 }
 
-/** Which handler answers which procedure of which version of which program. */
+/** Maps program, version and procedure numbers to handlers. */
 export class DispatchTable {
   private readonly programs = new Map<number, Program>();
-  /** Nearly all calls of a server go to the same version of the same program. */
+  /** Caches the last lookup, because nearly all calls go to the same version of the same program. */
   private latest: DispatchVersion | undefined;
 
   /** @throws RangeError when two services have the same program and version */
@@ -29,7 +29,7 @@ export class DispatchTable {
     for (const service of services) this.add(service);
   }
 
-  /** The version of a program; undefined when the server has not got it. */
+  /** Returns the procedures of a program version, or undefined if it is not served. */
   version(prog: number, vers: number): DispatchVersion | undefined {
     const { latest } = this;
     if (latest !== undefined && latest.prog === prog && latest.vers === vers) return latest;
@@ -38,7 +38,7 @@ export class DispatchTable {
     return found;
   }
 
-  /** The lowest and highest version of a program; undefined when the server has not got the program. */
+  /** Returns the lowest and highest version of a program, or undefined if the program is not served. */
   versionRange(prog: number): VersionRange | undefined {
     return this.programs.get(prog)?.range;
   }
@@ -58,7 +58,7 @@ export class DispatchTable {
   }
 }
 
-/** Procedure 0 does nothing, for pings and measurements, in every program (RFC 5531 §12.1). */
+/** Creates the default procedure 0, which does nothing and serves for pings and measurements (RFC 5531 §12.1). */
 function nullRow({ name, prog, vers }: RpcService): DispatchRow {
   return {
     procedure: { name: `${name}_NULL`, prog, vers, proc: 0, args: voidCodec, result: voidCodec },

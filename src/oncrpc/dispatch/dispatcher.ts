@@ -1,3 +1,8 @@
+/*
+ * This folder turns a call message into a reply, on any transport. It authenticates the caller, finds the handler and
+ * runs it. Start reading at `Dispatcher.dispatch` in this file.
+ */
+
 import { logFor } from "../../base/debug-log.ts";
 import { XdrError, XdrReader, type XdrReaderOptions } from "../../xdr/index.ts";
 import { contain, errorDetail, type OnConnectionError } from "../contain.ts";
@@ -37,25 +42,22 @@ export interface FailedCall {
 }
 
 export interface DispatcherOptions {
-  /** How strictly arguments are read. */
+  /** Options for decoding arguments. */
   readonly xdr?: XdrReaderOptions | undefined;
   /**
-   * Called with the error of a handler, or for a result that has no XDR form or is too large for a datagram.
-   * The caller sees only SYSTEM_ERR.
+   * Called with the error of a handler, or for a result that cannot be encoded or is too large for a datagram. The
+   * caller sees only SYSTEM_ERR.
    */
   readonly onHandlerError?: ((error: unknown, call: FailedCall) => void) | undefined;
-  /**
-   * Judges the credentials of calls. Default: AUTH_NONE and AUTH_SYS are let in, and any other is
-   * AUTH_REJECTEDCRED.
-   */
+  /** Accepts or denies each call. By default, flavors other than AUTH_NONE and AUTH_SYS get AUTH_REJECTEDCRED. */
   readonly authenticate?: Authenticate | undefined;
-  /** Serves callers that prove who they are by RPCSEC_GSS. Default: they are told AUTH_REJECTEDCRED. */
+  /** Enables RPCSEC_GSS. By default, such calls are denied with AUTH_REJECTEDCRED. */
   readonly gss?: GssServerOptions | undefined;
-  /** True: in plaintext only the TLS probe is answered. */
+  /** Denies all plaintext calls except the AUTH_TLS probe. */
   readonly requireTls?: boolean | undefined;
   /** Denies calls in a TLS session without a verified certificate. A stream can bring such a session to `serve`. */
   readonly requireCertificate?: boolean | undefined;
-  /** Told of what `onHandlerError` throws. */
+  /** Receives the exceptions that `onHandlerError` throws. */
   readonly onError: OnConnectionError;
 }
 
@@ -68,8 +70,8 @@ const PROC_UNAVAIL: AcceptedReplyData = { stat: AcceptStat.PROC_UNAVAIL };
 const PROG_UNAVAIL: AcceptedReplyData = { stat: AcceptStat.PROG_UNAVAIL };
 
 /**
- * Answers calls, one message at a time: judges the header in the order of RFC 5531 §9, decodes the arguments,
- * runs the handler, and writes the reply to where the call came from.
+ * Answers calls, one message at a time: validates the header in the order of RFC 5531 §9, decodes the arguments, runs
+ * the handler, and writes the reply to where the call came from.
  */
 export class Dispatcher {
   private readonly table: DispatchTable;
@@ -97,8 +99,8 @@ export class Dispatcher {
   }
 
   /**
-   * Answers the call in `message`: at once, or when the promise of the handler is settled.
-   * @returns false: it is not a call, and there is nothing to answer
+   * Executes the call in `message`, and replies when the handler's result is available.
+   * @returns false if the message is not a call
    */
   dispatch(message: Uint8Array, origin: CallOrigin): boolean {
     const { header } = this;
@@ -141,8 +143,8 @@ export class Dispatcher {
   }
 
   /**
-   * Answers a call with an AUTH_TLS credential, which asks for TLS (RFC 9289 §4.1). No handler sees it:
-   * procedure 0 is called for its reply's verifier.
+   * Answers a call with an AUTH_TLS credential, which asks for TLS (RFC 9289 §4.1). No handler runs, because the client
+   * needs only the reply's verifier.
    */
   private answerProbe(message: Uint8Array, origin: CallOrigin): void {
     const { xid, prog, vers, proc, credStart, credEnd, argsStart } = this.header;
@@ -167,7 +169,7 @@ export class Dispatcher {
     origin.endReply(start);
   }
 
-  /** Takes a call that was made in a security context. */
+  /** Passes a verified RPCSEC_GSS call to the `authenticate` hook, or executes it if there is no hook. */
   private admit(
     { message, credential, verifier, secured, ...called }: AdmittedCall,
     origin: CallOrigin,
@@ -176,7 +178,7 @@ export class Dispatcher {
     else this.auth.receive({ called, credential, message, origin, verifier, secured });
   }
 
-  /** Calls the program's hook. An error in the hook does not reach the code that writes the reply. */
+  /** Calls the `onHandlerError` hook. An error in the hook does not reach the code that writes the reply. */
   private report(error: unknown, call: FailedCall): void {
     contain(
       () => (this.options.onHandlerError ?? warnOfFailedCall)(error, call),
@@ -184,7 +186,7 @@ export class Dispatcher {
     );
   }
 
-  /** Finds the procedure that is called, and has it carried out. */
+  /** Looks up the called procedure and executes it, or replies that it is unavailable. */
   private route(
     called: CalledProcedure,
     credential: Credential,
@@ -201,7 +203,7 @@ export class Dispatcher {
       return;
     }
     const row = version.rows.get(proc);
-    if (row === undefined || isLeftOut(row, version)) fail(call, PROC_UNAVAIL);
+    if (row === undefined || isUnimplemented(row, version)) fail(call, PROC_UNAVAIL);
     else this.run(row, call);
   }
 
@@ -214,7 +216,7 @@ export class Dispatcher {
       args = procedure.args.decode(reader);
       reader.finish();
     } catch (error) {
-      this.garbage(procedure, call, error);
+      this.decodingFailed(procedure, call, error);
       return;
     }
     let result: unknown;
@@ -224,12 +226,16 @@ export class Dispatcher {
       this.handlerFailed(procedure, call, error);
       return;
     }
-    if (result instanceof PendingResult) this.replyWhenTold(procedure, call, result);
+    if (result instanceof PendingResult) this.replyWhenResolved(procedure, call, result);
     else if (isPromise(result)) void this.replyLater(procedure, call, result);
     else this.reply(procedure, call, result);
   }
 
-  private replyWhenTold(procedure: AnyProcedure, call: ServedCall, pending: PendingResult<unknown>): void {
+  private replyWhenResolved(
+    procedure: AnyProcedure,
+    call: ServedCall,
+    pending: PendingResult<unknown>,
+  ): void {
     pending.listen((result) => this.replyInTurn(procedure, call, result));
     callBegan(call);
   }
@@ -248,7 +254,10 @@ export class Dispatcher {
     this.replyInTurn(procedure, call, result);
   }
 
-  /** Many calls can become ready at the same moment. Their replies are produced as the connection can take them. */
+  /**
+   * Writes an asynchronous call's reply, or queues it until the connection can take it. Many calls can finish at the
+   * same moment, and their replies must not all be buffered at once.
+   */
   private replyInTurn(procedure: AnyProcedure, call: ServedCall, result: unknown): void {
     if (call.origin.mayReply(call.message)) {
       this.finish(procedure, call, result, this.reply);
@@ -294,8 +303,8 @@ export class Dispatcher {
     origin.endReply(start);
   }
 
-  /** The arguments did not decode. That is the caller's fault, unless the codec itself has failed. */
-  private garbage(procedure: AnyProcedure, call: ServedCall, error: unknown): void {
+  /** Handles arguments that failed to decode. The reply is GARBAGE_ARGS, unless the codec itself has a bug. */
+  private decodingFailed(procedure: AnyProcedure, call: ServedCall, error: unknown): void {
     if (!(error instanceof XdrError)) {
       this.handlerFailed(procedure, call, error);
       return;
@@ -314,7 +323,7 @@ export class Dispatcher {
     log("%s from %s failed: %O", procedure.name, call.peer, error);
     if (!call.isOneWay) fail(call, SYSTEM_ERR);
     this.report(error, { procedure: procedure.name, peer: call.peer, xid: call.xid });
-    // Last, so that an observer that throws does not keep the error from the program.
+    // Notify the observer last, so that the error is reported even if the observer throws.
     call.ended(Unanswered.FAILED);
   }
 
@@ -343,7 +352,7 @@ export class Dispatcher {
   }
 }
 
-/** A handler has not failed if it refuses the call, or aborts its work because the caller is gone. */
+/** Whether a handler threw on purpose: to refuse the call, or to abort its work because the caller disconnected. */
 function isDeliberate(error: unknown): boolean {
   return (
     error instanceof CallRefusal ||
@@ -365,8 +374,8 @@ function calledOf({ xid, prog, vers, proc, argsStart }: CallHeader): CalledProce
   return { xid, prog, vers, proc, argsStart };
 }
 
-/** Whether a program is served without one of its procedures. */
-function isLeftOut({ method }: DispatchRow, { handlers }: DispatchVersion): boolean {
+/** Whether the application's handlers object omits the method for this procedure. */
+function isUnimplemented({ method }: DispatchRow, { handlers }: DispatchVersion): boolean {
   if (method === undefined || handlers === undefined) return false;
   const handler = Reflect.get(handlers, method);
   // Every object inherits methods such as `toString`, which are not handlers.

@@ -1,11 +1,11 @@
 import { contain } from "../contain.ts";
 
-/** Functions to call when a caller has gone. */
+/** The listeners to call when a client disconnects. */
 export class GoneListeners {
   private listeners: Set<() => void> | undefined;
   private readonly origin: { fail(error: unknown): void };
 
-  /** @param origin  gets what a listener throws; the other listeners are told all the same */
+  /** @param origin  receives any exception from a listener. The remaining listeners are still called. */
   constructor(origin: GoneListeners["origin"]) {
     this.origin = origin;
   }
@@ -15,19 +15,19 @@ export class GoneListeners {
   }
 
   /**
-   * Calls `listener` at the next {@link tell}; in a moment, when the caller has gone already.
+   * Calls `listener` at the next {@link notify}, or in the next tick if the client has already disconnected.
    * @returns a function that removes the listener
    */
   add(listener: () => void, isGone: boolean): () => void {
     this.listeners ??= new Set();
     const { listeners } = this;
     listeners.add(listener);
-    if (isGone) process.nextTick(() => this.tell());
+    if (isGone) process.nextTick(() => this.notify());
     return () => listeners.delete(listener);
   }
 
-  /** Calls all of them, and forgets them. */
-  tell(): void {
+  /** Calls all listeners, and removes them. */
+  notify(): void {
     const { listeners } = this;
     this.listeners = undefined;
     for (const listener of listeners ?? []) contain(listener, (error) => this.origin.fail(error));

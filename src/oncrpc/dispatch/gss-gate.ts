@@ -43,7 +43,7 @@ export interface AdmittedCall extends Pick<CallHeader, "xid" | "prog" | "vers" |
   readonly secured: SecuredCall;
 }
 
-/** What is done with a message whose credential is of RPCSEC_GSS. */
+/** Receives the calls that pass RPCSEC_GSS verification. */
 export interface GssGateOwner {
   admit(call: AdmittedCall, origin: CallOrigin): void;
 }
@@ -68,7 +68,7 @@ export class GssGate {
     this.contexts = new GssContexts(options.contextsLimit ?? DEFAULT_CONTEXTS_LIMIT);
   }
 
-  /** Takes a call whose credential and verifier are both an `opaque_auth`. */
+  /** Handles an RPCSEC_GSS call whose header has been parsed. It either establishes a context or uses one. */
   receive(header: Readonly<Header>, message: Uint8Array, origin: CallOrigin): void {
     const { xid, prog, vers, proc, credStart, credEnd, argsStart } = header;
     const called = { xid, prog, vers, proc, credStart, credEnd, argsStart };
@@ -94,7 +94,7 @@ export class GssGate {
     }
   }
 
-  /** The context that a client begins, or goes on with. */
+  /** Creates the context for an INIT request, or finds it for a CONTINUE_INIT. Returns undefined on failure. */
   private unfinished(isFirst: boolean, handle: Uint8Array, origin: CallOrigin): ServedContext | undefined {
     if (!isFirst) return this.contexts.resume(handle);
     try {
@@ -120,7 +120,7 @@ export class GssGate {
       served.isEstablished = isEstablished;
       const gssMajor = isEstablished ? 0 : CONTINUE_NEEDED;
       answer = { handle, gssMajor, gssMinor: 0, seqWindow: window.size, gssToken: token ?? NO_BYTES };
-      // The reply is signed now: when there is room for it, the context may be gone.
+      // Sign the reply now, because the context may be evicted while the reply waits for buffer space.
       if (isEstablished) verifier = verifierOf(context, window.size);
       this.contexts.keep(served);
       if (isEstablished) log("%s: RPCSEC_GSS: %s", origin.peer, context.peer);
@@ -140,7 +140,7 @@ export class GssGate {
     if (origin.isOpen) reply(called.xid, verifier, encodeXdr(rpcGssInitResCodec, answer), origin);
   }
 
-  /** Judges a call in an established context, in the order of RFC 2203 §5.3.3.3. */
+  /** Verifies a call in an established context, in the order of RFC 2203 §5.3.3.3. */
   private check(call: RpcGssCredVers1, called: Header, message: Uint8Array, origin: CallOrigin): void {
     const { xid, proc, credEnd, argsStart } = called;
     const { seqNum, service, handle } = call;
@@ -233,7 +233,10 @@ function reply(xid: number, verifier: OpaqueAuth, results: Uint8Array, origin: C
   origin.endReply(start);
 }
 
-/** In a creation request the service is undefined, and must be ignored (RFC 2203 §5.2.2). */
+/**
+ * Decodes an RPCSEC_GSS credential. In a creation request the service is undefined, and must be ignored
+ * (RFC 2203 §5.2.2).
+ */
 function credentialIn(bytes: Uint8Array): RpcGssCred {
   const credential = decodeXdr(rpcGssCredCodec, bytes, { allowUnknownEnums: true });
   const { gssProc } = credential.call;

@@ -9,10 +9,10 @@ import { encodeDenial, encodeFailure } from "../message/refusal.ts";
 import type { CallOrigin, ServedCall } from "./call-origin.ts";
 import type { RefusedWith } from "./call-refusal.ts";
 
-/** What is known of a call when there is nothing but a refusal to send. */
+/** The fields of a call that are needed to send an error reply. */
 type Repliable = Pick<ServedCall, "origin" | "xid" | "verifier">;
 
-/** Replies as a handler's `CallRefusal` says. */
+/** Replies with the status from a handler's `CallRefusal`. */
 export function refuse(call: Repliable, refusedWith: RefusedWith): void {
   if ("authStat" in refusedWith) denyAuth(call.xid, refusedWith.authStat, call.origin);
   else if ("mismatchInfo" in refusedWith)
@@ -20,7 +20,7 @@ export function refuse(call: Repliable, refusedWith: RefusedWith): void {
   else fail(call, { stat: refusedWith.acceptStat });
 }
 
-/** Replies that the call was accepted, and has no result. */
+/** Sends a MSG_ACCEPTED reply with an error status. */
 export function fail({ origin, xid, verifier }: Repliable, failure: AcceptedReplyData): void {
   const start = origin.beginReply();
   encodeFailure(origin.writer, xid, failure, verifier);

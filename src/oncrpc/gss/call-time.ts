@@ -4,14 +4,20 @@ import { abortedError } from "../client/call-table.ts";
 import { RpcTimeoutError } from "../errors.ts";
 import type { CallOptions } from "../procedure.ts";
 
-/** The time-out and the signal of one call, which also hold while it waits for a context or for its turn. */
+/**
+ * Applies a call's timeout and abort signal across all its phases: waiting for a security context, for a sequence
+ * number, and for the reply.
+ */
 export class CallTime {
   private readonly name: string;
   private readonly options: CallOptions;
   private readonly timeoutMs: number | undefined;
   private readonly beganMs = performance.now();
 
-  /** @param timeoutMs  of a call that sets none; undefined: it is not known, and counts from when the call is sent */
+  /**
+   * @param timeoutMs  the default timeout. If it is undefined, the underlying client's timeout applies, counted from
+   *   when the call is sent.
+   */
   constructor(name: string, options: CallOptions = {}, timeoutMs?: number) {
     this.name = name;
     this.options = options;
@@ -19,8 +25,9 @@ export class CallTime {
   }
 
   /**
-   * @param begin  starts the wait, and returns what gives it up
-   * @throws RpcTimeoutError, RpcCancelledError (the promise)
+   * Waits for an event. Rejects with `RpcTimeoutError` or `RpcCancelledError` if the call times out or is aborted
+   * first.
+   * @param begin  starts the wait, and returns a function that cancels it
    */
   wait<T>(begin: (resolve: (result: T) => void, reject: (error: unknown) => void) => () => void): Promise<T> {
     const { name, options } = this;
@@ -48,7 +55,7 @@ export class CallTime {
     });
   }
 
-  /** Makes the call in the time that is left. */
+  /** Runs `call` with the remaining time as its timeout. */
   async spend<T>(call: (options: CallOptions) => Promise<T>): Promise<T> {
     const { options, timeoutMs, leftMs } = this;
     if (timeoutMs === undefined) return call(options);

@@ -1,13 +1,13 @@
 /**
- * Gives out the sequence numbers of a context. A server drops a call, without a reply, once it has seen one whose number
- * is a window ahead (RFC 2203 §5.3.3.1), and may look at calls in any order. So a number is given only when all calls that
- * are a window behind it have ended.
+ * Allocates a client's RPCSEC_GSS sequence numbers. A server may process calls in any order, and silently drops a call
+ * whose number has fallen below its window (RFC 2203 §5.3.3.1). So number N is allocated only when all calls up to N
+ * minus the window size have ended.
  */
 export class CallWindow {
-  /** The last number that was given. */
+  /** The last sequence number that was allocated. */
   last = 0;
   private readonly size: number;
-  /** In rising order. */
+  /** The sequence numbers of the calls in flight, in ascending order. */
   private readonly open = new Set<number>();
   private readonly waiting = new Set<(seqNum: number) => void>();
 
@@ -16,8 +16,8 @@ export class CallWindow {
   }
 
   /**
-   * Calls `begin` with the next number, at once if there is room. Whoever gets one calls `end`.
-   * @returns what gives up the wait
+   * Calls `begin` with the next sequence number as soon as the window allows. Release the number with `end`.
+   * @returns a function that cancels the wait
    */
   take(begin: (seqNum: number) => void): () => void {
     this.waiting.add(begin);

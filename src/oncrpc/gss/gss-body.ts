@@ -18,8 +18,8 @@ export function wordOf(value: number): Uint8Array {
 }
 
 /**
- * Protects the XDR form of arguments or results (RFC 2203 §5.3.2).
- * @returns what takes its place
+ * Signs or encrypts encoded arguments or results (RFC 2203 §5.3.2).
+ * @returns the bytes to send instead of `body`
  */
 export function sealBody(
   context: GssContext,

@@ -1,3 +1,8 @@
+/*
+ * This folder implements RPCSEC_GSS (RFC 2203): the client, message protection, and the server's table of contexts,
+ * which ../dispatch/gss-gate.ts uses. Start reading at `GssCaller.call` in this file.
+ */
+
 import { withCapturedArgs } from "../client/captured-args.ts";
 import { synchronous } from "../contain.ts";
 import type { GssContext, GssProtection } from "../gss-context.ts";
@@ -55,7 +60,7 @@ export class GssCaller implements RpcCaller, RpcSender {
       try {
         return await session.call(captured, args, time);
       } catch (error) {
-        // RFC 2203 §5.3.3.3: the call was not carried out.
+        // A call that is denied for a stale context was not executed, so it can be retried (RFC 2203 §5.3.3.3).
         if (!isForgotten(error)) throw error;
         return this.inSession(time, (next) => next.call(captured, args, time));
       }
@@ -108,7 +113,7 @@ export class GssCaller implements RpcCaller, RpcSender {
     this.destroyed = session.then((last) => last.close()).catch(() => {});
   }
 
-  /** Calls that need a context at the same time share it. */
+  /** Returns the current session, and establishes one if necessary. Concurrent calls share the attempt. */
   private established(): Promise<GssSession> {
     if (this.session !== undefined) return this.session;
     const { prog, vers, initiate, protection = "privacy" } = this.options;
@@ -123,7 +128,10 @@ export class GssCaller implements RpcCaller, RpcSender {
   }
 }
 
-/** A call that is meant to run as another user must not run with the permissions of this process's principal. */
+/**
+ * Rejects a per-call credential for another identity. A call that is meant to run as another user must not run with the
+ * permissions of this process's principal.
+ */
 function checkCredential(name: string, options: SendOptions | undefined): void {
   const credential = options?.credential;
   if (!credential || (credential.flavor === "sys" && credential.uid === process.geteuid?.())) return;
@@ -132,7 +140,7 @@ function checkCredential(name: string, options: SendOptions | undefined): void {
   );
 }
 
-/** Other calls may wait for the same context, so it is established further. */
+/** Waits for a session within a call's timeout. Establishing continues after a timeout, as other calls may need it. */
 function within(time: CallTime, session: Promise<GssSession>): Promise<GssSession> {
   return time.wait((resolve, reject) => {
     session.then(resolve, reject);

@@ -8,22 +8,22 @@ export interface ServedContext {
   readonly context: GssContext;
   readonly window: SequenceWindow;
   isEstablished: boolean;
-  /** Calls whose replies are to be signed yet. */
+  /** The number of calls that still need this context to sign their replies. */
   callsUnderWay: number;
-  /** True: the context is closed as soon as no call uses it. */
+  /** Whether the context was destroyed or evicted. It is then closed as soon as no call uses it. */
   isEnded: boolean;
 }
 
-/** Calls that a client may have under way at a time in one context. */
+/** The size of the sequence window, which limits a client's concurrent calls in one context. */
 const WINDOW_SIZE = 1024;
-/** Contexts that are being established: whoever can reach the server can begin one. */
+/** The maximum number of partly established contexts. Any unauthenticated client can create them. */
 const UNFINISHED_LIMIT = 64;
 const HANDLE_BYTES = 16;
 
 /** A server's contexts, by handle. When there are too many, the least recently used are evicted. */
 export class GssContexts {
   private readonly limit: number;
-  /** In the order in which they were last used. */
+  /** The established contexts, least recently used first. */
   private readonly established = new Map<string, ServedContext>();
   private readonly unfinished = new Map<string, ServedContext>();
 
@@ -53,14 +53,14 @@ export class GssContexts {
     const key = keyOf(handle);
     const served = this.established.get(key);
     const { expiresAtMs = Number.POSITIVE_INFINITY } = served?.context ?? {};
-    // Replies to earlier calls may still need one that has expired.
+    // An expired context is not closed here, because replies to earlier calls may still need it.
     if (served === undefined || expiresAtMs <= Date.now()) return undefined;
     this.established.delete(key);
     this.established.set(key, served);
     return served;
   }
 
-  /** Removes a context that is being established. */
+  /** Removes and returns a partly established context, so that its next step can run. */
   resume(handle: Uint8Array): ServedContext | undefined {
     const key = keyOf(handle);
     const served = this.unfinished.get(key);
@@ -76,7 +76,7 @@ export class GssContexts {
     if (served.callsUnderWay === 0) served.context.close();
   }
 
-  /** A call in the context has ended. */
+  /** Records the end of a call. Closes a destroyed or evicted context after its last call. */
   release(served: ServedContext): void {
     served.callsUnderWay -= 1;
     if (served.isEnded && served.callsUnderWay === 0) served.context.close();

@@ -19,14 +19,14 @@ import { CallTime } from "./call-time.ts";
 import { CallWindow } from "./call-window.ts";
 import { openBody, SERVICES, sealBody, wordOf } from "./gss-body.ts";
 
-/** The program that a context is for; its procedure 0 is what the context is established by. */
+/** The program version that a security context is for. The context is established through its procedure 0. */
 export interface GssProgram {
   readonly prog: number;
   readonly vers: number;
 }
 
 const NO_BYTES = new Uint8Array(0);
-/** Mechanisms need one or two rounds. A server must not keep a client busy for ever. */
+/** The maximum round trips to establish a context. Mechanisms need one or two; the limit stops an endless exchange. */
 const ROUNDS_LIMIT = 10;
 
 function encodeCredential(call: RpcGssCredVers1): Uint8Array {
@@ -65,10 +65,10 @@ class SignedCredential implements CallCredential {
 }
 
 /**
- * The credential of a call that establishes a context. Its reply can be judged only when its results are
- * known.
+ * The credential of a call that establishes a context. It stores the reply's verifier, which can be checked only after
+ * the results have been processed.
  */
-class FirstCredential implements CallCredential {
+class InitCredential implements CallCredential {
   readonly encoded: Uint8Array;
   readonly full: Uint8Array;
   readonly isShort = false;
@@ -94,7 +94,7 @@ function checkVerifier(context: GssContext, signed: number, verifier: OpaqueAuth
     if (verifier?.flavor !== AuthFlavor.RPCSEC_GSS) throw new Error("no RPCSEC_GSS verifier");
     context.verifyMic(wordOf(signed), verifier.body);
   } catch (error) {
-    throw notGenuine("its verifier", error);
+    throw unauthenticReplyError("its verifier", error);
   }
 }
 
@@ -106,12 +106,12 @@ export function isForgotten(error: unknown): boolean {
   );
 }
 
-function notGenuine(what: string, cause: unknown): RpcProtocolError {
+function unauthenticReplyError(what: string, cause: unknown): RpcProtocolError {
   const problem = cause instanceof Error ? cause.message : String(cause);
   return new RpcProtocolError("BAD_REPLY", `the reply failed authentication: ${what}: ${problem}`, cause);
 }
 
-/** A security context that a client has with a server, from when it is established. */
+/** The client's side of an established RPCSEC_GSS context. */
 export class GssSession {
   private readonly rpc: RpcCaller & RpcSender;
   private readonly program: GssProgram;
@@ -147,8 +147,8 @@ export class GssSession {
   }
 
   /**
-   * False: the context was abandoned, has expired or ran out of sequence numbers (RFC 2203 §5.3.3.1), and must be
-   * replaced.
+   * Whether new calls can use this context. It must be replaced once it has been abandoned, has expired or has run out
+   * of sequence numbers (RFC 2203 §5.3.3.1).
    */
   get isFresh(): boolean {
     const { expiresAtMs = Number.POSITIVE_INFINITY } = this.context;
@@ -157,7 +157,7 @@ export class GssSession {
   }
 
   /**
-   * Establishes a context (RFC 2203 §5.2), and closes it where that fails.
+   * Establishes a context (RFC 2203 §5.2), and closes it if that fails.
    * @throws GssError when one of the two sides does not accept the other
    */
   static async establish(
@@ -184,8 +184,8 @@ export class GssSession {
     let handle: Uint8Array = NO_BYTES;
     for (let round = 0; round < ROUNDS_LIMIT; round++) {
       const gssProc = round === 0 ? RpcGssProc.RPCSEC_GSS_INIT : RpcGssProc.RPCSEC_GSS_CONTINUE_INIT;
-      const credential = new FirstCredential(gssProc, handle, protection);
-      const first = firstProcedure(program);
+      const credential = new InitCredential(gssProc, handle, protection);
+      const first = initProcedure(program);
       const gssToken = token ?? NO_BYTES;
       const answer = await rpc.call(first, { gssToken }, { secured: credential });
       // GSS_S_CONTINUE_NEEDED is 1; errors are in the upper half (RFC 2744 §3.9.1).
@@ -210,7 +210,7 @@ export class GssSession {
     );
   }
 
-  /** Nobody learns when the server has looked at it, so it holds no later call back. */
+  /** Makes a one-way call. No reply shows when the server has processed it, so it frees its window slot once sent. */
   send<Args>(procedure: Procedure<Args, unknown>, args: Args, time: CallTime): Promise<void> {
     return this.inTurn(RpcGssProc.RPCSEC_GSS_DATA, procedure, time, (sealed, options) =>
       this.rpc.send(sealed, args, options),
@@ -223,9 +223,9 @@ export class GssSession {
     if (this.callsUnderWay === 0) this.context.close();
   }
 
-  /** Tells the server that it can forget the context (RFC 2203 §5.4), and frees it. */
+  /** Asks the server to destroy the context (RFC 2203 §5.4), and frees it. */
   async close(): Promise<void> {
-    const last = { ...firstProcedure(this.program), args: voidCodec, result: voidCodec };
+    const last = { ...initProcedure(this.program), args: voidCodec, result: voidCodec };
     const time = new CallTime(last.name, {}, this.rpc.timeoutMs);
     try {
       if (!this.isDropped)
@@ -233,7 +233,7 @@ export class GssSession {
           this.rpc.call(sealed, undefined, options),
         );
     } catch {
-      // The server forgets it by itself, sooner or later.
+      // A failure is harmless, because the server eventually evicts the context.
     }
     this.retire();
   }
@@ -270,7 +270,7 @@ export class GssSession {
     }
   }
 
-  /** The same procedure, whose arguments and results are protected on their way. */
+  /** Wraps a procedure's codecs so that they sign or encrypt the arguments, and verify or decrypt the results. */
   private sealed<Args, Result>(procedure: Procedure<Args, Result>, seqNum: number): Procedure<Args, Result> {
     const { context, protection } = this;
     if (protection === "none") return procedure;
@@ -303,10 +303,10 @@ function opened(
   try {
     return openBody(context, protection, seqNum, sealed);
   } catch (error) {
-    throw notGenuine("its results", error);
+    throw unauthenticReplyError("its results", error);
   }
 }
 
-function firstProcedure({ prog, vers }: GssProgram): Procedure<RpcGssInitArg, RpcGssInitRes> {
+function initProcedure({ prog, vers }: GssProgram): Procedure<RpcGssInitArg, RpcGssInitRes> {
   return { name: "RPCSEC_GSS", prog, vers, proc: 0, args: rpcGssInitArgCodec, result: rpcGssInitResCodec };
 }

@@ -1,11 +1,11 @@
 /**
- * Which calls of a context have been seen, so that nobody can send one again (RFC 2203 §5.3.3.1). It looks
- * back over the last {@link SequenceWindow.size} numbers; older ones count as seen.
+ * Detects replayed RPCSEC_GSS calls (RFC 2203 §5.3.3.1). It tracks the last {@link SequenceWindow.size} sequence
+ * numbers, and treats older numbers as replays.
  */
 export class SequenceWindow {
   readonly size: number;
   private highest = 0;
-  /** The last number seen in each slot, indexed modulo the window size; −1: none. */
+  /** The last number seen in each slot, indexed modulo the window size, or −1 if the slot is unused. */
   private readonly seen: Float64Array;
 
   constructor(size: number) {
@@ -13,7 +13,7 @@ export class SequenceWindow {
     this.seen = new Float64Array(size).fill(-1);
   }
 
-  /** Notes a number. Returns false where it was seen before, or might have been. */
+  /** Records a sequence number. Returns false if it was seen before, or is below the window. */
   take(seqNum: number): boolean {
     if (seqNum <= this.highest - this.size) return false;
     const at = seqNum % this.size;

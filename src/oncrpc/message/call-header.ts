@@ -2,11 +2,11 @@ import type { XdrWriter } from "../../xdr/index.ts";
 import { AUTH_BODY_MAX, AuthFlavor, MsgType, RPC_VERSION } from "../gen/rpc.ts";
 
 /*
- * The header of a call, in the hot path of both sides. Byte for byte what `rpcMsgCodec` makes of an `rpc_msg`
- * whose body is a `call_body`; a property test checks that they agree.
+ * A hand-written codec for call headers, which are on the hot path of clients and servers. It produces the same bytes
+ * as the generated `rpcMsgCodec`; a property test checks that they agree.
  */
 
-/** The first words of a call (RFC 5531 §9), each four bytes. */
+/** The byte offsets of the fields in a call header (RFC 5531 §9). */
 const XID = 0;
 const MTYPE = 4;
 const RPCVERS = 8;
@@ -48,11 +48,11 @@ export function isCall(message: Uint8Array): boolean {
   return message.length >= RPCVERS && word(message, MTYPE) === MsgType.CALL;
 }
 
-/** How much of a call could be read. */
+/** The outcome of parsing a call header. */
 export const CallStatus = {
-  /** All of the header. */
+  /** The header is valid. */
   OK: 0,
-  /** No xid, not a CALL, or no procedure: the message cannot be answered. */
+  /** The message is not a CALL, or ends before the procedure number. It cannot be answered. */
   NOT_A_CALL: 1,
   /** `rpcvers` is not 2; of the header only `xid` is known. */
   BAD_RPC_VERSION: 2,
@@ -63,14 +63,14 @@ export const CallStatus = {
 } as const;
 export type CallStatus = (typeof CallStatus)[keyof typeof CallStatus];
 
-/** The header of a call. Made to be filled again and again; positions count from the start of the message. */
+/** A parsed call header. One instance is reused for many calls. Offsets count from the start of the message. */
 export class CallHeader {
   xid = 0;
   prog = 0;
   vers = 0;
   proc = 0;
   credFlavor = 0;
-  /** The body of the credential, without padding. */
+  /** The start and end offsets of the body of the credential, without padding. */
   credStart = 0;
   credEnd = 0;
   /** Where the arguments begin. */
@@ -96,7 +96,7 @@ export class CallHeader {
   }
 }
 
-/** Where the `opaque_auth` at `start` ends; −1 when there is none: cut off, too long, or badly padded. */
+/** Returns the end offset of the `opaque_auth` at `start`, or −1 if it is truncated, too long or badly padded. */
 function authEnd(message: Uint8Array, start: number): number {
   const bodyStart = start + 8;
   if (bodyStart > message.length) return -1;

@@ -10,7 +10,7 @@ export const AUTH_NONE: OpaqueAuth = { flavor: AuthFlavor.AUTH_NONE, body: NO_BY
 
 /**
  * A credential as an encoded `opaque_auth`.
- * @throws XdrError when a part of it is beyond the limits of RFC 5531 appendix A
+ * @throws XdrError if the credential exceeds the limits of RFC 5531 appendix A
  */
 export function encodeCredential(credential: Credential): Uint8Array {
   switch (credential.flavor) {
@@ -32,17 +32,17 @@ function encodeAuthSys(credential: Credential & { readonly flavor: "sys" }): Uin
 }
 
 /**
- * Reads the credentials of the calls of one connection. Callers say the same in each of their calls, so the
- * last AUTH_SYS credential is kept, and one with the same bytes is not read again.
+ * Decodes the credentials of one connection's calls. Clients usually send the same credential with every call, so the
+ * last AUTH_SYS credential is cached.
  */
 export class CredentialReader {
   private lastBody: Uint8Array | undefined;
   private last: Credential = NONE;
 
   /**
-   * Reads the credential whose body lies in `message` from `start` to `end`. The bodies of flavors other than
-   * AUTH_SYS are not looked into.
-   * @returns AUTH_BADCRED for a body that is not of its flavor
+   * Reads the credential whose body lies in `message` from `start` to `end`. The bodies of flavors other than AUTH_SYS
+   * are not decoded.
+   * @returns AUTH_BADCRED if an AUTH_SYS body is malformed
    */
   read(
     flavor: number,

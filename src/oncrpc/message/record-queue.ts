@@ -1,10 +1,10 @@
-/** After this many records were taken from the front of a queue, its array is made shorter. */
+/** The queue's array is compacted after this many records have been removed from its front. */
 const COMPACT_RECORDS = 1024;
 
 /** Memory that a record takes in addition to its bytes. */
 const RECORD_OVERHEAD_BYTES = 256;
 
-/** Records that wait, oldest first. */
+/** A FIFO queue of RPC records that tracks their memory use. */
 export class RecordQueue {
   private records: Uint8Array[] = [];
   private head = 0;
@@ -24,7 +24,7 @@ export class RecordQueue {
     this.waitingBytes += RECORD_OVERHEAD_BYTES + record.length;
   }
 
-  /** The oldest record, which stays; undefined when there is none. */
+  /** Returns the oldest record without removing it, or undefined if the queue is empty. */
   peek(): Uint8Array | undefined {
     return this.records[this.head];
   }

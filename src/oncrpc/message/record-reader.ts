@@ -1,3 +1,8 @@
+/*
+ * This folder implements the wire format of RPC (RFC 5531): record marking, headers and credentials. Start reading at
+ * `RecordReader.push` in this file, and then call-header.ts and reply.ts.
+ */
+
 import { RpcProtocolError } from "../errors.ts";
 import type { ByteBudget } from "./byte-budget.ts";
 
@@ -40,7 +45,7 @@ export class RecordReader {
   private readonly enoughBytes: number;
   private readonly budget: ByteBudget | undefined;
 
-  /** A header that is cut by the end of a chunk: its bytes so far, and how many they are. */
+  /** A fragment header that spans two chunks: the bytes received so far, and their count. */
   private header = 0;
   private headerBytes = 0;
 
@@ -96,7 +101,7 @@ export class RecordReader {
   push(chunk: Uint8Array): readonly Uint8Array[] {
     if (this.violation !== undefined) throw this.violation;
     this.records.length = 0;
-    // Each look at `buffer` is a call into V8's runtime.
+    // Read `chunk.buffer` only once, because each access is a call into V8's runtime.
     const { buffer, byteOffset, length: end } = chunk;
     let at = 0;
     while (at < end && this.violation === undefined) {
@@ -113,7 +118,7 @@ export class RecordReader {
     this.release();
   }
 
-  /** Reads a header, as far as `chunk` has it, and in the usual case the whole record that it begins. */
+  /** Reads a fragment header, and also the whole record if `chunk` contains it. Returns the next offset to read. */
   private readHeader(chunk: Uint8Array, at: number, buffer: ArrayBufferLike, byteOffset: number): number {
     if (this.headerBytes > 0 || chunk.length - at < HEADER_BYTES) return this.readHeaderByte(chunk, at);
     const header = (chunk[at]! << 24) | (chunk[at + 1]! << 16) | (chunk[at + 2]! << 8) | chunk[at + 3]!;
@@ -188,19 +193,17 @@ export class RecordReader {
     const capacity = Math.min(announced, Math.max(needed * GROWTH_FACTOR, JOINED_BYTES_MIN));
     const more = capacity - this.joined.length;
     if (this.budget?.take(more) === false) this.abandon();
-    // Reserving memory may have given up this very record.
+    // To free memory, the budget may have evicted this reader's own record.
     else if (this.violation !== undefined) this.budget?.give(more);
     if (this.violation !== undefined) return false;
-    // All of it is written before the record is given out.
+    // Uninitialized memory is safe here, because every byte is overwritten before the record is returned.
     const larger = Buffer.allocUnsafeSlow(capacity);
     larger.set(new Uint8Array(this.joined.buffer, 0, this.joinedBytes));
     this.joined = larger;
     return true;
   }
 
-  /**
-   * Gives up the record that is being put together, and with it the stream, since there is no memory for it.
-   */
+  /** Discards the partly received record for lack of memory. The rest of the stream cannot be read. */
   protected abandon(): void {
     this.fail("NO_BUFFER_SPACE", "there is no memory left for unfinished records");
   }
@@ -223,7 +226,7 @@ export class RecordReader {
   private endRecord(): void {
     const whole =
       this.earlier.length === 0 ? this.joined : concatenate([...this.earlier, this.joined], this.heldBytes);
-    // The memory goes with the record, so that a record stays valid for as long as somebody holds it.
+    // The record takes ownership of the buffer, which is never reused, so the record stays valid.
     this.records.push(new Uint8Array(whole.buffer, 0, whole.length));
     this.release();
     this.fragments = 0;

@@ -2,7 +2,7 @@ import { RecordReader } from "./record-reader.ts";
 
 const HEADER_BYTES = 4;
 const LENGTH_MASK = 0x7fff_ffff;
-/** Records before the one that is wanted. */
+/** The maximum number of other records that may precede the wanted record. */
 const OTHERS_MAX = 1024;
 
 /** Searches a stream for one record, and keeps the bytes of the others. */
@@ -15,7 +15,7 @@ export class RecordSearch {
   private current: Buffer[] = [];
   private keptBytes = 0;
 
-  /** A fragment's header so far, and what is still to come of the fragment. */
+  /** The partly read fragment header, its byte count, and the number of bytes left in the current fragment. */
   private header = 0;
   private headerBytes = 0;
   private fragmentRemaining = 0;
@@ -27,8 +27,9 @@ export class RecordSearch {
   }
 
   /**
-   * @returns the record, and the bytes of those before it and of what is after it
-   * @throws RpcProtocolError, or Error when too much comes that is not wanted
+   * Processes the next chunk of the stream.
+   * @returns the wanted record and all other bytes received, or undefined if the record has not arrived yet
+   * @throws RpcProtocolError, or Error if too much other data arrives
    */
   push(chunk: Buffer): { readonly record: Uint8Array; readonly unread: Buffer } | undefined {
     this.keptBytes += chunk.length;
@@ -36,7 +37,7 @@ export class RecordSearch {
     let start = 0;
     let at = 0;
     while (at < chunk.length) {
-      // Piece by piece, since the reader does not tell where a record ends.
+      // Feed the reader one header or fragment at a time, because it does not report where a record ends.
       const end = at + this.pieceOf(chunk, at);
       const [record] = this.reader.push(chunk.subarray(at, end));
       at = end;

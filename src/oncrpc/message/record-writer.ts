@@ -5,7 +5,7 @@ const LAST_FRAGMENT = 0x8000_0000;
 
 /**
  * Begins a record (RFC 5531 §11) in `writer`: leaves room for its header.
- * @returns where the record begins, for {@link endRecord}, or for `writer.truncate` to take the record back
+ * @returns where the record begins, for {@link endRecord}, or for `writer.truncate` to discard the record
  */
 export function beginRecord(writer: XdrWriter): number {
   const start = writer.position;

@@ -2,9 +2,9 @@ import type { XdrWriter } from "../../xdr/index.ts";
 import { AcceptStat, AuthFlavor, MsgType, type OpaqueAuth, opaqueAuthCodec, ReplyStat } from "../gen/rpc.ts";
 
 /*
- * The header of an accepted reply with SUCCESS and an empty verifier, in the hot path of both sides. Byte for
- * byte what `rpcMsgCodec` makes of it; a property test checks that they agree. All other replies go through
- * `rpcMsgCodec` itself.
+ * A hand-written codec for the most common reply header: MSG_ACCEPTED, an empty verifier and SUCCESS. It is on the hot
+ * path of clients and servers. It produces the same bytes as `rpcMsgCodec`, which handles the other replies; a property
+ * test checks that they agree.
  */
 
 /** Bytes of the header: xid, REPLY, MSG_ACCEPTED, verifier (flavor and length 0), SUCCESS. */
@@ -29,7 +29,7 @@ export function encodeVerifiedHeader(writer: XdrWriter, xid: number, verifier: O
   writer.uint32(AcceptStat.SUCCESS);
 }
 
-/** Whether `message` begins with such a header; if not, it may still be a reply of another kind. */
+/** Whether `message` begins with the header of a successful reply with an empty verifier. */
 export function hasSuccessHeader(message: Uint8Array): boolean {
   if (message.length < SUCCESS_HEADER_BYTES) return false;
   // After the xid the header is all zeros but for the last byte of mtype.

@@ -35,23 +35,22 @@ export function replyXid(record: Uint8Array): number {
   return ((record[0]! << 24) | (record[1]! << 16) | (record[2]! << 8) | record[3]!) >>> 0;
 }
 
-/** Whether a call failed because the server does not know its credential, or does no longer. */
+/** Whether a call failed with AUTH_REJECTEDCRED, which means that the server does not recognise its credential. */
 export function isRejectedCredential(error: Error): boolean {
   return error instanceof RpcDeniedError && error.authStat === AuthStat.AUTH_REJECTEDCRED;
 }
 
-/** The part of a credential that looks at the verifiers of replies. */
+/** The part of a credential that checks the verifiers of replies. */
 export interface VerifierWatch {
   readonly expectsVerifier?: boolean;
   onVerifier(verifier: OpaqueAuth): void;
 }
 
 /**
- * The result in the reply to a call of `procedure`: reply_stat is looked at first, then accept_stat, and only
- * then are results decoded.
+ * Decodes a reply, and returns its result. It checks reply_stat and then accept_stat before decoding the result.
  *
- * @param verifiers  is told of the verifier of an accepted reply, unless it says nothing (AUTH_NONE without a
- *   body) and none is expected
+ * @param verifiers  receives the verifier of an accepted reply. An empty AUTH_NONE verifier may be skipped, unless
+ *   `expectsVerifier` is set.
  * @throws RpcDeniedError, RpcAcceptedError, or RpcProtocolError `BAD_REPLY`
  */
 export function decodeReply<Result>(
@@ -81,7 +80,7 @@ export function decodeReply<Result>(
   throw failure;
 }
 
-/** Reads a header of any kind. Returns what it says went wrong; undefined: nothing, the results follow. */
+/** Decodes any reply header. Returns the error that it reports, or undefined if the results follow. */
 function decodeHeader(reader: XdrReader, name: string, verifiers?: VerifierWatch): RpcError | undefined {
   const { body } = rpcMsgCodec.decode(reader);
   if (body.mtype !== MsgType.REPLY) throw new RangeError("a call, where replyXid has seen a reply");
@@ -119,7 +118,7 @@ function acceptedError(reply: AcceptedReplyData, name: string): RpcAcceptedError
       return new RpcAcceptedError(message, reply.stat, reply.mismatch);
     }
     default:
-      // `allowUnknownEnums` is for results.
+      // Reject an unknown accept_stat even with `allowUnknownEnums`, which applies only to results.
       if (!(reply.stat in MEANINGS))
         throw new XdrError("XDR_BAD_UNION", `there is no arm for ${reply.stat}`, "accept_stat");
       return new RpcAcceptedError(

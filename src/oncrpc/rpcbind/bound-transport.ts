@@ -50,7 +50,10 @@ export function boundTransport(target: BoundTarget): ClientTransport {
   };
 }
 
-/** An rpcbind tells only of the family in which it is asked, and a program may be served in the other one alone. */
+/**
+ * Connects to a program over IPv4 or IPv6. rpcbind reports only registrations for the address family of the request, so
+ * the lookup is repeated in the other family if the program is not found.
+ */
 async function connectInEitherFamily(
   target: BoundTarget,
   host: string,
@@ -69,7 +72,10 @@ async function connectInEitherFamily(
   }
 }
 
-/** @param asked  gets the address at which rpcbind was asked */
+/**
+ * Looks up a program's TCP port with the rpcbind on `host`, and connects to that port.
+ * @param asked  collects the IP address at which rpcbind was reached
+ */
 async function connectOverTcp(
   target: BoundTarget,
   host: string,
@@ -84,7 +90,7 @@ async function connectOverTcp(
   const { host: address } = parseAddress(rpcbind.peer);
   asked.push(address);
   const found = await ask(rpcbind, target, isIPv6(address) ? "tcp6" : "tcp", signal);
-  if (!("port" in found)) throw notThere(target, rpcbind.peer);
+  if (!("port" in found)) throw notRegisteredError(target, rpcbind.peer);
   const { localAddress, reservedPort } = target;
   const service = tcpTransport({ host: address, port: found.port }, { localAddress, reservedPort });
   return connect(service, `at ${service.target}, the port registered with rpcbind`, target, signal);
@@ -94,7 +100,7 @@ async function connectLocally(target: BoundTarget, signal: AbortSignal): Promise
   const place = unixTransport(target.rpcbindSocket ?? RPCBIND_SOCKET);
   const rpcbind = await connect(place, `the rpcbind at ${place.target}`, target, signal);
   const found = await ask(rpcbind, target, "local", signal);
-  if (!("path" in found)) throw notThere(target, rpcbind.peer);
+  if (!("path" in found)) throw notRegisteredError(target, rpcbind.peer);
   return connect(
     unixTransport(found.path),
     `at ${found.path}, the address registered with rpcbind`,
@@ -103,7 +109,7 @@ async function connectLocally(target: BoundTarget, signal: AbortSignal): Promise
   );
 }
 
-/** @param where  what is connected to on the way to the target, for the error */
+/** @param where  describes the endpoint (rpcbind or the program itself) in the error message */
 async function connect(
   transport: ClientTransport,
   where: string,
@@ -118,7 +124,7 @@ async function connect(
   }
 }
 
-/** Asks the rpcbind at the other end of `stream`, which is then closed. */
+/** Looks up the target's address with the rpcbind at the other end of `stream`, and then closes the stream. */
 async function ask(
   stream: ByteStream,
   target: BoundTarget,
@@ -132,7 +138,7 @@ async function ask(
   try {
     const { prog, vers } = target;
     const address = await findAddress(rpc, { prog, vers, netid }, signal);
-    if (address === undefined) throw notThere(target, stream.peer);
+    if (address === undefined) throw notRegisteredError(target, stream.peer);
     return parseUniversalAddress(address);
   } finally {
     rpc.close();
@@ -143,7 +149,7 @@ function nameOf({ prog, vers, host }: BoundTarget): string {
   return `program ${prog} version ${vers} on ${host ?? "this machine"}`;
 }
 
-function notThere({ prog, vers }: BoundTarget, rpcbind: string): RpcTransportError {
+function notRegisteredError({ prog, vers }: BoundTarget, rpcbind: string): RpcTransportError {
   const message = `program ${prog} version ${vers} is not registered with the rpcbind at ${rpcbind}`;
   const cause = new RpcBindingError("NOT_REGISTERED", message);
   return new RpcTransportError("CONNECT_FAILED", message, false, cause);

@@ -39,7 +39,7 @@ export function boundUdp(target: BoundUdpTarget): UdpTarget {
   };
 }
 
-/** Asks at all addresses of the host at once, since some may not answer. */
+/** Queries rpcbind at all of the host's addresses in parallel, since some may not reply. The first success wins. */
 async function locate(
   target: BoundUdpTarget,
   addresses: readonly string[],

@@ -103,7 +103,7 @@ async function connectEither(
   }
 }
 
-/** Whether the name of a host already says that it is this machine. */
+/** Whether `host` is `localhost` or a loopback address. No name lookup is made. */
 function isThisMachine(host: string): boolean {
   return host === "localhost" || host === "::1" || /^127\.\d+\.\d+\.\d+$/.test(host);
 }

@@ -4,15 +4,18 @@ import type { RpcCaller } from "../procedure.ts";
 import type { BoundProgram } from "./registration.ts";
 import { RpcbindClient } from "./rpcbind-client.ts";
 
-/** The port mappers of devices add spare bytes. Only a port is taken from them, so no harm can come of it. */
+/**
+ * Lenient decoding for the port mappers of embedded devices, which add stray bytes to replies. This is safe, because
+ * only a port is read from the reply.
+ */
 export const AS_DEVICES_ANSWER: XdrReaderOptions = { allowTrailingBytes: true, allowNonZeroPadding: true };
 
-/** A reply to GETPORT, which some devices send without the last-fragment bit. */
+/** The size of a reply to GETPORT, which some devices send without the last-fragment bit. */
 export const PORT_REPLY_BYTES = 28;
 
 /**
- * The universal address of a program; undefined: it is not registered. Over IPv4 it asks GETPORT of version 2 first:
- * the port mapper of a device may know nothing else, and answer other calls wrongly or not at all.
+ * Returns the universal address of a program, or undefined if it is not registered. Over IPv4 it tries version 2's
+ * GETPORT first, because an embedded device may answer other calls wrongly or not at all.
  */
 export async function findAddress(
   rpc: RpcCaller,

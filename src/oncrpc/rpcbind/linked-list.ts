@@ -1,6 +1,4 @@
-/*
- * RFC 1833 sends lists as XDR does it, each element with an optional next one. Programs want arrays.
- */
+/* Converts between arrays and the XDR linked lists that rpcbind uses (RFC 1833). */
 
 /** The elements of a linked list, first to last. */
 export function listOf<Link, Element>(

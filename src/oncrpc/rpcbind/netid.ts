@@ -5,11 +5,11 @@ import type { ServiceAddress } from "./universal-address.ts";
 /** A transport that rpcbind knows, under the names that RFC 5665 §5.1 and `/etc/netconfig` give it. */
 export interface Transport {
   readonly netid: string;
-  /** One of `RPCB_TPI_…`. */
+  /** Whether the transport is connectionless or connection-oriented, as an `RPCB_TPI_…` constant. */
   readonly semantics: number;
-  /** `inet`, `inet6` or `loopback`. */
+  /** The protocol family: `inet`, `inet6` or `loopback`. */
   readonly family: string;
-  /** `tcp`, `udp`, or `-` for none. */
+  /** The protocol: `tcp`, `udp`, or `-` for a Unix-domain socket. */
   readonly protocol: string;
 }
 
@@ -23,7 +23,7 @@ const TRANSPORTS: readonly Transport[] = [
 
 const BY_NETID: ReadonlyMap<string, Transport> = new Map(TRANSPORTS.map((one) => [one.netid, one]));
 
-/** The transport of a netid; undefined for one that is not served here. */
+/** Returns the transport for a netid, or undefined if the netid is not supported. */
 export function transportOf(netid: string): Transport | undefined {
   return BY_NETID.get(netid);
 }

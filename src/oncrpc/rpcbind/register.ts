@@ -35,7 +35,7 @@ export interface RpcbindRegistration {
 }
 
 const RPCBIND_TIMEOUT_MS = 5_000;
-/** A server on this machine answers within this time. */
+/** The timeout for the ping that checks whether a registered local server is still running. */
 const PING_TIMEOUT_MS = 1_000;
 
 /** This process's newest registration of each entry, for servers that restart at the same address. */
@@ -149,7 +149,7 @@ async function register(program: ServedProgram, rpcbind: RpcbindClient): Promise
   const registration = { ...program, address: checkedAddress(program) };
   if (await rpcbind.set(registration)) return;
   const { prog, vers, netid } = program;
-  const present = await makingSense(program, async () => {
+  const present = await refusingBadAddress(program, async () => {
     const all = await rpcbind.dump();
     const found = all.find((one) => one.prog === prog && one.vers === vers && one.netid === netid);
     return found && { address: found.address, at: parseUniversalAddress(found.address) };
@@ -164,8 +164,8 @@ async function register(program: ServedProgram, rpcbind: RpcbindClient): Promise
     );
 }
 
-/** What `read` makes of the answer of an rpcbind that refuses `program`. */
-async function makingSense<T>(program: ServedProgram, read: () => Promise<T>): Promise<T> {
+/** Runs `read`, and converts an invalid address in rpcbind's reply to a `REGISTRATION_REFUSED` error. */
+async function refusingBadAddress<T>(program: ServedProgram, read: () => Promise<T>): Promise<T> {
   try {
     return await read();
   } catch (error) {

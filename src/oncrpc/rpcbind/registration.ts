@@ -18,11 +18,11 @@ export interface Registration extends BoundProgram {
 export interface TransportAddress {
   readonly address: string;
   readonly netid: string;
-  /** One of `RPCB_TPI_…`. */
+  /** Whether the transport is connectionless or connection-oriented, as an `RPCB_TPI_…` constant. */
   readonly semantics: number;
-  /** `inet`, `inet6` or `loopback`. */
+  /** The protocol family: `inet`, `inet6` or `loopback`. */
   readonly family: string;
-  /** `tcp`, `udp`, or `-`. */
+  /** The protocol: `tcp`, `udp`, or `-` for a Unix-domain socket. */
   readonly protocol: string;
 }
 

@@ -1,3 +1,8 @@
+/*
+ * This folder implements the client's side of rpcbind (RFC 1833): looking up, registering and discovering programs.
+ * Start reading at `RpcbindClient` in this file.
+ */
+
 import { decodeXdr, encodeXdr, XdrError } from "../../xdr/index.ts";
 import { RpcProtocolError } from "../errors.ts";
 import {
@@ -20,7 +25,7 @@ import { parseUniversalAddress, toUniversalAddress } from "./universal-address.t
 import { OLDEST_FIRST, type RpcbindVersion, VersionFallback } from "./version-fallback.ts";
 
 const PROTOCOLS: Readonly<Record<string, number>> = { tcp: PMAP_IPPROTO_TCP, udp: PMAP_IPPROTO_UDP };
-/** What the port mapper does not tell. */
+/** Placeholders for the host and the owner, which protocol version 2 does not report. */
 const ANY_HOST = "0.0.0.0";
 const UNKNOWN_OWNER = "unknown";
 
@@ -199,7 +204,7 @@ export class RpcbindClient {
     args: Args,
     options?: CallOptions,
   ): Promise<PassedReply<Result>> {
-    // A status such as PROG_MISMATCH may be the program's, and then says nothing of the versions of rpcbind.
+    // There is no version fallback here, because a PROG_MISMATCH may come from the called program instead of rpcbind.
     return passedReply(procedure, await this.v4.indirect(passedCall(procedure, args), options));
   }
 
@@ -274,7 +279,7 @@ export class RpcbindClient {
   }
 }
 
-/** How the port mapper names a program; undefined when it cannot, since it is not over IPv4. */
+/** Converts a program to a version 2 mapping. Returns undefined unless its netid is `tcp` or `udp`. */
 function pmapOf({ prog, vers, netid }: BoundProgram, port: number): Pmap | undefined {
   const prot = PROTOCOLS[netid];
   return prot === undefined ? undefined : { prog, vers, prot, port };

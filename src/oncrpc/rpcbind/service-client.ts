@@ -7,14 +7,14 @@ import { RpcUdpClient } from "../udp/udp-client.ts";
 import { transportOf } from "./netid.ts";
 import type { ServiceAddress } from "./universal-address.ts";
 
-/** Calls a server until it is closed. */
+/** An RPC client, over any transport, that must be closed after use. */
 export interface ServiceClient extends RpcCaller {
   close(): void;
 }
 
 /**
- * A client of the server at an address, by the transport that rpcbind names beside it. One that listens on
- * all addresses, `0.0.0.0` or `::`, is one of this machine, and is called at the loopback address.
+ * Creates a client for a netid and an address that are registered with rpcbind. A wildcard address, `0.0.0.0` or `::`,
+ * is replaced by the loopback address.
  */
 export function serviceClient(
   netid: string,

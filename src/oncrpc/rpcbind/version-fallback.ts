@@ -4,26 +4,27 @@ import { AcceptStat } from "../gen/rpc.ts";
 /** A version of the binding protocol: 2 is the port mapper. */
 export type RpcbindVersion = 2 | 3 | 4;
 
-/** One request, in each version that supports it. */
+/** The implementations of one request, indexed by rpcbind protocol version. */
 export type ByVersion<T> = { readonly [Version in RpcbindVersion]?: () => Promise<T> };
 
 const NEWEST_FIRST: readonly RpcbindVersion[] = [4, 3, 2];
 export const OLDEST_FIRST: readonly RpcbindVersion[] = [2, 3, 4];
 
-/** Uses the first version that both sides support, and does not retry what the peer lacks. */
+/** Tries rpcbind protocol versions until one is supported, and remembers which versions the server lacks. */
 export class VersionFallback {
   private readonly allowed: readonly RpcbindVersion[];
   private versions: readonly RpcbindVersion[];
 
-  /** @param allowed  the versions to ask in */
+  /** @param allowed  the protocol versions that may be used */
   constructor(allowed: readonly RpcbindVersion[] = NEWEST_FIRST) {
     this.allowed = allowed;
     this.versions = allowed;
   }
 
   /**
-   * @throws RpcAcceptedError of the last version that was tried, when the other side has none of `calls`
-   * @throws RangeError when none of `calls` is allowed
+   * Tries `calls` in the given order of versions, and returns the result of the first that the server supports.
+   * @throws RpcAcceptedError from the last attempt, if the server supports none of them
+   * @throws RangeError if none of their versions is allowed
    */
   async first<T>(calls: ByVersion<T>, order: readonly RpcbindVersion[] = NEWEST_FIRST): Promise<T> {
     const asked = order.filter((version) => calls[version] !== undefined && this.allowed.includes(version));
@@ -36,7 +37,7 @@ export class VersionFallback {
       try {
         return await calls[version]!();
       } catch (error) {
-        if (!(error instanceof RpcAcceptedError) || !isLack(error)) throw error;
+        if (!(error instanceof RpcAcceptedError) || !isUnsupported(error)) throw error;
         refusal = error;
         this.learn(version, error);
       }
@@ -51,7 +52,7 @@ export class VersionFallback {
   }
 }
 
-/** The other side has not got the version, or not the procedure. */
-function isLack({ acceptStat }: RpcAcceptedError): boolean {
+/** Whether the error means that the server lacks the version or the procedure. */
+function isUnsupported({ acceptStat }: RpcAcceptedError): boolean {
   return acceptStat === AcceptStat.PROG_MISMATCH || acceptStat === AcceptStat.PROC_UNAVAIL;
 }

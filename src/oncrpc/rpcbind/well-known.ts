@@ -1,2 +1,2 @@
-/** Where rpcbind listens on its own machine. */
+/** The standard path of rpcbind's Unix-domain socket. */
 export const RPCBIND_SOCKET = "/run/rpcbind.sock";

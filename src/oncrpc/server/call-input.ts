@@ -2,16 +2,16 @@ import { RecordReader, type RecordReaderOptions } from "../message/record-reader
 import type { Holding } from "./give-up.ts";
 import type { UnfinishedRecords } from "./unfinished-records.ts";
 
-/** The input of one connection of a server, and the time that the peer takes for it. */
+/** Reads the records of one server connection, and tracks how long the current record has been incomplete. */
 export class CallInput extends RecordReader implements Holding {
-  /** When the record began that is being read. */
+  /** The time at which the incomplete record began to arrive, or undefined between records. */
   heldSinceMs: number | undefined;
   private readonly unfinished: UnfinishedRecords;
   private readonly onGivenUp: () => void;
   private isPaused = false;
   private resumedMs = 0;
 
-  /** @param onGivenUp  called when the peer has to be disconnected, in a turn of its own */
+  /** @param onGivenUp  called in the next tick if the connection must be closed to free memory */
   constructor(options: RecordReaderOptions, unfinished: UnfinishedRecords, onGivenUp: () => void) {
     super({ ...options, budget: unfinished });
     this.unfinished = unfinished;
@@ -19,9 +19,7 @@ export class CallInput extends RecordReader implements Holding {
     unfinished.add(this);
   }
 
-  /**
-   * Since when the peer could have finished a record. The time does not run while the server does not read.
-   */
+  /** The start of the record timeout, or undefined if it is not running. It restarts when paused reading resumes. */
   get lateSinceMs(): number | undefined {
     if (this.isPaused || this.heldSinceMs === undefined) return undefined;
     return Math.max(this.heldSinceMs, this.resumedMs);
@@ -35,7 +33,7 @@ export class CallInput extends RecordReader implements Holding {
     return records;
   }
 
-  /** Nothing is read from the peer for now. */
+  /** Suspends the record timeout while the server is not reading from the peer. */
   pause(): void {
     this.isPaused = true;
   }

@@ -19,8 +19,8 @@ export interface ConnectionCallerOptions {
 }
 
 /**
- * Makes calls over a connection on which the other side's calls are served too: the same records, told apart
- * by their mtype. It ends with its connection.
+ * Makes outgoing calls on a connection that also serves incoming calls. Incoming calls and replies are distinguished by
+ * their mtype. It cannot reconnect.
  */
 export class ConnectionCaller implements RpcCaller, RpcSender {
   private readonly peer: string;
@@ -91,7 +91,7 @@ export class ConnectionCaller implements RpcCaller, RpcSender {
     this.calls.receive(record);
   }
 
-  /** The connection has ended. */
+  /** Rejects all pending and future calls, because the connection has ended. */
   close(): void {
     this.isOpen = false;
     this.calls.failAll(({ procedure }) => this.lostError(procedure.name, true));

@@ -1,7 +1,7 @@
 import type { ServerConnection } from "./server-connection.ts";
 import type { ServerLimits } from "./server-limits.ts";
 
-/** A guest stays only if a handler keeps it within this time. */
+/** How long a guest, a connection admitted above the limit, stays open unless a handler calls `keepConnection`. */
 const GUEST_MS = 1_000;
 
 /** The connections of a server, whose number is limited. */
@@ -10,7 +10,7 @@ export class ConnectionSlots implements Iterable<ServerConnection> {
   evicted = 0;
   private readonly limits: ServerLimits;
   private readonly connections = new Set<ServerConnection>();
-  /** Connections that came when there was no room, and when they came. */
+  /** The connections that were admitted temporarily above `connectionsLimit`, with their arrival times. */
   private readonly guests = new Map<ServerConnection, number>();
 
   constructor(limits: ServerLimits) {
@@ -26,8 +26,8 @@ export class ConnectionSlots implements Iterable<ServerConnection> {
   }
 
   /**
-   * Takes a slot for one more connection, and closes another one if necessary.
-   * @returns null when there is none; `guest`: there is one for a moment
+   * Finds room for a new connection, and evicts another connection if necessary.
+   * @returns `slot` for normal admission, `guest` for temporary admission, or null if the server is full
    */
   find(): "slot" | "guest" | null {
     const { connectionsLimit, guestsLimit } = this.limits;
@@ -54,7 +54,7 @@ export class ConnectionSlots implements Iterable<ServerConnection> {
     this.guests.delete(connection);
   }
 
-  /** Closes the guests that no handler has kept, when their calls are answered. */
+  /** Gracefully closes the guest connections whose time is up, unless a handler has called `keepConnection`. */
   sweep(nowMs: number): void {
     for (const [guest, sinceMs] of this.guests) {
       if (nowMs - sinceMs < GUEST_MS) continue;

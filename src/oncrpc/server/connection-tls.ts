@@ -3,36 +3,38 @@ import type { ByteStream } from "../stream/byte-stream.ts";
 import type { TlsOffer } from "../tls/tls-offer.ts";
 import { isTlsProbe } from "../tls/tls-probe.ts";
 
-/** One connection's way to TLS, at a server that offers it: whether its peer asks for it, and what comes of that. */
+/**
+ * Tracks TLS negotiation on one server connection: detects the request, starts the handshake and reports the outcome.
+ */
 export class ConnectionTls {
-  /** When the handshake was allowed, on the clock of `performance.now()`; undefined: none is awaited. */
+  /** The start of the handshake timeout, from `performance.now()`, or undefined if no handshake is pending. */
   sinceMs: number | undefined;
   private readonly offer: TlsOffer;
   private readonly stream: ByteStream;
   private readonly fail: (error: unknown) => void;
   private hasCalledInPlaintext = false;
 
-  /** @param fail  ends the connection for an error that nothing was prepared for */
+  /** @param fail  closes the connection after an unexpected exception */
   constructor(offer: TlsOffer, stream: ByteStream, fail: (error: unknown) => void) {
     this.offer = offer;
     this.stream = stream;
     this.fail = fail;
   }
 
-  /** Whether these bytes begin a handshake without a probe, and may. */
+  /** Whether `chunk` starts a TLS handshake without an AUTH_TLS probe, and the server allows that. */
   isBegunBy(chunk: Uint8Array): boolean {
     return this.stream.tls === undefined && !this.hasCalledInPlaintext && this.offer.isBegunBy(chunk);
   }
 
-  /** Whether a record asks for TLS. The first one that goes without is an outcome. */
+  /** Whether a record is an AUTH_TLS probe. The first other plaintext record is reported as a `plaintext` outcome. */
   isAskedForBy(record: Uint8Array): boolean {
     if (this.stream.tls !== undefined) return false;
     if (isTlsProbe(record)) return true;
-    if (!this.hasCalledInPlaintext) this.wentWithout();
+    if (!this.hasCalledInPlaintext) this.reportPlaintext();
     return false;
   }
 
-  /** @param begun  what has arrived of the handshake already */
+  /** Starts the handshake. `begun` holds any handshake bytes that have already been read. */
   begin(begun?: Uint8Array): void {
     const { offer, stream, fail } = this;
     this.sinceMs = performance.now();
@@ -49,8 +51,8 @@ export class ConnectionTls {
     contain(() => this.offer.failed(this.stream.peer, reason, error), this.fail);
   }
 
-  private wentWithout(): void {
+  private reportPlaintext(): void {
     this.hasCalledInPlaintext = true;
-    contain(() => this.offer.wentWithout(this.stream.peer), this.fail);
+    contain(() => this.offer.reportPlaintext(this.stream.peer), this.fail);
   }
 }

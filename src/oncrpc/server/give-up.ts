@@ -1,17 +1,16 @@
-/** The memory that a server keeps for one connection until the peer goes on. */
+/** Memory that a server holds for one connection until the peer sends or reads more data. */
 export interface Holding {
-  /** Memory, in bytes. */
   readonly heldBytes: number;
-  /** Since when the peer has been waited for, on the clock of `performance.now()`; undefined: it is not. */
+  /** When the server began to wait for the peer, from `performance.now()`, or undefined if it is not waiting. */
   readonly heldSinceMs: number | undefined;
-  /** Gives the memory back at once, and ends the connection in a moment. */
+  /** Frees the memory immediately, and closes the connection in the next tick. */
   giveUp(): void;
 }
 
 /**
- * Drops the connections that have held the most memory for longest, until enough is free. A well-behaved peer
- * holds little, and only briefly.
- * @returns how many
+ * Drops the connections that have held the most memory for longest, until enough is free. A well-behaved peer holds
+ * little, and only briefly.
+ * @returns the number of connections dropped
  */
 export function giveUpWorst(holdings: Iterable<Holding>, isEnough: () => boolean): number {
   const nowMs = performance.now();
@@ -28,8 +27,5 @@ export function giveUpWorst(holdings: Iterable<Holding>, isEnough: () => boolean
   return count;
 }
 
-/**
- * When memory has run out, this share of it is freed, so that the next search for connections to give up is
- * some time away.
- */
+/** The fraction of a memory limit that is freed when it is reached, so that evictions need not run again soon. */
 export const FREED_SHARE: number = 1 / 8;

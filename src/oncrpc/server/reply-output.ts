@@ -2,7 +2,7 @@ import type { ByteStream } from "../stream/byte-stream.ts";
 import { CorkedOutput } from "../stream/corked-output.ts";
 import type { UnreadOutput, UnreadReplies } from "./unread-replies.ts";
 
-/** Up to this size the replies of one turn are counted only at its end. */
+/** Up to this many bytes of replies may be written before the server's memory accounting is updated. */
 const UNCOUNTED_BYTES = 16 * 1024;
 
 /**
@@ -20,7 +20,7 @@ export class ReplyOutput extends CorkedOutput implements UnreadOutput {
   private nextCount = UNCOUNTED_BYTES;
   private isOver = false;
 
-  /** @param onGivenUp  called when the peer has to be disconnected, in a turn of its own */
+  /** @param onGivenUp  called in the next tick if the connection must be closed to free memory */
   constructor(stream: ByteStream, unread: UnreadReplies, onGivenUp: () => void) {
     super(stream);
     this.unread = unread;
@@ -28,7 +28,7 @@ export class ReplyOutput extends CorkedOutput implements UnreadOutput {
     unread.add(this);
   }
 
-  /** Call after each reply, which may exceed the server's memory limit. */
+  /** Updates the memory accounting. Call it after each reply, since any reply may exceed the server's limit. */
   replied(): void {
     if (this.writer.position >= this.nextCount) this.count();
   }
@@ -58,7 +58,7 @@ export class ReplyOutput extends CorkedOutput implements UnreadOutput {
   }
 
   private count(): void {
-    // Nobody will read that.
+    // Discard replies that were written after the connection closed.
     if (this.isOver) this.writer.truncate(0);
     this.nextCount = this.writer.position + UNCOUNTED_BYTES;
     const bytes = this.unsentBytes + (this.isBlocked ? this.behindBytes : 0);

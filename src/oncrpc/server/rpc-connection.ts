@@ -41,20 +41,20 @@ export interface ServeOptions {
 /** Creates the budget of a new connection. The budget calls `resume` when a throttled connection may continue. */
 export type BudgetFactory = (connection: RpcConnection, resume: () => void) => ConnectionBudget;
 
-/** What the connections of a server share. */
+/** The state and settings that all connections of a server share. */
 export interface ServerConnectionOwner<Connection extends RpcConnection> {
   readonly dispatcher: Dispatcher;
   readonly limits: ServerLimits;
   readonly unfinished: UnfinishedRecords;
   readonly unread: UnreadReplies;
   readonly budgetFor: BudgetFactory | undefined;
-  /** undefined: a client that asks for TLS is told that there is none. */
+  /** The server's TLS support, or undefined if it does not offer TLS. */
   readonly tls: TlsOffer | undefined;
-  /** How strictly results of callbacks are read. */
+  /** Options for decoding the results of callbacks. */
   readonly xdr: XdrReaderOptions | undefined;
-  /** Who this side claims to be when it calls back; undefined: nobody. */
+  /** The credential for callbacks to the client, or undefined for AUTH_NONE. */
   readonly credential: Credential | undefined;
-  /** Never throws. */
+  /** Reports an unexpected exception. It never throws. */
   readonly onError: OnConnectionError;
   /** Called once for each connection, when it is closed for whatever reason. */
   onClosed(connection: Connection): void;

@@ -22,33 +22,34 @@ import { isOverdue, type ServerLimits } from "./server-limits.ts";
 
 const log = logFor("oncrpc:server");
 
-/** Replies leave at the end of the turn, or as soon as this many bytes have gathered. */
+/** Replies are flushed at the end of the event loop turn, or as soon as this many bytes are buffered. */
 const FLUSH_BYTES = 128 * 1024;
-/** When this side has ended, the peer has this long to end its side. */
+/** How long the server waits for the peer to close, after closing its own sending side. */
 const LINGER_MS = 2000;
-/** What a call in flight takes in memory besides its arguments, about. */
+/** The approximate memory use of a call in flight, excluding its arguments. */
 const CALL_BYTES = 1024;
-/** How far a connection reads past its waiting calls, to find its end or calls that may overtake them. */
+/** How far a connection reads past its queued calls, to detect a disconnect or find calls with higher priority. */
 const READ_AHEAD_BYTES = 512 * 1024;
-/** Calls that overtake may exceed the connection's limits by this factor. */
+/**
+ * Calls that may skip the queue (see `ConnectionBudget.mayOvertake`) may exceed the connection's limits by this factor.
+ */
 const OVERTAKING_FACTOR = 4;
 
 /**
- * One connection of a server: records in, calls to the dispatcher, replies out. Both sides may call: what
- * comes in may also be the reply to a call of this side.
+ * One connection of a server. It reads records, passes calls to the dispatcher, and writes the replies. Both sides may
+ * make calls, so an incoming record may also be the reply to a callback.
  *
- * | state | what happens | is left by |
+ * | state | what happens | transitions |
  * |---|---|---|
  * | open | calls are read and answered | the peer ending its side, or `finish` → finishing; `close` or `fail` → closed; a probe for TLS, answered when all calls before it are, or a handshake without one → securing |
  * | securing | nothing is read but the TLS handshake, nothing is sent | its success → open; its failure, or taking too long → closed |
  * | finishing | no new call starts; calls in flight are answered | the last reply sent → ending |
- * | ending | this side has ended; the peer is given a moment to do so too | its doing so, or the moment's end → closed |
+ * | ending | this side has ended; the peer is given a moment to do so too | the peer closing, or a timeout → closed |
  * | closed | nothing | |
  *
- * While it is open, reading stops when too many calls are in flight or too many replies wait to be taken
- * (`isFull`). Records that had arrived by then wait in `held`. Where this side waits for replies it reads on,
- * and holds the calls, as far as the memory for one record goes: two sides that wait for each other would
- * else wait until their calls time out.
+ * While it is open, reading stops when too many calls are in flight or too many replies are unsent (`isFull`). Records
+ * that had arrived by then wait in `held`. While this side waits for replies, it keeps reading and queues up to
+ * `recordLimitBytes` of calls. Otherwise two sides that wait for each other would deadlock until their calls time out.
  *
  * With a `ConnectionBudget`, calls and replies also wait for CPU time and memory.
  */
@@ -56,16 +57,16 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   readonly kind: TransportKind;
   readonly peer: string;
   readonly credentials: CredentialReader = new CredentialReader();
-  /** RFC 5531 §11 sets no limit. */
+  /** Record marking (RFC 5531 §11) does not limit the size of a reply. */
   readonly replyLimitBytes: number = Number.POSITIVE_INFINITY;
   private readonly stream: ByteStream;
   private readonly owner: ServerConnectionOwner<ServerConnection>;
   private readonly limits: ServerLimits;
   private readonly reader: CallInput;
   private readonly output: ReplyOutput;
-  /** undefined: TLS is not offered, or the stream came with it. */
+  /** The TLS negotiation, or undefined if TLS is not offered or the stream is already encrypted. */
   private readonly securing: ConnectionTls | undefined;
-  /** See `CallOrigin`. */
+  /** Starts TLS after the reply to an AUTH_TLS probe. It is undefined if TLS is not offered. */
   readonly startTls: (() => void) | undefined;
   private state: "open" | "securing" | "finishing" | "ending" | "closed" = "open";
   private callsInFlight = 0;
@@ -73,23 +74,23 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   private isPaused = false;
   /** The stream has closed normally, but calls that it delivered have yet to finish. */
   private isStreamClosed = false;
-  /** True: most likely nobody waits for the answers any more. */
+  /** Whether the peer has closed its sending side. It has then probably stopped waiting for replies. */
   hasPeerEnded = false;
   isKept = false;
   private isTurnScheduled = false;
   private readonly goneListeners = new GoneListeners(this);
   private reverse: ConnectionCaller | undefined;
-  /** Authenticated calls that wait for room before they start, oldest first. */
+  /** Authenticated calls that wait for output buffer space before they start, oldest first. */
   private roomWaiters: (() => void)[] = [];
-  /** Replies that wait for room or for CPU time, oldest first. */
+  /** Replies that wait for output buffer space or for CPU time, oldest first. */
   private readonly deferredReplies: (() => void)[] = [];
   readonly budget: ConnectionBudget | undefined;
 
-  /** Moments on the clock of `performance.now()`; undefined: not in that state. */
+  /** The time of the last activity, from `performance.now()`. */
   private activeMs: number = performance.now();
   private endingSinceMs: number | undefined;
 
-  /** Ends the connection for an error that nothing was prepared for. */
+  /** Reports an unexpected exception, and closes the connection. */
   readonly fail = (error: unknown): void => {
     this.owner.onError(error, this.peer);
     this.close("an internal error");
@@ -139,7 +140,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     return hasCalls || this.reader.isInsideRecord || this.output.unsentBytes > 0 ? undefined : this.activeMs;
   }
 
-  /** Closes the connection if it has exceeded one of its times. To be called every now and then. */
+  /** Closes the connection if one of its timeouts has expired. The server calls this periodically. */
   sweep(nowMs: number): void {
     const { idleTimeoutMs, recordTimeoutMs, writeTimeoutMs, handshakeTimeoutMs } = this.limits;
     const lingerMs = this.hasUnconfirmedSends ? writeTimeoutMs : LINGER_MS;
@@ -153,10 +154,10 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     else if (isOverdue(this.endingSinceMs, lingerMs, nowMs)) this.close("the peer did not end its side");
   }
 
-  /** Reads no more; ends the connection when the calls in flight are answered. */
+  /** Stops accepting calls, and closes the connection once the calls in flight are answered. */
   finish(): void {
     if (this.state !== "open" && this.state !== "securing") return;
-    // With nothing under way there is nothing to lose, and no need to wait for the peer to notice.
+    // An idle connection has no data to lose, so it can close without waiting for the peer.
     const isDone = this.idleSinceMs !== undefined && !this.hasUnconfirmedSends;
     if (isDone || this.state === "securing") {
       this.close("the server stops");
@@ -165,7 +166,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     this.state = "finishing";
     for (let record = this.held.peek(); record !== undefined; record = this.held.peek()) {
       this.held.drop();
-      this.turnAway(record);
+      this.dropCall(record);
     }
     this.isPaused = true;
     this.stream.pause();
@@ -191,12 +192,12 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     try {
       records = this.reader.push(chunk);
     } catch (error) {
-      this.violated(error);
+      this.protocolFailed(error);
       return;
     }
     this.take(records);
     this.settle();
-    if (this.reader.failure !== undefined) this.violated(this.reader.failure);
+    if (this.reader.failure !== undefined) this.protocolFailed(this.reader.failure);
   }
 
   onDrain(): void {
@@ -214,7 +215,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   onEnd(): void {
     this.hasPeerEnded = true;
     this.reverse?.close();
-    this.goneListeners.tell();
+    this.goneListeners.notify();
     this.settle();
   }
 
@@ -296,14 +297,14 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     process.nextTick(this.turn);
   }
 
-  /** Serves the calls among new records, as long as there is room; the others wait. Replies never do. */
+  /** Handles new records. Calls run if the limits allow, and are queued otherwise. Replies are never queued. */
   private take(records: readonly Uint8Array[]): void {
     for (const record of records) {
       if (this.state === "open" && this.held.length === 0 && this.mayServe(record)) this.serve(record);
       // After a probe for TLS, records are only kept, so that the handshake can check that there are none.
       else if (this.state === "securing") this.held.add(record);
       else if (!isCall(record)) this.takeReply(record);
-      else if (this.state !== "open") this.turnAway(record);
+      else if (this.state !== "open") this.dropCall(record);
       else if (this.mayOvertake(record)) this.serve(record);
       else this.held.add(record);
     }
@@ -331,7 +332,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
    * Drops a call because the connection is finishing. The peer normally notices when the connection ends. But a reply
    * that this side still waits for may depend on the dropped call, so in that case the call fails at once.
    */
-  private turnAway(record: Uint8Array): void {
+  private dropCall(record: Uint8Array): void {
     if (this.awaitsReplies) this.owner.dispatcher.reject(record, this);
   }
 
@@ -345,14 +346,14 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
 
   private serve(record: Uint8Array): void {
     if (!this.isOpen) return;
-    // In flight until its handler has returned: one that closes the server still gets its answer out.
+    // Count the call as in flight during its handler, so that its reply is sent even if the handler closes the server.
     this.callsInFlight += 1;
     const isDone = this.owner.dispatcher.dispatch(record, this);
     this.callsInFlight -= 1;
     if (!isDone) this.takeReply(record);
   }
 
-  /** Whether there is room for a call, and its turn has come. */
+  /** Whether the connection's limits and budget allow this call to start now. */
   private mayServe(record: Uint8Array): boolean {
     if (this.output.writer.position >= FLUSH_BYTES || this.isFull()) {
       this.output.flush();
@@ -360,7 +361,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     }
     if (this.budget?.hasMemory() === false || !this.takeStep()) return false;
     if (this.securing?.isAskedForBy(record) !== true) return true;
-    // A probe waits until nothing is under way in plaintext.
+    // An AUTH_TLS probe waits until all earlier plaintext calls are answered and their replies are sent.
     this.output.flush();
     return this.callsInFlight === 0 && this.output.unsentBytes === 0;
   }
@@ -370,7 +371,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
       if (this.reverse === undefined) throw new RpcProtocolError("BAD_MESSAGE", "a record is not a call");
       this.reverse.receive(record);
     } catch (error) {
-      this.violated(error);
+      this.protocolFailed(error);
     }
   }
 
@@ -389,7 +390,10 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     return this.reverse?.hasUnconfirmedSends === true;
   }
 
-  /** When both sides make calls, the peer may be unable to reply or to read until this side reads. */
+  /**
+   * Whether reading must continue to avoid a deadlock. When both sides make calls, the peer may be unable to reply or
+   * to read until this side reads.
+   */
   private get dependsOnReading(): boolean {
     return this.reverse !== undefined && (this.awaitsReplies || this.output.isBlocked);
   }
@@ -398,11 +402,11 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     return this.callsInFlight >= this.limits.callsInFlightLimit || !this.hasRoom;
   }
 
-  /** Lets the reply to the probe go, as the last thing in plaintext, and waits for the handshake. */
+  /** Flushes the reply to the AUTH_TLS probe, which is the last plaintext, and starts the TLS handshake. */
   private secure(begun?: Uint8Array): void {
     this.state = "securing";
     if (this.held.length > 0 || this.reader.isInsideRecord || this.reader.failure !== undefined) {
-      // RFC 9289 §5.1.1: discard it. An answer inside TLS would let anybody on the way make calls.
+      // RFC 9289 §5.1.1: discard plaintext after the probe. Answering it inside TLS would let an attacker inject calls.
       this.close("received plaintext after the AUTH_TLS probe");
     } else if (this.hasPeerEnded) {
       this.close("the peer asked for TLS, and ended its side");
@@ -412,7 +416,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     }
   }
 
-  /** Sends the replies of this turn, and sees whether to read on, to pause, or to end. */
+  /** Flushes the buffered replies, and then decides whether to keep reading, pause, or close. */
   private settle(): void {
     if (this.state === "securing" && this.securing?.sinceMs === undefined) this.secure();
     this.output.behindBytes = this.held.bytes + this.callsInFlight * CALL_BYTES;
@@ -420,7 +424,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     this.budget?.endSteps();
     if (this.deferredReplies.length > 0 && this.hasRoom && this.budget?.isThrottled !== true)
       this.scheduleTurn();
-    // One at a time: the remaining room is known only after each reply is written.
+    // Wake one waiting call at a time: the remaining room is known only after each reply is written.
     if (this.hasRoom) this.roomWaiters.shift()?.();
     if (this.hasPeerEnded && this.state === "open" && this.held.length === 0) this.state = "finishing";
     if (this.state === "open") this.pauseOrResume();
@@ -438,7 +442,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   }
 
   private pauseOrResume(): void {
-    // Replies are looked for behind calls that have to wait, as far as the memory for one record goes.
+    // Replies to callbacks may arrive behind queued calls, so keep reading until `recordLimitBytes` are queued.
     const seeksReplies = this.dependsOnReading && this.held.bytes < this.limits.recordLimitBytes;
     // A paused stream does not report its end, which may be the only event that frees the calls in flight.
     const seeksEnd = this.hasRoom && !this.goneListeners.isEmpty;
@@ -462,9 +466,9 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     this.stream.resume();
   }
 
-  private violated(error: unknown): void {
+  private protocolFailed(error: unknown): void {
     if (!(error instanceof RpcProtocolError)) throw error;
-    // The calls before it are answered, as far as that can be done at once.
+    // Before closing, try to send the replies to the calls that preceded the invalid record.
     this.output.flush();
     this.close(`${error.code}: ${error.message}`);
   }
@@ -478,8 +482,8 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     this.reader.close();
     this.owner.onClosed(this);
     for (const write of this.deferredReplies.splice(0)) write();
-    for (const tell of this.roomWaiters.splice(0)) tell();
+    for (const notify of this.roomWaiters.splice(0)) notify();
     this.reverse?.close();
-    this.goneListeners.tell();
+    this.goneListeners.notify();
   }
 }

@@ -96,7 +96,7 @@ export function sweepIntervalMs(limits: ServerLimits): number {
   return Math.min(Math.max(Math.floor(shortestMs / 4), SWEEP_MIN_MS), SECOND_MS);
 }
 
-/** Whether something has gone on for longer than it may. @param sinceMs  undefined: not in progress */
+/** Whether more than `limitMs` has passed since `sinceMs`. Returns false if `sinceMs` is undefined. */
 export function isOverdue(sinceMs: number | undefined, limitMs: number, nowMs: number): boolean {
   return sinceMs !== undefined && nowMs - sinceMs > limitMs;
 }

@@ -1,3 +1,8 @@
+/*
+ * This folder implements the RPC server: its connections and their resource limits. Calls are executed in ../dispatch.
+ * Start reading at `RpcServer.serve` in this file, and then server-connection.ts.
+ */
+
 import { logFor } from "../../base/debug-log.ts";
 import { timerDelay } from "../../base/timer-delay.ts";
 import { withDefaults } from "../../base/with-defaults.ts";
@@ -230,7 +235,7 @@ export class RpcServer {
    */
   async listen(address: Partial<ListenAddress> | InheritedSocket = {}): Promise<HostPort> {
     warnOfIgnoredOptions("listen", address, { applied: this.options });
-    const bound = await this.keep(() => {
+    const bound = await this.addListener(() => {
       if (isInherited(address)) return listenInheritedTcp(address, this.accept, this.owner.onError);
       const place = withDefaults(DEFAULT_ADDRESS, address);
       checkListenPort(place);
@@ -254,7 +259,7 @@ export class RpcServer {
     for (const given of [address, options])
       warnOfIgnoredOptions("listenUdp", given, { applied: this.options });
     const place = isInherited(address) ? address : withDefaults(DEFAULT_ADDRESS, address);
-    return this.keep(async () => {
+    return this.addListener(async () => {
       const listener = await listenUdpWithWorkers(place, udpSettings(options), this.udpOwner);
       this.udpListeners.add(listener);
       return listener;
@@ -269,7 +274,7 @@ export class RpcServer {
    */
   async listenUnix(path: string | InheritedSocket): Promise<void> {
     warnOfIgnoredOptions("listenUnix", path, { applied: this.options });
-    await this.keep(() =>
+    await this.addListener(() =>
       typeof path === "string"
         ? listenUnix(path, this.accept, this.owner.onError)
         : listenInheritedUnix(path, this.accept, this.owner.onError),
@@ -319,8 +324,8 @@ export class RpcServer {
     clearInterval(this.sweeper);
   }
 
-  /** Begins to listen, unless the server is closed. Returns where. */
-  private async keep<Address>(listen: () => Promise<Listener<Address>>): Promise<Address> {
+  /** Starts and registers a listener, and returns its address. Rejects if the server is closed. */
+  private async addListener<Address>(listen: () => Promise<Listener<Address>>): Promise<Address> {
     if (this.closing !== undefined) throw closedWhileListening();
     const listener = await listen();
     if (this.closing !== undefined) {

@@ -2,11 +2,11 @@ import { ByteBudget } from "../message/byte-budget.ts";
 import { FREED_SHARE, giveUpWorst, type Holding } from "./give-up.ts";
 
 /**
- * The memory for unfinished records of all connections of a server. When it has run out, old records make
- * room for new ones.
+ * The memory budget for partly received records on all connections of a server. When it runs out, the connections that
+ * have held the most memory for longest are closed.
  */
 export class UnfinishedRecords extends ByteBudget {
-  /** How many connections were ended for that. */
+  /** The number of connections that were closed to free memory. */
   givenUp = 0;
   private readonly allBytes: number;
   private readonly holdings = new Set<Holding>();
@@ -26,7 +26,7 @@ export class UnfinishedRecords extends ByteBudget {
 
   override take(bytes: number): boolean {
     if (super.take(bytes)) return true;
-    // No room is made for what would not fit anyway.
+    // Do not evict connections for a request that exceeds the whole budget.
     if (bytes > this.allBytes) return false;
     const enoughBytes = Math.max(bytes, this.allBytes * FREED_SHARE);
     this.givenUp += giveUpWorst(this.holdings, () => this.hasFree(enoughBytes));

@@ -3,23 +3,21 @@ import { FREED_SHARE, giveUpWorst, type Holding } from "./give-up.ts";
 
 const MIB = 1024 * 1024;
 
-/** An eighth of what V8 allows its heap, which follows from the memory of the machine or container. */
+/** One eighth of V8's heap limit, which depends on the memory of the machine or container, and at least 64 MiB. */
 export const DEFAULT_ALL_UNSENT_LIMIT_BYTES: number = Math.max(
   64 * MIB,
   Math.floor(getHeapStatistics().heap_size_limit / 8),
 );
 
-/** What is kept for one peer until it reads. */
+/** The output that is buffered for one connection until its peer reads it. */
 export interface UnreadOutput extends Holding {
-  /** Sends what can be sent. */
+  /** Writes as much buffered output as the stream accepts. */
   flush(): void;
 }
 
-/**
- * What a server keeps for all peers that have not read their replies. When it is too much, some are given up.
- */
+/** Tracks the memory of unread replies on all connections. Above the limit, it closes the worst offenders. */
 export class UnreadReplies {
-  /** How many connections were ended for that. */
+  /** The number of connections that were closed to free memory. */
   givenUp = 0;
   private readonly limitBytes: number;
   private readonly outputs = new Set<UnreadOutput>();
@@ -38,7 +36,7 @@ export class UnreadReplies {
     this.outputs.delete(output);
   }
 
-  /** `bytes` more are kept for one of the peers, or less if it is negative. */
+  /** Adds `bytes`, which may be negative, to the total, and frees memory if the limit is exceeded. */
   changed(bytes: number): void {
     this.bytes += bytes;
     if (this.bytes > this.limitBytes && !this.isRelieving) this.relieve();
@@ -46,7 +44,7 @@ export class UnreadReplies {
 
   private relieve(): void {
     this.isRelieving = true;
-    // What was written in this turn may not even have been offered to its peer.
+    // Flush first, because recent replies may not have been written to their sockets yet.
     for (const output of this.outputs) output.flush();
     if (this.bytes > this.limitBytes) {
       const enoughBytes = this.limitBytes * (1 - FREED_SHARE);

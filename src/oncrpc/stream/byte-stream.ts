@@ -1,3 +1,8 @@
+/*
+ * This folder provides the byte streams that carry RPC records (TCP, Unix-domain sockets and in-memory pairs), and the
+ * code to connect and listen. Start reading at `ByteStream` in this file, and then duplex-stream.ts.
+ */
+
 import type { HostPort } from "../address.ts";
 import type { TransportKind } from "../procedure.ts";
 import type { TlsSession, TlsUpgrade } from "../tls-session.ts";

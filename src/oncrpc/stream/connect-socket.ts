@@ -1,23 +1,22 @@
 import { connect, type NetConnectOpts, type Socket } from "node:net";
 
 const READ_BYTES = 65_536;
-/** What all sockets with `sharesBuffer` read into. */
+/** The read buffer for all sockets that have `sharesBuffer` set. */
 let readBuffer: Buffer | undefined;
 
 export type SocketTarget = NetConnectOpts & {
   /**
-   * The socket only emits "data", once it is resumed, and has nothing to `read`. That saves Node a buffer and
-   * its stream machinery for each read (ADR 9). Default: false.
+   * Read into one shared buffer. The socket then starts paused, emits "data" events, and does not support `read`. This
+   * saves Node a buffer and its stream machinery for each read (ADR 9). Default: false.
    */
   readonly sharesBuffer?: boolean;
 };
 
 /**
- * Connects a socket. It is half-open: that the other side has ended is an event of its own, not the end of
- * this one.
+ * Connects a socket with `allowHalfOpen`, so it stays writable after the peer closes its sending side.
  *
- * @param signal  aborting it gives up
- * @throws Error of the system, with its errno in `code`
+ * @param signal  cancels the attempt
+ * @throws Error from the operating system, with the errno in `code`
  */
 export function connectSocket(to: SocketTarget, signal: AbortSignal): Promise<Socket> {
   if (signal.aborted) return Promise.reject(signal.reason);

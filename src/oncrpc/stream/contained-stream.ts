@@ -5,8 +5,8 @@ import type { TlsSession, TlsUpgrade } from "../tls-session.ts";
 import type { ByteStream, ByteStreamReceiver } from "./byte-stream.ts";
 
 /**
- * Stands between a stream and its receiver. Once it is started, nothing that one of them throws reaches the other:
- * neither the event loop, nor another connection that flushes or evicts this one.
+ * Wraps a stream to catch exceptions from both the stream and its receiver. After `start`, they go to `fail`, and never
+ * reach the event loop or another connection that flushes or evicts this one.
  */
 export class ContainedStream implements ByteStream {
   readonly kind: TransportKind;
@@ -14,7 +14,7 @@ export class ContainedStream implements ByteStream {
   private readonly stream: ByteStream;
   private readonly fail: (error: unknown) => void;
 
-  /** @param fail  gets what is thrown, and ends the connection */
+  /** @param fail  receives each exception, and closes the connection */
   constructor(stream: ByteStream, fail: (error: unknown) => void) {
     this.kind = stream.kind;
     this.peer = stream.peer;
@@ -29,7 +29,7 @@ export class ContainedStream implements ByteStream {
   start(receiver: ByteStreamReceiver): void {
     const { fail } = this;
     const returned: unknown = this.stream.start({
-      // Here and in `write` a closure for `contain` would be made for each call.
+      // This method and `write` avoid `contain`, which would allocate a closure on the hot path.
       onData(chunk) {
         try {
           receiver.onData(chunk);

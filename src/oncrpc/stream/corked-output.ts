@@ -9,10 +9,10 @@ const NO_BYTES = new Uint8Array(0);
 /**
  * Collects the records of one turn of the event loop, and sends them in one write.
  *
- * While the stream cannot take more, records gather here and leave together when it can.
+ * While the stream is blocked, records are buffered until it drains.
  */
 export class CorkedOutput {
-  /** Where records are written. Whoever wrote some calls {@link flush} or {@link scheduleFlush}. */
+  /** The buffer for outgoing records. After writing to it, call {@link flush} or {@link scheduleFlush}. */
   readonly writer: XdrWriter = new XdrWriter(NEW_BUFFER_BYTES);
   private readonly stream: ByteStream;
   private keptBytes = 0;
@@ -34,7 +34,7 @@ export class CorkedOutput {
     this.stream = stream;
   }
 
-  /** Bytes written and not yet taken over by the system. */
+  /** The number of written bytes that the operating system has not accepted yet. */
   get unsentBytes(): number {
     return this.keptBytes + this.writer.position;
   }
@@ -44,19 +44,19 @@ export class CorkedOutput {
     return this.flushedBytes - this.keptBytes;
   }
 
-  /** The peer reads more slowly than this side writes. */
+  /** Whether a write is waiting for the stream to drain, because the peer reads too slowly. */
   get isBlocked(): boolean {
     return this.keptBytes > 0;
   }
 
-  /** Sends what was written when this turn's callbacks and promise reactions have run. */
+  /** Schedules a flush for the next tick, so that the records written until then share one write. */
   scheduleFlush(): void {
     if (this.flushScheduled) return;
     this.flushScheduled = true;
     process.nextTick(this.flushTurn);
   }
 
-  /** Sends what was written, unless the stream still has some of the last write. */
+  /** Sends the buffered records, unless the stream has not drained since the last write. */
   flush(): void {
     const writer = this.writer;
     const bytes = writer.position;
@@ -82,7 +82,7 @@ export class CorkedOutput {
     else this.waiters.push({ untilBytes: this.sentBytes + this.unsentBytes, listener });
   }
 
-  /** To be called when the stream has drained. */
+  /** Resumes sending. Call it when the stream has drained. */
   drained(): void {
     this.keptBytes = 0;
     this.writeRest();
@@ -93,7 +93,7 @@ export class CorkedOutput {
     for (const { listener } of done) listener(true);
   }
 
-  /** Forgets what was not sent, and sends no more. */
+  /** Discards unsent output, and stops sending. */
   close(): void {
     this.closed = true;
     this.keptBytes = 0;

@@ -6,17 +6,16 @@ import type { TlsSession, TlsUpgrade } from "../tls-session.ts";
 import type { ByteStream, ByteStreamReceiver, ClientTransport } from "./byte-stream.ts";
 import { ensureClose } from "./ensure-close.ts";
 
-/** How long the alert that ends a TLS session may take to leave. */
-const TLS_GOODBYE_MS = 1000;
+/** How long to wait for the TLS close_notify alert to be sent before destroying the socket. */
+const CLOSE_NOTIFY_TIMEOUT_MS = 1000;
 
 /**
- * A {@link ByteStream} over a `Duplex` of Node: a socket, a pipe to another process, whatever carries bytes
- * in order both ways. Or over the TLS session that was begun on one.
+ * A {@link ByteStream} over a Node `Duplex`, such as a socket or a pipe to another process. It can be upgraded to TLS.
  *
- * | state | what happens | is left by |
+ * | state | what happens | transitions |
  * |---|---|---|
  * | open | bytes go both ways | `acceptTls` → upgrading |
- * | upgrading | what was written before leaves; then the peer's handshake is awaited; what is written now is kept | its success → open, with TLS; its failure → closed |
+ * | upgrading | earlier writes are sent, then the handshake runs; new writes are buffered | its success → open, with TLS; its failure → closed |
  */
 export class DuplexStream implements ByteStream {
   readonly kind: TransportKind;
@@ -27,25 +26,26 @@ export class DuplexStream implements ByteStream {
   private receiver: ByteStreamReceiver | undefined;
   private keepsBytes = false;
   private upgrade: TlsUpgrade | undefined;
-  /** What was written while upgrading. It goes into the TLS session, never before it. */
+  /** Bytes written during the TLS upgrade. They are sent after the handshake, never in plaintext. */
   private kept: Uint8Array | undefined;
-  /** The last write before it still waits for `onDrain`. */
+  /** Whether the last write before the TLS upgrade is still waiting for its `onDrain`. */
   private owesDrain = false;
   private error: Error | undefined;
   private isClosed = false;
-  /** One function for all writes, instead of one for each. */
+  /** The callback for all writes. Sharing it avoids allocating a closure per write. */
   private readonly afterWrite: (error?: Error | null) => void = (error) => this.written(error);
-  private readonly tellData = (chunk: Buffer): void => this.receiver?.onData(chunk);
-  private readonly tellEnd = (): void => this.receiver?.onEnd();
-  private readonly tellClose = (): void => {
+  private readonly emitData = (chunk: Buffer): void => this.receiver?.onData(chunk);
+  private readonly emitEnd = (): void => this.receiver?.onEnd();
+  private readonly emitClose = (): void => {
     if (this.isClosed) return;
     this.isClosed = true;
     this.receiver?.onClose(this.error);
   };
 
   /**
-   * @param takesAtOnce  `duplex` does not keep bytes that it wrote before `write` returned: true of sockets
-   * @param session  the TLS session that `duplex` is, if it is one
+   * @param takesAtOnce  true if `duplex` keeps no reference to bytes that it has written synchronously, as with
+   *   sockets. Otherwise each write is copied.
+   * @param session  the TLS session, if `duplex` is already encrypted
    */
   constructor(duplex: Duplex, kind: TransportKind, peer: string, takesAtOnce: boolean, session?: TlsSession) {
     this.duplex = duplex;
@@ -74,10 +74,10 @@ export class DuplexStream implements ByteStream {
     // The stream does not repeat events that it emitted earlier.
     if (duplex.destroyed) {
       this.error ??= duplex.errored ?? undefined;
-      setImmediate(this.tellClose);
+      setImmediate(this.emitClose);
     } else if (duplex.readableEnded) {
       setImmediate(() => {
-        if (!duplex.destroyed) this.tellEnd();
+        if (!duplex.destroyed) this.emitEnd();
       });
     }
   }
@@ -89,8 +89,8 @@ export class DuplexStream implements ByteStream {
     }
     const { duplex } = this;
     duplex.write(this.takesAtOnce ? bytes : new Uint8Array(bytes), this.afterWrite);
-    // Zero means that the kernel took all of it within the call, which is nearly always so; or that it
-    // failed, and the end of the stream is about to be told. With TLS it never is.
+    // `writableLength` is 0 if the kernel accepted all bytes synchronously, which is usual except with TLS. It is also
+    // 0 if the write failed and the stream is about to close.
     this.keepsBytes = duplex.writableLength > 0 || duplex.errored !== null || duplex.destroyed;
     return !this.keepsBytes;
   }
@@ -114,7 +114,7 @@ export class DuplexStream implements ByteStream {
       return;
     }
     // RFC 9289 §5.1.1: a TLS session ends with an alert; `end` sends it.
-    const timer = setTimeout(() => duplex.destroy(), TLS_GOODBYE_MS);
+    const timer = setTimeout(() => duplex.destroy(), CLOSE_NOTIFY_TIMEOUT_MS);
     timer.unref();
     duplex.once("close", () => clearTimeout(timer));
     duplex.end(() => duplex.destroy());
@@ -124,8 +124,8 @@ export class DuplexStream implements ByteStream {
     const { duplex } = this;
     this.upgrade = upgrade;
     this.owesDrain = this.keepsBytes;
-    duplex.off("data", this.tellData);
-    duplex.off("end", this.tellEnd);
+    duplex.off("data", this.emitData);
+    duplex.off("end", this.emitEnd);
     duplex.pause();
     if (begun !== undefined) duplex.unshift(begun);
     if (duplex.writableLength === 0) this.beginTls(upgrade);
@@ -133,13 +133,13 @@ export class DuplexStream implements ByteStream {
 
   private beginTls(upgrade: TlsUpgrade): void {
     const { duplex } = this;
-    duplex.off("close", this.tellClose);
+    duplex.off("close", this.emitClose);
     upgrade(duplex, {
       onSecured: (secured, session) => this.secured(secured, session),
       onFailed: (error) => {
         this.error = error;
         duplex.destroy();
-        this.tellClose();
+        this.emitClose();
       },
     });
   }
@@ -159,9 +159,9 @@ export class DuplexStream implements ByteStream {
 
   private listen(): void {
     const { duplex } = this;
-    duplex.on("data", this.tellData);
-    duplex.on("end", this.tellEnd);
-    duplex.on("close", this.tellClose);
+    duplex.on("data", this.emitData);
+    duplex.on("end", this.emitEnd);
+    duplex.on("close", this.emitClose);
     duplex.resume();
   }
 

@@ -1,9 +1,9 @@
 import { type Duplex, finished } from "node:stream";
 
 /**
- * Sees to it that a stream emits "close" when it is over. Streams that are made with `autoDestroy: false` or
- * `emitClose: false` do not do so by themselves when both sides have ended, or after an error, or when they
- * are destroyed.
+ * Ensures that a stream emits "close" when it is over. Streams that are made with `autoDestroy: false` or
+ * `emitClose: false` do not do so by themselves when both sides have ended, or after an error, or when they are
+ * destroyed.
  */
 export function ensureClose(duplex: Duplex): void {
   let hasClosed = false;
@@ -15,7 +15,7 @@ export function ensureClose(duplex: Duplex): void {
   duplex._destroy = (error, done) => {
     destroy.call(duplex, error, (failure) => {
       done(failure);
-      // Its own "error" and "close" come before that.
+      // Wait until the stream has had the chance to emit its own "error" and "close" events.
       setImmediate(() => {
         if (!hasClosed) duplex.emit("close");
       });

@@ -15,17 +15,17 @@ export interface ListenAddress extends HostPort {
 
 /** A socket that accepts connections, or takes datagrams. */
 export interface Listener<Address> {
-  /** Where it listens; the port is the real one where 0 was asked for. */
+  /** The bound address. If port 0 was requested, it has the port that the system assigned. */
   readonly address: Address;
-  /** Accepts no more. Connections that were accepted stay. */
+  /** Stops listening. Existing connections stay open. */
   close(): void;
 }
 
 /**
  * Listens, and hands each connection to `accept`.
  *
- * @param name  of the address, for the error
- * @param onError  told of what `accept` throws, which ends that connection
+ * @param name  the address as shown in error messages
+ * @param onError  receives any exception from `accept`, which closes that connection
  * @throws RpcTransportError `LISTEN_FAILED`
  */
 export function listenSocket(
@@ -69,7 +69,7 @@ export function listenProblem(name: string, problem: string): RpcTransportError 
   return new RpcTransportError("LISTEN_FAILED", `cannot listen on ${name}: ${problem}`, false);
 }
 
-/** @param error  of the system */
+/** Wraps an operating system error as `LISTEN_FAILED`. */
 export function listenFailed(name: string, error: unknown): RpcTransportError {
   const message = `cannot listen on ${name}: ${describeSystemError(error)}`;
   return new RpcTransportError("LISTEN_FAILED", message, false, error);

@@ -13,11 +13,11 @@ export interface LocalEnd {
   readonly localAddress?: string | undefined;
 }
 
-/** As Linux's NFS client: those below belong to well-known services. */
+/** The lowest reserved source port to use, as in Linux's NFS client. Lower ports belong to well-known services. */
 const FIRST_PORT = 665;
 const PORTS = 1024 - FIRST_PORT;
 const BLACKLIST_FILE = "/etc/bindresvport.blacklist";
-/** These ports are skipped even if that file omits them: kadmin, spamd, rsync, FTPS, IMAPS and POP3S. */
+/** These ports are skipped even if the blacklist file omits them: kadmin, spamd, rsync, FTPS, IMAPS and POP3S. */
 const SERVICE_PORTS = [749, 783, 873, 989, 990, 993, 995];
 
 /**
@@ -40,9 +40,9 @@ function readBlacklist(): string {
 }
 
 /**
- * Opens a socket from the port that `local` asks for.
- * @param open  port 0: any
- * @throws Error of the system, with its errno in `code`
+ * Opens a socket. With `local.reservedPort`, it tries reserved source ports until one is free.
+ * @param open  opens the socket from a source port, where 0 lets the system choose
+ * @throws Error from the operating system, with the errno in `code`
  */
 export async function fromLocalPort<T>(local: LocalEnd, open: (port: number) => Promise<T>): Promise<T> {
   if (local.reservedPort !== true) return open(0);
@@ -55,7 +55,7 @@ export async function fromLocalPort<T>(local: LocalEnd, open: (port: number) => 
     } catch (error) {
       const code = errnoOf(error);
       if (code === "EACCES") throw new Error("a reserved port requires root or CAP_NET_BIND_SERVICE");
-      // `connect` says so of a port that has a connection to the same server, or had one a moment ago.
+      // `connect` returns EADDRNOTAVAIL if the port has, or recently had, a connection to the same server.
       const isConnected = code === "EADDRNOTAVAIL" && (error as NodeJS.ErrnoException).syscall !== "bind";
       if (code !== "EADDRINUSE" && !isConnected) throw error;
       if (tried === ports.length) throw new Error("all reserved ports are in use", { cause: error });

@@ -2,12 +2,12 @@ import type { LookupAddress, LookupOptions } from "node:dns";
 import type { LookupFunction } from "node:net";
 import { errnoOf } from "../../base/system-error.ts";
 
-/** A name server that has the answer gives it sooner. */
+/** How long to wait for a lookup before using the name's previous addresses. A cached DNS answer arrives sooner. */
 const PATIENCE_MS = 250;
 /** The result of a lookup that took this long is reused, because another pending lookup would delay the program's exit. */
 const SLOW_MS = 1_000;
 const REUSE_MS = 5_000;
-/** More names than a program normally uses; beyond this, the least recently used is evicted. */
+/** The maximum number of cached host names, more than a program normally uses. The least recently used is evicted. */
 const NAMES_MAX = 1_000;
 
 type Resolve = (
@@ -19,7 +19,7 @@ type Resolve = (
 interface Name {
   /** The lookup in progress. */
   asking: Promise<LookupAddress[]> | undefined;
-  /** The last answer. */
+  /** The addresses from the last successful lookup. */
   known: LookupAddress[] | undefined;
   /** The result of the last slow lookup, which can also be that the name does not exist. */
   reusable?: { readonly result: Promise<LookupAddress[]>; readonly untilMs: number };
@@ -31,11 +31,11 @@ export interface SharedLookUp extends LookupFunction {
 }
 
 /**
- * Resolves names so that one stuck lookup does not block others. The system runs two lookups at a time, and
- * cannot cancel them even when the connection attempt has been abandoned. So all callers share one lookup for
- * each name, and a name that was resolved before uses its previous address meanwhile.
+ * Resolves names so that one stuck lookup does not block others. The system runs two lookups at a time, and cannot
+ * cancel them even when the connection attempt has been abandoned. So all callers share one lookup for each name, and a
+ * name that was resolved before uses its previous address meanwhile.
  *
- * @param resolve  asks the system
+ * @param resolve  the system's resolver
  */
 export function sharedLookUp(
   resolve: Resolve,
@@ -55,7 +55,7 @@ export function sharedLookUp(
           name.known = addresses;
           settle(addresses);
         } else {
-          // No name server answered: the name may well exist.
+          // EAI_AGAIN means that no name server replied. The name may still exist, so use its previous addresses.
           if (name.known !== undefined && errnoOf(error) === "EAI_AGAIN") settle(name.known);
           else fail(error);
         }
@@ -91,7 +91,7 @@ export function sharedLookUp(
   return Object.assign(lookUpName, { stateOf: (host: string) => names.get(`${host}/0`) });
 }
 
-/** For all connections of the program. Most go to addresses or to localhost, and need nothing of this. */
+/** The resolver for the whole process. It loads `node:dns` lazily, since IP addresses and localhost do not need it. */
 const lookUp = sharedLookUp((host, options, callback) => {
   void import("node:dns")
     .then(({ default: dns }) => {
@@ -118,7 +118,10 @@ export function pendingLookup(host: string): Promise<unknown> | undefined {
   return name?.known === undefined ? name?.asking : undefined;
 }
 
-/** One IPv4 and one IPv6 address are assumed to belong to the same server. */
+/**
+ * Whether `host` last resolved to more than one server. One IPv4 and one IPv6 address are assumed to belong to the same
+ * server.
+ */
 export function hasSeveralServers(host: string): boolean {
   const known = lookUp.stateOf(host)?.known ?? [];
   return known.length > new Set(known.map(({ family }) => family)).size;

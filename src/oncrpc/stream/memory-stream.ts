@@ -47,8 +47,8 @@ export function memoryTransport(
 }
 
 /**
- * One end. Its states: open; ending (`end` was called: what is under way still arrives, then the other end
- * sees `onEnd`); closed (`onClose` was called or is about to be).
+ * One end of an in-memory connection. After `end`, the other end receives the remaining data and then `onEnd`. Once the
+ * stream is closed, `onClose` is called asynchronously.
  */
 class MemoryStream implements ByteStream {
   readonly kind = "stream";

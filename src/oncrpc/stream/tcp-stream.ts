@@ -10,7 +10,7 @@ import { LOCALHOST } from "./localhost.ts";
 import { addressesOf } from "./look-up.ts";
 
 const TIMEOUT_MS = 5_000;
-/** After this time without traffic the kernel asks whether the other machine is still there. */
+/** The idle time after which the kernel starts to send TCP keepalive probes. */
 const KEEP_ALIVE_DELAY_MS = 30_000;
 
 /** A {@link ByteStream} over a connected TCP socket. */
@@ -37,10 +37,10 @@ export function tcpTransport(server: HostPort, local: LocalEnd = {}): ClientTran
 /**
  * Connects a socket to a server, at one of its addresses.
  *
- * @param signal  aborting it gives up
- * @param timeoutMs  when it will be given up. Default: 5 s
+ * @param signal  cancels the attempt
+ * @param timeoutMs  the caller's timeout, which paces the attempts on several addresses. Default: 5 s
  * @param sharesBuffer  see `SocketTarget`
- * @throws Error of the system, with its errno in `code`
+ * @throws Error from the operating system, with its errno in `code`
  */
 export async function connectTcp(
   { host, port }: HostPort,

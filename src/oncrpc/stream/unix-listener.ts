@@ -27,7 +27,7 @@ export async function listenUnix(
   const problem = unixPathProblem(path);
   if (problem !== undefined) throw listenProblem(showPath(path), problem);
   const directory = dirname(path);
-  // Node would call it "permission denied".
+  // Check the directory first, because Node reports a missing directory as "permission denied".
   if (!isDirectory(directory, path)) throw listenProblem(path, `there is no directory ${directory}`);
   const made = `${directory}/.${randomBytes(6).toString("hex")}`;
   const spareBytes = UNIX_PATH_BYTES_MAX - Buffer.byteLength(made);
@@ -54,7 +54,7 @@ export async function listenUnix(
   }
 }
 
-/** @param path  of the socket, for the error when access is denied */
+/** @param path  the socket's path, for the error message if access is denied */
 function isDirectory(directory: string, path: string): boolean {
   try {
     return statSync(directory, { throwIfNoEntry: false })?.isDirectory() === true;

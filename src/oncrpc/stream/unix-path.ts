@@ -1,4 +1,4 @@
-/** Linux keeps the path of a Unix-domain socket in 108 bytes, a zero after it included (unix(7)). */
+/** Linux stores the path of a Unix-domain socket in 108 bytes, including the terminating zero (unix(7)). */
 export const UNIX_PATH_BYTES_MAX = 107;
 
 /** Why a path is invalid for a Unix-domain socket; undefined if it is valid. */

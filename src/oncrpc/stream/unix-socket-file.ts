@@ -7,17 +7,17 @@ import { listenFailed, listenProblem } from "./listener.ts";
 
 const log = logFor("oncrpc:server");
 
-/** How often a path is looked at again while several starting servers come and go there. */
+/** The number of attempts to claim a socket path while other starting servers compete for it. */
 const ATTEMPTS = 100;
 const ATTEMPT_GAP_MS = 5;
 
-/** Which file a path names, as the system tells files apart. */
+/** The identity of a file: its device and inode numbers. */
 interface FileId {
   readonly dev: bigint;
   readonly ino: bigint;
 }
 
-/** The file of a socket that listens, under the name where clients look for it. */
+/** The file of a listening Unix-domain socket, at the path to which clients connect. */
 export class UnixSocketFile {
   private readonly path: string;
   private readonly id: FileId;
@@ -28,11 +28,10 @@ export class UnixSocketFile {
   }
 
   /**
-   * Gives the file `made`, which a socket already listens on, the name `path`. The file that a server left
-   * behind there is replaced; one that a server listens on is not, nor a file of another kind. Of several
-   * servers that want the name, one gets it.
+   * Moves a listening socket's file from the temporary path `made` to `path`. A stale socket file is replaced, but a
+   * live socket or another kind of file is not. If several servers compete for the path, exactly one succeeds.
    *
-   * @throws RpcTransportError `LISTEN_FAILED`; `made` is then still there
+   * @throws RpcTransportError `LISTEN_FAILED`; the file at `made` then still exists
    */
   static async place(made: string, path: string): Promise<UnixSocketFile> {
     try {
@@ -57,18 +56,18 @@ export class UnixSocketFile {
     }
   }
 
-  /** Takes the file away, unless another has taken its place. To be called while the socket still listens. */
+  /** Removes the file, unless another file has replaced it. Call this while the socket is still listening. */
   remove(): void {
     try {
       if (isSame(lstatSync(this.path, { bigint: true }), this.id)) unlinkSync(this.path);
     } catch (error) {
-      // Removed by somebody else already, or not to be removed: the next server there replaces it.
+      // The file is already gone or cannot be removed. That is harmless, because the next server replaces it.
       log("cannot remove %s: %s", this.path, describeSystemError(error));
     }
   }
 }
 
-/** @returns false: something has the name already */
+/** Creates a hard link to `file`. Returns false if `name` already exists. */
 function linkUnlessPresent(file: string, name: string): boolean {
   try {
     linkSync(file, name);
@@ -85,7 +84,7 @@ async function isServed(path: string): Promise<boolean> {
     return true;
   } catch (error) {
     const errno = errnoOf(error);
-    // The server has gone meanwhile, or too many connections wait for it already.
+    // ENOENT and ECONNREFUSED mean that the server has stopped. EAGAIN means that it runs, but its backlog is full.
     if (errno === "ENOENT" || errno === "ECONNREFUSED") return false;
     if (errno === "EAGAIN") return true;
     throw error;
@@ -93,10 +92,10 @@ async function isServed(path: string): Promise<boolean> {
 }
 
 /**
- * Puts `made` in the place of the file `old`, if that still is at `path`. Another server may be about to do
- * the same: whoever does it holds `old` under a second name, `claim`, of which there can be only one.
+ * Renames `made` to `path`, if the stale file `old` is still there. A hard link named `claim` acts as a lock against
+ * other servers that try the same, because only one of them can create it.
  *
- * @returns false: another server was faster
+ * @returns false if another server was faster
  */
 function replace(made: string, path: string, old: FileId, claim: string): boolean {
   try {

@@ -16,7 +16,7 @@ export function isForHost(certificate: X509Certificate, host: string): boolean {
 }
 
 /**
- * What to call a certificate in a message. Its subject may be empty (RFC 5280 §4.1.2.6), and is undefined then,
+ * Returns a certificate's name for messages. Its subject may be empty (RFC 5280 §4.1.2.6), and is undefined then,
  * whatever Node's typings say.
  */
 export function nameOf({ subject, subjectAltName }: Partial<X509Certificate>): string {

@@ -4,10 +4,10 @@ export class Semaphore {
   private readonly startsPerPass: number | undefined;
   private taken = 0;
   private startsInPass = 0;
-  /** In the order in which they came. */
+  /** The waiting tasks, oldest first. */
   private readonly waiting = new Set<() => void>();
 
-  /** @param startsPerPass  how many may start in one pass of the event loop. Default: any number */
+  /** @param startsPerPass  how many tasks may start in one pass of the event loop. Default: any number */
   constructor(limit: number, startsPerPass?: number) {
     this.startsPerPass = startsPerPass;
     this.limit = limit;
@@ -18,8 +18,7 @@ export class Semaphore {
   }
 
   /**
-   * Calls `begin` when it is its turn, at once if there is room. Whoever has begun calls `give` when it is
-   * done.
+   * Calls `begin` as soon as a permit is free, possibly synchronously. The task must call `give` when it is done.
    * @returns a function that cancels the wait; it does nothing after `begin` was called
    */
   take(begin: () => void): () => void {
@@ -30,7 +29,7 @@ export class Semaphore {
     return () => void this.waiting.delete(waiter);
   }
 
-  /** Ends a turn and passes it to the next waiter. */
+  /** Releases a permit, and starts the next waiting task. */
   give(): void {
     this.taken -= 1;
     this.startWaiters();

@@ -22,11 +22,11 @@ export interface TlsAcceptorOptions extends TlsCommonOptions {
   readonly alpn: AlpnRule;
 }
 
-/** The connection's owner enforces the timeout, but Node needs a number. */
+/** An effectively infinite handshake timeout. The connection enforces the real timeout, but Node needs a number. */
 const NEVER_MS = 0x7fff_ffff;
 /**
- * A handshake that takes longer gives up its turn: it is only waiting for its client. Otherwise stalled clients
- * would keep all others out.
+ * A handshake releases its semaphore permit after this time, because it is then only waiting for its client. Otherwise
+ * stalled clients would block all others.
  */
 const TURN_MS = 250;
 
@@ -52,7 +52,7 @@ export class TlsAcceptor {
   /**
    * Uses another identity for all handshakes that have not started, even if their clients have sent the probe. The
    * revocation lists stay in use if `identity` has none.
-   * @throws RpcTlsOptionsError  everything stays as it was
+   * @throws RpcTlsOptionsError  if the identity is invalid; the previous identity stays in use
    */
   renew({ cert, key, passphrase, ca, crl }: TlsIdentity): void {
     const options = { ...this.options, cert, key, passphrase, ca, crl: crl || this.options.crl };
@@ -62,7 +62,7 @@ export class TlsAcceptor {
 
   /**
    * Accepts a handshake on `plain`; any other first bytes are refused. See `TlsUpgrade`.
-   * @param fail  gets what is thrown on the way, and ends the connection
+   * @param fail  receives unexpected exceptions, and closes the connection
    */
   accept(plain: Duplex, events: TlsUpgradeEvents, fail: (error: unknown) => void): void {
     let stopWaiting = (): void => {};
@@ -78,7 +78,7 @@ export class TlsAcceptor {
     };
     const closed = (): void => settle(plain.errored ?? new Error("the peer ended the connection"));
     const begun = (first: Buffer): void => {
-      // RFC 9289 §5.1.1: anything else is discarded without a response. TLS would answer with an alert.
+      // RFC 9289 §5.1.1: data other than a handshake is discarded without a response. TLS would answer with an alert.
       if (first[0] !== TLS_HANDSHAKE_BYTE) {
         settle(new Error("received plaintext after the AUTH_TLS probe"));
         return;
@@ -88,7 +88,7 @@ export class TlsAcceptor {
       plain.unshift(first);
       stopWaiting = this.semaphore.take(() => {
         unlisten();
-        this.shakeHands(plain, events, fail);
+        this.handshake(plain, events, fail);
       });
     };
     plain.on("close", closed);
@@ -97,7 +97,7 @@ export class TlsAcceptor {
     plain.resume();
   }
 
-  private shakeHands(plain: Duplex, events: TlsUpgradeEvents, fail: (error: unknown) => void): void {
+  private handshake(plain: Duplex, events: TlsUpgradeEvents, fail: (error: unknown) => void): void {
     const isHalfOpen = plain.allowHalfOpen;
     // A client that ends its side in the middle of a handshake will not complete it.
     plain.allowHalfOpen = false;
@@ -124,7 +124,7 @@ export class TlsAcceptor {
       hasTurn = false;
     };
     const timer = setTimeout(endTurn, TURN_MS);
-    const guise = inGuise(this.server, (event, ...args) => {
+    const serverView = withEventSink(this.server, (event, ...args) => {
       const [first, second] = args;
       const isSecured = event === "secureConnection" && first instanceof TLSSocket;
       const isFailed = event === "tlsClientError" && isError(first) && second instanceof TLSSocket;
@@ -136,23 +136,22 @@ export class TlsAcceptor {
       endTurn();
     });
     try {
-      EventEmitter.prototype.emit.call(guise, "connection", plain);
+      EventEmitter.prototype.emit.call(serverView, "connection", plain);
     } catch (error) {
       fail(error);
       endTurn();
     }
   }
 
-  /** Why a client is turned away although the handshake is done. */
+  /** Returns the reason to reject a client after a completed handshake, or undefined if the client is accepted. */
   private problemOf(socket: TLSSocket): Error | undefined {
-    // RFC 9289 §5: the client must send the extension. OpenSSL does not insist, but refuses one that wants
-    // something else.
+    // RFC 9289 §5 requires the client to send ALPN. OpenSSL rejects other protocols, but accepts a missing extension.
     if (socket.alpnProtocol !== ALPN_SUNRPC && this.options.alpn === "required")
       return new Error(
         'the client did not negotiate RPC over TLS (ALPN `sunrpc`); set the option alpn: "optional" to allow this',
       );
     if (this.options.policy === "lenient") return undefined;
-    // RFC 9289 §4.2: a certificate that is not good is not the same as none.
+    // RFC 9289 §4.2: an invalid certificate is rejected even if anonymous clients are allowed.
     if (!socket.authorized && socket.getPeerX509Certificate() !== undefined) return this.rejection(socket);
     return undefined;
   }
@@ -178,7 +177,7 @@ function serverFor(options: TlsAcceptorOptions): Server {
   if (cert === undefined || key === undefined)
     throw new RpcTlsOptionsError("tls: a server needs cert and key");
   const context = {
-    // Without `ca` Node would take any certificate of a public authority for a good one.
+    // Without `ca`, Node would accept any client certificate that a public CA has signed.
     ...tlsContextOptions({ ...options, ca: ca ?? [] }),
     ALPNProtocols: [ALPN_SUNRPC],
     // Session tickets cost a fifth of a handshake, as OpenSSL parses the client's certificate again for each.
@@ -195,7 +194,7 @@ function serverFor(options: TlsAcceptorOptions): Server {
   }
 }
 
-/** Why a connection has ended, with the name that OpenSSL or Node has for it. */
+/** A failed TLS handshake, with the error code from OpenSSL or Node. */
 class TlsFailure extends Error {
   readonly code: string | undefined;
 
@@ -205,10 +204,10 @@ class TlsFailure extends Error {
   }
 }
 
-/** The same server, except that its events go to `told`. */
-function inGuise(server: Server, told: (event: unknown, ...args: unknown[]) => void): Server {
+/** Returns a view of `server` that passes its events to `onEvent` instead of emitting them. */
+function withEventSink(server: Server, onEvent: (event: unknown, ...args: unknown[]) => void): Server {
   const emit = (event: unknown, ...args: unknown[]): boolean => {
-    told(event, ...args);
+    onEvent(event, ...args);
     return true;
   };
   return Object.create(server, { emit: { value: emit } }) as Server;

@@ -22,8 +22,7 @@ const CERTIFICATE_PROBLEMS: Readonly<Record<string, string>> = {
 };
 
 /**
- * Why a handshake failed otherwise, by what the code says; the codes differ a little between the versions of
- * OpenSSL.
+ * Descriptions of other handshake failures. Error codes are matched by pattern, as they vary between OpenSSL versions.
  */
 const HANDSHAKE_PROBLEMS: readonly (readonly [RegExp, string])[] = [
   [/ALERT_CERTIFICATE_REQUIRED/, "the peer requires a certificate, but none was presented"],
@@ -47,18 +46,17 @@ function codeOf(error: unknown): string | undefined {
   return typeof code === "string" ? code : undefined;
 }
 
-/** Whether TLS itself has failed, or the other side has said so in an alert. */
+/** Whether an error comes from the TLS layer, either locally or as an alert from the peer. */
 export function isTlsError(error: unknown): boolean {
   return codeOf(error)?.startsWith("ERR_SSL_") ?? false;
 }
 
 /**
- * What is wrong with a certificate, e.g. `it has expired (CERT_HAS_EXPIRED)`; undefined: the code says
- * nothing of the kind.
+ * Describes a certificate error, e.g. `it has expired (CERT_HAS_EXPIRED)`. Returns undefined for other error codes.
  *
  * Node has OpenSSL check certificates for general TLS use, which rejects one that has only the RPC usages of
- * RFC 9289 §5.2.1.1. That error cannot safely be ignored: only a certificate's last problem is reported, so it
- * may hide others.
+ * RFC 9289 §5.2.1.1. That error cannot safely be ignored: only a certificate's last problem is reported, so it may hide
+ * others.
  *
  * @param usage  the extended key usage that a certificate of this side must have, if it has any
  */
@@ -77,7 +75,7 @@ export function isUntrustedIssuer(code: string | undefined): boolean {
   return /SELF_SIGNED_CERT|UNABLE_TO_GET_ISSUER_CERT|UNABLE_TO_VERIFY_LEAF_SIGNATURE/.test(code ?? "");
 }
 
-/** One line about an error that TLS ended with. */
+/** Describes a TLS error in one line. */
 export function describeTlsError(error: unknown): string {
   const code = codeOf(error);
   const known = code === undefined ? undefined : HANDSHAKE_PROBLEMS.find(([pattern]) => pattern.test(code));

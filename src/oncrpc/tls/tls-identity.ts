@@ -47,7 +47,7 @@ export const COMMON_OPTION_NAMES: readonly (keyof TlsCommonOptions)[] = [
   "minVersion",
   "maxVersion",
 ];
-/** See `OptionUse.unsupported`. */
+/** Options of `node:tls` that have no effect here, and cause a warning. See `OptionUse.unsupported`. */
 export const UNSUPPORTED_OPTION_NAMES: readonly string[] = [
   "enableTrace",
   "handshakeTimeout",
@@ -72,10 +72,10 @@ export function tlsContext(given: TlsCommonOptions): SecureContext {
 }
 
 /**
- * The same, for `tls.createServer`.
+ * Builds the options for `tls.createSecureContext` or `tls.createServer`.
  *
- * Each part is validated here: OpenSSL does not say which one is wrong, and silently ignores authorities that it
- * cannot parse.
+ * Each part is validated here: OpenSSL does not say which one is wrong, and silently ignores authorities that it cannot
+ * parse.
  *
  * @throws RpcTlsOptionsError
  */
@@ -103,7 +103,7 @@ function authoritiesOf(ca: Pem | readonly Pem[]): string[] {
   return texts.map((text) => text.toString());
 }
 
-/** Returns each list separately, because Node reads only the first list of a text. */
+/** Splits PEM text into separate revocation lists, because Node reads only the first list of a text. */
 function revocationListsOf(crl: Pem | readonly Pem[]): string[] {
   return [crl].flat().flatMap((pem) => {
     const text = pem instanceof Uint8Array ? Buffer.from(pem).toString() : String(pem);
@@ -132,7 +132,7 @@ function checkedCiphers(ciphers: string): string {
   return ciphers;
 }
 
-/** @returns one or more */
+/** Parses the certificates in a PEM text. Throws `RpcTlsOptionsError` if there are none, or one is invalid. */
 function certificatesOf(pem: Pem, option: string): X509Certificate[] {
   const blocks = pem.toString().match(CERTIFICATE) ?? [];
   if (blocks.length === 0)

@@ -72,7 +72,7 @@ const DEFAULT_HANDSHAKES_LIMIT = 256;
  */
 const STARTS_PER_PASS = 4;
 
-/** What a server offers to clients that ask for TLS, and what became of it. */
+/** A server's TLS support. It holds the policy and certificates, starts handshakes, and reports their outcomes. */
 export class TlsOffer {
   /** Whether plaintext calls are denied. */
   readonly isRequired: boolean;
@@ -89,7 +89,7 @@ export class TlsOffer {
   private lastWarning: string | undefined;
 
   /**
-   * @param onError  told of what `renewal` throws
+   * @param onError  receives the exceptions that `renewal` throws
    * @throws RpcTlsOptionsError
    */
   constructor(options: TlsServerOptions, onError: OnConnectionError) {
@@ -112,7 +112,8 @@ export class TlsOffer {
     );
     if (this.policy === "required" && options.ca === undefined) {
       if (options.clientCertificates === "required") throw new RpcTlsOptionsError(CA_MISSING);
-      // With Node's options alone, the server must start. Node would trust public CAs, which sign for anybody.
+      // These options are valid in `node:tls`, so only warn. Unlike Node, do not trust public CAs, which sign for
+      // anybody.
       warnOfOption("tls has requestCert: true without the ca option, so every client is rejected");
     }
   }
@@ -122,8 +123,8 @@ export class TlsOffer {
   }
 
   /**
-   * What takes a connection through the handshake, with the certificate that is current by then.
-   * @param fail  ends that connection for an error that nothing was prepared for
+   * Returns the function that performs a connection's handshake, after checking for a renewed certificate.
+   * @param fail  closes the connection after an unexpected exception
    */
   upgrade(peer: string, fail: (error: unknown) => void): TlsUpgrade {
     return (plain, events) => {
@@ -136,8 +137,8 @@ export class TlsOffer {
   }
 
   /**
-   * Later handshakes use another certificate, and trust other authorities. The server's other options stay.
-   * @throws RpcTlsOptionsError  everything stays as it was
+   * Replaces the certificate and the trusted CAs for future handshakes. Other options are unchanged.
+   * @throws RpcTlsOptionsError if the identity is invalid; the previous identity stays in use
    */
   renew(identity: TlsIdentity, sequence: number = ++this.lastStarted): void {
     warnOfIgnoredOptions("a TLS renewal", identity, {
@@ -159,7 +160,10 @@ export class TlsOffer {
     return chunk[0] === TLS_HANDSHAKE_BYTE && this.options.probe === "optional";
   }
 
-  /** This and the next two return what `onOutcome` does: a promise, if it is async. */
+  /**
+   * Reports a successful handshake. Like the next two methods, it returns the result of `onOutcome`, which may be a
+   * promise.
+   */
   succeeded(peer: string, session: TlsSession): unknown {
     this.handshakesDone += 1;
     const { cipher, peerCertificate: shown } = session;
@@ -175,15 +179,18 @@ export class TlsOffer {
     return this.options.onOutcome?.({ outcome: "failed", peer, reason, ...(code !== undefined && { code }) });
   }
 
-  /** A client has called in plaintext. */
-  wentWithout(peer: string): unknown {
+  /** Reports that a client has made a call in plaintext. */
+  reportPlaintext(peer: string): unknown {
     const fate = this.isRequired ? ", and is denied" : "";
     const reason = `the client made a call without requesting TLS${fate}`;
     log("%s: no TLS: %s", peer, reason);
     return this.options.onOutcome?.({ outcome: "plaintext", peer, reason });
   }
 
-  /** The result of a synchronous hook is applied before this returns. */
+  /**
+   * Calls the `renewal` hook, and applies the identity that it returns. The result of a synchronous hook is applied
+   * before this returns.
+   */
   private async renewIfChanged(): Promise<void> {
     try {
       const returned = this.options.renewal?.();
@@ -199,7 +206,10 @@ export class TlsOffer {
   }
 }
 
-/** A misspelled value must not turn a check off. Falsy values, which untyped callers use for "off", are accepted. */
+/**
+ * Validates the options that control access. A misspelled value must not turn a check off. Falsy values, which untyped
+ * callers use for "off", are accepted.
+ */
 function checkAccessOptions(options: TlsServerOptions): void {
   const invalid = (name: keyof TlsServerOptions, expected: string): Error =>
     new RpcTlsOptionsError(`tls: ${name} must be ${expected}; got ${JSON.stringify(options[name])}`);

@@ -7,9 +7,9 @@ import { beginRecord, endRecord } from "../message/record-writer.ts";
 import { decodeReply, replyXid } from "../message/reply.ts";
 
 /*
- * The question whether a server has TLS, and its answer (RFC 9289 §4.1): a call of procedure 0 with a
- * credential of the flavor AUTH_TLS, and a reply with a verifier that says STARTTLS. The handshake follows on
- * the same connection.
+ * The AUTH_TLS probe, with which a client requests TLS (RFC 9289 §4.1). It is a call of procedure 0 with an AUTH_TLS
+ * credential. A server that supports TLS replies with the verifier STARTTLS, and the handshake follows on the same
+ * connection.
  */
 
 /** The verifier of a server that is ready for TLS. */
@@ -17,7 +17,7 @@ export const STARTTLS: OpaqueAuth = { flavor: AuthFlavor.AUTH_NONE, body: Buffer
 
 const AUTH_TLS = encodeXdr(opaqueAuthCodec, { flavor: AuthFlavor.AUTH_TLS, body: new Uint8Array(0) });
 
-/** The words of a call, each four bytes, that make it a probe (RFC 5531 §9). */
+/** The offsets and values of the call header fields (RFC 5531 §9) that identify an AUTH_TLS probe. */
 const PROBE_WORDS: readonly (readonly [at: number, value: number])[] = [
   [4, MsgType.CALL],
   [8, RPC_VERSION],
@@ -26,7 +26,7 @@ const PROBE_WORDS: readonly (readonly [at: number, value: number])[] = [
 ];
 const CREDENTIAL_END = 32;
 
-/** Whether a message asks for TLS. The dispatcher decides whether it does so properly. */
+/** Whether a message is an AUTH_TLS probe. The dispatcher validates the rest of the message. */
 export function isTlsProbe(message: Uint8Array): boolean {
   if (message.length < CREDENTIAL_END || message[27] !== AuthFlavor.AUTH_TLS) return false;
   return PROBE_WORDS.every(
@@ -39,18 +39,18 @@ export function hasEmptyVerifier(message: Uint8Array): boolean {
   return message.subarray(CREDENTIAL_END, CREDENTIAL_END + 8).every((byte) => byte === 0);
 }
 
-/** What the two calls below are for; they do nothing in any program (RFC 5531 §12.1). */
+/** The program version to which a probe or null call is addressed. Procedure 0 never has an effect (RFC 5531 §12.1). */
 interface ProgramVersion {
   readonly prog: number;
   readonly vers: number;
 }
 
-/** The record that asks for TLS. */
+/** Encodes an AUTH_TLS probe as a record. */
 export function encodeTlsProbe(xid: number, program: ProgramVersion): Uint8Array {
   return encodeCall(xid, program, AUTH_TLS);
 }
 
-/** The record of a call of procedure 0. */
+/** Encodes a call of procedure 0 as a record. */
 export function encodeNullCall(xid: number, program: ProgramVersion): Uint8Array {
   return encodeCall(xid, program, encodeXdr(opaqueAuthCodec, AUTH_NONE));
 }
@@ -64,11 +64,10 @@ function encodeCall(xid: number, { prog, vers }: ProgramVersion, credential: Uin
 }
 
 /**
- * Whether the reply to a probe says that TLS may begin. It may say so and PROG_UNAVAIL at once (RFC 9289
- * §4.1).
+ * Checks the reply to an AUTH_TLS probe. Even a PROG_UNAVAIL reply can offer TLS (RFC 9289 §4.1).
  *
- * @returns undefined: it does; else why not
- * @throws RpcProtocolError when `record` is not a reply to the probe
+ * @returns the reason why TLS is unavailable, or undefined if the handshake may start
+ * @throws RpcProtocolError if `record` is not a reply to the probe
  */
 export function refusalOfTls(record: Uint8Array, xid: number): string | undefined {
   if (replyXid(record) !== xid)

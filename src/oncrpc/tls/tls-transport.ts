@@ -1,3 +1,8 @@
+/*
+ * This folder implements RPC over TLS (RFC 9289): the AUTH_TLS probe, the handshake and certificate checks.
+ * Start reading at `tlsTransport` in this file for the client, and at tls-offer.ts for the server.
+ */
+
 import { X509Certificate } from "node:crypto";
 import { isIP, type Socket } from "node:net";
 import { connect, type PeerCertificate, type SecureContext, type TLSSocket } from "node:tls";
@@ -171,7 +176,7 @@ class TlsAttempt {
     this.target = target;
     this.options = options;
     this.context = context;
-    // Each part below listens while it waits; an error in between is seen by the next.
+    // Prevent an unhandled "error" event between steps. The next step notices that the socket has failed.
     socket.on("error", () => {});
   }
 
@@ -179,16 +184,16 @@ class TlsAttempt {
     const refusal = sendsProbe ? await this.probe() : undefined;
     if (refusal === undefined) {
       if (sendsProbe) onStep();
-      const secured = await this.shakeHands(sendsProbe);
+      const secured = await this.handshake(sendsProbe);
       const session = tlsSessionOf(secured);
       onStep();
       await this.confirm(secured, session);
-      this.told({ outcome: "secured", peer: this.target, session });
+      this.reportOutcome({ outcome: "secured", peer: this.target, session });
       return new DuplexStream(secured, "tcp", peer, true, session);
     }
     if (this.options.mode !== "try")
       throw this.failure("TLS_UNAVAILABLE", `TLS is required, and the server does not offer it: ${refusal}`);
-    this.told({ outcome: "plaintext", peer: this.target, reason: refusal });
+    this.reportOutcome({ outcome: "plaintext", peer: this.target, reason: refusal });
     return tcpStream(this.socket);
   }
 
@@ -215,7 +220,7 @@ class TlsAttempt {
     const xid = randomXid();
     secured.write(encodeNullCall(xid, this.options));
     try {
-      // What else comes may be calls: both sides can make some.
+      // The server may send its own calls before the reply. They are put back for the connection to read.
       const isAnswer = (record: Uint8Array): boolean => isReply(record) && replyXid(record) === xid;
       const { unread } = await receiveRecord(secured, DEFAULT_RECORD_LIMIT_BYTES, isAnswer);
       if (unread.length > 0) secured.unshift(unread);
@@ -226,7 +231,7 @@ class TlsAttempt {
     }
   }
 
-  private async shakeHands(hasProbed: boolean): Promise<TLSSocket> {
+  private async handshake(hasProbed: boolean): Promise<TLSSocket> {
     const { expected } = this;
     if (this.socket.destroyed) throw this.failure("TLS_FAILED", "the server ended the connection");
     let thrown: unknown;
@@ -234,12 +239,12 @@ class TlsAttempt {
       socket: this.socket,
       secureContext: this.context,
       ALPNProtocols: [ALPN_SUNRPC],
-      // Not left to the environment variable NODE_TLS_REJECT_UNAUTHORIZED.
+      // Set this explicitly, so that NODE_TLS_REJECT_UNAUTHORIZED cannot disable verification.
       rejectUnauthorized: this.options.rejectUnauthorized !== false,
       host: expected,
-      // An IP address is not sent (RFC 6066 §3).
+      // SNI must not contain an IP address (RFC 6066 §3).
       ...(isIP(expected) === 0 ? { servername: expected } : {}),
-      // Node calls this from the event loop, where nobody would catch.
+      // Node calls this from the event loop, where an exception would be uncaught.
       checkServerIdentity: (host, shown) => {
         try {
           return checkName(host, shown);
@@ -256,7 +261,7 @@ class TlsAttempt {
       if (!hasProbed && !secured.authorizationError) throw new ProbeNeededError();
       throw thrown ?? this.failure("TLS_FAILED", this.explain(error as Error), error);
     }
-    // RFC 9289 §5: without it the session must not be used.
+    // RFC 9289 §5: without the ALPN protocol `sunrpc`, the session must not be used.
     if (secured.alpnProtocol !== ALPN_SUNRPC && this.options.alpn !== "optional") {
       secured.destroy();
       const problem = "the server did not negotiate RPC over TLS (ALPN `sunrpc`)";
@@ -286,15 +291,15 @@ class TlsAttempt {
   }
 
   private failure(code: RpcTransportErrorCode, problem: string, cause?: unknown): RpcTransportError {
-    this.told({ outcome: "failed", peer: this.target, reason: problem });
+    this.reportOutcome({ outcome: "failed", peer: this.target, reason: problem });
     return new RpcTransportError(code, `cannot connect to ${this.target}: ${problem}`, false, cause);
   }
 
-  private told(outcome: TlsOutcome): void {
+  private reportOutcome(outcome: TlsOutcome): void {
     const details = outcome.outcome === "secured" ? outcome.session.cipher : outcome.reason;
     log("%s: TLS: %s: %s", outcome.peer, outcome.outcome, details);
     const returned: unknown = this.options.onOutcome?.(outcome);
-    // A throw fails the attempt; a rejection comes too late for that.
+    // If the hook throws, the attempt fails. A rejected promise may come too late for that, so it is only reported.
     if (isPromise(returned)) returned.then(undefined, (error) => warn(error, this.target));
   }
 }
@@ -304,8 +309,8 @@ function randomXid(): number {
 }
 
 /**
- * Waits for the first record that is wanted, and leaves the socket paused. The bytes around that record are
- * still unread.
+ * Waits for the first record that matches `isWanted`, and leaves the socket paused. All other received bytes are
+ * returned as `unread`.
  */
 function receiveRecord(
   socket: Socket,
@@ -348,7 +353,7 @@ function receiveRecord(
 
 function handshakeOf(socket: TLSSocket): Promise<void> {
   return new Promise((resolve, reject) => {
-    // Stays, so that no error is ever without a listener.
+    // This listener is never removed, so that a later "error" event is not unhandled.
     socket.on("error", reject);
     socket.once("close", () => reject(new Error("the server ended the connection")));
     socket.once("secureConnect", resolve);
@@ -359,7 +364,7 @@ class WrongNameError extends Error {
   readonly code = "ERR_TLS_CERT_ALTNAME_INVALID";
 }
 
-/** Whether the certificate is for the host that was meant. */
+/** Returns an error unless the certificate is valid for the expected host. */
 function checkName(expected: string, { raw }: PeerCertificate): Error | undefined {
   const certificate = new X509Certificate(raw);
   if (isForHost(certificate, expected)) return undefined;

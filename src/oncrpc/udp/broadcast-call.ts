@@ -36,17 +36,16 @@ export interface BroadcastReply<Result> {
 }
 
 const DEFAULT_TIMEOUT_MS = 5_000;
-/** Anybody can send replies. Those of further servers are not taken. */
+/** The maximum number of servers whose replies are accepted. It bounds memory, since any host can send replies. */
 const SERVERS_LIMIT = 4096;
 
 /**
- * Calls a procedure of all servers at a port, and gives out their replies as they come, one from each. It
- * ends when the time is up, or the loop over it is left. Servers that fail or refuse the call are passed
- * over.
+ * Broadcasts a call to a port, and yields one reply per server as the replies arrive. The iteration ends at the
+ * timeout, or when the caller leaves the loop. Servers that fail or refuse the call are skipped.
  *
  * @throws RpcTransportError `CONNECT_FAILED` when the call cannot be sent to any of the addresses
  * @throws RpcProtocolError `RECORD_TOO_LARGE`
- * @throws XdrError when `args` have no XDR form
+ * @throws XdrError when `args` do not match their type
  */
 export async function* broadcastCall<Args, Result>(
   procedure: Procedure<Args, Result>,
@@ -83,7 +82,7 @@ export async function* broadcastCall<Args, Result>(
 
 type Answered<Result> = Pick<Procedure<never, Result>, "name" | "result">;
 
-/** Gathers what comes back, for whoever takes one reply after the other. */
+/** Decodes and queues the replies to a broadcast, one per server, for asynchronous iteration. */
 class Replies<Result> {
   private readonly xid: number;
   private readonly procedure: Answered<Result>;
@@ -147,7 +146,7 @@ function encodeBroadcast<Args>(
 function openSocket(onMessage: (message: Uint8Array, from: RemoteInfo) => void): Promise<Socket> {
   return new Promise((resolve, reject) => {
     const socket = createUdpSocket("0.0.0.0");
-    // Once it is bound, an error is that of one datagram.
+    // After binding, an error affects only one datagram, and is ignored.
     socket.on("error", reject);
     socket.on("message", onMessage);
     socket.bind({ port: 0, exclusive: true }, () => {
@@ -158,7 +157,7 @@ function openSocket(onMessage: (message: Uint8Array, from: RemoteInfo) => void):
   });
 }
 
-/** The first send must succeed for at least one address. */
+/** Sends the message to every address. Rejects only if no send succeeds. */
 async function sendToAll(
   socket: Socket,
   message: Uint8Array,

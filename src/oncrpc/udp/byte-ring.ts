@@ -4,11 +4,11 @@
  */
 export class ByteRing {
   private readonly bytes: Uint8Array;
-  /** After the newest piece. */
+  /** The offset just after the newest piece. */
   private head = 0;
 
   constructor(sizeBytes: number) {
-    // The system hands out its pages as they are first used.
+    // The operating system commits memory pages on first use, so unused capacity costs little.
     this.bytes = new Uint8Array(sizeBytes);
   }
 
@@ -17,10 +17,10 @@ export class ByteRing {
   }
 
   /**
-   * Copies a piece into it, of at most `sizeBytes`.
+   * Copies a piece of at most `sizeBytes` into the ring.
    *
-   * @param oldestStart  where the oldest piece begins that is still wanted; undefined: there is none
-   * @returns where the piece begins; undefined: there is no room before more of the oldest are given up
+   * @param oldestStart  the offset of the oldest piece that is still needed, or undefined if the ring is empty
+   * @returns the offset of the copy, or undefined if older pieces must be freed first
    */
   put(piece: Uint8Array, oldestStart: number | undefined): number | undefined {
     const start = this.roomFor(piece.length, oldestStart);
@@ -35,7 +35,7 @@ export class ByteRing {
     return this.head >= end ? this.head - end : this.head - end + this.bytes.length;
   }
 
-  /** A copy of what lies there. */
+  /** Returns a copy of the `length` bytes at offset `start`. */
   copy(start: number, length: number): Uint8Array {
     return this.bytes.slice(start, start + length);
   }
@@ -44,7 +44,7 @@ export class ByteRing {
     const { head } = this;
     if (oldestStart === undefined) return 0;
     if (length === 0) return head;
-    // It never fills up to the oldest piece, so that head and oldestStart are equal only when all pieces are
+    // The ring never fills up to the oldest piece, so that head and oldestStart are equal only when all pieces are
     // empty.
     if (head < oldestStart) return head + length < oldestStart ? head : undefined;
     if (head + length <= this.bytes.length) return head;

@@ -34,7 +34,7 @@ export class ClientSocket {
   private readonly origin: UdpOrigin;
   private readonly owner: ClientSocketOwner;
   private readonly socket: Socket;
-  /** Exists only while `socket` has yet to connect. */
+  /** The connected socket that detects ICMP errors. It exists only until the main socket connects. */
   private probe: Socket | undefined;
   private probeTimer: NodeJS.Timeout | undefined;
   private probeDelayMs = PROBE_DELAY_MIN_MS;
@@ -60,7 +60,7 @@ export class ClientSocket {
     return this.accepted === "learned";
   }
 
-  /** @throws Error of the system (the promise); the caller must still close the socket */
+  /** Binds the socket. If this rejects with an operating system error, the caller must still call `close`. */
   async open(): Promise<void> {
     const { localAddress, anyAddress } = this.origin;
     const probe = this.createSocket();

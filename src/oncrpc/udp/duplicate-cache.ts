@@ -19,23 +19,23 @@ export const DEFAULT_DUPLICATE_CACHE_LIMITS: DuplicateCacheLimits = {
   lifetimeMs: 120_000,
 };
 
-/** What a call is known by. */
+/** The fields that identify a call in the duplicate request cache. */
 export interface CallKey {
-  /** A call, its header at least. */
+  /** The call message, which must contain at least the header. */
   readonly message: Uint8Array;
   readonly address: string;
   readonly port: number;
-  /** Of the message; set by {@link DuplicateCache.find}. */
+  /** The checksum of `message`. {@link DuplicateCache.find} sets it. */
   checksum: number;
 }
 
-/** Where the words of a call are (RFC 5531 §9). */
+/** The byte offsets of the fields in a call header (RFC 5531 §9). */
 const XID = 0;
 const PROG = 12;
 const VERS = 16;
 const PROC = 20;
 
-/** The words of an entry: sixteen, a cache line of most processors. */
+/** An entry has sixteen 32-bit words, which is one cache line on most CPUs. The `E_` constants index these words. */
 const ENTRY_WORDS_LOG2 = 4;
 const E_CHECKSUM = 0;
 const E_XID = 1;
@@ -57,31 +57,29 @@ const NO_BYTES = new Uint8Array(0);
 const NO_CALLS: CallKey[] = [];
 
 /**
- * What a server remembers of the calls that came over one UDP socket, so that one that is sent again is not
- * carried out again.
+ * The duplicate request cache of one UDP port. It prevents a retransmitted call from being executed twice.
  *
- * A call is known by the address and port of the caller, xid, program, version, procedure, and a checksum of
- * its message: all of them, since two callers may use the same xid, and one caller the same xid for different
- * calls, when it was restarted.
+ * A call is identified by the caller's address and port, the xid, program, version and procedure, and a checksum of the
+ * message. All are needed, because two callers may use the same xid, and a restarted caller may reuse an xid for a
+ * different call.
  *
- * A call in progress is in `running`. Its outcome is appended as an entry, and a hit in the older half of the
- * cache is appended again. So the oldest entry has long been unused, and is evicted first when there are too
- * many, when their replies have too many bytes, or when it is too old. A reply larger than all that may be
- * kept displaces nothing: it is not kept, and duplicates of its call have no answer.
+ * A call in progress is in `running`. When it finishes, an entry is appended. A hit in the older half of the cache is
+ * appended again, which approximates LRU order. The oldest entry is evicted when it expires, or when the limit on
+ * entries or reply bytes is reached. A reply that exceeds `bytesLimit` evicts nothing: it is not stored, and duplicates
+ * of its call are dropped.
  *
- * Entries are numbered; those from `oldest` up to `next` are there. They lie in flat memory, since tens of
- * thousands of briefly kept objects are what a garbage collector is worst at. An entry that has gone is not
- * taken out of its bucket: numbers only fall along a bucket, so whatever follows a number below `oldest` has
- * gone, too.
+ * Entries are numbered, and the live entries run from `oldest` up to `next`. They are stored in typed arrays, because
+ * tens of thousands of briefly retained objects are expensive to garbage-collect. An evicted entry is not unlinked from
+ * its hash bucket. Numbers decrease along a bucket's chain, so a lookup stops at the first number below `oldest`.
  */
 export class DuplicateCache {
   private readonly limits: DuplicateCacheLimits;
   /** Calls in progress, by checksum. */
   private readonly running = new Map<number, CallKey[]>();
   private readonly entries: Int32Array;
-  /** The callers' addresses, by place of the entry. */
+  /** The caller's address for each entry slot. */
   private readonly addresses: string[] = [];
-  /** The number of the newest entry of each bucket; there are as many buckets as places for entries. */
+  /** The number of the newest entry in each hash bucket. There is one bucket per entry slot. */
   private readonly buckets: Float64Array;
   private readonly replies: ByteRing;
   private readonly placeMask: number;
@@ -92,11 +90,11 @@ export class DuplicateCache {
   private next = 1;
   private bytes = 0;
 
-  /** @param nowMs  on the clock of `performance.now()`, as everywhere here */
+  /** @param nowMs  the current time. All times in this class come from `performance.now()`. */
   constructor(limits: DuplicateCacheLimits, nowMs: number) {
     this.limits = { ...limits, entriesLimit: Math.max(limits.entriesLimit, 1) };
     const places = 2 ** Math.ceil(Math.log2(this.limits.entriesLimit));
-    // The system hands out their pages as they are first used.
+    // The operating system commits memory pages on first use, so unused capacity costs little.
     this.entries = new Int32Array(places << ENTRY_WORDS_LOG2);
     this.buckets = new Float64Array(places);
     this.replies = new ByteRing(limits.bytesLimit);
@@ -104,20 +102,20 @@ export class DuplicateCache {
     this.madeMs = nowMs;
   }
 
-  /** Entries that are there. */
+  /** The number of cached calls. */
   get size(): number {
     return this.next - this.oldest;
   }
 
-  /** Bytes of their replies. */
+  /** The total size of the cached replies. */
   get replyBytes(): number {
     return this.bytes;
   }
 
   /**
-   * Looks whether the same call came before.
-   * @returns undefined: it did not. Otherwise, the reply to send once more, byte for byte; empty: there is
-   *   none, or none yet
+   * Checks whether a call is a retransmission.
+   * @returns undefined for a new call, and otherwise the cached reply. The reply is empty if the call is still in
+   *   progress or no reply was stored.
    */
   find(key: CallKey, nowMs: number): Uint8Array | undefined {
     key.checksum = callChecksum(key.message, this.seed ^ key.port);
@@ -138,20 +136,20 @@ export class DuplicateCache {
     return reply;
   }
 
-  /** The call, which {@link find} has said is new, is in progress. */
+  /** Marks a call as in progress, after {@link find} has shown that it is new. */
   begin(key: CallKey): void {
     const calls = this.running.get(key.checksum);
     if (calls === undefined) this.running.set(key.checksum, [key]);
     else calls.push(key);
   }
 
-  /** The call is no longer in progress, if it was, and was answered with `reply`; empty: not at all. */
+  /** Caches the reply of a finished call. `reply` is empty if none was sent. */
   finish(key: CallKey, reply: Uint8Array, nowMs: number): void {
     if (this.running.size > 0) this.stopRunning(key);
     this.append(key, reply.length <= this.replies.sizeBytes ? reply : NO_BYTES, nowMs);
   }
 
-  /** Forgets what is too old. To be called every now and then. */
+  /** Evicts expired entries. Call it periodically. */
   sweep(nowMs: number): void {
     while (this.size > 0 && this.ageMs(this.oldest, nowMs) > this.limits.lifetimeMs) this.forgetOldest();
   }
@@ -168,13 +166,13 @@ export class DuplicateCache {
     let number = this.buckets[key.checksum & this.placeMask]!;
     for (let i = 0; i < BUCKET_ENTRIES_LIMIT && number >= this.oldest; i++) {
       const entry = this.start(number);
-      if (this.isOf(entry, key)) return number;
+      if (this.matches(entry, key)) return number;
       number -= this.entries[entry + E_NEXT]!;
     }
     return undefined;
   }
 
-  private isOf(entry: number, { checksum, message, address, port }: CallKey): boolean {
+  private matches(entry: number, { checksum, message, address, port }: CallKey): boolean {
     const { entries } = this;
     return (
       entries[entry + E_CHECKSUM] === checksum &&
@@ -217,7 +215,7 @@ export class DuplicateCache {
     return this.latestAddress;
   }
 
-  /** Puts a reply where replies are kept. Returns where. */
+  /** Stores a reply in the ring buffer, evicting old entries as needed. Returns its offset. */
   private keep(reply: Uint8Array): number {
     for (;;) {
       const oldestStart = this.size > 0 ? this.entries[this.start(this.oldest) + E_REPLY_START] : undefined;
@@ -232,14 +230,14 @@ export class DuplicateCache {
     this.oldest += 1;
   }
 
-  /** Where the entry with a number begins. */
+  /** Returns the index in `entries` of the given entry's first word. */
   private start(number: number): number {
     return (number & this.placeMask) << ENTRY_WORDS_LOG2;
   }
 
-  /** How long ago the reply of the entry with a number was last sent. */
+  /** Returns the time since the given entry's reply was last sent. */
   private ageMs(number: number, nowMs: number): number {
-    // The milliseconds of an entry wrap around every 49 days. `sweep` lets none grow that old.
+    // The 32-bit timestamps wrap around every 49 days, but `sweep` evicts entries long before that.
     return (((nowMs - this.madeMs) | 0) - this.entries[this.start(number) + E_REPLIED_MS]!) | 0;
   }
 }

@@ -17,8 +17,8 @@ const DEFAULT_MIN_MS = 1000;
 const DEFAULT_MAX_MS = 16_000;
 
 /**
- * How long to wait for a reply to a call that was sent `sends` times: doubling, and longer by up to a half,
- * so that clients that lost their replies at the same moment do not send again all at once.
+ * How long to wait for a reply to a call that was sent `sends` times. The delay doubles each time, and is randomly
+ * extended by up to half, so that clients that lost their replies at the same moment do not send again all at once.
  *
  * @param random  a number from 0 to 1
  */

@@ -7,35 +7,37 @@ import type { CredentialReader } from "../message/credential.ts";
 import type { TransportKind } from "../procedure.ts";
 import type { CallKey } from "./duplicate-cache.ts";
 
-/** The socket that a {@link UdpCall} came over. */
+/** The listener that received a {@link UdpCall}. */
 export interface UdpCallOwner {
   readonly credentials: CredentialReader;
   readonly writer: XdrWriter;
   readonly replyLimitBytes: number;
   readonly isOpen: boolean;
-  /** The reply to `call` lies in `writer`, from `start` on. */
+  /** Sends the reply to `call`, which is in `writer` from offset `start`. */
   replied(call: UdpCall, start: number): void;
-  /** The call is not answered within this turn. */
-  wentOn(call: UdpCall): void;
+  /** Called when a call becomes asynchronous, and so counts as in flight. */
+  becameAsync(call: UdpCall): void;
   /** An asynchronous call has finished. */
   ended(call: UdpCall): void;
-  /** Something was thrown that nothing was prepared for. */
+  /** Reports an unexpected exception, and discards any partly written reply. */
   failed(call: UdpCall, error: unknown): void;
 }
 
-/** One datagram that may be a call, as the place that the call came from and its reply goes to. */
+/**
+ * A received datagram, which may be a call. It is the dispatcher's `CallOrigin`, and routes the reply to the sender.
+ */
 export class UdpCall implements CallOrigin, CallKey {
   readonly message: Uint8Array;
-  /** As the system gives it. */
+  /** The sender's IP address, exactly as the socket reports it. */
   readonly address: string;
   readonly port: number;
-  /** At which it arrived. */
+  /** The socket that received the datagram, and that sends the reply. */
   readonly socket: Socket;
   checksum = 0;
-  /** Its outcome is to be remembered, for its duplicates. */
-  isToRemember = false;
+  /** Whether the call's outcome has yet to be stored in the duplicate request cache. */
+  shouldCache = false;
   private readonly owner: UdpCallOwner;
-  /** How many things its answer waits for: the handler, and the judging of its credential. */
+  /** The number of asynchronous steps (authentication and the handler) that the reply is waiting for. */
   private awaited = 0;
   private readonly goneListeners = new GoneListeners(this);
 
@@ -75,13 +77,13 @@ export class UdpCall implements CallOrigin, CallKey {
     return this.owner.isOpen;
   }
 
-  /** There is always room: what the system does not take is lost, and asked for again. */
+  /** Always true, because UDP has no backpressure. If a reply is dropped, the client retransmits its call. */
   get hasRoom(): boolean {
     return true;
   }
 
-  /** False: the answer was given in the turn in which the call came, or there will be none. */
-  get isGoingOn(): boolean {
+  /** Whether the call is still waiting for asynchronous authentication or its handler. */
+  get isInFlight(): boolean {
     return this.awaited > 0;
   }
 
@@ -107,7 +109,7 @@ export class UdpCall implements CallOrigin, CallKey {
 
   callBegan(): void {
     this.awaited += 1;
-    if (this.awaited === 1) this.owner.wentOn(this);
+    if (this.awaited === 1) this.owner.becameAsync(this);
   }
 
   callEnded(): void {
@@ -123,8 +125,8 @@ export class UdpCall implements CallOrigin, CallKey {
     return this.goneListeners.add(listener, !this.owner.isOpen);
   }
 
-  /** There will be nobody to answer. */
-  tellGone(): void {
-    this.goneListeners.tell();
+  /** Calls the `onGone` listeners, because the port has closed and no reply can be sent. */
+  notifyGone(): void {
+    this.goneListeners.notify();
   }
 }

@@ -1,3 +1,9 @@
+/*
+ * This folder implements RPC over UDP: retransmission, the duplicate request cache, broadcasts, and ports shared by
+ * cluster workers. Start reading at `RpcUdpClient.call` in this file for the client, and at udp-listener.ts for the
+ * server.
+ */
+
 import { describeSystemError, errnoOf } from "../../base/system-error.ts";
 import { type XdrReaderOptions, XdrWriter } from "../../xdr/index.ts";
 import type { HostPort } from "../address.ts";
@@ -32,14 +38,14 @@ export interface RpcUdpClientOptions extends UdpOrigin {
 
 const ANY_ADDRESS_HINT = "; if the server replies from another of its addresses, remove anyAddress: false";
 const DEFAULT_TIMEOUT_MS = 30_000;
-/** Calls that have to be sent again within this time are sent together. */
+/** The minimum interval between retransmission checks, so that calls due at about the same time are sent together. */
 const GRAIN_MS = 10;
-/** Calls are written one after the other into one piece of memory, until it is nearly full. */
+/** The size of a buffer that consecutive calls are encoded into. A new buffer is started when it is nearly full. */
 const SLAB_BYTES = 16 * 1024;
 const SLAB_FULL_BYTES = 12 * 1024;
 
 /** Transient errors: the datagram is lost, and will be sent again. */
-const PASSING_ERRORS: ReadonlySet<string | undefined> = new Set(["EAGAIN", "ENOBUFS", "ENOMEM"]);
+const TRANSIENT_ERRORS: ReadonlySet<string | undefined> = new Set(["EAGAIN", "ENOBUFS", "ENOMEM"]);
 
 /** Counters for events that are otherwise invisible. */
 export interface RpcUdpClientStats {
@@ -49,7 +55,7 @@ export interface RpcUdpClientStats {
   readonly repliesDropped: number;
 }
 
-/** A call without a reply, which waits for the server to be looked up. */
+/** A one-way call that waits for the server to be looked up. */
 interface Waiter {
   readonly name: string;
   readonly resolve: () => void;
@@ -176,7 +182,7 @@ export class RpcUdpClient implements RpcCaller, RpcSender {
     this.failWaiters((name) => this.closedError(name, false));
   }
 
-  /** The message of a call, as bytes that do not change any more. */
+  /** Encodes a call message. The returned bytes are never overwritten, so they can be retransmitted. */
   private encode<Args>(
     xid: number,
     procedure: Procedure<Args, unknown>,
@@ -201,7 +207,7 @@ export class RpcUdpClient implements RpcCaller, RpcSender {
     this.calls.arm(datagram.nextMs, nowMs);
   }
 
-  /** Sends those calls again whose time has come. Returns when to look again. */
+  /** Retransmits the calls that are due. Returns the time of the next check. */
   private sendOverdue(nowMs: number): number {
     let nextMs = Number.POSITIVE_INFINITY;
     const calls = this.calls.list();
@@ -229,8 +235,8 @@ export class RpcUdpClient implements RpcCaller, RpcSender {
   private sendFailed(call: PendingCall, error: Error): void {
     const { datagram, procedure } = call;
     const errno = errnoOf(error);
-    if (PASSING_ERRORS.has(errno) || datagram === undefined || !this.calls.has(call)) return;
-    // The datagram did not leave. If no earlier one did, the server cannot have seen the call.
+    if (TRANSIENT_ERRORS.has(errno) || datagram === undefined || !this.calls.has(call)) return;
+    // The datagram was not sent. If this was the first attempt, the server cannot have seen the call.
     if (datagram.sends === 1) call.isSent = false;
     if (errno === "EMSGSIZE") {
       this.calls.remove(call).reject(tooLarge(procedure.name, datagram.bytes, error));
@@ -241,7 +247,7 @@ export class RpcUdpClient implements RpcCaller, RpcSender {
 
   private linkUp(): void {
     const nowMs = performance.now();
-    // In the order in which they were made; xids wrap around.
+    // Send the calls in their original order. The comparison allows for xids that wrap around.
     const calls = this.calls.list().sort((a, b) => (a.xid - b.xid) | 0);
     for (const call of calls) {
       const { datagram } = call;

@@ -9,12 +9,9 @@ import type { UdpOrigin, UdpTarget } from "./udp-target.ts";
 
 const log = logFor("oncrpc:client");
 
-/** The receiver of what happens on a {@link UdpLink}. */
+/** Receives the events of a {@link UdpLink}. */
 export interface UdpLinkOwner {
-  /**
-   * Datagrams can be sent. Those that were sent before, if any, went to another address of the server, where
-   * nobody was.
-   */
+  /** Called when a socket is ready to send. Any earlier datagrams used a previous socket, and may need to be resent. */
   onLinkUp(): void;
   /** @returns whether the datagram was the reply to a waiting call */
   onMessage(message: Uint8Array): boolean;
@@ -23,13 +20,13 @@ export interface UdpLinkOwner {
 }
 
 /**
- * The way to one server over UDP: its addresses, and a socket for one of them. It does not know what a call is.
+ * Manages a client's UDP socket for one server, and fails over between the server's addresses. It does not track calls.
  *
- * | state | is left by |
+ * | state | transitions |
  * |---|---|
  * | idle: there is no socket | `open` → opening |
  * | opening: the server is looked up, or a socket made | success → up; failure → opening with the next address, or else idle |
- * | up | an error of the system → as there, if nothing was heard from this address yet; or else idle. Timeouts → opening, if another address or a new socket could help |
+ * | up | a socket error → opening with the next address if this one has never replied, or else idle. Timeouts → opening, if another address or a new socket could help |
  * | closed | nothing; every state goes there by `close` |
  */
 export class UdpLink {
@@ -41,7 +38,7 @@ export class UdpLink {
   private socket: ClientSocket | undefined;
   /** Addresses of the server that were not tried yet. */
   private untried: HostPort[] = [];
-  /** What was wrong with the first address. */
+  /** The error from the first address that was tried. It is reported if all addresses fail. */
   private firstError: Error | undefined;
   private hasHeard = false;
   /** The address of the server that is in use. */
@@ -82,7 +79,9 @@ export class UdpLink {
     return this.state === "closed";
   }
 
-  /** Ensures that `onLinkUp` follows, or `onLinkDown` with the reason. */
+  /**
+   * Looks up the server and opens a socket, if the link is idle. The owner then receives `onLinkUp` or `onLinkDown`.
+   */
   open(): void {
     if (this.state !== "idle") return;
     this.state = "opening";
@@ -150,12 +149,12 @@ export class UdpLink {
     return socket;
   }
 
-  /** The system says that `socket` does not reach the server. */
+  /** Handles an error that shows that `socket` cannot reach the server. Errors from previous sockets are ignored. */
   abandon(socket: DatagramSocket | undefined, error: Error): void {
     if (this.socket !== undefined && this.socket === socket) this.failed(error);
   }
 
-  /** Ends it for good, without a further `onLinkDown`. */
+  /** Closes the link permanently, without calling `onLinkDown`. */
   close(): void {
     this.state = "closed";
     this.closing.abort();
@@ -163,7 +162,10 @@ export class UdpLink {
     this.closeSocket();
   }
 
-  /** Calls keep using the current address during the lookup, and also if the lookup fails. */
+  /**
+   * Refreshes the server's addresses. Calls keep using the current address during the lookup, and also if the lookup
+   * fails.
+   */
   private async lookUpAgain(): Promise<void> {
     this.isLookingUp = true;
     try {

@@ -16,10 +16,12 @@ import { hostAddresses } from "./udp-target.ts";
 
 const log = logFor("oncrpc:server");
 
-/** xid, mtype, rpcvers, prog, vers, proc, and a credential and a verifier without bodies. */
+/**
+ * The minimum size of a call: xid, mtype, rpcvers, prog, vers, proc, and a credential and a verifier without bodies.
+ */
 const CALL_HEADER_BYTES = 40;
 const NEW_BUFFER_BYTES = 16 * 1024;
-/** Enough for the largest reply. */
+/** The largest reply buffer that is kept for reuse. Any valid reply fits into it. */
 const KEPT_BUFFER_BYTES = 128 * 1024;
 const NO_BYTES = new Uint8Array(0);
 
@@ -58,18 +60,18 @@ export interface UdpPort extends Listener<HostPort> {
   abandon(): void;
 }
 
-/** What the UDP sockets of a server share. */
+/** The state that all UDP listeners of a server share. */
 export interface UdpListenerOwner {
   readonly dispatcher: Dispatcher;
   readonly stats: UdpServerStats;
-  /** Never throws. */
+  /** Reports an unexpected exception. It never throws. */
   readonly onError: OnConnectionError;
-  /** Called once for each, when it is closed for whatever reason. */
+  /** Called once for each listener when it closes, for any reason. */
   onClosed(listener: UdpPort): void;
 }
 
 /**
- * Binds a UDP socket and serves what comes to it.
+ * Binds a UDP socket and serves the calls that it receives.
  * @throws RpcTransportError `LISTEN_FAILED`
  */
 export async function listenUdp(
@@ -107,15 +109,16 @@ function adopt(inherited: InheritedSocket): Socket {
 }
 
 /**
- * One UDP port of a server: datagrams in, calls to the dispatcher, replies out by the same socket.
+ * One UDP port of a server. It passes calls to the dispatcher, and sends each reply from the socket that received the
+ * call.
  *
- * | state | what happens | is left by |
+ * | state | what happens | transitions |
  * |---|---|---|
  * | open | calls are answered | `close` → finishing; `abandon` → closed |
- * | finishing | what comes is dropped; calls in flight are answered | the last answer → closed; `abandon` → closed |
+ * | finishing | new datagrams are dropped; calls in flight are answered | the last answer → closed; `abandon` → closed |
  * | closed | nothing | |
  *
- * What is not a call is never answered, so that two servers cannot be made to answer each other.
+ * A datagram that is not a call is never answered, so that two servers cannot be made to answer each other.
  */
 export class UdpListener implements UdpPort, UdpCallOwner {
   readonly address: HostPort;
@@ -126,11 +129,11 @@ export class UdpListener implements UdpPort, UdpCallOwner {
   private readonly settings: UdpSettings;
   private readonly owner: UdpListenerOwner;
   private readonly duplicates: DuplicateCache | undefined;
-  /** Those that were not answered in the turn in which they came. */
+  /** The asynchronous calls that have not finished yet. */
   private readonly inFlight = new Set<UdpCall>();
-  /** A handler runs now. */
+  /** True while a datagram is being dispatched. */
   private isServing = false;
-  /** The system has not taken all replies yet. */
+  /** Whether replies were still queued for the operating system after the last send. */
   private isBlocked = false;
   private state: "open" | "finishing" | "closed" = "open";
 
@@ -158,25 +161,25 @@ export class UdpListener implements UdpPort, UdpCallOwner {
     return this.state !== "closed";
   }
 
-  /** Forgets answers that are too old. To be called every now and then. */
+  /** Evicts expired entries from the duplicate request cache. The server calls this periodically. */
   sweep(nowMs: number): void {
     this.duplicates?.sweep(nowMs);
   }
 
-  /** Takes no more calls; ends when those in flight are answered. */
+  /** Stops accepting calls, and closes the port once the calls in flight are answered. */
   close(): void {
     if (this.state !== "open") return;
     this.state = "finishing";
     this.endIfDone();
   }
 
-  /** Ends at once. */
+  /** Closes the port without waiting for the calls in flight. */
   abandon(): void {
     if (this.state === "closed") return;
     this.state = "closed";
     for (const socket of this.sockets) closeServerUdp(socket);
     this.owner.onClosed(this);
-    for (const call of this.inFlight) call.tellGone();
+    for (const call of this.inFlight) call.notifyGone();
     this.inFlight.clear();
   }
 
@@ -190,9 +193,9 @@ export class UdpListener implements UdpPort, UdpCallOwner {
     else this.writer.truncate(start);
   }
 
-  wentOn(call: UdpCall): void {
+  becameAsync(call: UdpCall): void {
     this.inFlight.add(call);
-    if (call.isToRemember) this.duplicates?.begin(call);
+    if (call.shouldCache) this.duplicates?.begin(call);
   }
 
   ended(call: UdpCall): void {
@@ -215,7 +218,7 @@ export class UdpListener implements UdpPort, UdpCallOwner {
       this.failed(call, error);
     }
     this.isServing = false;
-    if (!call.isGoingOn) this.settle(call, NO_BYTES);
+    if (!call.isInFlight) this.settle(call, NO_BYTES);
     this.endIfDone();
   }
 
@@ -227,7 +230,7 @@ export class UdpListener implements UdpPort, UdpCallOwner {
       stats.datagramsIgnored += 1;
       return;
     }
-    const duplicates = mayBeRemembered(message) ? this.duplicates : undefined;
+    const duplicates = isCacheable(message) ? this.duplicates : undefined;
     const earlier = duplicates?.find(call, performance.now());
     if (earlier !== undefined) {
       this.answerAgain(call, earlier);
@@ -237,7 +240,7 @@ export class UdpListener implements UdpPort, UdpCallOwner {
       stats.callsDropped += 1;
       return;
     }
-    call.isToRemember = duplicates !== undefined;
+    call.shouldCache = duplicates !== undefined;
     if (dispatcher.dispatch(message, call)) stats.calls += 1;
     else stats.datagramsIgnored += 1;
   }
@@ -256,10 +259,10 @@ export class UdpListener implements UdpPort, UdpCallOwner {
     }
   }
 
-  /** Remembers the outcome of a call, unless that was done before. */
+  /** Stores a call's reply in the duplicate request cache, at most once. */
   private settle(call: UdpCall, reply: Uint8Array): void {
-    if (!call.isToRemember) return;
-    call.isToRemember = false;
+    if (!call.shouldCache) return;
+    call.shouldCache = false;
     this.duplicates?.finish(call, reply, performance.now());
   }
 
@@ -274,8 +277,8 @@ export class UdpListener implements UdpPort, UdpCallOwner {
   }
 }
 
-/** Whether a message is a call, as far as its first words say, of a procedure that does something. */
-function mayBeRemembered(message: Uint8Array): boolean {
+/** Whether a message belongs in the duplicate request cache: it is a call of a procedure other than 0. */
+function isCacheable(message: Uint8Array): boolean {
   return (
     message.length >= CALL_HEADER_BYTES &&
     (message[4]! | message[5]! | message[6]! | message[7]!) === 0 &&

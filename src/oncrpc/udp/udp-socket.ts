@@ -7,21 +7,18 @@ import { loadBuiltin } from "../../base/load-builtin.ts";
 import { errnoOf } from "../../base/system-error.ts";
 import type { InheritedSocket } from "../stream/inherited-socket.ts";
 
-/**
- * The most that one datagram carries over IPv4: 65,535 bytes, less the headers of IP (RFC 791) and UDP (RFC
- * 768).
- */
+/** The maximum UDP payload over IPv4: 65,535 bytes, less the headers of IP (RFC 791) and UDP (RFC 768). */
 export const UDP_MESSAGE_MAX = 65_507;
 
-/** What stock RPC programs have room for: `UDPMSGSIZE` of libtirpc. */
+/** The datagram buffer size of standard C RPC programs: libtirpc's `UDPMSGSIZE`. */
 export const UDP_MESSAGE_STOCK = 8800;
 
-/** Several hundred datagrams that came while the process was busy with something else. */
+/** Large enough to queue several hundred datagrams while the process is busy. */
 const DEFAULT_RECEIVE_BUFFER_BYTES = 1 << 20;
 
 /**
- * Makes a socket of the family of `ip`; it is not bound yet.
- * @param ipv6Only  on `::`, do without the addresses of IPv4
+ * Creates an unbound socket for the address family of `ip`.
+ * @param ipv6Only  whether a socket on `::` ignores IPv4 traffic
  */
 export function createUdpSocket(ip: string, ipv6Only: boolean = false, reuseAddr: boolean = false): Socket {
   return createSocket({
@@ -34,7 +31,7 @@ export function createUdpSocket(ip: string, ipv6Only: boolean = false, reuseAddr
   });
 }
 
-/** @throws Error of the system (the promise); the socket can then be bound elsewhere */
+/** Binds a socket. If this rejects with an operating system error, the socket can still be bound to another port. */
 export async function bindUdp(socket: Socket, port: number, address?: string): Promise<void> {
   const bound = once(socket, "listening");
   // Without `exclusive`, the workers of node:cluster would all get the same socket.
@@ -81,10 +78,11 @@ export function inheritedUdpSocket({ fd, ipv6 = false }: InheritedSocket): Socke
 }
 
 /**
- * The sockets of a server on one port. A reply from a socket on all addresses has the source that the system chooses, which
- * need not be the one that was called. So where there is a choice, each address also gets a socket, unless `oneSocket`.
- * By default that happens only on a privileged port, because other users could bind a shared port too.
- * @throws Error of the system (the promise)
+ * Binds a server's sockets for one port. Rejects with the operating system's error on failure.
+ *
+ * The system chooses the source address of a reply from a wildcard socket, and it may differ from the address that was
+ * called. So on a host with several addresses, each address also gets its own socket, unless `oneSocket` is set. By
+ * default that happens only on a privileged port, because other users could bind a shared port too.
  */
 export async function serverSockets(
   ip: string,
@@ -100,7 +98,7 @@ export async function serverSockets(
     });
     return socket;
   };
-  // This fails if another server has the port, which sockets that share theirs would not notice.
+  // Bind without SO_REUSEADDR first, to detect another server on the port.
   const only = await open(ip, port, false);
   const addresses = (oneSocket ?? !isPrivileged(port)) ? [] : addressesBehind(ip, ipv6Only);
   if (addresses.length === 0) return [only];
@@ -121,7 +119,10 @@ function isPrivileged(port: number): boolean {
   }
 }
 
-/** Of the families that a wildcard covers, the addresses of those that have several. */
+/**
+ * Lists the local addresses that the wildcard `ip` covers, except loopback and link-local IPv6 addresses. An address
+ * family with only one address is omitted, because its replies always have the right source.
+ */
 function addressesBehind(ip: string, ipv6Only: boolean): string[] {
   const families = ip === "0.0.0.0" ? ["IPv4"] : ip !== "::" ? [] : ipv6Only ? ["IPv6"] : ["IPv4", "IPv6"];
   return families.flatMap((wanted) => {

@@ -30,7 +30,7 @@ export interface UdpTarget {
   locate(signal: AbortSignal, origin?: UdpOrigin): Promise<readonly HostPort[]>;
 }
 
-/** A server whose port is known. */
+/** Returns the target for a server with a known port, so that only its host name needs to be resolved. */
 export function portTarget({ host, port }: HostPort): UdpTarget {
   return {
     target: formatAddress(host, port),
@@ -40,7 +40,7 @@ export function portTarget({ host, port }: HostPort): UdpTarget {
 
 /**
  * The IP addresses that a host has, in the order in which they are to be tried; there is at least one.
- * @throws Error of the system, with its errno in `code`
+ * @throws Error from the operating system, with its errno in `code`
  */
 export async function hostAddresses(host: string): Promise<string[]> {
   if (isIP(host) !== 0) return [host];

@@ -37,8 +37,9 @@ export function reportListening(address: string, port: number): void {
 }
 
 /**
- * The primary may not load this library, so it cannot hand out a secret. But Node gives the same random ticket keys to
- * all workers that share a TLS listener. This listener exists only for those keys, and closes every connection.
+ * Obtains a secret that all workers share. The primary may not load this library, so it cannot hand out a secret. But
+ * Node gives the same random ticket keys to all workers that share a TLS listener. This listener exists only for those
+ * keys, and closes every connection.
  */
 class KeyServer extends Server {
   constructor() {

@@ -48,7 +48,7 @@ export class WorkerLock {
   /**
    * Acquires the lock, or connects to the worker that holds it.
    * @returns undefined if the socket belongs to a process that does not prove in time that it is one of the workers
-   * @throws Error of the system, or the reason of `signal`
+   * @throws Error from the operating system, or the reason of `signal`
    */
   async contend(signal: AbortSignal): Promise<HeldLock | AwaitedLock | undefined> {
     const deadlineMs = performance.now() + ANSWER_TIMEOUT_MS;

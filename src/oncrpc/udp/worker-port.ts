@@ -53,7 +53,7 @@ class WorkerPort implements UdpPort {
   private readonly owner: WorkerPortOwner;
   private readonly name: string;
   private readonly closing = new AbortController();
-  /** After `open`, it has the real port instead of 0. */
+  /** The address to listen on. After `open`, port 0 is replaced by the assigned port. */
   private place: Place;
   private lock: WorkerLock;
   /** Defined while this worker serves the port. */
@@ -111,7 +111,7 @@ class WorkerPort implements UdpPort {
       throw listenFailed(describePlace(this.place), error);
     });
     if (lock !== undefined && "released" in lock) return lock;
-    // If a stranger has taken the lock's name, binding the port still admits only one worker.
+    // If an unrelated process has taken the lock's name, binding the port still admits only one worker.
     try {
       await this.serve(lock);
     } catch (error) {
@@ -148,7 +148,10 @@ class WorkerPort implements UdpPort {
     if (this.listener === undefined && isInherited(this.place)) closeSync(this.place.fd);
   }
 
-  /** Retries, because the port can outlast the lock of a dying worker by a moment, or another program can take it. */
+  /**
+   * Contends for the port after its lock is released. It retries, because the port can outlast the lock of a dying
+   * worker by a moment, or another program can take it.
+   */
   private async takeOver(): Promise<AwaitedLock | undefined> {
     const { signal } = this.closing;
     for (let pauseMs = RETRY_MIN_MS; !signal.aborted; pauseMs *= 2) {
