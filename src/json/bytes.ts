@@ -4,7 +4,7 @@ import { expected } from "./misfit.ts";
 import { onlyValue, type Part } from "./part.ts";
 
 const NOT_HEX = /[^0-9a-fA-F]/;
-/** Half a surrogate pair stands for a byte that is not UTF-8. */
+/** Matches a lone surrogate, which `stringFromBytes` uses for a byte that is not valid UTF-8. */
 const NOT_TEXT = /\p{Surrogate}/u;
 const NOT_READABLE = /\p{Surrogate}|[^\P{Control}\t\n\r]/u;
 
@@ -18,7 +18,10 @@ export function fromHex(text: unknown): Uint8Array | undefined {
     : undefined;
 }
 
-/** @param showsText  opaque data that is readable text comes out as such */
+/**
+ * Returns the JSON codec for opaque data.
+ * @param showsText  whether readable text is decoded as `{"text": …}` instead of hex
+ */
 export function opaquePart({ kind, bound }: BytesType, showsText: boolean): Part {
   const length = bound?.value ?? UNBOUNDED;
   const isFixed = kind === "fixed opaque";

@@ -63,13 +63,14 @@ function ownOf(value: Readonly<Record<string, unknown>>, name: string): unknown 
 }
 
 /**
- * @param armOf  by the JSON form of the discriminant. null: void; undefined: there is no arm
- * @param plain  the JSON form that decoding gives for one that was accepted, such as an alias
+ * Returns the JSON codec for a union.
+ * @param armOf  returns the arm for a discriminant's JSON value, null for a void arm, or undefined if there is no arm
+ * @param normalize  converts an accepted discriminant, such as an enum alias, to the JSON value that decoding produces
  */
 export function unionPart(
   tag: Field,
   armOf: (tag: Json) => Field | null | undefined,
-  plain: (tag: unknown) => Json,
+  normalize: (tag: unknown) => Json,
 ): Part {
   const arm = (value: Json): Field | null => {
     const found = armOf(value);
@@ -89,7 +90,7 @@ export function unionPart(
     encode(writer, value) {
       if (!isObject(value)) throw expected(`an object with ${tag.name}`, value);
       encodeAt(writer, tag.part, tag.name, ownOf(value, tag.name));
-      const field = arm(plain(value[tag.name]));
+      const field = arm(normalize(value[tag.name]));
       const other = Object.keys(value).find((key) => key !== tag.name && key !== field?.name);
       if (other !== undefined) {
         const problem = `with ${tag.name} ${shown(value[tag.name])} there is no field ${shown(other)}`;
@@ -100,7 +101,10 @@ export function unionPart(
   };
 }
 
-/** @param bytesMin  of an element */
+/**
+ * Returns the JSON codec for an array.
+ * @param bytesMin  the minimum encoded size of an element
+ */
 export function arrayPart(
   element: Part,
   isFixed: boolean,
@@ -123,7 +127,7 @@ export function arrayPart(
   };
 }
 
-/** The arguments of a procedure that has several. */
+/** Returns the codec that represents a procedure's multiple arguments as a JSON array. */
 export function tuplePart(parts: readonly Part[]): Part {
   return {
     decode: (reader) => parts.map((part, at) => decodeAt(reader, part, at)),
@@ -136,8 +140,8 @@ export function tuplePart(parts: readonly Part[]): Part {
 }
 
 /**
- * A linked list, as an array of its nodes without their links.
- * @param mayBeEmpty  it begins with a pointer, not with a node
+ * Returns the codec that represents a linked list as a JSON array of its nodes, without their links.
+ * @param mayBeEmpty  whether the list begins with a pointer instead of a node
  */
 export function listPart(node: Part, mayBeEmpty: boolean): Part {
   const link: Part = { decode: (reader) => reader.bool(), encode: () => {} };
@@ -161,7 +165,10 @@ export function listPart(node: Part, mayBeEmpty: boolean): Part {
   };
 }
 
-/** @param isBoxed  null may be a value of the element, too */
+/**
+ * Returns the JSON codec for optional data.
+ * @param isBoxed  whether a present value is wrapped as `{"value": …}`, because it can itself be null
+ */
 export function optionalPart(element: Part, isBoxed: boolean): Part {
   return {
     decode(reader) {
@@ -183,7 +190,7 @@ export function optionalPart(element: Part, isBoxed: boolean): Part {
 export const DEPTH_MAX = 512;
 let depth = 0;
 
-/** Where a type contains itself. */
+/** Returns the codec for a recursive reference to a type. It resolves `part` lazily and limits the nesting depth. */
 export function nestedPart(part: () => Part): Part {
   return {
     decode(reader) {

@@ -1,5 +1,5 @@
 /**
- * XDR as JSON and back, for any `.x` file and without generated code.
+ * Converts between XDR and JSON, for any `.x` file and without generated code. Start reading at `Schema` in schema.ts.
  *
  * ```ts
  * const schema = new Schema(readFileSync("mount.x", "utf8"));

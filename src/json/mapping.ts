@@ -32,13 +32,13 @@ const VOID: Part = {
   },
 };
 
-/** The struct, if the type is one that is a linked list. */
+/** Returns the node struct if `type` is a linked list whose link is the last field, or undefined otherwise. */
 export function listIn(type: Type): StructModel | undefined {
   const bare = withoutTypedefs(type);
   return bare.kind === "struct" && tailLink(bare) !== undefined ? bare : undefined;
 }
 
-/** C lets an arm have the name of the discriminant. */
+/** Returns the JSON key of a union's arm. An arm named like the discriminant, which C allows, gets an underscore. */
 export function armName({ discriminant }: UnionModel, { name }: FieldModel): string {
   return name === discriminant.name ? `${name}_` : name;
 }
@@ -52,11 +52,11 @@ export function tagOf(union: UnionModel, { value }: LabelModel): Json {
   return type.kind === "hyper" || type.kind === "uhyper" ? String(value) : Number(value);
 }
 
-/** Makes the JSON form of each type (docs/toolkit.md has the table), that of a named one once. */
+/** Builds the JSON codec for each XDR type, and caches the codecs of named types. docs/toolkit.md lists the forms. */
 export class Mapping {
   private readonly sizes: EncodedSizes;
   private readonly showsText: boolean;
-  /** Of a linked list it is that of one node. undefined: it is being made. */
+  /** The codec of each named type, or undefined while it is being built. A linked list's entry handles one node. */
   private readonly named = new Map<NamedType, Part | undefined>();
 
   constructor(sizes: EncodedSizes, showsText: boolean) {

@@ -21,9 +21,9 @@ export class JsonPathError extends XdrError {
 }
 
 /**
- * What to throw for an error of an item, one level further out.
- * @param step  from there to the item: `.name`, `[3]`
- * @param offset  where the item begins
+ * Returns an XDR error with one more component at the start of its path. Other errors are returned unchanged.
+ * @param step  the path from the container to the failed item, such as `.name` or `[3]`
+ * @param offset  the item's byte offset
  */
 export function within(error: unknown, step: string, offset?: number): unknown {
   if (error instanceof JsonPathError)

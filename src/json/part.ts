@@ -2,7 +2,7 @@ import type { XdrReader, XdrWriter } from "../xdr/index.ts";
 
 export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
 
-/** The JSON form of one type within another. Its errors get their path from those around it. */
+/** The JSON codec for one component of a value. The enclosing codecs add the path to its errors. */
 export interface Part {
   readonly decode: (reader: XdrReader) => Json;
   readonly encode: (writer: XdrWriter, value: unknown) => void;
@@ -12,7 +12,7 @@ export function isObject(value: unknown): value is Readonly<Record<string, unkno
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
-/** The value of an object that has this key and no other; else undefined. */
+/** Returns `value[key]` if `value` is an object with only that key, or undefined otherwise. */
 export function onlyValue(value: unknown, key: string): unknown {
   return isObject(value) && Object.keys(value).length === 1 && Object.hasOwn(value, key)
     ? value[key]

@@ -7,7 +7,7 @@ import type { Json, Part } from "./part.ts";
 const DECIMAL = /^-?\d{1,20}$/;
 const NAN = /^NaN\((\w+)\)$/;
 const TWO_32 = 0x1_0000_0000;
-/** With an upper half below this, a number is exact. */
+/** A 64-bit integer whose upper 32 bits are below this limit fits exactly in a JavaScript number. */
 const SAFE_HIGH = 0x20_0000;
 
 export function scalarPart({ kind, range }: ScalarType): Part {
@@ -91,7 +91,7 @@ function shortest(float: number): number {
 }
 
 export function enumPart({ name, members }: EnumModel): Part {
-  // Of aliases the first one counts.
+  // If several members have the same value, decoding returns the name of the first.
   const names = new Map(members.toReversed().map((member) => [member.value, member.name]));
   const values = new Map(members.map((member) => [member.name, member.value]));
   return {

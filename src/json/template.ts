@@ -5,14 +5,15 @@ import { XdrError } from "../xdr/index.ts";
 import { armName, listIn, tagOf } from "./mapping.ts";
 import type { Json } from "./part.ts";
 
-/** After so many, what may be empty is: types that all point to each other would never end. */
+/** The item count after which optionals and variable arrays stay empty, so that interlinked types cannot explode. */
 const SHOWN_ITEMS = 1000;
 const ITEMS_MAX = 1 << 20;
 
 /**
- * A value of a type that shows its shape: zeros, one element in each array, the first arm of each union.
- * @param trail  the types around it
- * @returns undefined: it would contain one of those
+ * Builds an example value that shows a type's structure, with zeros, one element in each variable array, and the first
+ * arm of each union.
+ * @param trail  the enclosing types
+ * @returns the value, or undefined if it would have to contain one of the enclosing types
  */
 export function templateOf(
   type: Type,
@@ -58,9 +59,9 @@ export function templateOf(
       return isBoxed(type.element) ? { value } : value;
     }
     case "struct":
-      return ofStruct(type, inner);
+      return structTemplate(type, inner);
     case "union":
-      return ofUnion(type, inner);
+      return unionTemplate(type, inner);
     default:
       return 0;
   }
@@ -68,7 +69,7 @@ export function templateOf(
 
 type Inner = (type: Type) => Json | undefined;
 
-function ofStruct(struct: StructModel, inner: Inner): Json | undefined {
+function structTemplate(struct: StructModel, inner: Inner): Json | undefined {
   const link = tailLink(struct);
   const entries = struct.fields
     .filter((field) => field !== link)
@@ -77,7 +78,7 @@ function ofStruct(struct: StructModel, inner: Inner): Json | undefined {
   return link === undefined ? Object.fromEntries(entries) : [Object.fromEntries(entries)];
 }
 
-function ofUnion(union: UnionModel, inner: Inner): Json | undefined {
+function unionTemplate(union: UnionModel, inner: Inner): Json | undefined {
   const choices = union.arms.map(({ labels, field }): [Json, FieldModel | undefined] => [
     tagOf(union, labels[0]!),
     field,

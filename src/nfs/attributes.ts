@@ -21,7 +21,7 @@ const TYPES: Readonly<Record<FileType, Ftype3>> = {
 const SECOND_NS = 1_000_000_000n;
 const LAST_NS = 2n ** 32n * SECOND_NS - 1n;
 
-/** Version 3 has the years 1970 to 2106. */
+/** Converts nanoseconds to an NFSv3 time, clamped to the protocol's range of 1970 to 2106. */
 export function timeOf(ns: bigint): Nfstime3 {
   const within = ns < 0n ? 0n : ns > LAST_NS ? LAST_NS : ns;
   return { seconds: Number(within / SECOND_NS), nseconds: Number(within % SECOND_NS) };
@@ -50,7 +50,10 @@ export function attributesOf(file: FileInfo): Fattr3 {
   };
 }
 
-/** @param after  undefined: not known */
+/**
+ * Builds the weak cache consistency data of a reply, which is a file's attributes before and after a change.
+ * @param after  the new attributes, or undefined if they are unknown
+ */
 export function wccOf(before: FileInfo, after: FileInfo | undefined): WccData {
   return {
     before: { size: BigInt(before.size), mtime: timeOf(before.mtimeNs), ctime: timeOf(before.ctimeNs) },

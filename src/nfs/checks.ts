@@ -1,4 +1,4 @@
-/** What is refused before a file system sees it: wrong names, wrong types, and what the modes forbid (POSIX). */
+/** Checks names, file types and POSIX permissions before a call reaches the file system. */
 import { sep } from "node:path";
 import { stringToBytes } from "../xdr/index.ts";
 import { type FileChanges, type FileInfo, type FileSystem, fileError } from "./file-system.ts";
@@ -18,7 +18,10 @@ const isIn = (user: User, gid: number): boolean =>
 
 export const owns = (user: User, file: FileInfo): boolean => user.uid === 0 || user.uid === file.uid;
 
-/** @param rights  a sum of READ, WRITE and EXECUTE */
+/**
+ * Checks whether a user has the given permissions on a file.
+ * @param rights  a sum of READ, WRITE and EXECUTE
+ */
 export async function may(files: FileSystem, user: User, file: FileInfo, rights: number): Promise<boolean> {
   if (!modeAllows(user, file, rights)) return false;
   if (rights === 0 || owns(user, file)) return true;
@@ -42,7 +45,11 @@ export async function requireDirectory(
   if (!(await may(files, user, directory, rights))) throw fileError("EACCES");
 }
 
-/** The owner may have opened the file before its mode changed, and to run a program it must be read (RFC 1813 §4.4). */
+/**
+ * Throws unless the user may read or write a regular file's data (RFC 1813 §4.4). The owner always may, because the
+ * file could have been opened before its mode changed. Execute permission allows reading, because a client must read a
+ * program to run it.
+ */
 export async function requireData(
   files: FileSystem,
   user: User,
@@ -59,9 +66,12 @@ export async function requireData(
   throw fileError("EACCES");
 }
 
-/** @param ofDots  the code with which `.` and `..` are refused */
-export function requireName(name: string, ofDots: string): void {
-  if (name === "." || name === "..") throw fileError(ofDots);
+/**
+ * Throws unless `name` is valid for a directory entry.
+ * @param dotNameError  the error code for `.` and `..`
+ */
+export function requireName(name: string, dotNameError: string): void {
+  if (name === "." || name === "..") throw fileError(dotNameError);
   if (name === "" || name.includes("/") || name.includes(sep) || name.includes("\0"))
     throw fileError("EACCES");
   if (name.length > NAME_MAX_BYTES || stringToBytes(name).length > NAME_MAX_BYTES)
@@ -80,7 +90,10 @@ export async function requireLinkable(files: FileSystem, user: User, file: FileI
     throw fileError("EPERM");
 }
 
-/** @param choosesTime  a time is not simply now, which whoever may write can have */
+/**
+ * Throws unless the user may make these changes to a file's attributes.
+ * @param choosesTime  whether the client supplies a time, which needs ownership. "Now" needs only write permission
+ */
 export async function requireChangeable(
   files: FileSystem,
   user: User,
@@ -98,12 +111,14 @@ export async function requireChangeable(
   if ((atimeNs ?? mtimeNs) !== undefined && !(await may(files, user, file, WRITE))) throw fileError("EACCES");
 }
 
-/** Nobody makes a program that runs in a group that is not theirs. */
+/** Returns `mode`, with the set-group-ID bit cleared unless the user is root or belongs to the group `gid`. */
 export function modeFor(user: User, mode: number, gid: number): number {
   return isIn(user, gid) ? mode : mode & ~SET_GID;
 }
 
-/** A program that was changed loses its privileges. Undefined: the mode stays. */
+/**
+ * Returns the mode after a write has cleared the set-user-ID and set-group-ID bits, or undefined if it is unchanged.
+ */
 export function modeAfterWrite(user: User, { mode }: FileInfo): number | undefined {
   const privileges = mode & (mode & 0o010 ? SET_UID | SET_GID : SET_UID);
   return user.uid === 0 || privileges === 0 ? undefined : mode & ~privileges;

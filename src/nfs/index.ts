@@ -1,5 +1,6 @@
 /**
  * Serves a file system by NFS version 3 (RFC 1813), and mounts it: see docs/nfs.md.
+ * Start reading at `serveNfs` in server.ts, and continue with services.ts, which dispatches the calls.
  *
  * ```ts
  * const mount = await mountNfs(await fromPromises(fs.promises, "/srv/data"), "/mnt/data");

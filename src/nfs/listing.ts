@@ -1,4 +1,6 @@
-/** READDIR and READDIRPLUS (RFC 1813 §3.3.16, §3.3.17). They take each other's cookies, with any verifier. */
+/**
+ * Implements READDIR and READDIRPLUS (RFC 1813 §3.3.16, §3.3.17). They share cookies and ignore the cookie verifier.
+ */
 import { errnoOf } from "../base/system-error.ts";
 import type { CallContext } from "../oncrpc/index.ts";
 import { stringToBytes } from "../xdr/index.ts";
@@ -9,11 +11,13 @@ import { type Entryplus3, NFS3_VERFSIZE, type NfsV3Handlers, type Readdir3args }
 import { LISTING_BYTES, ok } from "./reading.ts";
 import type { UserMapping } from "./users.ts";
 
-/** The cookies 1 and 2 are those of `.` and `..`; a file system's follow. */
+/** The offset added to a file system's cookies, because cookies 1 and 2 belong to `.` and `..`. */
 const DOTS = 2n;
 const cookieverf = new Uint8Array(NFS3_VERFSIZE);
 
-/** On the wire: a reply without entries, an entry without its name, and what READDIRPLUS adds beside the handle. */
+/**
+ * The encoded sizes of an empty reply, an entry without its name, and READDIRPLUS's extra fields without the handle.
+ */
 const EMPTY_BYTES = 108;
 const ENTRY_BYTES = 24;
 const PLUS_BYTES = 96;

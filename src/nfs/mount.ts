@@ -44,8 +44,8 @@ const HOST = "127.0.0.1";
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 const IGNORES_HANG_UP = isUnderNohup();
 const LINKS_MAX = 40;
-/** `mount` waits for a file system that says EAGAIN. */
-const PATIENCE = { timeout: 120_000, killSignal: "SIGKILL" } as const;
+/** The time limit for commands such as `mount`, which keeps waiting while the file system returns EAGAIN. */
+const COMMAND_TIMEOUT = { timeout: 120_000, killSignal: "SIGKILL" } as const;
 /** The server cannot respond while the process exits, so `umount` must not wait for it indefinitely. */
 const AT_EXIT = { timeout: 10_000, killSignal: "SIGKILL", stdio: "ignore" } as const;
 
@@ -74,7 +74,7 @@ export async function mountNfs(
   enableFileThreads();
   const oldPort = portMountedAt(directory);
   const given = oldPort ?? options.port;
-  // The same port each time revives what is still open of an earlier mount, and lets fstab name it.
+  // A stable port lets files that are still open from an earlier mount work again, and can be listed in fstab.
   const usual = 20_000 + (createHash("sha256").update(directory).digest().readUInt32BE() % 10_000);
   const serve = (port: number): Promise<NfsServer> => serveNfs(files, { ...serverOptions, port });
   const server = await serve(given ?? usual).catch((error) => {
@@ -129,7 +129,7 @@ export async function mountNfs(
   return { directory, port, command, failure, close };
 }
 
-/** The server would deadlock if it reached its own files through the mount. */
+/** Throws if the mount would hide the exported directory. The server would deadlock by accessing its own mount. */
 function requireVisibleExport(files: FileSystem, directory: string): void {
   const root = localRootOf(files);
   if (root === undefined || !join(root, "/").startsWith(join(directory, "/"))) return;
@@ -189,7 +189,7 @@ function signalExitListeners(): number {
   return emitters.reduce((sum, emitter) => sum + (emitter?.count ?? 0), 0);
 }
 
-/** As `realpath`, but without a look at a mount that nobody serves, which would never return. */
+/** Resolves a path like `realpath`, but never accesses an existing mount there, which would hang without a server. */
 async function mountPointOf(given: string): Promise<string> {
   let path = resolve(given);
   for (let links = 0; links < LINKS_MAX; links++) {
@@ -214,10 +214,10 @@ function flagsMountedAt(directory: string): string[] {
   return line?.split(" ")[3]?.split(",") ?? [];
 }
 
-/** Runs a command. Undefined: it has succeeded. */
+/** Runs a command. Returns its error message, or undefined if it succeeded. */
 function failureOf([program, ...args]: readonly string[]): Promise<string | undefined> {
   return new Promise((done) =>
-    execFile(program!, args, PATIENCE, (error, _stdout, stderr) =>
+    execFile(program!, args, COMMAND_TIMEOUT, (error, _stdout, stderr) =>
       done(error === null ? undefined : stderr.split("\n")[0] || error.message),
     ),
   );

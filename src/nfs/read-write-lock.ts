@@ -4,7 +4,7 @@ const NOTHING = (): void => {};
 export class ReadWriteLock {
   /** Resolves when the latest exclusive task has finished. */
   private barrier: Promise<unknown> = Promise.resolve();
-  /** The completions of the shared tasks that arrived after that task, by subject. */
+  /** The completions of the shared tasks that arrived after the latest exclusive task, by subject. */
   private readonly ends = new Map<unknown, Promise<unknown>>();
 
   /** @param subject  shared tasks with the same subject run one at a time. By default, each task is independent */

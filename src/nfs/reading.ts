@@ -1,4 +1,4 @@
-/** The procedures that change nothing (RFC 1813 §3.3). They throw what `statusOf` makes a status of. */
+/** The read-only NFS procedures (RFC 1813 §3.3). `statusOf` maps their errors to NFS statuses. */
 import { attributesOf } from "./attributes.ts";
 import {
   EXECUTE,
@@ -97,8 +97,9 @@ export function readingHandlers(files: FileSystem, userOf: UserMapping): Partial
 }
 
 /**
- * Applies every check that an operation must pass: the mode, a read-only export, and the file system's own limits
- * (RFC 1813 §3.3.4). Clients buffer writes, so a later refusal would appear only in `close`, which shells ignore.
+ * Returns the ACCESS3 permission bits that a user has on a file. Applies every check that an operation must pass: the
+ * mode, a read-only export, and the file system's own limits (RFC 1813 §3.3.4). Clients buffer writes, so a later
+ * refusal would appear only in `close`, which shells ignore.
  */
 async function accessOf(files: FileSystem, user: User, file: FileInfo): Promise<number> {
   let allowed = 0;

@@ -5,20 +5,22 @@ import { decodeXdr, XdrWriter } from "../xdr/index.ts";
 import { claimedUserOf } from "./users.ts";
 
 const REPLIES_KEPT = 32_768;
-/** Holds the arguments of all calls but the data of a large WRITE. */
+/**
+ * How many argument bytes are compared to detect a retransmission. Only the data of a large WRITE is usually longer.
+ */
 const COMPARED_BYTES = 1024;
 
 /**
- * A client that has lost its connection sends its calls again on a new one, from whatever port. A change that was
- * made, or is being made, gets its first answer.
+ * The duplicate request cache. After losing its connection, a client resends its calls, possibly from another port. A
+ * change that has finished or is in progress returns its original reply instead of running again.
  */
 export class ReplyCache {
   private readonly running = new Map<string, Promise<unknown>>();
-  /** Encoded, as text: that takes a fifth of the memory of the objects. */
+  /** The XDR-encoded replies as Latin-1 strings, which take a fifth of the memory of the objects. */
   private readonly replies = new LruCache<string, string>(REPLIES_KEPT);
   private readonly writer = new XdrWriter();
 
-  once({ procedure, context }: InterceptedCall, carryOut: () => Promise<unknown>): Promise<unknown> {
+  once({ procedure, context }: InterceptedCall, execute: () => Promise<unknown>): Promise<unknown> {
     const key = keyOf(procedure.proc, context!);
     const reply = this.replies.get(key);
     if (reply !== undefined)
@@ -31,7 +33,7 @@ export class ReplyCache {
     };
     const result =
       this.running.get(key) ??
-      carryOut()
+      execute()
         .then(keep)
         .finally(() => this.running.delete(key));
     this.running.set(key, result);

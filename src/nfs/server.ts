@@ -56,7 +56,7 @@ export async function serveNfs(files: FileSystem, options: NfsServerOptions = {}
   if (admit === undefined && !isLoopbackHost(host))
     throw new TypeError(`listening on host ${host} requires the admit option, which decides who may connect`);
   const admitted = new WeakMap<object, Promise<boolean>>();
-  // Handles can be guessed, so each connection is judged, and not only those that call MOUNT.
+  // File handles can be guessed, so every connection is checked, even if it never calls MOUNT.
   const guard: Interceptor = async (call, next) => {
     const context = call.context!;
     if (!admitted.has(context.caller!))
@@ -70,7 +70,7 @@ export async function serveNfs(files: FileSystem, options: NfsServerOptions = {}
     xdr: { allowNonZeroPadding: true, allowTrailingBytes: true },
     onHandlerError: onError,
   });
-  // A file system that has no root fails here, and not at each client.
+  // If the root is inaccessible, fail at startup instead of in each client's calls.
   await files.root();
   return { ...(await server.listen({ host, port })), close: () => server.close() };
 }
@@ -91,7 +91,7 @@ async function isAdmitted(
   if (!isLoopbackHost(client.host)) return false;
   const identity = new CallerIdentity(port);
   const first = await identity.ownerOf(context, "");
-  // The system's table of sockets can miss one while others come and go.
+  // Retry once, because a read of the kernel's socket table can miss an entry while other sockets open and close.
   const { name, isProven } = first.isProven ? first : await identity.ownerOf(context, "");
   return isProven && [0, process.getuid?.() ?? 0].some((uid) => ownerOfUid(uid, true).name === name);
 }
@@ -106,7 +106,10 @@ export function requireBooleans(options: Readonly<Record<string, unknown>>): voi
       throw new TypeError(`${name} must be true or false; got ${inspect(value)}`);
 }
 
-/** @param unknown  what is left of options when the known ones are taken out */
+/**
+ * Throws a TypeError if there is an unknown option.
+ * @param unknown  the options that remain after the known options are removed
+ */
 export function refuseOptions(unknown: object): void {
   const [name] = Object.keys(unknown);
   if (name !== undefined) throw new TypeError(`unknown option ${name}`);

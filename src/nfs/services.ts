@@ -1,4 +1,4 @@
-/** The programs NFS and MOUNT for a file system. */
+/** Builds the NFS and MOUNT services for a file system, with locking, the reply cache and error mapping. */
 import { AuthFlavor, type Interceptor, interceptService, type RpcService } from "../oncrpc/index.ts";
 import { requireDirectory } from "./checks.ts";
 import type { FileSystem } from "./file-system.ts";
@@ -13,8 +13,8 @@ import type { UserMapping } from "./users.ts";
 import { WriteProcedures } from "./write-procedures.ts";
 
 /**
- * The handle of what each procedure changes. Those that take a name away or can make a symbolic link run alone, so that
- * the paths that others have found stay what they are.
+ * The lock that each modifying procedure needs: a function that returns the handle to lock, or "exclusive". Procedures
+ * that remove a name or can create a symbolic link run alone, so that the paths resolved by other calls stay valid.
  */
 const CHANGES = new Map<unknown, ((args: never) => Uint8Array) | "exclusive">([
   [nfs.NFSPROC3_SETATTR, ({ object }: nfs.Setattr3args) => object],
@@ -35,10 +35,13 @@ const CHANGES = new Map<unknown, ((args: never) => Uint8Array) | "exclusive">([
 
 const NO_WCC: nfs.WccData = { before: null, after: null };
 
-/** Has the fields of each procedure's failure. */
+/** Builds an error result that fits every procedure, because it has the fields of all their failure types. */
 const failure = (status: nfs.Nfsstat3): object => ({ status, attributes: null, wcc: NO_WCC, toWcc: NO_WCC });
 
-/** @param onError  is told what a file system has thrown that has no status; the client is told IO */
+/**
+ * Creates the NFS and MOUNT services.
+ * @param onError  receives file system errors that have no NFS status. The client gets NFS3ERR_IO
+ */
 export function servicesFor(
   files: FileSystem,
   userOf: UserMapping,
@@ -89,7 +92,7 @@ export function servicesFor(
           return { fhsStatus: same || Mountstat3.MNT3ERR_IO };
         }
       }),
-    // Who has mounted what is only ever a guess (RFC 1813 §5.0), and is not kept.
+    // The server keeps no list of mounts, because such a list is only advisory (RFC 1813 §5.0).
     dump: () => null,
     umnt: () => {},
     umntall: () => {},

@@ -1,7 +1,7 @@
 import { errnoOf } from "../base/system-error.ts";
 import { Nfsstat3 } from "./gen/nfs.ts";
 
-/** `NFS3ERR_NOENT` is `ENOENT`, and so on. */
+/** Maps error codes to NFS statuses, such as `ENOENT` to `NFS3ERR_NOENT`. */
 const STATUSES = new Map<string | undefined, Nfsstat3>([
   ...Object.entries(Nfsstat3).map(([name, status]) => [name.replace("NFS3ERR_", "E"), status] as const),
   ["EBADCOOKIE", Nfsstat3.NFS3ERR_BAD_COOKIE],
@@ -16,12 +16,12 @@ const STATUSES = new Map<string | undefined, Nfsstat3>([
   ["ENOSYS", Nfsstat3.NFS3ERR_NOTSUPP],
 ]);
 
-/** What a client is told of an error; undefined: the protocol has no word for it. */
+/** Returns the NFS status for an error, or undefined if the protocol has no matching status. */
 export function statusOf(error: unknown): Nfsstat3 | undefined {
   return STATUSES.get(errnoOf(error));
 }
 
-/** For `catch`: an error with one of these codes becomes undefined. */
+/** Returns a `catch` handler that turns errors with these codes into undefined, and rethrows all others. */
 export function ignoring(...codes: readonly string[]): (error: unknown) => undefined {
   return (error) => {
     if (!codes.includes(errnoOf(error) ?? "")) throw error;

@@ -21,7 +21,7 @@ export interface UserMappingOptions {
 export type UserMapping = (context: CallContext) => User;
 
 const NOBODY: User = { uid: 65_534, gid: 65_534, gids: [] };
-/** To chown(2), the next id means "leave unchanged". */
+/** The largest valid user or group id. chown(2) treats 2^32 − 1 as "leave unchanged". */
 const ID_MAX = 2 ** 32 - 2;
 
 export function claimedUserOf({ credential }: CallContext): User {

@@ -104,7 +104,7 @@ export class WriteProcedures {
 
   async create({ where, how }: nfs.Create3args, context: CallContext): Promise<nfs.Create3res> {
     const [user, directory] = await this.directoryAt(where, context, "EEXIST");
-    const changes = "verf" in how ? markOf(how.verf) : changesOf(how.attributes);
+    const changes = "verf" in how ? verifierAsTimes(how.verf) : changesOf(how.attributes);
     const what = { type: "file", mode: changes.mode ?? 0o600 } as const;
     const file = await this.make(user, directory, where.name, what, changes).catch(ignoring("EEXIST"));
     if (file !== undefined) return this.made(directory, file);
@@ -136,7 +136,7 @@ export class WriteProcedures {
     );
   }
 
-  /** Linux would print NOTSUPP as "Unknown error 524". */
+  /** Rejects special files with EPERM, because Linux would print NFS3ERR_NOTSUPP as "Unknown error 524". */
   mknod(): never {
     throw fileError("EPERM");
   }
@@ -174,7 +174,10 @@ export class WriteProcedures {
     return { status, attributes: (await this.changed(file)).after, wcc: await this.changed(directory) };
   }
 
-  /** A failed sync can discard any client's uncommitted writes to the file, and the next sync then succeeds. */
+  /**
+   * Awaits an operation, and changes the write verifier after a storage failure, so that clients resend their writes. A
+   * failed sync can discard any client's uncommitted writes to the file, and the next sync then succeeds.
+   */
   private async checkSync(operation: Promise<void>): Promise<void> {
     try {
       await operation;
@@ -184,20 +187,20 @@ export class WriteProcedures {
     }
   }
 
-  /** The directory in which the caller is about to make or remove a name. */
+  /** Returns the caller and the directory, after checking that the caller may add or remove the name there. */
   private async directoryAt(
     { dir, name }: nfs.Diropargs3,
     context: CallContext,
-    ofDots: string,
+    dotNameError: string,
   ): Promise<[User, FileInfo]> {
     const user = this.userOf(context);
     const directory = await this.files.find(dir);
     await requireDirectory(this.files, user, directory, WRITE | EXECUTE);
-    requireName(name, ofDots);
+    requireName(name, dotNameError);
     return [user, directory];
   }
 
-  /** Makes a file that belongs to the caller, if the server may give it away, and whose mode no umask has narrowed. */
+  /** Creates a file with the requested mode, regardless of the umask. The caller owns it if the server may chown it. */
   private async make(
     user: User,
     directory: FileInfo,
@@ -257,14 +260,19 @@ export class WriteProcedures {
     return { status, wcc: await this.changed(directory) };
   }
 
-  /** The change was made, so nothing may fail the call any more. */
+  /**
+   * Returns a file's attributes before and after a change. It never rejects, because the change has already happened.
+   */
   private async changed(before: FileInfo): Promise<nfs.WccData> {
     return wccOf(before, await this.files.find(before.handle).catch(() => undefined));
   }
 }
 
-/** An exclusive CREATE is known again, also after a restart, by its verifier in the file's times. The client then sets them. */
-function markOf(verf: Uint8Array): FileChanges {
+/**
+ * Encodes the verifier of an exclusive CREATE as file times, so that a retransmission is recognised even after a
+ * restart. The client sets the real times afterwards.
+ */
+function verifierAsTimes(verf: Uint8Array): FileChanges {
   const view = new DataView(verf.buffer, verf.byteOffset);
   const timeAt = (at: number): bigint => nsOf({ seconds: view.getUint32(at) & 0x7fff_ffff, nseconds: 0 });
   return { atimeNs: timeAt(0), mtimeNs: timeAt(4) };

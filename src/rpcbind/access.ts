@@ -3,17 +3,14 @@ import { AuthStat } from "../oncrpc/index.ts";
 import type { Caller } from "./caller.ts";
 import { Proc } from "./procedures.ts";
 
-/**
- * What may be asked by a datagram that claims to come from elsewhere: the answers are no larger than the
- * questions.
- */
-const ANSWERED_BLINDLY: readonly number[] = [Proc.NULL, Proc.GETADDR, Proc.GETTIME, Proc.GETVERSADDR];
+/** The procedures allowed over UDP from other machines. Their replies are too small for amplification attacks. */
+const ALLOWED_OVER_UDP: readonly number[] = [Proc.NULL, Proc.GETADDR, Proc.GETTIME, Proc.GETVERSADDR];
 const CHANGES: readonly number[] = [Proc.SET, Proc.UNSET];
-/** Judged with their arguments, see {@link mayBeCalledFor}. */
-const PASSES_ON: readonly number[] = [Proc.CALLIT, Proc.INDIRECT];
+/** The procedures that forward calls. Access depends on their arguments, see {@link mayForward}. */
+const FORWARDING_PROCEDURES: readonly number[] = [Proc.CALLIT, Proc.INDIRECT];
 
 /**
- * Who may call what.
+ * Decides whether a caller may use an rpcbind procedure.
  *
  * | | this machine | others, over TCP | others, over UDP |
  * |---|---|---|---|
@@ -22,19 +19,19 @@ const PASSES_ON: readonly number[] = [Proc.CALLIT, Proc.INDIRECT];
  * | GETPORT, GETADDR, GETVERSADDR, GETTIME, NULL | yes | yes | yes |
  * | DUMP, GETADDRLIST, GETSTAT, UADDR2TADDR, TADDR2UADDR | yes | yes | no |
  *
- * The last line is why many an rpcbind has been used to flood others: the sender of a datagram may write any
- * address into it, and a much larger answer goes there.
+ * The last row prevents amplification attacks, for which rpcbind has often been used. The source address of a datagram
+ * can be forged, and a much larger reply would go to that address.
  */
-export function judge(proc: number, caller: Caller): AuthStat {
-  if (caller.isLocal || PASSES_ON.includes(proc)) return AuthStat.AUTH_OK;
+export function authorize(proc: number, caller: Caller): AuthStat {
+  if (caller.isLocal || FORWARDING_PROCEDURES.includes(proc)) return AuthStat.AUTH_OK;
   if (CHANGES.includes(proc)) return AuthStat.AUTH_TOOWEAK;
-  if (caller.isConnected || ANSWERED_BLINDLY.includes(proc)) return AuthStat.AUTH_OK;
+  if (caller.isConnected || ALLOWED_OVER_UDP.includes(proc)) return AuthStat.AUTH_OK;
   return AuthStat.AUTH_TOOWEAK;
 }
 
 /**
- * Programs that go by where a call comes from, and would take one that is passed on for one of this machine.
- * rpcbind has long refused to help with that.
+ * Programs that authorize calls by source address, and would mistake a forwarded call for a local call. The standard
+ * rpcbind also restricts forwarding to them.
  */
 const ADDRESS_TRUSTING_PROGRAMS: readonly number[] = [
   RPCBPROG,
@@ -46,8 +43,8 @@ const ADDRESS_TRUSTING_PROGRAMS: readonly number[] = [
   100_011, // rquotad
 ];
 
-/** Whether a call to `prog` may be passed on for somebody. Procedure 0 does nothing, in every program. */
-export function mayBeCalledFor(
+/** Whether rpcbind may forward this caller's call to `prog`. Procedure 0 is harmless in every program. */
+export function mayForward(
   caller: Caller,
   { prog, proc }: { readonly prog: number; readonly proc: number },
   remoteCalls: boolean,
@@ -56,17 +53,11 @@ export function mayBeCalledFor(
   return proc === 0 || !ADDRESS_TRUSTING_PROGRAMS.includes(prog);
 }
 
-/**
- * A call of RFC 5531 §9 with credential and verifier AUTH_NONE, and a reply that succeeded, before what is in
- * them.
- */
+/** The header sizes of a call and of a successful reply, with AUTH_NONE credential and verifier (RFC 5531 §9). */
 const CALL_HEADER_BYTES = 40;
 const REPLY_HEADER_BYTES = 24;
 
-/**
- * Whether the answer surely goes to the caller. With a false address, somebody else would get more than was
- * asked.
- */
+/** Whether a reply is safe to send. If the caller's address could be forged, it must be no larger than the call. */
 export function mayBeAnswered(caller: Caller, argBytes: number, resultBytes: number): boolean {
   if (caller.isLocal || caller.isConnected) return true;
   return REPLY_HEADER_BYTES + resultBytes <= CALL_HEADER_BYTES + argBytes;

@@ -11,8 +11,8 @@ import {
 } from "../oncrpc/index.ts";
 import { transportOf } from "../oncrpc/rpcbind/netid.ts";
 import type { RpcbindVersion } from "../oncrpc/rpcbind/version-fallback.ts";
-import { mayBeCalledFor } from "./access.ts";
-import { CallPassing, type PassedCall, refusalOf } from "./call-passing.ts";
+import { mayForward } from "./access.ts";
+import { CallForwarder, type ForwardedCall, refusalOf } from "./call-passing.ts";
 import { type Caller, callerOf } from "./caller.ts";
 import type { CallerIdentity } from "./caller-identity.ts";
 import { mergedAddress } from "./merged-address.ts";
@@ -25,28 +25,28 @@ const log = logFor("rpcbind");
 export interface BinderOptions {
   readonly registry: Registry;
   readonly identity: CallerIdentity;
-  /** Passes calls on for other machines, too. */
+  /** Whether to forward calls from other machines as well as local calls. */
   readonly remoteCalls: boolean;
 }
 
-/** Only the superuser may serve on a port below this one, or claim to do so. */
-const FIRST_COMMON_PORT = 1024;
+/** The first unprivileged port. Only the superuser may register a lower port. */
+const FIRST_UNPRIVILEGED_PORT = 1024;
 
 /** The result of a forwarded call. */
-export interface Passed {
+export interface ForwardResult {
   readonly entry: Entry;
   /** The program's address, as the caller can reach it. */
   readonly address: string;
   readonly results: Uint8Array;
 }
 
-/** What rpcbind does, in whichever version it is asked for. */
+/** Implements registration, lookup and call forwarding for all versions of the rpcbind protocol. */
 export class Binder {
   readonly statistics: Statistics = new Statistics();
   readonly registry: Registry;
   private readonly identity: CallerIdentity;
   private readonly remoteCalls: boolean;
-  private readonly passing = new CallPassing();
+  private readonly passing = new CallForwarder();
 
   constructor({ registry, identity, remoteCalls }: BinderOptions) {
     this.registry = registry;
@@ -54,7 +54,10 @@ export class Binder {
     this.remoteCalls = remoteCalls;
   }
 
-  /** @param claim  the owner that the call names */
+  /**
+   * Registers a program, and returns whether that succeeded.
+   * @param claim  the unverified owner in the call's arguments
+   */
   async set(
     version: RpcbindVersion,
     registration: BoundProgram & { readonly address: string },
@@ -69,8 +72,8 @@ export class Binder {
   }
 
   /**
-   * @param netids  the transports; undefined: all. The registrations on each are taken back, or not, by
-   *   themselves
+   * Unregisters a program, and returns whether that succeeded on every transport.
+   * @param netids  the transports, or undefined for all. Each listed transport succeeds or fails independently
    */
   async unset(
     version: RpcbindVersion,
@@ -82,15 +85,15 @@ export class Binder {
     const isDone = (netids ?? [undefined])
       .map((netid) => this.registry.unset({ prog, vers, netid }, owner))
       .every((isRemoved) => isRemoved);
-    if (isDone) this.statistics.of(version).takenBack();
+    if (isDone) this.statistics.of(version).unregistered();
     log("%d version %d is %s for %o", prog, vers, isDone ? "unregistered" : "not unregistered", owner);
     return isDone;
   }
 
   /**
-   * Where a program is, for whoever asks.
-   * @param hint  the universal address at which rpcbind was reached, if the call says so
-   * @returns empty: the program is not registered, or the caller cannot reach it
+   * Looks up the universal address at which the caller can reach a program.
+   * @param hint  the universal address at which the caller reached rpcbind, if the call includes it
+   * @returns the address, or an empty string if the program is not registered or the caller cannot reach it
    */
   lookUp(
     version: RpcbindVersion,
@@ -115,42 +118,42 @@ export class Binder {
       const address = addressFor(entry, hint, caller);
       return address === undefined ? [] : [{ ...entry, address }];
     });
-    // As rpcbind counts them.
+    // Count one lookup on the caller's transport, as the standard rpcbind does.
     this.statistics.of(4).lookedUp({ prog, vers, netid: caller.netid }, found.length > 0);
     return found;
   }
 
   /**
-   * Passes a call on, over the transport that it came over.
-   * @param isIndirect  a failure is told; otherwise nothing is heard of a call that fails
+   * Forwards a call to a registered program, over the transport on which it arrived.
+   * @param isIndirect  whether a failure gets an error reply, as with INDIRECT. Otherwise it gets no reply
    */
-  async passOn(
+  async forward(
     version: RpcbindVersion,
-    call: PassedCall,
+    call: ForwardedCall,
     context: CallContext,
     isIndirect: boolean,
-  ): Promise<Passed> {
+  ): Promise<ForwardResult> {
     try {
-      return await this.tryToPassOn(version, call, callerOf(context), isIndirect);
+      return await this.tryToForward(version, call, callerOf(context), isIndirect);
     } catch (error) {
       if (!isIndirect) context.noReply();
       throw refusalOf(error);
     }
   }
 
-  private async tryToPassOn(
+  private async tryToForward(
     version: RpcbindVersion,
-    call: PassedCall,
+    call: ForwardedCall,
     caller: Caller,
     isIndirect: boolean,
-  ): Promise<Passed> {
-    if (!mayBeCalledFor(caller, call, this.remoteCalls)) {
+  ): Promise<ForwardResult> {
+    if (!mayForward(caller, call, this.remoteCalls)) {
       throw new CallRefusal("this call may not be forwarded", { authStat: AuthStat.AUTH_TOOWEAK });
     }
     const { prog, vers, proc } = call;
     const program = { prog, vers, netid: caller.netid };
     const entry = this.registry.findExact(program);
-    this.statistics.of(version).passedOn(program, proc, entry !== undefined, isIndirect);
+    this.statistics.of(version).forwarded(program, proc, entry !== undefined, isIndirect);
     if (entry === undefined) {
       const mismatchInfo = this.registry.versions(program);
       if (mismatchInfo === undefined)
@@ -158,7 +161,7 @@ export class Binder {
       throw new CallRefusal("other versions", { acceptStat: AcceptStat.PROG_MISMATCH, mismatchInfo });
     }
     const address = addressFor(entry, "", caller);
-    // The caller has already reached rpcbind itself, whichever address that has registered.
+    // The caller has already reached rpcbind itself, so rpcbind's own registered address does not matter.
     if (address === undefined && prog !== RPCBPROG)
       throw new CallRefusal("the program listens only on loopback", { acceptStat: AcceptStat.PROG_UNAVAIL });
     return { entry, address: address ?? entry.address, results: await this.passing.pass(entry, call) };
@@ -168,10 +171,10 @@ export class Binder {
 function mayServeAt(address: string, owner: Owner): boolean {
   if (address === "" || owner.name === SUPERUSER_NAME) return true;
   const port = portOf(address);
-  return port === undefined || port >= FIRST_COMMON_PORT;
+  return port === undefined || port >= FIRST_UNPRIVILEGED_PORT;
 }
 
-/** The port of a universal address; undefined: it has none. */
+/** Returns the port of a universal address, or undefined if the address is a path or is invalid. */
 export function portOf(address: string): number | undefined {
   try {
     const service = parseUniversalAddress(address);

@@ -9,30 +9,33 @@ import { serviceClient } from "../oncrpc/rpcbind/service-client.ts";
 import type { Codec } from "../xdr/index.ts";
 import type { Entry } from "./registry.ts";
 
-/** A call to be passed on: its arguments, and later its results, as they are. */
-export interface PassedCall {
+/** A call to forward. Its arguments stay XDR-encoded. */
+export interface ForwardedCall {
   readonly prog: number;
   readonly vers: number;
   readonly proc: number;
   readonly args: Uint8Array;
 }
 
-/** Calls under way at a time; rpcbind has as many. */
+/** The maximum number of forwarded calls in progress. The standard rpcbind has the same limit. */
 const CALLS_LIMIT = 64;
 const TIMEOUT_MS = 5_000;
 
-/** Bytes that are some other type's XDR form. */
+/** A codec that copies already encoded XDR bytes unchanged. */
 const asIsCodec: Codec<Uint8Array> = {
   encode: (writer, bytes) => writer.encoded(bytes),
   decode: (reader) => reader.rest(),
 };
 
-/** Passes calls on to programs of this machine, without a credential (RFC 1833 §2.2.1). */
-export class CallPassing {
+/** Forwards calls to programs on this machine, without a credential (RFC 1833 §2.2.1). */
+export class CallForwarder {
   private callsUnderWay = 0;
 
-  /** @throws RpcError, or CallRefusal when too many calls are under way */
-  async pass(entry: Entry, { prog, vers, proc, args }: PassedCall): Promise<Uint8Array> {
+  /**
+   * Forwards a call to the entry's address, and returns the encoded results.
+   * @throws RpcError, or CallRefusal when too many calls are under way
+   */
+  async pass(entry: Entry, { prog, vers, proc, args }: ForwardedCall): Promise<Uint8Array> {
     if (this.callsUnderWay >= CALLS_LIMIT) {
       throw new CallRefusal("too many calls are being forwarded", { acceptStat: AcceptStat.SYSTEM_ERR });
     }
@@ -55,10 +58,7 @@ export class CallPassing {
   }
 }
 
-/**
- * The answer to the caller when a call that was passed on has failed: it has the status that the program
- * gave.
- */
+/** Converts the error of a forwarded call to a refusal for the original caller, keeping the program's accept status. */
 export function refusalOf(error: unknown): CallRefusal {
   if (error instanceof CallRefusal) return error;
   const message = error instanceof Error ? error.message : String(error);

@@ -7,40 +7,43 @@ import { PeerCredentials } from "./peer-credentials.ts";
 import { SOCKET_TABLES, userOfConnection } from "./socket-table.ts";
 
 const FIRST_FREE_PORT_FILE = "/proc/sys/net/ipv4/ip_unprivileged_port_start";
-/** Where the system does not say otherwise, only the superuser may use the ports below. */
+/** The first unprivileged port, unless the kernel reports another. Only the superuser can bind lower ports. */
 const FIRST_FREE_PORT = 1024;
 
 /**
- * Finds out on whose behalf a program of this machine calls.
+ * Determines which user a local caller runs as.
  *
- * | it calls over | what is known of it |
+ * | transport | evidence |
  * |---|---|
- * | a Unix-domain socket | its user, from the system (SO_PEERCRED) where an interpreter is at hand that can ask |
- * | TCP | its user, from the system (`/proc/net/tcp`, on Linux) |
- * | a port that only the superuser may use | that it is the superuser's |
- * | anything else | what it says: an AUTH_SYS credential, or the owner in the call. Any program could say so |
+ * | a Unix-domain socket | SO_PEERCRED, if Perl or Python is installed to read it |
+ * | TCP | the socket's owner in `/proc/net/tcp`, on Linux |
+ * | a privileged source port | only the superuser can bind it |
+ * | anything else | the AUTH_SYS credential or the owner in the call, which any program can forge |
  */
 export class CallerIdentity {
   private readonly port: number;
   private readonly sockets = new WeakMap<object, Socket>();
   private readonly peerCredentials = new PeerCredentials();
 
-  /** @param port  on which this server listens */
+  /** @param port  the port on which this server listens */
   constructor(port: number) {
     this.port = port;
   }
 
-  /** Whether the system can be asked who is behind a Unix-domain socket. */
+  /** Whether the user at the other end of a Unix-domain socket can be verified on this machine. */
   get provesUnixPeers(): boolean {
     return this.peerCredentials.isAvailable;
   }
 
-  /** Remembers the socket of a connection, by what `CallContext.caller` is for its calls. */
+  /** Associates a connection's socket with the `CallContext.caller` object of its calls. */
   remember(caller: object, socket: Socket): void {
     this.sockets.set(caller, socket);
   }
 
-  /** @param claim  the owner that the call names */
+  /**
+   * Returns the user who made a call, and whether that identity is verified.
+   * @param claim  the unverified owner in the call's arguments
+   */
   async ownerOf(context: CallContext, claim: string): Promise<Owner> {
     const { address } = callerOf(context);
     if (address === undefined) {
@@ -53,7 +56,7 @@ export class CallerIdentity {
     }
     if (address.port < (await firstFreePort())) return ownerOfUid(0, true);
     const owner = claimed(context.credential, claim);
-    // The superuser could have proved who it is.
+    // Ignore an unverified claim to be the superuser, who could have used a privileged port.
     return owner.name === SUPERUSER_NAME ? UNKNOWN : owner;
   }
 

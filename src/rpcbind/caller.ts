@@ -4,15 +4,15 @@ import { isLoopback } from "./merged-address.ts";
 
 /** Where a call comes from. */
 export interface Caller {
-  /** The transport that it came over, by which rpcbind judges what is meant (RFC 1833 §2.2.1). */
+  /** The transport on which the call arrived. Lookups return addresses for this transport (RFC 1833 §2.2.1). */
   readonly netid: string;
   /** Address and port; undefined over a Unix-domain socket, which has none. */
   readonly address: { readonly host: string; readonly port: number } | undefined;
   /** The call comes from this machine. */
   readonly isLocal: boolean;
   /**
-   * Its address is certain: a stranger can write any address into a datagram, but then gets no answer over a
-   * connection.
+   * Whether the call arrived over a connection. If so, its source address is genuine, whereas a datagram's can be
+   * forged.
    */
   readonly isConnected: boolean;
 }

@@ -1,5 +1,6 @@
 /**
  * The port mapper (RFC 1833), to run inside a server's own process.
+ * Start reading at `RpcbindServer` in rpcbind-server.ts. binder.ts implements the procedures.
  *
  * ```ts
  * const rpcbind = await RpcbindServer.start({ hosts: ["0.0.0.0"] });

@@ -1,45 +1,44 @@
 import { BlockList, isIPv6 } from "node:net";
 import { parseUniversalAddress, RpcAddressError, toUniversalAddress } from "../oncrpc/index.ts";
 
-/** An address of this machine, as `os.networkInterfaces` tells it. */
+/** An address of this machine, as `os.networkInterfaces` returns it. */
 export interface InterfaceAddress {
   readonly address: string;
   readonly family: string;
   readonly internal: boolean;
-  /** The network that it is in, for example `10.0.0.7/8`; null where it is none. */
+  /** The address with its network prefix, such as `10.0.0.7/8`, or null if the netmask is invalid. */
   readonly cidr: string | null;
 }
 
 /** The client that is looking up a program. */
-export interface Asker {
-  /** Its address; undefined: it asks over a Unix-domain socket. */
+export interface LookupClient {
+  /** The client's IP address, or undefined over a Unix-domain socket. */
   readonly host: string | undefined;
-  /** The universal address at which it reached rpcbind, if it says so; empty: it does not. */
+  /** The universal address at which the client reached rpcbind, or an empty string if the call omits it. */
   readonly hint: string;
 }
 
 /**
- * The address at which a program can be reached by the one that asks (RFC 1833 §2.2.1).
+ * Returns the address at which a client can reach a registered program (RFC 1833 §2.2.1).
  *
- * A program that is served on all addresses of the machine has registered none that could be called. It gets
- * the one by which the asker says that it reached rpcbind, or one in the asker's network, or else any.
- *
- * @returns undefined: not from there, since it is served on the loopback address alone
+ * A client cannot call a wildcard address. It is replaced with the address at which the client reached rpcbind, or else
+ * with an address in the client's network, or else with any address of this machine.
+ * @returns undefined if the client is remote and the program listens only on loopback
  */
 export function mergedAddress(
   registered: string,
-  asker: Asker,
+  client: LookupClient,
   interfaces: readonly InterfaceAddress[],
 ): string | undefined {
   const service = parseUniversalAddress(registered);
-  if ("path" in service || asker.host === undefined) return registered;
+  if ("path" in service || client.host === undefined) return registered;
   const { host, port } = service;
-  if (!isAny(host)) return isLoopback(host) && !isLoopback(asker.host) ? undefined : registered;
+  if (!isAny(host)) return isLoopback(host) && !isLoopback(client.host) ? undefined : registered;
   const family = isIPv6(host) ? "IPv6" : "IPv4";
   const candidates = interfaces.filter((one) => one.family === family);
   const best =
-    candidates.find((one) => one.address === hostOf(asker.hint)) ??
-    candidates.find((one) => isNeighbour(one, asker.host!)) ??
+    candidates.find((one) => one.address === hostOf(client.hint)) ??
+    candidates.find((one) => isNeighbour(one, client.host!)) ??
     candidates.find((one) => !one.internal) ??
     candidates[0];
   return best === undefined ? registered : toUniversalAddress({ host: best.address, port });
@@ -73,7 +72,7 @@ function isNeighbour({ cidr, family }: InterfaceAddress, host: string): boolean 
   return list.check(withoutZone(host), type);
 }
 
-/** A link-local address names its interface after a percent sign. */
+/** Removes the zone, such as `%eth0`, from a link-local address. */
 function withoutZone(host: string): string {
   return host.split("%")[0]!;
 }

@@ -2,7 +2,7 @@
 export interface Owner {
   /** `superuser`, a user id in digits, or `unknown`: the words that rpcbind uses. */
   readonly name: string;
-  /** True: the system said so. False: the caller did, and any program on this machine could have. */
+  /** Whether the operating system confirmed the user. Otherwise it is a claim that any local program could make. */
   readonly isProven: boolean;
 }
 
@@ -14,10 +14,10 @@ export function ownerOfUid(uid: number, isProven: boolean): Owner {
 }
 
 /**
- * Whether `caller` may take back what `owner` registered: its own, and the superuser everything. A claim is
- * as good as another claim, but never as good as a proof.
+ * Whether `caller` may remove a registration of `owner`. Users may remove their own registrations, and the superuser
+ * may remove any. An unverified caller may never remove the registration of a verified owner.
  */
-export function mayTakeBack(caller: Owner, owner: Owner): boolean {
+export function mayUnregister(caller: Owner, owner: Owner): boolean {
   if (owner.isProven && !caller.isProven) return false;
   return caller.name === owner.name || caller.name === SUPERUSER_NAME;
 }

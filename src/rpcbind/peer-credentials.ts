@@ -3,9 +3,8 @@ import { existsSync } from "node:fs";
 import type { Socket } from "node:net";
 
 /*
- * The system knows which user made the other end of a Unix-domain socket (SO_PEERCRED, unix(7)); Node has no
- * way to ask for it. Interpreters that nearly every Linux has do, so one of them is lent the socket for a
- * moment.
+ * The kernel knows the user at the other end of a Unix-domain socket (SO_PEERCRED, unix(7)), but Node.js has no API for
+ * that. The socket is therefore passed briefly to Perl or Python, which nearly every Linux system has.
  */
 
 /** A program and its arguments. */
@@ -16,17 +15,14 @@ const PYTHON = `import socket, struct
 credentials = socket.socket(fileno=3).getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12)
 print(struct.unpack("3i", credentials)[1], end="")`;
 
-/**
- * Programs that print the user id behind the socket that is their file 3. The system tells the process, user
- * and group.
- */
+/** Programs that print the peer's user id for the socket on descriptor 3. SO_PEERCRED returns pid, uid and gid. */
 export const HELPERS: readonly Helper[] = [
   ["/usr/bin/perl", ["-MSocket=SOL_SOCKET,SO_PEERCRED", "-e", PERL]],
   ["/usr/bin/python3", ["-Ic", PYTHON]],
 ];
 const TIMEOUT_MS = 5_000;
 
-/** Tells which users are behind Unix-domain sockets, one socket at a time. */
+/** Looks up the users at the other end of Unix-domain sockets, one socket at a time. */
 export class PeerCredentials {
   private readonly helper: Helper | undefined;
   private readonly known = new WeakMap<Socket, Promise<number | undefined>>();
@@ -36,15 +32,12 @@ export class PeerCredentials {
     this.helper = process.platform === "linux" ? helpers.find(([path]) => existsSync(path)) : undefined;
   }
 
-  /** Whether it can tell at all on this machine. */
+  /** Whether this machine has a helper program that can read peer credentials. */
   get isAvailable(): boolean {
     return this.helper !== undefined;
   }
 
-  /**
-   * The id of the user that connected `socket`, the accepted end of a connection; undefined: it cannot be
-   * told.
-   */
+  /** Returns the peer's user id for an accepted socket, or undefined if it cannot be determined. */
   uidOf(socket: Socket): Promise<number | undefined> {
     const known = this.known.get(socket);
     if (known !== undefined) return known;
@@ -58,7 +51,7 @@ export class PeerCredentials {
     const fd = fileOf(socket);
     if (this.helper === undefined || fd === undefined) return Promise.resolve(undefined);
     const [path, args] = this.helper;
-    // Not as one of the first three files: those are made blocking, for this process too.
+    // Pass the socket as descriptor 3. Descriptors 0 to 2 are made blocking, which would affect this process too.
     const child = spawn(path, args, {
       stdio: ["ignore", "pipe", "ignore", fd],
       env: {},
@@ -75,7 +68,7 @@ export class PeerCredentials {
   }
 }
 
-/** The number of a socket's file; undefined once it is closed. Node hides it. */
+/** Returns a socket's file descriptor from Node.js internals, or undefined if the socket is closed. */
 function fileOf(socket: Socket): number | undefined {
   const fd = (socket as { readonly _handle?: { readonly fd?: unknown } | null })._handle?.fd;
   return typeof fd === "number" && fd > 2 ? fd : undefined;

@@ -1,9 +1,7 @@
 import { type BoundProgram, parseUniversalAddress, RpcAddressError } from "../oncrpc/index.ts";
 import { addressMismatch, transportOf } from "../oncrpc/rpcbind/netid.ts";
 
-/*
- * What is registered is told to others, who print it and connect to it. So it must be what it is said to be.
- */
+/* Validates registrations, because other clients will print the registered addresses and connect to them. */
 
 /** Printable ASCII without spaces; the longest names in use have nine characters. */
 const NETID = /^[\x21-\x7e]{1,16}$/;
@@ -13,7 +11,9 @@ const PATH = /^\/[^\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}]*$/u;
 /** The longest address is the path of a Unix-domain socket (unix(7)). */
 const ADDRESS_BYTES_MAX = 107;
 
-/** Whether the address is one of the transport. Transports that are not known here may have any. */
+/**
+ * Whether a registration's address is well formed for its transport. Unknown transports accept any printable address.
+ */
 export function isPlausible({ netid, address }: BoundProgram & { readonly address: string }): boolean {
   if (!NETID.test(netid) || Buffer.byteLength(address) > ADDRESS_BYTES_MAX) return false;
   if (!ADDRESS.test(address) && !PATH.test(address)) return false;

@@ -1,4 +1,4 @@
-/** The procedures, which have the same numbers in all versions as far as these have them. */
+/** The procedure numbers of rpcbind. A procedure has the same number in every version that includes it. */
 export const Proc = {
   NULL: 0,
   SET: 1,

@@ -1,17 +1,17 @@
 import type { BoundProgram, VersionRange } from "../oncrpc/index.ts";
-import { mayTakeBack, type Owner } from "./owner.ts";
+import { mayUnregister, type Owner } from "./owner.ts";
 import { isPlausible } from "./plausible.ts";
 
-/** One program and version on one transport. */
+/** The registration of one program version on one transport. */
 export interface Entry extends BoundProgram {
   readonly address: string;
   readonly owner: Owner;
 }
 
-/** No machine has more programs than this. A caller that registers more wants to fill the memory. */
+/** The maximum number of registrations. It exceeds any real need, and prevents a caller from exhausting memory. */
 const DEFAULT_ENTRIES_LIMIT = 4096;
 
-/** Which programs are registered (RFC 1833 §2.2.1), in the order in which they came. */
+/** The table of registered programs (RFC 1833 §2.2.1), in order of registration. */
 export class Registry {
   private readonly entriesLimit: number;
   private entries: Entry[] = [];
@@ -27,8 +27,8 @@ export class Registry {
 
   /**
    * Adds an entry.
-   * @returns true: it is there now, or was already; false: the program is registered at another address, or
-   *   the table is full, or the entry makes no sense
+   * @returns true if it was added or already exists, or false if the program is registered at another address, the
+   *   table is full, or the entry is invalid
    */
   set(entry: Entry): boolean {
     const present = this.findExact(entry);
@@ -45,19 +45,19 @@ export class Registry {
   }
 
   /**
-   * Removes the entries of a program and version: that on one transport, or on all when `netid` is undefined.
-   * @returns false: one of them is not the caller's, and all stay. That there are none is no failure, as with
-   *   rpcbind
+   * Removes the entries of a program version on one transport, or on all transports if `netid` is undefined.
+   * @returns false if the caller may not remove one of them, in which case all remain. As in the standard rpcbind,
+   *   finding no entry is a success
    */
   unset(
     program: Omit<BoundProgram, "netid"> & { readonly netid: string | undefined },
     caller: Owner,
   ): boolean {
     const { prog, vers, netid } = program;
-    const isMeant = (entry: Entry): boolean =>
+    const matches = (entry: Entry): boolean =>
       entry.prog === prog && entry.vers === vers && (netid === undefined || entry.netid === netid);
-    if (this.entries.some((entry) => isMeant(entry) && !mayTakeBack(caller, entry.owner))) return false;
-    this.entries = this.entries.filter((entry) => !isMeant(entry));
+    if (this.entries.some((entry) => matches(entry) && !mayUnregister(caller, entry.owner))) return false;
+    this.entries = this.entries.filter((entry) => !matches(entry));
     return true;
   }
 
@@ -67,8 +67,8 @@ export class Registry {
   }
 
   /**
-   * The same, or else the entry of some other version: calling that tells the caller which versions there are
-   * (RFC 1833 §2.2.1, RPCBPROC_GETADDR).
+   * Like `findExact`, but falls back to another version of the program. A call to that address then returns the
+   * supported versions (RFC 1833 §2.2.1, RPCBPROC_GETADDR).
    */
   find(program: BoundProgram): Entry | undefined {
     return this.findExact(program) ?? this.onTransport(program).at(-1);

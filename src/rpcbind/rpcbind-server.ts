@@ -17,7 +17,7 @@ import { checkedAddress } from "../oncrpc/rpcbind/register.ts";
 import type { Listener } from "../oncrpc/stream/listener.ts";
 import { listenUnix } from "../oncrpc/stream/unix-listener.ts";
 import { UDP_MESSAGE_MAX } from "../oncrpc/udp/udp-socket.ts";
-import { judge } from "./access.ts";
+import { authorize } from "./access.ts";
 import { Binder } from "./binder.ts";
 import { callerOf } from "./caller.ts";
 import { CallerIdentity } from "./caller-identity.ts";
@@ -34,15 +34,12 @@ const LOOPBACK_4 = "127.0.0.1";
 const LOOPBACK_6 = "::1";
 const ANY_4 = "0.0.0.0";
 const ANY_6 = "::";
-/** Its file: everybody may register programs. */
+/** The file mode of the Unix-domain socket. It lets every user register programs. */
 const SOCKET_MODE = 0o666;
-/** An idle client is not kept for long: there are many, and each asks one thing. */
+/** The connection limits. Idle connections close early, because there are many clients and most make only one call. */
 const LIMITS = { idleTimeoutMs: 120_000, connectionsLimit: 1024, recordLimitBytes: 64 * 1024 };
 
-/**
- * Only callers on this machine get answers that are larger than their questions, up to the size of a
- * datagram.
- */
+/** Allows UDP replies of any size that fits a datagram. access.ts separately restricts replies to remote callers. */
 const UDP_LIMITS = { replyLimitBytes: UDP_MESSAGE_MAX };
 
 /** An rpcbind server (RFC 1833). Programs register their addresses with it, and clients look them up. */
@@ -55,7 +52,7 @@ export class RpcbindServer {
   private readonly addresses: HostPort[] = [];
   private socketListener: Listener<string> | undefined;
   private becomeReady!: () => void;
-  /** Calls that come before everything is registered wait for it. */
+  /** Resolves when the initial registrations are in place. Calls that arrive earlier wait for it. */
   private readonly ready = new Promise<void>((resolve) => {
     this.becomeReady = resolve;
   });
@@ -72,7 +69,7 @@ export class RpcbindServer {
       try {
         return await RpcbindServer.startAt(port || (await freeTcpPort()), options);
       } catch (error) {
-        // It must be free for UDP and IPv6 too.
+        // A free TCP port may be in use for UDP or IPv6, so an automatically chosen port is retried.
         if (port !== 0 || tries === PORT_TRIES) throw error;
       }
     }
@@ -104,7 +101,7 @@ export class RpcbindServer {
       limits: LIMITS,
       authenticate: async (request) => {
         await this.ready;
-        return judge(request.proc, callerOf(request));
+        return authorize(request.proc, callerOf(request));
       },
       onHandlerError: (error, { procedure, peer }) => this.warn(`${procedure} for ${peer} failed: ${error}`),
       onConnectionError: (error, peer) => this.warn(`the connection with ${peer} failed: ${error}`),
@@ -174,7 +171,7 @@ export class RpcbindServer {
     for (const host of wanted) {
       const isAskedFor = requested.includes(host);
       await this.listenOn({ host, port }).catch((error: RpcTransportError) => {
-        // A machine without IPv6 has no such address, and no need of one.
+        // Ignore a failure to bind the implicit ::1 on a machine without IPv6.
         if (isAskedFor || host !== LOOPBACK_6 || !isLackOfIpv6(error)) throw error;
       });
     }
@@ -182,7 +179,7 @@ export class RpcbindServer {
   }
 
   private async listenOn(address: HostPort): Promise<void> {
-    // Each family has its own port, which may be taken by another program in the other.
+    // Bind IPv4 and IPv6 separately, because another program may use the same port in the other family.
     this.addresses.push(await this.rpc.listen({ ...address, ipv6Only: true }));
     await this.rpc.listenUdp({ ...address, ipv6Only: true }, UDP_LIMITS);
   }
@@ -195,7 +192,7 @@ export class RpcbindServer {
     await chmod(path, SOCKET_MODE);
   }
 
-  /** As rpcbind does it, and in its order. */
+  /** Registers rpcbind's own addresses, in the same order as the standard rpcbind. */
   private registerItself(): void {
     const owner = ownOwner();
     const add = (netid: string, address: string, versions: readonly number[]): void => {
@@ -208,8 +205,7 @@ export class RpcbindServer {
       const own = this.addresses.filter(({ host }) => isIPv6(host) === (family === "6"));
       const [first] = own;
       if (first === undefined) continue;
-      // There is room for one address only: that of all of them, for callers to be told the one that suits
-      // them.
+      // An entry holds one address. With several, register the wildcard, which lookups resolve for each caller.
       const host = own.length === 1 ? first.host : any;
       const address = toUniversalAddress({ host, port: first.port });
       const versions = family === "6" ? [RPCB_V4, RPCB_V3] : [RPCB_V4, RPCB_V3, PMAP_V2];

@@ -88,7 +88,7 @@ function version2(binder: Binder): PmapV2Handlers {
       return linked(known, (map, next: Pmaplist | null) => ({ map, next }));
     },
     callit: async (args, context) => {
-      const { entry, results } = await binder.passOn(2, args, context, false);
+      const { entry, results } = await binder.forward(2, args, context, false);
       return { port: portOf(entry.address) ?? 0, res: results };
     },
   };
@@ -97,16 +97,16 @@ function version2(binder: Binder): PmapV2Handlers {
 function version3(binder: Binder): RpcbV3Handlers {
   return {
     ...commonHandlers(binder, 3),
-    callit: (args, context) => passOn(binder, 3, args, context, false),
+    callit: (args, context) => forward(binder, 3, args, context, false),
   };
 }
 
 function version4(binder: Binder): RpcbV4Handlers {
   return {
     ...commonHandlers(binder, 4),
-    bcast: (args, context) => passOn(binder, 4, args, context, false),
+    bcast: (args, context) => forward(binder, 4, args, context, false),
     getversaddr: (args, context) => lookUp(binder, 4, args, context, true),
-    indirect: (args, context) => passOn(binder, 4, args, context, true),
+    indirect: (args, context) => forward(binder, 4, args, context, true),
     getaddrlist: ({ rProg, rVers, rAddr }, context) =>
       linked(
         binder.lookUpAll(rProg, rVers, rAddr, callerOf(context)),
@@ -126,7 +126,7 @@ function version4(binder: Binder): RpcbV4Handlers {
   };
 }
 
-/** What versions 3 and 4 have in common. */
+/** Returns the handlers that versions 3 and 4 share. */
 function commonHandlers(binder: Binder, version: 3 | 4): Omit<RpcbV3Handlers, "callit"> {
   return {
     null: () => undefined,
@@ -167,13 +167,13 @@ function lookUp(
   throw new CallRefusal("the reply would be larger than the call", { authStat: AuthStat.AUTH_TOOWEAK });
 }
 
-async function passOn(
+async function forward(
   binder: Binder,
   version: 3 | 4,
   args: RpcbRmtcallargs,
   context: CallContext,
   isIndirect: boolean,
 ): Promise<RpcbRmtcallres> {
-  const { address, results } = await binder.passOn(version, args, context, isIndirect);
+  const { address, results } = await binder.forward(version, args, context, isIndirect);
   return { addr: address, results };
 }

@@ -3,9 +3,8 @@ import { endianness } from "node:os";
 import type { HostPort } from "../oncrpc/index.ts";
 
 /*
- * Linux shows all sockets of the network in /proc/net/tcp and /proc/net/tcp6 (proc(5)), with the user that
- * each belongs to. So who is at the other end of a connection within the machine needs not be believed: it
- * can be looked up.
+ * Linux lists all TCP sockets with their owners in /proc/net/tcp and /proc/net/tcp6 (proc(5)). The user of a local
+ * connection can therefore be looked up instead of being taken on trust.
  */
 
 export const SOCKET_TABLES: readonly string[] = ["/proc/net/tcp", "/proc/net/tcp6"];
@@ -13,12 +12,11 @@ export const SOCKET_TABLES: readonly string[] = ["/proc/net/tcp", "/proc/net/tcp
 const ESTABLISHED = "01";
 
 /**
- * The user that a connection from `client` to a port of this machine belongs to.
- *
- * @param tables  the texts of {@link SOCKET_TABLES}
- * @returns undefined: there is no such connection, or there are several, to the same port of several
- *   addresses, and they belong to different users. A connection that its program has closed counts as none:
- *   Linux shows it as the superuser's
+ * Returns the id of the user who owns the local connection from `client` to `serverPort`. Closed connections are
+ * ignored, because Linux lists them as the superuser's.
+ * @param tables  the contents of {@link SOCKET_TABLES}
+ * @returns undefined if there is no such connection, or if different users have matching connections to the same port
+ *   on different addresses
  */
 export function userOfConnection(
   tables: readonly string[],
@@ -29,7 +27,7 @@ export function userOfConnection(
   const remotePort = `:${portIn(serverPort)}`;
   const users = new Set<number>();
   for (const line of tables.flatMap((table) => table.split("\n"))) {
-    // sl local_address rem_address st tx_queue:rx_queue tr:tm->when retrnsmt uid timeout inode …
+    // Columns: sl local_address rem_address st tx_queue:rx_queue tr:tm->when retrnsmt uid timeout inode …
     const [, local, remote, state, , , , uid, , inode] = line.trim().split(/\s+/);
     if (local === undefined || !locals.includes(local) || remote?.endsWith(remotePort) !== true) continue;
     if (state === ESTABLISHED && inode !== "0") users.add(Number(uid));
@@ -37,12 +35,12 @@ export function userOfConnection(
   return users.size === 1 ? [...users][0] : undefined;
 }
 
-/** An IPv4 client may use an IPv6 socket. */
+/** Returns the IPv4-mapped IPv6 form of an address, because an IPv4 client may use an IPv6 socket. */
 function mapped({ host, port }: HostPort): HostPort {
   return isIPv6(host) ? { host, port } : { host: `::ffff:${host}`, port };
 }
 
-/** An address as the tables have it: words of 32 bits in the order of the machine, in hex. */
+/** Formats an address as /proc/net/tcp does, in hexadecimal 32-bit words in host byte order. */
 function addressIn({ host, port }: HostPort): string {
   const bytes = bytesOf(host);
   const words: string[] = [];

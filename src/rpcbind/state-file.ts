@@ -8,19 +8,19 @@ import { UNKNOWN } from "./owner.ts";
 import type { Entry } from "./registry.ts";
 
 /*
- * Registrations outlast a restart in a file, for the programs that will not register again. It is what
- * RPCBPROC_DUMP would answer, and so what rpcbind itself keeps in its `rpcbind.xdr`.
+ * Saves registrations across restarts, because running programs do not register again. The file contains the result of
+ * RPCBPROC_DUMP, like the standard rpcbind's `rpcbind.xdr`.
  */
 
-/** Where Debian's rpcbind keeps it. */
+/** The path of the state file of Debian's rpcbind. */
 export const STATE_FILE = "/run/rpcbind/rpcbind.xdr";
 
-/** That format cannot mark an owner as unverified, so a second file with this suffix repeats those entries. */
+/** The suffix of a second file that repeats the entries with unverified owners. The main format cannot mark them. */
 const UNVERIFIED = ".unverified";
 
 /**
- * Writes the file, for its user alone.
- * @throws Error of the system
+ * Writes the state file, readable only by its owner.
+ * @throws Error from the file system
  */
 export async function saveState(path: string, entries: readonly Entry[]): Promise<void> {
   await rm(path + UNVERIFIED, { force: true });
@@ -49,7 +49,7 @@ async function writeEntries(path: string, entries: readonly Entry[]): Promise<vo
  * Reads the file; a missing file counts as empty. A named owner is treated as verified unless it was saved
  * as unverified, which is the safe choice.
  *
- * @throws Error when it cannot be read, or is no such file
+ * @throws Error when it cannot be read, or is not a valid state file
  */
 export async function loadState(path: string): Promise<Entry[]> {
   const entries = await readEntries(path);
@@ -83,7 +83,7 @@ async function readEntries(path: string): Promise<Entry[]> {
     );
   } catch (error) {
     if (!(error instanceof XdrError)) throw error;
-    // It may be somebody's, and the next list would take its place.
+    // Move the file aside. It may hold someone else's data, which the next save would overwrite.
     const aside = `${path}.unreadable`;
     await rename(path, aside);
     throw new Error(`${path} is not a valid state file: ${error.message}; it was renamed to ${aside}`, {

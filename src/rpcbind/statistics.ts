@@ -10,8 +10,8 @@ import { linked } from "../oncrpc/rpcbind/linked-list.ts";
 import type { RpcbindVersion } from "../oncrpc/rpcbind/version-fallback.ts";
 
 /**
- * At most this many programs are counted one by one, since strangers choose the numbers. Calls about others
- * are only in the sums.
+ * The maximum number of per-program rows, because untrusted callers choose the program numbers. Calls about further
+ * programs count only towards the totals.
  */
 const ROWS_LIMIT = 256;
 const INT32_MAX = 0x7fff_ffff;
@@ -19,12 +19,12 @@ const VERSIONS: readonly RpcbindVersion[] = [2, 3, 4];
 
 type Counters<Count> = { -readonly [Field in keyof Count]: Count[Field] };
 
-/** What one version was asked. */
+/** The call counters for one version of the rpcbind protocol. */
 class VersionCounts {
   private readonly calls = new Array<number>(RPCBSTAT_HIGHPROC).fill(0);
   private set = 0;
   private unset = 0;
-  /** Newest first, as rpcbind has them. */
+  /** The lookup counters for each program, newest first as in the standard rpcbind. */
   private readonly lookups: Counters<LookupCount>[] = [];
   private readonly passedCalls: Counters<PassedCallCount>[] = [];
 
@@ -37,7 +37,7 @@ class VersionCounts {
     this.set = next(this.set);
   }
 
-  takenBack(): void {
+  unregistered(): void {
     this.unset = next(this.unset);
   }
 
@@ -52,7 +52,7 @@ class VersionCounts {
     if (row !== undefined) count(row, isFound);
   }
 
-  passedOn({ prog, vers, netid }: BoundProgram, proc: number, isFound: boolean, isIndirect: boolean): void {
+  forwarded({ prog, vers, netid }: BoundProgram, proc: number, isFound: boolean, isIndirect: boolean): void {
     const row = rowOf(
       this.passedCalls,
       (one) => one.prog === prog && one.vers === vers && one.netid === netid && one.proc === proc,
@@ -74,7 +74,7 @@ class VersionCounts {
   }
 }
 
-/** What was asked so far, of each version (RFC 1833 §2.2.2, RPCBPROC_GETSTAT). */
+/** The call statistics for each protocol version (RFC 1833 §2.2.2, RPCBPROC_GETSTAT). */
 export class Statistics {
   private readonly byVersion = new Map(VERSIONS.map((version) => [version, new VersionCounts()]));
 
@@ -87,9 +87,11 @@ export class Statistics {
   }
 }
 
-/** The row that `isMeant`, or a new one; undefined when there are too many. */
-function rowOf<Row>(rows: Row[], isMeant: (row: Row) => boolean, fresh: Row): Row | undefined {
-  const present = rows.find(isMeant);
+/**
+ * Returns the matching row, or adds and returns `fresh`. Returns undefined if there is no match and the table is full.
+ */
+function rowOf<Row>(rows: Row[], matches: (row: Row) => boolean, fresh: Row): Row | undefined {
+  const present = rows.find(matches);
   if (present !== undefined || rows.length >= ROWS_LIMIT) return present;
   rows.unshift(fresh);
   return fresh;
@@ -100,7 +102,7 @@ function count(row: { success: number; failure: number }, isFound: boolean): voi
   else row.failure = next(row.failure);
 }
 
-/** Counts end where the int of the protocol does. */
+/** Increments a counter, stopping at the largest XDR `int`. */
 function next(value: number): number {
   return Math.min(value + 1, INT32_MAX);
 }

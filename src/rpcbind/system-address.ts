@@ -5,8 +5,8 @@ import { transportOf } from "../oncrpc/rpcbind/netid.ts";
 import { bytesOf } from "./socket-table.ts";
 
 /*
- * Addresses as this system has them: struct sockaddr_in, sockaddr_in6 and sockaddr_un of Linux (ip(7),
- * ipv6(7), unix(7)). The family is in the order of the machine, the rest is in that of the network.
+ * Converts between universal addresses and Linux's struct sockaddr_in, sockaddr_in6 and sockaddr_un (ip(7), ipv6(7),
+ * unix(7)). The family field is in host byte order, and the other fields are in network byte order.
  */
 
 const FAMILY_UNIX = 1;
@@ -15,10 +15,10 @@ const FAMILY_IPV6 = 10;
 const IPV4_BYTES = 16;
 const IPV6_BYTES = 28;
 const PATH_START = 2;
-/** A path may be cut off after its last byte, and libtirpc does so. */
+/** The longest path in a sockaddr_un. The struct may end right after the path, as it does in libtirpc. */
 const PATH_BYTES_MAX = 107;
 
-/** A universal address as the system has it; nothing, when it is none of the transport. */
+/** Converts a universal address to a sockaddr. Returns no bytes if the address is invalid for the transport. */
 export function systemAddress(text: string, netid: string): Uint8Array {
   const service = parsed(text);
   const family = transportOf(netid)?.family;
@@ -44,7 +44,7 @@ export function systemAddress(text: string, netid: string): Uint8Array {
   return new Uint8Array(0);
 }
 
-/** The way back; empty, when it is none of the transport. */
+/** Converts a sockaddr to a universal address. Returns an empty string if it is invalid for the transport. */
 export function universalAddress(bytes: Uint8Array, netid: string): string {
   const view = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   const family = transportOf(netid)?.family;
@@ -83,7 +83,7 @@ function readFamily(view: Buffer): number {
   return endianness() === "LE" ? view.readUInt16LE() : view.readUInt16BE();
 }
 
-/** As RFC 5952 wants it: the longest run of zeros left away. */
+/** Formats an IPv6 address as in RFC 5952, omitting the longest run of zeros. */
 function ipv6Text(bytes: Buffer): string {
   const groups = Array.from({ length: 8 }, (_, i) => bytes.readUInt16BE(i * 2).toString(16));
   return new URL(`http://[${groups.join(":")}]/`).hostname.slice(1, -1);

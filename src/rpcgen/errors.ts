@@ -66,7 +66,7 @@ function formatPlace(message: string, { source, start, end }: Span): string {
   return `${file}:${line}:${column}: ${message}\n${quoted}\n${before}${"^".repeat(length)}`;
 }
 
-/** Where the file was included, and where the file that includes it was, and so on. */
+/** Formats the chain of `#include` lines that led to a file, innermost first. */
 function includeLines(source: Source): string[] {
   const lines: string[] = [];
   for (let from = source.includedFrom; from !== undefined; from = from.source.includedFrom) {
@@ -78,16 +78,16 @@ function includeLines(source: Source): string[] {
 }
 
 interface Excerpt {
-  /** Marks that the line begins further ahead, or empty. */
+  /** An ellipsis if the start of the line was cut off, or an empty string. */
   readonly head: string;
   readonly text: string;
-  /** Marks that the line goes on, or empty. */
+  /** An ellipsis if the end of the line was cut off, or an empty string. */
   readonly tail: string;
-  /** Where the character that was asked for is in `text`. */
+  /** The index in `text` of the character that the error points to. */
   readonly at: number;
 }
 
-/** A line, or of a very long one what is around the character at `offset`. */
+/** Returns the part of a line to quote in an error. A long line is cut to the text around `offset`. */
 function excerpt(line: string, offset: number): Excerpt {
   const start = Math.max(0, Math.min(offset - COLUMNS_MAX / 2, line.length - COLUMNS_MAX));
   const end = start + COLUMNS_MAX;
@@ -99,10 +99,7 @@ function excerpt(line: string, offset: number): Excerpt {
   };
 }
 
-/**
- * Errors of an included file come at the place of its `#include`; those of files that are not included come
- * last.
- */
+/** Sorts errors in source order. An included file's errors go at its `#include`, and errors of other files go last. */
 function inOrderOfReading(main: Source, diagnostics: readonly Diagnostic[]): Diagnostic[] {
   const outermost = new Map<Source, number>([[main, 0]]);
   const keyed = diagnostics.map((diagnostic) => {

@@ -1,5 +1,7 @@
 /**
  * The compiler from ONC RPC's `.x` files to TypeScript, Python and Go, as a library.
+ * A file passes through preprocess/, parse/ and resolve/, and then emit/ (TypeScript) or targets/ (Python and Go).
+ * Start reading at `compileModules` in project/compile.ts.
  *
  *     compile(new Source(readFileSync("idl/kv.x", "utf8"), "idl/kv.x"))
  *     compile("const KEY_MAX = 1024;")

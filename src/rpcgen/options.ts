@@ -66,10 +66,10 @@ export interface CompileOptions {
 
 type EmitterOption = "hyper" | "client" | "server" | "shareTypes" | "importXdr" | "importOncrpc";
 
-/** What the emitters need of the options, with the defaults filled in. */
+/** The options that the emitters use, with the defaults filled in. */
 export type ResolvedOptions = { readonly [Name in EmitterOption]: NonNullable<CompileOptions[Name]> };
 
-/** What the names of the runtime's modules begin with. */
+/** The prefix of the runtime's module paths in each target language. */
 const RUNTIMES = { typescript: "sundial-kv/", python: "sundial.", go: "sundial.example/kv/" } as const;
 
 export function withDefaults(options: CompileOptions): ResolvedOptions {

@@ -4,17 +4,17 @@ import type { Source, Span } from "./source.ts";
 /** How many errors are kept: a file may have as many as it has characters. */
 const ERRORS_MAX = 10_000;
 
-/** Collects what is wrong with a `.x` file. */
+/** Collects the errors in a `.x` file. */
 export class Report {
   readonly diagnostics: Diagnostic[] = [];
-  /** Flags that would define the names that nothing defines. */
+  /** The command-line flags to suggest for undefined names. */
   readonly flags: Set<string> = new Set();
   private isSound = true;
   private isClosed = false;
   private readonly hidden = new Set<string>();
-  /** Of other files that may have the names that this one lacks. */
+  /** The reports of other files, whose errors may explain undefined names in this file. */
   private readonly others = new Set<Report>();
-  /** Where something is beyond the RFCs. */
+  /** The offsets in each source at which an extension to the RFCs has been reported. */
   private readonly beyond = new Map<Source, Set<number>>();
   readonly isStrict: boolean;
 
@@ -23,14 +23,12 @@ export class Report {
     this.isStrict = isStrict;
   }
 
-  /** Whether other errors are not worth reporting. */
+  /** Whether a fatal error has been reported, so that further errors are ignored. */
   get isOver(): boolean {
     return this.isClosed;
   }
 
-  /**
-   * Whether some definitions could not be understood, so that unknown names are missing.
-   */
+  /** Whether an error may have dropped arbitrary definitions, so that undefined names should not be reported. */
   get isIncomplete(): boolean {
     return !this.isSound;
   }
@@ -40,15 +38,12 @@ export class Report {
     this.add(message, span, related);
   }
 
-  /** An error that loses no definitions except those named to `hide`. */
+  /** Reports an error without marking the file as incomplete. Pass the names of any lost definitions to `hide`. */
   mistake(message: string, span: Span, related?: RelatedPlace): void {
     this.add(message, span, related);
   }
 
-  /**
-   * An error that makes all others worthless, those before it and those after: it is the only one that is
-   * kept.
-   */
+  /** Reports a fatal error. All earlier and later errors are discarded. */
   only(message: string, span: Span): void {
     if (this.isClosed) return;
     this.diagnostics.length = 0;
@@ -56,17 +51,17 @@ export class Report {
     this.isClosed = true;
   }
 
-  /** @param flag  a flag that would fix one of the errors */
+  /** Suggests a command-line flag that would fix one of the errors. */
   advise(flag: string): void {
     this.flags.add(flag);
   }
 
-  /** These names may be those of definitions that could not be understood. */
+  /** Suppresses "not defined" errors for names that an unparsable definition may have declared. */
   hide(names: Iterable<string>): void {
     for (const name of names) this.hidden.add(name);
   }
 
-  /** The errors of another file may be why names are missing in this one. */
+  /** Suppresses "not defined" errors for names that another file may have lost through its own errors. */
   dependOn(other: Report): void {
     this.others.add(other);
   }
@@ -75,7 +70,7 @@ export class Report {
     return this.hidden.has(name) || [...this.others].some((other) => other.mayHide(name));
   }
 
-  /** Whether a definition of this name may be among those that could not be understood. */
+  /** Whether an error may have dropped the definition of `name`. */
   mayHide(name: string): boolean {
     return this.isIncomplete || this.hidden.has(name);
   }
@@ -88,7 +83,7 @@ export class Report {
   /**
    * Reports an extension to the RFCs, which is an error only in strict mode.
    *
-   * @param message  the section that has no such thing, and what to write instead
+   * @param message  the error text, with the RFC section and the standard alternative
    */
   beyondRfc(message: string, span: Span): void {
     if (!this.isStrict) return;

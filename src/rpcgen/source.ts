@@ -23,9 +23,9 @@ export interface Position {
   readonly column: number;
 }
 
-/** The point from which lines are renumbered, as those of another file. */
+/** A `#line` directive, which sets the reported file and line number of the following lines. */
 interface LineMarker {
-  /** The line that the marker stands on, in this text. */
+  /** The physical line number of the directive. */
   readonly behind: number;
   readonly line: number;
   readonly file: string;
@@ -85,7 +85,7 @@ export class Source {
   }
 }
 
-/** From the beginning of one span to the end of another, if they are in one text and come out of no macro. */
+/** Returns the range from `first` to `last`, or just `first` if they are in different files or come from a macro. */
 export function spanOver(first: Span, last: Span): Span {
   const { source, start } = first;
   const isOne = last.source === source && first.macro === undefined && last.macro === undefined;

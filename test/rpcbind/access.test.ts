@@ -1,7 +1,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { AuthStat } from "../../src/oncrpc/index.ts";
-import { judge, mayBeAnswered, mayBeCalledFor } from "../../src/rpcbind/access.ts";
+import { authorize, mayBeAnswered, mayForward } from "../../src/rpcbind/access.ts";
 import { callerOf } from "../../src/rpcbind/caller.ts";
 import { Proc } from "../../src/rpcbind/procedures.ts";
 
@@ -44,31 +44,31 @@ for (const [name, [overTcp, overUdp]] of Object.entries(LET_IN)) {
   test(`${name}: from this machine yes, from others over TCP ${overTcp}, over UDP ${overUdp}`, () => {
     const proc = Proc[name as keyof typeof Proc];
     const expected = (isLetIn: boolean) => (isLetIn ? AuthStat.AUTH_OK : AuthStat.AUTH_TOOWEAK);
-    for (const caller of LOCAL) assert.is(judge(proc, caller), AuthStat.AUTH_OK);
-    assert.is(judge(proc, OVER_TCP), expected(overTcp));
-    assert.is(judge(proc, OVER_UDP), expected(overUdp));
-    assert.is(judge(proc, OVER_UDP6), expected(overUdp));
+    for (const caller of LOCAL) assert.is(authorize(proc, caller), AuthStat.AUTH_OK);
+    assert.is(authorize(proc, OVER_TCP), expected(overTcp));
+    assert.is(authorize(proc, OVER_UDP), expected(overUdp));
+    assert.is(authorize(proc, OVER_UDP6), expected(overUdp));
   });
 }
 
 test("a procedure that there is not yet is not answered blindly either", () => {
-  assert.is(judge(13, OVER_UDP), AuthStat.AUTH_TOOWEAK);
+  assert.is(authorize(13, OVER_UDP), AuthStat.AUTH_TOOWEAK);
 });
 
 test("calls are passed on for this machine, and for others only when that was asked for", () => {
   const call = { prog: 300_000, proc: 7 };
-  for (const caller of LOCAL) assert.is(mayBeCalledFor(caller, call, false), true);
+  for (const caller of LOCAL) assert.is(mayForward(caller, call, false), true);
   for (const caller of [OVER_TCP, OVER_UDP]) {
-    assert.is(mayBeCalledFor(caller, call, false), false);
-    assert.is(mayBeCalledFor(caller, call, true), true);
+    assert.is(mayForward(caller, call, false), false);
+    assert.is(mayForward(caller, call, true), true);
   }
 });
 
 test("programs that trust addresses are called for nobody, except for procedure 0", () => {
   for (const prog of [100_000, 100_003, 100_004, 100_005, 100_007, 100_009, 100_011]) {
     for (const caller of [...LOCAL, OVER_UDP]) {
-      assert.is(mayBeCalledFor(caller, { prog, proc: 1 }, true), false);
-      assert.is(mayBeCalledFor(caller, { prog, proc: 0 }, true), true);
+      assert.is(mayForward(caller, { prog, proc: 1 }, true), false);
+      assert.is(mayForward(caller, { prog, proc: 0 }, true), true);
     }
   }
 });

@@ -1,6 +1,6 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { mayTakeBack, type Owner, ownerOfUid, UNKNOWN } from "../../src/rpcbind/owner.ts";
+import { mayUnregister, type Owner, ownerOfUid, UNKNOWN } from "../../src/rpcbind/owner.ts";
 import { type Entry, Registry } from "../../src/rpcbind/registry.ts";
 
 const ROOT = ownerOfUid(0, true);
@@ -125,7 +125,7 @@ test("a claim is worth what another claim is, and less than a proof", () => {
     [ROOT, ALICE, true],
   ];
   for (const [caller, owner, expected] of allowed) {
-    assert.is(mayTakeBack(caller, owner), expected, JSON.stringify([caller, owner]));
+    assert.is(mayUnregister(caller, owner), expected, JSON.stringify([caller, owner]));
   }
 });
 

@@ -11,7 +11,7 @@ test("RFC 1833 §2.2.2 GETSTAT: each version is counted by itself", () => {
   statistics.of(2).called(4);
   statistics.of(2).called(4);
   statistics.of(3).registered();
-  statistics.of(4).takenBack();
+  statistics.of(4).unregistered();
   const all = statisticsOf(statistics.toWire());
   assert.equal(all[2].calls, [0, 0, 0, 0, 2, 0, 0, 0, 0, 0, 0, 0, 0]);
   assert.equal(
@@ -37,9 +37,9 @@ test("lookups are counted by program, version and transport, the newest first", 
 
 test("calls passed on are counted by procedure too, and the indirect ones among them", () => {
   const statistics = new Statistics();
-  statistics.of(4).passedOn(UDP, 0, true, false);
-  statistics.of(4).passedOn(UDP, 0, true, true);
-  statistics.of(4).passedOn(UDP, 1, false, true);
+  statistics.of(4).forwarded(UDP, 0, true, false);
+  statistics.of(4).forwarded(UDP, 0, true, true);
+  statistics.of(4).forwarded(UDP, 1, false, true);
   assert.equal(statisticsOf(statistics.toWire())[4].passedCalls, [
     { ...UDP, proc: 1, success: 0, failure: 1, indirect: 1 },
     { ...UDP, proc: 0, success: 2, failure: 0, indirect: 1 },
@@ -50,7 +50,7 @@ test("a caller that asks for ever new programs does not fill the memory", () => 
   const statistics = new Statistics();
   for (let prog = 0; prog < 10_000; prog++) {
     statistics.of(3).lookedUp({ ...TCP, prog }, false);
-    statistics.of(3).passedOn({ ...TCP, prog }, 0, false, false);
+    statistics.of(3).forwarded({ ...TCP, prog }, 0, false, false);
   }
   const { lookups, passedCalls } = statisticsOf(statistics.toWire())[3];
   assert.equal([lookups.length, passedCalls.length], [256, 256]);

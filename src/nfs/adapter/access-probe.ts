@@ -61,7 +61,7 @@ process.on("message", ({ path, uid, gid, gids, flags, suffix = "" }) => {
   }
 });`;
 
-/** access(2) checks the real user, which a Node.js process can change only once. */
+/** A script for a single access(2) check. That call tests the real user, which Node.js can change only once. */
 const ACCESS_PROGRAM = `
 const { uid, gid, gids, rights } = JSON.parse(process.argv[1]);
 process.setgroups(gids);
@@ -109,7 +109,7 @@ class Prober {
 
 let prober: Prober | undefined;
 
-/** The fast check, for a user who does not own the file. It returns undefined if it cannot decide. */
+/** Checks a non-owner's permissions with open(2) in a reused child process. Returns undefined if it cannot decide. */
 export async function probeWithOpen(
   file: PathFile,
   { uid, gid, gids }: User,
@@ -122,7 +122,7 @@ export async function probeWithOpen(
   return decisionOf(await prober.ask({ path, uid, gid, gids, ...probe }));
 }
 
-/** The slow check, which starts a process. It returns undefined if it cannot decide. */
+/** Checks permissions with access(2) in a new process, which is slow. Returns undefined if it cannot decide. */
 export async function probeWithAccess(
   file: PathFile,
   { uid, gid, gids }: User,

@@ -44,7 +44,10 @@ export class Acls {
     return (await this.cached(file, "has an ACL", ask)) ?? true;
   }
 
-  /** Changing an ACL updates the file's change time, unless the clock has not ticked since the last change. */
+  /**
+   * Caches the result of `ask` until the file's change time changes, except for files that have only just changed.
+   * Changing an ACL updates the file's change time, unless the clock has not ticked since the last change.
+   */
   private async cached(
     { id, ctimeNs }: PathFile,
     question: string,
@@ -61,7 +64,7 @@ export class Acls {
   }
 }
 
-/** Returns undefined if no installed program can tell. */
+/** Checks whether a file has an ACL. Returns undefined if neither `ls` nor `getfacl` can determine that. */
 async function hasAcl(path: string): Promise<boolean | undefined> {
   // GNU ls prints a plus sign after the mode. BusyBox does not, so the long option makes it fail.
   const line = await runOnFile(path, "ls", ["-dn", "--dereference"]);

@@ -1,3 +1,7 @@
+/**
+ * Adapts a path-based `fs.promises` object to the handle-based `FileSystem` that the NFS server needs. Start reading at
+ * `fromPromises` in this file. inodes.ts maps file handles to paths.
+ */
 import { type FileSystem, fileError, type Space } from "../file-system.ts";
 import { refuseOptions, requireBooleans } from "../server.ts";
 import { Acls } from "./acls.ts";
@@ -24,7 +28,7 @@ export interface FromPromisesOptions {
   readonly sync?: boolean | undefined;
 }
 
-/** See statfs(2). */
+/** The file system type that statfs(2) reports for overlayfs. */
 const OVERLAYFS_MAGIC = 0x794c_7630;
 
 const localRoots = new WeakMap<FileSystem, string>();
@@ -102,7 +106,10 @@ export function localRootOf(files: FileSystem): string | undefined {
   return localRoots.get(files);
 }
 
-/** Falls back to the root for a path that statfs cannot reach, and for a symbolic link, which it would follow. */
+/**
+ * Returns the capacity of the volume that contains `file`. Falls back to the root for a path that statfs cannot reach,
+ * and for a symbolic link, which it would follow.
+ */
 function spaceAt(fs: PromisesFs, root: string, file: PathFile | undefined): Promise<Space> {
   if (file === undefined || file.type === "symlink") return spaceOf(fs, root);
   return spaceOf(fs, file.path).catch(() => spaceOf(fs, root));

@@ -7,7 +7,7 @@ import { Worker } from "node:worker_threads";
 
 const THREADS_MAX = 4;
 
-/** The program is text, so that it survives bundling. */
+/** The script that each worker thread runs. It is a string, so that it survives bundling. */
 const PROGRAM = `
 const fs = require("node:fs");
 const { parentPort } = require("node:worker_threads");
@@ -31,7 +31,7 @@ const waiting: (() => void)[] = [];
 let busyCount = 0;
 let isEnabled = false;
 
-/** Applies for the rest of the process's life, unless the permission model of Node.js forbids threads. */
+/** Moves local file calls to worker threads until the process ends, unless the permission model forbids threads. */
 export function enableFileThreads(): void {
   isEnabled = process.permission?.has("worker") ?? true;
 }

@@ -14,9 +14,9 @@ import { nsOf, typeOf } from "./stats.ts";
 export interface Identity {
   readonly id: bigint;
   readonly type: FileType;
-  /** The file's stamp when it was first seen. See {@link stampOf}. */
+  /** The file's stamp (its birth time, or else its change time) when it was first seen. See {@link stampOf}. */
   readonly firstStampNs: bigint;
-  /** The latest stamp that was seen. */
+  /** The file's most recently observed stamp (its birth time, or else its change time). */
   stampNs: bigint;
   /** The number of the server's own operations in progress that can change the stamp. */
   pins: number;
@@ -55,7 +55,7 @@ export class Identities {
     this.isOverlay = isOverlay;
   }
 
-  /** Includes the device, because file systems mounted below the root can use the same inode numbers. */
+  /** Combines the inode and device numbers, because file systems mounted below the root can repeat inode numbers. */
   idOf({ dev, ino }: PromisesStats): bigint {
     return BigInt.asUintN(64, BigInt(ino) ^ ((BigInt(dev) ^ this.device) << 40n));
   }
@@ -110,7 +110,7 @@ export class Identities {
     }
   }
 
-  /** Returns undefined where O_PATH is not supported. */
+  /** Opens a file with O_PATH to reserve its inode number. Returns undefined if that fails or is not supported. */
   private async open(path: string): Promise<PromisesFile | undefined> {
     if (process.platform !== "linux") return undefined;
     return this.fs.open(nativeOf(path), O_PATH | constants.O_NOFOLLOW).catch(() => undefined);
@@ -118,7 +118,8 @@ export class Identities {
 
   private isChangedDirectory(stats: PromisesStats, hasSameName: boolean): boolean {
     if (typeOf(stats) !== "directory") return false;
-    // Otherwise, every file that another process creates would make its directory stale.
+    // Without birth times, go by the name. Otherwise a directory would become stale whenever another process created a
+    // file in it.
     if (!this.hasBirthTime(stats)) return hasSameName;
     // overlayfs reports one link for a directory that was copied up. The directory keeps the inode number of the
     // read-only lower layer, which cannot be reused.

@@ -6,7 +6,7 @@ import { typeOf } from "./stats.ts";
 
 /** A name under which a file was seen. It refers to the parent's inode, so it stays valid if the parent moves. */
 export interface Place {
-  /** Undefined for the root. */
+  /** The containing directory, or undefined for the root. */
   readonly parent: Inode | undefined;
   readonly name: string;
 }
@@ -35,7 +35,7 @@ export function hasHardLinks(stats: PromisesStats): boolean {
   return stats.nlink > 1 && typeOf(stats) !== "directory";
 }
 
-/** A bind mount can make a directory appear within itself. */
+/** Checks whether `inode` is `directory` or lies below it. A bind mount can make a directory appear within itself. */
 export function isWithin(inode: Inode | undefined, directory: Inode): boolean {
   return inode !== undefined && (inode === directory || isWithin(parentOf(inode), directory));
 }

@@ -25,7 +25,7 @@ export interface PathFile extends FileInfo, IdentifiedFile {
 
 /** At least this many of the most recently used files are remembered. */
 const INODES_KEPT = 500_000;
-/** The size of a search for a file that has disappeared. It is small, because the file was probably deleted. */
+/** How many entries to examine when a file has disappeared. The limit is low, because it was probably deleted. */
 const QUICK_SEARCH_ENTRIES = 1_000;
 const REMOVED_KEPT = 10_000;
 const PLACES_KEPT = 16;
@@ -138,7 +138,10 @@ export class Inodes {
     this.removed.set(inode.key, inode);
   }
 
-  /** Volumes in memory have no device numbers, so the files of combined volumes could get the same handle. */
+  /**
+   * Checks whether an in-memory file has the inode number of a known file at another path. Volumes in memory have no
+   * device numbers, so the files of combined volumes could get the same handle.
+   */
   private mayShareNumber(stats: PromisesStats, path: string): boolean {
     if (!isMemoryFile(stats) || hasHardLinks(stats)) return false;
     const known = this.inodeOf(this.identities.idOf(stats));
@@ -171,7 +174,10 @@ export class Inodes {
     return this.repeatedMounts!.tagOf(place.parent.key, place.name);
   }
 
-  /** Handles from version 0.3.0 have no mount tag, even if the file is visible only in a repeated mount. */
+  /**
+   * Finds a file by its untagged id in any repeated mount, such as a bind mount. Handles from version 0.3.0 have no
+   * mount tag, even if the file is visible only in a repeated mount.
+   */
   private inRepeatedMount(id: bigint): Inode | undefined {
     const tags = [...(this.repeatedMounts?.tags ?? [])];
     return tags.map((tag) => this.inodeOf(id ^ tag)).find((inode) => inode !== undefined);
@@ -218,7 +224,7 @@ export class Inodes {
     };
   }
 
-  /** The root's handle has no stamp, so that a new process can take over a mount. */
+  /** Returns the timestamp for a file's handle. It is 0 for the root, so that a new process can take over a mount. */
   private handleStampOf(inode: Inode): bigint {
     return inode === this.top ? 0n : inode.firstStampNs + this.volume;
   }
@@ -254,7 +260,7 @@ export class Inodes {
     return inode;
   }
 
-  /** Mounting or unmounting within the export can reveal files that earlier searches did not find. */
+  /** Discards earlier search results if the mounts within the export have changed, because that can reveal files. */
   private async checkMounts(): Promise<void> {
     const mounts = mountsStartingWith(this.top.places[0]!.name).join("\n");
     if (mounts === this.mounts) return;
@@ -309,7 +315,8 @@ export class Inodes {
 
   /** Checks that no part of a directory's remembered path has been replaced with a symbolic link. */
   private async isInExport(directory: Inode): Promise<boolean> {
-    // One call usually covers all ancestors. Until birth times are detected, the ancestors' times may reveal them.
+    // One realpath call usually covers all ancestors. Until the file system is known to record birth times, each
+    // ancestor is examined instead, because its timestamps may show that it does.
     if (this.identities.hasBirthTimes) {
       const path = this.pathOf(directory.places[0]!);
       if (directory === this.top || (await this.fs.realpath(path).catch(ifUnreachable)) === path) return true;

@@ -1,4 +1,4 @@
-/** A prime, so that all bits of a key affect its position. The filter takes at most 8 MiB. */
+/** The filter's size in bits, just under 8 MiB. It is prime, so that all bits of a key affect its position. */
 const BITS = 2n ** 26n - 5n;
 
 /** A Bloom filter with one hash function. It can prove that a key was never added. */

@@ -6,7 +6,10 @@ import { statusOf } from "../status.ts";
 import { type Inodes, type PathFile, pathIn } from "./inodes.ts";
 import { ifGone, namesIn, nativeOf, type PromisesFs } from "./promises-fs.ts";
 
-/** A cookie is the hash of its name, and names come in that order: so it needs no memory, and outlasts any change. */
+/**
+ * A directory entry with its READDIR cookie. The cookie is a hash of the name, and entries are listed in cookie order.
+ * Cookies therefore need no server state, and stay valid when the directory changes.
+ */
 interface Name {
   readonly name: string;
   cookie: number;
@@ -14,17 +17,17 @@ interface Name {
 
 interface Listing {
   readonly names: readonly Name[];
-  /** Of the directory when it was read. */
+  /** The directory's change time when it was read. */
   readonly ctimeNs: bigint;
-  /** So long it is used although the directory has changed: reading it for each page would take quadratic time. */
+  /** Until this time, the listing is used even if the directory changes. Rereading for each page would be quadratic. */
   readonly goodUntilMs: number;
 }
 
 const NAMES_KEPT = 200_000;
-/** How many times as long as it took to read a listing. */
-const PATIENCE = 20;
+/** A listing may be reused for this multiple of the time that it took to read. */
+const REUSE_FACTOR = 20;
 
-/** The names in directories that clients are listing. */
+/** Lists directories page by page, and caches their names between pages. */
 export class Listings {
   private readonly fs: PromisesFs;
   private readonly inodes: Inodes;
@@ -52,7 +55,10 @@ export class Listings {
     }
   }
 
-  /** An entry that cannot be examined, such as a dead mount, is listed without a handle. LOOKUP reports its error. */
+  /**
+   * Looks up a listed name, or returns undefined if the file is gone. An entry that cannot be examined, such as a dead
+   * mount, is listed without a handle. LOOKUP reports its error.
+   */
   private async fileOf(directory: PathFile, { name, cookie }: Name): Promise<PathFile | undefined> {
     try {
       return await this.inodes.lookup(directory, name).catch(ifGone);
@@ -62,12 +68,12 @@ export class Listings {
     }
   }
 
-  /** If another process moves the directory during a call, its files only appear to be gone. The client retries. */
+  /** Throws EAGAIN, so that the client retries, if the directory has moved. Its files would wrongly seem deleted. */
   private async requireUnmoved({ handle, path }: PathFile): Promise<void> {
     if ((await this.inodes.find(handle)).path !== path) throw fileError("EAGAIN");
   }
 
-  /** The next names after a cookie; none: that was all. */
+  /** Returns up to `count` entries after a cookie, or an empty array at the end of the directory. */
   private async after(directory: PathFile, cookie: number, count: number): Promise<readonly Name[]> {
     let listing = cookie === 0 ? undefined : this.kept.get(directory.id);
     if (
@@ -98,7 +104,7 @@ export class Listings {
       one.cookie = Math.max(one.cookie, (names[at - 1]?.cookie ?? 0) + 1);
     });
     await this.requireUnmoved(directory);
-    const listing = { names, ctimeNs, goodUntilMs: beganMs + PATIENCE * (performance.now() - beganMs) };
+    const listing = { names, ctimeNs, goodUntilMs: beganMs + REUSE_FACTOR * (performance.now() - beganMs) };
     this.kept.set(id, listing);
     return listing;
   }

@@ -14,7 +14,7 @@ export function volumeNumberOf(fs: PromisesFs): bigint {
   return volumeNumbers.get(fs)!;
 }
 
-/** One `fs` object can combine files in memory with files on disk, as unionfs does. */
+/** Checks whether a file is in memory. One `fs` object can combine such files with files on disk, as unionfs does. */
 export function isMemoryFile({ dev }: PromisesStats): boolean {
   return Number(dev) === 0;
 }
@@ -49,13 +49,16 @@ export function correctMemfs(fs: PromisesFs): PromisesFs {
   };
 }
 
-/** A path is a buffer only if it is not valid UTF-8. memfs would replace the invalid bytes, merging distinct names. */
+/** Rejects a path that is not valid UTF-8 (a buffer). memfs would replace the invalid bytes, merging distinct names. */
 function requireUtf8(path: Path): string {
   if (typeof path !== "string") throw fileError("EINVAL");
   return path;
 }
 
-/** memfs reports one block for every file, and size 0 and mode 0666 for every symbolic link. */
+/**
+ * Calls lstat and corrects the result. memfs reports one block for every file, and size 0 and mode 0666 for every
+ * symbolic link.
+ */
 async function lstat(fs: PromisesFs, path: Path): Promise<PromisesStats> {
   if (typeof path !== "string") throw fileError("ENOENT");
   const stats = await fs.lstat(path, BIGINT);
@@ -73,7 +76,10 @@ async function restoreTimes(fs: PromisesFs, path: Path, stats: PromisesStats): P
   if (isMemoryFile(stats)) await fs.lutimes?.(path, secondsOf(nsOf(stats, "a")), secondsOf(nsOf(stats, "m")));
 }
 
-/** memfs does not unlink the file that a rename replaces, and moves a symbolic link's target instead of the link. */
+/**
+ * Renames a file as POSIX requires. memfs does not unlink the file that a rename replaces, and moves a symbolic link's
+ * target instead of the link.
+ */
 async function rename(fs: PromisesFs, from: string, to: string): Promise<void> {
   const moved = await fs.lstat(from, BIGINT);
   const replaced = await fs.lstat(to, BIGINT).catch(ifGone);

@@ -99,7 +99,10 @@ interface Need {
   readonly bit: number;
 }
 
-/** chmod clears the set-group-ID bit unless the process is in the file's group. */
+/**
+ * Checks whether chmod can restore `mode` exactly. chmod clears the set-group-ID bit unless the process is in the
+ * file's group.
+ */
 export function canRestoreMode(mode: number, gid: number): boolean {
   return !(mode & SET_GID) || (process.getgroups?.().includes(gid) ?? true);
 }

@@ -58,7 +58,7 @@ export const BIGINT = { bigint: true } as const;
 
 export const ifGone: (error: unknown) => undefined = ignoring("ENOENT", "ENOTDIR", "ELOOP");
 
-/** In a string Node would replace the bytes that are not UTF-8. */
+/** Converts a path for `fs`. Invalid UTF-8 becomes a buffer, because Node.js would replace those bytes in a string. */
 export function nativeOf(path: string): Path {
   return /\p{Surrogate}/u.test(path) ? Buffer.from(stringToBytes(path)) : path;
 }
@@ -69,7 +69,7 @@ export function textOf(name: unknown): string {
 
 export async function namesIn(fs: PromisesFs, path: Path): Promise<string[]> {
   const names = (await fs.readdir(path, { encoding: "utf8" })).map(textOf);
-  // A buffer for each name takes ten times the memory.
+  // Read the names as buffers only if one may be invalid UTF-8, because buffers take ten times the memory.
   if (!names.some((name) => name.includes("\ufffd"))) return names;
   return (await fs.readdir(path, { encoding: "buffer" })).map(textOf);
 }

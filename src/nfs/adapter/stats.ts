@@ -24,7 +24,10 @@ export function deviceNumbersOf({ rdev }: PromisesStats): FileInfo["deviceNumber
   return { major: (id >>> 8) & 0xfff, minor: (id & 0xff) | ((id >>> 20) << 8) };
 }
 
-/** Node.js truncates times to microseconds. Adding half of one prevents a rounding error from losing a whole one. */
+/**
+ * Converts nanoseconds to seconds for `lutimes`. Node.js truncates times to microseconds, so half a microsecond is
+ * added to keep a rounding error from losing a whole microsecond.
+ */
 export function secondsOf(ns: bigint): number {
   // Node.js reads a negative number as the current time, but accepts the same value as a string.
   if (ns < 0n) return String(-secondsOf(-ns)) as unknown as number;

@@ -27,7 +27,9 @@ export interface Volume {
 }
 
 const { O_WRONLY, O_CREAT, O_EXCL } = constants;
-/** memfs fills a hole with zeros, so one small call could take all memory. */
+/**
+ * The largest hole that a call may add to an in-memory file. memfs fills holes with zeros, which could exhaust memory.
+ */
 const HOLE_MAX_BYTES = 256 * 1024 * 1024;
 /**
  * Recent versions of libuv read an infinite time as "now", which needs only write permission. Node.js accepts that
@@ -124,8 +126,9 @@ async function create(
 }
 
 /**
- * Outside the parent's group, the chmod that undoes the server's umask would clear an inherited set-group-ID bit.
- * In that case, a child process creates the directory again, because all threads of this process share one umask.
+ * Creates a directory. Outside the parent's group, the chmod that undoes the server's umask would clear an inherited
+ * set-group-ID bit. In that case, a child process creates the directory again, because all threads of this process
+ * share one umask.
  */
 async function makeDirectory(
   { fs, acls }: Volume,
@@ -171,10 +174,10 @@ async function setAttributes(volume: Volume, file: PathFile, changes: FileChange
   const { size, uid = file.uid, gid = file.gid, mode, atimeNs, mtimeNs } = changes;
   const path = nativeOf(file.path);
   requireRoom(file, size ?? 0);
-  // On disk, such a file belongs to the server's user.
-  const isLent = file.inode.owner !== undefined && !file.isInMemory;
+  // If the owner is recorded only in memory, the file on disk belongs to the server's user.
+  const hasVirtualOwner = file.inode.owner !== undefined && !file.isInMemory;
   const keepsOwner = uid === file.uid && gid === file.gid;
-  if ((changes.uid ?? changes.gid) !== undefined && !(isLent && keepsOwner))
+  if ((changes.uid ?? changes.gid) !== undefined && !(hasVirtualOwner && keepsOwner))
     await setOwner(volume, file, { uid, gid });
   if (size !== undefined) await opener.using(file, "write", (open) => open.truncate(size));
   const current = size === undefined ? file : await inodes.find(file.handle);
@@ -182,7 +185,7 @@ async function setAttributes(volume: Volume, file: PathFile, changes: FileChange
   const hasMode = size !== undefined && current.mode === mode;
   // chmod would follow a symbolic link, whose own mode has no effect.
   if (mode !== undefined && !hasMode && file.type !== "symlink")
-    await fs.chmod(path, isLent && file.type === "file" ? mode & ~(SET_UID | SET_GID) : mode);
+    await fs.chmod(path, hasVirtualOwner && file.type === "file" ? mode & ~(SET_UID | SET_GID) : mode);
   if ((atimeNs ?? mtimeNs) === undefined) return;
   // The kernel's clock for file times lags behind Date.now(), so a file that is written next could seem older.
   if (
@@ -242,7 +245,7 @@ async function syncMetadata(volume: Volume, ...files: readonly PathFile[]): Prom
     });
 }
 
-/** Falls back to the parent directory for a file that cannot be opened, such as a symbolic link. */
+/** Syncs a file, or its parent directory if the file cannot be opened, as with a symbolic link. */
 async function syncFileOrParent(volume: Volume, file: PathFile): Promise<void> {
   if (file.type === "file" || file.type === "directory") {
     let isOpened = false;

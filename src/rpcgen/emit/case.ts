@@ -1,4 +1,4 @@
-/** Turns the names of a `.x` file into the case that TypeScript has for them. */
+/** Converts the names of a `.x` file to PascalCase and camelCase. */
 
 /** `kv_put_args` → `KvPutArgs`, `KV_V1` → `KvV1`, `READ3args` → `READ3args`. */
 export function pascalCase(name: string): string {
@@ -11,7 +11,7 @@ export function camelCase(name: string): string {
   return identifier(uncapitalized(first) + rest.map(capitalized).join(""));
 }
 
-/** The words between underscores; one that is all capitals is lowered. */
+/** Splits a name at underscores, and lowercases each word that is all capitals. */
 function wordsOf(name: string): string[] {
   return name
     .split("_")
@@ -23,7 +23,7 @@ function capitalized(word: string): string {
   return word.charAt(0).toUpperCase() + word.slice(1);
 }
 
-/** Lowers the capitals at the beginning, but for the one that begins the next word: `XMLName` → `xmlName`. */
+/** Lowercases the leading capitals, except a capital that begins the next word: `XMLName` → `xmlName`. */
 function uncapitalized(word: string): string {
   return word.replace(/^[A-Z]+/, (capitals) => {
     const nextWord = capitals.length > 1 && /[a-z]/.test(word.charAt(capitals.length)) ? 1 : 0;

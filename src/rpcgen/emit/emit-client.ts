@@ -4,7 +4,7 @@ import { docComment } from "./emit-doc.ts";
 import { typeText } from "./emit-type.ts";
 import { block, call, object, type Printable } from "./printable.ts";
 
-/** The class that calls the procedures of a version, a method each. */
+/** Generates the client class of a program version, with one method for each procedure. */
 export function emitClient(program: ProgramModel, version: VersionModel, context: EmitContext): Printable {
   const { names, imports } = context;
   const caller = imports.oncrpc("RpcCaller");
@@ -37,9 +37,7 @@ function emitMethod(procedure: ProcedureModel, context: EmitContext): Printable 
   ];
 }
 
-/**
- * `args: FooArgs`, or `arg1: Foo`, `arg2: Bar` where there are several, or by their own names, or nothing.
- */
+/** Generates a procedure's parameter declarations. Unnamed arguments are called `args`, or `arg1`, `arg2` and so on. */
 export function argParameters(procedure: ProcedureModel, context: EmitContext): string[] {
   const { parameters } = context.names.procedure(procedure);
   return parameters.map((name, index) => `${name}: ${typeText(procedure.args[index]!, context)}`);

@@ -6,12 +6,12 @@ import { block, type Printable } from "./printable.ts";
 export interface CodecBodies {
   readonly encode: readonly Printable[];
   readonly decode: readonly Printable[];
-  /** Whether the type has no parts at all: the methods then have no use for their parameters. */
+  /** Whether the type has no fields, so that the generated methods omit their unused parameters. */
   readonly isEmpty?: boolean;
 }
 
 /**
- * `export const fooCodec: Codec<Foo> = {…};`
+ * Generates a type's codec: `export const fooCodec: Codec<Foo> = {…};`
  *
  * The decoder of a type that may contain itself is a separate function, so that the codec can track the
  * nesting depth around it.

@@ -22,11 +22,9 @@ function textLiteral(text: string): string {
   return `'${doubleQuoted.slice(1, -1).replaceAll('\\"', '"').replaceAll("'", "\\'")}'`;
 }
 
-/**
- * A number of the `.x` file in TypeScript: the same but for octal ones, and hexadecimal digits in lower case.
- */
+/** Converts a `.x` number to a TypeScript literal. Octal numbers get `0o`, and hexadecimal digits become lower case. */
 export function numberLiteral(text: string): string {
-  // -0 is 0 in the file, but another number than 0 in TypeScript.
+  // Drop the sign of -0, which is distinct from 0 in TypeScript.
   const sign = /^-[0x]*$/i.test(text) ? "" : "-";
   return text
     .toLowerCase()

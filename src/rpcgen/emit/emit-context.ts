@@ -1,11 +1,11 @@
 import type { ResolvedOptions } from "../options.ts";
 import { EncodedSizes } from "../resolve/encoded-size.ts";
-import { allTypes, type Bound, isInCircle, type Model } from "../resolve/model.ts";
+import { allTypes, type Bound, isInImportCycle, type Model } from "../resolve/model.ts";
 import { Recursion } from "../resolve/recursion.ts";
 import { Imports } from "./imports.ts";
 import { Names, type ROW, type WRITABLE } from "./names.ts";
 
-/** What all emitters of one file share. */
+/** The state that all emitters of one generated file share. */
 export class EmitContext {
   readonly names: Names;
   readonly imports: Imports = new Imports();
@@ -15,18 +15,18 @@ export class EmitContext {
   /** The helpers that some code uses, which the file must then declare. */
   readonly helpers: Set<typeof WRITABLE | typeof ROW> = new Set();
 
-  /** See `isInCircle`. */
-  readonly isInCircle: boolean;
+  /** Whether the generated module is part of an import cycle. */
+  readonly isInImportCycle: boolean;
 
   constructor(model: Model, options: ResolvedOptions, known: Map<Model, Names>) {
-    this.isInCircle = isInCircle(model);
+    this.isInImportCycle = isInImportCycle(model);
     this.names = new Names(model, known);
     this.sizes = new EncodedSizes(allTypes(model));
     this.recursion = new Recursion(model);
     this.options = options;
   }
 
-  /** A length or bound, by the name that the file gives it. */
+  /** Returns the expression for a length limit. It uses a constant's name if the `.x` file does. */
   bound(bound: Bound | undefined): string {
     if (bound === undefined) return this.imports.xdr("UNBOUNDED");
     return bound.constant === undefined ? String(bound.value) : this.names.reference(bound.constant);

@@ -1,7 +1,7 @@
 import type { ArrayType, FieldModel, OptionalType, ScalarType, Type } from "../resolve/model.ts";
 import { isBoxed } from "../resolve/recursion.ts";
 import type { EmitContext } from "./emit-context.ts";
-import { arrayMethod, governed, inPlace, scalarMethod, stringMethod } from "./emit-encode.ts";
+import { arrayMethod, controlStatement, inPlace, scalarMethod, stringMethod } from "./emit-encode.ts";
 import { typeText } from "./emit-type.ts";
 import { call, group, indent, line, object, type Printable } from "./printable.ts";
 
@@ -47,7 +47,10 @@ export function decodeExpression(type: Type, field: string, context: EmitContext
   }
 }
 
-/** @param field  undefined if the value is not in a field */
+/**
+ * Generates the expression that reads a scalar.
+ * @param field  the field's name in errors, or undefined if the value is not in a field
+ */
 export function decodeScalar(
   { kind, range }: ScalarType,
   field: string | undefined,
@@ -75,7 +78,7 @@ export function decodeArray(
   const push = [call(`${variable}.push`, [decodeExpression(type.element, field, context)]), ";"];
   return [
     `const ${variable}: ${typeText(type.element, context)}[] = [];`,
-    governed(["for (let left = ", count, "; left > 0; left--)"], [push]),
+    controlStatement(["for (let left = ", count, "; left > 0; left--)"], [push]),
   ];
 }
 
@@ -85,7 +88,7 @@ function elementCount(type: ArrayType, field: string, context: EmitContext): Pri
   return call("reader.arrayLength", [bound, String(context.sizes.bytesMin(type.element)), field]);
 }
 
-/** Entries of the object that `decodeFields` returns which need no reading. */
+/** Extra properties that go before and after the decoded fields in a generated object literal. */
 interface KnownEntries {
   readonly ahead?: readonly Printable[];
   readonly behind?: readonly Printable[];
@@ -139,7 +142,7 @@ export function property(key: string, value: string): string {
   return key === value ? key : `${key}: ${value}`;
 }
 
-/** What an error says of a field: `struct.field`, in the words of the `.x` file. */
+/** Returns the string literal that names a field in errors, as `struct.field` in the spelling of the `.x` file. */
 export function fieldLabel(owner: string, field: FieldModel): string {
   return JSON.stringify(`${owner}.${field.name}`);
 }

@@ -11,7 +11,7 @@ import { isBoxed } from "../resolve/recursion.ts";
 import type { EmitContext } from "./emit-context.ts";
 import { block, call, group, indent, line, type Printable } from "./printable.ts";
 
-/** The methods of XdrWriter and XdrReader for types without parts. */
+/** The XdrWriter and XdrReader method for each scalar type. */
 const SCALAR_METHODS = {
   int: "int32",
   uint: "uint32",
@@ -31,10 +31,7 @@ export function stringMethod({ isBytes }: BytesType): string {
   return isBytes === true ? "varOpaque" : "string";
 }
 
-/**
- * The method that writes or reads the elements of an array at once; undefined: they have to be taken one by
- * one.
- */
+/** Returns the method that reads or writes a whole array at once, or undefined if the elements need a loop. */
 export function arrayMethod(type: ArrayType, context: EmitContext): string | undefined {
   const element = inPlace(type.element);
   switch (element.kind) {
@@ -50,7 +47,7 @@ export function arrayMethod(type: ArrayType, context: EmitContext): string | und
   }
 }
 
-/** The named type whose codec does the work: typedefs that only rename are passed by. */
+/** Returns the type whose codec to call, skipping typedefs that only rename another type. */
 export function codecOwner(type: NamedType): NamedType {
   let owner = type;
   while (owner.kind === "typedef") {
@@ -65,7 +62,9 @@ function isNamed(type: Type): type is NamedType {
   return type.kind === "enum" || type.kind === "struct" || type.kind === "union" || type.kind === "typedef";
 }
 
-/** What stands in for a typedef: bytes and numbers are written in place, so that errors name the field. */
+/**
+ * Resolves a typedef to the type to generate code for. Bytes and numbers are inlined, so that errors name the field.
+ */
 export function inPlace(type: Type): Type {
   if (type.kind !== "typedef") return type;
   const bare = withoutTypedefs(type);
@@ -115,7 +114,10 @@ export function encodeStatements(
   }
 }
 
-/** @param field  undefined if an error can name no place */
+/**
+ * Generates the call that writes a scalar.
+ * @param field  the field's name in errors, or undefined if the value is not in a field
+ */
 export function encodeScalar(
   { kind, range }: ScalarType,
   value: string,
@@ -139,7 +141,7 @@ function encodeArray(type: ArrayType, value: string, field: string, context: Emi
       [call(`writer.${atOnce}`, [value, field]), ";"],
     ];
   const each = encodeStatements(type.element, "item", field, context);
-  return [[length, ";"], governed(`for (const item of ${value})`, each)];
+  return [[length, ";"], controlStatement(`for (const item of ${value})`, each)];
 }
 
 function encodeOptional(type: OptionalType, value: string, field: string, context: EmitContext): Printable[] {
@@ -147,12 +149,12 @@ function encodeOptional(type: OptionalType, value: string, field: string, contex
   const statements = encodeStatements(type.element, present, field, context);
   return [
     [call("writer.bool", [`${value} !== null`, field]), ";"],
-    governed(`if (${value} !== null)`, statements),
+    controlStatement(`if (${value} !== null)`, statements),
   ];
 }
 
-/** `for` or `if` and what it governs: one statement without braces, or several in braces. */
-export function governed(header: Printable, statements: readonly Printable[]): Printable {
+/** Generates a `for` or `if` statement from its header and body. A body of one statement gets no braces. */
+export function controlStatement(header: Printable, statements: readonly Printable[]): Printable {
   const [only] = statements;
   if (statements.length === 1 && only !== undefined) return group(header, indent(line, only));
   return [header, " ", block(statements)];

@@ -21,9 +21,7 @@ function members(type: EnumModel, context: EmitContext): Printable {
   return block(type.members.map((member, index) => [docComment(member.doc, 2), `${entries[index]},`]));
 }
 
-/**
- * The codec, and the function that tells members from other numbers: no other may be encoded (RFC 4506 §4.3).
- */
+/** Generates an enum's codec, and the function that rejects values that are not members (RFC 4506 §4.3). */
 function codecAndCheck(type: EnumModel, context: EmitContext): Printable[] {
   const field = JSON.stringify(type.name);
   const check = context.names.helper(type);
@@ -43,7 +41,7 @@ function codecAndCheck(type: EnumModel, context: EmitContext): Printable[] {
   ];
 }
 
-/** One member per value: an alias adds nothing to a switch. */
+/** Keeps the first enum member with each value, so that a switch has no duplicate cases. */
 function withoutAliases(members: readonly EnumMemberModel[]): EnumMemberModel[] {
   const seen = new Set<number>();
   return members.filter(({ value }) => !seen.has(value) && seen.add(value));

@@ -1,3 +1,4 @@
+/** Generates TypeScript from the resolved model of a `.x` file. Start reading at `emitFile` in this file. */
 import type { ResolvedOptions } from "../options.ts";
 import { lastName } from "../preprocess/file-names.ts";
 import type { DefinitionModel, Model } from "../resolve/model.ts";
@@ -17,9 +18,9 @@ import { hardLine, join, type Printable, print } from "./printable.ts";
 const WIDTH = 110;
 
 /**
- * The TypeScript of a whole `.x` file. Only the source's base name is emitted, so the output does not depend
- * on the working directory.
- * @param known  the names that other models have in their own modules, as far as they were needed before
+ * Generates the TypeScript module for a `.x` file. Only the source's base name is emitted, so the output does not
+ * depend on the working directory.
+ * @param known  a cache of the TypeScript names of imported modules
  */
 export function emitFile(
   model: Model,
@@ -33,7 +34,7 @@ export function emitFile(
   for (const definition of programsLast(model.definitions)) {
     const code = emitDefinition(definition, context);
     if (code.length === 0) continue;
-    // Constants that stand together stay together.
+    // Separate definitions with a blank line, except for consecutive constants.
     if (previous?.kind !== "const" || definition.kind !== "const") body.push("");
     for (const part of code) body.push(part);
     previous = definition;
@@ -49,7 +50,7 @@ export function emitFile(
   return `${print(join(hardLine, [...head, ...body]), WIDTH)}\n`;
 }
 
-/** Procedures refer to codecs when the module is loaded; all else refers to others only when it is called. */
+/** Moves programs to the end, because procedures refer to codecs at load time. Other code does so only when called. */
 function programsLast(definitions: readonly DefinitionModel[]): DefinitionModel[] {
   const isProgram = (definition: DefinitionModel): boolean => definition.kind === "program";
   return [...definitions.filter((definition) => !isProgram(definition)), ...definitions.filter(isProgram)];
@@ -78,7 +79,7 @@ function headComment(doc: Doc): Printable[] {
   return doc.length === 0 ? [] : [[docComment(doc)]];
 }
 
-/** The nodes of a linked list are joined after they were read, so for a moment they can be written to. */
+/** Generates the helper type that removes `readonly`, so that a list decoder can link nodes after reading them. */
 function writable(): Printable {
   return `type ${WRITABLE}<T> = { -readonly [Field in keyof T]: T[Field] };`;
 }

@@ -10,9 +10,7 @@ import { typeText } from "./emit-type.ts";
 import type { XdrName } from "./imports.ts";
 import { block, object, type Printable } from "./printable.ts";
 
-/**
- * A program: its number, and for each version its number, its procedures, a client and what a server needs.
- */
+/** Generates a program's number and, for each version, its number, procedures, client and server interface. */
 export function emitProgram(program: ProgramModel, context: EmitContext): Printable[] {
   const number = `export const ${context.names.constant(program)} = ${numberLiteral(program.numberText)};`;
   const versions = program.versions.map((version) => emitVersion(program, version, context));
@@ -58,14 +56,17 @@ function emitProcedure(
   ];
 }
 
-/** A named codec may come from a module that is not loaded yet, so it is resolved on access. */
-function codecEntry(name: string, codec: Printable, { isInCircle }: EmitContext): Printable {
-  return isInCircle && typeof codec === "string"
+/**
+ * Generates a procedure's `args` or `result` property. In an import cycle, a named codec gets a getter, because its
+ * module may not be loaded yet.
+ */
+function codecEntry(name: string, codec: Printable, { isInImportCycle }: EmitContext): Printable {
+  return isInImportCycle && typeof codec === "string"
     ? [`get ${name}() `, block([["return ", codec, ";"]])]
     : [`${name}: `, codec];
 }
 
-/** Several arguments are encoded one after the other, like the fields of a struct (RFC 5531 §12.3 (6)). */
+/** Generates a type and codec for multiple arguments, which are encoded like a struct's fields (RFC 5531 §12.3 (6)). */
 function emitArgs(procedure: ProcedureModel, context: EmitContext): Printable[] {
   if (procedure.args.length < 2) return [];
   const { names, imports } = context;
@@ -121,7 +122,7 @@ const SCALAR_CODECS: Readonly<Record<string, XdrName>> = {
   bool: "boolCodec",
 };
 
-/** The codec of a type as it may stand in a procedure: a scalar, or a type with a name. */
+/** Returns the codec expression for a procedure's argument or result, which is void, a scalar or a named type. */
 function codecOf(type: Type, context: EmitContext): Printable {
   switch (type.kind) {
     case "void":

@@ -17,7 +17,7 @@ import {
   whenBroken,
 } from "./printable.ts";
 
-/** What a server of a version implements, and the function that makes a dispatch table of it. */
+/** Generates a version's handler interface, and the function that builds a dispatch table from the handlers. */
 export function emitServer(program: ProgramModel, version: VersionModel, context: EmitContext): Printable[] {
   return [emitHandlers(program, version, context), "", emitService(program, version, context)];
 }
@@ -88,7 +88,9 @@ function inheritedMethodsOverloads(
   ];
 }
 
-/** `dispatch(KV_PUT, "put", (args, context) => handlers.put!(args, context)),` */
+/**
+ * Generates a dispatch table row, such as `dispatch(KV_PUT, "put", (args, context) => handlers.put!(args, context))`.
+ */
 function emitRow(procedure: ProcedureModel, context: EmitContext): Printable {
   const { constant, method, parameters } = context.names.procedure(procedure);
   const [only, ...others] = parameters;
@@ -101,14 +103,12 @@ function emitRow(procedure: ProcedureModel, context: EmitContext): Printable {
   return group(`${ROW}(${constant}, ${needed}, `, handler, ")");
 }
 
-/** Procedure 0, which does nothing, is there for everybody (RFC 5531 §12.1). */
+/** Whether this is the null procedure, which a server answers even without a handler (RFC 5531 §12.1). */
 function isPing({ number, args, result }: ProcedureModel): boolean {
   return number === 0 && args.length === 0 && result.kind === "void";
 }
 
-/**
- * The function that ties a procedure to a handler of its types, and the type of what a table has in its rows.
- */
+/** Generates the row type of dispatch tables, and the `dispatch` helper that pairs a procedure with a typed handler. */
 export function rowHelper(context: EmitContext): Printable[] {
   const { imports } = context;
   const rowType = `[number, ${ROW_TYPE}]`;

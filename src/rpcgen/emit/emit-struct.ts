@@ -9,7 +9,7 @@ import { typeText } from "./emit-type.ts";
 import { WRITABLE } from "./names.ts";
 import { block, type Printable } from "./printable.ts";
 
-/** A struct: an interface and a codec. */
+/** Generates the interface and codec for a struct. */
 export function emitStruct(type: StructModel, context: EmitContext): Printable[] {
   const members = type.fields.map((field) => member(field, context));
   const doc = docComment(type.doc.length === 0 ? [`struct ${type.name}`] : type.doc);
@@ -22,7 +22,7 @@ export function emitStruct(type: StructModel, context: EmitContext): Printable[]
   return [definition, ...codec(type, { encode, decode, isEmpty: type.fields.length === 0 }, context)];
 }
 
-/** `readonly field: Type;` with the comment in front. */
+/** Generates the property `readonly field: Type;` with its doc comment. */
 export function member(field: FieldModel, context: EmitContext): Printable {
   const declaration = `readonly ${context.names.field(field)}: ${typeText(field.type, context)};`;
   return [docComment(field.doc, 2), declaration];
@@ -44,7 +44,7 @@ function encodeFields(
   );
 }
 
-/** The codec of a linked list: loops over the links, which a function of its own reads one by one. */
+/** Generates an iterative codec for a linked list, and a helper function that decodes one node. */
 function listCodec(type: StructModel, link: FieldModel, context: EmitContext): Printable[] {
   const { names, imports } = context;
   const name = names.type(type);

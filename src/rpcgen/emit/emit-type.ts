@@ -37,7 +37,7 @@ export function typeText(type: Type, context: EmitContext): string {
   }
 }
 
-/** `type foo<BOUND>;` and the like: the declaration as the `.x` file has it, but for comments. */
+/** Formats a declaration in `.x` syntax, such as `type foo<BOUND>`. */
 export function declarationText(name: string, type: Type): string {
   switch (type.kind) {
     case "fixed opaque":

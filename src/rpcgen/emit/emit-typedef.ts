@@ -7,7 +7,9 @@ import { encodeStatements } from "./emit-encode.ts";
 import { declarationText, typeText } from "./emit-type.ts";
 import type { Printable } from "./printable.ts";
 
-/** A typedef: an alias and a codec. The comment keeps the declaration, which says more than the alias. */
+/**
+ * Generates a typedef's alias and codec. The doc comment quotes the declaration, because the alias omits its bounds.
+ */
 export function emitTypedef(type: TypedefModel, context: EmitContext): Printable[] {
   const declaration = `\`typedef ${declarationText(type.name, type.target)}\``;
   const doc = docComment(type.doc.length === 0 ? [declaration] : [...type.doc, "", declaration]);

@@ -12,7 +12,7 @@ import { codec } from "./emit-codec.ts";
 import type { EmitContext } from "./emit-context.ts";
 import { decodeExpression, decodeFields, fieldLabel, property } from "./emit-decode.ts";
 import { docComment } from "./emit-doc.ts";
-import { encodeStatements, governed } from "./emit-encode.ts";
+import { controlStatement, encodeStatements } from "./emit-encode.ts";
 import { member } from "./emit-struct.ts";
 import { typeText } from "./emit-type.ts";
 import {
@@ -37,7 +37,7 @@ export function emitUnion(type: UnionModel, context: EmitContext): Printable[] {
   return [emitter.definition(), ...codec(type, bodies, context)];
 }
 
-/** An arm as the emitter sees it: the default arm is one whose labels are all the others. */
+/** One arm of a union. The default arm has no labels, and matches all remaining values. */
 interface Arm {
   readonly labels: readonly LabelModel[];
   readonly field: FieldModel | undefined;
@@ -52,7 +52,7 @@ class UnionEmitter {
   private readonly arms: readonly Arm[];
   /** The name of the discriminant, as a property. */
   private readonly tag: string;
-  /** What an error says of the discriminant. */
+  /** The string literal that names the discriminant in errors. */
   private readonly tagLabel: string;
   private readonly needsFieldTests: boolean;
 
@@ -77,7 +77,7 @@ class UnionEmitter {
     return [doc, head, group(indent(line, whenBroken("| "), arms)), ";"];
   }
 
-  /** `{ readonly status: typeof KvStatus.KV_OK; readonly ok: KvPutOk }` */
+  /** Generates an arm's type, such as `{ readonly status: typeof KvStatus.KV_OK; readonly ok: KvPutOk }`. */
   private armType(arm: Arm): Printable {
     const tag = [`readonly ${this.tag}: `, this.tagType(arm)];
     const { field } = arm;
@@ -147,7 +147,7 @@ class UnionEmitter {
     const statements = encodeStatements(field.type, `value.${name}`, label, this.context);
     if (!this.needsFieldTests) return statements;
     const error = this.noArm(`"the value is of another arm"`);
-    return [governed(`if (!("${name}" in value))`, [error]), ...statements];
+    return [controlStatement(`if (!("${name}" in value))`, [error]), ...statements];
   }
 
   decode(): Printable[] {
@@ -159,7 +159,7 @@ class UnionEmitter {
       const statements = decodeFields(this.type.name, fields, this.context, { ahead: [tag] });
       return { ...this.switchCase(arm, statements), hasVariables: statements.length > 1 };
     });
-    // A reader may let values pass that the enum lacks.
+    // Even an exhaustive switch needs a default case, because a reader may allow unknown enum values.
     if (this.lacksArms() || (this.discriminant.kind === "enum" && coversAll(this.type))) {
       cases.push({ labels: ["default:"], statements: [this.noArm(`\`there is no arm for \${${local}}\``)] });
     }
@@ -186,12 +186,12 @@ class UnionEmitter {
   }
 }
 
-/** `A | B | C` */
+/** Generates the union type `A | B | C`. */
 function joined(types: readonly Printable[]): Printable {
   return join([line, "| "], types);
 }
 
-/** `{ member; member }`, or a line each. */
+/** Generates the object type `{ member; member }`, with one member per line if it is too long. */
 function objectType(members: readonly Printable[]): Printable {
   return object(members, ";");
 }

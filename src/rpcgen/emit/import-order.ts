@@ -1,7 +1,6 @@
 /**
- * The order in which formatters that sort imports (Biome's organizeImports) put the names, so that they leave
- * the code as it is: underscores first, then digits, runs of them by their number, then letters by the
- * alphabet, and of the two forms of a letter the capital first.
+ * Compares import names as Biome's organizeImports does, so that it leaves generated code unchanged. Underscores come
+ * first, then digits in numeric order, then letters in alphabetical order with the capital first.
  */
 export function inOrder(one: string, other: string): number {
   const ones = partsOf(one);
@@ -15,7 +14,7 @@ export function inOrder(one: string, other: string): number {
   return ones.length - others.length;
 }
 
-/** Single characters, and runs of digits. */
+/** Splits a name into runs of digits and single other characters. */
 function partsOf(name: string): readonly string[] {
   return name.match(/[0-9]+|[^0-9]/g) ?? [];
 }

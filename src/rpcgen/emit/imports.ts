@@ -1,7 +1,7 @@
 import { inOrder } from "./import-order.ts";
 import { object, type Printable } from "./printable.ts";
 
-/** What generated code may import. The names are kept free of everything that a `.x` file defines. */
+/** The runtime names that generated code may import. Conflicting definitions in a `.x` file are renamed. */
 export const XDR_TYPES = ["Codec", "XdrReader"] as const;
 export const XDR_VALUES = [
   "UNBOUNDED",
@@ -39,19 +39,19 @@ export class Imports {
   private readonly xdrNames = new Set<XdrName>();
   private readonly oncrpcNames = new Set<OncrpcName>();
 
-  /** @returns `name`, for use in the code */
+  /** Records that the generated code imports `name` from the XDR runtime, and returns the name. */
   xdr(name: XdrName): string {
     this.xdrNames.add(name);
     return name;
   }
 
-  /** @returns `name`, for use in the code */
+  /** Records that the generated code imports `name` from the RPC runtime, and returns the name. */
   oncrpc(name: OncrpcName): string {
     this.oncrpcNames.add(name);
     return name;
   }
 
-  /** The import declarations, a line each; to be called when all code is made. */
+  /** Returns the import declarations. Call this after all other code has been generated. */
   printable(xdrModule: string, oncrpcModule: string): Printable[] {
     return [importOf(this.oncrpcNames, oncrpcModule), importOf(this.xdrNames, xdrModule)].flat();
   }

@@ -11,7 +11,7 @@ interface Import {
 /** The names that come from other generated modules, and which of them the code has used. */
 export class ModuleImports {
   private readonly imports = new Map<string, Import>();
-  /** By local name, whether it was used as a value, and not as a type only. */
+  /** Maps each used local name to true if it was used as a value, or to false if only as a type. */
   private readonly used = new Map<string, boolean>();
 
   add(specifier: string, exported: string, local: string): void {
@@ -23,7 +23,7 @@ export class ModuleImports {
     if (this.imports.has(local)) this.used.set(local, as === "value" || this.used.get(local) === true);
   }
 
-  /** The import declarations, a line each; to be called when all code is made. */
+  /** Returns the import declarations. Call this after all other code has been generated. */
   printable(): Printable[] {
     const modules = new Map<string, Import[]>();
     for (const local of this.used.keys()) {

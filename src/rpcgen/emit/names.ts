@@ -26,7 +26,7 @@ const RESERVED_WORDS =
 /** Globals that generated code relies on. */
 const GLOBALS = "Exclude Map NonNullable Promise ReturnType Uint8Array";
 
-/** What generated functions call their parameters and variables. */
+/** The parameter and variable names in generated functions. */
 const LOCALS = "args context handlers head item items left link next options reader tail value writer";
 
 /** The helpers that a file declares for itself where it needs them. */
@@ -44,12 +44,12 @@ const UNSAFE: readonly string[] = [
 /** Names that a field must not have: this one would set the prototype of the object. */
 const UNSAFE_FIELDS: readonly string[] = ["__proto__"];
 
-/**
- * Names that a field must not have where its presence tells the arms of a union apart: each object has these.
- */
+/** Names that every object has. A field must avoid them if its presence distinguishes the arms of a union. */
 const FIELDS_OF_ALL: readonly string[] = [...UNSAFE_FIELDS, ...Object.getOwnPropertyNames(Object.prototype)];
 
-/** Names that a method must not have: two of them make objects, one makes an object look like a promise. */
+/**
+ * Forbidden method names. `constructor` and `new` declare constructors, and `then` makes an object look like a promise.
+ */
 const UNSAFE_METHODS: readonly string[] = ["constructor", "new", "then"];
 
 interface TypeNames {
@@ -68,10 +68,10 @@ export interface VersionNames {
 export interface ProcedureNames {
   readonly constant: string;
   readonly method: string;
-  /** The type of the arguments, where the procedure has several; and its codec. */
+  /** The names of the generated arguments type and its codec. They are empty unless there are several arguments. */
   readonly args: string;
   readonly argsCodec: string;
-  /** What its arguments are called, as parameters and as fields of that type. */
+  /** The names of the arguments, used both for parameters and for the fields of the arguments type. */
   readonly parameters: readonly string[];
 }
 
@@ -89,15 +89,15 @@ export class Names {
   private readonly procedures = new Map<ProcedureModel, ProcedureNames>();
 
   /**
-   * @param known  the names that other models have in their own modules
-   * @param isForOthers  whether only what the module exports is of interest
+   * @param known  a cache of the TypeScript names of imported modules
+   * @param isExportsOnly  whether to skip the names of imports, local variables and parameters
    */
-  constructor(model: Model, known: Map<Model, Names> = new Map(), isForOthers: boolean = false) {
+  constructor(model: Model, known: Map<Model, Names> = new Map(), isExportsOnly: boolean = false) {
     const programs = model.definitions.filter((definition) => definition.kind === "program");
     const ownVersions = programs.flatMap((program) => program.versions);
     const ownProcedures = ownVersions.flatMap((version) => version.procedures);
     this.module = new NameSpace([...UNSAFE, ...ownProcedures.flatMap(givenParameters)]);
-    // Constants keep their names, so they come first; types give way.
+    // Name the constants first, so that a collision renames the type instead of the constant.
     for (const definition of model.definitions) {
       if (definition.kind === "const" || definition.kind === "program") {
         this.constants.set(definition, this.module.claim(definition.name));
@@ -113,7 +113,7 @@ export class Names {
         this.nameProcedures(version, prefixOf(version), procedures);
       }
     }
-    if (isForOthers) return;
+    if (isExportsOnly) return;
     // Local declarations take precedence, since an import can be aliased.
     for (const imported of importedModules(model)) this.nameImported(imported, known);
     for (const type of model.externals) this.nameExternal(type);
@@ -144,7 +144,7 @@ export class Names {
     return this.used(this.types.get(type)!.codec, "value");
   }
 
-  /** The function beside the codec, where it needs one: to check a member of an enum, or to decode. */
+  /** Returns the name of a codec's helper function, which validates an enum value or decodes another type. */
   helper(type: NamedType): string {
     return this.types.get(type)!.helper;
   }
@@ -153,7 +153,7 @@ export class Names {
     return this.fields.get(field)!;
   }
 
-  /** A variable for the field: like the field, but hiding nothing that the code around it needs. */
+  /** Returns the name of the local variable for a field. It shadows no name that the surrounding code needs. */
   local(field: FieldModel): string {
     return this.locals.get(field)!;
   }
@@ -176,7 +176,7 @@ export class Names {
     return name;
   }
 
-  /** Versions of two programs may have one name (RFC 5531 §12.3 (2)): then the program's goes in front. */
+  /** Names the version constants. A name that two programs use (RFC 5531 §12.3 (2)) gets the program as a prefix. */
   private versionConstants(programs: readonly ProgramModel[]): Map<VersionModel, string> {
     const isRepeated = repeated(programs.flatMap((program) => program.versions));
     const constants = new Map<VersionModel, string>();
@@ -190,7 +190,8 @@ export class Names {
   }
 
   /**
-   * Procedures of two versions may have one name (RFC 5531 §12.3 (3)): then the version is appended, as in C.
+   * Names the procedure constants. A name that two versions use (RFC 5531 §12.3 (3)) gets the version number as a
+   * suffix, as in C.
    */
   private procedureConstants(versions: readonly VersionModel[]): Map<ProcedureModel, string> {
     const isRepeated = repeated(versions.flatMap((version) => version.procedures));
@@ -251,7 +252,7 @@ export class Names {
     }
   }
 
-  /** Inside these methods, the only other unqualified name is the procedure's constant. */
+  /** Names a procedure's parameters. The only module-level name that they must avoid is the procedure's constant. */
   private nameParameters(procedure: ProcedureModel): void {
     const names = this.procedure(procedure);
     const given = givenParameters(procedure);
@@ -318,14 +319,17 @@ function fieldsOf(type: NamedType): readonly FieldModel[] {
   return [type.discriminant, ...inArms.filter((field) => field !== undefined)];
 }
 
-/** Tells which of `items` have a name that another one of them has, too. */
+/** Returns a predicate that checks whether an item's name occurs more than once in `items`. */
 function repeated<Item extends { readonly name: string }>(items: readonly Item[]): (item: Item) => boolean {
   const counts = new Map<string, number>();
   for (const { name } of items) counts.set(name, (counts.get(name) ?? 0) + 1);
   return ({ name }) => counts.get(name)! > 1;
 }
 
-/** The common name prefix of each version's procedures; a single procedure is compared with its program. */
+/**
+ * Returns a function that gives the prefix to strip from a version's procedure names to form method names. It is their
+ * common prefix, or that of the whole program if the version has only one procedure.
+ */
 export function methodPrefixes(program: ProgramModel): (version: VersionModel) => string {
   const all = program.versions.flatMap((version) => version.procedures.map((procedure) => procedure.name));
   // With an underscore after it, program CALC shares CALC_ with its procedure CALC_ADD.

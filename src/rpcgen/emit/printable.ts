@@ -16,7 +16,7 @@ interface Indent {
 
 interface Line {
   readonly kind: "line";
-  /** What it is while the group is on one line; undefined: never. */
+  /** The text to print if the group fits on one line, or undefined if the line always breaks. */
   readonly flat: string | undefined;
 }
 
@@ -28,9 +28,9 @@ interface WhenBroken {
 
 const INDENT = "  ";
 
-/** A space or a line break. */
+/** A space if the enclosing group fits on one line, and a line break otherwise. */
 export const line: Printable = { kind: "line", flat: " " };
-/** Nothing or a line break. */
+/** No text if the enclosing group fits on one line, and a line break otherwise. */
 export const softLine: Printable = { kind: "line", flat: "" };
 /** A line break, which also breaks the groups around it. */
 export const hardLine: Printable = { kind: "line", flat: undefined };
@@ -39,7 +39,7 @@ export function group(...content: Printable[]): Printable {
   return { kind: "group", content };
 }
 
-/** Text for the broken form only. */
+/** Returns text that is printed only if the enclosing group spans several lines. */
 export function whenBroken(text: string): Printable {
   return { kind: "when broken", text };
 }
@@ -52,9 +52,7 @@ export function join(separator: Printable, items: readonly Printable[]): Printab
   return items.flatMap((item, index) => (index === 0 ? [item] : [separator, item]));
 }
 
-/**
- * `open`, the items with a separator, `close`: on one line, or an item a line with a separator after each.
- */
+/** Formats a list between `open` and `close`. If it is too long, each item gets a line and a trailing separator. */
 function enclosed(
   open: string,
   items: readonly Printable[],
@@ -67,29 +65,29 @@ function enclosed(
   return group(open, indent(padding, inside), padding, close);
 }
 
-/** `name(argument, …)`. */
+/** Formats the call `name(argument, …)`. */
 export function call(name: string, args: readonly Printable[]): Printable {
   return enclosed(`${name}(`, args, ")", softLine, ",");
 }
 
-/** `name([item, …])`. */
+/** Formats the call `name([item, …])`. */
 export function callWithArray(name: string, items: readonly Printable[]): Printable {
   return enclosed(`${name}([`, items, "])", softLine, ",");
 }
 
-/** `{ entry, … }`. */
+/** Formats the object `{ entry, … }`. */
 export function object(entries: readonly Printable[], separator: "," | ";" = ","): Printable {
   return enclosed("{", entries, "}", line, separator);
 }
 
-/** `{`, a line each, `}`. */
+/** Formats indented lines between braces. */
 export function block(lines: readonly Printable[]): Printable {
   if (lines.length === 0) return "{}";
   return ["{", indent(hardLine, join(hardLine, lines)), hardLine, "}"];
 }
 
 export interface SwitchCase {
-  /** `case A:` or `default:`, a line each. */
+  /** The labels, such as `case A:` or `default:`. Each is printed on its own line. */
   readonly labels: readonly Printable[];
   readonly statements: readonly Printable[];
   /** Whether the statements declare variables, which only braces give a scope of their own. */

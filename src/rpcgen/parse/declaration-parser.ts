@@ -29,7 +29,7 @@ export abstract class DeclarationParser {
     this.cursor = cursor;
   }
 
-  /** enum-body, struct-body or union-body, after its keyword. */
+  /** Parses the enum-body, struct-body or union-body that follows `keyword`. */
   protected abstract bodyOf(keyword: Token): EnumType | StructType | UnionType;
 
   /**
@@ -87,7 +87,7 @@ export abstract class DeclarationParser {
     return this.declared("variable array", type, name, this.boundInBrackets());
   }
 
-  /** [ value ] ">" */
+  /** Parses the rest of a length limit after its "<": [ value ] ">" */
   protected boundInBrackets(): Value | undefined {
     const bound = this.cursor.at(">") ? undefined : this.value();
     this.cursor.expect(">");
@@ -143,11 +143,10 @@ export abstract class DeclarationParser {
   }
 
   /**
-   * [ "unsigned" ] "int" | [ "unsigned" ] "hyper"
+   * Parses an integer type: [ "unsigned" ] "int" | [ "unsigned" ] "hyper"
    *
-   * rpcgen also takes `unsigned` alone, and after it or instead of it `char`, `short` and `long`, the latter
-   * two and `hyper` with an `int` after them. On the wire `char`, `short` and `long` are an `int`. `long
-   * long` is not rpcgen's.
+   * rpcgen also accepts `unsigned` alone, and `char`, `short` and `long`, which are encoded as an `int`. The word `int`
+   * may follow `short`, `long` and `hyper`. This parser also accepts `long long`, which rpcgen does not.
    */
   private integer(): TypeSpecifier {
     const { cursor } = this;
@@ -172,7 +171,7 @@ export abstract class DeclarationParser {
     return { kind: "builtin", name, range, span };
   }
 
-  /** identifier; `long int` and the like are not names. */
+  /** Parses a type that starts with an identifier: a type name, or a C integer type such as `long int`. */
   private namedType(): TypeSpecifier {
     const { cursor } = this;
     const isWords =
@@ -216,7 +215,7 @@ export abstract class DeclarationParser {
     return { kind: "constant", value: numberValue(text), text, span, macro: constant };
   }
 
-  /** `'a'`, which rpcgen takes as a label, is the code of the character. */
+  /** Converts a character literal such as `'a'`, which rpcgen accepts as a case label, to its ASCII code. */
   private character({ text, span }: Token): Constant {
     const code = characterCode(text);
     if (code === undefined) return this.cursor.fail(`${text} is not one ASCII character`, span);

@@ -1,3 +1,7 @@
+/**
+ * Parses preprocessed tokens into a syntax tree by recursive descent. Comments on the methods quote the grammar
+ * productions that they parse. Start reading at `parse` in this file.
+ */
 import type { Preprocessed } from "../preprocess/preprocessor.ts";
 import type { Report } from "../report.ts";
 import type {
@@ -14,8 +18,8 @@ import { TokenCursor } from "./token-cursor.ts";
 import { XdrParser } from "./xdr-parser.ts";
 
 /**
- * Parses a `.x` file: XDR (RFC 4506 §6), what RPC adds to it (RFC 5531 §12), and what rpcgen and others take
- * besides. Mistakes are reported; the definitions that contain none are still in the tree.
+ * Parses the XDR language (RFC 4506 §6), the RPC language (RFC 5531 §12), and the extensions of rpcgen and other
+ * compilers. Errors go to `report`, and the tree still contains the valid definitions.
  */
 export function parse(
   { tokens, headComments }: Pick<Preprocessed, "tokens" | "headComments">,

@@ -12,7 +12,7 @@ import {
   type TokenKind,
 } from "../syntax/token.ts";
 
-/** Thrown to leave the productions of a definition that cannot be understood; already reported. */
+/** Thrown to abandon the current definition after a syntax error has been reported. */
 export class SyntaxFailure extends Error {}
 
 const DEFINITION_STARTS: ReadonlySet<TokenKind> = new Set([
@@ -37,7 +37,7 @@ export class TokenCursor {
   private definitionStart = 0;
   private definesTaken = 0;
 
-  /** @param headComments  those at the head of the file */
+  /** @param headComments  the comments at the start of the file */
   constructor(tokens: readonly Token[], headComments: readonly Comment[], report: Report) {
     this.tokens = tokens;
     this.headComments = headComments;
@@ -62,7 +62,7 @@ export class TokenCursor {
     return this.current.kind === kind;
   }
 
-  /** Whether the current token is this word, which is no keyword. */
+  /** Whether the current token is the identifier `text`. */
   atWord(text: string): boolean {
     return this.at("identifier") && this.current.text === text;
   }
@@ -75,7 +75,7 @@ export class TokenCursor {
     return token;
   }
 
-  /** Whether a list in braces is over: with its brace, or because the file is. */
+  /** Whether the current token is a closing brace or the end of the file. */
   atEndOfList(): boolean {
     return this.at("}") || this.at("end of file");
   }
@@ -87,7 +87,7 @@ export class TokenCursor {
     return true;
   }
 
-  /** Takes the current token if it is this word, which is no keyword. */
+  /** Consumes the current token if it is the identifier `text`, and returns whether it did. */
   takeWord(text: string): boolean {
     if (!this.atWord(text)) return false;
     this.advance();
@@ -120,34 +120,34 @@ export class TokenCursor {
   }
 
   fail(message: string, span: Span): never {
-    if (this.current.isBehindMistake !== true) this.report.mistake(message, span);
+    if (this.current.followsError !== true) this.report.mistake(message, span);
     throw new SyntaxFailure(message);
   }
 
-  /** See `Report`. */
+  /** Reports an error without abandoning the current definition. */
   error(message: string, span: Span, related: RelatedPlace): void {
     this.report.mistake(message, span, related);
   }
 
-  /** See `Report`. */
+  /** Reports an error that replaces all other errors, and abandons the current definition. */
   only(message: string, span: Span): never {
     this.report.only(message, span);
     throw new SyntaxFailure(message);
   }
 
-  /** See `Report`. */
+  /** Reports an extension to the RFCs, which is an error only in strict mode. */
   beyondRfc(message: string, span: Span): void {
     this.report.beyondRfc(message, span);
   }
 
-  /** From a token to the one that was taken last. */
+  /** Returns the source range from `first` to the last consumed token. */
   spanFrom(first: { readonly span: Span }): Span {
     return spanOver(first.span, this.previous.span);
   }
 
   /**
-   * Goes to where the next definition seems to begin: after the `;` of this one, or at a keyword in column
-   * 1. Whatever names are passed by may have been defined there.
+   * Skips to the next definition after a syntax error: past the next top-level `;`, or to a keyword in column 1. The
+   * skipped names are not reported as undefined, because the invalid definition may have declared them.
    * @param isInBraces  whether an unmatched brace closes the enclosing block
    */
   recover(isInBraces: boolean): void {
@@ -167,7 +167,7 @@ export class TokenCursor {
     this.definitionStart = this.index;
   }
 
-  /** The lines for C that stand before the current token and were not taken yet. */
+  /** Consumes the pending `%#define` and `%typedef` lines before the current token. */
   takeDefines(): CDefinition[] {
     const defines: CDefinition[] = [];
     for (; this.definesTaken <= this.index; this.definesTaken++) {
@@ -185,7 +185,7 @@ export class TokenCursor {
     return this.claim(commentsAbove(comments, line, span.source, (comment) => !this.claimed.has(comment)));
   }
 
-  /** The comment after the last token on its line, and those right below that begin in the same column. */
+  /** Consumes the comment that follows the previous token on its line, and any comments aligned directly below it. */
   trailingDoc(): Doc {
     const { current, previous } = this;
     const inside = previous.comments.filter(

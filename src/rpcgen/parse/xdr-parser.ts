@@ -30,7 +30,7 @@ const NESTING_MAX = 256;
 
 /** Parses the XDR language, one method per production of RFC 4506 §6.3. */
 export class XdrParser extends DeclarationParser {
-  /** How many types the current token is in. */
+  /** The number of type bodies that enclose the current token. */
   private nesting = 0;
   private readonly namespaces = new Set<string>();
   /** The open namespaces: where each begins, and its parent. */
@@ -61,8 +61,7 @@ export class XdrParser extends DeclarationParser {
   }
 
   /**
-   * `namespace a::b {` and its `}`, which other compilers know.
-   * @returns whether one of these was found and consumed
+   * Parses `namespace a::b {` or its closing `}`, an extension of other compilers. Returns whether either was found.
    */
   private namespaceBoundary(): boolean {
     const { cursor } = this;
@@ -91,9 +90,8 @@ export class XdrParser extends DeclarationParser {
   }
 
   /**
-   * `package "path";`, which go-xdr writes. With a bare name it is the language of rxgen, which is another
-   * one.
-   * @returns whether it was found and consumed
+   * Skips go-xdr's `package "path";`, and returns whether it was found. An unquoted name is an error, because it
+   * indicates the different language of rxgen (AFS).
    */
   private packageName(): boolean {
     const { cursor } = this;
@@ -110,8 +108,8 @@ export class XdrParser extends DeclarationParser {
   }
 
   /**
-   * `pragma public name;` and the like, of the Linux kernel's xdrgen. They say nothing about the wire.
-   * @returns whether one was found and consumed
+   * Skips a pragma of the Linux kernel's xdrgen, such as `pragma public name;`, and returns whether it was found.
+   * Pragmas do not affect the encoding.
    */
   private pragma(): boolean {
     const { cursor } = this;
@@ -148,7 +146,9 @@ export class XdrParser extends DeclarationParser {
     }
   }
 
-  /** constant-def: "const" identifier "=" constant ";"; rpcgen also takes the name of one, or a text. */
+  /**
+   * constant-def: "const" identifier "=" constant ";". rpcgen also accepts a constant's name or a string as the value.
+   */
   private constantDef(doc: Doc): ConstantDefinition {
     const { cursor } = this;
     cursor.expect("const");
@@ -199,9 +199,8 @@ export class XdrParser extends DeclarationParser {
     return { kind: "typedef", name, declaration, doc: docs };
   }
 
-  /** enum-body, struct-body or union-body, after its keyword. */
   protected override bodyOf(keyword: Token): EnumType | StructType | UnionType {
-    // A type inside this one is parsed by a call inside this one.
+    // Nested types are parsed recursively, so limit their depth to protect the stack.
     this.nesting += 1;
     if (this.nesting > NESTING_MAX) {
       const message = `nested too deep: at most ${NESTING_MAX} types may be nested`;

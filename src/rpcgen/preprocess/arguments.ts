@@ -2,9 +2,8 @@ import type { Token } from "../syntax/token.ts";
 import type { Parameters } from "./macro.ts";
 
 /**
- * Reads the arguments of a macro, from the parenthesis that opens them to the one that closes them.
- *
- * @returns the tokens of each, as written; undefined when there is no end
+ * Reads the arguments of a macro call, including both parentheses.
+ * @returns the unexpanded tokens of each argument, or undefined if the closing parenthesis is missing
  */
 export function readArguments(
   { names, isVariadic }: Parameters,
@@ -29,13 +28,13 @@ export function readArguments(
   return undefined;
 }
 
-/** The arguments by parameter; undefined if they are too many or too few. */
+/** Matches a macro's arguments to its parameters. Returns undefined if there are too many or too few. */
 export function matched(
   { names, isVariadic }: Parameters,
   found: readonly Token[][],
 ): readonly Token[][] | undefined {
   if (found.length === names.length) return found;
-  // What is between "()" is one argument without tokens, or none.
+  // "()" is read as one empty argument, but means no arguments if the macro has no parameters.
   if (names.length === 0 && found.length === 1 && found[0]!.length === 0) return [];
   return isVariadic && found.length === names.length - 1 ? [...found, []] : undefined;
 }
@@ -46,7 +45,7 @@ export function isRestGiven({ names }: Parameters, found: readonly Token[][]): b
   return found.length >= names.length && !isNothing;
 }
 
-/** `"F" takes 2 arguments, not 3` */
+/** Formats an error such as `"F" takes 2 arguments, not 3`. */
 export function wrongNumber(name: string, { names, isVariadic }: Parameters, found: number): string {
   const least = isVariadic ? names.length - 1 : names.length;
   const arguments_ = least === 1 ? "argument" : "arguments";

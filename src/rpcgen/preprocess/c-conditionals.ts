@@ -49,7 +49,7 @@ class HeaderMacros extends Macros {
 interface OpenConditional {
   readonly conditionals: Conditionals;
   readonly outer: CBranch;
-  /** How the branches that are not taken count, given the names that the conditions have tested. */
+  /** How likely the C compiler is to take a branch that is false here, given the undefined macros in the conditions. */
   others: CBranch;
 }
 
@@ -108,7 +108,10 @@ export class CConditionals {
     }
   }
 
-  /** Names that begin with an underscore belong to the compiler and the system, not to the user's headers. */
+  /**
+   * Returns how likely the C compiler is to take a branch that depends on a macro that is undefined here. Names that
+   * begin with an underscore belong to the compiler and the system, not to the user's headers.
+   */
   private branchThatNeeds(missingName: string): CBranch {
     if (missingName.startsWith("__") || this.undefinedNames.has(missingName)) return CBranch.SKIPPED;
     return this.hasHeaders && !missingName.startsWith("_") ? CBranch.POSSIBLE : CBranch.UNLIKELY;

@@ -4,16 +4,16 @@ import type { Span } from "../source.ts";
 /** An `#if` that has no `#endif` yet. */
 interface OpenConditional {
   readonly span: Span;
-  /** Whether the lines around it are read at all. */
+  /** Whether the enclosing conditionals are all active. */
   readonly isOuterActive: boolean;
-  /** Whether one of its groups has been chosen. */
+  /** Whether one of the conditional's branches has been taken. */
   isDecided: boolean;
   isActive: boolean;
-  /** Where its `#else` is. */
+  /** The location of the `#else`, once it has been read. */
   otherwise: Span | undefined;
 }
 
-/** Which lines of one file are read: the `#if`s that are open where the preprocessor is. */
+/** Tracks the open `#if` blocks of one file, to decide which lines are skipped. */
 export class Conditionals {
   private readonly report: Report;
   private readonly open: OpenConditional[] = [];
@@ -22,19 +22,19 @@ export class Conditionals {
     this.report = report;
   }
 
-  /** Whether lines are read where the preprocessor is. */
+  /** Whether the current line is compiled, and not skipped by an `#if`. */
   get isActive(): boolean {
     return this.open.at(-1)?.isActive ?? true;
   }
 
-  /** `#if` and its like. @param isTrue  asked only if it matters */
+  /** Handles `#if`, `#ifdef` and `#ifndef`. `isTrue` is not called inside a skipped block. */
   begin(span: Span, isTrue: () => boolean): void {
     const isOuterActive = this.isActive;
     const isActive = isOuterActive && isTrue();
     this.open.push({ span, isOuterActive, isActive, isDecided: isActive, otherwise: undefined });
   }
 
-  /** `#elif`. @param isTrue  asked only if it matters */
+  /** Handles `#elif`. `isTrue` is called only if this branch can still be taken. */
   elseIf(span: Span, isTrue: () => boolean): void {
     const top = this.topFor("#elif", span);
     if (top === undefined) return;
@@ -42,7 +42,7 @@ export class Conditionals {
     top.isDecided ||= top.isActive;
   }
 
-  /** `#else`. */
+  /** Handles `#else`. */
   otherwise(span: Span): void {
     const top = this.topFor("#else", span);
     if (top === undefined) return;
@@ -51,12 +51,12 @@ export class Conditionals {
     top.isDecided = true;
   }
 
-  /** `#endif`. */
+  /** Handles `#endif`. */
   end(span: Span): void {
     if (this.open.pop() === undefined) this.report.error("there is no #if before this #endif", span);
   }
 
-  /** The end of the file. */
+  /** Reports the conditionals that are still open at the end of the file. */
   finish(): void {
     for (const { span } of this.open)
       this.report.error("this conditional has no matching #endif in its file", span);

@@ -7,7 +7,7 @@ import { type Comment, isWord, type Token } from "../syntax/token.ts";
 import type { Conditionals } from "./conditionals.ts";
 import type { FoundFile, IncludeHost } from "./includes.ts";
 import { ExpressionProblem, holds } from "./integer-expression.ts";
-import { type Limits, tooMuch } from "./limits.ts";
+import { chargeInclude, type Limits } from "./limits.ts";
 import { macroOf } from "./macro.ts";
 import type { Macros } from "./macros.ts";
 import { valueOfPlainName } from "./predefined.ts";
@@ -23,12 +23,12 @@ interface DirectiveLine {
   /** `#` and the name of the directive. */
   readonly head: Span;
   readonly name: string;
-  /** What follows the name. */
+  /** The lexer for the rest of the line after the directive's name. */
   readonly lexer: Lexer;
   readonly commentsAbove: readonly Comment[];
 }
 
-/** Does what lines that begin with `#` say. */
+/** Executes preprocessor directives. */
 export class Directives {
   private readonly macros: Macros;
   private readonly host: IncludeHost;
@@ -36,9 +36,9 @@ export class Directives {
   private readonly limits: Limits;
   /** The comments that belong to a macro. */
   readonly claimed: Set<Comment> = new Set();
-  /** The texts of the files that are to be read once. As for GNU C, several paths may lead to one file. */
+  /** The contents of the files with `#pragma once`. As in GNU C, a file is recognised under any path. */
   private readonly readOnce = new Set<string>();
-  private isTooMuch = false;
+  private isOverLimit = false;
 
   constructor(macros: Macros, host: IncludeHost, limits: Limits, report: Report) {
     this.macros = macros;
@@ -48,9 +48,10 @@ export class Directives {
   }
 
   /**
+   * Executes one directive.
    * @param line  the whole line, from its `#`
-   * @param comments  those before it
-   * @returns the file that is to be read next, if the line includes one
+   * @param comments  the comments before the line
+   * @returns the file to read next, if the directive includes a file
    */
   read(line: Span, comments: readonly Comment[], conditionals: Conditionals): Source | undefined {
     const { source, start } = line;
@@ -66,9 +67,7 @@ export class Directives {
     return undefined;
   }
 
-  /**
-   * `#if` and the others that are looked at even where nothing is read. @returns whether it is one of these
-   */
+  /** Handles a conditional directive, even in a skipped block. Returns false for any other directive. */
   private conditional(directive: DirectiveLine, conditionals: Conditionals): boolean {
     const { name, head } = directive;
     switch (name) {
@@ -175,7 +174,7 @@ export class Directives {
     }
   }
 
-  /** `defined NAME` and `defined(NAME)` are 1 or 0. */
+  /** Replaces each `defined NAME` and `defined(NAME)` with 1 or 0. */
   private withoutDefined(tokens: readonly Token[]): Token[] {
     const result: Token[] = [];
     for (let index = 0; index < tokens.length; index++) {
@@ -225,25 +224,25 @@ export class Directives {
   }
 
   /**
-   * The file, unless it is not to be read again, there were too many, or it was compiled to a module of its
-   * own.
+   * Returns an included file's source, or undefined if it is skipped by `#pragma once`, exceeds a limit, or is imported
+   * as a separate module.
    */
   private opened({ path, text }: FoundFile, span: Span): Source | undefined {
     if (this.readOnce.has(text)) return undefined;
     const source = new Source(text, path, span);
-    const problem = this.isTooMuch ? undefined : tooMuch(source, this.limits);
+    const problem = this.isOverLimit ? undefined : chargeInclude(source, this.limits);
     if (problem !== undefined) {
       this.report.only(problem.message, problem.span);
-      this.isTooMuch = true;
+      this.isOverLimit = true;
     }
-    if (this.isTooMuch) return undefined;
+    if (this.isOverLimit) return undefined;
     const macros = this.host.imported(source);
     if (macros === undefined) return source;
     this.macros.adopt(macros);
     return undefined;
   }
 
-  /** `# 12 "file"` as preprocessors write it, and `#line 12 "file"`. */
+  /** Handles `#line 12 "file"`, and the form `# 12 "file"` that preprocessors write. */
   private lineMarker(directive: DirectiveLine, number: Token | undefined): void {
     const { line, head } = directive;
     this.beyondRfc(head, "remove this line");

@@ -6,11 +6,11 @@ import { inPlaceOf, substituted } from "./substitution.ts";
 /** The maximum nesting of macro calls in arguments. */
 const DEPTH_MAX = 200;
 
-/** What follows the name of a macro, where its arguments may be. */
+/** The token stream after a macro's name, from which its arguments are read. */
 export interface Following {
   /** Whether a parenthesis is next. */
   readonly opens: () => boolean;
-  /** Takes the next token; undefined where no argument can go on. */
+  /** Consumes the next token, or returns undefined if the arguments cannot continue. */
   readonly next: () => Token | undefined;
 }
 
@@ -68,7 +68,7 @@ export class Expansion {
     return result;
   }
 
-  /** The next token of the frames. Those that have come to an end are closed. */
+  /** Returns the next token without consuming it, and pops the expansions that are exhausted. */
   private peek(): Token | undefined {
     for (let frame = this.frames.at(-1); frame !== undefined; frame = this.frames.at(-1)) {
       const token = frame.tokens[frame.index];

@@ -1,19 +1,17 @@
-/**
- * Paths with slashes, as all systems take them. The library touches no disk, and so needs no more of them.
- */
+/** Helpers for slash-separated paths. The compiler never accesses the disk, so it needs no platform-specific paths. */
 
-/** The directory of a file; empty for one that is named alone. */
+/** Returns the directory of a path, or an empty string for a bare file name. */
 export function directoryOf(path: string): string {
   const slash = path.lastIndexOf("/");
   return slash === 0 ? "/" : path.slice(0, Math.max(slash, 0));
 }
 
-/** The name of a file, without that of its directory. */
+/** Returns the last component of a path. */
 export function lastName(path: string): string {
   return path.slice(path.lastIndexOf("/") + 1);
 }
 
-/** Where `path` leads from `directory`, without steps that lead nowhere, so that one file has one name. */
+/** Resolves `path` against `directory`, and normalizes `.` and `..` so that each file has one name. */
 export function pathFrom(directory: string, path: string): string {
   const joined = path.startsWith("/") || directory === "" ? path : `${directory}/${path}`;
   const steps: string[] = [];
@@ -26,7 +24,7 @@ export function pathFrom(directory: string, path: string): string {
   return (joined.startsWith("/") ? "/" : "") + steps.join("/");
 }
 
-/** Whether `path` ends with the whole names of `ending`: `a/b.x` does with `b.x`, and not with `.x`. */
+/** Whether `ending` matches whole components at the end of `path`. `a/b.x` ends with `b.x`, but not with `.x`. */
 export function endsWithPath(path: string, ending: string): boolean {
   return path === ending || path.endsWith(`/${ending}`);
 }

@@ -1,11 +1,13 @@
 import type { Source } from "../source.ts";
 import type { Macros } from "./macros.ts";
 
-/** `"name"` is looked for beside the file that includes it first, `<name>` only where the options say. */
+/**
+ * An `#include` to resolve. `"name"` is first sought beside the including file, and `<name>` only on the include path.
+ */
 export interface IncludeRequest {
   readonly name: string;
   readonly isQuoted: boolean;
-  /** Whether only the directories after that of the including file count, as for `#include_next` of GNU C. */
+  /** Whether this is GNU C's `#include_next`, which searches only the directories after that of the including file. */
   readonly isNext: boolean;
   readonly from: Source;
 }
@@ -17,7 +19,7 @@ export interface FoundFile {
 
 /** Where included files come from. */
 export interface IncludeHost {
-  /** The file; or, if there is none, the paths at which it was looked for. */
+  /** Returns the included file, or the paths that were tried if it does not exist. */
   find(request: IncludeRequest): FoundFile | readonly string[];
   /**
    * Takes the definitions of a file from the module that it was compiled to, if there is one.

@@ -6,7 +6,7 @@ import { commonType, INT, type IntegerType, integerTypeNamed, typeOfLiteral } fr
 /** The maximum nesting of parentheses, unary operators and `?:`. */
 const NESTING_MAX = 200;
 
-/** No number of C is larger, and without a limit a line could compute for hours. */
+/** The maximum width of a value. No C integer is wider, and without a limit an expression could take hours. */
 const BITS_MAX = 128n;
 const VALUE_MAX = 1n << BITS_MAX;
 
@@ -35,7 +35,7 @@ const PRECEDENCE: ReadonlyMap<string, number> = new Map([
   ["%", 10],
 ]);
 
-/** What keeps an expression from having a value, and where. */
+/** Thrown when an expression cannot be evaluated. */
 export class ExpressionProblem extends Error {
   readonly span: Span;
 
@@ -50,10 +50,12 @@ export interface Integer {
   readonly type: IntegerType;
 }
 
-/** Undefined where there is no number, such as in a division by zero, which may not matter. */
+/**
+ * A subexpression's value, or undefined after an error such as division by zero, which short-circuiting may discard.
+ */
 type Result = Integer | undefined;
 
-/** What a name stands for; undefined: nothing that could be computed with. */
+/** Returns the value of a name in an expression, or undefined if it has no integer value. */
 type ValueOfName = (name: Token) => bigint | undefined;
 
 /**
@@ -61,7 +63,7 @@ type ValueOfName = (name: Token) => bigint | undefined;
  * on the type that the value is used for.
  *
  * @param tokens  the expression, without macros
- * @param line  where it stands, for what is missing at its end
+ * @param line  the expression's location, for errors that have no token to point to
  * @throws ExpressionProblem
  */
 export function evaluate(tokens: readonly Token[], line: Span, valueOfName: ValueOfName): bigint {
@@ -105,7 +107,7 @@ class Expression {
     return this.tokens[this.index];
   }
 
-  /** a ? b : c, or what binds tighter. */
+  /** Evaluates `a ? b : c`, or an expression of higher precedence. */
   private conditional(): Result {
     const condition = this.binary(1);
     if (!this.take("?")) return condition;
@@ -210,7 +212,7 @@ class Expression {
   }
 }
 
-/** The lexer takes a sign for a part of the number after it; here it is an operator. */
+/** Splits a negative number, which the lexer reads as one token, into a minus operator and a number. */
 function withoutSign(token: Token): Token[] {
   if (token.kind !== "number" || !token.text.startsWith("-")) return [token];
   return [
@@ -275,7 +277,7 @@ function computed(operator: string, left: bigint, right: bigint): bigint | undef
   }
 }
 
-/** The type is that of the left side alone. */
+/** Evaluates a shift. The type of the right operand does not affect the type of the result. */
 function shifted(operator: "<<" | ">>", { value, type }: Integer, { value: count }: Integer): Result {
   if (count < 0n || count > BITS_MAX) return undefined;
   // C does not define `1U << 40`. Keep the value that the author meant.

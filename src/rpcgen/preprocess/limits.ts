@@ -1,8 +1,8 @@
 import type { Source, Span } from "../source.ts";
 
 /**
- * What the preprocessor may spend on one compilation. A few lines can ask for more than any machine has:
- * macros of which each names the next one twice, files that include themselves twice.
+ * The preprocessor's remaining budget for one compilation. A few lines can cause exponential work, for example if each
+ * macro uses the next twice, or if a file includes itself twice.
  */
 export class Limits {
   /** How many tokens and characters macros may make. */
@@ -10,12 +10,12 @@ export class Limits {
   /** How many files may be included, and of how many characters in all. */
   includes: number = 1000;
   includedCharacters: number = 16 * 1024 * 1024;
-  /** How deep files may include each other: as deep as for GNU C. */
+  /** The maximum nesting of `#include`, as in GNU C. */
   readonly includeDepth: number = 200;
 }
 
-/** Counts a file that is included. @returns what is wrong with that, and where */
-export function tooMuch(
+/** Charges an included file to the budget. Returns an error if that exceeds a limit. */
+export function chargeInclude(
   source: Source,
   limits: Limits,
 ): { readonly message: string; readonly span: Span } | undefined {
@@ -35,7 +35,7 @@ export function tooMuch(
   return { message: "this #include exceeds the limit on the total size of included files", span };
 }
 
-/** The files that led to this one, the outermost first, and it. */
+/** Returns the chain of including files, from the outermost file to `source` itself. */
 function chainTo(source: Source): Source[] {
   const chain = [source];
   for (let from = source.includedFrom; from !== undefined; from = from.source.includedFrom) {

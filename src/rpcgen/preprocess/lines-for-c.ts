@@ -9,18 +9,20 @@ const DEFINE = /^%\s*#\s*define\s/;
 /** A typedef that only renames a type spelled in plain words. */
 const TYPEDEF = /^%\s*typedef\s[\w\s]+;\s*$/;
 const INCLUDE = /^%\s*#\s*include\s/;
-/** Texts, characters and comments of C. Only the beginning of a comment: it continues after the line. */
+/**
+ * Matches C strings, characters and comments. For a comment that continues past the line, it matches only the opener.
+ */
 const OPAQUE = /"(?:\\[\s\S]|[^"\\])*"|'(?:\\[\s\S]|[^'\\])*'|\/\/.*|\/\*(?:[\s\S]*?\*\/)?/g;
 
-/** The lines that begin with `%`, which rpcgen copies to the C code that it makes. */
+/** Interprets the lines that begin with `%`, which rpcgen copies to its C output. */
 export class CLines {
-  /** Those that include a header. */
+  /** The `%#include` lines. */
   readonly headers: Span[] = [];
   readonly conditionals: CConditionals;
   private readonly macros: Macros;
   private readonly report: Report;
   private last: Span | undefined;
-  /** The line with the comment that has no end yet. */
+  /** The line on which a C comment that is still open began. */
   private openComment: Span | undefined;
 
   constructor(macros: Macros, report: Report) {
@@ -34,17 +36,17 @@ export class CLines {
     return this.openComment !== undefined;
   }
 
-  /** The end of a file. */
+  /** Reports a C comment that is still open at the end of a file. */
   finish(): void {
     if (this.openComment === undefined) return;
     this.report.error('this comment is not closed in a line that begins with "%"', this.openComment);
     this.openComment = undefined;
   }
 
-  /** @returns what it defines, if it is `%#define NAME …` or `%typedef … NAME;` */
+  /** Reads one `%` line. Returns its definition if it is `%#define NAME …` or `%typedef … NAME;`. */
   read(line: Span): CDefine | undefined {
     const text = line.source.text.slice(line.start, line.end);
-    this.tellOfRfc(line);
+    this.reportExtension(line);
     const isComment = this.isInComment;
     this.followComments(line, text);
     if (isComment) return undefined;
@@ -54,7 +56,7 @@ export class CLines {
     if (branch === CBranch.SKIPPED) return undefined;
     const isType = TYPEDEF.test(text);
     if (!isType && !DEFINE.test(text)) return undefined;
-    // The C compiler reports errors in it.
+    // Errors in this line are discarded, because they are for the C compiler to report.
     const lexer = new Lexer(line.source, new Report(), "line", { ...line, start: line.start + 1 });
     if (isType) {
       const body = lexer.rest().slice(1, -1);
@@ -66,7 +68,7 @@ export class CLines {
     const hasParameters = body[0]?.kind === "(" && !body[0].isApart;
     if (hasParameters) return undefined;
     const comments = [...body.flatMap((token) => token.comments), ...lexer.takeComments()];
-    // The preprocessor of rpcgen reads these lines too.
+    // Expand macros, because rpcgen's preprocessor also processes `%` lines.
     return { isType, branch, name, body: this.macros.expandAll(body), comments };
   }
 
@@ -76,8 +78,8 @@ export class CLines {
     if (isOver) this.openComment = opensComment(text.slice(start)) ? line : undefined;
   }
 
-  /** Once per run of consecutive lines. */
-  private tellOfRfc(line: Span): void {
+  /** Reports `%` lines as an extension to the RFC, once for each run of consecutive lines. */
+  private reportExtension(line: Span): void {
     const { source } = line;
     const isFirst =
       this.last?.source !== source || source.lineAt(this.last.end) + 1 < source.lineAt(line.start);

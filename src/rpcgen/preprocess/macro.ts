@@ -2,37 +2,34 @@ import type { Report } from "../report.ts";
 import type { MacroOrigin } from "../source.ts";
 import { isWord, type Token } from "../syntax/token.ts";
 
-/** What a macro takes in parentheses. */
+/** The parameter list of a function-like macro. */
 export interface Parameters {
   readonly names: readonly string[];
-  /** Whether the last one takes all arguments that are left, with their commas. */
+  /** Whether the last parameter receives all remaining arguments, with their commas. */
   readonly isVariadic: boolean;
 }
 
-/** A piece of what a macro stands for. */
+/** One token of a macro's body. */
 export interface Part {
   readonly token: Token;
-  /** Which argument takes the place of the token, from 0. */
+  /** The index of the argument that replaces the token, or undefined if the token is not a parameter. */
   readonly argument: number | undefined;
-  /** Whether the argument is put there as a text, by `#`. */
+  /** Whether `#` converts the argument to a string literal. */
   readonly isText: boolean;
-  /** Whether `##` makes one token of this and what is before it. */
-  readonly isGlued: boolean;
+  /** Whether `##` pastes this token to the previous token. */
+  readonly isPasted: boolean;
 }
 
 export interface Macro {
   readonly origin: MacroOrigin;
-  /** undefined for an object-like macro. */
+  /** The parameter list, or undefined for an object-like macro. */
   readonly parameters: Parameters | undefined;
   readonly body: readonly Part[];
   /** Computes the expansion of macros that depend on their location. */
   readonly bodyAt?: (use: Token) => readonly Part[];
 }
 
-/**
- * Reads what follows the name in a `#define`. @returns undefined when that makes no macro, which is
- * reported
- */
+/** Parses the parameters and body of a `#define`. If they are invalid, it reports an error and returns undefined. */
 export function macroOf(
   name: Token,
   behind: readonly Token[],
@@ -54,7 +51,7 @@ export function macroOf(
   return { origin, parameters, body };
 }
 
-/** `a, b`, `a, ...` or, as GNU C has it, `a, b...`. */
+/** Parses a macro's parameter list: `a, b`, `a, ...` or GNU C's `a, b...`. */
 function parametersOf(tokens: readonly Token[], report: Report): Parameters | undefined {
   const names: string[] = [];
   const waiting = [...tokens].reverse();
@@ -85,7 +82,7 @@ function partsOf(
   report: Report,
 ): Part[] | undefined {
   const parts: Part[] = [];
-  let isGlued = false;
+  let isPasted = false;
   for (let index = 0; index < tokens.length; index++) {
     const mark = tokens[index]!;
     if (mark.text === "##") {
@@ -93,7 +90,7 @@ function partsOf(
         report.error('"##" needs a token on each side', mark.span);
         return undefined;
       }
-      isGlued = true;
+      isPasted = true;
       continue;
     }
     const isText = mark.text === "#" && parameters !== undefined;
@@ -103,8 +100,8 @@ function partsOf(
       report.error('"#" must be followed by a parameter', mark.span);
       return undefined;
     }
-    parts.push({ token: mark, argument: found === -1 ? undefined : found, isText, isGlued });
-    isGlued = false;
+    parts.push({ token: mark, argument: found === -1 ? undefined : found, isText, isPasted });
+    isPasted = false;
   }
   return parts;
 }

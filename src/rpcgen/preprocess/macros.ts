@@ -12,7 +12,7 @@ const EXPRESSION_TOKENS_MAX = 200;
 
 const EXPRESSION_STARTS: ReadonlySet<TokenKind> = new Set(["number", "character", "(", "operator"]);
 
-/** The macros that are defined at one place of a file, and what they stand for there. */
+/** Holds the currently defined macros, and expands their uses. */
 export class Macros {
   private readonly report: Report;
   private readonly table = new Map<string, Macro>();
@@ -25,12 +25,12 @@ export class Macros {
     this.report = report;
   }
 
-  /** Whether all expansions are complete. */
+  /** Whether every macro expansion so far has succeeded within the limits. */
   get isSound(): boolean {
     return !this.isMisused && this.limits.macroSteps > 0;
   }
 
-  /** As in C, a second definition takes the place of the first. */
+  /** Defines a macro. As in C, this replaces an earlier definition. */
   define(macro: Macro): void {
     this.table.set(macro.origin.name, macro);
   }
@@ -48,12 +48,12 @@ export class Macros {
     return isWord(token) ? this.table.get(token.text) : undefined;
   }
 
-  /** Defines all that are defined there. */
+  /** Copies all macro definitions from `other`. */
   adopt(other: Macros): void {
     for (const macro of other.table.values()) this.define(macro);
   }
 
-  /** Tokens with all macros replaced by what they stand for, as they are written there. */
+  /** Expands all macros in `tokens`, without folding expressions to numbers. */
   expandAll(tokens: readonly Token[]): Token[] {
     const result: Token[] = [];
     let index = 0;
@@ -88,7 +88,7 @@ export class Macros {
   private replaced(use: Token, { origin }: Macro, following: Following): Token[] {
     const { source, start } = use.span;
     return new Expansion(this.hostFor(use), following).run([use]).map((token): Token => {
-      // What is written after the name is an argument: macros are defined before they are used.
+      // A token located after the macro's use came from an argument, because the body is defined before the use.
       const isArgument = token.span.source === source && token.span.start > start;
       const { span, line, column } = isArgument ? token : use;
       const { kind, text, isApart } = token;
@@ -129,7 +129,10 @@ export class Macros {
   }
 }
 
-/** Defines a macro from outside: `name` stands for `value`. @param file  what errors call the place */
+/**
+ * Defines a macro, like `-D name=value`.
+ * @param file  the file name to show in errors
+ */
 export function defineByOption(
   name: string,
   value: string,
@@ -145,7 +148,7 @@ export function defineByOption(
   if (macro !== undefined) macros.define(macro);
 }
 
-/** The number that tokens come down to, as one token; undefined when they are no expression of numbers. */
+/** Folds a constant integer expression to one number token. Returns undefined for any other tokens. */
 function asNumber(tokens: readonly Token[], span: Span): Token | undefined {
   const [only] = tokens;
   if (only === undefined || !EXPRESSION_STARTS.has(only.kind) || tokens.length > EXPRESSION_TOKENS_MAX) {

@@ -10,7 +10,7 @@ const TYPES_BY_SIZE: Readonly<Record<string, string>> = {
   16: "LONG_DOUBLE INT128",
 };
 
-/** The same by their largest number: `__INT_MAX__` is 0x7fffffff. */
+/** The C types by their maximum value: `__INT_MAX__` is 0x7fffffff. */
 const TYPES_BY_LARGEST: Readonly<Record<string, string>> = {
   "0x7f": "SCHAR INT8",
   "0xff": "UINT8",
@@ -22,7 +22,7 @@ const TYPES_BY_LARGEST: Readonly<Record<string, string>> = {
   "0xffffffffffffffffUL": "UINT64 UINTMAX UINTPTR SIZE",
 };
 
-/** And by their bits: `__INT_WIDTH__` is 32. */
+/** The C types by their width in bits: `__INT_WIDTH__` is 32. */
 const TYPES_BY_WIDTH: Readonly<Record<string, string>> = {
   8: "SCHAR",
   16: "SHRT",
@@ -31,18 +31,16 @@ const TYPES_BY_WIDTH: Readonly<Record<string, string>> = {
 };
 
 /**
- * What is defined before a file begins.
+ * The predefined macros.
  *
- * rpcgen runs the preprocessor once for each file that it makes, with RPC_HDR for the header, RPC_XDR for the
- * codecs, RPC_CLNT for clients and RPC_SVC for servers, so no `.x` file was ever read with two of them: with
- * all four, the two sides of `#ifdef RPC_HDR … #endif #ifdef RPC_XDR … #endif` would declare their types
- * twice. What we make is one module that declares everything that its users see, which in C is the header.
- * The other passes see the same definitions and add lines for C, which we have no use for.
+ * rpcgen preprocesses a file once for each output, with RPC_HDR for the header, RPC_XDR for codecs, RPC_CLNT for
+ * clients and RPC_SVC for servers. No `.x` file expects two of them at once: a type under both `#ifdef RPC_HDR` and
+ * `#ifdef RPC_XDR` would be declared twice. Only RPC_HDR is defined here, because the generated module, like a C
+ * header, declares everything that its users see. The other passes add only `%` lines, which are not needed.
  *
- * The others are those of GNU C on 64-bit Linux that files may ask for, whatever this machine is, so that
- * what comes out depends on the file alone. A file that asks for the processor is told the one that nearly
- * all were written on. To C, `linux` and `unix` are 1 as well, also as the name of a field: here they are
- * defined, and stand for themselves.
+ * The other macros are those of GNU C on x86-64 Linux, where nearly all `.x` files were written. They are the same on
+ * every machine, so that the output depends only on the input. C expands `linux` and `unix` to 1, even in a field's
+ * name. Here they are defined, but expand to themselves.
  */
 export const PREDEFINED: Readonly<Record<string, string>> = {
   RPC_HDR: "1",
@@ -93,25 +91,25 @@ export function valueOfPlainName(name: string, isDefined: boolean): bigint {
   return isDefined && PREDEFINED[name] === name ? 1n : 0n;
 }
 
-/** `__LINE__` and `__FILE__`: a number and a text that tell where they stand. */
-export function macrosOfPlace(): Macro[] {
+/** Returns the macros `__LINE__` and `__FILE__`, which expand to the location of their use. */
+export function locationMacros(): Macro[] {
   return [
-    macroOfPlace("__LINE__", ({ span }) => {
+    locationMacro("__LINE__", ({ span }) => {
       const { line } = span.source.position(span.start);
       return { kind: "number", text: line.toString() };
     }),
-    macroOfPlace("__FILE__", ({ span }) => {
+    locationMacro("__FILE__", ({ span }) => {
       const { file } = span.source.position(span.start);
       return { kind: "text", text: `"${file.replace(/["\\]/g, "\\$&")}"` };
     }),
   ];
 }
 
-function macroOfPlace(name: string, value: (use: Token) => Pick<Token, "kind" | "text">): Macro {
+function locationMacro(name: string, value: (use: Token) => Pick<Token, "kind" | "text">): Macro {
   const source = new Source(name, "<built-in>");
   const origin = { name, span: { source, start: 0, end: name.length }, doc: [] };
   const bodyAt = (use: Token): Part[] => [
-    { token: { ...use, ...value(use) }, argument: undefined, isText: false, isGlued: false },
+    { token: { ...use, ...value(use) }, argument: undefined, isText: false, isPasted: false },
   ];
   return { origin, parameters: undefined, body: [], bodyAt };
 }

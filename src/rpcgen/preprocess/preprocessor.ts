@@ -1,3 +1,7 @@
+/**
+ * The C preprocessor for `.x` files, which turns source text into tokens for the parser. Start reading at `preprocess`
+ * in this file.
+ */
 import type { Report } from "../report.ts";
 import type { Source, Span } from "../source.ts";
 import { Lexer } from "../syntax/lexer.ts";
@@ -10,27 +14,25 @@ import type { IncludeHost } from "./includes.ts";
 import type { Limits } from "./limits.ts";
 import { CLines } from "./lines-for-c.ts";
 import { defineByOption, Macros } from "./macros.ts";
-import { macrosOfPlace, PREDEFINED } from "./predefined.ts";
+import { locationMacros, PREDEFINED } from "./predefined.ts";
 
 export interface Preprocessed {
   /**
    * The tokens of the file and its includes, in reading order, ending with "end of file".
    */
   readonly tokens: readonly Token[];
-  /** The comments of the file before its first token and its first line for the preprocessor. */
+  /** The comments before the file's first token or directive. */
   readonly headComments: readonly Comment[];
-  /** The lines that include headers into C: names that nothing defines may come from there. */
+  /** The `%#include` lines. Their C headers may define names that the file leaves undefined. */
   readonly cHeaders: readonly Span[];
-  /** The macros as they are at the end. */
+  /** The macros that are defined at the end of the file. */
   readonly macros: Macros;
 }
 
 /**
- * Reads a `.x` file as the C preprocessor and rpcgen do: follows `#include` and `#if`, replaces macros, and
- * drops the lines that begin with `%`, which rpcgen copies to its C output, but for the constants that they
- * define.
- *
- * @param defines  macros that are defined from outside, by name
+ * Preprocesses a `.x` file as rpcgen does. It follows `#include` and `#if`, and expands macros. It drops the `%` lines
+ * that rpcgen copies to its C output, but records their definitions.
+ * @param defines  additional macros by name, as with `-D`
  */
 export function preprocess(
   source: Source,
@@ -49,7 +51,7 @@ class Preprocessor {
   private readonly cLines: CLines;
   private readonly tokens: Token[] = [];
   private headComments: readonly Comment[] | undefined;
-  /** What belongs to the next token. */
+  /** The comments and `%` definitions to attach to the next token. */
   private comments: Comment[] = [];
   private defines: CDefine[] = [];
 
@@ -57,7 +59,7 @@ class Preprocessor {
     this.report = report;
     this.macros = new Macros(limits, report);
     this.cLines = new CLines(this.macros, report);
-    for (const macro of macrosOfPlace()) this.macros.define(macro);
+    for (const macro of locationMacros()) this.macros.define(macro);
     for (const [name, value] of Object.entries(PREDEFINED)) {
       defineByOption(name, value, this.macros, report, "<built-in>");
     }
@@ -85,7 +87,7 @@ class Preprocessor {
     return { tokens, headComments, cHeaders: this.cLines.headers, macros };
   }
 
-  /** Calls itself for included files; `Directives` limits how deep. */
+  /** Preprocesses one file, and recursively the files that it includes. `Directives` limits the depth. */
   private file(source: Source): void {
     const lexer = new Lexer(source, this.report);
     const conditionals = new Conditionals(this.report);
@@ -122,7 +124,7 @@ class Preprocessor {
     if (included !== undefined) this.file(included);
   }
 
-  /** @returns the comments that the lexer has passed by, which hang on the next token */
+  /** Saves the comments that the lexer has skipped for the next token, and returns them. */
   private keepComments(lexer: Lexer): readonly Comment[] {
     const comments = lexer.takeComments();
     for (const comment of comments) this.comments.push(comment);
@@ -144,7 +146,7 @@ class Preprocessor {
     for (const other of others) this.deliver(this.checked(other));
   }
 
-  /** An expansion may look like a number without being a valid one. */
+  /** Reports an invalid number that a macro expansion has produced, and replaces it with 0. */
   private checked(token: Token): Token {
     const problem = token.kind === "number" ? numberProblem(token.text) : undefined;
     if (problem === undefined) return token;
@@ -168,7 +170,7 @@ class Preprocessor {
   }
 }
 
-/** What follows the name of a macro, up to the next line that is for the preprocessor or for C. */
+/** Returns the token stream for a macro's arguments. It ends at the next line that begins with `#` or `%`. */
 function argumentsIn(lexer: Lexer): Following {
   return {
     opens: () => lexer.skipBlanks() && lexer.startsWith("("),

@@ -6,9 +6,9 @@ import type { Parameters, Part } from "./macro.ts";
 
 /** The arguments of one use of a macro, and the receiver of errors in it. */
 export interface Substitutes {
-  /** An argument as it was written, from 0. */
+  /** Returns the unexpanded argument at a zero-based index. */
   readonly written: (index: number) => readonly Token[];
-  /** The same with its macros replaced. */
+  /** Returns the argument at a zero-based index, with its macros expanded. */
   readonly expanded: (index: number) => readonly Token[];
   /** Whether the variadic parameter got an argument, even an empty one. */
   readonly isRestGiven: boolean;
@@ -17,26 +17,26 @@ export interface Substitutes {
   readonly report: (message: string) => void;
 }
 
-/** What a macro stands for, with arguments in the place of its parameters (C17 §6.10.3.1 to §6.10.3.3). */
+/** Returns a macro's body with arguments substituted for its parameters (C17 §6.10.3.1 to §6.10.3.3). */
 export function substituted(
   parts: readonly Part[],
   parameters: Parameters | undefined,
   substitutes: Substitutes,
 ): Token[] {
   const result: Token[] = [];
-  /** What a `##` would add to. */
+  /** The latest tokens, held back as the left operand of a possible `##`. */
   let last: readonly Token[] = [];
   for (const [index, part] of parts.entries()) {
-    const isWritten = part.isGlued || parts[index + 1]?.isGlued === true;
+    const isWritten = part.isPasted || parts[index + 1]?.isPasted === true;
     const piece = pieceOf(part, isWritten, substitutes);
-    if (!part.isGlued) {
+    if (!part.isPasted) {
       for (const token of last) result.push(token);
       last = piece;
     } else if (isRest(part, parameters) && last.at(-1)?.kind === ",") {
       // GNU C drops the comma before absent variadic arguments.
       last = substitutes.isRestGiven ? [...last, ...piece] : last.slice(0, -1);
     } else {
-      last = glued(last, piece, substitutes);
+      last = pasted(last, piece, substitutes);
     }
   }
   for (const token of last) result.push(token);
@@ -61,13 +61,13 @@ function pieceOf(
   return spend(tokens.length) ? inPlaceOf(token, tokens) : [];
 }
 
-/** A replacement inherits the whitespace before the name. */
+/** Gives the first replacement token the leading whitespace of the token that it replaces. */
 export function inPlaceOf({ isApart }: Token, tokens: readonly Token[]): readonly Token[] {
   const [first, ...others] = tokens;
   return first === undefined || first.isApart === isApart ? tokens : [{ ...first, isApart }, ...others];
 }
 
-/** `#`: the text of the tokens, with one blank where there were any. */
+/** Implements `#`, which converts tokens to a string literal. Whitespace between them becomes one space. */
 function quoted(tokens: readonly Token[]): string {
   const words = tokens.map(({ kind, text, isApart }, index) => {
     const word = kind === "text" || kind === "character" ? text.replace(/["\\]/g, "\\$&") : text;
@@ -76,8 +76,8 @@ function quoted(tokens: readonly Token[]): string {
   return `"${words.join("")}"`;
 }
 
-/** `##`: the last token before it and the first one after it are one. */
-function glued(
+/** Implements `##`, which pastes the last token on its left to the first token on its right. */
+function pasted(
   before: readonly Token[],
   behind: readonly Token[],
   substitutes: Substitutes,

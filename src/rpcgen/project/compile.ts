@@ -1,3 +1,7 @@
+/**
+ * Runs the compiler's phases over a set of `.x` files, and resolves the imports between them. Start reading at
+ * `compileModules` in this file.
+ */
 import { emitFile } from "../emit/emit-file.ts";
 import type { Names } from "../emit/names.ts";
 import { RpcgenError } from "../errors.ts";
@@ -66,7 +70,7 @@ export function compileModules(
   });
 }
 
-/** Go does not allow packages to import each other. */
+/** Reports import cycles between the files, because Go does not allow packages to import each other. */
 function reportImportCycles(units: readonly Unit[], options: ResolvedOptions): void {
   const valid = units.filter((unit) => errorOf(unit) === undefined);
   const unitOf = new Map(valid.flatMap((unit) => [...withUsed(unit)]).map((unit) => [unit.model, unit]));

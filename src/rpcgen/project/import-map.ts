@@ -10,10 +10,10 @@ interface FileImport {
   readonly module: string;
 }
 
-/** Knows which definitions are imported instead of generated: the option `imports`. */
+/** Interprets the `imports` option, which lists the definitions to import instead of generating them. */
 export class ImportMap {
   private readonly types: ReadonlyMap<string, string>;
-  /** The files that are named one by one. */
+  /** The entries that name a file exactly, without a pattern. */
   readonly files: readonly FileImport[];
   private readonly patterns: readonly FileImport[];
 
@@ -25,7 +25,7 @@ export class ImportMap {
     this.patterns = files.filter(({ file }) => file.includes("*"));
   }
 
-  /** The module of a single type. */
+  /** Returns the module path for a type that the `imports` option lists by name. */
   moduleOfType(name: string): string | undefined {
     return this.types.get(name);
   }
@@ -35,7 +35,7 @@ export class ImportMap {
     return this.files.find(({ file }) => endsWithPath(path, file))?.file;
   }
 
-  /** The module that a file is compiled to, if it is one of its own. */
+  /** Returns the module path for a `.x` file, or undefined if no entry matches the file. */
   moduleOf(path: string): string | undefined {
     const named = this.files.find(({ file }) => endsWithPath(path, file));
     if (named !== undefined) return named.module;
@@ -47,7 +47,7 @@ export class ImportMap {
   }
 }
 
-/** What the `*` of a pattern stands for, which is a part of the last name of the path only. */
+/** Returns the part of the file's base name that the pattern's `*` matches, or undefined if there is no match. */
 function starIn(pattern: string, path: string): string | undefined {
   const directory = directoryOf(pattern);
   if (directory !== "" && !endsWithPath(directoryOf(path), directory)) return undefined;

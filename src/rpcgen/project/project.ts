@@ -8,12 +8,12 @@ import { siblingModulePath } from "../targets/module-paths.ts";
 import { ImportMap } from "./import-map.ts";
 import { Unit, type UnitHost, type UsedUnit } from "./unit.ts";
 
-/** The header that a line for C includes. */
+/** Captures the header's path, without `.h`, in a `%#include` line. */
 const HEADER = /["<]([^">]+)\.h[">]/;
 
 /**
- * Some `.x` files that are compiled together, and those that they need: each is read once, and for itself, as
- * it is when its own module is made. Files may use each other's names in any order, also in a circle.
+ * A set of `.x` files that are compiled together, and their dependencies. Each file is read once, independently of the
+ * files that use it. Files may use each other's names in any order, even cyclically.
  */
 export class Project implements UnitHost {
   private readonly options: CompileOptions;
@@ -22,11 +22,11 @@ export class Project implements UnitHost {
   /** The files that are compiled, by path. */
   private readonly sources: ReadonlyMap<string, Source>;
   private readonly units = new Map<string, Unit | "under way">();
-  /** In the order in which they were read to the end, so that what a file includes stands before it. */
+  /** The files in the order in which parsing finished, so an included file precedes the file that includes it. */
   private readonly order: Unit[] = [];
   private readonly headers = new Map<Unit, readonly Source[]>();
   private readonly behind = new Map<Unit, readonly UsedUnit[]>();
-  /** Files that the options name and that are not there, with where they were looked for. */
+  /** Maps each file in the `imports` option that was not found to the paths that were tried. */
   private readonly missing = new Map<string, readonly string[]>();
 
   /** @param followsHeaders  whether to use the `.x` file of an included header even if it has no module */
@@ -37,7 +37,7 @@ export class Project implements UnitHost {
     this.sources = new Map(sources.map((source) => [source.name, source]));
   }
 
-  /** @returns what each of the files that are compiled means, in their order */
+  /** Parses, resolves and checks the source files, and returns their units in the original order. */
   analyze(): Unit[] {
     const units = [...this.sources.values()].map((source) => this.open(source));
     // Both lists grow during iteration: looking up a name may load another file.
@@ -95,11 +95,11 @@ export class Project implements UnitHost {
   }
 
   /**
-   * First in the files that are named to import from, then in what the file includes into C, then in all
-   * others.
+   * Finds the file that defines one of `keys`. It searches the files in the `imports` option, then the `.x` files of
+   * `%#include` headers, and then the other files being compiled.
    */
   search(keys: readonly string[], user: Unit): UsedUnit | undefined {
-    const candidates = [...this.named(user), ...this.behindHeaders(user)];
+    const candidates = [...this.named(user), ...this.headerUnits(user)];
     const near = firstWith(keys, candidates);
     if (near !== undefined) return near;
     const others = this.others(user);
@@ -112,7 +112,7 @@ export class Project implements UnitHost {
   }
 
   near(user: Unit): Unit[] {
-    return [...this.named(user), ...this.behindHeaders(user), ...this.others(user)].map(({ unit }) => unit);
+    return [...this.named(user), ...this.headerUnits(user), ...this.others(user)].map(({ unit }) => unit);
   }
 
   placeOf(name: string, user: Unit): RelatedPlace | undefined {
@@ -127,7 +127,7 @@ export class Project implements UnitHost {
   importFor(keys: readonly string[], user: Unit): string | undefined {
     const headers = new Set([user]);
     for (const unit of headers) for (const source of this.headersOf(unit)) headers.add(this.open(source));
-    // Several of the others may have it.
+    // The name may be unresolved because several of the other files define it.
     const owners = ownersOf(keys, this.others(user)).map(({ unit }) => unit);
     const found = [...headers, ...owners].find(({ names }) => keys.some((key) => names.has(key)))?.source
       .name;
@@ -152,7 +152,7 @@ export class Project implements UnitHost {
     return unit;
   }
 
-  /** The files that the options name one by one to import from. They need not be included. */
+  /** Loads the files that the `imports` option names exactly. They need no `#include`. */
   private named(user: Unit): UsedUnit[] {
     return this.importMap.files.flatMap(({ file, module }) => {
       const source = this.fileNamed(file, user.source);
@@ -171,16 +171,14 @@ export class Project implements UnitHost {
     return undefined;
   }
 
-  /**
-   * The files of the headers that a file includes into C, and of those that these include, the nearest first.
-   */
-  private behindHeaders(user: Unit): readonly UsedUnit[] {
-    const known = this.behind.get(user) ?? this.lookBehindHeaders(user);
+  /** Returns the `.x` files of the headers that `user` reaches through `%#include`, with direct includes first. */
+  private headerUnits(user: Unit): readonly UsedUnit[] {
+    const known = this.behind.get(user) ?? this.findHeaderUnits(user);
     this.behind.set(user, known);
     return known;
   }
 
-  private lookBehindHeaders(user: Unit): UsedUnit[] {
+  private findHeaderUnits(user: Unit): UsedUnit[] {
     const found = new Map<Unit, string>();
     const waiting = [user];
     for (const unit of waiting) {
@@ -196,7 +194,7 @@ export class Project implements UnitHost {
     return [...found].map(([unit, specifier]) => ({ unit, specifier }));
   }
 
-  /** The `.x` files that its headers are made of. */
+  /** Returns the `.x` files from which a unit's `%#include` headers are generated. */
   private headersOf(unit: Unit): readonly Source[] {
     const known = this.headers.get(unit) ?? this.lookForHeaders(unit);
     this.headers.set(unit, known);
@@ -226,7 +224,7 @@ export class Project implements UnitHost {
     return undefined;
   }
 
-  /** The files that are compiled with this one, in an order that is not that of the command line. */
+  /** Returns the other files being compiled, sorted by path so that the order on the command line has no effect. */
   private others(user: Unit): UsedUnit[] {
     const paths = [...this.sources.keys()].sort();
     return paths.flatMap((path) => {
@@ -235,14 +233,14 @@ export class Project implements UnitHost {
     });
   }
 
-  /** Files that are compiled together are written beside each other. */
+  /** Returns a file's import path, if it has a module. Files compiled together default to sibling modules. */
   private specifierOf({ name }: Source): string | undefined {
     const isUsable = this.followsHeaders || this.sources.has(name);
     return this.importMap.moduleOf(name) ?? (isUsable ? siblingModulePath(name, this.options) : undefined);
   }
 }
 
-/** The files that directly define (not merely include) the nearest of the names that any file defines. */
+/** Returns the files that define a key themselves, not through an include. The first key with such a file is used. */
 function ownersOf(keys: readonly string[], candidates: readonly UsedUnit[]): readonly UsedUnit[] {
   for (const key of keys) {
     const owners = candidates.filter(({ unit }) => unit.names.get(key)?.span?.source === unit.source);
@@ -256,7 +254,7 @@ function firstWith(keys: readonly string[], candidates: readonly UsedUnit[]): Us
   return owner ?? candidates.find(({ unit }) => keys.some((key) => unit.names.has(key)));
 }
 
-/** A file and all that it uses, also through others. */
+/** Returns a unit and all its direct and indirect dependencies. */
 export function withUsed(unit: Unit): Set<Unit> {
   const found = new Set([unit]);
   for (const next of found) for (const { unit: used } of next.uses) found.add(used);

@@ -16,49 +16,49 @@ import type { Entry } from "../resolve/scope.ts";
 import { markStrings, type StringTypes } from "../resolve/strings.ts";
 import { Source, type Span } from "../source.ts";
 
-/** Another file that is a module of its own, and how code imports it. */
+/** A dependency that is compiled to a separate module, with its import path. */
 export interface UsedUnit {
   readonly unit: Unit;
   readonly specifier: string;
 }
 
-/** Where a file finds others. */
+/** The interface through which a unit finds other `.x` files and their names. */
 export interface UnitHost {
   readonly find: IncludeHost["find"];
   /**
-   * The module of a file that is included.
-   * @returns undefined if there is none, so that its definitions become part of the file; "under way" if that
-   *   file is being read, because it includes this one
+   * Returns the separate module of an included file.
+   * @returns undefined if there is none, so that its definitions are copied, or "under way" if the file is still being
+   *   read because of an include cycle
    */
   imported(source: Source): UsedUnit | "under way" | undefined;
   moduleOfType(name: string): string | undefined;
-  /** The file that has one of these names, the first that any has; or one that may have it and has errors. */
+  /** Finds the file that defines one of `keys`, preferring earlier keys, or else a file whose errors may hide it. */
   search(keys: readonly string[], user: Unit): UsedUnit | undefined;
-  /** All files in which names are looked for. */
+  /** Returns all files that are searched for the names that `user` does not define. */
   near(user: Unit): readonly Unit[];
-  /** See `OutsideSources`. */
+  /** Returns the `--import` flag for a file that defines one of `keys`, to suggest in an error. */
   importFor(keys: readonly string[], user: Unit): string | undefined;
-  /** Says where an ambiguous name is defined: in several equally near files. */
+  /** Returns a note for the error about a name that several other files define. */
   placeOf(name: string, user: Unit): RelatedPlace | undefined;
   reportMissing(user: Span, report: Report): void;
 }
 
-/** What a `.x` file means, and what others see of it. The three steps are those of `Resolver`. */
+/** A compilation unit: one `.x` file with its model and exported names. It follows the three phases of `Resolver`. */
 export class Unit {
   readonly source: Source;
   readonly report: Report;
   readonly macros: Macros;
   readonly model: Model;
-  /** The lines that include headers into C. */
+  /** The file's `%#include` lines. */
   readonly cHeaders: readonly Span[];
-  /** The types that come from modules of which nothing else is known, by their names. */
+  /** The names of the hand-written types that the file uses through the `imports` option. */
   readonly externalNames: Set<string> = new Set();
   private readonly definitions: DefinitionModel[] = [];
   private readonly imports: ImportedModule[] = [];
   private readonly host: UnitHost;
   private readonly strings: StringTypes;
   private readonly used = new Map<Unit, string>();
-  /** What other files were found to have, by the nearest of the names that were looked for. */
+  /** Caches lookups in other files. The key is the name as qualified by the innermost namespace. */
   private readonly found = new Map<string, Entry | undefined>();
   readonly namespaces: ReadonlySet<string>;
   private readonly outside: Outside;
@@ -95,7 +95,7 @@ export class Unit {
       isNamespace: (name) =>
         [this, ...this.used.keys(), ...host.near(this)].some((unit) => unit.namespaces.has(name)),
       own: (name) => this.names.get(name),
-      ofRpcHeader,
+      fromRpcHeader,
       onlyForC: adopted.onlyForC,
       cHeaders: preprocessed.cHeaders,
     });
@@ -109,11 +109,11 @@ export class Unit {
     return this.resolver.names;
   }
 
-  get ofMacros(): Resolver["ofMacros"] {
-    return this.resolver.ofMacros;
+  get macroConstants(): Resolver["macroConstants"] {
+    return this.resolver.macroConstants;
   }
 
-  /** The files whose definitions it imports, or may import. */
+  /** The files whose definitions this file imports, or may import. */
   get uses(): readonly UsedUnit[] {
     return [...this.used].map(([unit, specifier]) => ({ unit, specifier }));
   }
@@ -136,7 +136,7 @@ export class Unit {
   private imported(source: Source, included: Unit[], limits: Limits): Macros | undefined {
     const found = this.host.imported(source);
     if (found === undefined) return undefined;
-    // Its names are looked for when both are read.
+    // In an include cycle, the other file's names are looked up after both files have been read.
     if (found === "under way") return new Macros(limits, this.report);
     this.used.set(found.unit, found.specifier);
     included.push(found.unit);
@@ -176,8 +176,10 @@ const ALONE: UnitHost = {
   reportMissing: () => {},
 };
 
-/** Made again for each file that uses it: the model that comes out is part of that file. */
-function ofRpcHeader(name: string): DefinitionModel | undefined {
+/**
+ * Compiles a built-in definition of <rpc/rpc.h>. It is not cached, because it becomes part of the file that uses it.
+ */
+function fromRpcHeader(name: string): DefinitionModel | undefined {
   const text = RPC_HEADER.get(name);
   if (text === undefined) return undefined;
   const unit = new Unit(new Source(`/* From <rpc/rpc.h>. */\n${text}`, "rpc.h"), {}, ALONE);

@@ -2,7 +2,7 @@ import { ExpressionProblem, evaluateWithType, type Integer } from "../preprocess
 import type { CDefinition } from "../syntax/ast.ts";
 import type { Token } from "../syntax/token.ts";
 
-/** Each definition can double the length of an expansion. */
+/** The most tokens that expansion may add to a macro. Each definition could otherwise double the length. */
 const TOKENS_MAX = 1_000;
 
 /** The numeric macros of a C header. C substitutes their tokens: after `#define A 1+2`, `A*4` is 9. */

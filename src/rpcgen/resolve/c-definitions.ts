@@ -4,25 +4,24 @@ import { cNumberValue, unquoted } from "../syntax/literals.ts";
 import { CBranch, isKeyword } from "../syntax/token.ts";
 import { CConstants } from "./c-constants.ts";
 
-/** A tree without lines for C. */
+/** A syntax tree whose `%#define` and `%typedef` lines have been converted to constants or set aside. */
 export interface AdoptedSpecification extends Specification {
   readonly definitions: readonly Definition[];
-  /** The lines for C that make no constant of the file, by the names that they define. */
+  /** The `%#define` and `%typedef` lines that did not become constants, by name. */
   readonly onlyForC: ReadonlyMap<string, CDefinition>;
 }
 
 /**
- * Makes constants of the lines `%#define NAME …`. In C they come to stand beside those that `const` makes,
- * and `.x` files do use them as such (`%#define LM_MAXSTRLEN 1024` in nlm_prot.x), so here they do too. What
- * cannot be computed is dropped, and so is what is not for users of the header: names with an underscore in
- * front, names that are defined twice, and names that the file itself declares.
+ * Converts `%#define NAME …` lines to constants. In C they are equivalent to `const` definitions, and `.x` files rely
+ * on that (`%#define LM_MAXSTRLEN 1024` in nlm_prot.x). A line is skipped if it cannot be evaluated, or if its name
+ * begins with an underscore, has conflicting definitions, or is declared by the file itself.
  */
 export function adoptCDefinitions(
   specification: Specification,
   declaredNames: (definition: Definition) => readonly string[],
 ): AdoptedSpecification {
   const own = specification.definitions.filter((definition) => definition.kind !== "define");
-  // In C their order would not matter. Here they may use all constants of the file, and lines above them.
+  // A `%#define` may use any `const` of the file, but only earlier `%#define` lines. C would allow any order.
   const values = new CConstants();
   for (const definition of own) remember(definition, values);
   const declared = new Set(own.flatMap(declaredNames));
@@ -74,7 +73,7 @@ function textOf({ body }: CDefinition): string {
   return body.map((token) => token.text).join(" ");
 }
 
-/** What the lines for C say that a name stands for: one text, unless they disagree. */
+/** Collects the distinct bodies of each name's `%` definitions. More than one body means a conflict. */
 function textsByName(definitions: Specification["definitions"]): Map<string, Set<string>> {
   const texts = new Map<string, Set<string>>();
   for (const definition of definitions) {

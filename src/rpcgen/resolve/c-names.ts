@@ -1,17 +1,16 @@
 import type { BuiltinName, IntRange } from "../syntax/ast.ts";
 import { C_RANGES } from "../syntax/c-ranges.ts";
 
-/** What a name of C is on the wire. */
+/** The XDR type that encodes a C type. */
 export interface CType {
   readonly name: BuiltinName;
-  /** See `BuiltinType`. */
+  /** The value range, if the C type is narrower than 32 bits. */
   readonly range: IntRange | undefined;
 }
 
 /**
- * The names of C that rpcgen lets stand for numbers, because libtirpc has a routine for each (`xdr_u_char`),
- * and what they are on the wire: everything shorter than 64 bits takes four bytes. A file may define them
- * otherwise.
+ * Maps C type names to XDR types. rpcgen accepts these names because libtirpc has a routine for each, such as
+ * `xdr_u_char`. Every type narrower than 64 bits takes four bytes. A file may redefine the names.
  */
 export const C_TYPES: ReadonlyMap<string, CType> = new Map<string, CType>([
   ...names("int", "long int32_t int32 enum_t rpc_inline_t pid_t"),

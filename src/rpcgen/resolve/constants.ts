@@ -17,37 +17,37 @@ export interface Evaluated {
 /** The number of a program, version or procedure. */
 export interface NumberModel {
   readonly value: number;
-  /** As written, or as that of its constant is. */
+  /** The literal as written in the source, either directly or in the constant that it refers to. */
   readonly text: string;
 }
 
-/** Stands for the number of something with an error, which was reported. */
+/** The placeholder for an invalid number, whose error has already been reported. */
 export const NO_NUMBER: NumberModel = { value: 0, text: "0" };
 
 type Own = OwnConstant | OwnMember;
 type Known = ConstantModel | EnumMemberModel;
 
-/** Computes what stands where the grammar says `value`. */
+/** Evaluates constants, enum members and other uses of the grammar's `value` production. */
 export class Constants {
   /** Constants that come from numeric macros instead of a `const`. */
-  readonly ofMacros: Map<string, ConstantModel> = new Map();
+  readonly macroConstants: Map<string, ConstantModel> = new Map();
   private readonly scope: Scope;
-  private readonly ofIncludedMacros: readonly ReadonlyMap<string, ConstantModel>[];
+  private readonly includedMacroConstants: readonly ReadonlyMap<string, ConstantModel>[];
   private readonly known = new Map<EnumMember | ConstantDefinition, Known | "under way">();
 
-  /** @param ofIncludedMacros  the same of included files that are modules of their own */
-  constructor(scope: Scope, ofIncludedMacros: readonly ReadonlyMap<string, ConstantModel>[]) {
+  /** @param includedMacroConstants  the `macroConstants` of included files that are separate modules */
+  constructor(scope: Scope, includedMacroConstants: readonly ReadonlyMap<string, ConstantModel>[]) {
     this.scope = scope;
-    this.ofIncludedMacros = ofIncludedMacros;
+    this.includedMacroConstants = includedMacroConstants;
   }
 
   /**
-   * @param isNamed  whether the name of a macro is wanted, which then is a constant of the file
-   * @returns undefined when it has no value, which is then reported
+   * Evaluates a literal or a constant's name. If that fails, it reports an error and returns undefined.
+   * @param isNamed  whether a macro that produced the value should become a named constant of the file
    */
   evaluate(node: Value, isNamed: boolean = false): Evaluated | undefined {
     if (node.kind === "constant") {
-      return { value: node.value, constant: isNamed ? this.ofMacro(node) : undefined };
+      return { value: node.value, constant: isNamed ? this.constantForMacro(node) : undefined };
     }
     const declared = this.scope.find(node, "value");
     if (declared === undefined) return undefined;
@@ -83,26 +83,30 @@ export class Constants {
   }
 
   /** The constant for a macro, if the macro always has this value and its name is otherwise unused. */
-  private ofMacro({ macro, value, text }: Extract<Value, { kind: "constant" }>): ConstantModel | undefined {
+  private constantForMacro({
+    macro,
+    value,
+    text,
+  }: Extract<Value, { kind: "constant" }>): ConstantModel | undefined {
     if (macro === undefined || this.scope.has(macro.name)) return undefined;
-    for (const ofMacros of this.ofIncludedMacros) {
-      const included = ofMacros.get(macro.name);
+    for (const macroConstants of this.includedMacroConstants) {
+      const included = macroConstants.get(macro.name);
       if (included?.value === value) return included;
     }
-    const first = this.ofMacros.get(macro.name);
+    const first = this.macroConstants.get(macro.name);
     if (first !== undefined) return first.value === value ? first : undefined;
     const model: ConstantModel = { kind: "const", name: macro.name, value, text, doc: macro.doc };
-    this.ofMacros.set(macro.name, model);
+    this.macroConstants.set(macro.name, model);
     return model;
   }
 
-  /** A constant of the file. */
+  /** Evaluates a `const` definition of this file. */
   constant(declared: OwnConstant): ConstantModel | undefined {
     const known = this.resolve(declared);
     return known?.kind === "const" ? known : undefined;
   }
 
-  /** The member of an enum, whose value may be that of another member (RFC 4506 §4.3: any constant). */
+  /** Evaluates an enum member, whose value may be any constant, including another member (RFC 4506 §4.3). */
   member(declared: OwnMember): EnumMemberModel | undefined {
     const known = this.resolve(declared);
     return known?.kind === "member" ? known : undefined;
@@ -131,12 +135,12 @@ export class Constants {
     if (known !== undefined) return known;
     // Resolve dependencies first, iteratively: a long chain could overflow the stack.
     let computed: Known | undefined;
-    for (const link of this.unknownBehind(declared).reverse()) computed = this.compute(link);
+    for (const link of this.unresolvedChain(declared).reverse()) computed = this.compute(link);
     return computed;
   }
 
   /** The constant and the chain of constants that its value comes from, up to one whose value is known. */
-  private unknownBehind(declared: Own): Own[] {
+  private unresolvedChain(declared: Own): Own[] {
     const found: Own[] = [];
     let next: Declared | undefined = declared;
     while (next !== undefined && (next.kind === "member" || next.kind === "const")) {
@@ -148,7 +152,7 @@ export class Constants {
     return found;
   }
 
-  /** What the value comes from. */
+  /** Returns the declaration that a value depends on: the name that it refers to, or the previous enum member. */
   private source(declared: Own): Declared | undefined {
     const { value } = declared.node;
     if (value?.kind === "reference") return this.scope.lookForValue(value);
@@ -180,7 +184,7 @@ export class Constants {
     return { ...base, value: number, text: constant?.kind === "const" ? constant.text : number.toString() };
   }
 
-  /** The text that a constant has as its value, by its name. */
+  /** Returns the value of the referenced constant if it is a string, or undefined otherwise. */
   private textBehind(value: ConstantReference): string | undefined {
     const declared = this.scope.lookForValue(value);
     const known = declared?.kind === "const" ? this.known.get(declared.node) : undefined;
@@ -196,12 +200,12 @@ export class Constants {
     const isWritten = evaluated !== undefined && node.value !== undefined;
     const written = isWritten ? this.asInt(evaluated.value, what, span) : evaluated?.value;
     const inRange = written !== undefined && this.inRange(written, INT_MIN, INT_MAX, what, span);
-    // What could not be computed counts as zero: it was reported, and what depends on it need not be again.
+    // An invalid value has already been reported. Use 0, so that dependent values cause no further errors.
     const value = inRange ? Number(written) : 0;
     return { kind: "member", name: node.name.text, value, owner, doc: node.doc };
   }
 
-  /** As in C, where `0xffffffff` is what an int of the same bits is: −1. */
+  /** Reinterprets an unsigned 32-bit value as signed, as C does: `0xffffffff` becomes −1. */
   asInt(value: bigint, what: string, span: Span): bigint {
     if (value <= BigInt(INT_MAX) || value > BigInt(UINT_MAX)) return value;
     const int = BigInt.asIntN(32, value);
@@ -209,7 +213,9 @@ export class Constants {
     return int;
   }
 
-  /** As in C: one more than the member before, or 0 for the first. */
+  /**
+   * Numbers an enum member that has no explicit value. As in C, it is the previous value plus 1, or 0 for the first.
+   */
   private implicitValue({ node, before }: OwnMember): Evaluated | undefined {
     const known = before && this.member(before);
     if (before !== undefined && known === undefined) return undefined;
@@ -240,9 +246,7 @@ export class Constants {
     this.scope.report.beyondRfc(message, node.span);
   }
 
-  /**
-   * The number of a program, version or procedure: unsigned (RFC 5531 §12.3 (5)). NO_NUMBER after a mistake.
-   */
+  /** Evaluates the unsigned number of a program, version or procedure (RFC 5531 §12.3 (5)), or returns NO_NUMBER. */
   number(node: Value, what: string): NumberModel {
     const evaluated = this.evaluate(node);
     const inRange =
@@ -267,7 +271,7 @@ export class Constants {
   }
 }
 
-/** As written, but for characters. */
+/** Returns a literal's source text, or the decimal code for a character literal. */
 function numberText({ text, value }: Extract<Value, { kind: "constant" }>): string {
   return text.startsWith("'") ? value.toString() : text;
 }

@@ -1,6 +1,6 @@
 import type { NamedType, Type } from "./model.ts";
 
-/** The named types of which each value of `type` may hold one in place. */
+/** Returns the named types that `type` contains by value, and not through an optional or a variable array. */
 export function contentsOf(type: NamedType): NamedType[] {
   switch (type.kind) {
     case "enum":

@@ -3,7 +3,7 @@
  * is visited once.
  */
 
-/** What a node leads to. */
+/** Returns the successors of a node in a graph. */
 export type Next<Node> = (node: Node) => readonly Node[];
 
 /**
@@ -41,7 +41,7 @@ export function depthFirst<Node>(
   return done;
 }
 
-/** The nodes that lead back to themselves. */
+/** Returns the nodes that are part of a cycle. */
 export function onCycles<Node>(nodes: readonly Node[], next: Next<Node>): Set<Node> {
   // Kosaraju's algorithm: a walk along reversed edges, last node first, stays within one strongly connected
   // component.

@@ -1,4 +1,4 @@
-/** How many underscores follow a name at most to make it another one. */
+/** The most underscores that are appended to make a name unique. Further collisions get a number. */
 const UNDERSCORES_MAX = 3;
 
 /** Hands out names that differ from each other and from `unsafe`, by appending underscores or a number. */

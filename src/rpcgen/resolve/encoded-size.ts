@@ -46,7 +46,7 @@ export class EncodedSizes {
       case "union":
       case "typedef":
         return this.sizes.get(type) ?? Number.POSITIVE_INFINITY;
-      // A number, or the word that says that there is nothing: an empty array, an optional that is absent.
+      // The remaining types need one word: a 32-bit value, a zero length, or the flag of an absent optional.
       default:
         return WORD_BYTES;
     }

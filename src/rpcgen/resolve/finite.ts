@@ -9,7 +9,7 @@ import type { Scope } from "./scope.ts";
 const NAMES_MAX = 20;
 
 /**
- * Reports the types of which no value could end, since each contains another one: recursion needs a `*`, a
+ * Reports the types that always contain themselves, and so have infinite size: recursion needs a `*`, a
  * `<>` or another arm of a union to stop at (RFC 4506 §4.19).
  *
  * @param places  the named types of the file, with where each is declared
@@ -32,7 +32,7 @@ export function reportInfinite(places: ReadonlyMap<NamedType, Identifier>, scope
   });
 }
 
-/** `a, b, c, a` */
+/** Formats a cycle of types for an error, as `a, b, c, a`. */
 function circle(path: readonly NamedType[], at: number): string {
   const names = path.slice(at, at + 1 + NAMES_MAX).map((type) => type.name);
   const left = path.length - at - names.length;

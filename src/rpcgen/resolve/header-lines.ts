@@ -15,11 +15,11 @@ const ROUTINE = /^xdr_(\w+)$/;
 type Look = (name: string) => Entry | undefined;
 
 /**
- * Resolves a name that only lines for C define, and that is not a constant of the file:
+ * Resolves names that only `%` lines define, and that did not become constants:
  *
- * - `%#define count u_int` and `%typedef u_int count;`: another name for a type
- * - `%#define xdr_count xdr_u_int`: the type is somewhere in C, and looks like this one on the wire
- * - `%#define VERSION ((u_int) FIRST + 1)`: a number, for the parts of which the scope has to be asked
+ * - `%#define count u_int` and `%typedef u_int count;` define a type alias.
+ * - `%#define xdr_count xdr_u_int` gives a type that is defined in C the encoding of another type.
+ * - `%#define VERSION ((u_int) FIRST + 1)` defines a number that depends on other names in scope.
  */
 export class HeaderLines {
   private readonly lines: ReadonlyMap<string, CDefinition>;
@@ -32,7 +32,10 @@ export class HeaderLines {
     this.look = look;
   }
 
-  /** @param builtIn  the meaning that the name has in C without these lines */
+  /**
+   * Resolves a name through the file's `%` lines.
+   * @param builtIn  the meaning that the name has in C without these lines
+   */
   find(name: string, builtIn?: Entry): Entry | undefined {
     if (this.underWay.has(name)) return builtIn;
     this.underWay.add(name);
@@ -43,7 +46,7 @@ export class HeaderLines {
       if (routine?.isAmbiguous === true) return builtIn;
       const encoded = this.typeOfRoutine(routine);
       if (found === undefined || encoded === undefined) return found ?? encoded;
-      // In C, the routine alone decides the encoding.
+      // In C, the `xdr_NAME` routine determines the encoding, even if the type's definition differs.
       return routine?.branch === CBranch.TAKEN && encodingOf(found) !== encodingOf(encoded) ? encoded : found;
     } finally {
       this.underWay.delete(name);

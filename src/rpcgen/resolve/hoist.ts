@@ -18,11 +18,9 @@ import { NameSpace } from "./distinct-names.ts";
 type InlineType = EnumType | StructType | UnionType;
 
 /**
- * Gives a name to each type that is written where it is used: `struct { int x; } pos;` in `struct shape`
- * becomes `struct shape_pos`, defined right before it. What comes out has only references where types are
- * used.
- *
- * @param taken  names that others than this file declare
+ * Replaces each inline type with a reference to a new named type. For example, `struct { int x; } pos;` in `struct
+ * shape` becomes `struct shape_pos`, which is defined just before `shape`.
+ * @param taken  the names that other files declare
  */
 export function hoist(
   specification: AdoptedSpecification,
@@ -94,9 +92,7 @@ class Hoister {
     return { ...program, versions };
   }
 
-  /**
-   * An argument or result that is not only a type becomes one: `F(string)` takes `typedef string F_arg<>`.
-   */
+  /** Creates a named type for an argument or result that needs it. `F(string)` gets `typedef string F_arg<>`. */
   private argument(argument: ArgumentDeclaration, name: string): ArgumentDeclaration {
     const type = this.type(argument.type, argument.kind === "plain" ? name : `${name}_item`);
     const { kind, bound, span } = argument;
@@ -121,7 +117,7 @@ class Hoister {
     return referenceTo(identifier);
   }
 
-  /** A name that nothing else has. */
+  /** Returns a unique identifier based on `name`. */
   private given(name: string, span: Span): Identifier {
     return { text: this.taken.claim(name), span, namespace: "" };
   }

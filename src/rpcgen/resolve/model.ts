@@ -1,13 +1,13 @@
 /**
- * What a `.x` file means: names are looked up, values are computed, anonymous types have names, recursion is
- * known. Types refer to each other directly, so the model may be cyclic.
+ * The resolved model of a `.x` file, from which code is generated. Names are resolved, values are computed, and
+ * anonymous types have names. Types refer to each other directly, so the model may be cyclic.
  */
 import type { Doc, IntRange } from "../syntax/ast.ts";
 
 /** A length or bound, 0 to 2^32 − 1. */
 export interface Bound {
   readonly value: number;
-  /** What the file says instead of a number: the name of a constant or of a member of an enum. */
+  /** The constant or enum member that specifies the bound, or undefined for a plain number. */
   readonly constant: ConstantModel | EnumMemberModel | undefined;
 }
 
@@ -25,7 +25,7 @@ export interface VoidType {
 export interface BytesType {
   readonly kind: "fixed opaque" | "variable opaque" | "string";
   readonly bound: Bound | undefined;
-  /** Set on a string that is bytes to its users. */
+  /** Whether generated code represents this string as bytes instead of text. */
   isBytes?: boolean;
 }
 
@@ -53,9 +53,9 @@ export type Type = VoidType | ScalarType | BytesType | ArrayType | OptionalType 
 export interface ConstantModel {
   readonly kind: "const";
   readonly name: string;
-  /** rpcgen takes texts too. */
+  /** The constant's value. Strings are an rpcgen extension. */
   readonly value: bigint | string;
-  /** As written, in its base. */
+  /** The value's source text, which preserves a number's base. */
   readonly text: string;
   readonly doc: Doc;
 }
@@ -76,7 +76,7 @@ export interface EnumModel {
 }
 
 export interface FieldModel {
-  /** As in the `.x` file. */
+  /** The field's name as spelled in the `.x` file. */
   readonly name: string;
   readonly type: Type;
   readonly doc: Doc;
@@ -89,7 +89,7 @@ export interface StructModel {
   readonly doc: Doc;
 }
 
-/** A case label: the number on the wire, a bigint for a hyper, and what the file calls it. */
+/** A union's case label: its value (a bigint for a hyper), and the constant that names it, if any. */
 export interface LabelModel {
   readonly value: number | bigint;
   readonly constant: ConstantModel | EnumMemberModel | undefined;
@@ -97,7 +97,7 @@ export interface LabelModel {
 
 export interface ArmModel {
   readonly labels: LabelModel[];
-  /** undefined: void. */
+  /** The arm's field, or undefined for a void arm. */
   readonly field: FieldModel | undefined;
   readonly doc: Doc;
 }
@@ -107,7 +107,7 @@ export interface DefaultArmModel {
   readonly doc: Doc;
 }
 
-/** What the type of a discriminant comes down to. */
+/** The type of a union's discriminant after typedefs are resolved. */
 export type DiscriminantType = EnumModel | { readonly kind: "int" | "uint" | "hyper" | "uhyper" | "bool" };
 
 export interface UnionModel {
@@ -133,7 +133,7 @@ export interface ProcedureModel {
   readonly number: number;
   readonly numberText: string;
   readonly args: readonly Type[];
-  /** As in the `.x` file, if it has names for them. */
+  /** The name of each argument in the `.x` file, or undefined for an unnamed argument. */
   readonly argNames: readonly (string | undefined)[];
   readonly result: Type;
   readonly doc: Doc;
@@ -160,23 +160,23 @@ export type DefinitionModel = ConstantModel | NamedType | ProgramModel;
 
 export interface Model {
   readonly doc: Doc;
-  /** In the order of the file; a type without a name comes right before the one that it stands in. */
+  /** The definitions in source order. An inline type comes just before the definition that contains it. */
   readonly definitions: readonly DefinitionModel[];
   /** The modules whose definitions may be used. */
   readonly imports: readonly ImportedModule[];
-  /** The types that are used and of which only the name is known. */
+  /** The hand-written types that the file imports by name. */
   readonly externals: readonly ExternalType[];
 }
 
 /** A `.x` file that has a generated module of its own. */
 export interface ImportedModule {
-  /** How code imports it. */
+  /** The module path for import statements. */
   readonly specifier: string;
   readonly model: Model;
 }
 
 /** Whether this module is in an import cycle, so that some module loads before its imports. */
-export function isInCircle(model: Model): boolean {
+export function isInImportCycle(model: Model): boolean {
   return importedModules(model).some((imported) =>
     imported.model.imports.some((next) => next.model === model),
   );
@@ -200,19 +200,19 @@ export function namedTypes(model: Model): NamedType[] {
   );
 }
 
-/** Those of the file, and those of the modules that it imports. */
+/** Returns the named types of a file and of all modules that it imports. */
 export function allTypes(model: Model): NamedType[] {
   return [model, ...importedModules(model).map((module) => module.model)].flatMap(namedTypes);
 }
 
-/** The type behind the typedefs. */
+/** Follows typedefs to the underlying type. */
 export function withoutTypedefs(type: Type): Exclude<Type, TypedefModel> {
   let bare = type;
   while (bare.kind === "typedef") bare = bare.target;
   return bare;
 }
 
-/** What a union switches on, typedefs aside; the resolver let nothing else pass (RFC 4506 §4.15). */
+/** Returns the underlying type of a union's discriminant, which the resolver has already validated (RFC 4506 §4.15). */
 export function discriminantType(union: UnionModel): DiscriminantType {
   const type = withoutTypedefs(union.discriminant.type);
   switch (type.kind) {

@@ -9,30 +9,30 @@ import { ERRNO, LIKELY, RPC_HEADER } from "./rpc-header.ts";
 import type { Entry, OutsideNames, Usage } from "./scope.ts";
 import { scalar } from "./type-resolver.ts";
 
-/** The places in which names can be found. */
+/** The places in which to look up names that a file does not declare. */
 export interface OutsideSources {
-  /** The module of a single type. */
+  /** Returns the module path for a type that the `imports` option lists by name. */
   readonly moduleOfType: (name: string) => string | undefined;
-  /** In other `.x` files, which code then imports. */
+  /** Looks up a name in other `.x` files. The generated code imports the file that defines it. */
   readonly inFiles: (keys: readonly string[]) => Entry | undefined;
   /** The flag that would import a name from an existing file that defines it. */
   readonly importFor: (keys: readonly string[]) => string | undefined;
-  /** Says where an ambiguous name is defined: in several equally near files. */
+  /** Returns a note for the error about a name that several other files define. */
   readonly placeOf: (name: string) => RelatedPlace | undefined;
-  /** Reports files that are not there, once, at a name that may be in one of them. */
+  /** Reports each missing file of the `imports` option once, at the use of a name that it might define. */
   readonly reportMissing: (user: Span) => void;
   readonly isNamespace: (name: string) => boolean;
-  /** The names of the file itself, as others see them. */
+  /** Looks up a name among the file's own exports. */
   readonly own: (name: string) => Entry | undefined;
-  /** A name of `RPC_HEADER`, for a file that declares it itself. */
-  readonly ofRpcHeader: (name: string) => DefinitionModel | undefined;
-  /** Lines for C that make no constant of the file, by the names that they define. */
+  /** Compiles a definition from `RPC_HEADER`, to be added to the file that uses it. */
+  readonly fromRpcHeader: (name: string) => DefinitionModel | undefined;
+  /** The `%#define` and `%typedef` lines that did not become constants, by name. */
   readonly onlyForC: ReadonlyMap<string, CDefinition>;
-  /** The lines that include headers into C. */
+  /** The file's `%#include` lines. */
   readonly cHeaders: readonly Span[];
 }
 
-/** A header of rpcgen's kind, beside the file or among those of `<rpcsvc/…>`, is made of a `.x` file. */
+/** Matches headers that were probably generated from a `.x` file: `"name.h"` and `<rpcsvc/name.h>`. */
 const GENERATED_HEADER = /"([^"]+)\.h"|<(rpcsvc\/[^>]+)\.h>/;
 
 function importHint({ source, start, end }: Span): string {
@@ -41,9 +41,9 @@ function importHint({ source, start, end }: Span): string {
   return name === undefined ? "" : `: if ${name}.x defines it, pass --import ${name}.x=MODULE`;
 }
 
-/** Finds what the names stand for that a file uses and does not declare. */
+/** Resolves the names that a file uses but does not declare. */
 export class Outside implements OutsideNames {
-  /** What the file must declare because it uses it, in the order of the first use. */
+  /** The definitions from <rpc/rpc.h> that the generated module must include, in order of first use. */
   readonly implied: DefinitionModel[] = [];
   readonly externals: ExternalType[] = [];
   private readonly sources: OutsideSources;
@@ -75,7 +75,10 @@ export class Outside implements OutsideNames {
 
   inHeaders(name: string): Entry | undefined {
     if (!this.foundInHeaders.has(name)) {
-      this.foundInHeaders.set(name, this.headerLines.find(name) ?? this.ofRpcHeader(name) ?? ofErrno(name));
+      this.foundInHeaders.set(
+        name,
+        this.headerLines.find(name) ?? this.fromRpcHeader(name) ?? fromErrno(name),
+      );
     }
     return this.foundInHeaders.get(name);
   }
@@ -121,8 +124,8 @@ export class Outside implements OutsideNames {
     return { declared: type, span: undefined };
   }
 
-  private ofRpcHeader(name: string): Entry | undefined {
-    const model = this.sources.ofRpcHeader(name);
+  private fromRpcHeader(name: string): Entry | undefined {
+    const model = this.sources.fromRpcHeader(name);
     if (model === undefined || model.kind === "program") return undefined;
     this.implied.push(model);
     const beyondRfc = `"${name}" is from C, not from RFC 4506: write "${RPC_HEADER.get(name)}"`;
@@ -131,7 +134,7 @@ export class Outside implements OutsideNames {
   }
 }
 
-/** Names for which C needs no header of its own. */
+/** Looks up a name that rpcgen's C code always has: an integer type such as `u_int`, or TRUE or FALSE. */
 function builtIntoC(name: string): Entry | undefined {
   const builtin = C_TYPES.get(name);
   if (builtin !== undefined) {
@@ -144,7 +147,7 @@ function builtIntoC(name: string): Entry | undefined {
   return { declared: { kind: "number", value: truth }, span: undefined, beyondRfc };
 }
 
-function ofErrno(name: string): Entry | undefined {
+function fromErrno(name: string): Entry | undefined {
   const value = ERRNO.get(name);
   if (value === undefined) return undefined;
   const beyondRfc = `"${name}" is from C, not from RFC 4506: write ${value}`;

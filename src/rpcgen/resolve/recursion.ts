@@ -18,7 +18,7 @@ export class Recursion {
     const types = namedTypes(model);
     const typedefs = types.filter((type) => type.kind === "typedef");
     const others = [...onCycles(types, neighbours)].filter((type) => type.kind !== "typedef");
-    // For a typedef only typedefs count: whatever else it leads to counts for itself.
+    // A typedef counts as recursive only in a cycle of typedefs. In other cycles, a struct or union tracks the depth.
     this.recursive = new Set<NamedType>([...others, ...onCycles(typedefs, typedefsBehind)]);
   }
 
@@ -60,12 +60,12 @@ export function tailLink(struct: StructModel): FieldModel | undefined {
   return list?.after.length === 0 ? list.link : undefined;
 }
 
-/** Whether an optional's value needs a box, because null would be one of the values inside as well. */
+/** Whether an optional's value must be wrapped in an object, because the element itself can be null. */
 export function isBoxed(element: Type): boolean {
   return withoutTypedefs(element).kind === "optional";
 }
 
-/** The named types in a type. */
+/** Returns the named types that `type` refers to directly, except through the link of a linked list. */
 function neighbours(type: NamedType): NamedType[] {
   return fieldTypes(type).flatMap(namedIn);
 }

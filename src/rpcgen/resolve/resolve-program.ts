@@ -5,7 +5,7 @@ import type { ProcedureModel, ProgramModel, VersionModel } from "./model.ts";
 import { reportDuplicates } from "./scope.ts";
 import type { TypeResolver } from "./type-resolver.ts";
 
-/** Numbers of one kind, which must differ (RFC 5531 §12.3). */
+/** Checks that a program's version numbers, or a version's procedure numbers, are unique (RFC 5531 §12.3). */
 class Numbers {
   private readonly what: string;
   private readonly types: TypeResolver;
@@ -19,7 +19,7 @@ class Numbers {
   add(node: Value, where: string): NumberModel {
     const { what, types } = this;
     const number = types.constants.number(node, `a ${what}`);
-    // Things with an error are not reported twice.
+    // An invalid number has already been reported.
     if (number === NO_NUMBER) return number;
     const before = this.first.get(number.value);
     if (before === undefined) this.first.set(number.value, node.span);
@@ -36,7 +36,7 @@ class Numbers {
  */
 export class ProgramResolver {
   private readonly types: TypeResolver;
-  /** By program number, since several programs may have one, each with some of its versions. */
+  /** The version numbers in use, by program number. Several `program` definitions may share a program number. */
   private readonly versions = new Map<number, { readonly name: string; readonly numbers: Numbers }>();
 
   constructor(types: TypeResolver) {

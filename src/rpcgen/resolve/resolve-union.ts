@@ -22,7 +22,7 @@ const UHYPER_MAX = 2n ** 64n - 1n;
 
 /**
  * Fills in the discriminant and the arms of a union.
- * @returns what resolves the labels, once the types are sound
+ * @returns a function that resolves the case labels, to be called once all types are complete
  */
 export function resolveArms(model: UnionModel, node: UnionType, types: TypeResolver): () => void {
   model.discriminant = types.field(node.discriminant);
@@ -46,7 +46,7 @@ function typedefsEnd(type: Type): boolean {
   return bare.kind !== "typedef";
 }
 
-/** The case labels of one union (RFC 4506 §6.4 (5)): legal values of the discriminant, each once. */
+/** Resolves a union's case labels, which must be unique and valid for the discriminant (RFC 4506 §6.4 (5)). */
 class Labels {
   private readonly model: UnionModel;
   private readonly types: TypeResolver;
@@ -59,12 +59,12 @@ class Labels {
 
   resolve(node: UnionType): void {
     const { discriminant } = this.model;
-    // Typedefs that run in a circle were reported, and lead nowhere.
+    // A cycle of typedefs has no underlying type, and has already been reported.
     if (!typedefsEnd(discriminant.type)) return;
     const type = withoutTypedefs(discriminant.type);
     const labelOf = this.labelReader(type);
     if (labelOf === undefined) {
-      // An undefined type is void here, and was reported. The labels may come from where it is.
+      // An undefined type resolves to void, and is reported separately. Suggest flags for its undefined labels too.
       if (type.kind === "void") {
         for (const label of node.cases.flatMap(({ labels }) => labels)) this.types.scope.adviseOn(label);
         return;
@@ -85,7 +85,7 @@ class Labels {
     report.mistake(type.kind === "external" ? `the definition of "${type.name}" ${unknown}` : rule, span);
   }
 
-  /** How the labels of a discriminant of this type are read; undefined when it must not be one. */
+  /** Returns the function that resolves case labels for a type, or undefined if it cannot be a discriminant. */
   private labelReader(type: Type): ((value: Value) => LabelModel | undefined) | undefined {
     switch (type.kind) {
       case "enum": {
@@ -133,8 +133,8 @@ class Labels {
   }
 
   /**
-   * A member of the enum, by its name also where another one of that name is nearer.
-   * @param members  the first of each value
+   * Resolves a case label for an enum. The enum's own members take precedence over other names in scope.
+   * @param members  the first member with each value
    */
   private enumLabel(
     value: Value,
@@ -148,7 +148,7 @@ class Labels {
     const evaluated = this.types.constants.evaluate(value);
     if (evaluated === undefined) return undefined;
     const { constant } = evaluated;
-    // As the members themselves, by their bits.
+    // Reinterpret the label as a signed 32-bit value, as is done for enum members.
     const number = evaluated.value > BigInt(UINT_MAX) ? evaluated.value : BigInt.asIntN(32, evaluated.value);
     const isForeign = constant?.kind === "member" && constant.owner !== type;
     const member = members.get(number);
@@ -159,7 +159,7 @@ class Labels {
       this.types.scope.report.mistake(message, value.span, related);
       return undefined;
     }
-    // To C a member of another enum is its value.
+    // As in C, a member of another enum is accepted by its numeric value.
     return { value: member.value, constant: constant?.kind === "member" && !isForeign ? constant : member };
   }
 
@@ -183,13 +183,13 @@ class Labels {
     const number =
       low < 0 ? constants.asInt(evaluated.value, "a case", value.span) : this.asUnsigned(evaluated.value, 32);
     if (!constants.inRange(number, low, high, "a case", value.span)) return undefined;
-    // In the code a constant is the number that was written, whatever its bits are to an int.
+    // Drop the constant's name if the sign conversion changed the value, because the constant keeps its original value.
     return { value: Number(number), constant: number === evaluated.value ? evaluated.constant : undefined };
   }
 
   /**
-   * Rpcgen takes these too. Generated constants are numbers and a hyper is not, so the label is emitted
-   * without its name.
+   * Resolves a case label for a 64-bit discriminant, an rpcgen extension. The label loses its constant's name, because
+   * generated constants are numbers and a hyper is a bigint.
    */
   private hyperLabel(value: Value, low: bigint, high: bigint): LabelModel | undefined {
     const evaluated = this.types.constants.evaluate(value);

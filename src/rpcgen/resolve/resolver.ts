@@ -1,3 +1,7 @@
+/**
+ * Turns a syntax tree into the checked model (model.ts) from which code is generated. Start reading at `Resolver` in
+ * this file.
+ */
 import type { Report } from "../report.ts";
 import type {
   ConstantDefinition,
@@ -31,23 +35,23 @@ import { TypeResolver } from "./type-resolver.ts";
 /** The exports of an included file that is a separate module. */
 export interface Included {
   readonly names: ReadonlyMap<string, Entry>;
-  /** See `Resolver`. It fills up while that file is completed. */
-  readonly ofMacros: ReadonlyMap<string, ConstantModel>;
+  /** The constants created from the file's macros. Entries are added during its `complete` phase. */
+  readonly macroConstants: ReadonlyMap<string, ConstantModel>;
 }
 
 /** The work left for a definition once all names are known; some definitions yield nothing. */
 type Completion = () => DefinitionModel | undefined;
 
 /**
- * Looks up what a syntax tree names and checks what the grammar cannot (RFC 4506 §6.4, RFC 5531 §12.3).
- * Mistakes are reported; what comes out means something only when there are none.
+ * Resolves the names in a syntax tree, and checks the semantic rules (RFC 4506 §6.4, RFC 5531 §12.3). The result is
+ * valid only if no errors were reported.
  *
- * Files may use each other's names, also in a circle. So there are three steps, and each is done for all
- * files before the next: a new resolver knows the names that its file declares, `complete` what they stand
- * for, and `check` looks at what only complete types tell.
+ * Files may use each other's names cyclically, so there are three phases, and each runs for all files before the next.
+ * The constructor declares the file's names, `complete` resolves their definitions, and `check` runs the checks that
+ * need complete types.
  */
 export class Resolver {
-  /** The names of the file, with those that it has from files that it includes. */
+  /** The names that the file and its included files declare. */
   readonly names: ReadonlyMap<string, Entry>;
   private readonly scope: Scope;
   private readonly constants: Constants;
@@ -61,8 +65,8 @@ export class Resolver {
   private models: readonly DefinitionModel[] = [];
 
   /**
-   * @param specification  without types that are written where they are used
-   * @param outside  names that may be used besides
+   * @param specification  a syntax tree without inline types, see `hoist`
+   * @param outside  resolves the names that the file does not declare
    */
   constructor(
     { definitions }: AdoptedSpecification,
@@ -74,30 +78,30 @@ export class Resolver {
     for (const { names } of included) for (const [name, entry] of names) this.scope.adopt(name, entry);
     this.constants = new Constants(
       this.scope,
-      included.map(({ ofMacros }) => ofMacros),
+      included.map(({ macroConstants }) => macroConstants),
     );
     this.types = new TypeResolver(this.scope, this.constants);
     this.programs = new ProgramResolver(this.types);
-    // Names first, since a definition may use one that stands further down.
+    // Declare all names first, because a definition may refer to a later definition.
     this.completions = definitions.map((definition) => this.declare(definition));
-    this.names = this.namesForOthers();
+    this.names = this.exportedNames();
   }
 
   /** The constants that stand for macros, by their names. */
-  get ofMacros(): ReadonlyMap<string, ConstantModel> {
-    return this.constants.ofMacros;
+  get macroConstants(): ReadonlyMap<string, ConstantModel> {
+    return this.constants.macroConstants;
   }
 
   complete(): void {
     this.models = this.completions.flatMap((complete) => complete() ?? []);
   }
 
-  /** @returns what the file defines */
+  /** Runs the checks that need complete types, and returns the file's definitions. */
   check(): readonly DefinitionModel[] {
     reportInfinite(this.places, this.scope);
     for (const check of this.labelChecks) check();
     this.scope.reportUnknown();
-    return [...this.ofMacros.values(), ...this.models];
+    return [...this.macroConstants.values(), ...this.models];
   }
 
   private declare(definition: Definition): Completion {
@@ -118,7 +122,7 @@ export class Resolver {
     }
   }
 
-  /** C allows an identical typedef or constant to be repeated. */
+  /** Whether a typedef or constant exactly repeats an earlier definition and can be ignored, as in C. */
   private isRepeated(definition: Definition): boolean {
     if (definition.kind !== "typedef" && definition.kind !== "const") return false;
     const { name } = definition;
@@ -132,7 +136,7 @@ export class Resolver {
 
   private declareTypedef({ name, doc, declaration, isGiven = false }: TypedefDefinition): Completion {
     const { kind, type } = declaration;
-    // `typedef struct foo foo;` is C for what `struct foo` is already here.
+    // The C idiom `typedef struct foo foo;` is redundant, because `struct foo` already declares the name.
     if (kind === "plain" && type.kind === "reference" && type.tag && isSame(type.name, name)) {
       const message = `"${name.text}" is already declared (RFC 4506 §6.4 (3)): remove it`;
       this.scope.report.beyondRfc(message, name.span);
@@ -210,10 +214,8 @@ export class Resolver {
     this.places.set(model, name);
   }
 
-  /**
-   * By full names. To others a constant is its value, which is computed here, among the names of this file.
-   */
-  private namesForOthers(): Map<string, Entry> {
+  /** Returns the file's exports by qualified name. Constants are evaluated lazily in this file's scope. */
+  private exportedNames(): Map<string, Entry> {
     const { constants } = this;
     const names = new Map<string, Entry>();
     for (const [name, entry] of this.scope.all()) {
@@ -225,7 +227,7 @@ export class Resolver {
   }
 }
 
-/** A definition as it is written, but for blanks. */
+/** Returns a definition's source text with normalized whitespace. */
 function wordsOf(definition: TypedefDefinition | ConstantDefinition): string {
   const { span } = definition.kind === "const" ? definition.value : definition.declaration;
   const text = span.source.text.slice(span.start, span.end);

@@ -25,7 +25,7 @@ export interface OwnMember {
   readonly kind: "member";
   readonly node: EnumMember;
   readonly owner: EnumModel;
-  /** The member before it, from which it has its value if none is written. */
+  /** The previous member, which determines the value if none is given. */
   readonly before: OwnMember | undefined;
 }
 
@@ -36,50 +36,50 @@ export type Declared =
   | NamedType
   | ExternalType
   | { readonly kind: "program" }
-  /** A constant or member that comes from elsewhere, with its value. */
+  /** A constant or enum member from another file or a C header, with its value. */
   | {
       readonly kind: "known";
       readonly constant: ConstantModel | EnumMemberModel;
       /** The enum of a member. */
       readonly owner?: EnumModel;
     }
-  /** A number that has a name in C only. */
+  /** A number whose name is defined only in C, such as `ENOENT`. */
   | { readonly kind: "number"; readonly value: bigint }
-  /** A type that has a name in C only. */
+  /** A scalar type whose name is defined only in C, such as `u_int`. */
   | { readonly kind: "scalar"; readonly type: ScalarType };
 
-/** A name with what it stands for. */
+/** An entry in the symbol table. */
 export interface Entry {
   readonly declared: Declared;
   /** Where it is declared; undefined for names that no `.x` file declares. */
   readonly span: Span | undefined;
-  /** The error for its use with `strict`. */
+  /** The error to report if the name is used in strict mode. */
   readonly beyondRfc?: string;
 }
 
 /** The names that a file may use without declaring them. */
 export interface OutsideNames {
-  /** Names that are built into C. */
+  /** Looks up a built-in C name, such as `u_int` or `TRUE`. */
   builtIn(name: string): Entry | undefined;
-  /** Names for which the namespace does not count. */
+  /** Looks up a type in the `imports` option, or a built-in C name. Both are independent of namespaces. */
   elsewhere(name: string): Entry | undefined;
   /**
-   * In files that are not included. @param keys  the full names that are meant, `a::b::name`, the nearest
-   * first
+   * Looks up a name in `.x` files that are not included.
+   * @param keys  the candidate qualified names, such as `a::b::name`, with the innermost namespace first
    */
   inFiles(keys: readonly string[]): Entry | undefined;
-  /** In headers of C, of which no `.x` file may know; asked last. */
+  /** Looks up a name in `%` lines and standard C headers, as a last resort. */
   inHeaders(name: string): Entry | undefined;
   isNamespace(name: string): boolean;
-  /** Reports the files that are not there and may have a name. */
+  /** Reports the missing files of the `imports` option, at the use of a name that they might define. */
   reportMissing(user: Span): void;
-  /** Advice for the use of a name that is not defined. */
+  /** Returns a location and a hint that help to explain why a name is undefined. */
   placeFor(name: string, usage: Usage): RelatedPlace | undefined;
   /** The flag that would define a name. */
   flagFor(keys: readonly string[], name: string, usage: Usage): string;
 }
 
-/** What somebody who uses a name expects of it. */
+/** Whether a name is used as a type or as a value. */
 export type Usage = "type" | "value";
 
 /** An undefined name, with its first use. */
@@ -89,10 +89,10 @@ interface UnknownName {
   uses: number;
 }
 
-/** The names of a file (RFC 4506 §6.4 (3), RFC 5531 §12.3 (4)), and those of its namespaces. */
+/** The symbol table of a file, including its namespaces (RFC 4506 §6.4 (3), RFC 5531 §12.3 (4)). */
 export class Scope {
   readonly report: Report;
-  /** By full name. */
+  /** The declarations by qualified name. */
   private readonly entries = new Map<string, Entry>();
   /** Enum members that share a name, keyed by the first; other compilers accept this. */
   private readonly namesakes = new Map<Entry, Entry[]>();
@@ -103,7 +103,7 @@ export class Scope {
   /** Undefined names, by name and usage, with the first place that uses each. */
   private readonly unknown = new Map<string, UnknownName>();
 
-  /** @param numbers  those of programs, versions and procedures, by name */
+  /** @param numbers  the numbers of programs, versions and procedures, by name */
   constructor(outside: OutsideNames, numbers: ReadonlyMap<string, OwnConstant>, report: Report) {
     this.outside = outside;
     this.numbers = numbers;
@@ -138,17 +138,17 @@ export class Scope {
     this.namesakes.set(first, [...(this.namesakes.get(first) ?? [first]), entry]);
   }
 
-  /** Whether the file declares a name, or one that it includes. */
+  /** Whether this file or an included file declares the qualified name `key`. */
   has(key: string): boolean {
     return this.entries.has(key);
   }
 
-  /** All full names with what they stand for, but for those from outside. */
+  /** Returns the declarations of this file and its included files, by qualified name. */
   all(): Iterable<[string, Entry]> {
     return this.entries;
   }
 
-  /** What `name` stands for, if anything. */
+  /** Looks up `name` without reporting an error if it is undefined. */
   look(name: Reference): Declared | undefined {
     return this.entry(name)?.declared;
   }
@@ -179,11 +179,11 @@ export class Scope {
       return undefined;
     }
     if (entry.beyondRfc !== undefined) this.report.beyondRfc(entry.beyondRfc, name.span);
-    if (name.qualifiers.length === 0) this.checkMeansOne(name, entry);
+    if (name.qualifiers.length === 0) this.checkUnambiguous(name, entry);
     return entry.declared;
   }
 
-  private checkMeansOne({ text, span }: Reference, entry: Entry): void {
+  private checkUnambiguous({ text, span }: Reference, entry: Entry): void {
     const namesakes = this.namesakes.get(entry);
     if (namesakes === undefined) return;
     const written = namesakes.map(({ declared }) => `${ownerOf(declared)?.name}::${text}`);
@@ -214,13 +214,13 @@ export class Scope {
     this.report.advise(this.outside.flagFor(keysOf(value), value.text, "value"));
   }
 
-  /** Where a name that was found is declared, as the second place of an error. */
+  /** Returns a "declared here" note for an error about `name`. */
   placeOf(name: Reference): RelatedPlace | undefined {
     const span = this.entry(name)?.span;
     return span && { message: "declared here", span };
   }
 
-  /** @param first  where the other one is */
+  /** Reports a duplicate name or number. `first` is the location of its earlier occurrence. */
   reportDuplicate(
     message: string,
     span: Span,
@@ -241,7 +241,7 @@ export class Scope {
     );
   }
 
-  /** `color::RED`, where `color` is an enum: a member stands beside its enum. */
+  /** Resolves a name such as `color::RED`, where `color` is an enum. Members share the namespace of their enum. */
   private memberOfEnum({ qualifiers, text, span, namespace }: Reference): Entry | undefined {
     const last = qualifiers.at(-1);
     if (last === undefined) return undefined;
@@ -277,7 +277,7 @@ export class Scope {
   }
 }
 
-/** The full names that a name may stand for, the nearest first. */
+/** Returns the qualified names that a reference may mean, with the innermost namespace first. */
 function keysOf({ namespace, qualifiers, text }: Reference): string[] {
   const qualified = [...qualifiers.map((qualifier) => qualifier.text), text].join("::");
   return outwardsFrom(namespace).map((outer) => inNamespace(outer, qualified));
@@ -298,7 +298,7 @@ function ownerOf(declared: Declared): EnumModel | undefined {
   return declared.kind === "member" || declared.kind === "known" ? declared.owner : undefined;
 }
 
-/** Reports each name that stands twice among those of one struct, union, version and the like. */
+/** Reports duplicate names within one struct, union, version or similar list. */
 export function reportDuplicates(scope: Scope, names: readonly Identifier[], where: string): void {
   const first = new Map<string, Span>();
   for (const { text, span } of names) {
@@ -308,7 +308,7 @@ export function reportDuplicates(scope: Scope, names: readonly Identifier[], whe
   }
 }
 
-/** "a struct", "an enum": what a declared name is, in an error text. */
+/** Describes the kind of a declaration for an error message, such as "a struct" or "an enum". */
 export function describe(declared: Declared): string {
   switch (declared.kind) {
     case "const":

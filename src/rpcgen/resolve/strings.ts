@@ -1,9 +1,9 @@
 import type { DefinitionModel, FieldModel, Type } from "./model.ts";
 
-/** By the name of a type, of a field (`entry.name`), or `*`. */
+/** The `strings` option, which selects text or bytes. Each key is a type, a field (`entry.name`), or `*`. */
 export type StringTypes = Readonly<Record<string, "text" | "bytes">>;
 
-/** Marks the strings that are to be bytes. */
+/** Sets `isBytes` on the strings that the `strings` option maps to bytes. */
 export function markStrings(definitions: readonly DefinitionModel[], types: StringTypes): void {
   const mark = (type: Type, ...names: readonly string[]): void => {
     if (type.kind !== "string") return;

@@ -53,7 +53,7 @@ export class TypeResolver {
     return { name: node.name.text, type: this.declared(node), doc: node.doc };
   }
 
-  /** undefined for void. */
+  /** Resolves a field's declaration, or returns undefined for `void`. */
   optionalField(node: Declaration): FieldModel | undefined {
     return node.kind === "void" ? undefined : this.field(node);
   }

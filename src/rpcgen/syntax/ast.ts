@@ -1,11 +1,12 @@
 /**
- * The syntax tree of a `.x` file: what stands in it, in its words. Nothing is looked up yet.
- * Nodes are named for the productions of RFC 4506 §6.3 and RFC 5531 §12.2.
+ * Defines the tokens, the lexer and the syntax tree of `.x` files. Start reading at `Specification` in this file.
+ *
+ * Names in the tree are unresolved. Nodes are named for the productions of RFC 4506 §6.3 and RFC 5531 §12.2.
  */
 import type { MacroOrigin, Span } from "../source.ts";
 import type { CBranch, Token } from "./token.ts";
 
-/** The comments that belong to a node, as clean text, one string a line; empty when there are none. */
+/** The lines of a node's comments, without comment markers. */
 export type Doc = readonly string[];
 
 export interface Identifier {
@@ -20,13 +21,13 @@ export interface Reference extends Identifier {
   readonly qualifiers: readonly Identifier[];
 }
 
-/** constant: decimal, hexadecimal or octal; or a character of C, which is its code. */
+/** A decimal, hexadecimal or octal literal, or a C character literal with its code as the value. */
 export interface Constant {
   readonly kind: "constant";
   readonly value: bigint;
   readonly text: string;
   readonly span: Span;
-  /** The macro that stands for this number and nothing else, if it was written by its name. */
+  /** The macro that expanded to exactly this number, if any. */
   readonly macro: MacroOrigin | undefined;
 }
 
@@ -36,7 +37,7 @@ export interface ConstantReference extends Reference {
 
 export type Value = Constant | ConstantReference;
 
-/** A text between quotation marks, which rpcgen takes as the value of a constant. */
+/** A string literal, which rpcgen accepts as the value of a constant. */
 export interface TextLiteral {
   readonly kind: "text";
   readonly value: string;
@@ -61,7 +62,7 @@ export interface BuiltinType {
   /** Set for `long int` and `unsigned long`, whose C routines a file may replace. */
   readonly cName?: "long" | "u_long";
   readonly name: BuiltinName;
-  /** Of `char` and `short`, which are an `int` here. */
+  /** The value range for `char` and `short`, which are represented as an `int`. */
   readonly range?: IntRange | undefined;
   readonly span: Span;
 }
@@ -75,14 +76,14 @@ export interface BytesType {
 export interface TypeReference {
   readonly kind: "reference";
   readonly name: Reference;
-  /** `struct foo` says more than `foo`: that it is a struct. */
+  /** The keyword before the name, as in `struct foo`, if there is one. */
   readonly tag: "struct" | "union" | "enum" | undefined;
   readonly span: Span;
 }
 
 export interface EnumMember {
   readonly name: Identifier;
-  /** undefined: one more than the member before it, or 0. */
+  /** The explicit value. If it is omitted, the value is the previous member's plus 1, or 0 for the first member. */
   readonly value: Value | undefined;
   readonly doc: Doc;
 }
@@ -90,7 +91,7 @@ export interface EnumMember {
 export interface EnumType {
   readonly kind: "enum";
   readonly members: readonly EnumMember[];
-  /** Of the comment after the opening brace. */
+  /** The comment after the opening brace. */
   readonly doc: Doc;
   readonly span: Span;
 }
@@ -98,7 +99,7 @@ export interface EnumType {
 export interface StructType {
   readonly kind: "struct";
   readonly fields: readonly Declaration[];
-  /** Of the comment after the opening brace. */
+  /** The comment after the opening brace. */
   readonly doc: Doc;
   readonly span: Span;
 }
@@ -119,7 +120,7 @@ export interface UnionType {
   readonly discriminant: NamedDeclaration;
   readonly cases: readonly CaseSpec[];
   readonly otherwise: DefaultSpec | undefined;
-  /** Of the comment after the opening brace. */
+  /** The comment after the opening brace. */
   readonly doc: Doc;
   readonly span: Span;
 }
@@ -136,7 +137,7 @@ export interface NamedDeclaration {
   readonly kind: "plain" | "fixed array" | "variable array" | "optional";
   readonly type: TypeSpecifier | BytesType;
   readonly name: Identifier;
-  /** What stands in the brackets; undefined for `<>` and where there are none. */
+  /** The length in brackets, or undefined for `<>` and for declarations without brackets. */
   readonly bound: Value | undefined;
   readonly span: Span;
   readonly doc: Doc;
@@ -151,10 +152,10 @@ export interface ConstantDefinition {
   readonly doc: Doc;
 }
 
-/** `%#define NAME …`: a constant if what it stands for can be computed, else something that only C knows. */
+/** A `%#define` or `%typedef` line. A `%#define` becomes a constant if it can be evaluated. */
 export interface CDefinition {
   readonly kind: "define";
-  /** It is `%typedef … NAME;`. */
+  /** Whether the line is `%typedef … NAME;`. */
   readonly isType?: boolean;
   readonly branch?: CBranch;
   /** Branches of a `%#if` define the name differently, and it is unknown which of them applies. */
@@ -164,11 +165,10 @@ export interface CDefinition {
   readonly doc: Doc;
 }
 
-/** `typedef declaration`. */
 export interface TypedefDefinition {
   readonly kind: "typedef";
   readonly name: Identifier;
-  /** The file has no such name: it is that of an argument or result. */
+  /** Whether the compiler created this typedef for a procedure's argument or result. */
   readonly isGiven?: boolean;
   readonly declaration: NamedDeclaration;
   readonly doc: Doc;
@@ -182,7 +182,9 @@ export interface TypeDefinition {
   readonly doc: Doc;
 }
 
-/** The RFCs have only a type here; rpcgen takes a name, a `*`, and for a string a bound. */
+/**
+ * A procedure's argument or result. The RFCs allow only a type. rpcgen also accepts a name, a `*` and a string bound.
+ */
 export interface ArgumentDeclaration {
   readonly kind: "plain" | "variable array" | "optional";
   readonly type: TypeSpecifier | BytesType;
@@ -194,7 +196,7 @@ export interface ArgumentDeclaration {
 export interface ProcedureDefinition {
   readonly name: Identifier;
   readonly number: Value;
-  /** undefined: void. */
+  /** The result type, or undefined for `void`. */
   readonly result: ArgumentDeclaration | undefined;
   readonly args: readonly ArgumentDeclaration[];
   readonly doc: Doc;

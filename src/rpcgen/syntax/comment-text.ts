@@ -4,7 +4,7 @@ import type { Comment } from "./token.ts";
 
 const BANNER = /^[-*=_#\s]+$/;
 
-/** The comments right above a line of a text, with no blank line between, down to the last one. */
+/** Returns the consecutive comments directly above a line, stopping at a blank line. */
 export function commentsAbove(
   comments: readonly Comment[],
   line: number,
@@ -22,7 +22,7 @@ export function commentsAbove(
   return comments.slice(first);
 }
 
-/** What comments say, a string a line: without slashes, stars, banners, and the indentation they share. */
+/** Returns the text lines of comments, without markers, banners and common indentation. */
 export function commentText(comments: readonly Comment[]): string[] {
   const lines: string[] = [];
   for (const [index, comment] of comments.entries()) {
@@ -35,7 +35,7 @@ export function commentText(comments: readonly Comment[]): string[] {
   return lines;
 }
 
-/** What comments at different places of one definition say, a paragraph each. */
+/** Joins several comments of one definition as separate paragraphs. */
 export function paragraphs(...docs: Doc[]): Doc {
   return docs.filter((doc) => doc.length > 0).flatMap((doc, index) => (index === 0 ? doc : ["", ...doc]));
 }
@@ -55,7 +55,7 @@ function linesOf(text: string): string[] {
   return wanted.at(-1) === "" ? wanted.slice(0, -1) : wanted;
 }
 
-/** Of a comment after two slashes, which may hold what would end a comment of the other kind. */
+/** Returns the text of a `//` comment, escaping any sequence that would end a block comment. */
 function lineOf(text: string): string[] {
   const line = text
     .replace(/^\/+ ?/, "")
@@ -64,7 +64,7 @@ function lineOf(text: string): string[] {
   return line === "" || BANNER.test(line) ? [] : [line];
 }
 
-/** Drops the stars at the right of a box, and blanks. */
+/** Removes trailing whitespace and the right-hand border of a boxed comment. */
 function withoutBorder(line: string): string {
   const text = line.trimEnd();
   let end = text.length;

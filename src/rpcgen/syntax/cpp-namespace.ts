@@ -1,9 +1,9 @@
-/** Namespaces, which some compilers have and the RFCs have not. */
+/** Helpers for C++-style namespaces, which some XDR compilers support as an extension to the RFCs. */
 
 /** The maximum nesting of namespaces. */
 export const NAMESPACES_MAX = 16;
 
-/** The full name of what is called `name` in a namespace: `a::b::name`. */
+/** Returns the qualified form of `name`, such as `a::b::name`. */
 export function inNamespace(namespace: string, name: string): string {
   return namespace === "" ? name : `${namespace}::${name}`;
 }

@@ -4,31 +4,31 @@ import { numberProblem, numberValue } from "./literals.ts";
 import { type CDefine, type Comment, isKeyword, isPunctuation, type Token, type TokenKind } from "./token.ts";
 
 const WHITE_SPACE = /[ \t\r\n\f\v]+/y;
-/** A line that goes on in the next one; as for GNU C, also with blanks after the backslash. */
+/** Matches a backslash line continuation. As in GNU C, whitespace may follow the backslash. */
 const SPLICE = /\\[ \t]*\r?\n/y;
 const LINE_COMMENT = /\/\/(?:\\[ \t]*\r?\n|[^\n])*/y;
 const SPLICED = /\\[ \t]*\r?$/;
 const SPLICES = /\\[ \t]*\r?\n/g;
-/** A word may go on in the next line. */
+/** Matches an identifier or keyword, which may contain line continuations. */
 const WORD = /[A-Za-z_][A-Za-z0-9_]*(?:(?:\\[ \t]*\r?\n)+[A-Za-z0-9_]+)*/y;
 /** Takes the letters after a number too, so that `12ab` is one mistake and not two tokens. */
 const NUMBER_LIKE = /-?[0-9][A-Za-z0-9_]*(?:(?:\\[ \t]*\r?\n)+[A-Za-z0-9_]+)*/y;
-/** What only the expressions of the preprocessor have; the longest first. */
+/** Matches a preprocessor operator, trying the longest first, or any single character. */
 const OPERATOR = /\.\.\.|##|<<|>>|<=|>=|==|!=|&&|\|\||./suy;
 
-/** What holds no comment, and no end of the line. */
+/** Matches a run of characters that cannot start a comment or end the line. */
 const PLAIN = /[^\n/]+/y;
 
 const NO_SPLICE = 'a "\\" is not allowed at the end of a line (RFC 4506 §6.2): remove it';
 
 const NO_DEFINES: readonly CDefine[] = [];
 
-/** Whether a text is read for itself, or only as a line of the preprocessor, which may hold anything. */
+/** "text" is for ordinary `.x` source. "line" is for a preprocessor line, in which any character is a valid token. */
 export type LexerMode = "text" | "line";
 
 /**
- * Splits a text into tokens (RFC 4506 §6.2), one at a time. It knows nothing of lines for the preprocessor,
- * but where lines begin and end. What is no token is reported, and reading continues after it.
+ * Splits source text into tokens (RFC 4506 §6.2), one at a time. It exposes line boundaries to the preprocessor, but
+ * does not interpret directives. It reports and skips invalid characters.
  */
 export class Lexer {
   readonly source: Source;
@@ -41,7 +41,7 @@ export class Lexer {
   private tokenEnd = -1;
   private comments: Comment[] = [];
   /** Whether an invalid token was reported since the last valid one. */
-  private isBehindMistake = false;
+  private followsError = false;
 
   constructor(source: Source, report: Report, mode: LexerMode = "text", range?: Span) {
     this.source = source;
@@ -72,14 +72,14 @@ export class Lexer {
     return this.text.startsWith(text, this.offset) && this.offset < this.end;
   }
 
-  /** The comments since the last token, which belong to nothing then. */
+  /** Removes and returns the comments since the last token, so that the next token does not receive them. */
   takeComments(): Comment[] {
     const { comments } = this;
     this.comments = [];
     return comments;
   }
 
-  /** The next token, skipping blanks; undefined if something else was found and consumed. */
+  /** Reads the token at the current offset. Returns undefined after reporting and skipping invalid input. */
   token(): Token | undefined {
     const word = this.take(WORD);
     if (word !== undefined) return this.word(this.unspliced(word), word.length);
@@ -90,7 +90,7 @@ export class Lexer {
     return this.mark();
   }
 
-  /** The same where anything may stand, as in a line of the preprocessor. */
+  /** Reads a token of a macro argument, in which any character is valid. */
   argumentToken(): Token | undefined {
     const { mode } = this;
     this.mode = "line";
@@ -110,8 +110,8 @@ export class Lexer {
   }
 
   /**
-   * From here to the end of the line, which a backslash at its end makes one with the next.
-   * @param withComments  whether a comment that goes on in the next line takes that one along
+   * Consumes the rest of the line, including backslash continuations.
+   * @param withComments  whether a block comment that spans lines also extends the line
    */
   takeLine(withComments: boolean): Span {
     const { text, end } = this;
@@ -130,7 +130,7 @@ export class Lexer {
     return { source: this.source, start, end: at };
   }
 
-  /** Passes by what is left of a line, or of the part of it that is before a comment. */
+  /** Skips to the end of the line or the next comment, whichever comes first. */
   skipText(): void {
     do {
       this.offset += 1;
@@ -150,7 +150,7 @@ export class Lexer {
       const end = this.commentEnd(start);
       if (end === undefined) {
         this.offset += 2;
-        // The rest may belong to the comment, so its words may not be names.
+        // Skip the rest of the input, because it may be comment text.
         this.report.error("this comment is not closed", this.before(2));
         this.offset = this.end;
         return true;
@@ -179,14 +179,14 @@ export class Lexer {
     return true;
   }
 
-  /** A word without the ends of lines in it. */
+  /** Removes backslash line continuations from a token's text. */
   private unspliced(written: string): string {
     if (!written.includes("\\")) return written;
     this.beyondRfc(NO_SPLICE, written.length);
     return written.replace(SPLICES, "");
   }
 
-  /** @param length  how many characters of the source it takes */
+  /** Creates a keyword or identifier token. `length` is its length in the source, including line continuations. */
   private word(text: string, length: number): Token {
     if (text.startsWith("_")) {
       this.beyondRfc("a name must begin with a letter (RFC 4506 §6.2): choose another one", length);
@@ -219,7 +219,7 @@ export class Lexer {
     if (at >= this.end || this.text[at] !== mark) {
       this.offset += 1;
       if (this.mode === "line") return this.made("operator", mark);
-      // What follows may be the text.
+      // Mark the file as incomplete, because the following tokens may really be part of the string.
       this.report.error(
         `this ${mark === '"' ? "string" : "character"} is not closed on its line`,
         this.before(1),
@@ -261,7 +261,7 @@ export class Lexer {
       ? `U+${code} looks like a space but is not allowed here`
       : `unexpected character ${JSON.stringify(character)}`;
     this.error(problem, character.length);
-    this.isBehindMistake = true;
+    this.followsError = true;
     return undefined;
   }
 
@@ -282,7 +282,7 @@ export class Lexer {
     return true;
   }
 
-  /** A token that ends at `offset`. */
+  /** Creates a token that ends at the current offset. */
   private made(kind: TokenKind, text: string, length = text.length): Token {
     const start = this.offset - length;
     const isApart = start !== this.tokenEnd;
@@ -297,23 +297,23 @@ export class Lexer {
       comments: this.takeComments(),
       defines: NO_DEFINES,
     };
-    if (!this.isBehindMistake) return token;
-    this.isBehindMistake = false;
-    return { ...token, isBehindMistake: true };
+    if (!this.followsError) return token;
+    this.followsError = false;
+    return { ...token, followsError: true };
   }
 
-  /** An error in the `length` characters before `offset`. */
+  /** Reports an error in the last `length` characters that were read. */
   private error(message: string, length: number): void {
     this.report.mistake(message, this.before(length));
   }
 
-  /** Inside a directive only the line as a whole is reported, not its contents. */
+  /** Reports an extension to the RFCs, except inside a directive, which is reported as a whole. */
   private beyondRfc(message: string, length: number): void {
     if (this.mode === "line") return;
     this.report.beyondRfc(message, this.before(length));
   }
 
-  /** The `length` characters before `offset`. */
+  /** Returns the span of the last `length` characters that were read. */
   private before(length: number): Span {
     return { source: this.source, start: this.offset - length, end: this.offset };
   }

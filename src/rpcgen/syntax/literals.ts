@@ -1,4 +1,4 @@
-/** What numbers, characters and texts mean as they are written in a `.x` file. */
+/** Evaluates the number, character and string literals of a `.x` file. */
 
 const NUMBER = /^-?(?:0[xX][0-9A-Fa-f]+|0[0-7]*|[1-9][0-9]*)$/;
 const C_SUFFIX = /(?:[uU][lL]{0,2}|[lL]{1,2}[uU]?)$/;
@@ -23,7 +23,7 @@ const ESCAPES: ReadonlyMap<string, number> = new Map([
   ["\\", 92],
 ]);
 
-/** A line that goes on in the next one, which C does not see, or an escape. */
+/** Matches a line continuation, which C removes, or an escape sequence. */
 const ESCAPE = /\\[ \t]*\r?\n|\\(?:x([0-9A-Fa-f]{1,2})|([0-7]{1,3})|(.))/gs;
 
 /** Why a number literal is invalid; undefined if it is valid. */
@@ -33,36 +33,33 @@ export function numberProblem(text: string): string | undefined {
   return /^-?0[0-9]+$/.test(text) ? `"${text}" is not an octal number` : `"${text}" is not a number`;
 }
 
-/**
- * A leading 0 makes a constant octal, a leading 0x hexadecimal (RFC 4506 §6.2). For numbers without a
- * problem.
- */
+/** Evaluates a valid number literal. A leading 0 means octal, and a leading 0x hexadecimal (RFC 4506 §6.2). */
 export function numberValue(text: string): bigint {
   const digits = text.replace("-", "").replace(/^0(?=[0-7])/, "0o");
   const magnitude = BigInt(digits);
   return text.startsWith("-") ? -magnitude : magnitude;
 }
 
-/** The value of a number of C, which may have a suffix that tells its type; undefined when it is none. */
+/** Evaluates a C integer literal, which may have a suffix such as `UL`. Returns undefined if it is invalid. */
 export function cNumberValue(text: string): bigint | undefined {
   const bare = text.replace(C_SUFFIX, "");
   return numberProblem(bare) === undefined ? numberValue(bare) : undefined;
 }
 
-/** Whether C takes a number for an unsigned one: it says so, or is too large for any other type. */
+/** Whether a C literal is unsigned because it has a `U` suffix or is too large for any signed type. */
 export function isUnsignedInC(text: string): boolean {
   const [suffix = ""] = C_SUFFIX.exec(text) ?? [];
   return /u/i.test(suffix) || (cNumberValue(text) ?? 0n) > INTMAX_MAX;
 }
 
-/** The code of the one ASCII character between single quotation marks; undefined when something else is. */
+/** Returns the code of a character literal, or undefined unless it contains exactly one ASCII character. */
 export function characterCode(quoted: string): number | undefined {
   const text = unquoted(quoted);
   const code = text.charCodeAt(0);
   return text.length === 1 && code < 128 ? code : undefined;
 }
 
-/** What stands between quotation marks, with the escapes of C replaced. */
+/** Returns the contents of a quoted literal, with C escape sequences decoded. */
 export function unquoted(quoted: string): string {
   return quoted.slice(1, -1).replace(ESCAPE, (_, hex?: string, octal?: string, other: string = "") => {
     if (hex !== undefined) return String.fromCharCode(Number.parseInt(hex, 16));

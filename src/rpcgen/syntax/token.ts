@@ -22,18 +22,18 @@ const XDR_KEYWORDS = [
   "void",
 ] as const;
 
-/** What RFC 5531 §12.3 (1) adds to them. */
+/** The keywords that RFC 5531 §12.3 (1) adds. */
 const RPC_KEYWORDS = ["program", "version"] as const;
 
-/** `::` is not in the RFCs. */
+/** The punctuation tokens. `::` is an extension to the RFCs. */
 const PUNCTUATION = ["{", "}", "(", ")", "[", "]", "<", ">", "*", ",", ";", ":", "=", "::"] as const;
 
 export type Keyword = (typeof XDR_KEYWORDS)[number] | (typeof RPC_KEYWORDS)[number];
 export type Punctuation = (typeof PUNCTUATION)[number];
 
 /**
- * A keyword or punctuation mark is its own kind. Texts and characters are those of C, in quotation marks.
- * Operators, which is all else that a line of the preprocessor may have, never fit into a production.
+ * The kind of a token. Each keyword and punctuation mark is its own kind. "text" and "character" are C string and
+ * character literals. "operator" is any other symbol in a preprocessor line, and is never valid in the XDR grammar.
  */
 export type TokenKind =
   | Keyword
@@ -54,10 +54,7 @@ export interface Comment {
   readonly column: number;
 }
 
-/**
- * A line `%#define NAME …` or `%typedef … NAME;`: nothing to rpcgen, but a name of the C header that it
- * makes.
- */
+/** A `%#define NAME …` or `%typedef … NAME;` line. rpcgen copies it to the C header, where it defines a name. */
 export interface CDefine {
   readonly isType: boolean;
   readonly branch: CBranch;
@@ -71,21 +68,21 @@ export interface Token {
   readonly kind: TokenKind;
   readonly text: string;
   readonly span: Span;
-  /** Of the text that it stands in. */
+  /** The physical line number in the token's source file. */
   readonly line: number;
   readonly column: number;
-  /** Whether blanks or comments stand before it. */
+  /** Whether whitespace or a comment precedes the token. */
   readonly isApart: boolean;
   /** The comments between the token before this one and this one. */
   readonly comments: readonly Comment[];
-  /** The lines for C between the token before this one and this one. */
+  /** The `%#define` and `%typedef` lines between the previous token and this token. */
   readonly defines: readonly CDefine[];
-  /** Set on a number that is all that a macro stands for. */
+  /** The macro that expanded to exactly this number, if any. */
   readonly constant?: MacroOrigin;
   /** Set on a macro's name inside its own expansion, where it is not expanded again. */
   readonly isFinal?: boolean;
   /** Set if an invalid character before this token was reported, to suppress follow-up errors. */
-  readonly isBehindMistake?: boolean;
+  readonly followsError?: boolean;
 }
 
 const keywords: ReadonlySet<string> = new Set([...XDR_KEYWORDS, ...RPC_KEYWORDS]);
@@ -104,7 +101,7 @@ export function isWord({ kind }: Token): boolean {
   return kind === "identifier" || isKeyword(kind);
 }
 
-/** Whether two tokens, or a comment and a token, stand in one text, so that their lines can be compared. */
+/** Whether two tokens or comments are in the same source file, so that their line numbers can be compared. */
 export function isSameText(one: { readonly span: Span }, other: { readonly span: Span }): boolean {
   return one.span.source === other.span.source;
 }
@@ -117,9 +114,9 @@ export function reservedBy(keyword: Keyword): string {
 /** Whether the C compiler reads a line, given the `%#if` lines around it. Ordered from most to least likely. */
 export const CBranch = {
   TAKEN: 0,
-  /** It depends on a macro that an included C header may define. */
+  /** The line depends on a macro that an included C header may define. */
   POSSIBLE: 1,
-  /** It is read only if the C compiler gets a `-D` flag. */
+  /** The line is compiled only if the C compiler gets a `-D` flag. */
   UNLIKELY: 2,
   SKIPPED: 3,
 } as const;

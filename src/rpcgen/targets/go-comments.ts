@@ -46,7 +46,10 @@ function marginOf(paragraph: Paragraph): number {
   return paragraph.reduce((least, line) => Math.min(least, line.search(/\S/)), Number.POSITIVE_INFINITY);
 }
 
-/** A list is printed as text, because gofmt would merge an indented list with the code that follows it. */
+/**
+ * Whether a paragraph becomes a code block. A list is printed as text, because gofmt would merge an indented list with
+ * the code that follows it.
+ */
 function isCode(paragraph: Paragraph): boolean {
   return marginOf(paragraph) > 0 && !LIST_ITEM.test(paragraph[0]!);
 }

@@ -17,7 +17,7 @@ export function docstring(doc: Doc): string[] {
   return [`"""${lines[0]}`, ...lines.slice(1), '"""'];
 }
 
-/** `head(a, b)`, on one line where that is short. */
+/** Formats the call `head(a, b)`, with one argument per line if it is too long. */
 export function call(head: string, args: readonly string[]): string[] {
   const line = `${head}(${args.join(", ")})`;
   return line.length < WIDTH - 8 ? [line] : [`${head}(`, ...indent(args.map((arg) => `${arg},`)), ")"];

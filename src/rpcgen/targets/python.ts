@@ -24,21 +24,21 @@ const KEYWORDS =
 const USED =
   "annotations bool bytes dataclass float int list range str tuple Final IntEnum TypeAlias oncrpc xdr " +
   "head link r self tag timeout v w";
-/** What each member of an IntEnum has. */
+/** The attributes that every IntEnum member has, and that member names must therefore avoid. */
 const INT_ENUM_ATTRIBUTES =
   "as_integer_ratio bit_count bit_length conjugate denominator from_bytes imag is_integer mro name numerator real " +
   "to_bytes value";
 
 const SPELLING: Spelling = {
   reserved: `${KEYWORDS} ${USED}`.split(" "),
-  // Names that begin with an underscore are private, and mean more than that in an enum.
+  // Avoid a leading underscore, which makes a name private and has special meanings in an enum.
   constant: (name) => name.replace(/\W+/g, "_").replace(/^_/, "x_"),
   member: snakeCase,
   codec: (verb, type) => `${verb}_${snakeCase(type)}`,
   alias: (module) => `_xdr_${module}`,
 };
 
-/** The method of the reader and the writer, and the type. */
+/** The reader and writer method, and the Python type, for each XDR scalar. */
 const SCALARS = {
   void: ["void", "None"],
   int: ["int32", "int"],
@@ -110,7 +110,7 @@ class PythonEmitter {
       }
       case "typedef": {
         const { doc, target } = definition;
-        // In quotes, it may name what is defined below.
+        // Quoting the type allows forward references.
         const alias = `${name}: TypeAlias = "${this.type(target)}"`;
         const read = [`return ${this.read(target, definition.name)}`];
         return [
@@ -132,7 +132,7 @@ class PythonEmitter {
 
   private enum(type: EnumModel): string[] {
     const name = this.module.name(type);
-    // A member lives in its enum, so it need not give way to one of another enum.
+    // Members are scoped to their enum, so they cannot collide with the members of other enums.
     const taken = new NameSpace([...SPELLING.reserved, ...INT_ENUM_ATTRIBUTES.split(" ")]);
     const members = type.members.flatMap((member) => [
       ...comment(member.doc),
@@ -209,7 +209,7 @@ class PythonEmitter {
     return this.codec(type, read, write);
   }
 
-  /** One class with a field for each arm; those that are not chosen are None. */
+  /** Generates a union as a class with a field for each arm. Inactive arms are None. */
   private union(type: UnionModel): string[] {
     const { module } = this;
     const { discriminant } = type;
@@ -368,7 +368,8 @@ class PythonEmitter {
     if ("element" in type) {
       const method = type.kind === "fixed array" ? "fixed_array" : "array";
       const items = `w.${method}(${value}, ${module.bound(type.bound)}, "${label}")`;
-      // A variable has one type in a function, so each field has its own. No constant begins with an underscore.
+      // Each field gets its own loop variable, because type checkers allow a variable only one type per function. The
+      // leading underscore avoids collisions with constants.
       const item = `_item_${snakeCase(label.replace(/^.*\./, ""))}`;
       return suite(`for ${item} in ${items}`, this.write(type.element, item, label));
     }

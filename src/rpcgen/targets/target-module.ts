@@ -1,3 +1,7 @@
+/**
+ * Generates Python and Go from the resolved model of a `.x` file. Start reading at `TargetModule` in this file, which
+ * python.ts and go.ts share.
+ */
 import { pascalCase } from "../emit/case.ts";
 import { methodPrefixes } from "../emit/names.ts";
 import type { ResolvedOptions } from "../options.ts";
@@ -26,12 +30,12 @@ import { Recursion } from "../resolve/recursion.ts";
 
 /** How a language spells names. */
 export interface Spelling {
-  /** What nothing in a module may be called: keywords, and what generated code uses. */
+  /** The names that definitions must avoid: keywords, and identifiers that generated code uses. */
   readonly reserved: readonly string[];
   readonly constant: (name: string) => string;
-  /** Of fields, methods and parameters. */
+  /** Converts the name of a field, method or parameter. */
   readonly member: (name: string) => string;
-  /** The functions that read and write a type. */
+  /** Returns the name of the function that reads or writes a type. */
   readonly codec: (verb: "read" | "write", type: string) => string;
   /** The local name of an imported module. It must differ from all names of variables and parameters. */
   readonly alias: (module: string) => string;
@@ -45,7 +49,7 @@ export interface Import {
 }
 
 export interface Arm {
-  /** Empty: the default arm. */
+  /** The case labels. The default arm has none. */
   readonly labels: readonly LabelModel[];
   readonly field: FieldModel | undefined;
   readonly doc: readonly string[];
@@ -83,7 +87,7 @@ export class TargetModule {
     this.spelling = spelling;
     this.scope = new NameSpace(spelling.reserved);
     const types = [...namedTypes(whole), ...this.externals];
-    // Constants keep their names, so they come first; then the types, and last what is made for them.
+    // Earlier names win a collision, so name the constants first, then the types, and then their codecs.
     for (const definition of this.definitions) this.nameConstants(definition);
     for (const type of types) this.names.set(type, this.scope.claim(typeName(type.name)));
     for (const type of types) {
@@ -94,7 +98,7 @@ export class TargetModule {
     }
   }
 
-  /** Of a constant, a member of an enum, a type, a field, a program or a version. */
+  /** Returns the generated name of a constant, enum member, type, field, program or version. */
   name(named: object): string {
     const from = this.importOf(named);
     return from === undefined ? this.names.get(named)! : `${from.alias}.${from.module.name(named)}`;
@@ -116,13 +120,13 @@ export class TargetModule {
     return [...this.imported.values()].sort((one, other) => (one.path < other.path ? -1 : 1));
   }
 
-  /** By its name, if it is a constant of this module. */
+  /** Returns the expression for a length limit: the name of a constant of this module, or else a number. */
   bound(bound: Bound | undefined): string {
     if (bound === undefined) return UNBOUNDED;
     return (bound.constant?.kind === "const" && this.names.get(bound.constant)) || String(bound.value);
   }
 
-  /** Names the client of a version, and its methods. Once for each version. */
+  /** Names a version's client and its methods. Call this only once per version, because it reserves the name. */
   client(program: ProgramModel, version: VersionModel): { name: string; methods: Method[] } {
     const { reserved, member } = this.spelling;
     const prefix = methodPrefixes(program)(version);
