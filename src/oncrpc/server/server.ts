@@ -235,7 +235,7 @@ export class RpcServer {
    */
   async listen(address: Partial<ListenAddress> | InheritedSocket = {}): Promise<HostPort> {
     warnOfIgnoredOptions("listen", address, { applied: this.options });
-    const bound = await this.addListener(() => {
+    const bound = await this.startListener(() => {
       if (isInherited(address)) return listenInheritedTcp(address, this.accept, this.owner.onError);
       const place = withDefaults(DEFAULT_ADDRESS, address);
       checkListenPort(place);
@@ -259,7 +259,7 @@ export class RpcServer {
     for (const given of [address, options])
       warnOfIgnoredOptions("listenUdp", given, { applied: this.options });
     const place = isInherited(address) ? address : withDefaults(DEFAULT_ADDRESS, address);
-    return this.addListener(async () => {
+    return this.startListener(async () => {
       const listener = await listenUdpWithWorkers(place, udpSettings(options), this.udpOwner);
       this.udpListeners.add(listener);
       return listener;
@@ -274,7 +274,7 @@ export class RpcServer {
    */
   async listenUnix(path: string | InheritedSocket): Promise<void> {
     warnOfIgnoredOptions("listenUnix", path, { applied: this.options });
-    await this.addListener(() =>
+    await this.startListener(() =>
       typeof path === "string"
         ? listenUnix(path, this.accept, this.owner.onError)
         : listenInheritedUnix(path, this.accept, this.owner.onError),
@@ -325,7 +325,7 @@ export class RpcServer {
   }
 
   /** Starts and registers a listener, and returns its address. Rejects if the server is closed. */
-  private async addListener<Address>(listen: () => Promise<Listener<Address>>): Promise<Address> {
+  private async startListener<Address>(listen: () => Promise<Listener<Address>>): Promise<Address> {
     if (this.closing !== undefined) throw closedWhileListening();
     const listener = await listen();
     if (this.closing !== undefined) {
