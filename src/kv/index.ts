@@ -12,6 +12,9 @@
  * for await (const { key } of kv.scan({ prefix: "my" })) console.log(key.toString());
  * kv.close();
  * ```
+ *
+ * This folder contains the whole store: the `client`, the shared `protocol`, the server's `front`, the two engines
+ * (`native` and `etcd`) and `platform` support. Start reading at `client/kv-client.ts`.
  */
 export { RpcAddressError } from "../oncrpc/errors.ts";
 export { KvAccess, type KvAccessChange } from "./client/admin/kv-access.ts";

@@ -1,3 +1,8 @@
+/**
+ * The client library. Start reading at `KvClient.put`, which passes through `client-core.ts` to `calls/`, where retries
+ * and failover happen. `arguments/` validates input, and `keys/`, `locks/`, `watches/` and `admin/` implement the
+ * methods.
+ */
 import {
   KV_CHANGE_SETTINGS,
   KV_COMPACT,
@@ -236,7 +241,7 @@ export class KvClient {
   /** Reads `key`. Returns undefined if the key does not exist. */
   get(key: KvBytes, options: KvReadOptions = NO_OPTIONS): Promise<KvPair | undefined> {
     try {
-      // As the callback of `map` it is given an index.
+      // When `get` is the callback of `Array.map`, `options` is the array index.
       if (options !== NO_OPTIONS && typeof options !== "number") GET_OPTIONS.check(options);
       const args = { key: keyBytes(key), revision: revisionOf(options), consistency: consistencyOf(options) };
       const delivery = this.delivery(KV_GET, options);

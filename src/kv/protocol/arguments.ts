@@ -14,29 +14,29 @@ export interface KeySpan {
   readonly end: Uint8Array;
 }
 
-/** The most that the result of a call may take: the limit of a reply, less room for its RPC header. */
+/** The largest encoded result of a call: the size limit of a reply, less room for its RPC header. */
 export const RESULT_BYTES_MAX: number = (4 << 20) - 1024;
 
-/** What a server takes, at most what `idl/kv.x` allows. */
+/** A server's size limits, which are no higher than those in `idl/kv.x`. */
 export interface KvLimits {
   readonly valueBytes: number;
   /** Key and value bytes in one answer to KV_RANGE; at least one pair is sent, whatever its size. */
   readonly rangeBytes: number;
 }
 
-/** What is wrong with arguments, whatever the store holds. */
+/** A validation error in a call's arguments, which does not depend on the store's contents. */
 export interface Problem {
   readonly status: typeof KvStatus.KV_INVALID | typeof KvStatus.KV_TOO_LARGE;
   readonly message: string;
 }
 
-/** Eight zero bytes are no session. */
+/** Whether a write belongs to a session. An id of eight zero bytes means that it does not. */
 export function hasSession({ session }: { readonly session: Uint8Array }): boolean {
   for (let at = 0; at < session.length; at++) if (session[at] !== 0) return true;
   return false;
 }
 
-/** Whether it stands for a revoked certificate, see `kv_right`. */
+/** Whether a permission entry records a revoked certificate. See `kv_right` in `idl/kv.x`. */
 export function isRevocation({ who }: { readonly who: string }): boolean {
   return who.startsWith("cert:");
 }

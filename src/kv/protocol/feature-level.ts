@@ -1,22 +1,22 @@
 /**
- * What servers of one cluster must agree on is numbered: which commands and entries the log can hold, what
- * lies in the store, which fields messages between servers have. A level includes all before it.
+ * The highest feature level that this release supports. A level is a version of everything on which a cluster's servers
+ * must agree: log entries, the storage format, and messages between servers. Each level includes all lower levels.
  *
  *     1   release 0.1.0
- *     2   sessions that were idle for longest are archived, so that there can be many more of them (`state/sessions.ts`)
- *     3   history is compacted (`store/history-cleaner.ts`)
- *     4   transactions, which change several keys at once (`state/transactions.ts`)
- *     5   leases and locks (`state/leases.ts`, `state/locks.ts`)
- *     6   release 0.2.0: rights, and the version as of which the caller of a write was found to have them (`model/access.ts`)
- *     7   an overdue lease of 1,000 keys ends together with a lock's place of the same id (`state/lease-writes.ts`);
- *         the revisions of a restored cluster leap (`store/format/leap.ts`)
- *     8   certificates are revoked, by denials that do not count as rights (`model/access.ts`)
+ *     2   the longest-idle sessions are archived, which allows many more sessions (`native/state/sessions.ts`)
+ *     3   history is compacted (`native/store/history-cleaner.ts`)
+ *     4   transactions, which change several keys at once (`native/state/transactions.ts`)
+ *     5   leases and locks (`native/state/leases.ts`, `native/state/locks.ts`)
+ *     6   release 0.2.0: permissions; a write records which version of them authorized it (`model/access.ts`)
+ *     7   an expired lease of 1,000 keys ends together with a lock entry of the same id (`native/state/lease-writes.ts`);
+ *         the revisions of a restored cluster jump ahead (`native/store/format/leap.ts`)
+ *     8   certificate revocation, stored as denials that do not turn on access control (`model/access.ts`)
  *     9   a put keeps the lease of its key (KV_OP_PUT_KEEP_LEASE)
  *    10   preferred leaders (KV_PREFERRED_LEADER), and RAFT_READ_INDEX_IN_TERM
  *
- * Whoever adds something raises `FEATURE_LEVEL`, adds a line here, and puts `since` into the declaration of the
- * procedures that need it. The cluster goes to a level when something of it is first asked for, and every
- * member understands it (`node/feature-levels.ts`).
+ * To add a feature, raise `FEATURE_LEVEL`, add a line here, and set `since` on the procedures that need it. A cluster
+ * moves to a level when one of its features is first requested, provided that every member supports the level
+ * (`native/node/feature-levels.ts`).
  */
 export const FEATURE_LEVEL = 10;
 

@@ -4,15 +4,20 @@ import { encodeXdr } from "../../xdr/index.ts";
 import { KV_PROGRAM, KV_V1 } from "../gen/kv.ts";
 import { type ArgsOf, type KvName, NAMES, PROCEDURES, type ResOf } from "./procedures.ts";
 
-/** All that an engine may know of a call. `argBytes` are what a write puts into the log. */
+/**
+ * The call context that an engine's handler receives. A write appends `argBytes`, its encoded arguments, to the log.
+ */
 export interface KvContext extends Pick<CallContext, "peer" | "onGone" | "argBytes"> {
-  /** See `Command`. Default: this server was called, and has looked at its own rights. */
+  /**
+   * The version of the permissions against which a forwarding server authorized the call (see `Command`). It is omitted
+   * if this server received and authorized the call itself.
+   */
   readonly rightsVersion?: number;
   /** A long poll that writes calls `executed` before it starts to wait, so that other calls can enter the engine. */
   readonly reservation?: { executed(): void } | undefined;
 }
 
-/** The KV program, as an engine answers it. Use `callHandler` to get a result in the same process. */
+/** An engine's handlers, one for each KV procedure. Use `callHandler` to call them within the process. */
 export type KvHandlers = {
   readonly [N in KvName]: (
     args: ArgsOf<N>,
@@ -23,7 +28,7 @@ export type KvHandlers = {
 // biome-ignore lint/suspicious/noExplicitAny: the procedures differ in their types; each is consistent in itself
 export type AnyHandler = (args: any, context: KvContext) => unknown;
 
-/** Handlers for all procedures, made one by one from what is declared of them. */
+/** Builds a full set of handlers by calling `make` for each procedure. */
 export function handlersFrom(make: (name: KvName) => AnyHandler): KvHandlers {
   return Object.fromEntries(NAMES.map((name) => [name, make(name)])) as KvHandlers;
 }
@@ -38,7 +43,10 @@ export function kvService(handlers: KvHandlers): RpcService {
 /** The `peer` of the calls that a server makes to itself. */
 export const THIS_SERVER = "this server";
 
-/** @param caller  on whose behalf. Default: the server's own; no rights are checked either way. */
+/**
+ * Calls a handler within the process and returns its decoded result. Permissions are not checked.
+ * @param caller  the context of the original caller. Default: the server itself
+ */
 export async function callHandler<N extends KvName>(
   handlers: Pick<KvHandlers, N>,
   name: N,

@@ -1,6 +1,6 @@
 import type { KeySpan } from "./arguments.ts";
 
-/** The first key after all that begin with `prefix`; empty: there is none. */
+/** Returns the exclusive end of the range of keys with `prefix`, or an empty array if the range is unbounded. */
 export function endOfPrefix(prefix: Uint8Array): Uint8Array {
   let length = prefix.length;
   while (length > 0 && prefix[length - 1] === 0xff) length -= 1;
@@ -10,12 +10,12 @@ export function endOfPrefix(prefix: Uint8Array): Uint8Array {
   return end;
 }
 
-/** The first key after this one. */
+/** Returns the immediate successor of `key`, by appending a zero byte. */
 export function keyAfter(key: Uint8Array): Buffer {
   return Buffer.concat([key], key.length + 1);
 }
 
-/** In KV_WATCH and KV_ENTRIES, a span whose end equals its start means that one key. */
+/** Converts a span of KV_WATCH or KV_ENTRIES, where equal bounds mean a single key, to an ordinary key range. */
 export function keyOrSpan({ start, end }: KeySpan): KeySpan {
   return { start, end: end.length > 0 && Buffer.compare(start, end) === 0 ? keyAfter(start) : end };
 }

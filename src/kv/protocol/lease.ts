@@ -16,7 +16,7 @@ import { refusal } from "./refusal.ts";
 
 /* Validates the arguments of lease and lock calls without the store, and finds the keys that they touch. */
 
-/** The length of the ticket that follows the lock's name in the key of a place. */
+/** The hex digits of the ticket (fencing token) in a place, the key `NAME/TICKET` of an entry in a lock's queue. */
 const TICKET_DIGITS = 16;
 const LOCK_NAME_MAX = KV_KEY_MAX - 1 - TICKET_DIGITS;
 /**
@@ -55,7 +55,7 @@ export function unfitLock({ name, value, ttlMs }: KvLockArgs, { valueBytes }: Kv
   return unfitTtl(ttlMs);
 }
 
-/** All places in the queue of a lock. */
+/** Returns the key range that contains a lock's queue. */
 export function queueOf(name: Uint8Array): KeySpan {
   const start = Buffer.concat([name, Buffer.from(`/${FIRST_DIGITS}`)]);
   return { start, end: endOfPrefix(start) };
@@ -66,7 +66,7 @@ export function startOfPlaces(name: Uint8Array): Buffer {
   return placeOf(name, 0).subarray(0, -1);
 }
 
-/** The key that stands for a place. */
+/** Returns the key of an entry (a place) in a lock's queue: `NAME/TICKET`. */
 export function placeOf(name: Uint8Array, ticket: number): Buffer {
   return Buffer.concat([name, Buffer.from(`/${ticket.toString(16).padStart(TICKET_DIGITS, "0")}`)]);
 }
@@ -93,13 +93,13 @@ function unfitTtl(ttlMs: number): Problem | undefined {
   return refusal(KvStatus.KV_INVALID, "the TTL of a lease or lock must be between 2 seconds and 30 days");
 }
 
-export function strangerIn(queue: Uint8Array, key: Uint8Array): string {
+export function notAPlaceMessage(queue: Uint8Array, key: Uint8Array): string {
   const shown = (bytes: Uint8Array): string => JSON.stringify(Buffer.from(bytes.subarray(0, 100)).toString());
   // Sessions store this message, so it must never be reworded (see `refusal.ts`).
   return `${shown(key)} is not a place in a queue: a lock needs all keys that begin with ${shown(queue)}, so take another name for it`;
 }
 
-/** The queues of the locks among whose places the numbered keys of a transaction would be. */
+/** Returns the key ranges of the lock queues with which a transaction's numbered keys could collide. */
 export function queuesMetBy({ branches }: Pick<KvTxnArgs, "branches">): KeySpan[] {
   const prefixes = new Set<string>();
   for (const { ops } of branches)

@@ -22,7 +22,7 @@ export const NOT_FORMED = "the cluster is not formed yet: the servers have not a
 export const OTHER_CALL =
   "the session has used this sequence for another call: each new call needs the next sequence";
 
-/** One line for people: what is wrong, and what to do. */
+/** Returns the default one-line error message for a status. */
 export function statusText(status: KvStatus): string {
   switch (status) {
     case KvStatus.KV_OK:
@@ -60,7 +60,7 @@ export function statusText(status: KvStatus): string {
   }
 }
 
-/** The result of a call that was refused. A message that is too long for the wire loses its middle. */
+/** Builds the result of a rejected call. A message that is too long for the wire is shortened in the middle. */
 export function refusal<Status extends KvStatus>(
   status: Status,
   message: string = statusText(status),
@@ -69,25 +69,28 @@ export function refusal<Status extends KvStatus>(
 }
 
 const ELLIPSIS = " ... ";
-/** Each half may end in a part of a character, which becomes a replacement character of three bytes. */
+/**
+ * The bytes kept from each end of a long message. The margin allows for the ellipsis, and for a split character that
+ * becomes a three-byte replacement character.
+ */
 const HALF_BYTES = KV_TEXT_MAX / 2 - 16;
 
-/** The text, or its beginning and its end, in at most KV_TEXT_MAX bytes. */
+/** Shortens text to at most KV_TEXT_MAX bytes by replacing its middle with an ellipsis. */
 export function fitting(text: string): string {
   if (Buffer.byteLength(text) <= KV_TEXT_MAX) return text;
   const bytes = Buffer.from(text);
   return `${bytes.subarray(0, HALF_BYTES)}${ELLIPSIS}${bytes.subarray(-HALF_BYTES)}`;
 }
 
-/** After the kv_header, with which every answer begins. */
+/** The byte offset of the status in an encoded response, just after the `kv_header`. */
 const STATUS_AT = 28;
 
-/** The status in a reply that is not decoded. */
+/** Reads the status of an encoded reply without decoding the rest. */
 export function statusOfReply(reply: Uint8Array): KvStatus {
   return new DataView(reply.buffer, reply.byteOffset).getUint32(STATUS_AT) as KvStatus;
 }
 
-/** The status of an answer, as it is or in XDR. KV_NULL and KV_STATUS have none to be refused with. */
+/** Returns the status of a decoded or XDR-encoded response. KV_NULL and KV_STATUS have none, and count as KV_OK. */
 export function statusOfAnswer(answer: unknown): KvStatus {
   if (answer instanceof Uint8Array) return statusOfReply(answer);
   return (answer as { result?: { status: KvStatus } } | undefined)?.result?.status ?? KvStatus.KV_OK;

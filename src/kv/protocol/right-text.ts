@@ -17,7 +17,7 @@ export function isOfCluster({ may }: KvRight): boolean {
   return (may & KV_MAY_ADMINISTER) !== 0;
 }
 
-/** For people, as in `read,write "app/"...`. */
+/** Formats a permission for display, as in `read,write "app/"...`. */
 export function rightText(right: KvRight): string {
   const names = namesOfRights(right.may).join(",");
   return isOfCluster(right) ? names : `${names} ${spanText(right)}`;

@@ -10,7 +10,7 @@ export function spanText({ start, end }: KeySpan): string {
   return `${keyText(start)} to ${end.length === 0 ? "the end" : keyText(end)}`;
 }
 
-/** Quoted, with terminal control characters escaped. */
+/** Quotes a key for display, and escapes terminal control characters. */
 function keyText(key: Uint8Array): string {
   return JSON.stringify(Buffer.from(key).toString()).replace(
     /[^\x20-\x7e\u00a1-\u1fff\u3000-\ud7ff]/g,

@@ -16,7 +16,7 @@ import { refusal } from "./refusal.ts";
 
 /* Validates the arguments of a transaction without the store, and finds the keys that it touches. */
 
-/** Members that checks and operations have in common. Those that a kind does not name must be empty. */
+/** The fields of checks and operations. Fields that the tables below do not list for a kind must be empty. */
 type Member = "key" | "end" | "value" | "number" | "lease";
 type Members = { readonly [M in Exclude<Member, "lease">]: M extends "number" ? number : Uint8Array } & {
   readonly lease?: Uint8Array;
@@ -91,7 +91,7 @@ function unfitCheck(check: KvCheck): string | undefined {
   const members = CHECK_MEMBERS[check.field];
   return (
     unfitMembers(check, members) ??
-    (isOfSpan(members) ? undefined : unfitKey(check)) ??
+    (takesSpan(members) ? undefined : unfitKey(check)) ??
     (check.field === KvField.KV_KEY_LEASE ? unfitLease(check) : undefined)
   );
 }
@@ -110,7 +110,7 @@ function unfitOp(op: KvOp): string | undefined {
   if (problem !== undefined) return problem;
   if (kind === KvOpKind.KV_OP_PUT_NUMBERED && op.key.length > KV_KEY_MAX - NUMBER_DIGITS)
     return "the key is too long to append a number";
-  if (!isOfSpan(members)) return unfitKey(op);
+  if (!takesSpan(members)) return unfitKey(op);
   if (number < 0) return "the number of keys cannot be negative";
   return kind === KvOpKind.KV_OP_DELETE_SPAN && end.length === 0
     ? "a range deletion needs an end key"
@@ -129,7 +129,7 @@ function isEmpty(item: Members, member: Member): boolean {
   return item[member].length === 0;
 }
 
-function isOfSpan(members: readonly Member[]): boolean {
+function takesSpan(members: readonly Member[]): boolean {
   return members.includes("end");
 }
 
@@ -165,7 +165,7 @@ export function touchedByTransaction({ branches }: KvTxnArgs): { reads: KeySpan[
 }
 
 function writtenBy(op: KvOp): KeySpan {
-  // All keys that continue with a hex digit.
+  // The number is not known yet, so cover every key in which a hex digit follows the prefix.
   if (op.kind === KvOpKind.KV_OP_PUT_NUMBERED)
     return {
       start: Buffer.concat([op.key, Buffer.from("0")]),
@@ -175,7 +175,7 @@ function writtenBy(op: KvOp): KeySpan {
 }
 
 function spanOf({ key, end }: Members, members: readonly Member[]): KeySpan {
-  return { start: key, end: isOfSpan(members) ? end : keyAfter(key) };
+  return { start: key, end: takesSpan(members) ? end : keyAfter(key) };
 }
 
 /** Whether any operation may take up space permanently. */

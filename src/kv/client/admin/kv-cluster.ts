@@ -1,3 +1,7 @@
+/**
+ * The client's administrative calls: membership, permissions, settings, server status and backups. Start reading at
+ * `KvCluster`. The other files are independent of it and follow the same pattern.
+ */
 import {
   KV_CHANGE_MEMBERS,
   KV_CHANGE_SETTINGS,

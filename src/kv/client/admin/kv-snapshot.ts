@@ -22,16 +22,16 @@ import { revisionOf } from "../../native/store/format/record-codec.ts";
 import type { Delivery } from "../calls/delivery.ts";
 import { KvRefusedError, KvSnapshotError, KvUnavailableError } from "../errors.ts";
 
-/** How often servers may lose a snapshot before a piece of it arrives. */
+/** How many times a snapshot is reopened without receiving a chunk, before the download fails. */
 const OPENINGS_LIMIT = 4;
 
-/** The answer of a server that has opened a snapshot. */
+/** A successful response to KV_SNAPSHOT_OPEN. */
 interface Opened {
   readonly cluster: number;
   readonly ok: KvSnapshotOpenOk;
 }
 
-/** Calls about snapshots, to whichever server answers. Each rejects with a `KvError` when none does. */
+/** Sends the snapshot calls, with failover. Each method rejects with a `KvError` if no server responds. */
 class SnapshotCalls {
   private readonly newDelivery: () => Delivery;
   private readonly consistency: KvConsistency;
@@ -41,7 +41,7 @@ class SnapshotCalls {
     this.consistency = consistency;
   }
 
-  /** @param revision  it must have this one at least */
+  /** Opens a snapshot at `revision` or later. */
   async open(revision: number): Promise<Opened> {
     const delivery = this.newDelivery();
     const args = { revision, consistency: this.consistency };
@@ -50,7 +50,7 @@ class SnapshotCalls {
     return { cluster: header.cluster, ok: result.ok };
   }
 
-  /** The next piece; undefined when the server that answers has no such snapshot open. */
+  /** Returns the next chunk, or undefined if the responding server does not have this snapshot open. */
   async read(args: KvSnapshotReadArgs): Promise<KvSnapshotReadOk | undefined> {
     const delivery = this.newDelivery();
     const { result } = await delivery.carryOut(KV_SNAPSHOT_READ, args);
@@ -60,8 +60,8 @@ class SnapshotCalls {
   }
 
   /**
-   * What is missing in it, since history was compacted; undefined when the server that answers has no such
-   * snapshot open.
+   * Returns which history compaction has removed from the snapshot, or undefined if the responding server does not have
+   * this snapshot open.
    */
   async missing(id: number): Promise<MissingHistory | undefined> {
     const delivery = this.newDelivery();
@@ -93,10 +93,10 @@ export class KvSnapshot implements AsyncIterable<Uint8Array> {
   private readonly sessions: readonly Uint8Array[];
   private readonly file: SnapshotFileWriter;
   private readonly beginning: Beginning;
-  /** Where records are read from now. */
+  /** The server-side snapshot that is being read. A failover replaces it. */
   private source: KvSnapshotOpenOk;
 
-  /** Opens a snapshot, and fetches its sessions: they are those of one server at one moment. */
+  /** Opens a snapshot and fetches all its sessions first, because they must come from one server at one moment. */
   static async open(newDelivery: () => Delivery, consistency: KvConsistency): Promise<KvSnapshot> {
     const calls = new SnapshotCalls(newDelivery, consistency);
     for (let openings = 0; openings < OPENINGS_LIMIT; openings++) {
@@ -106,7 +106,7 @@ export class KvSnapshot implements AsyncIterable<Uint8Array> {
       if (sessions !== undefined && beginning !== undefined)
         return new KvSnapshot(calls, opened, sessions, beginning);
     }
-    throw lostAgain();
+    throw repeatedlyLostError();
   }
 
   private constructor(
@@ -135,11 +135,11 @@ export class KvSnapshot implements AsyncIterable<Uint8Array> {
     try {
       yield file.header();
       if (this.sessions.length > 0) yield file.items(this.sessions);
-      let asking = Promise.resolve(this.beginning.records);
+      let fetching = Promise.resolve(this.beginning.records);
       for (let next = 1; next <= revision; ) {
-        const records = await asking;
+        const records = await fetching;
         next = revisionOf(records.at(-1)!) + 1;
-        asking = this.recordsFrom(next);
+        fetching = this.recordsFrom(next);
         yield file.items(records);
       }
       yield file.end();
@@ -149,18 +149,21 @@ export class KvSnapshot implements AsyncIterable<Uint8Array> {
     }
   }
 
-  /** The next records, none past the last one. It may reject when nobody waits for it any more. */
+  /**
+   * Prefetches the next chunk of records, which is empty after the last revision. A rejection is marked as handled,
+   * because the reader may have stopped by then.
+   */
   private recordsFrom(fromRevision: number): Promise<readonly Uint8Array[]> {
-    const asking = fromRevision > this.revision ? Promise.resolve([]) : this.fetchFrom(fromRevision);
-    asking.catch(() => {});
-    return asking;
+    const fetching = fromRevision > this.revision ? Promise.resolve([]) : this.fetchFrom(fromRevision);
+    fetching.catch(() => {});
+    return fetching;
   }
 
   private async fetchFrom(fromRevision: number): Promise<readonly Uint8Array[]> {
     for (let openings = 0; openings < OPENINGS_LIMIT; openings++) {
       const { id, sessions: fromSession } = this.source;
       const piece = await this.calls.read({ id, fromSession, fromRevision }).catch((error: unknown) => {
-        if (isUnexplained(error)) return undefined;
+        if (needsHistoryCall(error)) return undefined;
         throw error;
       });
       // A server that took over may have a later snapshot.
@@ -169,15 +172,18 @@ export class KvSnapshot implements AsyncIterable<Uint8Array> {
       this.source = (await this.calls.open(this.revision)).ok;
       await this.requireSameFrom(fromRevision);
     }
-    throw lostAgain();
+    throw repeatedlyLostError();
   }
 
-  /** Where records are missing, another server has the same ones only when it has compacted as much. */
+  /**
+   * After a failover, throws unless the new server has the same records from `revision` on. Within compacted history,
+   * that requires both servers to have compacted equally far.
+   */
   private async requireSameFrom(revision: number): Promise<void> {
     const { missing } = this.beginning;
     const { gapsUntil } = missing;
     const now = await this.calls.missing(this.source.id).catch((error: unknown) => {
-      // A server of release 0.1.0, which has all records.
+      // Release 0.1.0 lacks this procedure, but never compacts, so it has all records.
       if (gapsUntil === 0) return NOTHING_MISSING;
       throw error;
     });
@@ -190,7 +196,7 @@ export class KvSnapshot implements AsyncIterable<Uint8Array> {
   }
 }
 
-/** undefined: the snapshot was lost in the middle of them. */
+/** Downloads the snapshot's sessions. Returns undefined if the server loses the snapshot midway. */
 async function sessionsOf(
   calls: SnapshotCalls,
   { id, sessions: count }: KvSnapshotOpenOk,
@@ -204,16 +210,17 @@ async function sessionsOf(
   return sessions;
 }
 
-/** What a snapshot begins with. */
+/** The first chunk of a snapshot's records, and a description of the history that was compacted. */
 interface Beginning {
   readonly missing: MissingHistory;
   readonly records: readonly Uint8Array[];
 }
 
 /**
- * Servers of release 0.1.0 cannot say what is missing, but they have all records. So the first records are
- * requested at once. A server that lacks some refuses until it was asked what is missing. undefined: the
- * snapshot was lost.
+ * Fetches the first chunk of records, or returns undefined if the server has lost the snapshot.
+ *
+ * The read is tried first, because release 0.1.0 has all records but lacks KV_SNAPSHOT_HISTORY. A server with compacted
+ * history rejects the read until the client has called that procedure.
  */
 async function beginningOf(calls: SnapshotCalls, ok: KvSnapshotOpenOk): Promise<Beginning | undefined> {
   const { id, sessions: fromSession, revision } = ok;
@@ -223,18 +230,18 @@ async function beginningOf(calls: SnapshotCalls, ok: KvSnapshotOpenOk): Promise<
     const piece = await calls.read(first);
     return piece && { missing: NOTHING_MISSING, records: piece.records };
   } catch (error) {
-    if (!isUnexplained(error)) throw error;
+    if (!needsHistoryCall(error)) throw error;
   }
   const missing = await calls.missing(id);
   const piece = missing && (await calls.read(first));
   return missing && piece && { missing, records: piece.records };
 }
 
-function isUnexplained(error: unknown): boolean {
+function needsHistoryCall(error: unknown): boolean {
   return error instanceof KvRefusedError && error.status === KvStatus.KV_INVALID;
 }
 
-function lostAgain(): KvUnavailableError {
+function repeatedlyLostError(): KvUnavailableError {
   return new KvUnavailableError(
     "the servers repeatedly discarded the snapshot before the download finished",
     [],

@@ -31,9 +31,8 @@ const CLOSE_CHECK_MS = 100;
 const reported = new WeakSet<Endpoint>();
 
 /**
- * Asks one server for its own state, once.
+ * Requests one server's status, without retries. Rejects with `KvCancelledError` if the call is cancelled.
  * @param totalMs  the time limit including a slow DNS lookup
- * @throws KvCancelledError (the promise) when the call is taken back
  */
 export async function reportOf(
   servers: Pick<ServerList, "isClosed" | "world">,

@@ -59,7 +59,9 @@ export async function readSettings(delivery: Delivery, consistency: KvConsistenc
   return Object.fromEntries(limits) as unknown as KvSettings;
 }
 
-/** @throws RangeError for a limit that is none */
+/**
+ * Builds the arguments of KV_CHANGE_SETTINGS. Throws a `RangeError` unless each limit is a positive integer or null.
+ */
 export function settingsArgs(wanted: KvSettingChanges): KvChangeSettingsArgs {
   SETTINGS_OPTIONS.check(wanted);
   const changes = NAMES.filter((name) => wanted[name] !== undefined).map((name) => {

@@ -1,3 +1,7 @@
+/**
+ * Defines, validates and copies the arguments of the client's methods before anything is sent. Start reading at the
+ * option types in this file, then see `known-options.ts` and `read-arguments.ts` for their validation.
+ */
 import type { KvBytes } from "./key-value-bytes.ts";
 
 /** Options that every call accepts. */

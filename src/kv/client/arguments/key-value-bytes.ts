@@ -10,7 +10,7 @@ export { endOfPrefix };
 /** A key or a value. Strings are encoded as UTF-8, and bytes are sent unchanged. */
 export type KvBytes = string | Uint8Array;
 
-/** @throws TypeError, KvLimitError */
+/** Converts a key to bytes. Throws a `TypeError` for a wrong type, and a `KvLimitError` if it is empty or too long. */
 export function keyBytes(key: KvBytes): Uint8Array {
   const bytes = boundBytes("key", key);
   if (bytes.length === 0) throw new KvLimitError("the key is empty; a key must have at least 1 byte");
@@ -18,9 +18,8 @@ export function keyBytes(key: KvBytes): Uint8Array {
 }
 
 /**
- * A key as the bound of a range, where an empty one means that there is no bound.
- * @param name  of the argument, for the error
- * @throws TypeError, KvLimitError
+ * Like `keyBytes`, but for the bound of a key range, which may be empty to mean "unbounded".
+ * @param name  the argument's name, for error messages
  */
 export function boundBytes(name: string, key: KvBytes): Uint8Array {
   const bytes = toBytes(name, key);
@@ -28,14 +27,14 @@ export function boundBytes(name: string, key: KvBytes): Uint8Array {
   throw new KvLimitError(`the key has ${bytes.length} bytes; the limit is ${KV_KEY_MAX}`);
 }
 
-/** @throws TypeError, KvLimitError */
+/** Converts a value to bytes. Throws a `TypeError` for a wrong type, and a `KvLimitError` if it is too long. */
 export function valueBytes(value: KvBytes): Uint8Array {
   const bytes = toBytes("value", value);
   if (bytes.length <= KV_VALUE_MAX) return bytes;
   throw new KvLimitError(`the value has ${bytes.length} bytes; the limit is ${KV_VALUE_MAX}`);
 }
 
-/** The first key that can come after `key`; empty: there is none. */
+/** Returns the smallest valid key greater than `key`, or an empty array if `key` is the greatest possible key. */
 export function keyAfter(key: Uint8Array): Uint8Array {
   // A key of full length has no room for another byte, so no longer key begins with it.
   return key.length < KV_KEY_MAX ? Buffer.concat([key, Buffer.alloc(1)]) : endOfPrefix(key);
@@ -43,8 +42,8 @@ export function keyAfter(key: Uint8Array): Uint8Array {
 
 /**
  * Encodes text as UTF-8, and copies bytes so that the caller can reuse its buffer.
- * @param name  of the argument, for the error
- * @throws TypeError for what programs in JavaScript may give instead
+ * @param name  the argument's name, for error messages
+ * @throws TypeError if `data` is neither a string nor a Uint8Array
  */
 export function toBytes(name: string, data: KvBytes): Uint8Array {
   if (typeof data === "string") return Buffer.from(data);
@@ -52,7 +51,7 @@ export function toBytes(name: string, data: KvBytes): Uint8Array {
   throw new TypeError(`${name} must be a string or a Uint8Array; got ${kindOf(data)}`);
 }
 
-/** What a value is, for people: `undefined`, `a number`, `an Object`, `a Promise`. */
+/** Describes a value's type for an error message: `undefined`, `a number`, `an Object`, `a Promise`. */
 export function kindOf(value: unknown): string {
   if (value === undefined || value === null) return String(value);
   const kind = typeof value === "object" ? Object.prototype.toString.call(value).slice(8, -1) : typeof value;

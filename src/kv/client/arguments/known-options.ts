@@ -2,10 +2,10 @@ import { isOneSlipApart, plainSpelling } from "../../../base/spelling.ts";
 import { copyKey } from "./argument-copies.ts";
 import { kindOf } from "./key-value-bytes.ts";
 
-/*
- * Programs in JavaScript can give anything as options. Fields of their own are ignored, since an object often serves
- * several purposes. A field is taken for a mistake where it looks like an option of the method, or is known to ask for
- * something that the method would not do.
+/**
+ * Detects mistakes in options objects, which no compiler checks for JavaScript callers. Unknown fields are ignored,
+ * because an object often serves several purposes. A field is rejected only if it resembles an option of the method, or
+ * is known to request something that the method does not do.
  */
 
 const CALL_OPTION_NAMES = ["timeoutMs", "signal"];
@@ -26,7 +26,7 @@ const FLAGS: ReadonlySet<string> = new Set([
   "learner",
 ]);
 
-/** What other stores, or other methods, call an option; in lower case. */
+/** The lower-case names that other stores or methods use for each option, for "did you mean" errors. */
 const OTHER_NAMES: Readonly<Record<string, readonly string[]>> = {
   ifRevision: [
     "ifmatch",
@@ -60,7 +60,7 @@ const CONDITION = "this method does not accept conditions; use txn().if(…)";
 const NO_CONDITIONS = { ifRevision: CONDITION, ifAbsent: CONDITION };
 const NO_KEY = { key: "specify a range as { prefix } or { start, end }" };
 
-/** The options of a method. */
+/** Validates and copies the options of one client method. */
 export class KnownOptions {
   private readonly names: readonly string[];
   private readonly refused: Readonly<Record<string, string>>;
@@ -71,7 +71,7 @@ export class KnownOptions {
     this.refused = refused;
   }
 
-  /** @throws TypeError */
+  /** Returns `options`. Throws a `TypeError` if it is not an object, or has a misspelled or unsupported option. */
   check<Options extends object>(options: Options): Options {
     if (!isOptionsObject(options))
       throw new TypeError(
@@ -100,7 +100,7 @@ export class KnownOptions {
       return FLAGS.has(name) && value && value !== true
         ? `must be true or false; got ${kindOf(value)}`
         : undefined;
-    // Beside the real option, a field that looks like it is the caller's own.
+    // If the correctly spelled option is present too, a similar name is the application's own field.
     const meant = this.names.find((known) => !(known in options) && isMeant(known, name));
     if (meant !== undefined) return `unknown option; did you mean ${meant}?`;
     if (/^if[A-Z_]/.test(name) && this.names.includes("ifRevision")) return "unknown condition";
@@ -121,7 +121,7 @@ function isMeant(known: string, given: string): boolean {
   const right = known.toLowerCase();
   const typed = plainSpelling(given);
   if (typed === right || `${typed}ms` === right || OTHER_NAMES[known]?.includes(typed) === true) return true;
-  // Plurals are too often words of their own.
+  // A plural, such as `limits`, is usually an unrelated field and not a typo.
   return typed !== `${right}s` && isOneSlipApart(right, typed);
 }
 

@@ -4,9 +4,9 @@ import { ArgumentError } from "./argument-error.ts";
 import type { KvCallOptions, KvRangeOptions, KvReadOptions } from "./call-options.ts";
 import { boundBytes, endOfPrefix, kindOf } from "./key-value-bytes.ts";
 
-/* What options of reads are on the wire. Those that make no sense are a `RangeError`. */
+/** Validates call options and converts them to their wire form. An invalid value causes a `RangeError`. */
 
-/** The time-out and the signal alone. */
+/** Validates and returns only the options `timeoutMs` and `signal`. */
 export function limitsOf(options: KvCallOptions): KvCallOptions {
   const { timeoutMs } = options;
   const signal = signalOf(options);
@@ -16,14 +16,17 @@ export function limitsOf(options: KvCallOptions): KvCallOptions {
   };
 }
 
-/** Accepts null for no signal, as `fetch` does, and signals from other realms. @throws TypeError */
+/**
+ * Returns the `signal` option. Accepts null for no signal, as `fetch` does, and signals from other realms.
+ * @throws TypeError if the option is not an `AbortSignal`
+ */
 export function signalOf({ signal }: KvCallOptions): AbortSignal | undefined {
   if (signal === undefined || signal === null) return undefined;
   if (typeof signal.aborted === "boolean" && typeof signal.addEventListener === "function") return signal;
   throw new TypeError(`signal must be an AbortSignal; got ${kindOf(signal)}`);
 }
 
-/** @throws KvCancelledError */
+/** Throws a `KvCancelledError` if the caller's signal is aborted. */
 export function throwIfAborted({ signal }: KvCallOptions): void {
   if (signal?.aborted) throw new KvCancelledError("ABORTED", false, signal.reason);
 }
@@ -36,7 +39,7 @@ export function consistencyOf({ serializable }: KvReadOptions): KvConsistency {
   return serializable === true ? KvConsistency.KV_SERIALIZABLE : KvConsistency.KV_LINEARIZABLE;
 }
 
-/** As `idl/kv.x` has it, where 0 is as many as fit into an answer. */
+/** Returns the `limit` option in its wire form (`idl/kv.x`), where 0 means as many pairs as fit in one response. */
 export function limitOf({ limit }: KvRangeOptions): number {
   if (limit === undefined) return 0;
   if (limit === 0) throw new ArgumentError("limit must be at least 1; got 0");
@@ -57,7 +60,10 @@ export function checkedInteger(name: string, value: number): number {
   throw new ArgumentError(`${name} must be an integer from 0 to 2^53 - 1; got ${value}`);
 }
 
-/** Shorter than `KV_SESSION_MIN_MS`, for which servers remember a write, so that no retry comes too late. */
+/**
+ * The longest allowed timeout. It is below `KV_SESSION_MIN_MS`, the time for which servers remember a write, so that
+ * they always recognize a retry.
+ */
 const TIMEOUT_MAX_MS = 240_000;
 
 export function checkedTimeout(value: number, name: string = "timeoutMs"): number {
@@ -73,7 +79,7 @@ export function checkedTtl(value: number): number {
   throw new ArgumentError(`ttlMs must be an integer between 2 seconds and 30 days; got ${ttlMs}`);
 }
 
-/** Also accepts a numeric string, because JavaScript programs pass durations from environment variables. */
+/** Validates a duration. Numeric strings are accepted, because programs pass durations from environment variables. */
 export function millisecondsOf(name: string, value: number | string): number {
   const ms = typeof value === "string" && value.trim() !== "" ? Number(value) : value;
   if (typeof ms === "number" && !Number.isNaN(ms)) return ms;

@@ -122,7 +122,7 @@ export class KvRangeCondition<Transaction> {
   }
 }
 
-/** @throws RangeError */
+/** Returns `number`, or throws a `RangeError` if it is not a safe integer. */
 export function wholeNumber(number: number): number {
   if (Number.isSafeInteger(number)) return number;
   throw new ArgumentError(`expected a safe integer; got ${number}`);

@@ -82,7 +82,7 @@ export interface KvHistoryPage {
   readonly isCutOff: boolean;
 }
 
-/** Each page is a separate call with its own full timeout. */
+/** Creates the `Delivery` for one page. Each page is a separate call with its own full timeout. */
 type Deliver = () => Delivery;
 
 export async function readEntry(
@@ -93,7 +93,7 @@ export async function readEntry(
   const start = keyBytes(key);
   const { values = false } = ENTRY_OPTIONS.check(options);
   const reading = { revision: revisionOf(options), serializable: options.serializable === true, values };
-  const [entry] = (await ask(deliver, { ...reading, start, end: start }, true)).entries;
+  const [entry] = (await fetchEntries(deliver, { ...reading, start, end: start }, true)).entries;
   return entry && ownEntry(entry);
 }
 
@@ -103,7 +103,7 @@ export async function* listEntries(
 ): AsyncGenerator<KvEntryList, void> {
   let left = ENTRIES_OPTIONS.check(options).limit ?? Number.POSITIVE_INFINITY;
   for (let asked = options; ; ) {
-    const { entries, next: from, revision } = await ask(deliver, asked, false);
+    const { entries, next: from, revision } = await fetchEntries(deliver, asked, false);
     const next = from.length === 0 ? undefined : ownBytes(from);
     left -= entries.length;
     const isLast = next === undefined || left <= 0;
@@ -113,10 +113,14 @@ export async function* listEntries(
   }
 }
 
-async function ask(deliver: Deliver, options: KvEntriesOptions, isOneKey: boolean): Promise<KvEntriesOk> {
+async function fetchEntries(
+  deliver: Deliver,
+  options: KvEntriesOptions,
+  isOneKey: boolean,
+): Promise<KvEntriesOk> {
   const { values, separator, reverse, from = "" } = options;
   const span = boundsOf(options);
-  // On the wire, an empty span would mean its start.
+  // On the wire, equal bounds select a single key, so an empty range is sent with reversed bounds.
   const isEmpty = !isOneKey && span.end.length > 0 && Buffer.compare(span.start, span.end) === 0;
   const args = {
     span: isEmpty ? { start: Uint8Array.of(1), end: Uint8Array.of(0) } : span,
@@ -139,7 +143,10 @@ function hasCappedTime({ ttlMs }: WireEntry): boolean {
   return ttlMs === LEASE_TIME_MAX;
 }
 
-/** Reads a page again in seconds, because an etcd lease is too long for milliseconds. etcd counts whole seconds anyway. */
+/**
+ * Reads a page again with lease times in seconds, because the TTL of an etcd lease overflowed 32 bits of milliseconds.
+ * No precision is lost, since etcd counts whole seconds.
+ */
 async function withLongLeases(
   deliver: Deliver,
   args: KvEntriesArgs,
@@ -170,7 +177,10 @@ async function readPage(deliver: Deliver, args: KvEntriesArgs): Promise<KvEntrie
   }
 }
 
-/** Release 0.3.0 rejects KV_MARK_UNKNOWN_TTL. It knows the lease of a value only if that value is still current. */
+/**
+ * Emulates KV_MARK_UNKNOWN_TTL for release 0.3.0, which rejects the flag. That release knows a value's lease only while
+ * the value is current, so replaced and deleted values are marked as having an unknown TTL.
+ */
 async function askOlderServer(deliver: Deliver, args: KvEntriesArgs): Promise<KvEntriesOk> {
   const page = await send(deliver(), args);
   const last = page.entries.at(-1)?.pair.key;

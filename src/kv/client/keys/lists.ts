@@ -7,7 +7,7 @@ import { boundsOf, consistencyOf, limitOf, revisionOf, throwIfAborted } from "..
 import type { Delivery } from "../calls/delivery.ts";
 import { type KvKeyList, type KvPair, type KvRange, ownPair } from "./results.ts";
 
-/** Each page is a separate call with its own full time-out. */
+/** Creates the `Delivery` for one page. Each page is a separate call with its own full timeout. */
 type Deliver = () => Delivery;
 
 const START = new Uint8Array(0);
@@ -19,7 +19,7 @@ export async function* listKeys(deliver: Deliver, options: KvListOptions): Async
   const what = byte === undefined ? KvListWhat.KV_LIST_KEYS : KvListWhat.KV_LIST_LEVELS;
   const { start } = boundsOf(options);
   const isLevel = (key: Buffer): boolean => key.at(-1) === byte && !key.equals(start);
-  for await (const { keys, next, revision } of answers(deliver, options, what, byte)) {
+  for await (const { keys, next, revision } of listResponses(deliver, options, what, byte)) {
     const entries = keys.map((bytes) => {
       const key = Buffer.from(bytes);
       return { key, isLevel: isLevel(key) };
@@ -28,7 +28,7 @@ export async function* listKeys(deliver: Deliver, options: KvListOptions): Async
   }
 }
 
-/** @param range  reads one answer */
+/** Yields a key range in ascending pages, all at the revision of the first page. `range` reads one page. */
 export async function* pagesForwards(
   range: (options: KvRangeOptions) => Promise<KvRange>,
   options: KvRangeOptions,
@@ -53,7 +53,7 @@ export async function* pagesBackwards(
   deliver: Deliver,
   options: KvRangeOptions,
 ): AsyncGenerator<KvRange, void> {
-  for await (const { pairs, next, revision } of answers(deliver, options, KvListWhat.KV_LIST_PAIRS))
+  for await (const { pairs, next, revision } of listResponses(deliver, options, KvListWhat.KV_LIST_PAIRS))
     yield { pairs: pairs.map(ownPair), more: next.length > 0, revision };
 }
 
@@ -72,12 +72,12 @@ export async function* pairsOf(
 export async function countKeys(deliver: Deliver, options: KvCountOptions): Promise<number> {
   RANGE_OPTIONS.check(options);
   let sum = 0;
-  for await (const { count } of answers(deliver, options, KvListWhat.KV_LIST_COUNT)) sum += count;
+  for await (const { count } of listResponses(deliver, options, KvListWhat.KV_LIST_COUNT)) sum += count;
   return sum;
 }
 
-/** Yields answers up to the limit; only the last one can be empty. */
-async function* answers(
+/** Yields KV_LIST responses until the range or the limit is exhausted. Only the last response can be empty. */
+async function* listResponses(
   deliver: Deliver,
   options: KvListOptions,
   what: KvListWhat,
@@ -106,7 +106,7 @@ async function* answers(
   }
 }
 
-/** @throws RangeError */
+/** Returns the separator's byte. Throws a `RangeError` unless it is exactly one byte long. */
 export function separatorOf(separator: KvBytes): number {
   const bytes = toBytes("separator", separator);
   if (bytes.length === 1) return bytes[0]!;

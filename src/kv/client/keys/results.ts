@@ -52,13 +52,13 @@ export type KvServerReport =
       readonly error: KvError;
     };
 
-/** A pair with bytes of its own. Those from the wire are views that would keep the whole answer in memory. */
+/** Copies a decoded pair, whose key and value are views that would keep the whole response in memory. */
 export function ownPair(pair: WirePair): KvPair {
   const { key, value, createRevision, modRevision, keyVersion } = pair;
   return { key: ownBytes(key), value: ownBytes(value), createRevision, modRevision, keyVersion };
 }
 
-/** As `Buffer.from`, which first has to find out what it was given. */
+/** Copies bytes. This is faster than `Buffer.from`, which must first inspect the type of its argument. */
 export function ownBytes(bytes: Uint8Array): Buffer {
   const copy = Buffer.allocUnsafe(bytes.length);
   copyInto(copy, bytes, 0);

@@ -1,3 +1,7 @@
+/**
+ * The client's operations on keys: transactions, paged listings, history, and their result types. Start reading at
+ * `KvTransaction` for writes, and at `lists.ts` for reads.
+ */
 import {
   KV_BRANCHES_MAX,
   KV_ITEM_MAX,
@@ -56,7 +60,7 @@ export interface KvTransactionRange {
   readonly more: boolean;
 }
 
-/** The wire operations for one method call, and how to convert their results; undefined: no result. */
+/** The wire operations for one builder method, and the function that converts their results, if it has a result. */
 interface Step {
   readonly ops: readonly KvOp[];
   readonly resultOf: ((results: readonly KvOpResult[]) => unknown) | undefined;
@@ -98,7 +102,7 @@ export class KvTransaction<
   private readonly send: SendTransaction;
   private readonly branches: Branch[] = [{ checks: [], ops: [], steps: [] }];
   /** `if` was called, but its condition has not been completed. */
-  private isHalfSaid = false;
+  private hasIncompleteCondition = false;
 
   constructor(send: SendTransaction) {
     this.send = send;
@@ -109,7 +113,7 @@ export class KvTransaction<
   /** Adds a condition on a key range. */
   if(range: KvSpanOptions): KvRangeCondition<this>;
   if(what: KvBytes | KvSpanOptions): KvKeyCondition<this> | KvRangeCondition<this> {
-    this.requireWhole();
+    this.requireCompleteCondition();
     const { checks, steps } = this.branch;
     if (steps.length > 0)
       throw new ArgumentError("if: conditions must come before operations; start another branch with else()");
@@ -119,10 +123,10 @@ export class KvTransaction<
       : boundsOf(SPAN_OPTIONS.check(what));
     const add = ({ field, relation, number, value }: Omit<KvCheck, "key" | "end">): this => {
       checks.push({ field, relation, key, end, number, value });
-      this.isHalfSaid = false;
+      this.hasIncompleteCondition = false;
       return this;
     };
-    this.isHalfSaid = true;
+    this.hasIncompleteCondition = true;
     return isKey ? new KvKeyCondition(add) : new KvRangeCondition(add);
   }
 
@@ -143,7 +147,7 @@ export class KvTransaction<
     [...Earlier, unknown],
     []
   > {
-    this.requireWhole();
+    this.requireCompleteCondition();
     if (this.branch.checks.length === 0)
       throw new ArgumentError("else: the previous branch has no condition, so this branch would never run");
     this.branches.push({ checks: [], ops: [], steps: [] });
@@ -180,7 +184,7 @@ export class KvTransaction<
     ...mistaken: unknown[]
   ): KvTransaction<Outcome, Earlier, [...Results, number]> {
     checkOptions(STEP_OPTIONS, mistaken[0]);
-    return this.step(deletionsOf(range), keysGone);
+    return this.step(deletionsOf(range), countDeleted);
   }
 
   /** @internal Deletes the first `limit` keys of a range. In the result, `more` is true if keys remain. */
@@ -192,7 +196,7 @@ export class KvTransaction<
       throw new ArgumentError(`limit must be between 1 and ${KV_OPS_MAX}; got ${limit}`);
     const [span, ...last] = deletionsOf(range);
     return this.step([{ ...span!, number: limit }, ...last], (results) => ({
-      deleted: keysGone(results),
+      deleted: countDeleted(results),
       more: results[0]!.more,
     }));
   }
@@ -244,40 +248,40 @@ export class KvTransaction<
   async commit(options?: KvCallOptions): Promise<Outcome | KvTransactionOutcome<Earlier["length"], Results>> {
     checkOptions(TRANSACTION_OPTIONS, options);
     const limits = options ? limitsOf(options) : undefined;
-    this.requireWhole();
+    this.requireCompleteCondition();
     const branches = this.branches.map(({ checks, ops }) => ({ checks: [...checks], ops: [...ops] }));
     const stepsByBranch = this.branches.map(({ steps }) => [...steps]);
     requireLimits(branches);
-    const { branch, revision, results } = await carryOut(this.send, branches, limits);
-    const told: unknown[] = [];
+    const { branch, revision, results } = await sendForResults(this.send, branches, limits);
+    const stepResults: unknown[] = [];
     let next = 0;
     for (const { ops, resultOf } of stepsByBranch[branch]!) {
-      if (resultOf !== undefined) told.push(resultOf(results.slice(next, next + ops.length)));
+      if (resultOf !== undefined) stepResults.push(resultOf(results.slice(next, next + ops.length)));
       next += ops.length;
     }
-    return { branch, revision, results: told } as never;
+    return { branch, revision, results: stepResults } as never;
   }
 
   private get branch(): Branch {
     return this.branches[this.branches.length - 1]!;
   }
 
-  /** Without this check, operations after an incomplete condition would run unconditionally. */
-  private requireWhole(): void {
-    if (this.isHalfSaid)
+  /** Throws if an `if` lacks its condition. Otherwise, the operations after it would run unconditionally. */
+  private requireCompleteCondition(): void {
+    if (this.hasIncompleteCondition)
       throw new ArgumentError("if: complete the condition, such as if(key).exists(), before anything else");
   }
 
   /** Adds a step, and returns this builder with the type that the chain has at that point. */
   private step(ops: Step["ops"], resultOf: Step["resultOf"]): never {
-    this.requireWhole();
+    this.requireCompleteCondition();
     this.branch.ops.push(...ops);
     this.branch.steps.push({ ops, resultOf });
     return this as never;
   }
 }
 
-/** @throws KvLimitError */
+/** Throws a `KvLimitError` if the transaction has too many branches, conditions, operations or bytes. */
 function requireLimits(branches: readonly KvBranch[]): void {
   const limits: readonly (readonly [what: string, count: number, most: number])[] = [
     ["branches", branches.length, KV_BRANCHES_MAX],
@@ -297,10 +301,10 @@ function requireLimits(branches: readonly KvBranch[]): void {
 }
 
 /**
- * The results of a resent transaction may no longer be available.
- * @throws KvUncertainError (the promise); else as `send`
+ * Sends a transaction. In addition to the errors of `send`, it rejects with `KvUncertainError` if a resent transaction
+ * was applied but its results are no longer available.
  */
-async function carryOut(
+async function sendForResults(
   send: SendTransaction,
   branches: readonly KvBranch[],
   limits?: KvCallOptions,
@@ -322,7 +326,9 @@ function bytesOf(items: readonly (KvCheck | KvOp)[]): number {
   return items.reduce((sum, { key, end, value }) => sum + key.length + end.length + value.length, 0);
 }
 
-/** JavaScript lets a caller pass options to any method. Other extra arguments, such as an index, are ignored. */
+/**
+ * Validates an extra argument that a JavaScript caller meant as options. Other values, such as an index, are ignored.
+ */
 function checkOptions(known: KnownOptions, options: unknown): void {
   if (kindOf(options) === "an Object") known.check(options as object);
 }
@@ -339,9 +345,12 @@ export function putOf(kind: KvOpKind, key: KvBytes, value: KvBytes, options: Bin
   return lease === undefined ? op : { ...op, lease: leaseBytes(lease) };
 }
 
-/** On the wire a deletion needs an explicit end, and no key sorts after the greatest possible one. */
+/**
+ * Returns the operations that delete a range. On the wire, a range deletion needs an exclusive end key, so an unbounded
+ * range takes a second operation to delete the greatest possible key.
+ */
 function deletionsOf(range: KvSpanOptions): KvOp[] {
-  // A string is refused as a range without keys.
+  // A string is treated as a range without bounds, which is rejected below.
   const { start, end } = boundsOf(typeof range === "string" ? {} : DELETED_SPAN_OPTIONS.check(range));
   // An unset variable in the caller's program must not empty the store.
   if (start.length === 0 && end.length === 0)
@@ -351,7 +360,7 @@ function deletionsOf(range: KvSpanOptions): KvOp[] {
   return [{ ...op, end: LAST_KEY }, opOf(KvOpKind.KV_OP_DELETE, LAST_KEY)];
 }
 
-function keysGone(results: readonly KvOpResult[]): number {
+function countDeleted(results: readonly KvOpResult[]): number {
   return results.reduce((sum, { number }) => sum + number, 0);
 }
 
@@ -367,17 +376,17 @@ export async function* deleteKeys(
   range: KvSpanOptions,
 ): AsyncGenerator<KvKeysDeleted, void> {
   const [span, ...last] = deletionsOf(range) as [KvOp, ...KvOp[]];
-  let isWhole = false;
-  while (!isWhole) {
-    const { revision, results } = await carryOut(send, [
+  let isDone = false;
+  while (!isDone) {
+    const { revision, results } = await sendForResults(send, [
       { checks: [], ops: [{ ...span, number: KV_OPS_MAX }] },
     ]);
-    isWhole = !results[0]!.more;
-    yield { keys: keysGone(results), revision };
+    isDone = !results[0]!.more;
+    yield { keys: countDeleted(results), revision };
   }
   if (last.length === 0) return;
-  const { revision, results } = await carryOut(send, [{ checks: [], ops: last }]);
-  if (keysGone(results) > 0) yield { keys: keysGone(results), revision };
+  const { revision, results } = await sendForResults(send, [{ checks: [], ops: last }]);
+  if (countDeleted(results) > 0) yield { keys: countDeleted(results), revision };
 }
 
 /** Whether a transaction changes nothing, whichever branch runs. */

@@ -1,5 +1,5 @@
 import { type KvBranch, KvField, KvRelation, KvStatus, type KvTxnOk } from "../../gen/kv.ts";
-import { lockOf, looksLikePlace, queueOf, strangerIn } from "../../protocol/lease.ts";
+import { lockOf, looksLikePlace, notAPlaceMessage, queueOf } from "../../protocol/lease.ts";
 import type { KvCallOptions } from "../arguments/call-options.ts";
 import { type KvBytes, keyBytes } from "../arguments/key-value-bytes.ts";
 import { limitsOf } from "../arguments/read-arguments.ts";
@@ -37,7 +37,8 @@ async function* holders(
   const { outages, range } = parts;
   const span = { ...limits, ...queueOf(keyBytes(name)) };
   let last: KvHolder | undefined | null = null;
-  // A numbered key cannot be added behind a place, so the lease of a holder's successor needs no check.
+  // Checks that a key is an entry in this lock's queue. Servers reject `putNumbered` into a queue that has entries, so
+  // the lease check can be skipped for a holder's successor.
   const isPlace = async (pair: KvPair): Promise<boolean> =>
     looksLikePlace(pair.key) &&
     Buffer.compare(lockOf(pair.key), keyBytes(name)) === 0 &&
@@ -46,23 +47,23 @@ async function* holders(
     const { pairs, revision } = await outages.outlast(limits, () => range({ ...span, limit: 1 }));
     const first = pairs[0];
     if (first !== undefined && !(await isPlace(first)))
-      throw new KvRefusedError("the client", KvStatus.KV_INVALID, strangerIn(span.start, first.key));
+      throw new KvRefusedError("the client", KvStatus.KV_INVALID, notAPlaceMessage(span.start, first.key));
     const holder = first && { ticket: first.createRevision, value: first.value };
     if (last === null || !isSame(last, holder))
       yield holder && { ...holder, value: Buffer.from(holder.value) };
     last = holder;
-    // Only the first place matters: the end of any other one changes nothing.
+    // Watch only the holder's key, because a waiter that leaves does not change the holder.
     const watched = first === undefined ? span : { ...limits, key: first.key };
     try {
       for await (const _ of watchChanges(parts, { ...watched, from: revision + 1 })) break;
     } catch (error) {
-      // It needs no history: the next read says who holds the lock.
+      // Compaction is harmless here, because the next read returns the current holder.
       if (!(error instanceof KvRefusedError && error.code === "COMPACTED")) throw error;
     }
   }
 }
 
-/** A place has a lease. A numbered key, such as a job in a queue, looks the same otherwise. */
+/** Whether the key has no lease. Only the lease distinguishes a lock's queue entry from a key of `putNumbered`. */
 async function isPermanent(
   { transact }: HolderParts,
   { key }: KvPair,

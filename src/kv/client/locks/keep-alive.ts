@@ -7,20 +7,17 @@ const RENEW_PART = 1 / 3;
 const MARGIN_PART = 1 / 20;
 /** The owner is warned when this fraction is left: several renewals have failed by then. */
 const WARNING_PART = 1 / 5;
-/** Check often, because the clock for time-outs stops while the machine sleeps. */
-const LOOK_MAX_MS = 500;
-/** For one renewal; the next is tried at once. */
+/** The longest interval between expiry checks. It is short because timers stop while the machine sleeps. */
+const TICK_MAX_MS = 500;
+/** The longest timeout of one renewal. After it, another renewal is started. */
 const RENEWAL_MAX_MS = 10_000;
 /** A renewal moves to the next server after this time, or after the following fraction of the TTL if that is less. */
 const TRY_MAX_MS = 5_000;
 const TRY_PART = 1 / 5;
-/** See `isFresh`. */
+/** A new lease or lock is used only if less than this fraction of its TTL has passed. See `isFresh`. */
 const FRESH_PART = 1 / 2;
 
-/**
- * Asks the servers for a renewal. Resolves with the time to live, counted from before the call; undefined:
- * the lease or lock is gone.
- */
+/** Sends a renewal. Resolves with the TTL, counted from before the call, or undefined if the lease or lock is gone. */
 export type Renew = (timeoutMs: number, signal: AbortSignal) => Promise<number | undefined>;
 
 interface Moment {
@@ -29,16 +26,16 @@ interface Moment {
 }
 
 export interface Held {
-  /** Taken before the request was sent. */
+  /** The time just before the granting or renewing request was sent. */
   readonly since: Moment;
   /** No other client can get the lease or lock for this long after `since`. */
   readonly validMs: number;
 }
 
-/** What a client renews. */
+/** The parts of the client that `KeepAlive` uses. */
 export interface Keeping {
   readonly world: ClientWorld;
-  /** Those that have not ended. */
+  /** The leases and locks that the client is still renewing. */
   readonly kept: Set<KeepAlive>;
   /** Called when renewing starts. */
   readonly prepareFailover?: () => void;
@@ -59,13 +56,11 @@ export class KeepAlive {
   private validMs: number;
   private isRenewing = false;
   private isClosed = false;
-  /** The latest denial since the last successful renewal. */
+  /** The latest permission error since the last successful renewal. */
   private denial: KvDeniedError | undefined;
-  private cancelLook: () => void = () => {};
+  private cancelTick: () => void = () => {};
 
-  /**
-   * @param what  for people: "the lock jobs"
-   */
+  /** @param what  names the lease or lock in error messages, as in "the lock jobs" */
   constructor(
     { world, kept, prepareFailover }: Keeping,
     what: string,
@@ -80,7 +75,7 @@ export class KeepAlive {
     this.since = since;
     this.validMs = validMs;
     checkBeforeReads(this.lost.signal, () => this.checkClock());
-    this.look();
+    this.tick();
   }
 
   /** Aborted with a `KvLostError` when the lease or lock is lost. */
@@ -110,10 +105,10 @@ export class KeepAlive {
   end(): void {
     this.ended.abort();
     this.kept.delete(this);
-    this.cancelLook();
+    this.cancelTick();
   }
 
-  /** For how long nobody else can have it, unless it has ended. */
+  /** The time for which no other client can get the lease or lock, unless it is released or revoked. */
   get leftMs(): number {
     return this.validMs * (1 - MARGIN_PART) - (this.world.bootMs() - this.since.ms);
   }
@@ -124,7 +119,7 @@ export class KeepAlive {
     this.lose("the client is closed");
   }
 
-  /** Throws a `KvLostError` if another client may have it. Closing the client does not shorten its validity. */
+  /** Throws a `KvLostError` if the lease or lock may have expired. Closing the client does not count as expiry. */
   throwIfExpired(): void {
     if (!this.isClosed || this.leftMs <= 0) this.signal.throwIfAborted();
   }
@@ -134,17 +129,17 @@ export class KeepAlive {
     if (!this.ended.signal.aborted && this.leftMs <= 0) this.lose(`it ${this.renewalProblem}`);
   }
 
-  private look(): void {
+  private tick(): void {
     const { leftMs } = this;
     if (!this.isHeld) return;
     if (leftMs <= this.validMs * WARNING_PART) this.warned.abort();
     const toRenewalMs = this.validMs * RENEW_PART - passedSince(this.world, this.since);
-    if (toRenewalMs <= 0 && !this.isRenewing) void this.ask(Math.min(leftMs, RENEWAL_MAX_MS));
+    if (toRenewalMs <= 0 && !this.isRenewing) void this.renewOnce(Math.min(leftMs, RENEWAL_MAX_MS));
     const nextMs = this.isRenewing ? leftMs : Math.min(leftMs, toRenewalMs);
-    this.cancelLook = this.world.after(Math.min(nextMs, LOOK_MAX_MS), () => this.look());
+    this.cancelTick = this.world.after(Math.min(nextMs, TICK_MAX_MS), () => this.tick());
   }
 
-  private async ask(timeoutMs: number): Promise<void> {
+  private async renewOnce(timeoutMs: number): Promise<void> {
     this.isRenewing = true;
     const since = now(this.world);
     try {
@@ -185,7 +180,10 @@ function checkBeforeReads(signal: AbortSignal, check: () => void): void {
   }
 }
 
-/** A slow response, as after an outage, grants a lease or lock that is about to be lost. It must be renewed first. */
+/**
+ * Whether enough of the TTL remains to hand a lease or lock to the application. After a slow response, as in an outage,
+ * it is about to expire and must be renewed first.
+ */
 export function isFresh(world: ClientWorld, { since, validMs }: Held): boolean {
   return world.bootMs() - since.ms < validMs * FRESH_PART;
 }
@@ -199,7 +197,10 @@ export function now(world: ClientWorld): Moment {
   return { ms: world.bootMs(), timeOfDayMs: world.timeOfDayMs() };
 }
 
-/** A step of the time of day loses nothing, but is a reason to ask: a virtual machine that was paused has no other sign of it. */
+/**
+ * Returns the elapsed time by the monotonic clock or the wall clock, whichever is greater. A wall-clock jump triggers a
+ * renewal, though never a loss, because it may be the only sign that a virtual machine was paused.
+ */
 function passedSince(world: ClientWorld, { ms, timeOfDayMs }: Moment): number {
   return Math.max(world.bootMs() - ms, world.timeOfDayMs() - timeOfDayMs);
 }

@@ -3,7 +3,7 @@ import type { KvLeaseId } from "../arguments/call-options.ts";
 
 const ID = /^[0-9a-f]{16}$/;
 
-/** @throws RangeError for a text that is not a lease id */
+/** Returns the eight bytes of a lease's id. Throws a `RangeError` if the id is malformed. */
 export function leaseBytes(lease: KvLeaseId): Uint8Array {
   if (lease === null || lease === undefined)
     throw new TypeError(`lease must be a lease or its id; got ${lease}`);

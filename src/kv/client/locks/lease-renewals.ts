@@ -1,7 +1,7 @@
 import { KV_LEASE_RENEW, KV_LEASES_MAX, KvStatus } from "../../gen/kv.ts";
 import type { ClientCore } from "../client-core.ts";
 
-/** Renewals that are due at about the same time are sent together. */
+/** How long a renewal waits for others, so that they can be sent in one call. */
 const GATHER_MS = 10;
 
 interface Renewal {

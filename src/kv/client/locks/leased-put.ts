@@ -42,7 +42,7 @@ interface LeasedPut {
 /** No key ever has this revision. */
 const IMPOSSIBLE_REVISION = Number.MAX_SAFE_INTEGER;
 
-/** A put with any options. */
+/** Performs a put whose options may require a transaction or a new lease. */
 export async function putWithOptions(
   kv: Writer,
   key: KvBytes,
@@ -80,8 +80,8 @@ export async function putWithOptions(
 }
 
 /**
- * Sends a put as a transaction, and returns the result in the form of KV_PUT's.
- * @throws KvConflictError (the promise)
+ * Sends a put as a transaction, and returns the result in KV_PUT's form. Rejects with `KvConflictError` if the put's
+ * condition fails.
  */
 async function leasedPut(kv: Writer, put: LeasedPut, limits: KvCallOptions): Promise<KvPutOk> {
   const { key, value, binding, condition } = put;
@@ -100,7 +100,7 @@ async function leasedPut(kv: Writer, put: LeasedPut, limits: KvCallOptions): Pro
   }
 }
 
-/** For a caller that may write the key but not read it. The numbers that only a read would reveal are NaN. */
+/** Like `leasedPut`, for a caller without read permission. Result fields that would require a read are NaN. */
 async function putWithoutReading(kv: Writer, put: LeasedPut, limits: KvCallOptions): Promise<KvPutOk> {
   const { key, value, binding, condition } = put;
   try {
@@ -170,7 +170,7 @@ function mayBeApplied(error: unknown): boolean {
   return error instanceof KvUncertainError || (error instanceof KvCancelledError && error.uncertain);
 }
 
-/** Even if the outcome of creating the lease is uncertain, the write itself was never sent. */
+/** Rethrows a failed lease grant as a definite failure. Even if the grant is uncertain, the write was never sent. */
 function throwAsNotApplied(error: unknown): never {
   if (error instanceof KvCancelledError) throw new KvCancelledError(error.code, false, error.cause);
   if (!(error instanceof KvUncertainError)) throw error;

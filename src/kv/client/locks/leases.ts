@@ -33,7 +33,7 @@ export interface KvLeaseOptions extends KvCallOptions {
 
 const ID_BYTES = 8;
 const NONE = new Uint8Array(ID_BYTES);
-/** Timers stand still while the machine sleeps. */
+/** The longest pause between renewals. It is limited because timers stop while the machine sleeps. */
 const RENEW_EVERY_MAX_MS = 60_000;
 
 /**
@@ -115,8 +115,8 @@ export class KvLeases {
   }
 
   /**
-   * @internal Renews a lease, whatever outages there are: its time stands still while the cluster has no leader.
-   * @returns when the servers say that it has ended, or `signal` is aborted
+   * @internal Keeps renewing a lease through outages, since its TTL does not run while the cluster has no leader.
+   *   Resolves when the servers report that the lease has ended, or when `signal` is aborted.
    */
   async renewUntilGone(id: string, options: KvCallOptions & { readonly signal: AbortSignal }): Promise<void> {
     const { outages } = this.core;
@@ -141,7 +141,7 @@ export class KvLeases {
     };
     const signal = signalOf(options);
     core.lifecycle.requireOpen();
-    // A call with limits of its own cannot share a request with other calls.
+    // A renewal with its own timeout or signal cannot be batched with others.
     const isShared = signal === undefined && options.timeoutMs === undefined;
     return core.lifecycle.run(async () =>
       isShared ? renewals.add(renewal) : (await renewals.send([renewal], signal))[0],

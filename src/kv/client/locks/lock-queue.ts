@@ -21,7 +21,10 @@ import { type Held, isFresh, now, renewalTryMs } from "./keep-alive.ts";
 
 export type LockRequest = Omit<KvLockArgs, "session" | "sequence">;
 
-/** `taken`: the lock is held, and the request had `onlyIfFree`. `lost`: the place expired before the response. */
+/**
+ * The result of joining a lock's queue. It is `taken` if the lock is held and the request had `onlyIfFree`, and `lost`
+ * if the queue entry expired before the response.
+ */
 export type Placing = KvLockOk | "taken" | "lost";
 
 /** The limits of a wait for a lock. */
@@ -31,13 +34,13 @@ export interface LockWait extends KvCallOptions {
   readonly ttlMs: number;
 }
 
-/** A server is asked to wait this long for the lock, but at most the following fraction of the TTL. */
+/** The longest duration of one long poll for a lock. `WAIT_PART` may shorten it. */
 const WAIT_MS = 20_000;
-/** This is short enough for the response to pass `isFresh`. */
+/** The fraction of the TTL that one long poll may last. It is small enough for the response to pass `isFresh`. */
 const WAIT_PART = 2 / 5;
 /** The pause between calls when a server does not wait, for example because it has too many waiters. */
 const PAUSE_MS = 200;
-/** A larger value would delay the renewals on the control connection. */
+/** The largest lock value that is sent on the control connection. A larger value would delay renewals. */
 const CONTROL_VALUE_MAX_BYTES = 16 << 10;
 
 export async function joinQueue(

@@ -48,7 +48,7 @@ export class LockWaiter {
     this.wait = { timeoutMs, signal: this.stop.signal, ttlMs, endMs: core.world.nowMs() + this.waitMs };
   }
 
-  /** @throws KvTakenError, and the errors of any call */
+  /** Waits for the lock. Rejects with `KvTakenError` if it is still held after `waitMs`, or with any call's errors. */
   acquire(): Promise<KvLock> {
     const { signal, stop, waitMs } = this;
     const { lifecycle, world } = this.core;
@@ -84,13 +84,13 @@ export class LockWaiter {
     ]);
   }
 
-  /** A client that was away long enough to lose its entry rejoins at the end of the queue. */
+  /** Joins the queue and waits for the lock. If the entry expires, as in an outage, the client rejoins at the end. */
   private async queueUntilHeld(): Promise<KvLock> {
     const { core, request, wait } = this;
     for (;;) {
       // A retry may get the response to the first request, so the TTL counts from here.
       const since = now(core.world);
-      // As a new write, a retry would queue behind the entry of a request whose response was lost.
+      // Retries reuse one session. As a new write, a retry would queue behind its own entry if a response was lost.
       const session = new ReservedSession(core.sessions);
       const entry = await outlast(core, wait, () => {
         this.stop.signal.throwIfAborted();
@@ -103,7 +103,7 @@ export class LockWaiter {
     }
   }
 
-  /** Returns undefined if the entry expired. */
+  /** Waits until the queue entry holds the lock, and deletes it on failure. Returns undefined if the entry expired. */
   private async holdOrLeave(entry: KvLockOk, since: Held["since"]): Promise<KvLock | undefined> {
     const { core } = this;
     this.isBehindHolder = !entry.held;

@@ -1,3 +1,7 @@
+/**
+ * The client's locks, elections, leases and expiring keys. Start reading at `KvLock`, which `lock-waiter.ts` acquires
+ * and `keep-alive.ts` renews. Leases begin in `leases.ts`.
+ */
 import type { KvLockOk } from "../../gen/kv.ts";
 import type { KvCallOptions } from "../arguments/call-options.ts";
 import type { KvBytes } from "../arguments/key-value-bytes.ts";
@@ -73,7 +77,7 @@ export class KvLock {
     return this.alive.renewalProblem;
   }
 
-  /** @internal For how many milliseconds that is certain. */
+  /** @internal The milliseconds for which no other client can get the lock, even without a renewal. */
   get leftMs(): number {
     return this.alive.leftMs;
   }

@@ -2,9 +2,9 @@ import type { KvWatchOk } from "../../gen/kv.ts";
 import type { ServerList } from "../calls/server-list.ts";
 import { SharedCalls } from "../calls/shared-calls.ts";
 
-/** A server takes no more than 1024 calls at a time over one connection. */
+/** The most watches on one connection. A server accepts at most 1,024 concurrent calls per connection. */
 const WATCHES_MAX = 500;
-/** A cancelled call counts towards that limit until its wait ends on the server. */
+/** The most cancelled calls on one connection. They count towards the server's limit until their long polls end. */
 const CANCELLED_MAX = 500;
 
 export interface KvWatched {
@@ -12,7 +12,7 @@ export interface KvWatched {
   readonly ok: KvWatchOk;
 }
 
-/** Connections that some watches share. */
+/** A line is a set of connections, one per server, that up to `WATCHES_MAX` watches share. */
 export interface WatchLine {
   readonly servers: ServerList;
   readonly calls: SharedCalls<KvWatched>;
@@ -44,7 +44,10 @@ export class WatchLines {
   private lastUsed: ServerList | undefined;
   private isClosed = false;
 
-  /** @param leading  returns the list whose server an idle line starts with. Default: the line that was used last */
+  /**
+   * @param leading  returns the server list whose current server idle connections should try first. By default, they
+   *   try the server that the last watch used
+   */
   constructor(servers: ServerList, leading?: () => ServerList) {
     this.servers = servers;
     this.leading = leading;
@@ -63,7 +66,8 @@ export class WatchLines {
     line.watches -= 1;
     if (line.watches > 0) return;
     this.lastUsed = line.servers;
-    // Otherwise, callers whose deadline is shorter than the handshakes would never get a connection.
+    // Keep a connection that is still being established. Otherwise, callers whose deadline is shorter than the
+    // handshakes would never get one.
     if (this.lines.size === 1 && this.isConnecting(line.servers)) return;
     this.lines.delete(line);
     line.servers.close();
@@ -74,7 +78,10 @@ export class WatchLines {
     for (const { servers } of this.lines) servers.close();
   }
 
-  /** A line that chooses its own server counts as connecting until that server responds, so that it detects a hang. */
+  /**
+   * Whether the connection to the preferred server is still being established. Without `leading`, this lasts until the
+   * server has responded to a call, so that a hung server is detected.
+   */
   private isConnecting({ world, preferred, cluster }: ServerList): boolean {
     if (world.isInProcess === true) return false;
     if (this.leading !== undefined) return !preferred.rpc.connected;

@@ -1,18 +1,18 @@
 import { ArgumentError } from "../arguments/argument-error.ts";
 
-/** How far a watcher has come. Programs keep it as text. */
+/** The point from which a watch resumes. Applications store it as text. */
 export interface WatchPosition {
   readonly cluster: number;
   readonly revision: number;
-  /** It is within the pairs that existed at the revision, not within its changes. */
+  /** True if the position lies within the initial state (`withState`), and not within the revision's changes. */
   readonly isInState: boolean;
-  /** How many of these it has had; undefined: all. */
+  /** How many of the revision's pairs or changes have been delivered, or undefined if all have. */
   readonly count: number | undefined;
 }
 
 const TEXT = /^([0-9a-f]{1,14}):(\d{1,16})(?::([sc])(\d{1,15}))?$/;
 
-/** Writing 53 bits in hex takes longer than all else that a watch does for a change. */
+/** Caches the cluster id in hex. Formatting it costs more than the rest of a watch's work for a change. */
 let last = { cluster: 0, text: "0" };
 
 export function positionText({ cluster, revision, isInState, count }: WatchPosition): string {
@@ -21,7 +21,7 @@ export function positionText({ cluster, revision, isInState, count }: WatchPosit
   return `${last.text}:${revision}${part}`;
 }
 
-/** @throws RangeError */
+/** Parses the output of `positionText`. Throws a `RangeError` if the text is malformed. */
 export function parsePosition(text: string): WatchPosition {
   const [, cluster, revision, part, count] = TEXT.exec(String(text).trim()) ?? [];
   const position = {

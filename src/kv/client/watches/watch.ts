@@ -1,3 +1,7 @@
+/**
+ * The client's watches, which turn KV_WATCH long polls into a resumable stream of changes. Start reading at
+ * `Watch.batches`.
+ */
 import { KV_WATCH, type KvEvent, KvEventKind, KvStatus, type KvWatchOk } from "../../gen/kv.ts";
 import type { KeySpan } from "../../protocol/procedures.ts";
 import { ArgumentError } from "../arguments/argument-error.ts";
@@ -64,23 +68,23 @@ export interface KvBatch {
 
 /** How long a server is asked to wait for a change. */
 export const WAIT_MS = 20_000;
-/** How much longer than that an answer may take before another server is asked. */
+/** How long a response may take beyond the long poll's wait, before the watch fails over to another server. */
 const ANSWER_MS = 5_000;
 
 export interface WatchParts {
   readonly range: (range: KvRangeOptions) => Promise<KvRange>;
   readonly lines: WatchLines;
   readonly outages: Outages;
-  /** Of one call. */
+  /** The default timeout of one call. */
   readonly timeoutMs: number;
 }
 
-/** @throws RangeError, KvLimitError for options that make no sense */
+/** Implements `KvClient.watchBatches`. Throws a `RangeError` or `KvLimitError` for invalid options. */
 export function watchBatches(parts: WatchParts, options: KvWatchOptions): AsyncGenerator<KvBatch, void> {
   return leavable(options, (signal) => new Watch(parts, { ...options, signal }).batches());
 }
 
-/** @throws as `watchBatches` */
+/** Implements `KvClient.watch`. Throws a `RangeError` or `KvLimitError` for invalid options. */
 export function watchChanges(parts: WatchParts, options: KvWatchOptions): AsyncGenerator<KvChange, void> {
   return leavable(options, (signal) => changesOf(new Watch(parts, { ...options, signal }).batches()));
 }
@@ -100,10 +104,10 @@ export class Watch {
   private readonly span: KeySpan;
   private readonly after: WatchPosition | undefined;
   private readonly hasState: boolean;
-  /** The same for watches that make the same calls. */
+  /** Identifies the cluster and key range, so that identical watches can share calls. */
   private readonly name: string;
   private cluster = 0;
-  /** The next revision; 0: the one after the latest. */
+  /** The next revision to request, or 0 to start after the store's current revision. */
   private from: number;
   private hasStarted = false;
   /** Set while the initial state is read: where its next page starts, and how many pairs came before. */
@@ -122,15 +126,15 @@ export class Watch {
     const bounds = [this.span.start, this.span.end].map((bound) => Buffer.from(bound).toString("hex"));
     this.name = [this.after?.cluster, ...bounds].join();
     this.hasState = this.after?.isInState ?? withState === true;
-    const isWithin = this.after?.count !== undefined && !this.hasState;
-    this.from = this.after ? this.after.revision + Number(!isWithin) : checkedInteger("from", from ?? 0);
+    const resumesWithin = this.after?.count !== undefined && !this.hasState;
+    this.from = this.after ? this.after.revision + Number(!resumesWithin) : checkedInteger("from", from ?? 0);
   }
 
   async *batches(): AsyncGenerator<KvBatch, void> {
     const line = this.parts.lines.take();
     try {
       for (;;) {
-        // Not `yield*`, which would take further turns for each.
+        // `yield*` would cost extra microtasks for each batch.
         for (const batch of this.advance(await this.read(line))) yield batch;
       }
     } catch (error) {
@@ -148,8 +152,8 @@ export class Watch {
   /** Reads the next page. The watch does not move until `advance`, so a page may be dropped and read again. */
   read(line: WatchLine, waitMs: number = WAIT_MS): Promise<WatchPage> {
     const { parts, span, limits, state } = this;
-    // The first call does not wait: it says which cluster answers, where "now" is, and whether the position is known.
-    if (state === undefined) return this.ask(line, this.hasStarted ? waitMs : 0);
+    // The first call does not wait. It fetches the cluster id and current revision, and validates the position.
+    if (state === undefined) return this.poll(line, this.hasStarted ? waitMs : 0);
     const { start, revision } = state;
     const end =
       Buffer.compare(span.start, span.end) === 0 && span.end.length > 0 ? keyAfter(span.start) : span.end;
@@ -169,7 +173,7 @@ export class Watch {
         return;
       }
       this.from ||= next;
-      yield this.isWithin(this.from) ? this.readyWithin() : this.batch("ready", this.from - 1);
+      yield this.resumesWithin(this.from) ? this.readyWithin() : this.batch("ready", this.from - 1);
     }
     yield* this.revisions(events);
     if (events.length === 0 && next > this.from) yield this.batch("progress", next - 1);
@@ -194,14 +198,14 @@ export class Watch {
     if (this.state === undefined) yield this.batch("ready", revision);
   }
 
-  /** An answer has whole revisions. */
+  /** Groups events into one batch per revision. A response never splits a revision. */
   private *revisions(events: readonly KvEvent[]): Generator<KvBatch, void> {
     for (let first = 0, end = 0; first < events.length; first = end) {
       const revision = events[first]!.pair.modRevision;
       while (events[end]?.pair.modRevision === revision) end += 1;
       const position = this.position(revision);
       const changes: (KvChange & { position: string })[] = [];
-      for (let at = first + (this.isWithin(revision) ? this.after!.count! : 0); at < end; at++) {
+      for (let at = first + (this.resumesWithin(revision) ? this.after!.count! : 0); at < end; at++) {
         const { kind, pair } = events[at]!;
         changes.push({
           kind: kind === KvEventKind.KV_EVENT_PUT ? "put" : "delete",
@@ -217,8 +221,8 @@ export class Watch {
     }
   }
 
-  /** The watch before has had some changes of this revision. */
-  private isWithin(revision: number): boolean {
+  /** Whether this watch resumes in the middle of the changes of `revision`. */
+  private resumesWithin(revision: number): boolean {
     return !this.hasState && this.after?.count !== undefined && this.after.revision === revision;
   }
 
@@ -234,8 +238,8 @@ export class Watch {
     return positionText({ cluster: this.cluster, revision, isInState, count });
   }
 
-  /** Watches of the same keys that have come equally far share one call. */
-  private async ask({ servers, calls }: WatchLine, waitMs: number): Promise<KvWatchOk> {
+  /** Makes one KV_WATCH long poll. Watches of the same keys from the same revision share the call. */
+  private async poll({ servers, calls }: WatchLine, waitMs: number): Promise<KvWatchOk> {
     const { parts, limits, after, span, from } = this;
     const { timeoutMs = parts.timeoutMs } = limits;
     const call = async (signal: AbortSignal | undefined): Promise<KvWatched> => {
@@ -260,7 +264,8 @@ export class Watch {
       if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
       return { cluster: header.cluster, ok: result.ok };
     };
-    // Not the first call: "now" must be later than the start of this watch. Nor with a time-out of its own.
+    // The first call is not shared, because it must read the current revision after this watch has started. A call with
+    // its own timeout is not shared either.
     const isShared = waitMs > 0 && limits.timeoutMs === undefined;
     const { cluster, ok } = await parts.outages.outlast(limits, () =>
       isShared ? calls.join(`${from} ${waitMs} ${this.name}`, limits.signal, call) : call(limits.signal),
@@ -273,7 +278,7 @@ export class Watch {
 function spanOf({ key, ...bounds }: KvWatchOptions): KeySpan {
   if (key === undefined) {
     const span = boundsOf(bounds);
-    // On the wire that is a single key.
+    // Equal bounds are rejected too, because on the wire they would select a single key.
     if (span.end.length > 0 && Buffer.compare(span.start, span.end) >= 0)
       throw new ArgumentError("end must come after start");
     return span;

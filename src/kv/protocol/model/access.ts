@@ -28,15 +28,15 @@ export const RIGHTS_CHANGED = "rights were changed while the call was under way;
 const NOBODY_LEFT =
   "nobody could change rights any more: grant admin to a user or group first, or with the same call";
 
-/** Who may do what. Replicated state, as the sessions are: it changes by entries of the log alone. */
+/** The permissions of all users and groups. This is replicated state, which only log entries change. */
 export class Access {
   private rights: readonly KvRight[];
-  /** Those of them that stand for certificates. */
+  /** The revoked certificates among `rights`, as `cert:SERIAL`. */
   private revocations: Names;
   private changes = 0;
   private isChanged = false;
   private checksum = 0;
-  /** One call may name thousands of spans, and a caller may have a thousand rights. */
+  /** Caches each caller's effective permissions, because a call may check thousands of spans against 1,000 rights. */
   private allowances = new WeakMap<Names, Allowance>();
 
   constructor(rights: readonly KvRight[] = []) {
@@ -44,12 +44,12 @@ export class Access {
     this.revocations = revocationsIn(rights);
   }
 
-  /** Greater with each change; 0: there never was a right. */
+  /** The number of changes to the permissions, or 0 if none was ever made. */
   get version(): number {
     return this.changes;
   }
 
-  /** Of all rights. */
+  /** A checksum of all permissions and their version. */
   get hash(): number {
     return this.checksum;
   }
@@ -58,7 +58,7 @@ export class Access {
     return this.rights;
   }
 
-  /** There are no rights, so everybody may do everything. */
+  /** True if no permissions are defined, so that every caller has full access. */
   get isOpen(): boolean {
     return this.rights.length === this.revocations.size;
   }
@@ -94,8 +94,8 @@ export class Access {
         "there are too many rights: give them to groups, and to longer spans",
       );
     const changed = [...granted, ...revoked];
-    const isOfCertificates = changed.length > 0 && changed.every(isRevocation);
-    if (!isOfCertificates && !hasAdministrator(next)) return refusal(KvStatus.KV_INVALID, NOBODY_LEFT);
+    const onlyRevocations = changed.length > 0 && changed.every(isRevocation);
+    if (!onlyRevocations && !hasAdministrator(next)) return refusal(KvStatus.KV_INVALID, NOBODY_LEFT);
     return new Effect({ status: KvStatus.KV_OK, rightsVersion: this.changes + 1 }, () => {
       this.set(this.changes + 1, next);
       this.isChanged = true;
@@ -131,7 +131,7 @@ export class Access {
     return this.allowanceOf(names).mayAdminister;
   }
 
-  /** What applies to a caller. A name that is too long for a right is left out. */
+  /** Returns a caller's names and permissions for KV_WHOAMI. Names longer than KV_WHO_MAX are omitted. */
   of(names: Names): KvWhoamiOk {
     return {
       names: [...names].filter((name) => Buffer.byteLength(name) <= KV_WHO_MAX).slice(0, KV_RIGHTS_MAX),
@@ -140,7 +140,7 @@ export class Access {
     };
   }
 
-  /** Whether a checkpoint has to write it again. */
+  /** Returns and clears the dirty flag, which means that the next checkpoint must save the permissions. */
   takeChanged(): boolean {
     const { isChanged } = this;
     this.isChanged = false;
@@ -185,9 +185,9 @@ function owned(right: KvRight): KvRight {
   return { ...right, start: Uint8Array.from(right.start), end: Uint8Array.from(right.end) };
 }
 
-/** Some right lets somebody administer, and no other one takes that back. */
+/** Whether some user or group is granted `admin` without also being denied it. */
 function hasAdministrator(rights: readonly KvRight[]): boolean {
-  const ofAdministering = rights.filter(({ may }) => (may & KV_MAY_ADMINISTER) !== 0);
-  const excluded = new Set(ofAdministering.filter(({ denied }) => denied).map(({ who }) => who));
-  return ofAdministering.some(({ who }) => !excluded.has(who));
+  const adminRights = rights.filter(({ may }) => (may & KV_MAY_ADMINISTER) !== 0);
+  const excluded = new Set(adminRights.filter(({ denied }) => denied).map(({ who }) => who));
+  return adminRights.some(({ who }) => !excluded.has(who));
 }

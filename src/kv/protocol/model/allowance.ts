@@ -1,7 +1,7 @@
 import { KV_MAY_ADMINISTER, KV_MAY_READ, KV_MAY_WRITE, type KvRight } from "../../gen/kv.ts";
 import type { KeySpan } from "../arguments.ts";
 
-/** Spans in order, none of which touches the next. */
+/** Sorted key ranges that neither overlap nor adjoin. */
 type Disjoint = readonly KeySpan[];
 
 interface Spans {
@@ -9,7 +9,7 @@ interface Spans {
   readonly denied: Disjoint;
 }
 
-/** What the rights of one caller come to. A question costs a search, however many rights there are. */
+/** One caller's effective permissions, merged into sorted key ranges so that each check is a binary search. */
 export class Allowance {
   readonly mayAdminister: boolean;
   readonly mayWriteSomeKey: boolean;

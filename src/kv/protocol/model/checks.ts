@@ -5,24 +5,27 @@ import { decimalOf } from "./decimal.ts";
 import { type DraftBase, TransactionRefusal } from "./draft.ts";
 import type { Looks, Pair } from "./pairs.ts";
 
-/** A store, as far as the checks of a transaction read it. */
+/** The read access to a store that a transaction's checks (conditions) need. */
 export interface CheckedStore extends Pick<DraftBase, "get" | "locate" | "ageOf"> {
   count(span: KeySpan): number;
   /** Whether the key exists and is bound to this lease; an empty `lease` asks for a key without one. */
   hasLease(key: Uint8Array, lease: Uint8Array): boolean;
-  /** See `SpanChanges.since`. */
+  /**
+   * Whether a key in the span changed after `revision`. Returns "gone" if that history is compacted, and "tooMany" if
+   * the search exhausts the budget `looks`. See `SpanChanges.since`.
+   */
   changedSince(span: KeySpan, revision: number, looks: Looks): boolean | "gone" | "tooMany";
 }
 
-/** One transaction compares at most this many bytes of values: all servers wait for it. */
+/** The most value bytes that one transaction may compare. Every server is blocked while it applies a transaction. */
 const COMPARED_BYTES = 16 << 20;
 
-/** What the checks of one transaction may yet look at. */
+/** How many more keys and value bytes the checks of one transaction may examine. */
 class CheckBudget implements Looks {
   left: number = KV_LOOKS_MAX;
   private bytes = COMPARED_BYTES;
 
-  /** @throws TransactionRefusal */
+  /** Charges a compared value to the budget. Throws a `TransactionRefusal` if the budget is exceeded. */
   compare({ value }: Pair): void {
     this.bytes -= value.length;
     if (this.bytes >= 0) return;
@@ -34,10 +37,10 @@ class CheckBudget implements Looks {
 }
 
 /**
- * Looks for the first branch whose checks all hold.
- * @returns for each branch before it, the first check that does not hold; so its length is the number of that
- *   branch, or of all branches if none holds
- * @throws TransactionRefusal when a check cannot be decided
+ * Finds the first branch whose checks all hold.
+ * @returns the index of the first failed check in each earlier branch. The array's length is therefore the index of the
+ *   chosen branch, or the number of branches if all fail
+ * @throws TransactionRefusal if a check cannot be evaluated
  */
 export function failedChecks(store: CheckedStore, branches: readonly KvBranch[]): number[] {
   const failed: number[] = [];
@@ -69,20 +72,23 @@ function holds(store: CheckedStore, check: KvCheck, budget: CheckBudget): boolea
       const pair = store.get(key);
       if (pair !== undefined) budget.compare(pair);
       if (field === KvField.KV_NUMBER) return compares(decimalOf(pair, key) - number, relation);
-      // Of a key that does not exist the value is equal to none, and neither less nor greater.
+      // A missing key's value is unequal to every value, and neither less nor greater.
       if (pair === undefined) return relation === KvRelation.KV_NOT_EQUAL;
       return compares(Buffer.compare(pair.value, check.value), relation);
     }
   }
 }
 
-/** "Not changed since" must not hold for a key that was deleted since. */
+/**
+ * Evaluates a check on a key's revision. A missing key (revision 0) fails "less" and "at most", so that a deleted key
+ * does not pass as unchanged.
+ */
 function holdsOfRevision(revision: number, { relation, number }: KvCheck): boolean {
   const isUpTo = relation === KvRelation.KV_LESS || relation === KvRelation.KV_AT_MOST;
   return !(revision === 0 && isUpTo) && compares(revision - number, relation);
 }
 
-/** @param difference  between what there is and what the check names */
+/** Whether `relation` holds, given the actual value minus the check's operand. */
 export function compares(difference: number, relation: KvRelation): boolean {
   switch (relation) {
     case KvRelation.KV_EQUAL:
@@ -100,13 +106,16 @@ export function compares(difference: number, relation: KvRelation): boolean {
   }
 }
 
-/** To find the last change itself could take long; whether there was one since then does not. */
+/**
+ * Evaluates a check on the revision of a key range's last change. Finding that revision could be slow, so each relation
+ * is expressed through the cheaper test "has the range changed since revision N?".
+ */
 function holdsOfLastChange(
   store: CheckedStore,
   { key, end, relation, number }: KvCheck,
   budget: CheckBudget,
 ): boolean {
-  const isBehind = (revision: number): boolean => {
+  const changedAfter = (revision: number): boolean => {
     if (revision < 0) return true;
     const found = store.changedSince({ start: key, end }, revision, budget);
     if (found === "gone")
@@ -123,16 +132,16 @@ function holdsOfLastChange(
   };
   switch (relation) {
     case KvRelation.KV_EQUAL:
-      return isBehind(number - 1) && !isBehind(number);
+      return changedAfter(number - 1) && !changedAfter(number);
     case KvRelation.KV_NOT_EQUAL:
-      return !isBehind(number - 1) || isBehind(number);
+      return !changedAfter(number - 1) || changedAfter(number);
     case KvRelation.KV_LESS:
-      return !isBehind(number - 1);
+      return !changedAfter(number - 1);
     case KvRelation.KV_GREATER:
-      return isBehind(number);
+      return changedAfter(number);
     case KvRelation.KV_AT_MOST:
-      return !isBehind(number);
+      return !changedAfter(number);
     case KvRelation.KV_AT_LEAST:
-      return isBehind(number - 1);
+      return changedAfter(number - 1);
   }
 }

@@ -3,12 +3,12 @@ import { NOT_A_WHOLE_NUMBER } from "../refusal.ts";
 import { TransactionRefusal } from "./draft.ts";
 import type { Pair } from "./pairs.ts";
 
-/** Enough digits for any safe integer, with some zeros before it. */
+/** Matches a decimal integer. The length allows any safe integer, with some leading zeros. */
 const DECIMAL = /^-?\d{1,32}$/;
 
 /**
- * The decimal number that is the value of a key; 0 when there is no such key.
- * @throws TransactionRefusal when the value is no such number
+ * Parses a key's value as a decimal integer. A missing key counts as 0.
+ * @throws TransactionRefusal if the value is not a safe integer
  */
 export function decimalOf(pair: Pair | undefined, key: Uint8Array): number {
   if (pair === undefined) return 0;
@@ -18,14 +18,14 @@ export function decimalOf(pair: Pair | undefined, key: Uint8Array): number {
   throw new TransactionRefusal(KvStatus.KV_INVALID, `the value of ${quoted(key)} is ${NOT_A_WHOLE_NUMBER}`);
 }
 
-/** @throws TransactionRefusal when the sum would not be exact */
+/** Adds two integers. Throws a `TransactionRefusal` if the sum is not a safe integer. */
 export function sumOf(number: number, more: number, key: Uint8Array): number {
   const sum = number + more;
   if (Number.isSafeInteger(sum)) return sum;
   throw new TransactionRefusal(KvStatus.KV_INVALID, `the sum for ${quoted(key)} has more than 53 bits`);
 }
 
-/** How much of a key fits into a message. */
+/** The most bytes of a key that an error message shows. */
 const SHOWN_BYTES = 100;
 
 function quoted(key: Uint8Array): string {

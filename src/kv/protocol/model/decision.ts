@@ -1,7 +1,7 @@
-/** A change of the state that has been decided, and the result that it will have. */
+/** A state change that has been validated but not yet applied, and the result that it will have. */
 export class Effect<Result> {
   readonly result: Result;
-  /** Cannot fail: every limit was checked by then. The state must be the one that was decided on. */
+  /** Applies the change. It cannot fail, since all limits were checked. The state must not have changed since then. */
   readonly make: () => void;
 
   constructor(result: Result, make: () => void) {
@@ -10,14 +10,16 @@ export class Effect<Result> {
   }
 }
 
-/** What a write comes to, found without changing anything (ADR 28). A bare result changes nothing. */
+/**
+ * A write's outcome, computed without changing the state (ADR 28). It is a bare result if there is nothing to apply.
+ */
 export type Decision<Result> = Result | Effect<Result>;
 
 export function resultOf<Result>(decision: Decision<Result>): Result {
   return decision instanceof Effect ? decision.result : decision;
 }
 
-/** Makes the change, if there is one. */
+/** Applies the decision's state change, if it has one, and returns its result. */
 export function carryOut<Result>(decision: Decision<Result>): Result {
   if (decision instanceof Effect) decision.make();
   return resultOf(decision);

@@ -22,17 +22,17 @@ export class TransactionRefusal extends Error {
   }
 }
 
-/** The key stays bound to what it is bound to. */
+/** Passed instead of a lease id, to keep the key's current lease. */
 export const SAME_LEASE = "same";
 
-/** Stands for the revision that the transaction makes: it is known when all its changes are. */
+/** A placeholder for the transaction's own revision, which is known only after all its operations have run. */
 export const THIS_REVISION = 0;
 
-/** A `value` of null: the key is to be deleted, or never to have been. */
+/** A pending change to one key. A null `value` deletes the key, or cancels its creation in the same transaction. */
 export interface Drafted {
   readonly at: LocatedKey;
   value: Uint8Array | null;
-  /** The lease that the key is to be bound to, as eight bytes; undefined: none. */
+  /** The eight-byte id of the lease to attach the key to, or undefined for no lease. */
   lease: Uint8Array | typeof SAME_LEASE | undefined;
 }
 
@@ -42,42 +42,42 @@ export interface FirstKeys {
   readonly more: boolean;
 }
 
-/** A store as of one revision, as far as the operations of a transaction read it. */
+/** The read access to a store, at one revision, that a transaction's operations need. */
 export interface DraftBase {
   /** Numbered keys get numbers above this one. */
   readonly lastNumber: number;
   get(key: Uint8Array): Pair | undefined;
   locate(key: Uint8Array): LocatedKey;
-  /** Zeros for a key that does not exist. */
+  /** Returns a key's create revision and version, which are both 0 if the key does not exist. */
   ageOf(at: LocatedKey): Pick<Pair, "createRevision" | "keyVersion">;
   /**
-   * The keys may be views that are valid until the store changes.
-   * @param hidden  keys of the span that exist and are left out, in order
+   * Returns the first `limit` keys of a span. They may be views that are valid only until the store changes.
+   * @param hidden  existing keys of the span to skip, in key order
    */
   keys(span: KeySpan, limit: number, hidden: readonly LocatedKey[]): FirstKeys;
 }
 
-/** The store as of some revision, with changes on top that nobody else sees. */
+/** A transaction's private view of the store: its uncommitted changes on top of one revision. */
 export class Draft {
   private readonly base: DraftBase;
-  /** By their keys, in latin1. */
+  /** The pending changes, indexed by their keys as latin1 strings. */
   private readonly drafted = new Map<string, Drafted>();
-  /** The same in the order of the keys, from the first listing on. */
+  /** The pending changes in key order. The array is built when the transaction first lists keys. */
   private ordered: Drafted[] | undefined;
-  /** How many numbers it has given. */
+  /** How many numbered keys this transaction has created. */
   private numbered = 0;
 
   constructor(base: DraftBase) {
     this.base = base;
   }
 
-  /** The pair as the transaction sees it by now. */
+  /** Reads a key, including the transaction's changes so far. */
   get(key: Uint8Array): Pair | undefined {
     const drafted = this.drafted.get(toLatin1(key));
     if (drafted === undefined) return this.base.get(key);
     const { at, value } = drafted;
     if (value === null) return undefined;
-    // For a new key that is 0, and so `THIS_REVISION`.
+    // For a new key, `createRevision` is 0, which equals `THIS_REVISION`.
     const { createRevision, keyVersion } = this.base.ageOf(at);
     return { key, value, createRevision, modRevision: THIS_REVISION, keyVersion: keyVersion + 1 };
   }
@@ -86,11 +86,11 @@ export class Draft {
     this.set(key, value, lease);
   }
 
-  /** Returns the number that the key ends with: no transaction has given it before. */
+  /** Puts a key that consists of `key` and a number that no transaction has used before. Returns the number. */
   putNumbered(key: Uint8Array, value: Uint8Array, lease?: Drafted["lease"]): number {
     const number = this.base.lastNumber + ++this.numbered;
     const numbered = numberedKey(key, number);
-    // It came from another store, or somebody chose it. It must not get lost.
+    // Such a key may have been imported from another store or put by hand. It must not be overwritten.
     if (this.has(numbered))
       throw new TransactionRefusal(
         KvStatus.KV_INVALID,
@@ -100,14 +100,14 @@ export class Draft {
     return number;
   }
 
-  /** Returns whether there was such a key. */
+  /** Deletes a key, and returns whether it existed. */
   delete(key: Uint8Array): boolean {
     const exists = this.has(key);
     if (exists) this.set(key, null);
     return exists;
   }
 
-  /** The keys of a span in their order, `limit` at most. They do not change when the store does. */
+  /** Returns the first `limit` keys of a span, including pending changes. The keys stay valid if the store changes. */
   keys({ start, end }: KeySpan, limit: number): FirstKeys {
     const hidden: LocatedKey[] = [];
     const added: Uint8Array[] = [];
@@ -132,14 +132,15 @@ export class Draft {
   }
 
   /**
-   * What it comes to: a key that was not there before, and is not now, did not change.
-   * @throws TransactionRefusal when there is more than one revision can have
+   * Returns the transaction's net changes. A key that it created and then deleted is omitted.
+   * @throws TransactionRefusal if the changes are too large for one revision
    */
   changes(): (Drafted & KeyChange)[] {
     const changes = [...this.drafted.values()].filter(
       ({ at, value }) => value !== null || at.modRevision !== 0,
     );
-    // Each key that changes takes a number, so the next transaction begins after those that were given here.
+    // The revision advances by one per changed key, and the next transaction numbers its keys from there. With fewer
+    // changes than numbered keys, a number would be used twice.
     if (changes.length < this.numbered)
       throw new TransactionRefusal(
         KvStatus.KV_INVALID,
@@ -177,7 +178,7 @@ export class Draft {
   }
 }
 
-/** How many of the keys that were changed come before this one. */
+/** Returns how many of the sorted changes have a key less than `key`. */
 function rankIn(ordered: readonly Drafted[], key: Uint8Array): number {
   let low = 0;
   let high = ordered.length;
@@ -189,7 +190,7 @@ function rankIn(ordered: readonly Drafted[], key: Uint8Array): number {
   return low;
 }
 
-/** `slice` of a Buffer would be a view. */
+/** Copies a key. `slice` would not copy a Buffer, but return a view. */
 function copyOf(key: Uint8Array): Uint8Array {
   const copy = Buffer.allocUnsafe(key.length);
   copy.set(key);

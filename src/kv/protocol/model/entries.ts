@@ -15,20 +15,20 @@ import { keyOrSpan } from "../key-prefix.ts";
 import { cappedTime } from "../lease.ts";
 import type { Pair } from "./pairs.ts";
 
-/* What the flags of KV_ENTRIES make of a list. */
+/** Builds the entries of a KV_ENTRIES response according to the request's flags. */
 
 export type EntryLease = Pick<KvEntry, "lease" | "ttlMs" | "leftMs">;
 
 const NO_VALUE = new Uint8Array(0);
 export const NO_LEASE_NAME: Uint8Array = new Uint8Array(8);
-const LASTING: EntryLease = { lease: NO_LEASE_NAME, ttlMs: 0, leftMs: 0 };
+const NO_LEASE: EntryLease = { lease: NO_LEASE_NAME, ttlMs: 0, leftMs: 0 };
 /** The lease of a value that has since expired or been replaced. Its name and its times are no longer known. */
-export const PAST_LEASE: EntryLease = { ...LASTING, ttlMs: KV_LEASE_MIN_MS };
-export const UNKNOWN_LEASE: EntryLease = { ...LASTING, ttlMs: KV_TTL_UNKNOWN };
-/** A value that is not sent is read all the same, and counts this much against the size of an answer. */
+export const PAST_LEASE: EntryLease = { ...NO_LEASE, ttlMs: KV_LEASE_MIN_MS };
+export const UNKNOWN_LEASE: EntryLease = { ...NO_LEASE, ttlMs: KV_TTL_UNKNOWN };
+/** The fraction of an omitted value's size that counts towards the response limit, because it is still read. */
 const UNSENT_SHARE = 1 / 16;
 
-/** The list that has the same keys. */
+/** Converts KV_ENTRIES arguments to the KV_LIST arguments that select the same keys. */
 export function listOf({ span, flags, ...rest }: KvEntriesArgs): KvListArgs {
   const what = flags & KV_BY_LEVEL ? KvListWhat.KV_LIST_LEVELS : KvListWhat.KV_LIST_PAIRS;
   return { ...rest, span: keyOrSpan(span), what, backwards: (flags & KV_BACKWARDS) !== 0 };
@@ -37,7 +37,7 @@ export function listOf({ span, flags, ...rest }: KvEntriesArgs): KvListArgs {
 export function pairEntry(
   flags: number,
   pair: Pair,
-  { lease, ttlMs, leftMs }: EntryLease = LASTING,
+  { lease, ttlMs, leftMs }: EntryLease = NO_LEASE,
 ): KvEntry {
   const unitMs = flags & KV_TIMES_IN_SECONDS ? 1_000 : 1;
   return {

@@ -1,9 +1,9 @@
 import { KV_WATCH_NO_DELETES, KV_WATCH_NO_PUTS, KV_WATCH_NO_VALUES } from "../../gen/kv.ts";
 import type { Pair } from "./pairs.ts";
 
-/* What the flags of KV_WATCH make of a change. */
+/** Filters watch events according to the flags of KV_WATCH. */
 
-/** What a pair takes in an answer besides its key and value, at most, with its share of the event. */
+/** The maximum encoding overhead of a pair in a watch response, including its share of the event's fields. */
 export const PAIR_BYTES = 48;
 
 const NO_VALUE = new Uint8Array(0);

@@ -1,14 +1,11 @@
-/** The length that is asked for most often. */
+/** The length of a session id, which is the most frequent input and has a fast path. */
 const SESSION_ID_BYTES = 8;
 
-/**
- * Bytes as a string with a character a byte, which can be the key of a Map, and whose order is that of the
- * bytes.
- */
+/** Converts bytes to a string with one character per byte. It can be a Map key, and sorts like the bytes. */
 export function toLatin1(bytes: Uint8Array): string {
-  // A fifth of the time that it takes to go out of JavaScript and back.
+  // This is five times as fast as the call into native code below.
   if (bytes.length === SESSION_ID_BYTES) return ofSessionId(bytes);
-  // On a plain Uint8Array too, without a Buffer around it.
+  // `latin1Slice` also works on a plain Uint8Array, which saves creating a Buffer.
   return Buffer.prototype.latin1Slice.call(bytes, 0, bytes.length);
 }
 

@@ -1,24 +1,24 @@
 import type { LocatedKey } from "./pairs.ts";
 
-/** Which keys are to be found: those with start <= key < end, as of some revision. */
+/** A query for the keys with start <= key < end at one revision. */
 export interface ListQuery {
   readonly start: Uint8Array;
-  /** Empty: no upper bound. */
+  /** The exclusive end of the range, or empty for no upper bound. */
   readonly end: Uint8Array;
-  /** The key to begin with, if it is in the range. Empty, or left out: the first one, or backwards the last one. */
+  /** The key at which to resume, inclusive. If it is empty or omitted, the whole range is listed. */
   readonly from?: Uint8Array | undefined;
   readonly isBackwards?: boolean;
   /**
-   * Keys that contain this byte after their common prefix with `start` collapse into one entry, which ends
-   * there; undefined: each key is its own entry.
+   * Keys that contain this byte after their common prefix with `start` collapse into one entry (a level), which ends
+   * with the byte. By default, each key is its own entry.
    */
   readonly separator?: number | undefined;
-  /** Entries at most. */
+  /** The maximum number of entries to return. */
   readonly limit: number;
   /** Only count the keys. */
   readonly isCount?: boolean;
   readonly revision: number;
-  /** Keys of the range that exist and are left out, in the order of the search. Default: none. */
+  /** Existing keys of the range to skip, sorted in the direction of the search. Default: none. */
   readonly hidden?: readonly LocatedKey[];
 }
 
@@ -38,7 +38,7 @@ export function keysLeft({ start, end, from, isBackwards }: Omit<ListQuery, "lim
   return { start, end: bound === undefined || Buffer.compare(behind, bound) < 0 ? behind : bound };
 }
 
-/** How much of the key is the name of its level; 0: it is in none. */
+/** Returns the length of the key's level (its prefix up to and including the separator), or 0 if it has none. */
 export function levelOf(
   key: Uint8Array,
   { start, separator }: Pick<ListQuery, "start" | "separator">,

@@ -1,5 +1,5 @@
 import { type KvLockArgs, type KvLockWaitArgs, KvStatus } from "../../gen/kv.ts";
-import { lockOf, queueOf, strangerIn } from "../lease.ts";
+import { lockOf, notAPlaceMessage, queueOf } from "../lease.ts";
 import { PROCEDURES } from "../procedures.ts";
 import { refusal } from "../refusal.ts";
 
@@ -11,8 +11,8 @@ export const PLACE_LOST =
 const WAIT_PART = 1 / 2;
 
 /**
- * Why the caller gets no place in the queue of a lock; undefined: it gets one.
- * @param first  the first key of the queue, if there is one, and whether its lease is that of a place
+ * Returns the error for a request to join a lock's queue, or undefined if the caller may join.
+ * @param first  the first key in the queue's range, if any, and whether it has the lease of a lock entry
  */
 export function refusalOfPlace(
   { name, onlyIfFree }: Pick<KvLockArgs, "name" | "onlyIfFree">,
@@ -22,11 +22,11 @@ export function refusalOfPlace(
   | undefined {
   if (first === undefined) return undefined;
   if (!first.isPlace || Buffer.compare(lockOf(first.key), name) !== 0)
-    return refusal(KvStatus.KV_INVALID, strangerIn(queueOf(name).start, first.key));
+    return refusal(KvStatus.KV_INVALID, notAPlaceMessage(queueOf(name).start, first.key));
   return onlyIfFree ? refusal(KvStatus.KV_CONFLICT, "somebody else holds the lock") : undefined;
 }
 
-/** How long one call waits for its turn, with a place that is valid for `validMs`. */
+/** Returns how long a KV_LOCK_WAIT call may block, if the caller's queue entry expires in `validMs`. */
 export function patienceOf(args: KvLockWaitArgs, validMs: number): number {
   return Math.min(PROCEDURES.lockWait.waitMs!(args), Math.floor(validMs * WAIT_PART));
 }

@@ -1,3 +1,8 @@
+/**
+ * The store's semantics, which the native engine and the etcd gateway share: transactions, permissions, listings, locks
+ * and watch filters. Start reading at `Operations`, which runs a transaction's branch on a `Draft` after `checks.ts`
+ * has chosen the branch.
+ */
 import {
   KV_ITEM_MAX,
   KV_OPS_MAX,
@@ -12,14 +17,14 @@ import {
 import { decimalOf, sumOf } from "./decimal.ts";
 import { type Draft, SAME_LEASE, THIS_REVISION, TransactionRefusal } from "./draft.ts";
 
-/** What a pair takes in an answer besides key and value. */
+/** The encoding overhead of a pair in a response, beyond its key and value. */
 const PAIR_BYTES = 40;
 
 /** The bytes that remain for pairs in a reply. The first pair always fits. */
 class ReplyBudget {
   private bytes = KV_VALUE_MAX;
 
-  /** There cannot be room for more; one is looked for in any case. */
+  /** An upper bound on the number of pairs that still fit. It is always at least 1. */
   get pairsMax(): number {
     return Math.max(1, Math.ceil(this.bytes / PAIR_BYTES));
   }
@@ -28,7 +33,7 @@ class ReplyBudget {
     return this.bytes <= 0;
   }
 
-  /** Returns false when there is none for the pair, and then there is none for any other. */
+  /** Reserves space for a pair. Returns false if it does not fit, after which no other pair fits either. */
   take({ key, value }: KvPair): boolean {
     const taken = key.length + value.length + PAIR_BYTES;
     const fits = taken <= this.bytes || this.bytes === KV_VALUE_MAX;
@@ -47,15 +52,15 @@ export class Operations {
   }
 
   /**
-   * The next one. It lists keys before it changes any, so it can run again if the listing is interrupted.
-   * @throws TransactionRefusal
+   * Runs one operation. It lists keys before it changes any, so it can be repeated if the listing is interrupted.
+   * @throws TransactionRefusal if the operation is invalid or exceeds a limit
    */
   run(op: KvOp): KvOpResult {
     return runOne(this.draft, op, this.budgets);
   }
 }
 
-/** @throws TransactionRefusal */
+/** Runs a branch's operations in order. Throws a `TransactionRefusal` if one is invalid or exceeds a limit. */
 export function runOperations(draft: Draft, ops: readonly KvOp[]): KvOpResult[] {
   const operations = new Operations(draft);
   return ops.map((op) => operations.run(op));
@@ -139,7 +144,7 @@ function get(draft: Draft, key: Uint8Array, budget: ReplyBudget): KvOpResult {
 function readAll(draft: Draft, keys: readonly Uint8Array[], more: boolean, budget: ReplyBudget): KvOpResult {
   const pairs: KvPair[] = [];
   for (const key of keys) {
-    // Nothing is read in vain: all servers wait for it.
+    // Do not read a value that cannot fit, because every server is blocked while it applies the transaction.
     const pair = budget.isFull ? undefined : draft.get(key)!;
     if (pair === undefined || !budget.take(pair)) return { ...NOTHING, pairs, more: true };
     pairs.push(pair);
@@ -147,7 +152,7 @@ function readAll(draft: Draft, keys: readonly Uint8Array[], more: boolean, budge
   return { ...NOTHING, pairs, more };
 }
 
-/** Puts the revision where it was not known yet. */
+/** Replaces the placeholder `THIS_REVISION` in a result with the transaction's actual revision. */
 export function withRevision(result: KvOpResult, revision: number): KvOpResult {
   if (!result.pairs.some(({ modRevision }) => modRevision === THIS_REVISION)) return result;
   const pairs = result.pairs.map((pair) => {

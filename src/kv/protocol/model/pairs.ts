@@ -1,4 +1,4 @@
-/** A key with its value, as of some revision. Views of memory that does not change. */
+/** A key with its value at some revision. The byte arrays are views of immutable memory. */
 export interface Pair {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
@@ -12,19 +12,19 @@ export function bytesOf(pair: Pair | null): number {
   return pair === null ? 0 : pair.key.length + pair.value.length;
 }
 
-/** A key and what the index knows of it: one search for a condition and the write that depends on it. */
+/** The result of looking up a key in the index. A condition and its write share it, which saves a second lookup. */
 export interface LocatedKey {
   readonly key: Uint8Array;
-  /** 0: there never was such a key. */
+  /** The key's address in the index, or 0 if the index has no entry for the key. */
   readonly ref: number;
-  /** The revision that last changed the key; 0: there is no such key. */
+  /** The revision that last changed the key, or 0 if the key does not exist. */
   readonly modRevision: number;
 }
 
-/** What a key is to be. */
+/** A put or deletion of one key. */
 export interface KeyChange {
   readonly at: LocatedKey;
-  /** null: it is to be deleted. */
+  /** The new value, or null to delete the key. */
   readonly value: Uint8Array | null;
 }
 
