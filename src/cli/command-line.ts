@@ -1,4 +1,8 @@
-/** Command-line parsing that all programs share. */
+/**
+ * The command-line programs. Each has a subfolder, and the loose files are shared helpers and the entry points of `npm
+ * start` and of embedded servers. Start reading at a subfolder's `program.ts`. This file has the argument parsing that
+ * the programs share.
+ */
 import { type Command, CommanderError, InvalidArgumentError } from "commander";
 
 /**

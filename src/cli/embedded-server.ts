@@ -35,7 +35,9 @@ function endWithApplication({ temporaryDirectory }: StartMessage): void {
   kill();
 }
 
-/** The other servers create and delete files at the same time, which can make an attempt fail or end early. */
+/**
+ * Deletes the cluster's directory. It retries, because the other servers create and delete files there concurrently.
+ */
 function removeSharedDirectory(directory: string): void {
   for (let attempt = 0; attempt < REMOVE_ATTEMPTS && existsSync(directory); attempt++) {
     try {

@@ -1,6 +1,6 @@
 /**
- * Loaded into each server of `npm start` (`node --import`): it stops when the process that started it has
- * ended, kill -9 included, which closes the channel between the two.
+ * Stops a server of `npm start` when its parent process ends. Even kill -9 is detected, because it closes the IPC
+ * channel. Each server loads this file with `node --import`.
  */
 process.once("disconnect", () => process.kill(process.pid, "SIGTERM"));
 // This channel alone does not keep the process running.

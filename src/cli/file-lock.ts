@@ -17,7 +17,10 @@ export async function withFileLock<T>(path: string, update: () => Promise<T>): P
   }
 }
 
-/** Returns false if the directory cannot be written. The update then reports that error for the file itself. */
+/**
+ * Creates the lock file, waiting while it exists. Returns false if the directory cannot be written, so that the update
+ * reports that error for the file itself.
+ */
 async function acquire(lock: string): Promise<boolean> {
   for (;;) {
     try {

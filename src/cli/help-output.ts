@@ -1,7 +1,4 @@
-/**
- * Servers write to standard output only what --help and --version say: whoever reads that may stop at any
- * time.
- */
+/** Exits quietly if standard output is closed early, as in `kv_server --help | head`. */
 export function endWithHelpReader(): void {
   process.stdout.on("error", () => process.exit());
 }

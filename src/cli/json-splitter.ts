@@ -51,7 +51,7 @@ export class JsonSplitter {
     return this.currentLine;
   }
 
-  /** @throws LineError */
+  /** Consumes a chunk of text, and yields the values that it completes. Throws a `LineError` for invalid input. */
   *push(text: string): Generator<SplitValue, void> {
     for (let start = 0; start < text.length; ) {
       const end = text.indexOf("\n", start) + 1 || text.length;
@@ -67,7 +67,7 @@ export class JsonSplitter {
 
   /**
    * Returns the last value, if only the end of the input terminates it.
-   * @throws LineError
+   * @throws LineError if the input ends within a value
    */
   end(): SplitValue[] {
     const cutOff = (line: number, closer: string): LineError =>

@@ -1,16 +1,18 @@
 import { createRequire } from "node:module";
 import { Script } from "node:vm";
 
-/** V8 checks its own version, but releases of Node patch it without changing that. */
+/**
+ * Returns the file name of a script's V8 code cache. It includes Node's version, because Node releases patch V8 without
+ * changing the version that V8 itself checks.
+ */
 export function codeFile(script: string): string {
   return `${script}-${process.version}-${process.arch}.v8`;
 }
 
 /**
- * Runs the bundle that `tools/bundle.ts` has put beside a program, and returns its exports. The code that the
- * build has compiled saves a fifth of a start. Without it, or with another Node, V8 compiles as usual.
- *
- * @param shared  modules that are loaded already, by the names that the bundle asks for
+ * Runs the bundle that `tools/bundle.ts` has put beside a program, and returns its exports. The build's V8 code cache
+ * saves a fifth of the startup time. Without a cache for this Node version, V8 compiles as usual.
+ * @param shared  modules that are already loaded, by the names under which the bundle requires them
  */
 export function loadScript(
   programUrl: string,
@@ -18,11 +20,11 @@ export function loadScript(
   name: string = "script",
 ): unknown {
   const require = createRequire(programUrl);
-  // An import would load all of its parts, streams and promises too.
+  // An `import` of node:fs would also load its streams and promises, which slows the start.
   const { readFileSync, statSync }: typeof import("node:fs") = require("node:fs");
   const source = new URL(`${name}.js`, programUrl);
   const code = new URL(codeFile(name), programUrl);
-  // V8 compares only the length of the source, and could miss that it was edited.
+  // V8 validates a code cache only by the length of the source, so it could miss an edit.
   const isFresh = (statSync(code, { throwIfNoEntry: false })?.mtimeMs ?? -1) >= statSync(source).mtimeMs;
   const cachedData = isFresh ? readFileSync(code) : undefined;
   const script = new Script(readFileSync(source, "utf8"), { filename: source.href, cachedData });

@@ -2,9 +2,9 @@ import { spawn, spawnSync } from "node:child_process";
 import { mkdirSync, openSync } from "node:fs";
 import { sayLine } from "./operator-output.ts";
 
-/* The etcd of `npm start -- --engine=etcd`. */
+/** Runs the local etcd for `npm start -- --engine=etcd`. */
 
-/** For clients and for members. Not etcd's usual ones: the package may have started a service there. */
+/** etcd's client port and peer port. They differ from the defaults, which a system-wide etcd service may be using. */
 export const LOCAL_ETCD_PORTS: readonly number[] = [9379, 9380];
 export const LOCAL_ETCD_URL: string = `http://127.0.0.1:${LOCAL_ETCD_PORTS[0]}`;
 const LOG = "kv_data/etcd.log";

@@ -14,7 +14,7 @@ import { sayLine } from "./operator-output.ts";
 import { onStop } from "./signals.ts";
 
 const PORTS = [9001, 9002, 9003] as const;
-/** Where the page of a server is, beside its port. */
+/** A server's HTTP port is its RPC port plus this offset. */
 const HTTP_PORT_STEP = 100;
 const BIN = join(dirname(fileURLToPath(import.meta.url)), "..", "..", "bin");
 const END_WITH_PARENT = new URL("./end-with-parent.js", import.meta.url).href;
@@ -78,7 +78,7 @@ function reportEnd(id: number, how: string, args: readonly string[]): void {
   sayLine(`server ${id} has ended (${how}); the others keep running. To start it again: ${command}`);
 }
 
-/** The id of the leader as a server knows it; 0 when it knows none, or does not answer yet. */
+/** Returns the leader's id according to one server, or 0 if that server knows no leader or does not respond yet. */
 async function askForLeader(port: number): Promise<number> {
   const rpc = new RpcClient(tcpTransport({ host: "localhost", port }), { timeoutMs: 1_000 });
   try {
@@ -107,7 +107,10 @@ async function stopAll(servers: readonly Server[]): Promise<void> {
   await Promise.all(servers.map((server) => server.ended));
 }
 
-/** npm passes all signals on except kill -9. Without npm, the process that started this one may end first. */
+/**
+ * Calls `callback` when the parent npm process ends, since npm cannot forward kill -9. It does nothing outside npm,
+ * where this process is allowed to outlive its parent.
+ */
 function whenNpmEnds(callback: () => void): void {
   if (process.env["npm_lifecycle_event"] !== "start") return;
   const parent = process.ppid;
@@ -150,7 +153,7 @@ async function main(): Promise<void> {
     process.exitCode = 2;
     return;
   }
-  // Else the servers of another `npm start` would answer for the ones that cannot start.
+  // Check the ports first. Otherwise, the servers of another `npm start` would be mistaken for ours.
   const own = await takenPorts(WITH_ETCD ? [...PORTS, ...LOCAL_ETCD_PORTS] : PORTS);
   const taken = own.length > 0 ? own : await takenPorts(PORTS.map((port) => port + HTTP_PORT_STEP));
   if (taken.length > 0) {

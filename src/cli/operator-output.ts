@@ -5,15 +5,15 @@ const STDERR = 2;
 /** How many bytes may wait for the reader of a pipe. */
 const WAITING_LIMIT_BYTES = 1 << 16;
 
-/** Writes a text, or returns false where that would take waiting. */
+/** Writes text, or returns false if the write would block. */
 type TryWrite = (text: string) => boolean;
 
 let tryWrite: TryWrite | undefined;
 let missing = 0;
 
 /**
- * Writes a line to standard error, or drops it if nobody reads. Node would wait for a terminal, so Ctrl-S
- * would stop a whole server, and would keep in memory what a pipe does not take.
+ * Writes a line to standard error, or drops it if the reader has stalled. Node's own stream blocks on a terminal, so
+ * Ctrl-S would freeze a server, and it buffers without limit for a pipe.
  */
 export function sayLine(line: string): void {
   tryWrite ??= isatty(STDERR) ? toTerminal() : toPipe;
@@ -30,7 +30,7 @@ function toPipe(text: string): boolean {
   return true;
 }
 
-/** The terminal is opened again without waiting, so that the other processes that share it still wait. */
+/** Returns a non-blocking terminal writer. It reopens the terminal, so that other processes keep blocking mode. */
 function toTerminal(): TryWrite {
   let terminal: number;
   try {
@@ -44,7 +44,7 @@ function toTerminal(): TryWrite {
       writeSync(terminal, text);
       return true;
     } catch {
-      // The terminal is on hold, or was closed.
+      // The terminal is paused (Ctrl-S) or closed.
       return false;
     }
   };

@@ -8,16 +8,15 @@ import { CommandFailure, ExitCode } from "./exit-codes.ts";
 export type Write = (bytes: Uint8Array) => Promise<void>;
 export type Fill<T> = (write: Write) => Promise<T>;
 
-/** Between the name of a file and the id of the process that is writing it. */
+/** A temporary file is named `NAME.part-PID`, after its target and the process that writes it. */
 const PART = ".part-";
 const OWNER_ONLY = 0o600;
 const INTERRUPTIONS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
 /**
- * Puts a file in the place of the one that is there, if any, when all of it is on the disk: whatever happens,
- * there is the old one or the new one under the name.
- *
- * @param mode  the permissions before the umask, or "keep" for those of the old file. Default: its owner only
+ * Atomically creates or replaces a file, by syncing and renaming a temporary file. After a crash, the path has either
+ * the old or the complete new content.
+ * @param mode  the permissions before the umask, or "keep" for those of the old file. Default: owner only
  */
 export async function replaceFile<T>(
   path: string,
@@ -32,7 +31,7 @@ export async function replaceFile<T>(
       ExitCode.USAGE,
       `${path} is redirected to a file that was already written to; give the name of a file instead`,
     );
-  const place = await placeOf(path);
+  const place = await resolveLinks(path);
   return withTemporaryName(path, place, async (unfinished) => {
     const file = await open(unfinished, "w", mode === "keep" ? OWNER_ONLY : mode);
     try {
@@ -82,7 +81,7 @@ async function withTemporaryName<T>(
   } catch (error) {
     // A path that cannot be written may not be removable either, and the first error explains why.
     await rm(unfinished, { force: true }).catch(() => {});
-    throw isOfFile(error) ? unwritable(path, error) : error;
+    throw isFileError(error) ? unwritable(path, error) : error;
   } finally {
     forget();
   }
@@ -95,7 +94,7 @@ export async function writeOutputFile<T>(path: string, fill: Fill<T>): Promise<T
   try {
     return await fill(async (bytes) => writeFileSync(descriptor.fd, bytes));
   } catch (error) {
-    throw isOfFile(error) ? unwritable(path, error) : error;
+    throw isFileError(error) ? unwritable(path, error) : error;
   }
 }
 
@@ -122,22 +121,17 @@ async function copyPermissions({ uid, gid, mode }: Stats, file: FileHandle): Pro
   }
 }
 
-/**
- * The file that a link points to, even if it does not exist yet. Otherwise the link itself would be replaced.
- */
-async function placeOf(path: string): Promise<string> {
+/** Resolves symbolic links, even to a target that does not exist yet, so that the link itself is not replaced. */
+async function resolveLinks(path: string): Promise<string> {
   try {
     return await realpath(path);
   } catch (error) {
     const target = errnoOf(error) === "ENOENT" ? await readlink(path).catch(() => undefined) : undefined;
-    return target === undefined ? path : placeOf(resolve(dirname(path), target));
+    return target === undefined ? path : resolveLinks(resolve(dirname(path), target));
   }
 }
 
-/**
- * Removes the remains of earlier `save`s to the same file that were killed. Each may be as large as the
- * store.
- */
+/** Removes the temporary files that killed processes left for this path. Each may be as large as the store. */
 async function removeLeftovers(place: string): Promise<void> {
   const beginning = `${basename(place)}${PART}`;
   const names = await readdir(dirname(place)).catch(() => []);
@@ -157,7 +151,10 @@ function isAlive(pid: number): boolean {
   }
 }
 
-/** The process still ends by the signal, as its parent expects. Returns what takes this back. */
+/**
+ * Deletes `path` when a signal arrives, and then raises the signal again so that the parent sees it as the cause of the
+ * exit. Returns a function that removes the handlers.
+ */
 function removeOnSignal(path: string): () => void {
   const end = (signal: NodeJS.Signals): void => {
     if (signal === "SIGHUP" && isUnderNohup()) return;
@@ -183,8 +180,8 @@ async function syncDirectory(path: string): Promise<void> {
   await directory.sync().finally(() => directory.close());
 }
 
-/** The system's own errors have the name of the call that failed; those of a client are wrapped. */
-function isOfFile(error: unknown): boolean {
+/** Whether a system call failed. This implies a file error, because the client wraps its network errors. */
+function isFileError(error: unknown): boolean {
   return error instanceof Error && "syscall" in error && errnoOf(error) !== undefined;
 }
 

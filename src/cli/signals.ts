@@ -1,20 +1,15 @@
 import { isUnderNohup } from "../base/nohup.ts";
 
-/**
- * All of these mean the same to a server: hand over, answer, and end. A terminal sends the last two when it
- * is closed, and by Ctrl-\.
- */
+/** The signals that stop a server gracefully. A terminal sends SIGHUP when it closes, and SIGQUIT on Ctrl-\. */
 const STOP_SIGNALS = ["SIGTERM", "SIGINT", "SIGHUP", "SIGQUIT"] as const;
-/**
- * By default, the first opens Node's debugger to every user of the machine, and the second ends the process.
- */
+/** By default, SIGUSR1 opens Node's debugger to every local user, and SIGUSR2 ends the process. */
 const IGNORED_SIGNALS = ["SIGUSR1", "SIGUSR2"] as const;
 
 let stop: ((signal: NodeJS.Signals) => void) | undefined;
 
 /**
- * Takes over from Node what signals do to a server. Until `onStop` it simply ends: to be called before the
- * program is loaded, since process 1 of a container is not ended by a signal that it does not listen to.
+ * Installs a server's signal handlers. Until `onStop` is called, a stop signal exits immediately. Call this before
+ * loading the program, because process 1 of a container ignores signals for which it has no handler.
  */
 export function answerSignals(): void {
   if (stop !== undefined) return;
@@ -26,7 +21,7 @@ export function answerSignals(): void {
   for (const signal of IGNORED_SIGNALS) process.on(signal, () => {});
 }
 
-/** @param handler  called with each signal to stop, of which there may be several */
+/** Sets the handler for stop signals. It runs for each signal, so possibly more than once. */
 export function onStop(handler: (signal: NodeJS.Signals) => void): void {
   answerSignals();
   stop = handler;

@@ -1,8 +1,8 @@
 import type { Command, CommanderError } from "commander";
 
 /**
- * What commander has to say of a command line, in one line.
- * @param command  the program, or a command of it, whose help says how it goes
+ * Formats a usage error from commander as one line.
+ * @param command  the program or subcommand whose `--help` the line refers to
  */
 export function usageText({ message }: Pick<CommanderError, "message">, command: string): string {
   const problem = message
@@ -18,9 +18,9 @@ interface Suggesting {
 }
 
 /**
- * What commander has to say of an unknown option, with the one that was meant. By itself it compares all of
- * `--sever=db1:9001` with the names that there are, and finds none like that.
- * @param command  one whose errors are thrown
+ * Adds a "Did you mean" suggestion to the error for an unknown `--name=value`. commander finds none by itself, because
+ * it compares all of `--sever=db1:9001`, including the value, with the known options.
+ * @param command  a command on which `exitOverride` was called
  */
 export function withSuggestion(command: Command, { message }: Pick<CommanderError, "message">): string {
   const flag = /unknown option '(--[^=']+)=/.exec(message)?.[1];

@@ -90,7 +90,7 @@ export const SERVER_OPTIONS: OptionTypes<ServerOptions> = {
   ...COMMON_OPTIONS,
 };
 
-/** @throws EmbeddedServerError `USAGE` */
+/** Throws an `EmbeddedServerError` (`USAGE`) if an option is unknown or has the wrong type. */
 export function checkOptions(options: unknown, types: Readonly<Record<string, OptionType>>): void {
   if (typeof options !== "object" || options === null || Symbol.iterator in options || "then" in options)
     throw new EmbeddedServerError(

@@ -1,5 +1,5 @@
 /**
- * Runs Sundial servers from a Node.js program. See docs/embedding.md.
+ * Runs Sundial servers from a Node.js program. See docs/embedding.md. Start reading at `startServer` in `server.ts`.
  *
  * ```ts
  * import { startCluster } from "sundial-kv/server";

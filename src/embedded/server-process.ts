@@ -15,7 +15,7 @@ const OUTPUT_LIMIT = 4_096;
 /** The prefix of the errors that `kv_server` prints outside its log. */
 const ERROR_PREFIX = "kv_server: ";
 
-/** These variables are meant for the application: its loaders, debugger, service manager and client certificate. */
+/** The application's variables that a server must not inherit: loaders, debugger, systemd and client certificate. */
 const HIDDEN_VARIABLES: NodeJS.ProcessEnv = {
   NODE_OPTIONS: undefined,
   NODE_V8_COVERAGE: undefined,
@@ -148,7 +148,7 @@ export function stoppedWhileStarting(): EmbeddedServerError {
   return new EmbeddedServerError("CLOSED", "the server was stopped before it had started");
 }
 
-/** Returns undefined for other output, such as a usage error or a message from Node.js. */
+/** Parses a JSON log line. Returns undefined for other output, such as a usage error or a message from Node.js. */
 function parseLogLine(line: string): ServerLogEntry | undefined {
   try {
     const entry = JSON.parse(line);

@@ -64,7 +64,7 @@ function fixedPort(port: number): ReservedPort {
   return { port, release: () => {} };
 }
 
-/** A member's address is part of its identity, so a data directory keeps the port of its first start. */
+/** Returns the port stored in the data directory, if any. A member must keep it, as it is part of its identity. */
 async function recordedPort({
   id,
   dataDir = `kv_data/server-${id}`,

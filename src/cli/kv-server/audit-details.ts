@@ -17,11 +17,11 @@ import { rightText } from "../../kv/protocol/right-text.ts";
 import { spanText } from "../../kv/protocol/span-text.ts";
 import { ADDING, numberedKey } from "../../kv/protocol/transaction.ts";
 
-/* What a line of the audit says of each procedure, beside who called and how it ended. */
+/** The procedure-specific fields of an audit log line. `audit.ts` adds the caller and the outcome. */
 
 export type Fields = Readonly<Record<string, unknown>>;
 
-/** A key as it is, or in base64 if it is no text. */
+/** Describes one changed key for the audit log. A key that is not UTF-8 is written in base64. */
 export function changeOf(kind: "put" | "delete", bytes: Uint8Array): Fields {
   const key = Buffer.from(bytes);
   return isUtf8(key) ? { kind, key: key.toString() } : { kind, keyBase64: key.toString("base64") };
@@ -42,8 +42,8 @@ const SETTING_NAMES: Readonly<Record<number, string>> = {
   [KV_QUOTA_BYTES]: "quota",
 };
 
-/** What the caller asked for, whatever came of it. */
-export const ASKED: { readonly [N in KvName]?: (args: ArgsOf<N>) => Fields } = {
+/** For each procedure, the audit fields that describe its request. They are logged whatever the outcome. */
+export const REQUEST_FIELDS: { readonly [N in KvName]?: (args: ArgsOf<N>) => Fields } = {
   changeAccess: (change) => ({
     granted: rightsOf(change.granted),
     revoked: rightsOf(withoutCondition(change).revoked),
@@ -61,36 +61,38 @@ export const ASKED: { readonly [N in KvName]?: (args: ArgsOf<N>) => Fields } = {
   leaseRevoke: ({ leases }) => leasesOf(leases),
 };
 
-/** What a call has done that was answered KV_OK. */
-export interface Done extends Fields {
-  /** The revisions with changes whose keys only the store knows. */
+/** The audit fields that describe the effects of a successful call. */
+export interface EffectFields extends Fields {
+  /** The revisions whose changed keys must be looked up in the store, because the call does not name them. */
   readonly unknown?: { readonly first: number; readonly last: number; readonly count?: number };
 }
 
 type OkOf<N extends KvName> =
   ResOf<N> extends { readonly result: infer Result } ? Extract<Result, { ok: unknown }>["ok"] : never;
 
-export const DONE: { readonly [N in KvName]?: (args: ArgsOf<N>, ok: OkOf<N>, header: KvHeader) => Done } = {
+export const EFFECT_FIELDS: {
+  readonly [N in KvName]?: (args: ArgsOf<N>, ok: OkOf<N>, header: KvHeader) => EffectFields;
+} = {
   put: ({ key }) => ({ changes: [changeOf("put", key)] }),
   delete: ({ key }) => ({ changes: [changeOf("delete", key)] }),
   lock: (_, { place }) => ({ changes: [changeOf("put", place)] }),
-  txn: ofTransaction,
+  txn: transactionFields,
   leaseRevoke(_, { ended, deleted }, { server, revision }) {
     if (deleted === 0) return { changes: [] };
-    if (server !== 0) return ofDeletions(revision, deleted);
-    // etcd gives each lease one revision, and others may write in between.
+    if (server !== 0) return deletionFields(revision, deleted);
+    // This server is a gateway. etcd revokes each lease in its own revision, and other writes may lie in between.
     return ended === 1
       ? { revision, unknown: { first: revision, last: revision, count: deleted } }
       : { changes: null };
   },
 };
 
-/** A member's store counts a revision for each key. */
-export function ofDeletions(revision: number, count: number): Done {
+/** Describes `count` deletions that ended at `revision`. The native engine uses one revision number per key. */
+export function deletionFields(revision: number, count: number): EffectFields {
   return { revision, unknown: { first: revision - count + 1, last: revision, count } };
 }
 
-function ofTransaction(args: KvTxnArgs, { branch, revision, results }: KvTxnOk): Done {
+function transactionFields(args: KvTxnArgs, { branch, revision, results }: KvTxnOk): EffectFields {
   const ran = args.branches[branch]!;
   const { writes = [] } = PROCEDURES.txn.touches({ ...args, branches: [ran] });
   const fields = { branch, writes: writes.length > 0 ? writes.map(spanText) : undefined };
@@ -110,6 +112,6 @@ function ofTransaction(args: KvTxnArgs, { branch, revision, results }: KvTxnOk):
     if (kind === KvOpKind.KV_OP_DELETE && Number(number) !== 0)
       last.set(toLatin1(key), changeOf("delete", key));
   }
-  // Without a change, its revision is the one that it has read.
+  // If nothing changed, `revision` is only the revision that the transaction read, so it is omitted.
   return { ...fields, changes: [...last.values()], ...(last.size === 0 && { revision: undefined }) };
 }

@@ -4,7 +4,7 @@ import { describeSystemError, errnoOf } from "../../base/system-error.ts";
 
 /** Key names are confidential, so only the owner may read this file. */
 const MODE = 0o600;
-/** A write to a pipe or a terminal that nobody reads must fail rather than wait: the process could not exit. */
+/** The file is opened non-blocking, because a blocked write to an unread pipe or terminal would prevent exit. */
 const FLAGS =
   constants.O_WRONLY | constants.O_APPEND | constants.O_CREAT | constants.O_NONBLOCK | constants.O_NOCTTY;
 /** How much is buffered for a slow or full disk before lines are dropped. */
@@ -12,7 +12,7 @@ const WAITING_MAX = 16 << 20;
 const RETRY_MS = { pipe: 10, disk: 1_000 };
 const NOTHING = Buffer.alloc(0);
 
-/** Under systemd these are sockets, which cannot be opened by name. */
+/** The paths that mean a standard stream. Under systemd, those streams are sockets, which cannot be opened by path. */
 const STANDARD: Readonly<Record<string, "stdout" | "stderr">> = {
   "-": "stdout",
   "/dev/stdout": "stdout",
@@ -24,25 +24,25 @@ const STANDARD: Readonly<Record<string, "stdout" | "stderr">> = {
 };
 
 /**
- * An append-only file of lines. Callers never wait for the disk. While that is full, lines are buffered. When the file
- * is renamed or removed, later lines go to a new one of its name.
+ * An append-only file of lines. Callers never wait for the disk, and lines are buffered while it is full. If the file
+ * is renamed or removed, as in log rotation, later lines go to a new file at the same path.
  */
 export class AuditFile {
-  /** undefined: it is not opened by name. */
+  /** The file's path, or undefined for standard output or standard error. */
   private readonly path: string | undefined;
   private readonly onProblem: (problem: string) => void;
   private fd: number;
   /** The lines of the current write that are not completely written yet. */
   private begun: Buffer = NOTHING;
-  /** How much of the first of those lines is in the open file. A new file gets the whole line again. */
+  /** How many bytes of the first unfinished line are written. After a rotation, the whole line is written again. */
   private writtenBytes = 0;
   /** Lines queued after the current write. */
   private waiting = "";
   /** How many lines were dropped after those in `waiting`. */
   private dropped = 0;
   private isWriting = false;
-  /** The name leads elsewhere, and no file can be opened there. */
-  private isAstray = false;
+  /** True if the file was rotated but could not be reopened, so that lines still go to the old file. */
+  private isReopenFailing = false;
   private retry: NodeJS.Timeout | undefined;
   /** The last problem reported; cleared when a write succeeds. */
   private problem = "";
@@ -64,7 +64,7 @@ export class AuditFile {
   add(line: string): void {
     if (this.waiting.length > WAITING_MAX) {
       this.dropped += 1;
-      this.tell("writing is too slow, so audit lines are being dropped");
+      this.reportProblem("writing is too slow, so audit lines are being dropped");
     } else {
       this.waiting += `${line}\n`;
     }
@@ -73,7 +73,7 @@ export class AuditFile {
 
   /** Writes what can be written without waiting, for use at exit. */
   finish(): void {
-    if (!this.isWriting && !this.isFlushed) this.followName();
+    if (!this.isWriting && !this.isFlushed) this.reopenIfRotated();
     const rest = Buffer.concat([
       this.isWriting ? NOTHING : this.begun.subarray(this.writtenBytes),
       this.takeWaiting(),
@@ -81,7 +81,7 @@ export class AuditFile {
     try {
       for (let at = 0; at < rest.length; ) at += writeSync(this.fd, rest, at);
     } catch (error) {
-      this.tell(
+      this.reportProblem(
         `${errnoOf(error) === "EAGAIN" ? "no process is reading it" : describeSystemError(error)}, so audit lines are being dropped`,
       );
     }
@@ -93,7 +93,7 @@ export class AuditFile {
       if (this.waiting === "") return;
       this.begun = this.takeWaiting();
     }
-    this.followName();
+    this.reopenIfRotated();
     this.isWriting = true;
     write(this.fd, this.begun.subarray(this.writtenBytes), (error, written) => {
       this.isWriting = false;
@@ -102,7 +102,7 @@ export class AuditFile {
       const lineStart = this.begun.subarray(0, end).lastIndexOf("\n") + 1;
       this.begun = this.begun.subarray(lineStart);
       this.writtenBytes = end - lineStart;
-      if (this.isFlushed && !this.isAstray) this.problem = "";
+      if (this.isFlushed && !this.isReopenFailing) this.problem = "";
       this.write();
     });
   }
@@ -118,11 +118,11 @@ export class AuditFile {
 
   private failed(error: Error): void {
     const isSlow = errnoOf(error) === "EAGAIN";
-    if (!isSlow) this.tell(describeSystemError(error));
+    if (!isSlow) this.reportProblem(describeSystemError(error));
     this.retry = setTimeout(() => this.write(), isSlow ? RETRY_MS.pipe : RETRY_MS.disk).unref();
   }
 
-  private followName(): void {
+  private reopenIfRotated(): void {
     if (this.path === undefined) return;
     try {
       const named = statSync(this.path, { throwIfNoEntry: false });
@@ -136,20 +136,20 @@ export class AuditFile {
         // The file was truncated, for example by logrotate's copytruncate.
         this.writtenBytes = 0;
       }
-      this.isAstray = false;
+      this.isReopenFailing = false;
     } catch (error) {
-      this.isAstray = true;
-      this.tell(`${describeSystemError(error)}; still writing to the previously opened file`);
+      this.isReopenFailing = true;
+      this.reportProblem(`${describeSystemError(error)}; still writing to the previously opened file`);
     }
   }
 
-  private tell(problem: string): void {
+  private reportProblem(problem: string): void {
     if (problem !== this.problem) this.onProblem(problem);
     this.problem = problem;
   }
 }
 
-/** A server that stops while its disk is full leaves a partial line, which must not swallow the next line. */
+/** Whether the file lacks a final newline, as after a stop on a full disk. The next line must not be joined to it. */
 function endsInPartialLine(path: string): boolean {
   let fd: number | undefined;
   try {
@@ -166,7 +166,10 @@ function endsInPartialLine(path: string): boolean {
   }
 }
 
-/** Node makes a pipe or socket non-blocking when its stream is first asked for, but not a terminal. */
+/**
+ * Returns a non-blocking descriptor for a standard stream. Node makes a pipe or socket non-blocking when the stream is
+ * first accessed, but a terminal has to be reopened.
+ */
 function openStandard(name: "stdout" | "stderr"): number {
   const { fd } = process[name];
   return isatty(fd) ? openSync(`/dev/${name}`, FLAGS) : fd;

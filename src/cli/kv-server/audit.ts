@@ -10,7 +10,15 @@ import { spanText } from "../../kv/protocol/span-text.ts";
 import { CallRefusal } from "../../oncrpc/dispatch/call-refusal.ts";
 import type { CallContext } from "../../oncrpc/procedure.ts";
 import { decodeXdr } from "../../xdr/codec.ts";
-import { ASKED, changeOf, DONE, type Done, type Fields, leasesOf, ofDeletions } from "./audit-details.ts";
+import {
+  changeOf,
+  deletionFields,
+  EFFECT_FIELDS,
+  type EffectFields,
+  type Fields,
+  leasesOf,
+  REQUEST_FIELDS,
+} from "./audit-details.ts";
 import { AuditFile } from "./audit-file.ts";
 
 /** How long a server that stops waits for the last lines. */
@@ -36,7 +44,7 @@ export class Audit implements Guard {
   private readonly unfinished = new Set<Fields>();
 
   /**
-   * @param onProblem  told when lines cannot be written; the server continues
+   * @param onProblem  called when lines cannot be written; the server continues
    * @throws the system's error when the file cannot be opened
    */
   constructor(path: string, onProblem: (problem: string) => void) {
@@ -62,11 +70,11 @@ export class Audit implements Guard {
         ...callerOf(context),
         procedure: call.name,
         ...aboutOf(touched),
-        ...ASKED[name]?.(args as never),
+        ...REQUEST_FIELDS[name]?.(args as never),
         outcome: isDenied ? "DENIED" : (STATUS_NAMES.get(status!) ?? "FAILED"),
         revision: answer?.result.ok?.revision,
-        ...(mayBeApplied && name in DONE && { changes: null }),
-        ...(answer && DONE[name]?.(args as never, answer.result.ok as never, answer.header)),
+        ...(mayBeApplied && name in EFFECT_FIELDS && { changes: null }),
+        ...(answer && EFFECT_FIELDS[name]?.(args as never, answer.result.ok as never, answer.header)),
       });
     };
   }
@@ -76,7 +84,7 @@ export class Audit implements Guard {
     this.write({ time, ...callerOf(caller), procedure: "HTTP", request, outcome: "DENIED", reason });
   }
 
-  /** This server leads, and has ended leases that were not renewed. */
+  /** Logs the expired leases that this server has revoked as the leader. */
   expired({ leases, deleted, revision }: ExpiredLeases): void {
     const line = {
       time: new Date().toISOString(),
@@ -84,7 +92,7 @@ export class Audit implements Guard {
       address: null,
       procedure: KV_LEASE_REVOKE.name,
     };
-    const done = deleted === 0 ? { changes: [] } : ofDeletions(revision, deleted);
+    const done = deleted === 0 ? { changes: [] } : deletionFields(revision, deleted);
     this.write({ ...line, ...leasesOf(leases), expired: true, outcome: "OK", ...done });
   }
 
@@ -94,14 +102,14 @@ export class Audit implements Guard {
     while ((this.unfinished.size > 0 || !this.file.isFlushed) && performance.now() < endMs) await sleep(5);
   }
 
-  private write({ unknown, ...line }: Done): void {
+  private write({ unknown, ...line }: EffectFields): void {
     if (unknown === undefined) this.file.add(JSON.stringify(line));
     else void this.writeWithKeys(line, unknown);
   }
 
   private async writeWithKeys(
     line: Fields,
-    { first, last, count }: NonNullable<Done["unknown"]>,
+    { first, last, count }: NonNullable<EffectFields["unknown"]>,
   ): Promise<void> {
     this.unfinished.add(line);
     const events = await this.port?.changesIn(first, last).catch(() => undefined);

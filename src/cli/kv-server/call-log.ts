@@ -5,7 +5,7 @@ import { KvStatus } from "../../kv/gen/kv.ts";
 import type { KvName, Touched } from "../../kv/protocol/procedures.ts";
 import { spanText } from "../../kv/protocol/span-text.ts";
 
-/** Of a call with many keys. */
+/** The most keys or key ranges that a log line shows for one call. */
 const SPANS_SHOWN = 3;
 
 /** `DEBUG=sundial:kv:calls` logs each call: what it is about, who made it, and how long it took. */
@@ -31,7 +31,7 @@ function calledText(name: KvName, { reads = [], writes = [] }: Touched): string 
   return [name, [...spans.slice(0, SPANS_SHOWN), ...others].join(", ")].join(" ").trimEnd();
 }
 
-/** One line about a call that took long, with what it waited for. */
+/** Formats the log line for a slow call, with a breakdown of where its time went. */
 export function describeSlowCall({ name, touched, peer, outcome, ms, spent, others }: SlowCall): string {
   const { disk, busy, leaderless } = spent;
   const rest = Math.max(0, ms - disk - busy - leaderless);

@@ -5,6 +5,6 @@ export function certsOption(): Option {
     "--certs <directory>",
     "directory of TLS certificates (see kv_client cert); encrypts all connections and requires client certificates",
   );
-  // Compose files set a variable that they have no value for to nothing.
+  // An empty variable counts as unset, because Docker Compose passes undefined variables as empty strings.
   return process.env["SUNDIAL_CERTS"] === "" ? option : option.env("SUNDIAL_CERTS");
 }

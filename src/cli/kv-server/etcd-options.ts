@@ -56,7 +56,7 @@ export function addEtcdFlags(program: Command): Command {
 }
 
 /**
- * With a flag of the other engine, somebody expects the data where it will not be.
+ * Rejects flags of the other engine, which suggest that the user expects the data to be stored elsewhere.
  * @throws KvServerError `USAGE`
  */
 export function requireFlagsOf(engine: EtcdFlags["engine"], program: Command): void {
@@ -72,7 +72,7 @@ export function requireFlagsOf(engine: EtcdFlags["engine"], program: Command): v
 }
 
 /**
- * What the flags say, or else etcdctl's variables.
+ * Returns the etcd connection options from the flags, falling back to the `ETCDCTL_*` variables.
  * @throws KvServerError `USAGE`
  */
 export function etcdOptions(flags: EtcdFlags, env: NodeJS.ProcessEnv): EtcdOptions {
@@ -93,7 +93,10 @@ export function etcdOptions(flags: EtcdFlags, env: NodeJS.ProcessEnv): EtcdOptio
   };
 }
 
-/** @throws KvServerError `USAGE` if the files that `read` returns cannot be used */
+/**
+ * Loads and validates etcd's TLS files, and adds a `renewed` function that reloads them if they have changed.
+ * @throws KvServerError `USAGE` if the files that `read` returns cannot be used
+ */
 function renewable(read: () => EtcdTls, files: EtcdTls = read()): EtcdTls {
   requireUsable(files);
   const renewed = (): EtcdTls | undefined => {

@@ -9,7 +9,7 @@ import type { Awaited } from "../../kv/native/members/formation.ts";
 import type { ServerEvent } from "../../kv/native/process/events.ts";
 import type { FileSystemKind } from "../../kv/native/process/file-system.ts";
 
-/** One line for the operator. */
+/** Formats a server event as a log line. */
 export function describeEvent(
   event: Exclude<ServerEvent | EtcdEvent, { kind: "failed" | "removed" | "identified" | "leasesExpired" }>,
 ): string {
@@ -263,7 +263,7 @@ const STANDING_NOTES: Readonly<Record<RaftStanding, string>> = {
   [RaftStanding.RAFT_JOINING]: " (joining)",
 };
 
-/** What an operator should look at, or see to at once; anything else is for the record. */
+/** The events that are logged as errors or warnings. Other events are informational. */
 const SEVERITIES: Partial<Readonly<Record<(ServerEvent | EtcdEvent)["kind"], KvSeverity>>> = {
   callFailed: KvSeverity.KV_ERROR,
   certificatesMissing: KvSeverity.KV_ERROR,

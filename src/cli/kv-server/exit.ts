@@ -14,7 +14,7 @@ export const SERVER_EXIT_CODES: Readonly<Record<KvServerErrorCode, number>> = {
   REMOVED: 9,
 };
 
-/** Ends the process at once, before there is a server. */
+/** Prints an error and exits immediately with its code. It is for failures before the server has started. */
 export function exitWith(error: KvServerError): never {
   sayLine(`kv_server: ${error.message}`);
   process.exit(SERVER_EXIT_CODES[error.code]);

@@ -20,7 +20,7 @@ export interface HttpSettings {
   readonly origins: readonly string[];
 }
 
-/** @throws KvServerError `USAGE` */
+/** Parses the HTTP flags, or returns undefined without `--http`. Throws a `KvServerError` (`USAGE`) if invalid. */
 export function httpSettings(flags: ServerFlags): HttpSettings | undefined {
   const { http, httpData: hasApi = false, httpNames, httpOrigins } = flags;
   if (httpOrigins !== undefined && !hasApi)
@@ -56,12 +56,12 @@ function parseOrigin(text: string): string {
 }
 
 /**
- * Reads what `--http` says, `9101` or `db1:9101`.
- * @param isOpen  whether others may reach it although nothing is encrypted
+ * Parses the value of `--http`, such as `9101` or `db1:9101`.
+ * @param isOpen  whether a non-loopback address is allowed, as it is with `--certs` or `--insecure`
  * @throws KvServerError `USAGE`
  */
 export function parseHttp(text: string, isOpen: boolean): HostPort {
-  const { host, port } = placeOf(text);
+  const { host, port } = parseListenAddress(text);
   if (port === 0) throw new KvServerError("USAGE", `--http=${text}: choose a port from 1 to 65535`);
   if (!isOpen && !isLoopbackHost(host)) {
     const problem =
@@ -71,7 +71,7 @@ export function parseHttp(text: string, isOpen: boolean): HostPort {
   return { host: host === "localhost" ? "127.0.0.1" : host, port };
 }
 
-function placeOf(text: string): HostPort {
+function parseListenAddress(text: string): HostPort {
   try {
     return parseAddress(/^\d+$/.test(text) ? `localhost:${text}` : text);
   } catch (error) {
@@ -81,8 +81,8 @@ function placeOf(text: string): HostPort {
 }
 
 /**
- * @param rpcPort  undefined until the engine has started; HTTPS then uses the certificates that this port accepted
- * @throws KvServerError `CANNOT_LISTEN` (the promise)
+ * Starts the HTTP listener. Rejects with a `KvServerError` (`CANNOT_LISTEN`) if that fails.
+ * @param rpcPort  returns the RPC listener once the engine has started. HTTPS then uses that listener's certificates
  */
 export async function openSite(
   { address, names: given, origins }: HttpSettings,
@@ -103,12 +103,12 @@ export async function openSite(
   );
 }
 
-/** As many as the status page alone gets. */
+/** The lowest limit on HTTP connections. It equals the limit of a server that has only the status page. */
 const CONNECTIONS_MIN = 64;
 /** HTTP's share of the open file limit. The rest is for RPC connections and the server's data. */
 const FILES_SHARE = 1 / 3;
 
-/** @param wanted  the value of `--max-connections` */
+/** Creates the HTTP API, with `wanted` (`--max-connections`) connections if the open file limit allows it. */
 export async function newApi(wanted: number, onEvent: (event: ServerEvent) => void): Promise<HttpApi> {
   const { HttpApi } = await import("../../kv/front/http/api.ts");
   const openFiles = openFilesLimit();
@@ -121,7 +121,7 @@ function errorsTo(onEvent: (event: ServerEvent) => void): (error: unknown, peer:
   return (error, peer) => onEvent({ kind: "connectionFailed", peer, error });
 }
 
-/** For people to open. */
+/** Formats the log line that gives the URL of the status page. */
 export function whereText({ host, port }: HostPort, certs: string | undefined, hasKeys: boolean): string {
   const url = `${certs === undefined ? "http" : "https"}://${formatAddress(host === "127.0.0.1" ? "localhost" : host, port)}/`;
   return `${hasKeys ? "keys, " : ""}status page and metrics at ${url}`;

@@ -5,7 +5,7 @@ import { RpcAddressError } from "../../oncrpc/index.ts";
 
 type Flag = "--peers" | "--join";
 
-/** A longer text is not shown again in a message. */
+/** The longest flag value that an error message quotes. */
 const TEXT_SHOWN_MAX = 255;
 
 /**
@@ -35,7 +35,7 @@ export function parsePeerList(text: string): PeerList {
 }
 
 /**
- * Reads what `--join` says, `localhost:9001,localhost:9002`: some or all of the members of a cluster.
+ * Parses the value of `--join`, such as `localhost:9001,localhost:9002`: some or all of the members of a cluster.
  * @throws KvServerError `USAGE`
  */
 export function parseJoinList(text: string): readonly string[] {

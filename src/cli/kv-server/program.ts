@@ -1,3 +1,7 @@
+/**
+ * The `kv_server` program: its flags, its log and audit log, and its startup and shutdown. Start reading at
+ * `runServer`, and continue with `serve.ts`.
+ */
 import { Command, CommanderError, Option } from "commander";
 import { SOFTWARE } from "../../base/version.ts";
 import { KV_VALUE_MAX } from "../../kv/gen/kv.ts";
@@ -18,14 +22,11 @@ import { gatewayOptions, type ServerFlags, serverOptions } from "./server-option
 
 const CONNECTIONS_MAX = 65_535;
 const KEY_MEMORY_MIB_MAX = ARENA_LIMIT_BYTES / 2 ** 20;
-/**
- * The log covers some minutes of writing, so a restarted server finds everything that it has missed in the
- * logs of the others.
- */
+/** The default of `--log-retain-mib`. It covers minutes of writes, so a restarted server needs no snapshot. */
 const LOG_RETAIN_MIB = 256;
 const LOG_RETAIN_MIB_MAX = 1 << 20;
 
-/** @param start  called with the checked flags */
+/** Defines the command line of `kv_server`. `start` is called with the validated options. */
 export function buildServerProgram(
   start: (options: EngineOptions, run: ServerRun) => Promise<void>,
 ): Command {
@@ -51,7 +52,7 @@ export function buildServerProgram(
     .option(
       "--host <address>",
       "address to listen on",
-      // Brackets belong to an IPv6 address that has a port behind it.
+      // Strip the brackets of an IPv6 address, which are needed only before a port.
       (host: string) => host.replace(/^\[(.*)\]$/, "$1"),
       "localhost",
     )
@@ -136,7 +137,7 @@ function addMonitoring(program: Command): Command {
     );
 }
 
-/** Times, sizes and numbers, all with defaults. */
+/** Adds the flags for timeouts and limits. */
 function addLimits(program: Command): Command {
   return program
     .option(
@@ -225,7 +226,7 @@ export async function runServer(argv: readonly string[]): Promise<void> {
   }
 }
 
-/** One line from what commander has to say. */
+/** Converts commander's error to a one-line usage error. */
 function usageError(program: Command, error: CommanderError): KvServerError {
   return new KvServerError("USAGE", usageText({ message: withSuggestion(program, error) }, "kv_server"));
 }

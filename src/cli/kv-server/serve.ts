@@ -42,7 +42,7 @@ export async function serve(options: EngineOptions, run: ServerRun): Promise<voi
   const say = (text: string): void => log.say({ text });
   const audit = openAudit(run.audit, log);
   sendLogTo(sayLine);
-  // The reader of the messages may go away. That is no reason to stop.
+  // The server keeps running if the reader of standard error goes away.
   process.stderr.on("error", () => {});
   const fail = (error: unknown): never => {
     const failure = toServerError(error, "dataDir" in options ? options.dataDir : "kv_server");
@@ -70,7 +70,7 @@ export async function serve(options: EngineOptions, run: ServerRun): Promise<voi
     news?.stop();
     site?.leave();
     await Promise.all([api?.leave(), listing.end()]);
-    // A server that is not up yet has nothing to hand over: it is only interrupted while it reads its files.
+    // A server that is still starting has no leadership to hand over, and can be interrupted as it reads its files.
     await server?.stop().catch(fail);
     await audit?.close();
   };
@@ -107,7 +107,7 @@ export async function serve(options: EngineOptions, run: ServerRun): Promise<voi
   });
 }
 
-/** A heavy client's name stays out of the journal, which every user may read. */
+/** Logs an event. Throttling events name a client, so they stay out of the journal, which every user may read. */
 function logEvent(log: ServerLog, event: Parameters<typeof describeEvent>[0]): void {
   const isPrivate = event.kind === "heavyClient";
   log.say({ text: describeEvent(event), severity: severityOf(event), event: event.kind, isPrivate });

@@ -2,7 +2,7 @@ import type { Journal } from "../../kv/front/monitor/journal.ts";
 import { KvSeverity } from "../../kv/gen/kv.ts";
 import type { Clock } from "../../kv/platform/ports.ts";
 
-/** `text`: as it is said; `timed`: with time and level; `json`: an object a line. */
+/** `text` is the plain message, `timed` adds a timestamp and a level, and `json` writes one object per line. */
 export const LOG_FORMATS = ["text", "timed", "json"] as const;
 export type LogFormat = (typeof LOG_FORMATS)[number];
 
@@ -12,13 +12,13 @@ const LEVELS: Readonly<Record<KvSeverity, string>> = {
   [KvSeverity.KV_ERROR]: "error",
 };
 
-/** The same words are said so often … */
-const TIMES = 3;
-/** … in so long, and then not for as long. */
-const SPELL_MS = 600_000;
+/** How many times an identical message is logged within `REPEAT_WINDOW_MS`. Further repeats are suppressed. */
+const REPEATS_MAX = 3;
+/** The period over which repeats of a message are counted, starting at its first occurrence. */
+const REPEAT_WINDOW_MS = 600_000;
 const REMEMBERED_MAX = 1_000;
 
-interface Said {
+interface Repeats {
   readonly sinceMs: number;
   times: number;
 }
@@ -26,21 +26,21 @@ interface Said {
 export interface LogLine {
   readonly text: string;
   readonly severity?: KvSeverity;
-  /** What happened, in one word for programs. */
+  /** The machine-readable kind of event, such as `elected`. */
   readonly event?: string;
-  /** It may name keys, which are the business of those alone who read the log. */
+  /** True if the line may name keys or clients. It is then kept out of the journal, which every user may read. */
   readonly isPrivate?: boolean;
 }
 
-/** What a server says to its operator: a line for each event, and none again and again for ever. */
+/** The server's log. It writes one line per event, and suppresses frequent repeats. */
 export class ServerLog {
-  /** 0: a gateway to etcd. null: the cluster has not said yet which server this is. */
+  /** The server's id. It is 0 for an etcd gateway, and null until the cluster has assigned an id. */
   server: number | null;
   private readonly format: LogFormat;
   private readonly clock: Pick<Clock, "nowMs" | "timeOfDayMs">;
   private readonly write: (line: string) => void;
   private readonly journal: Journal;
-  private readonly said = new Map<string, Said>();
+  private readonly repeats = new Map<string, Repeats>();
 
   constructor(
     server: number | null,
@@ -57,24 +57,24 @@ export class ServerLog {
   }
 
   say({ text, severity = KvSeverity.KV_INFO, event, isPrivate = false }: LogLine): void {
-    const times = this.timesSaid(text);
-    if (times > TIMES) return;
-    const note = times === TIMES ? " (repeated often; suppressed for the next 10 minutes)" : "";
+    const times = this.countRepeat(text);
+    if (times > REPEATS_MAX) return;
+    const note = times === REPEATS_MAX ? " (repeated often; suppressed for the next 10 minutes)" : "";
     if (!isPrivate) this.journal.add(`${text}${note}`, severity);
     this.write(this.lineOf(`${text}${note}`, severity, event));
   }
 
-  /** How often it was said lately, this time included. */
-  private timesSaid(text: string): number {
-    const { said } = this;
+  /** Counts an occurrence of a message, and returns the total in its current window. */
+  private countRepeat(text: string): number {
+    const { repeats } = this;
     const nowMs = this.clock.nowMs();
-    const before = said.get(text);
-    if (before !== undefined && nowMs - before.sinceMs < SPELL_MS) {
+    const before = repeats.get(text);
+    if (before !== undefined && nowMs - before.sinceMs < REPEAT_WINDOW_MS) {
       before.times += 1;
       return before.times;
     }
-    if (said.size >= REMEMBERED_MAX) said.clear();
-    said.set(text, { sinceMs: nowMs, times: 1 });
+    if (repeats.size >= REMEMBERED_MAX) repeats.clear();
+    repeats.set(text, { sinceMs: nowMs, times: 1 });
     return 1;
   }
 

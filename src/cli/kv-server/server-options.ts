@@ -17,10 +17,10 @@ import { type EtcdFlags, etcdOptions } from "./etcd-options.ts";
 import { parseJoinList, parsePeerList } from "./peer-list.ts";
 import type { LogFormat } from "./server-log.ts";
 
-/** What comes in one answer to KV_RANGE, well below the limit of a record. */
+/** The most key and value bytes in one KV_RANGE response. This is well below the size limit of an RPC record. */
 const RANGE_BYTES = 1 << 20;
 
-/** The flags of `kv_server`, as its help has them. */
+/** The parsed flags of `kv_server`. `program.ts` describes each flag. */
 export interface ServerFlags extends EtcdFlags {
   readonly id?: number | "auto";
   readonly port?: number;
@@ -54,7 +54,7 @@ export interface ServerFlags extends EtcdFlags {
 }
 
 /**
- * What the flags say, checked.
+ * Validates the flags, and converts them to the options of the native engine.
  * @throws KvServerError `USAGE`
  */
 export function serverOptions(flags: ServerFlags): Omit<KvServerOptions, "onEvent"> {
@@ -76,11 +76,11 @@ export function serverOptions(flags: ServerFlags): Omit<KvServerOptions, "onEven
   );
   const id = given === "auto" ? founderId(flags, named, advertise) : given;
   const peers = othersOf(named, id, advertise);
-  if (given === "auto" && id !== 0 && peers.addresses.length === 0 && !isOfCluster(dataDir))
+  if (given === "auto" && id !== 0 && peers.addresses.length === 0 && !belongsToCluster(dataDir))
     throw usage(
       "--id=auto needs other servers in --peers, or this server would form a second cluster after losing its disk; for a single-server cluster, use --id=1",
     );
-  if (flags.peers?.trim() === "" && !isOfCluster(dataDir))
+  if (flags.peers?.trim() === "" && !belongsToCluster(dataDir))
     throw usage("--peers is empty; list the cluster's servers, or omit the flag for a single-server cluster");
   return {
     id,
@@ -100,19 +100,19 @@ export function serverOptions(flags: ServerFlags): Omit<KvServerOptions, "onEven
   };
 }
 
-/** The id with which a server forms the cluster: its position in `--peers`. 0: it forms none, and waits to be added. */
+/** Returns a founding member's id for `--id=auto`, from its entry in `--peers`, or 0 if it must wait to be added. */
 function founderId({ join }: ServerFlags, { addresses, ids }: PeerList, own: string): number {
   if (addresses.length === 0) return join === undefined ? 1 : 0;
   return ids.get(own) ?? addresses.indexOf(own) + 1;
 }
 
 /**
- * The same for `--engine=etcd`.
+ * Validates the flags, and converts them to the options of an etcd gateway.
  * @throws KvServerError `USAGE`
  */
 export function gatewayOptions(flags: ServerFlags): Omit<EtcdGatewayOptions, "onEvent"> {
   const port = required("--port <number>", flags.port);
-  // No other server calls a gateway: only its certificate needs a name for it.
+  // No other server calls a gateway, so it needs an advertise address only to match its certificate.
   const advertise = checkAddresses(
     flags,
     flags.certs === undefined ? formatAddress(flags.host, port) : undefined,
@@ -138,18 +138,18 @@ function usage(message: string, cause?: unknown): KvServerError {
   return new KvServerError("USAGE", message, cause);
 }
 
-/** commander would complain of a missing flag before it looks for one that is spelt wrong. */
+/** Requires a flag. commander's own check is not used, because it would report a misspelled flag as missing. */
 function required<Value>(flag: string, value: Value | undefined): Value {
   if (value !== undefined) return value;
   throw usage(usageText({ message: `required option '${flag}' not specified` }, "kv_server"));
 }
 
-/** A server that already belongs to a cluster may not need the source, so its error is deferred. */
+/** Opens the source of `--restore`. An existing member may no longer need it, so there an error is deferred. */
 function restoreSource(path: string, dataDir: string): NonNullable<KvServerOptions["restore"]> {
   try {
     return readable(path);
   } catch (error) {
-    if (error instanceof KvServerError && isOfCluster(dataDir)) return { path, error };
+    if (error instanceof KvServerError && belongsToCluster(dataDir)) return { path, error };
     throw error;
   }
 }
@@ -178,9 +178,8 @@ function readable(path: string): StoredSnapshotFile | { readonly directory: stri
 }
 
 /**
- * Checks where the server listens, and where the others reach it.
- * @param named  its own address in `--peers`
- * @returns the address for the others
+ * Validates the listen and advertise addresses, and returns the advertise address.
+ * @param named  this server's address in `--peers`, which is the default for `--advertise`
  */
 function checkAddresses(flags: ServerFlags, named: string | undefined): string {
   const { host, port, advertise = named } = flags;
@@ -202,7 +201,7 @@ function checkAddresses(flags: ServerFlags, named: string | undefined): string {
   }
 }
 
-/** Where `--peers` names ids, it says where this server is, too, unless it cannot be reached there. */
+/** Returns the address that `--peers` lists for this server's id, unless it conflicts with `--host` or `--port`. */
 function ownAddressIn({ ids }: PeerList, id: number, port: number, host: string): string | undefined {
   const address = [...ids.keys()].find((one) => ids.get(one) === id);
   if (address === undefined) return undefined;
@@ -242,8 +241,8 @@ function membersToJoin({ join, peers, restore }: ServerFlags, own: string): read
   throw usage(`--join: ${own} is this server's own address; list existing members of the cluster`);
 }
 
-/** Whether the data directory says who the others are: then `--peers` does not count. */
-function isOfCluster(dataDir: string): boolean {
+/** Whether the data directory already belongs to a cluster. Its stored member list then overrides `--peers`. */
+function belongsToCluster(dataDir: string): boolean {
   try {
     return JSON.parse(readFileSync(join(dataDir, "identity.json"), "utf8")).cluster !== null;
   } catch {

@@ -10,7 +10,7 @@ import {
   type ServedProgram,
 } from "../../oncrpc/index.ts";
 
-/** Has rpcbind tell others where a `kv_server` is, from when it listens to when it stops. */
+/** Keeps a `kv_server` registered with the local rpcbind while it listens. */
 export class RpcbindListing {
   private readonly say: (text: string) => void;
   private registering: Promise<RpcbindRegistration> | undefined;
@@ -19,10 +19,7 @@ export class RpcbindListing {
     this.say = say;
   }
 
-  /**
-   * @param address  where the server listens
-   * @throws KvServerError `NOT_REGISTERED`
-   */
+  /** Registers the server's listen address. Rejects with a `KvServerError` (`NOT_REGISTERED`) on failure. */
   async begin(address: HostPort): Promise<void> {
     this.registering = registerWithRpcbind(programsAt(address));
     try {
@@ -38,7 +35,7 @@ export class RpcbindListing {
     this.say(`registered with rpcbind as program ${KV_PROGRAM} version ${KV_V1}`);
   }
 
-  /** Never fails, but reports what went wrong. */
+  /** Removes the registration. A failure is logged, not thrown. */
   async end(): Promise<void> {
     const registration = await this.registering?.catch(() => undefined);
     if (registration === undefined) return;
@@ -51,7 +48,7 @@ export class RpcbindListing {
   }
 }
 
-/** A server that listens on all addresses of IPv6 does so on those of IPv4, too. */
+/** Returns the registrations for a listen address. `::` also accepts IPv4, so it is registered for both families. */
 function programsAt(address: HostPort): ServedProgram[] {
   const program = { prog: KV_PROGRAM, vers: KV_V1 };
   if (!isIPv6(address.host)) return [{ ...program, netid: "tcp", at: address }];

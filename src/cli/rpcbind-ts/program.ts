@@ -1,3 +1,7 @@
+/**
+ * The `rpcbind-ts` program, which runs the server in `src/rpcbind`. Start reading at `runRpcbind`. `listing.ts` is
+ * separate, and implements `kv_server --rpcbind`.
+ */
 import { accessSync, chownSync, constants, readFileSync } from "node:fs";
 import { isIP } from "node:net";
 import { dirname } from "node:path";
@@ -14,7 +18,7 @@ import { onStop } from "../signals.ts";
 import { usageText } from "../usage-text.ts";
 
 const NAME = "rpcbind-ts";
-/** The port of every rpcbind. */
+/** The well-known port of rpcbind. */
 const PORT = 111;
 /** Where Debian's rpcbind keeps its registrations. */
 const STATE_FILE = "/run/rpcbind/rpcbind.xdr";
@@ -27,7 +31,7 @@ type Exit = (typeof Exit)[keyof typeof Exit];
 interface Flags {
   readonly bind: readonly string[];
   readonly port: number;
-  /** The path; false: none. */
+  /** The path of the Unix-domain socket, or false with `--no-socket`. */
   readonly socket: string | false;
   readonly remoteCalls?: true;
   readonly warmStart?: true;
@@ -40,10 +44,10 @@ interface Flags {
   readonly l?: true;
 }
 
-/** What to do after the flags were read. */
+/** The settings for one run of `rpcbind-ts`, derived from its flags. */
 export interface RpcbindRun {
   readonly server: RpcbindServerOptions & { readonly port: number };
-  /** The user to become when everything is open; undefined: the process keeps its user. */
+  /** The user to switch to after the sockets are open, or undefined to keep the current user. */
   readonly user: string | undefined;
   readonly debug: boolean;
 }
@@ -70,7 +74,7 @@ const REFUSED = {
   l: "libwrap is not used here; -d shows every call",
 } as const;
 
-/** @param run  called with what the flags ask for */
+/** Defines the command line of `rpcbind-ts`. `run` is called with the parsed settings. */
 export function buildRpcbindProgram(run: (asked: RpcbindRun) => Promise<void>): Command {
   const program = new Command(NAME)
     .description("Maps ONC RPC program numbers to addresses. Implements rpcbind versions 2 to 4 (RFC 1833).")
@@ -133,7 +137,7 @@ export async function runRpcbind(argv: readonly string[]): Promise<void> {
 }
 
 async function serve({ server: options, user, debug }: RpcbindRun): Promise<void> {
-  // Loggers look at it when they are loaded.
+  // Loggers read DEBUG when they are loaded, so it must be set before the server is imported.
   if (debug) process.env["DEBUG"] ??= "sundial:*";
   sendLogTo(sayLine);
   // The reader of stderr may have gone, which is no reason to stop.
@@ -203,7 +207,7 @@ function idsOf(user: string): Ids {
   );
 }
 
-/** Gives up the rights of the superuser; ports and socket are open by now. */
+/** Drops root privileges. The ports and the socket must already be open. */
 function become({ uid, gid }: Ids): void {
   process.setgroups?.([]);
   process.setgid?.(gid);
@@ -212,14 +216,14 @@ function become({ uid, gid }: Ids): void {
 
 function describeFailure(error: unknown, port: number): [Exit, string] {
   if (!(error instanceof Error)) return [Exit.INTERNAL, String(error)];
-  // Recognized by its name: importing its class would load the loggers before -d is read.
+  // The error is recognized by its code, because importing its class would load the loggers before -d is read.
   if ((error as NodeJS.ErrnoException).code !== "LISTEN_FAILED") return [Exit.INTERNAL, error.message];
   return [Exit.CANNOT_LISTEN, `${error.message}${adviceFor(error, port)}`];
 }
 
 function adviceFor({ cause }: Error, port: number): string {
   const otherSocket = "; choose another --socket, or none with --no-socket";
-  // The system would allow this, but another server or file is in that place.
+  // Without a system error, the cause is another server or file at the socket's path.
   if (cause === undefined) return otherSocket;
   const { code } = (cause ?? {}) as NodeJS.ErrnoException;
   if (code === "EADDRINUSE") return "; is another rpcbind or port mapper running?";

@@ -1,11 +1,9 @@
 import { type Diagnostic, RpcgenError } from "../../rpcgen/index.ts";
 
-/**
- * What is wrong with `.x` files that were compiled together: each error once, and at the end what would help.
- */
+/** Collects the errors of `.x` files that are compiled together. It prints each once, followed by suggested flags. */
 export class Failures {
   private readonly messages: string[] = [];
-  private readonly told = new Set<Diagnostic>();
+  private readonly reported = new Set<Diagnostic>();
   private readonly flags = new Set<string>();
 
   get isEmpty(): boolean {
@@ -17,8 +15,8 @@ export class Failures {
   }
 
   addErrors({ source, diagnostics, flags }: RpcgenError): void {
-    const fresh = diagnostics.filter((diagnostic) => !this.told.has(diagnostic));
-    for (const diagnostic of fresh) this.told.add(diagnostic);
+    const fresh = diagnostics.filter((diagnostic) => !this.reported.has(diagnostic));
+    for (const diagnostic of fresh) this.reported.add(diagnostic);
     for (const flag of flags) this.flags.add(flag);
     this.add(
       fresh.length > 0
@@ -31,7 +29,7 @@ export class Failures {
     return [...this.messages, ...this.advice()].join("\n\n");
   }
 
-  /** One line with all flags that are missing, to be copied. */
+  /** Suggests the flags that would define the missing names, on one line for copying. */
   private advice(): string[] {
     if (this.flags.size === 0) return [];
     const flags = [...this.flags].sort().join(" ");

@@ -3,7 +3,7 @@ import type { CompileOptions } from "../../rpcgen/index.ts";
 
 type Strings = Readonly<Record<string, "text" | "bytes">>;
 
-/** What the command line of `rpcgen-ts` says. */
+/** The parsed flags of `rpcgen-ts`. */
 export interface RpcgenFlags {
   readonly target: NonNullable<CompileOptions["target"]>;
   readonly output?: string;
@@ -49,7 +49,7 @@ export function toImports(
   return { ...before, [what]: module };
 }
 
-/** `bytes` for all, `filename=bytes` for one type, `entry.name=bytes` for one field. */
+/** Parses `--string`: `bytes` for all strings, `filename=bytes` for one type, or `entry.name=bytes` for one field. */
 export function toStrings(value: string, before: Strings = {}): Strings {
   const [, name = "*", type] = /^(?:([A-Za-z_][\w.]*)=)?(text|bytes)$/.exec(value) ?? [];
   if (type !== "text" && type !== "bytes") {
@@ -58,7 +58,7 @@ export function toStrings(value: string, before: Strings = {}): Strings {
   return { ...before, [name]: type };
 }
 
-/** What the compiler is told. */
+/** Converts the flags to compiler options. */
 export function compileOptions(flags: RpcgenFlags): CompileOptions {
   const all = flags.typesOnly !== true && flags.client === undefined && flags.server === undefined;
   const { target, hyper, importXdr, importOncrpc } = flags;

@@ -1,3 +1,7 @@
+/**
+ * The `rpcgen-ts` program, which reads `.x` files, runs the compiler in `src/rpcgen`, and writes the generated code.
+ * Start reading at `buildProgram`.
+ */
 import { existsSync, readFileSync, writeFileSync, writeSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { buffer } from "node:stream/consumers";
@@ -17,15 +21,15 @@ import { Failures } from "./failures.ts";
 import { compileOptions, type RpcgenFlags, toDefines, toImports, toList, toStrings } from "./flags.ts";
 import { fileAt, SourceFiles, STANDARD_INPUT, UnreadableFile } from "./source-files.ts";
 
-/** What the program reads and writes besides files. */
+/** The program's standard input, output and error, which tests can replace. */
 export interface RpcgenStreams {
   readonly readInput: () => Promise<Uint8Array>;
   readonly writeOutput: (text: string) => void;
   readonly writeError: (text: string) => void;
 }
 
-/** The options whose value is a name, by the name of their flag: an empty one names nothing. */
-const NAMES = {
+/** The options that must not be empty, each with its flag for the error message. */
+const NONEMPTY_OPTIONS = {
   output: "--output",
   outDir: "--out-dir",
   package: "--package",
@@ -33,7 +37,7 @@ const NAMES = {
   importOncrpc: "--import-oncrpc",
 } as const;
 
-/** Where the code of one `.x` file goes; undefined: to standard output. */
+/** One `.x` file and the path of its generated code. An undefined `output` means standard output. */
 interface Job {
   readonly input: string;
   readonly output: string | undefined;
@@ -94,15 +98,15 @@ Examples:
 `;
 
 /** Where the code of NAME.x goes in `--out-dir`. */
-const PLACES: Readonly<Record<RpcgenFlags["target"], (name: string) => string>> = {
+const OUTPUT_PATHS: Readonly<Record<RpcgenFlags["target"], (name: string) => string>> = {
   typescript: (name) => `${name}.ts`,
   python: (name) => `${pythonModuleName(name)}.py`,
-  // Go leaves out files such as `_a.go`, `a_test.go` and `a_windows.go`.
+  // Avoid underscores, because Go builds skip files such as `_a.go`, `a_test.go` and `a_windows.go`.
   go: (name) => join(name, `${name.replaceAll("_", "-")}.go`),
 };
 
 const TARGET = new Option("--target <language>", "language to generate")
-  .choices(Object.keys(PLACES))
+  .choices(Object.keys(OUTPUT_PATHS))
   .default("typescript");
 
 const HYPER = new Option("--hyper <type>", "type for 64-bit integers; number rejects inexact values")
@@ -120,7 +124,7 @@ const processStreams: RpcgenStreams = {
   writeError: (output) => process.stderr.write(output),
 };
 
-/** The command line of `rpcgen-ts`. Errors are thrown as CommanderError, when they have been printed. */
+/** Defines the command line of `rpcgen-ts`. Errors are printed, and then thrown as `CommanderError`. */
 export function buildProgram(streams: RpcgenStreams = processStreams): Command {
   return new Command("rpcgen-ts")
     .description("Compiles ONC RPC interface files (.x: RFC 4506, RFC 5531) to TypeScript, Python or Go.")
@@ -200,13 +204,13 @@ export async function run(args: readonly string[], streams?: RpcgenStreams): Pro
 const FAILED = "rpcgen-ts.failed";
 const STOPPED = "rpcgen-ts.stopped";
 
-/** The command line is right, but something about the files is not. */
+/** Reports a file that cannot be read or written, and ends the program with exit code 2. */
 function stop(streams: RpcgenStreams, message: string): never {
   streams.writeError(`rpcgen-ts: ${message}\n`);
   throw new CommanderError(EXIT_USAGE, STOPPED, message);
 }
 
-/** An error in a FILE begins with the name of the FILE, not with that of the program. */
+/** Prints compile errors and ends with exit code 1. They start with the file's name, so the program's is omitted. */
 function fail(streams: RpcgenStreams, message: string): never {
   streams.writeError(`${message}\n`);
   throw new CommanderError(EXIT_FAILED, FAILED, message);
@@ -214,15 +218,15 @@ function fail(streams: RpcgenStreams, message: string): never {
 
 const NO_FILE = "error: missing required argument";
 
-/** One line from what commander has to say, or from what it is told to say in its manner. */
+/** Formats a usage error, from commander or from `command.error`, as one line. */
 function usageError(message: string): string {
   const problem = message.startsWith(NO_FILE) ? "no FILE is given (- is standard input)" : message;
   return `rpcgen-ts: ${usageText({ message: problem }, "rpcgen-ts")}\n`;
 }
 
 /**
- * The reader of the output may go away at any time, which ends the program without a message. Any other error
- * is reported in the only way that may still work.
+ * Exits when standard output fails: silently if its reader has gone, and otherwise after a synchronous message on
+ * standard error.
  */
 function endOnOutputErrors(): void {
   process.stderr.on("error", () => {});
@@ -240,8 +244,8 @@ function endOnOutputErrors(): void {
 function jobsOf(files: readonly string[], flags: RpcgenFlags, command: Command): Job[] {
   const { output, outDir, check, target } = flags;
   const [first, ...others] = files;
-  for (const [option, flag] of Object.entries(NAMES)) {
-    if (flags[option as keyof typeof NAMES] === "") command.error(`error: ${flag} is empty`);
+  for (const [option, flag] of Object.entries(NONEMPTY_OPTIONS)) {
+    if (flags[option as keyof typeof NONEMPTY_OPTIONS] === "") command.error(`error: ${flag} is empty`);
   }
   if (target !== "typescript" && (flags.server === true || flags.hyper === "number"))
     command.error(
@@ -258,7 +262,7 @@ function jobsOf(files: readonly string[], flags: RpcgenFlags, command: Command):
       command.error("error: standard input has no name for --out-dir: use -o");
     const jobs = files.map((input) => ({
       input,
-      output: join(outDir, PLACES[target](basename(input, ".x"))),
+      output: join(outDir, OUTPUT_PATHS[target](basename(input, ".x"))),
     }));
     const twice = jobs.find((job, index) => jobs.findIndex((other) => other.output === job.output) !== index);
     if (twice !== undefined) command.error(`error: two files would be written to ${twice.output}`);
@@ -282,7 +286,7 @@ function checkPackage({ package: path, shareTypes, target, outDir }: RpcgenFlags
     command.error(`error: --package must be a Go import path such as example.com/app/gen; got ${path}`);
 }
 
-/** Before anything is written: code in the place of a FILE could not be compiled again. */
+/** Fails if `output` is one of the source files, which writing would destroy. Call it before writing anything. */
 function refuseToOverwrite(files: readonly string[], output: string | undefined, command: Command): void {
   if (output === undefined) return;
   const target = fileAt(output);
@@ -292,9 +296,7 @@ function refuseToOverwrite(files: readonly string[], output: string | undefined,
   command.error(`error: the code would overwrite its source: ${output}${same}`);
 }
 
-/**
- * All together, since they may use each other's names. @param failures  where what is wrong with them goes
- */
+/** Compiles all files together, since they may use each other's definitions. Errors are added to `failures`. */
 async function compileAll(
   jobs: readonly Job[],
   files: SourceFiles,
@@ -311,10 +313,7 @@ async function compileAll(
   });
 }
 
-/**
- * A file to import from that does not exist is most likely misspelled. The others need not be used by each
- * FILE.
- */
+/** Returns a warning for each unused `--import` whose file does not exist, which is probably a typo. */
 function uselessImports(
   compiled: readonly Compiled[],
   { import: imports = {}, include = [] }: RpcgenFlags,
@@ -329,7 +328,7 @@ function uselessImports(
     .map(([what, module]) => `--import ${what}=${module} has no effect: cannot find ${what}`);
 }
 
-/** Writes the code, or compares it with what is there. */
+/** Writes the generated code, or with `--check` compares it with the existing file. */
 function deliver(
   { job, code }: Compiled,
   { check }: RpcgenFlags,
@@ -348,7 +347,7 @@ function deliver(
   }
 }
 
-/** If the directory of a single output file does not exist, it is misspelled: none is made. */
+/** Fails if the directory of `--output` does not exist. That is probably a typo, so it is not created. */
 function requireDirectory(output: string, streams: RpcgenStreams): void {
   const directory = dirname(output);
   if (!existsSync(directory)) stop(streams, `cannot write ${output}: there is no directory ${directory}`);

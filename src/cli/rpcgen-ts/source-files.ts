@@ -6,10 +6,10 @@ import { utf8Text } from "../utf8-text.ts";
 
 export const STANDARD_INPUT = "-";
 
-/** A file that is there and cannot be read. */
+/** The error for a source file that cannot be read or decoded. */
 export class UnreadableFile extends Error {}
 
-/** Reads `.x` files, and remembers which. */
+/** Reads `.x` files, and records which files were included. */
 export class SourceFiles {
   /** The paths of the files that others include. */
   readonly included: string[] = [];
@@ -21,12 +21,12 @@ export class SourceFiles {
 
   async source(input: string): Promise<Source> {
     if (input === STANDARD_INPUT) return new Source(textOf(await this.readInput(), input), "<stdin>");
-    // The name of the file in errors, however its path was spelled.
+    // Error messages show the normalized relative path.
     const name = relative(process.cwd(), input).split(sep).join("/");
     return new Source(readText(input), name);
   }
 
-  /** Nothing but files: a device may have no end. */
+  /** Reads an included file. Returns undefined unless it is a regular file, because a device could be endless. */
   include(path: string): string | undefined {
     if (fileAt(path) === undefined) return undefined;
     this.included.push(path);
@@ -59,12 +59,12 @@ function readText(path: string): string {
 }
 
 /**
- * UTF-8, what a mark at the beginning says, or Latin-1, in which old files have the names of people: outside
- * of comments there is only ASCII.
+ * Decodes a source file as UTF-16 if it has a byte order mark, or else as UTF-8 or Latin-1. Old files have authors'
+ * names in Latin-1. A wrong guess is harmless, because everything outside comments is ASCII.
  */
 function textOf(bytes: Uint8Array, path: string): string {
   const text = decoded(bytes, path);
-  // Lines of an old Macintosh: to the compiler a comment after two slashes would never end.
+  // Convert classic Mac OS line endings (CR), with which a `//` comment would never end.
   return text.includes("\n") ? text : text.replaceAll("\r", "\n");
 }
 

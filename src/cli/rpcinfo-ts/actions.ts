@@ -10,12 +10,12 @@ import { addressTable, fullTable, portTable, shortTable } from "./registration-t
 import { argumentsOf, programOf, type RpcinfoRequest, versionOf } from "./request.ts";
 import { statisticsText } from "./statistics-text.ts";
 
-/** What can be done: by the flag that asks for it, or `list` and `ping` without one. */
+/** The operations of `rpcinfo-ts`, named after their flags. `list` and `ping` have no flag. */
 export type ActionName = "a" | "d" | "l" | "m" | "p" | "s" | "t" | "u" | "list" | "ping";
 
 /**
- * Each returns whether all went well; if not, it has said why. All throw RpcinfoFailure, RpcError, or
- * CommanderError for a command line that makes no sense.
+ * The implementation of each operation. It returns true on success, or false after printing a failure. It may also
+ * throw `RpcinfoFailure`, `RpcError`, or `CommanderError` for invalid usage.
  */
 export const ACTIONS: Readonly<Record<ActionName, (request: RpcinfoRequest) => Promise<boolean>>> = {
   list: (request) => list(request, fullTable),
@@ -26,11 +26,11 @@ export const ACTIONS: Readonly<Record<ActionName, (request: RpcinfoRequest) => P
   t: (request) => pingByProtocol(request, ["tcp", "tcp6"]),
   u: (request) => pingByProtocol(request, ["udp", "udp6"]),
   a: pingAddress,
-  d: takeBack,
+  d: unregister,
   ping: pingOnTransport,
 };
 
-/** How long an rpcbind, and a program, may take; as rpcinfo has it. */
+/** The timeouts for calls to rpcbind and for pings, which match those of the standard rpcinfo. */
 const RPCBIND_TIMEOUT_MS = 60_000;
 const PING_TIMEOUT_MS = 10_000;
 
@@ -66,10 +66,10 @@ async function listAddresses(request: RpcinfoRequest): Promise<boolean> {
   return true;
 }
 
-async function takeBack(request: RpcinfoRequest): Promise<boolean> {
+async function unregister(request: RpcinfoRequest): Promise<boolean> {
   const [program, version] = argumentsOf(request, 2, 2, "a program and a version");
   const { netid } = request;
-  if (netid !== undefined) known(netid);
+  if (netid !== undefined) requireTransport(netid);
   const bound = { prog: programOf(request, program!), vers: versionOf(version!) };
   const rpcbind = await connectRpcbind(request.place, { timeoutMs: RPCBIND_TIMEOUT_MS });
   try {
@@ -82,18 +82,18 @@ async function takeBack(request: RpcinfoRequest): Promise<boolean> {
   );
 }
 
-/** `-T transport host prog [vers]` */
+/** Implements `-T transport host prog [vers]`, which pings a program at its registered address. */
 async function pingOnTransport(request: RpcinfoRequest): Promise<boolean> {
   const [host, program, version] = argumentsOf(request, 2, 3, "a host, a program and an optional version");
   const { netid } = request;
   if (netid === undefined) throw usageError("choose a transport with -T, -t or -u");
-  known(netid);
+  requireTransport(netid);
   const prog = programOf(request, program!);
   const vers = version === undefined ? undefined : versionOf(version);
   return pingBound(request, netid, host!, prog, vers);
 }
 
-/** `-t` and `-u`; a host without an IPv4 address is called over IPv6 */
+/** Implements `-t` and `-u`, which ping over TCP or UDP. A host without an IPv4 address is called over IPv6. */
 async function pingByProtocol(request: RpcinfoRequest, netids: readonly [string, string]): Promise<boolean> {
   const [host, program, version] = argumentsOf(request, 2, 3, "a host, a program and an optional version");
   const prog = programOf(request, program!);
@@ -104,12 +104,12 @@ async function pingByProtocol(request: RpcinfoRequest, netids: readonly [string,
   return pingWith(serviceClient(netid, address, { timeoutMs: PING_TIMEOUT_MS }), request, prog, vers);
 }
 
-/** `-a address -T transport prog [vers]` */
+/** Implements `-a address -T transport prog [vers]`, which pings a program without consulting rpcbind. */
 async function pingAddress(request: RpcinfoRequest): Promise<boolean> {
   const [program, version] = argumentsOf(request, 1, 2, "a program and an optional version");
   const { netid, address } = request;
   if (netid === undefined) throw usageError("-a needs -T to specify the transport of the address");
-  known(netid);
+  requireTransport(netid);
   const prog = programOf(request, program!);
   const vers = version === undefined ? undefined : versionOf(version);
   const client = serviceClient(netid, universalAddressOf(address!, netid), { timeoutMs: PING_TIMEOUT_MS });
@@ -144,8 +144,8 @@ function pingWith(
 }
 
 /**
- * Asks the rpcbind of a host over the transport that was asked for, or over TCP; that of this machine over
- * its socket.
+ * Runs `ask` with a client for the host's rpcbind, over the `-T` transport or TCP. Without a host, it uses the local
+ * rpcbind's socket.
  */
 async function withRpcbind<T>(
   request: RpcinfoRequest,
@@ -160,13 +160,13 @@ async function withRpcbind<T>(
     const rpcbind = await connectRpcbind(place, { ...timeouts, ...options });
     return ask(rpcbind).finally(() => rpcbind.close());
   }
-  if (netid !== undefined) known(netid);
+  if (netid !== undefined) requireTransport(netid);
   const address = netid === undefined ? { host, port: place.port } : await rpcbindAt(netid, host, place);
   const client = serviceClient(netid ?? "tcp", address, timeouts);
   return ask(new RpcbindClient(client, options)).finally(() => client.close());
 }
 
-function known(netid: string): Transport {
+function requireTransport(netid: string): Transport {
   const transport = transportOf(netid);
   if (transport === undefined)
     throw usageError(`unknown transport ${netid}; use tcp, udp, tcp6, udp6 or local`);

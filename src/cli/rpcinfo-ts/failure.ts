@@ -1,11 +1,11 @@
 import { CommanderError } from "commander";
 
-/** Ends `rpcinfo-ts`: one line for people. */
+/** An error that ends `rpcinfo-ts` with a one-line message. */
 export class RpcinfoFailure extends Error {
   override readonly name: string = "RpcinfoFailure";
 }
 
-/** A command line that makes no sense. */
+/** Creates the error for an invalid command line. */
 export function usageError(problem: string): CommanderError {
   return new CommanderError(1, "rpcinfo-ts.usage", problem);
 }

@@ -7,25 +7,25 @@ import {
 } from "../../oncrpc/index.ts";
 import { voidCodec } from "../../xdr/index.ts";
 
-/** Versions that no program has. In answer, a program names the versions that it has. */
+/** Version numbers that a program is unlikely to support. Its PROG_MISMATCH reply reveals the supported range. */
 const VERSION_MIN = 0;
 const VERSION_MAX = 0xffff_ffff;
-/** A program that says it has more versions than that is not asked about each. */
+/** The most versions to ping one by one. If a program reports more, the user must choose a version. */
 const VERSIONS_LIMIT = 256;
 
-/** What a ping has to say. */
+/** Receives the output of a ping. */
 export interface PingOutput {
-  /** For standard output. */
+  /** Prints a line on standard output. */
   line(text: string): void;
-  /** For standard error. */
+  /** Prints a line on standard error. */
   problem(text: string): void;
 }
 
 /**
  * Calls procedure 0 of a program, which does nothing (RFC 5531 §12.1).
  *
- * @param vers  undefined: all versions that there are
- * @returns whether all went well
+ * @param vers  the version to ping, or undefined for all supported versions
+ * @returns whether every ping succeeded
  */
 export async function ping(
   caller: RpcCaller,
@@ -34,7 +34,7 @@ export async function ping(
   output: PingOutput,
 ): Promise<boolean> {
   if (vers !== undefined) return pingVersion(caller, prog, vers, output);
-  const range = await versionsBeside(caller, prog, VERSION_MIN, output);
+  const range = await probeVersions(caller, prog, VERSION_MIN, output);
   if (range === undefined) return false;
   if (range.high - range.low >= VERSIONS_LIMIT) {
     output.problem(`program ${prog} reports versions ${range.low} to ${range.high}: specify a version`);
@@ -47,24 +47,24 @@ export async function ping(
   return isGood;
 }
 
-/** The versions that a program names when it is asked for one that it has not got. */
-async function versionsBeside(
+/** Finds a program's version range by calling the version `missing`. Returns undefined after printing a failure. */
+async function probeVersions(
   caller: RpcCaller,
   prog: number,
   missing: number,
   output: PingOutput,
 ): Promise<VersionRange | undefined> {
   try {
-    // Nobody asked for this version: it is not named.
+    // The user did not choose this version, so error messages omit it.
     await caller.call({ ...nullProcedure(prog, missing), name: `program ${prog}` }, undefined);
   } catch (error) {
     if (error instanceof RpcAcceptedError && error.mismatchInfo !== undefined) return error.mismatchInfo;
     notAvailable(prog, missing, error, output);
     return undefined;
   }
-  // The program has this version.
+  // The program unexpectedly accepts this version. Try the other extreme, and then assume that it accepts all.
   return missing === VERSION_MIN
-    ? versionsBeside(caller, prog, VERSION_MAX, output)
+    ? probeVersions(caller, prog, VERSION_MAX, output)
     : { low: VERSION_MIN, high: VERSION_MAX };
 }
 
@@ -86,7 +86,7 @@ async function pingVersion(
 
 function notAvailable(prog: number, vers: number, error: unknown, output: PingOutput): void {
   output.problem(reasonOf(error));
-  // Where no connection came about, it is not known whether there is such a program.
+  // If the call was never sent, it is unknown whether the program is available.
   if (error instanceof RpcTransportError && !error.sent) return;
   output.line(`program ${prog} version ${vers} is not available`);
 }

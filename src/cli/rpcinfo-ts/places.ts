@@ -11,18 +11,18 @@ import { transportOf } from "../../oncrpc/rpcbind/netid.ts";
 import { RpcinfoFailure } from "./failure.ts";
 import type { RpcbindPlace } from "./request.ts";
 
-/** Where the rpcbind of a host is, on a transport; `host` means nothing to a Unix-domain socket. */
+/** Returns the address of a host's rpcbind on a transport. `host` is ignored for a Unix-domain socket. */
 export async function rpcbindAt(netid: string, host: string, place: RpcbindPlace): Promise<ServiceAddress> {
   if (transportOf(netid)?.family === "loopback") return { path: place.socketPath };
   return hostAddress(netid, host, place.port);
 }
 
-/** A port of a host, at the first address that it has for a transport. */
+/** Resolves a host to its first IP address in the transport's address family, and adds the port. */
 export async function hostAddress(netid: string, host: string, port: number): Promise<ServiceAddress> {
   return { host: await lookUp(host, transportOf(netid)?.family === "inet6" ? 6 : 4), port };
 }
 
-/** Asks an rpcbind, at `address`, where a program is; undefined: it is not registered. */
+/** Looks up a program in the rpcbind at `address`. Returns undefined if the program is not registered. */
 export async function findProgram(
   rpcbind: RpcbindClient,
   program: BoundProgram,
@@ -31,11 +31,11 @@ export async function findProgram(
   const found = await rpcbind.getAddr(program);
   if (found === undefined) return undefined;
   const service = parseUniversalAddress(found);
-  // The host is the one that was asked. The address that the answer gives may not be reachable from here.
+  // Use rpcbind's own host, because the host in its reply may not be reachable from here.
   return "port" in service && "host" in address ? { host: address.host, port: service.port } : service;
 }
 
-/** What the user gave as the address of a program on a transport. */
+/** Parses the universal address of `-a`, and checks that it suits the transport. */
 export function universalAddressOf(text: string, netid: string): ServiceAddress {
   try {
     const address = parseUniversalAddress(text);
@@ -47,7 +47,7 @@ export function universalAddressOf(text: string, netid: string): ServiceAddress 
   throw new RpcinfoFailure(`universal address "${text}" is not valid for transport ${netid}`);
 }
 
-/** Which of two transports, over IPv4 and over IPv6, leads to a host: the first if it can. */
+/** Returns the IPv4 netid if the host has an IPv4 address, and otherwise the IPv6 netid. */
 export async function transportTo(host: string, [ipv4, ipv6]: readonly [string, string]): Promise<string> {
   try {
     const addresses = await lookup(host, { all: true });

@@ -3,10 +3,7 @@ import { readFileSync } from "node:fs";
 /** Where a system lists the names of RPC programs (rpc(5)). */
 const NAMES_FILE = "/etc/rpc";
 
-/**
- * The programs that are met most, for a system without such a list. Their numbers are assigned (RFC 5531
- * §8.5).
- */
+/** Common programs and their assigned numbers (RFC 5531 §8.5), for systems without /etc/rpc. */
 const WELL_KNOWN = `
 portmapper 100000 portmap sunrpc rpcbind
 rstatd 100001
@@ -24,12 +21,12 @@ status 100024
 nfs_acl 100227
 `;
 
-/** Which program has which name. */
+/** Maps RPC program numbers to names and back. */
 export class ProgramNames {
   private readonly names = new Map<number, string>();
   private readonly numbers = new Map<string, number>();
 
-  /** @param text  a name, a number and any further names a line; `#` begins a comment */
+  /** Parses the format of /etc/rpc. Each line has a name, a number and any aliases, and `#` begins a comment. */
   constructor(text: string) {
     for (const line of text.split("\n")) {
       const [name, number, ...aliases] = line.replace(/#.*/, "").trim().split(/\s+/);
@@ -39,7 +36,7 @@ export class ProgramNames {
     }
   }
 
-  /** Those of this system, or where it lists none those of the programs that are met most. */
+  /** Loads the names from /etc/rpc, or uses a built-in list of common programs if that file cannot be read. */
   static ofSystem(path: string = NAMES_FILE): ProgramNames {
     try {
       return new ProgramNames(readFileSync(path, "utf8"));

@@ -1,3 +1,7 @@
+/**
+ * The `rpcinfo-ts` program, which lists and pings the RPC programs on a host. Start reading at `runRpcinfo`, and
+ * continue with `actions.ts`.
+ */
 import { Command, CommanderError } from "commander";
 import { describeSystemError, isReaderGone } from "../../base/system-error.ts";
 import { SOFTWARE } from "../../base/version.ts";
@@ -10,12 +14,12 @@ import { ProgramNames } from "./program-names.ts";
 import type { RpcinfoRequest } from "./request.ts";
 
 const NAME = "rpcinfo-ts";
-/** The port of every rpcbind. */
+/** The well-known port of rpcbind. */
 const PORT = 111;
 const EXIT_DONE = 0;
 const EXIT_FAILED = 1;
 
-/** What the program writes to. */
+/** The program's standard output and error, which tests can replace. */
 export interface RpcinfoStreams {
   readonly writeOutput: (text: string) => void;
   readonly writeError: (text: string) => void;
@@ -56,8 +60,8 @@ const processStreams: RpcinfoStreams = {
 };
 
 /**
- * The command line of `rpcinfo-ts`, which is rpcinfo's.
- * @param act  called with what the command line asks for
+ * Defines the command line of `rpcinfo-ts`, which matches the standard rpcinfo's.
+ * @param act  called with the selected operation and its arguments
  */
 export function buildRpcinfoProgram(
   streams: RpcinfoStreams,
@@ -117,7 +121,7 @@ function endOnOutputErrors(): void {
   });
 }
 
-/** One line. */
+/** Formats an error for standard error. Only an unexpected error includes its stack. */
 function problemOf(error: unknown): string {
   if (error instanceof CommanderError) return usageText(error, NAME);
   if (error instanceof RpcAcceptedError && error.mismatchInfo !== undefined) {

@@ -3,14 +3,12 @@ import type { Registration, TransportAddress } from "../../oncrpc/index.ts";
 import { parseUniversalAddress } from "../../oncrpc/index.ts";
 import type { ProgramNames } from "./program-names.ts";
 
-/*
- * Tables of registrations, to the blank as rpcinfo prints them: scripts pick them apart by columns.
- */
+/** Formats registrations with exactly the standard rpcinfo's spacing, because scripts parse the columns. */
 
 const NOTHING = "No remote programs registered.\n";
 const NO_NAME = "-";
 
-/** `rpcinfo`: a line each. */
+/** Formats the output of plain `rpcinfo`, with one line per registration. */
 export function fullTable(registrations: readonly Registration[], names: ProgramNames): string {
   if (registrations.length === 0) return NOTHING;
   const lines = registrations.map(({ prog, vers, netid, address, owner }) => {
@@ -20,7 +18,7 @@ export function fullTable(registrations: readonly Registration[], names: Program
   return table("   program version netid     address                service    owner", lines);
 }
 
-/** `rpcinfo -s`: a line a program, with its versions and transports, the last registered first. */
+/** Formats `rpcinfo -s`, with one line per program. Its versions and transports are listed newest first. */
 export function shortTable(registrations: readonly Registration[], names: ProgramNames): string {
   if (registrations.length === 0) return NOTHING;
   const programs = [...new Set(registrations.map(({ prog }) => prog))];
@@ -34,7 +32,7 @@ export function shortTable(registrations: readonly Registration[], names: Progra
   return table("   program version(s) netid(s)                         service     owner", lines);
 }
 
-/** `rpcinfo -p`: the ports of those that have one over IPv4. */
+/** Formats `rpcinfo -p`, which lists the ports of IPv4 registrations. */
 export function portTable(registrations: readonly Registration[], names: ProgramNames): string {
   if (registrations.length === 0) return NOTHING;
   const lines = registrations.map(({ prog, vers, netid, address }) => {

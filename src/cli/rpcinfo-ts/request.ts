@@ -2,7 +2,7 @@ import { usageError } from "./failure.ts";
 import type { PingOutput } from "./ping.ts";
 import type { ProgramNames } from "./program-names.ts";
 
-/** Where rpcbinds are. */
+/** The port of rpcbind on any host, and the socket path of the local rpcbind. */
 export interface RpcbindPlace {
   readonly port: number;
   readonly socketPath: string;
@@ -11,11 +11,11 @@ export interface RpcbindPlace {
 /** One run of `rpcinfo-ts`. */
 export interface RpcinfoRequest {
   readonly args: readonly string[];
-  /** `-T` */
+  /** The transport given with `-T`. */
   readonly netid: string | undefined;
-  /** `-a` */
+  /** The universal address given with `-a`. */
   readonly address: string | undefined;
-  /** `-n` */
+  /** The program's port, given with `-n`. */
   readonly port: number | undefined;
   readonly place: RpcbindPlace;
   readonly names: ProgramNames;
@@ -25,7 +25,7 @@ export interface RpcinfoRequest {
 
 const NUMBER_MAX = 0xffff_ffff;
 
-/** The arguments, when there are as many as there may be. */
+/** Returns the positional arguments, or throws a usage error if there are too few or too many. */
 export function argumentsOf(
   { args }: RpcinfoRequest,
   least: number,

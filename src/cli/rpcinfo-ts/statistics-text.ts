@@ -2,15 +2,13 @@ import type { RpcbindStatistics, VersionStatistics } from "../../oncrpc/index.ts
 import { Proc } from "../../rpcbind/procedures.ts";
 import type { ProgramNames } from "./program-names.ts";
 
-/*
- * What `rpcinfo -m` prints, to the blank.
- */
+/** Formats rpcbind's statistics with exactly the spacing of `rpcinfo -m`. */
 
 const TAB = 8;
 const PROCEDURES_2 = ["NULL", "SET", "UNSET", "GETPORT", "DUMP", "CALLIT"];
 const PROCEDURES_3 = ["NULL", "SET", "UNSET", "GETADDR", "DUMP", "CALLIT", "TIME", "U2T", "T2U"];
 const PROCEDURES_4 = [...PROCEDURES_3, "VERADDR", "INDRECT", "GETLIST", "GETSTAT"];
-/** Where the line of version 4 is broken. */
+/** The number of procedures per line in the table for version 4. */
 const LINE_4 = 9;
 
 export function statisticsText(statistics: RpcbindStatistics, names: ProgramNames): string {
@@ -49,7 +47,7 @@ function counts(
   return text;
 }
 
-/** Calls; before a slash, those that succeeded where that is known. */
+/** Formats a procedure's call count, as `successes/calls` if rpcbind counts its successes. */
 function countOf(statistics: VersionStatistics, proc: number, procedures: readonly string[]): string {
   const { calls, set, unset } = statistics;
   const count = calls[proc] ?? 0;
@@ -59,7 +57,7 @@ function countOf(statistics: VersionStatistics, proc: number, procedures: readon
     case Proc.UNSET:
       return `${unset}/${count}`;
     case Proc.GETADDR: {
-      // GETADDRLIST is counted with it.
+      // In version 4, the GETADDR total includes GETADDRLIST calls.
       const lists = procedures === PROCEDURES_4 ? (calls[Proc.GETADDRLIST] ?? 0) : 0;
       return `${sum(statistics.lookups)}/${count + lists}`;
     }
@@ -74,7 +72,7 @@ function sum(rows: readonly { readonly success: number }[]): number {
   return rows.reduce((all, { success }) => all + success, 0);
 }
 
-/** Left away when there was no such call. */
+/** Formats the table of address lookups, or returns an empty string if there were none. */
 function lookups(title: string, { calls, lookups: rows }: VersionStatistics, names: ProgramNames): string {
   if (calls[Proc.GETADDR] === 0) return "";
   const lines = rows.map(
@@ -84,7 +82,7 @@ function lookups(title: string, { calls, lookups: rows }: VersionStatistics, nam
   return `${title} call statistics\nprog\t\tvers\tnetid\t  success\tfailure\n${lines.join("")}`;
 }
 
-/** Left away when there was no such call. */
+/** Formats the table of forwarded calls (CALLIT, INDIRECT), or returns an empty string if there were none. */
 function passedCalls(
   title: string,
   { calls, passedCalls: rows }: VersionStatistics,

@@ -12,7 +12,7 @@ import { Exit, Failure } from "./failure.ts";
 import { bytesIn, type Chunks, jsonIn } from "./text-input.ts";
 import { decodeRecords, decodeValues } from "./values.ts";
 
-/** Each command has some of them. */
+/** The parsed flags of `rpcjson-ts`. Each subcommand accepts a subset. */
 export interface Flags extends CallFlags {
   readonly with?: readonly string[];
   readonly include?: readonly string[];
@@ -49,7 +49,7 @@ async function schemaOf(file: string, flags: Flags): Promise<Schema> {
   });
 }
 
-/** @param name  of a type, `PROCEDURE.result`, or `PROCEDURE` for its arguments */
+/** Returns the codec for `name`, which is a type, `PROCEDURE.result`, or `PROCEDURE` for its arguments. */
 function codecOf(schema: Schema, name: string): JsonCodec {
   const [, procedure = name, part] = /^(.+)\.(args|result)$/.exec(name) ?? [];
   const isProcedure =
@@ -69,7 +69,7 @@ async function write(output: string | Uint8Array): Promise<void> {
   if (output.length > 0 && !process.stdout.write(output)) await once(process.stdout, "drain");
 }
 
-/** A terminal would act on the controls that JSON leaves as they are. */
+/** Formats a value as JSON. It also escapes DEL and the C1 control characters, which a terminal would interpret. */
 function lineOf(value: Json, isPretty: boolean = process.stdout.isTTY): string {
   const text = JSON.stringify(value, undefined, isPretty ? 2 : undefined);
   return `${text.replace(/[\x7f-\x9f]/g, (control) => `\\u00${control.charCodeAt(0).toString(16)}`)}\n`;
@@ -128,7 +128,7 @@ export async function encode(file: string, name: string, input: string, flags: F
   }
 }
 
-/** @param json  JSON, `@FILE`, or `-`: each value in it is one call */
+/** Calls a procedure once per JSON value, and prints each result. `json` is JSON text, `@FILE`, or `-` for stdin. */
 export async function call(
   file: string,
   name: string,

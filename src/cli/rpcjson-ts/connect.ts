@@ -50,11 +50,11 @@ export interface Connection {
 }
 
 const UNIX = "unix:";
-/** The port of an address that names none. */
+/** The placeholder for an omitted port, which is then looked up with rpcbind. */
 const BY_RPCBIND = -1;
 const UDP_MESSAGE_MAX = 65_507;
 
-/** @param server  `HOST`, whose rpcbind is asked, `HOST:PORT`, or `unix:PATH` */
+/** Creates a client for `server`, which is `HOST:PORT`, `unix:PATH`, or `HOST` to look up the port with rpcbind. */
 export async function connect(
   server: string,
   { prog, vers }: Program,

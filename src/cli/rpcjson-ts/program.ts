@@ -1,3 +1,7 @@
+/**
+ * The `rpcjson-ts` program, which converts between XDR and JSON and calls the procedures of any `.x` file. Start
+ * reading at `buildProgram`, and continue with `actions.ts`.
+ */
 import { writeSync } from "node:fs";
 import { Command, CommanderError, Option } from "commander";
 import { describeSystemError, isReaderGone } from "../../base/system-error.ts";
@@ -38,7 +42,7 @@ Examples:
   rpcjson-ts decode nfs.x fattr3 attributes.bin
   rpcjson-ts encode nfs.x fattr3 attributes.json --format base64`;
 
-/** The options of the library that errors name, as flags. */
+/** Replacements that turn the library's option names in error messages into this program's flags. */
 const FLAGS: readonly (readonly [RegExp, string])[] = [
   [/the option xdr: \{ \w+: true \}/, "--lenient"],
   [/another credential, TLS, (.*)\(reservedPort\)/, "--auth, --tls, $1(--reserved-port)"],

@@ -5,7 +5,7 @@ import { Exit, Failure } from "./failure.ts";
 
 export type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
-/** Text as people save it: UTF-8 or UTF-16, with or without a byte order mark. */
+/** Decodes a stream of UTF-8 or UTF-16, with or without a byte order mark. */
 async function* textOf(chunks: Chunks): AsyncGenerator<string, void> {
   let decoder: InstanceType<typeof TextDecoder> | undefined;
   let head = Buffer.alloc(0);
@@ -36,8 +36,8 @@ const FORMS = {
 } as const;
 
 /**
- * The bytes that text stands for. Base64 may be padded after each value. A line of it that ends within a group of four
- * must be the last: it could be wrapped as well as unpadded.
+ * Decodes a stream of hex or base64. Base64 may be padded after each value. Only its last line may end within a group
+ * of four characters, because elsewhere a wrapped line cannot be distinguished from an unpadded value.
  */
 export async function* bytesIn(chunks: Chunks, form: "hex" | "base64"): AsyncGenerator<Uint8Array, void> {
   const { unit, skipped, wrong } = FORMS[form];
@@ -65,11 +65,11 @@ export async function* bytesIn(chunks: Chunks, form: "hex" | "base64"): AsyncGen
 
 export interface JsonAt {
   readonly value: Json;
-  /** Where it begins. */
+  /** The line on which the value begins. */
   readonly line: number;
 }
 
-/** JSON values, one after the other: a line each, or over many lines. */
+/** Yields consecutive JSON values from a stream. A value may span several lines. */
 export async function* jsonIn(chunks: Chunks, limitBytes: number): AsyncGenerator<JsonAt, void> {
   const splitter = new JsonSplitter({
     limit: { length: limitBytes, message: "a value is larger than --limit-mib allows" },

@@ -7,15 +7,15 @@ import type { Chunks } from "./text-input.ts";
 export interface Reading {
   readonly codec: JsonCodec;
   readonly xdr: XdrReaderOptions;
-  /** Of one value. */
+  /** The maximum encoded size of one value. */
   readonly limitBytes: number;
-  /** Gets each value at once. */
+  /** Receives each value as soon as it is decoded. */
   readonly take: (value: Json) => void;
-  /** Is awaited after each chunk. */
+  /** Awaited after each input chunk, so that the caller can flush its output. */
   readonly pause: () => Promise<void>;
 }
 
-/** A value that is cut short is tried again with each chunk, and from this size on when it has doubled. */
+/** Below this size, an incomplete value is decoded again after every chunk. Above it, only when the input doubles. */
 const EAGER_BYTES = 1 << 18;
 
 /** Decodes values that follow each other directly. */

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { Audit } from "../../../src/cli/kv-server/audit.ts";
-import { DONE } from "../../../src/cli/kv-server/audit-details.ts";
+import { EFFECT_FIELDS } from "../../../src/cli/kv-server/audit-details.ts";
 import { AuditFile } from "../../../src/cli/kv-server/audit-file.ts";
 import { opOf } from "../../../src/kv/client/keys/transaction.ts";
 import { KV_MAY_READ, KV_MAY_WRITE, KvOpKind, KvStatus } from "../../../src/kv/gen/kv.ts";
@@ -124,7 +124,7 @@ test("adding 0 is not a change, and does not hide a deletion", () => {
     const ops = [opOf(KvOpKind.KV_OP_DELETE, key), { ...opOf(KvOpKind.KV_OP_ADD, key), number }];
     const args = { session: Buffer.alloc(8), sequence: 0, branches: [{ checks: [], ops }] };
     const ok = { branch: 0, revision: 2, results: [{ number: 1 }, { number }] };
-    return DONE.txn!(args, ok as never, {} as never)["changes"];
+    return EFFECT_FIELDS.txn!(args, ok as never, {} as never)["changes"];
   };
   assert.equal(changesAfterAdding(0), [{ kind: "delete", key: "n" }]);
   assert.equal(changesAfterAdding(1), [{ kind: "put", key: "n" }]);
