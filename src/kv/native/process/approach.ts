@@ -6,13 +6,16 @@ import type { DataDirectoryOptions } from "./data-directory.ts";
 
 export interface ApproachOptions
   extends Pick<DataDirectoryOptions, "id" | "isIdAutomatic" | "advertise" | "dataDir"> {
-  /** With whom it forms a cluster at its first start. */
+  /** The other servers with which this server forms a cluster at its first start. */
   readonly peers: PeerList;
-  /** Members of the cluster that it joins at its first start instead. Default: none. */
+  /** The addresses of members of an existing cluster, to join it instead of forming a new cluster. Default: none. */
   readonly join?: readonly string[];
 }
 
-/** How this server comes to its cluster; null: its data directory says all that is needed. */
+/**
+ * Decides whether this server forms, joins or searches for a cluster. Returns null if it can simply resume with the
+ * membership in its data directory.
+ */
 export function approachOf(options: ApproachOptions, identity: Identity): Approach | null {
   const { peers, join = [], advertise, dataDir, id, isIdAutomatic } = options;
   const { cluster, address, server } = identity;

@@ -2,8 +2,9 @@ import type { ServerEvent } from "./events.ts";
 import { toServerError } from "./to-server-error.ts";
 
 /**
- * An error in a call or a connection is logged. Only damaged data, which the other servers have whole, end the
- * server wherever they show; and a failing disk does, outside of a call.
+ * Wraps an event listener, and turns fatal call and connection errors into a `failed` event, which ends the server.
+ * Damaged data is always fatal, since the other servers have intact copies. A disk failure is fatal outside of a call.
+ * All other errors are only logged.
  */
 export function endingOnDamage(onEvent: (event: ServerEvent) => void): (event: ServerEvent) => void {
   return (event) => {

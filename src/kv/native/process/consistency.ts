@@ -14,48 +14,46 @@ type ConsistentMachine = Pick<StateMachine, "appliedIndex" | "appliedTerm"> & {
   readonly store: Pick<StateMachine["store"], "recovered" | "recoveredOrigin">;
 };
 
-/** Where the log is to restart, before anything else is looked at, and why that is in order. */
+/** The position at which the log must be restarted during recovery, and the reason. */
 export interface NewBeginning {
   readonly reach: LogReach;
   /**
-   * `snapshot`: one was installed, and the server ended before the log had followed. `lostTail`: the disk
-   * lost the end.
+   * `snapshot` if the server stopped between installing a snapshot and resetting its log, or `lostTail` if the disk
+   * lost the end of the log.
    */
   readonly reason: "snapshot" | "lostTail";
 }
 
 /**
- * Whether the log has to be restarted after the end of the store. There are two reasons, and no others:
+ * Decides whether the log must be restarted after the store's last applied entry. Returns null except in two cases:
  *
- * - A snapshot was installed (`idl/store.x`, store_origin), and the log does not hold its last entry yet. The
- *   log must be the one that was there then, or have gone on since: the number of its last record tells it
- *   from an older copy. And it cannot have known that entry to be committed, or any after it.
- * - The file ends in an unfinished record, or before its end, and the store says that there was more once, or
- *   that what the log has there, or only after that place, gave way to entries of a later term.
+ * - A snapshot was installed (`idl/store.x`, store_origin), and the log lacks its last entry. The log must not be an
+ *   older copy, which the sequence number of its last record would reveal. Its commit index must also be below the
+ *   snapshot's index.
+ * - The log is torn or truncated, and the store proves that entries were lost: it has applied an entry beyond the log's
+ *   end, or an entry with a later term than the log has at that position.
  */
 export function newBeginning(log: ConsistentLog, machine: ConsistentMachine): NewBeginning | null {
   const { appliedIndex: index, appliedTerm: term, store } = machine;
   const origin = store.recoveredOrigin;
-  const isOfThisLog =
+  const matchesLog =
     origin !== null && store.recovered.logId === log.id && log.durableSequence >= origin.logSequence;
   const isAhead = index >= log.firstIndex && log.recovered.hardState.commitIndex < index;
-  if (isOfThisLog && isAhead && !holds(log, { index, term }))
+  if (matchesLog && isAhead && !holds(log, { index, term }))
     return { reach: { index, term, inTerm: origin.term }, reason: "snapshot" };
   const isOutdated = index > log.lastIndex || log.termAt(Math.max(index, log.firstIndex - 1)) < term;
   if (isCutShort(log) && isOutdated) return { reach: { index, term, inTerm: term }, reason: "lostTail" };
   return null;
 }
 
-/** It ends in a record that was never finished, or in the middle of its last file. */
+/** Returns whether the log ends in an incomplete record, or its last file is truncated. */
 export function isCutShort({ recovered }: Pick<Log, "recovered">): boolean {
   return recovered.tornBytes > 0 || recovered.isShort;
 }
 
 /**
- * Sees to it that the parts of a data directory are all there, and of one age. A server that has lost a part
- * of what it once knew must not go on as if it never had: it could vote twice in a term, or forget what it
- * acknowledged.
- *
+ * Checks that a data directory's identity, log and store all exist and match each other. A server that has lost part of
+ * its state must not continue: it could vote twice in a term, or forget writes that it acknowledged.
  * @throws KvServerError `DAMAGED`
  */
 export function requireConsistent(
@@ -88,7 +86,7 @@ function holds(log: ConsistentLog, { index, term }: LogPosition): boolean {
   return index >= log.firstIndex - 1 && index <= log.lastIndex && log.termAt(index) === term;
 }
 
-/** A server that began a new log would have forgotten its votes. */
+/** Builds the error for a member without a log. It must not start a new log, since it has forgotten its votes. */
 export function logMissing(dataDir: string): KvServerError {
   return missing(dataDir, "this server belongs to a cluster, but there is no log");
 }

@@ -26,7 +26,7 @@ import { LOG_DIRECTORY, STORE_FILE } from "./directory-copy.ts";
 import { DirectoryLock } from "./directory-lock.ts";
 import type { DiskWatchdog } from "./disk-watchdog.ts";
 import type { ServerEvent } from "./events.ts";
-import { type FileSystem, fileSystemAt, keepBlocks, networkRefused } from "./file-system.ts";
+import { disableCopyOnWrite, type FileSystem, fileSystemAt, networkRefused } from "./file-system.ts";
 import { proposalOf } from "./leaping.ts";
 import { type OpenState, openState } from "./open-state.ts";
 import { RealDisk, type RequireHeld } from "./real-disk.ts";
@@ -36,41 +36,41 @@ import { toServerError } from "./to-server-error.ts";
 
 const MEMORY_BYTES = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
 
-/** For keys, when nobody says otherwise: half of the machine's memory, or of what the container allows. */
+/** The default memory limit for the key index: half of the machine's memory, or of the container's limit. */
 export const KEY_MEMORY_BYTES: number = Math.min(MEMORY_BYTES / 2, ARENA_LIMIT_BYTES);
 
-/** A segment is filled with zeros before it is used, and a new server waits for that. */
+/** The size of the first log segment. It is small, because a new server must wait until it is filled with zeros. */
 const FIRST_SEGMENT_BYTES = 1 << 20;
 
 export { STORE_FILE };
 
-/** LMDB maps it, and makes it again where it is missing. */
+/** LMDB's lock file. LMDB maps it into memory, and recreates it if it is missing. */
 const STORE_LOCK = `${STORE_FILE}-lock`;
 const STORE_FILES = [STORE_FILE, STORE_LOCK, ...IMAGE_FILES];
 
 export interface DataDirectoryOptions {
   readonly id: number;
-  /** True: `id` holds only for forming a cluster, and is 0 if the server forms none. Default: false. */
+  /** Whether `--id=auto` is used. If so, `id` applies only to forming a cluster, and is 0 otherwise. Default: false. */
   readonly isIdAutomatic?: boolean;
-  /** True: the cluster has just added this server, and whatever the directory holds is removed. Default: false. */
+  /** Whether the cluster has just added this server. If so, the directory's old data is removed. Default: false. */
   readonly isAdded?: boolean;
   readonly advertise: string;
   readonly dataDir: string;
-  /** The store that a new cluster is to begin with. */
+  /** The backup file, or a surviving server's data directory, from which to restore a new cluster. */
   readonly restore?: StoredSnapshotFile | { readonly directory: string } | UnreadableSource;
-  /** True: its revisions continue where that ends, and are given again. Default: false, they leap. */
-  readonly keepRevisions?: boolean;
   /**
-   * True: if the end of the log is lost, the server goes on as if it had never existed. Default: false, see
-   * `Identity.former`.
+   * Whether a restored cluster continues at the backup's revision, and so may reuse revision numbers. By default it
+   * jumps to a far higher revision.
    */
+  readonly keepRevisions?: boolean;
+  /** Whether to continue without readmission if the end of the log is lost (see `Identity.former`). Default: false. */
   readonly acceptLoss?: boolean;
-  /** Goes on a network file system all the same. Default: false. */
+  /** Whether to allow a data directory on a network file system. Default: false. */
   readonly acceptNetworkDisk?: boolean;
-  /** What keys and their history may take in memory. Default: half of what there is. */
+  /** The memory limit for the index of keys and their history. Default: half of the available memory. */
   readonly keyMemoryBytes?: number;
   readonly onEvent: (event: ServerEvent) => void;
-  /** Is told how long each sync of the log took. Default: nobody is. */
+  /** An optional hook that measures the duration of each sync of the log. */
   readonly onLogSync?: OnSync;
   /** Tracks the writes to the log and the store. Default: they are not tracked. */
   readonly watchdog?: DiskWatchdog;
@@ -84,10 +84,9 @@ export interface DataDirectory extends OpenState {
 }
 
 /**
- * Opens the data directory, part by part; what was opened before a failure is closed again.
- *
- * @param requireStart  rejects when the server cannot start for another reason. It is asked before anything
- *   is changed, since another server may use the directory after all, whose lock somebody has removed.
+ * Locks and opens the data directory. After a failure, everything that was already opened is closed again.
+ * @param requireStart rejects if the server cannot start for another reason, such as a port in use. It runs before any
+ *   data is changed, in case a running server uses the directory and its lock was removed.
  * @throws KvServerError
  */
 export async function openDataDirectory(
@@ -102,7 +101,7 @@ export async function openDataDirectory(
     const requireHeld = (withinMs?: number): void => lock.requireHeld(withinMs);
     const disk = await watch(openDirectory(dataDir, requireHeld));
     undo.push(() => disk.close());
-    const fileSystem = await requireOwnDisk(options);
+    const fileSystem = await requireLocalDisk(options);
     await lock.acquire();
     undo.push(() => lock.release());
     await requireStart();
@@ -147,7 +146,7 @@ export async function openDataDirectory(
     });
     undo.push(() => closeState(state));
     if (acceptLoss && !state.hasLostEnd && identity === restored) throw nothingLost(dataDir);
-    if (acceptLoss) await leaveLostTerms(state.log);
+    if (acceptLoss) await enterUnusedTerm(state.log);
     return { lock, disk, logDisk, ...state };
   } catch (error) {
     for (const close of undo.reverse()) await close();
@@ -179,7 +178,7 @@ function originOf(
   { restore, dataDir, isAdded, onEvent }: DataDirectoryOptions,
   { wasAdded, cluster }: Identity,
 ): RestoreSource | undefined {
-  // The flag may stay in the command line that all servers share.
+  // An added server ignores --restore, which may remain in a command line that all servers share.
   if (restore !== undefined && (isAdded || (wasAdded && cluster !== null))) {
     onEvent({ kind: "restoreIgnored" });
     return undefined;
@@ -188,14 +187,14 @@ function originOf(
   return survivorAt(restore.directory, dataDir, (message) => onEvent({ kind: "finding", message }));
 }
 
-/** Why a data directory cannot be made, if its name is the reason. */
+/** Messages for the error codes which mean that no directory can be created at the given path. */
 const NO_DIRECTORY: Readonly<Record<string, string>> = {
   EEXIST: "is not a directory",
   ENOTDIR: "has a path component that is not a directory",
   ENOENT: "cannot be created, because the file system does not allow new directories",
 };
 
-/** Makes the directory if need be. */
+/** Opens the data directory, and creates it if necessary. */
 async function openDirectory(dataDir: string, requireHeld: RequireHeld): Promise<RealDisk> {
   try {
     return await RealDisk.open(dataDir, requireHeld);
@@ -207,7 +206,7 @@ async function openDirectory(dataDir: string, requireHeld: RequireHeld): Promise
 }
 
 /** @throws KvServerError `USAGE` on a network file system */
-async function requireOwnDisk(options: DataDirectoryOptions): Promise<FileSystem> {
+async function requireLocalDisk(options: DataDirectoryOptions): Promise<FileSystem> {
   const { dataDir, acceptNetworkDisk = false, onEvent } = options;
   const fileSystem = await fileSystemAt(dataDir);
   const { kind, name } = fileSystem;
@@ -216,13 +215,16 @@ async function requireOwnDisk(options: DataDirectoryOptions): Promise<FileSystem
   return fileSystem;
 }
 
-/** Prepares for a full disk. Files of an earlier version stay as they are, except LMDB's lock. */
+/**
+ * Disables copy-on-write on btrfs, so that overwrites still work on a full disk. That affects only new files, so LMDB's
+ * lock file is recreated. Other existing files stay as they are.
+ */
 async function prepareCopyOnWrite(
   { onEvent }: DataDirectoryOptions,
   disk: RealDisk,
   logDisk: RealDisk,
 ): Promise<void> {
-  if (!(await keepBlocks([disk.path, logDisk.path])))
+  if (!(await disableCopyOnWrite([disk.path, logDisk.path])))
     onEvent({ kind: "unusualDisk", fileSystem: "copyOnWrite", name: "btrfs" });
   else if ((await disk.list()).includes(STORE_LOCK)) await disk.remove(STORE_LOCK);
 }
@@ -245,22 +247,23 @@ async function closeState({ records, log }: Pick<OpenState, "records" | "log">):
   await log.close();
 }
 
-/** The server waits to be readmitted, and is to go on without that. */
+/** Restores the previous incarnation of a server that is waiting for readmission, so that it starts without it. */
 async function acceptEarlierLoss(disk: RealDisk, identity: Identity): Promise<Identity> {
   const { former } = identity;
   return former === undefined ? identity : settleIdentity(disk, { ...identity, incarnation: former });
 }
 
 /**
- * The lost entries belong to terms that this server may not know any more. If it led in one of them, its
- * entries could not be told from those that other servers still have. So it goes on in one that nobody has
- * come to: there was never an election in each millisecond since 1970. After another loss it is a later one.
+ * Moves to an unused term after the end of the log was lost. The server may have forgotten the lost entries' terms. If
+ * it led one of those terms again, its entries would be indistinguishable from those that other servers still have. The
+ * current time in milliseconds is unused as a term, because elections are less frequent than that, and it is higher
+ * after each further loss.
  */
-async function leaveLostTerms(log: Log): Promise<void> {
+async function enterUnusedTerm(log: Log): Promise<void> {
   await log.enterTerm(Math.max(log.recovered.hardState.currentTerm + 1, realClock.timeOfDayMs()), 0);
 }
 
-/** Probably the flag was left in a script, where it would do harm one day. */
+/** Builds the error for an unnecessary `--accept-loss`. Left in a script, the flag would hide a real loss later. */
 function nothingLost(dataDir: string): KvServerError {
   return new KvServerError("USAGE", `${dataDir}: nothing is lost; start the server without --accept-loss`);
 }

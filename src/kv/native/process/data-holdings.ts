@@ -38,7 +38,7 @@ export function recent<T>(
   };
 }
 
-/** Measures what a member's data take of its machine. */
+/** Returns a function that measures a member's memory and disk usage, for metrics. */
 export function dataHoldings(
   { disk, machine, log }: Pick<DataDirectory, "machine" | "log" | "disk">,
   keyMemoryLimitBytes: number,

@@ -43,7 +43,9 @@ export async function copyDataDirectory(directory: string, scratch: string): Pro
   );
 }
 
-/** Returns whether the original changed meanwhile. A missing directory is copied as an empty one. */
+/**
+ * Copies the log directory, and reports whether the original changed meanwhile. A missing directory counts as empty.
+ */
 async function copyLog(from: string, to: string): Promise<"unchanged" | "changed" | "incomplete"> {
   await mkdir(to);
   if (modifiedAt(from) === undefined) return "unchanged";

@@ -15,56 +15,54 @@ import { hostname } from "node:os";
 import { join } from "node:path";
 import { KvServerError } from "../../platform/server-error.ts";
 
-/** Sockets of the processes that have the directory, or want it. */
+/** Matches the socket names of the processes that hold the lock or are trying to acquire it. */
 const NAME = /^lock-[0-9a-f]{8}$/;
-/** Names the process that began to use the directory last. */
+/** The file that identifies the process that most recently took over the directory. */
 const OWNER_FILE = "owner";
 /** sun_path has 108 bytes, the last of them 0 (unix(7)); 104 on macOS and the BSDs (unix(4)). */
 const SOCKET_PATH_MAX = process.platform === "linux" ? 107 : 103;
 const ATTEMPTS = 20;
 const PAUSE_MS = 50;
-/** A process that was stopped (SIGSTOP) takes connections and says nothing. */
+/** How long to wait for a response on a lock socket. A stopped process (SIGSTOP) accepts but never responds. */
 const ANSWER_MS = 1_000;
 const WATCH_MS = 1_000;
 
-/** The process behind one of the sockets. */
+/** Another process that listens on a lock socket in the directory. */
 interface Rival {
   readonly processId: string;
-  /** False: the process wants the directory, as this one does. */
+  /** True if the process holds the lock, and false if it is only trying to acquire it. */
   readonly isOwner: boolean;
 }
 
 /**
- * Makes sure that only one process at a time uses a data directory.
+ * Ensures that only one process at a time uses a data directory.
  *
- * A process that wants the directory listens on a Unix socket of its own in it, and then looks for others: if
- * nobody else listens, it has the directory; otherwise it removes its socket, and tries later or gives up.
- * The kernel closes the socket of an owner however it ends, kill -9 included. So a socket that refuses
- * connections is stale and is removed, and whoever connects learns who the owner is. (Node has no flock(2),
- * and a file with a process id means nothing in another process-id namespace.)
+ * A process listens on its own Unix socket in the directory, and then connects to all other sockets there. If no other
+ * process is listening, it holds the lock. Otherwise it removes its socket, and retries or gives up. The kernel closes
+ * a socket however its process ends, even with kill -9. A socket that refuses connections is therefore stale, and is
+ * removed. A live socket responds with its process id. (Node has no flock(2), and a PID file is meaningless in another
+ * PID namespace.)
  *
- * Two processes cannot both find themselves alone: the one that begins to listen later looks when the other
- * one listens. (That one's socket may have been taken for stale and removed only by a process that listened
- * before it, and so on: the first of all is seen by everybody.)
+ * Two processes cannot both acquire the lock, because the second to listen finds the first. (A socket can be mistaken
+ * for stale only by a process that was listening even earlier, so all processes see the earliest.)
  *
- * That fails where somebody removes the socket of a server that runs, or where several machines see the
- * directory: a socket of another kernel always refuses. So a process that begins to change the directory
- * first puts a file of its own in the place of `owner` (`take`). The previous owner still has the old file
- * open, and learns from its number of names that it was replaced. It checks before and after each write
- * (`requireHeld`): what it has acknowledged was there when the other one began to read, and it acknowledges
- * nothing more.
+ * This fails if a running server's socket is deleted, or if several machines share the directory, since a socket of
+ * another kernel always refuses connections. So a process also replaces the `owner` file before it changes anything
+ * (`take`). The previous owner still has the old file open, and sees its link count drop to 0. It checks that before
+ * and after each write (`requireHeld`). Every write that it acknowledged was therefore on disk before the new owner
+ * began to read, and it acknowledges no more.
  */
 export class DirectoryLock {
   private readonly directory: string;
   private server: Server | undefined;
   private path = "";
   private isOwner = false;
-  /** Of the `owner` file. */
+  /** The file descriptor of the `owner` file. */
   private fd: number | undefined;
   private watching: NodeJS.Timeout | undefined;
   private lookedMs = Number.NEGATIVE_INFINITY;
 
-  /** @throws KvServerError `USAGE` when no socket can have a path that long */
+  /** @throws KvServerError `USAGE` if the directory's path is too long to contain a Unix socket */
   constructor(directory: string) {
     this.directory = directory;
     const name = newName();
@@ -77,7 +75,7 @@ export class DirectoryLock {
   }
 
   /**
-   * The directory must be there.
+   * Acquires the lock. The directory must exist.
    * @throws KvServerError `IN_USE`
    */
   async acquire(): Promise<void> {
@@ -99,9 +97,8 @@ export class DirectoryLock {
   }
 
   /**
-   * Tells a previous owner that it has lost the directory. Nothing in the directory may be read or changed
-   * before that.
-   * @param onLost  called once, when it is noticed that the same has happened to this process
+   * Replaces the `owner` file, which fences off any previous owner. Call it before reading or changing any data.
+   * @param onLost called once if this process later finds that it has lost the directory
    */
   take(onLost: (error: KvServerError) => void): void {
     const made = `${this.path}.${OWNER_FILE}`;
@@ -117,8 +114,9 @@ export class DirectoryLock {
   }
 
   /**
-   * @param withinMs  a check that was made within this time is good enough
-   * @throws KvServerError `IN_USE` when the directory has another owner, or may have
+   * Checks that this process still owns the directory.
+   * @param withinMs the check is skipped if the previous check is more recent than this
+   * @throws KvServerError `IN_USE` if the directory has, or may have, another owner
    */
   requireHeld(withinMs: number = 0): void {
     if (this.fd === undefined || (withinMs > 0 && performance.now() - this.lookedMs < withinMs)) return;
@@ -126,7 +124,7 @@ export class DirectoryLock {
     this.lookedMs = performance.now();
   }
 
-  /** The socket goes with it. */
+  /** Releases the lock and removes its socket. */
   async release(): Promise<void> {
     this.isOwner = false;
     clearInterval(this.watching);
@@ -151,16 +149,13 @@ export class DirectoryLock {
     if (!existsSync(this.path)) void this.listenAgain();
   }
 
-  /**
-   * Somebody took the socket for a stale one, and removed it: the next server that is started here must find
-   * one.
-   */
+  /** Recreates the lock socket after it was deleted, so that another server still finds the directory locked. */
   private async listenAgain(): Promise<void> {
     const before = this.server;
-    // Where that cannot be, the directory is gone, or full: `take` still keeps others from doing harm.
+    // This fails if the directory is gone or the disk is full. The `owner` file still protects the data then.
     const again = await this.listen(newName()).catch(() => undefined);
     if (again === undefined) return;
-    // Released meanwhile.
+    // The lock was released while the new socket was being created.
     if (!this.isOwner) return close(again);
     this.server = again;
     await close(before);
@@ -184,7 +179,7 @@ function listen(path: string, answer: () => string): Promise<Server> {
   return new Promise((resolve, reject) => {
     const server = createServer((socket) => {
       socket.on("error", () => {});
-      // Not left to the other side, which could keep this one from closing.
+      // Destroy the socket here, because a peer that kept it open would prevent the server from closing.
       socket.end(answer(), () => socket.destroy());
     });
     server.once("error", reject);
@@ -195,7 +190,7 @@ function listen(path: string, answer: () => string): Promise<Server> {
   });
 }
 
-/** Everybody else who listens in the directory. Removes the sockets on which nobody does. */
+/** Returns the other processes that listen on lock sockets in the directory, and removes stale sockets. */
 async function findRivals(directory: string, ownName: string): Promise<Rival[]> {
   const names = readdirSync(directory).filter((name) => NAME.test(name) && name !== ownName);
   const rivals: Rival[] = [];
@@ -207,7 +202,7 @@ async function findRivals(directory: string, ownName: string): Promise<Rival[]> 
   return rivals;
 }
 
-/** The process that listens on a socket; null: none does. */
+/** Returns the process that listens on a lock socket, or null if the socket is stale. */
 function ask(path: string): Promise<Rival | null> {
   return new Promise((resolve, reject) => {
     let answer = "";

@@ -5,7 +5,10 @@ export const HUNG_AFTER_MS = 4_000;
 const CHECK_INTERVAL_MS = 250;
 
 interface PendingOperation {
-  /** Counted in checks, so that the time during which the whole process was paused is not blamed on the disk. */
+  /**
+   * How long the operation has been pending. It advances only at each check, so that a pause of the whole process is
+   * not blamed on the disk.
+   */
   ageMs: number;
 }
 
@@ -13,7 +16,7 @@ interface PendingOperation {
 export class DiskWatchdog {
   private readonly clock: Pick<Clock, "after">;
   private readonly onChange: (isHung: boolean) => void;
-  /** Oldest first. */
+  /** The disk operations in progress, oldest first. */
   private readonly pending = new Set<PendingOperation>();
   private hung = false;
   private cancelCheck: (() => void) | undefined;

@@ -3,7 +3,7 @@ import { statfs } from "node:fs/promises";
 import { promisify } from "node:util";
 import { KvServerError } from "../../platform/server-error.ts";
 
-/** What statfs(2) says of file systems that other machines can see as well. */
+/** The names of network and shared file systems, by their `f_type` in statfs(2). */
 const NETWORK: ReadonlyMap<number, string> = new Map([
   [0x6969, "NFS"],
   [0x517b, "SMB"],
@@ -22,18 +22,16 @@ const NETWORK: ReadonlyMap<number, string> = new Map([
   [0x786f4256, "a VirtualBox shared folder"],
   [0xbacbacbc, "a VMware shared folder"],
 ]);
-/** A program provides the file system. Nobody can tell what it does with the data, or who else sees them. */
+/** The `f_type` of user-space file systems. Their durability is unknown, as is whether other machines share them. */
 const FUSE = 0x65735546;
 const BTRFS = 0x9123683e;
 
-/**
- * `ofProgram`: see FUSE. `copyOnWrite`: btrfs, on which files need a flag to keep their place on the disk.
- */
+/** `ofProgram` means FUSE. `copyOnWrite` means btrfs, where a file needs a flag to be overwritten in place. */
 export type FileSystemKind = "plain" | "network" | "ofProgram" | "copyOnWrite";
 
 export interface FileSystem {
   readonly kind: FileSystemKind;
-  /** For people; empty where it is `plain`. */
+  /** The file system's name for messages. It is empty for the kind `plain`. */
   readonly name: string;
 }
 
@@ -61,12 +59,11 @@ export function networkRefused(dataDir: string, name: string): KvServerError {
 }
 
 /**
- * Where each write takes new blocks, a full disk fails writes for which there was room, and ends a process
- * that only touches a mapped file. Files that are made in these directories from now on keep their blocks
- * (btrfs(5), NODATACOW).
- * @returns false where that is not possible
+ * Disables copy-on-write for new files in these directories (btrfs(5), NODATACOW). Otherwise, on a full disk, even
+ * writes to preallocated space fail, and a write to a memory-mapped file kills the process.
+ * @returns false if the attribute could not be set
  */
-export async function keepBlocks(directories: readonly string[]): Promise<boolean> {
+export async function disableCopyOnWrite(directories: readonly string[]): Promise<boolean> {
   try {
     await promisify(execFile)("chattr", ["+C", ...directories]);
     return true;

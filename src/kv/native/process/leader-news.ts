@@ -2,10 +2,10 @@ import type { Role, ServerId, Term } from "../../../raft/index.ts";
 import type { Clock } from "../../platform/ports.ts";
 import type { ServerEvent } from "./events.ts";
 
-/** An election takes a second or two. If it takes longer, somebody has to look. */
+/** The time without a leader after which the operator is warned. An election normally takes a second or two. */
 const LEADERLESS_MS = 5_000;
 
-/** Tells who leads, and when nobody has for some time. */
+/** Emits an event when the leader changes, and when there has been no leader for several seconds. */
 export class LeaderNews {
   private readonly clock: Clock;
   private readonly onEvent: (event: ServerEvent) => void;
@@ -16,7 +16,7 @@ export class LeaderNews {
     this.onEvent = onEvent;
   }
 
-  /** @param leader  0: none is known */
+  /** Handles a change of this server's role or leader. `leader` is 0 if no leader is known. */
   changed(role: Role, leader: ServerId, term: Term): void {
     if (role !== "leader" && leader === 0) {
       this.cancel ??= this.clock.after(LEADERLESS_MS, () => this.onEvent({ kind: "leaderless" }));

@@ -4,19 +4,23 @@ import { LEAP_LEVEL } from "../../protocol/feature-level.ts";
 import { LEAP_MIN, LEAP_UNIT } from "../store/format/leap.ts";
 import type { OpenState } from "./open-state.ts";
 
-/*
- * How the servers of a restored cluster agree on the revision with which it continues (ADR 10). Each proposes one as its
- * incarnation, which all others learn when the cluster is formed; the highest counts.
+/**
+ * The servers of a restored cluster must agree on the revision to jump ("leap") to (ADR 10). Each proposes a revision
+ * as its incarnation number, which the others learn when the cluster is formed. The highest proposal wins.
  */
 
-/** The time of day reaches this in the year 2200. */
+/** The upper limit for a revision derived from the clock: the year 2200, in microseconds since 1970. */
 const TIME_MAX = 7.3e15;
-/** In place of the first digits of the file's hash, so that servers that leap form no cluster with those that do not. */
+/**
+ * Replaces the first digits of the backup's hash on servers that skip revisions after a restore. This prevents them
+ * from forming a cluster with servers that keep the backup's revisions.
+ */
 const LEAPING = "1ea91ea9";
 
 /**
- * The microseconds since 1970: above all that an earlier cluster can have given, also one that was restored from the same
- * file. A clock that is behind the file is of no use.
+ * Proposes the revision at which a restored cluster continues: the microseconds since 1970. That exceeds every revision
+ * of an earlier cluster, even if it was restored from the same backup. If the clock is behind the backup's revision, a
+ * fixed distance is added to that revision instead.
  */
 export function proposalOf(revision: number, timeOfDayMs: number, random: number): number {
   const byTime = Math.min(TIME_MAX, Math.floor(timeOfDayMs) * 1_000);
@@ -27,7 +31,7 @@ export function leapingHash(hash: string): string {
   return LEAPING + hash.slice(LEAPING.length);
 }
 
-/** Durable when it resolves. It may be repeated. */
+/** Advances a restored store to the agreed revision, and resolves when that is durable. It is idempotent. */
 export async function leap(
   { machine, log }: Pick<OpenState, "machine" | "log">,
   { index, members }: RaftCluster,

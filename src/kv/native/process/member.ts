@@ -56,29 +56,29 @@ export interface MemberNodeOptions {
   readonly electionTimeoutMs: number;
   readonly requestTimeoutMs: number;
   readonly limits: KvLimits;
-  /** What keys and their history may take in memory. Default: anything. */
+  /** Returns the memory limit for the index of keys and their history. Default: unlimited. */
   readonly keyMemoryBytes?: () => number;
-  /** Where images of the key index go. Default: there are none, and a start reads all records. */
+  /** Where to save copies of the key index. By default none are saved, and startup reads all records. */
   readonly images?: Pick<ImageKeeperParts, "disk" | "freeBytes" | "changesMin">;
   /** How much of the log is kept for members that lack it. A member that lacks more gets a snapshot. */
   readonly logRetainBytes: number;
   /** The size of the pieces in which snapshots are sent and received. Default: 1 MiB. */
   readonly snapshotPieceBytes?: number;
-  /** How reads of the past go on. Default: a good pace for a real server. */
+  /** Limits the work that reads of past revisions do at a time. The default suits a production server. */
   readonly searchPace?: SearchPace;
-  /** How many connections may be there for nothing but waiting for changes. Default: any number. */
+  /** The maximum number of connections that only wait for changes. Default: unlimited. */
   readonly watchersLimit?: number;
   /** The KV_ALARM_ flags that concern the server's certificates. Default: none. */
   readonly certificateAlarms?: () => number;
   /** Whether a disk operation has been pending for too long. Default: the disk is not watched. */
   readonly isDiskHung?: () => boolean;
-  /** What the server tells of itself. Default: nothing. */
+  /** The source of the server's monitoring reports. Default: none. */
   readonly reports?: Reports;
-  /** Is told how long each checkpoint took. Default: nobody is. */
+  /** Called with the duration of each checkpoint. */
   readonly onCheckpoint?: (ms: number) => void;
-  /** Default: nobody is told. */
+  /** Called when leases have expired. */
   readonly onExpired?: HousekeeperParts["onExpired"];
-  /** What this server understands. Default: `FEATURE_LEVEL`. */
+  /** The highest feature level that this server supports. Default: `FEATURE_LEVEL`. */
   readonly level?: number;
   readonly events: NodeEvents &
     SnapshotEvents &
@@ -93,7 +93,7 @@ export interface MemberNodeOptions {
 }
 const PIECE_BYTES = 1 << 20;
 
-/** A member of a cluster with all its parts, wired up: the one place that knows them all. */
+/** Creates and connects all components of a cluster member. No other class depends on all of them. */
 export class MemberNode implements KnownRights {
   readonly kv: KvHandlers;
   readonly raft: RaftHandlers;
@@ -123,8 +123,8 @@ export class MemberNode implements KnownRights {
   private readonly searches: Searches;
   /** Members that had no room for entries when they were last sent some. */
   private readonly fullMembers = new Set<ServerId>();
-  /** Which configuration `events` was told of. */
-  private toldIndex: number;
+  /** The log index of the last configuration that was reported to `events.onMembersChange`. */
+  private reportedIndex: number;
 
   constructor(options: MemberNodeOptions) {
     this.options = options;
@@ -187,16 +187,16 @@ export class MemberNode implements KnownRights {
     this.checks = this.makeChecks();
     this.kv = this.makeKvService();
     this.raft = this.makeRaftService();
-    this.toldIndex = membership.cluster.index;
+    this.reportedIndex = membership.cluster.index;
     membership.onChange = () => this.membersChanged();
   }
 
-  /** How far this server has come, for people, metrics and tests. */
+  /** This server's Raft role and progress, for status output, metrics and tests. */
   get status(): RaftStatus {
     return this.node.status;
   }
 
-  /** The rights, as far as this server has applied the log. */
+  /** The permissions, as of the last entry that this server has applied. */
   get access(): Access {
     return this.options.machine.access;
   }
@@ -205,13 +205,13 @@ export class MemberNode implements KnownRights {
     return this.options.membership.peers.map(({ address }) => address);
   }
 
-  /** Of what it answers now. */
+  /** The header that a response from this server would have now. */
   get header(): KvHeader {
     const { membership, machine } = this.options;
     return answerHeader({ membership, machine, raft: this.core });
   }
 
-  /** How much of a snapshot has arrived; undefined: none is being received. */
+  /** The percentage of a snapshot that has arrived, or undefined if none is being received. */
   get snapshotPercent(): number | undefined {
     return this.fetcher.receivedPercent;
   }
@@ -222,7 +222,7 @@ export class MemberNode implements KnownRights {
     return [self, ...peers];
   }
 
-  /** Resolves when it has applied all that was acknowledged before; with false when that cannot be confirmed. */
+  /** Waits until this server has applied every write acknowledged so far. Returns false if that cannot be confirmed. */
   catchUp(): Promise<boolean> {
     return this.reads.pass();
   }
@@ -233,7 +233,7 @@ export class MemberNode implements KnownRights {
     this.checks.start();
   }
 
-  /** Hands leadership over, if this server has it: it cannot take writes for now. */
+  /** Transfers leadership if this server is the leader. Use it when the server temporarily cannot accept writes. */
   handOver(): Promise<void> {
     return this.node.handOver(this.options.electionTimeoutMs);
   }
@@ -271,8 +271,8 @@ export class MemberNode implements KnownRights {
   private membersChanged(): void {
     const { cluster } = this.options.membership;
     this.peers.follow();
-    if (cluster.index === this.toldIndex) return;
-    this.toldIndex = cluster.index;
+    if (cluster.index === this.reportedIndex) return;
+    this.reportedIndex = cluster.index;
     this.options.events.onMembersChange(cluster);
   }
 
@@ -281,7 +281,7 @@ export class MemberNode implements KnownRights {
     return !this.memory.isExhausted && log.hasRoomFor(bytes, entries) && this.checkpointer.hasRoomFor(bytes);
   }
 
-  /** False: what is proposed would not be committed before there is room on the disks of others. */
+  /** Returns whether a quorum of voters has space for new entries. Otherwise a proposal could not be committed. */
   private hasMajorityRoom(): boolean {
     if (this.fullMembers.size === 0) return true;
     const voters = votersOf(this.options.membership);
@@ -307,7 +307,7 @@ export class MemberNode implements KnownRights {
     const { clock, requestTimeoutMs, machine, log } = this.options;
     const hasRoomFor = (bytes: number, entries: number): boolean =>
       this.hasMajorityRoom() && this.hasRoomFor(bytes, entries);
-    // These are bounded, and come one at a time.
+    // Replays of newly applied transactions need no timeout: their cost is bounded, and they arrive one at a time.
     const firsts = new Searches(clock, Number.POSITIVE_INFINITY, this.options.searchPace);
     const replay: WriteQueueOptions["replay"] = (argBytes, repeated) =>
       answerByReplay(machine.store, repeated.isFirst ? firsts : this.searches, argBytes, repeated).catch(

@@ -9,42 +9,40 @@ import type { RecordStore } from "../store/format/record-store.ts";
 import type { KeyImage } from "../store/index/key-image.ts";
 import { isCutShort, logMissing, type NewBeginning, newBeginning, requireConsistent } from "./consistency.ts";
 
-/** What the log and the store of a data directory come to. */
+/** The opened log, store and state machine of a data directory. */
 export interface OpenState {
   readonly identity: Identity;
   readonly log: Log;
   readonly records: RecordStore;
   readonly machine: StateMachine;
-  /** Why the log had to restart after the store; null: it did not. */
+  /** Why the log had to be restarted at the store's position, or null if it was not. */
   readonly beganAnew: NewBeginning["reason"] | null;
-  /** The log has lost what was durable once, at its end. */
+  /** Whether entries that had been durable are missing from the end of the log. */
   readonly hasLostEnd: boolean;
 }
 
 export interface StateParts {
   readonly identity: Identity;
-  /**
-   * The identity that the directory has when it has lost the end of its log. That is repaired only when this
-   * resolves.
-   */
+  /** Saves and returns the identity to use after the end of the log was lost. The log is repaired only afterwards. */
   readonly renew: () => Promise<Identity>;
   readonly openLog: (how?: LogOpening) => Promise<Log>;
   readonly openRecords: () => Promise<RecordStore>;
-  /** Of the key index. Default: there is none. */
+  /** Loads the saved key index, if there is one. By default, the index is rebuilt from the records. */
   readonly openImage?: () => Promise<KeyImage | undefined>;
-  /** For messages to people. */
+  /** The path of the data directory, for error messages. */
   readonly dataDir: string;
   readonly limits?: StateLimits;
-  /** Lets probes be answered meanwhile. Default: nothing else happens. */
+  /**
+   * Yields to the event loop, so that health probes are answered during recovery. By default, recovery does not yield.
+   */
   readonly pause?: () => Promise<void>;
 }
 
 /**
- * Opens the log and the state machine of a data directory, which must belong together; what was opened before
- * a failure is closed again.
- *
+ * Opens the log and the state machine of a data directory, and checks that they match. After a failure, everything that
+ * was already opened is closed again.
  * @throws KvServerError `DAMAGED`
- * @throws LogDamagedError, StoreDamagedError, StoreTooLargeError, or what the disk says
+ * @throws LogDamagedError, StoreDamagedError, StoreTooLargeError, or a file system error
  */
 export async function openState(parts: StateParts): Promise<OpenState> {
   const { openLog, openRecords, dataDir } = parts;

@@ -6,15 +6,15 @@ import type { ServerEvent } from "./events.ts";
 const debug = logFor("kv:server");
 
 const LOOK_MS = 1_000;
-/** A server that is started again is away for a moment, and that is no news. */
+/** How long a peer must be unreachable before that is reported. A quick restart should not cause a warning. */
 const AWAY_MS = 3_000;
 
 interface Absence {
   readonly sinceMs: number;
-  isTold: boolean;
+  isReported: boolean;
 }
 
-/** Tells when another server cannot be reached any more, and when it is back. */
+/** Emits an event when another server becomes unreachable, and when it is reachable again. */
 export class PeerNews {
   private readonly monitor: Pick<Monitor, "seats">;
   private readonly clock: Clock;
@@ -48,12 +48,12 @@ export class PeerNews {
       const absence = this.absences.get(server);
       if (reachable) {
         this.absences.delete(server);
-        if (absence?.isTold === true)
+        if (absence?.isReported === true)
           this.onEvent({ kind: "peerBack", server, address, awayMs: nowMs - absence.sinceMs });
       } else if (absence === undefined) {
-        this.absences.set(server, { sinceMs: nowMs, isTold: false });
-      } else if (!absence.isTold && nowMs - absence.sinceMs >= AWAY_MS) {
-        absence.isTold = true;
+        this.absences.set(server, { sinceMs: nowMs, isReported: false });
+      } else if (!absence.isReported && nowMs - absence.sinceMs >= AWAY_MS) {
+        absence.isReported = true;
         this.onEvent({ kind: "peerLost", server, address });
       }
     }

@@ -10,19 +10,19 @@ import type { Disk, DiskFile } from "../../platform/ports.ts";
 const SYNCHRONOUS_WRITE_BYTES = 65536;
 
 /**
- * Another process can always take the directory between a check of its ownership and the write that follows.
- * So a check that was made this long ago is just as good. What matters is the check after a sync.
+ * How long a check of the directory lock stays valid for writes. Another process can always take over between a check
+ * and a write, so a fresher check would be no safer. Safety depends on the check after each sync.
  */
 const HELD_MS = 1;
 
-/** @param withinMs  a check that was made within this time is good enough */
+/** Throws if this process has lost the directory lock. It may rely on a check made in the last `withinMs`. */
 export type RequireHeld = (withinMs?: number) => void;
 
-/** In which stat(2) counts, whatever the blocks of the file system are. */
+/** The unit of `st_blocks` in stat(2), regardless of the file system's block size. */
 const STAT_BLOCK_BYTES = 512;
 
 /** Only the server's own user may read the data. LMDB by itself leaves its files open to all. */
-const FOR_OWNER = 0o700;
+const OWNER_ONLY = 0o700;
 
 /** A directory of the file system. */
 export class RealDisk implements Disk {
@@ -31,13 +31,13 @@ export class RealDisk implements Disk {
   private readonly requireHeld: RequireHeld;
 
   /**
-   * Opens the directory `path`; makes it, and the ones above it, if need be.
-   * @param requireHeld  throws when the directory is not this process's own any more. It is asked before each
-   *   change, and before anything is called durable.
+   * Opens the directory `path`, and creates it and its parents if necessary.
+   * @param requireHeld throws if this process has lost the directory lock. It is called before each change, and before
+   *   a file's data is reported as durable.
    */
   static async open(path: string, requireHeld: RequireHeld = () => {}): Promise<RealDisk> {
     const absolute = resolve(path);
-    const made = makeDirectory(absolute, FOR_OWNER);
+    const made = makeDirectory(absolute, OWNER_ONLY);
     if (made !== undefined) await syncParents(absolute, made);
     return new RealDisk(absolute, await fs.promises.open(absolute, "r"), requireHeld);
   }
@@ -75,7 +75,7 @@ export class RealDisk implements Disk {
     return this.directory.sync();
   }
 
-  /** What a file in it takes of the disk, and what all have left there. */
+  /** Returns the disk space that the file `name` occupies, and the free space of the file system. */
   async usage(name: string): Promise<{ readonly takenBytes: number; readonly freeBytes: number }> {
     const path = join(this.path, name);
     const [{ blocks }, { bavail, bsize }] = await Promise.all([
@@ -85,7 +85,7 @@ export class RealDisk implements Disk {
     return { takenBytes: blocks * STAT_BLOCK_BYTES, freeBytes: bavail * bsize };
   }
 
-  /** Gives the directory back; files that were opened stay open. */
+  /** Closes the directory's handle. Files that were opened stay open. */
   close(): Promise<void> {
     return this.directory.close();
   }
@@ -160,7 +160,7 @@ function settle<T>(start: (done: (error: Error | null, result?: T) => void) => v
   });
 }
 
-/** Makes the directories from `made` down to `path` durable, by their entries in the ones above. */
+/** Makes the new directories from `made` down to `path` durable, by syncing the parent of each. */
 async function syncParents(path: string, made: string): Promise<void> {
   for (let at = path; at.length >= made.length; at = dirname(at)) {
     const parent = await fs.promises.open(dirname(at), "r");

@@ -15,15 +15,15 @@ import type { RecordStore } from "../store/format/record-store.ts";
 import { MvccStore } from "../store/mvcc-store.ts";
 import { leapingHash } from "./leaping.ts";
 
-/** In place of the hash as long as the store is not whole. */
+/** The value of `Identity.beganWith` while a restore is in progress. The backup's hash replaces it at the end. */
 const UNFINISHED = "unfinished";
 
 /** The data directory of a server that has outlived its cluster. */
 export interface Survivor {
   readonly path: string;
-  /** See `Identity.heirOf`. */
+  /** Returns the surviving server's cluster id and server id, as stored in `Identity.heirOf`. */
   readonly name: () => Promise<string>;
-  /** Makes a snapshot file of it, for as long as `use` takes. */
+  /** Converts the directory to a temporary snapshot file, which exists until `use` has finished. */
   readonly salvage: <Result>(use: (file: StoredSnapshotFile) => Promise<Result>) => Promise<Result>;
 }
 
@@ -36,7 +36,9 @@ export interface UnreadableSource {
 export type RestoreSource = StoredSnapshotFile | Survivor | UnreadableSource;
 
 export interface RestoreParts {
-  /** The revision that this server proposes for the leap; undefined: revisions continue where the file ends. */
+  /**
+   * Proposes the revision to jump to after the restore. If undefined, the cluster continues at the backup's revision.
+   */
   readonly propose?: ((revision: number) => number) | undefined;
   readonly identity: Identity;
   /** The data directory. */
@@ -47,18 +49,17 @@ export interface RestoreParts {
   readonly storeFiles: readonly string[];
   readonly openLog: () => Promise<Log>;
   readonly openRecords: () => Promise<RecordStore>;
-  /** It is known how far the file goes, and the work begins. */
+  /** Called when the restore begins, with the revision from the backup's header. */
   readonly onBegin: (file: string, revision: number) => void;
   /** The directory was restored from this source before. The source may have been deleted or overwritten since. */
   readonly onRestoredBefore: (file: string, isUnchanged: boolean) => void;
 }
 
 /**
- * Puts the store that a server is to begin with in its place, if it is told of one.
- *
+ * Restores the store from `source`, if that is given and the server does not belong to a cluster yet.
  * @returns the identity that belongs to the store
- * @throws KvServerError as `restore`; and `USAGE` when a restore was not finished, and nothing is said of
- *   another one: a part of a store must not pass for a new one
+ * @throws KvServerError as `restore` does. It also throws `USAGE` if an earlier restore was interrupted and no source
+ *   is given, because a partial store must not be mistaken for a new store.
  */
 export async function restoreIfAsked(
   source: RestoreSource | undefined,
@@ -75,17 +76,14 @@ export async function restoreIfAsked(
 }
 
 /**
- * Gives a server that belongs to no cluster yet the store of a snapshot file, in the place of whatever it
- * has.
+ * Replaces the store of a server that has no cluster yet with the content of a snapshot file.
  *
- * The store gets it as if another server had sent it, and the log follows at the next opening, where it
- * begins after the snapshot's last entry (`consistency.ts`). So all servers of the new cluster begin at the
- * same position: with the same records, and with the sessions as they were, by which a write that is in the
- * file is not applied again.
- *
+ * The file is installed like a snapshot from another server. When the log is next opened, it restarts after the
+ * snapshot's last entry (`consistency.ts`). All servers of the new cluster therefore start at the same position, with
+ * the same records and sessions. The sessions prevent a write in the backup from being applied again.
  * @returns the identity that belongs to the store
- * @throws KvServerError `USAGE` when the directory holds data of unknown origin,
- *   `DAMAGED` when the file is; there is no part of a store in the directory then that was not there before
+ * @throws KvServerError `USAGE` if the directory holds data of unknown origin, or `DAMAGED` if the file is damaged.
+ *   Neither case leaves a partly restored store.
  */
 async function restore(file: StoredSnapshotFile, parts: RestoreParts): Promise<Identity> {
   const { disk } = parts;
@@ -96,7 +94,7 @@ async function restore(file: StoredSnapshotFile, parts: RestoreParts): Promise<I
   await clear(parts);
   try {
     const revision = await fill(file, parts);
-    // Other servers may know its incarnation from an earlier try.
+    // Keep the incarnation of an earlier attempt with this file, because other servers may already know it.
     const incarnation = beganWith === leapingHash(hash) ? identity.incarnation : parts.propose?.(revision);
     const restored: Identity =
       parts.propose === undefined
@@ -138,7 +136,7 @@ async function keepRestored(source: RestoreSource, parts: RestoreParts): Promise
   const isUnchanged = await isOriginOf(identity, source);
   const isPathUnrecorded = identity.beganWith !== undefined && identity.restoredFrom === undefined;
   const isLeftOver = isUnchanged || identity.restoredFrom === path || (isPathUnrecorded && "error" in source);
-  if (!isLeftOver) throw "error" in source ? source.error : ofAnotherCluster(disk, source);
+  if (!isLeftOver) throw "error" in source ? source.error : otherClusterError(disk, source);
   parts.onRestoredBefore(source.path, isUnchanged);
   if (!isUnchanged || identity.restoredFrom === path) return identity;
   const updated = { ...identity, restoredFrom: path };
@@ -158,7 +156,7 @@ async function isOriginOf({ beganWith, heirOf }: Identity, source: RestoreSource
   }
 }
 
-function ofAnotherCluster(disk: Disk, { path }: { readonly path: string }): KvServerError {
+function otherClusterError(disk: Disk, { path }: { readonly path: string }): KvServerError {
   if (resolve(path) === disk.path)
     return new KvServerError(
       "USAGE",
@@ -170,9 +168,7 @@ function ofAnotherCluster(disk: Disk, { path }: { readonly path: string }): KvSe
   );
 }
 
-/**
- * A directory whose identity was lost passes for a new one, and yet may hold all that is left of a cluster.
- */
+/** Throws if the directory has data. Without its identity file it looks new, but may hold a cluster's last copy. */
 async function requireNoData({ disk, openLog, openRecords }: RestoreParts): Promise<void> {
   const log = await openLog();
   await log.close();
@@ -186,7 +182,7 @@ async function requireNoData({ disk, openLog, openRecords }: RestoreParts): Prom
   );
 }
 
-/** Empties a data directory for a server that the cluster has just added. Half of that never passes for a store. */
+/** Empties the data directory of a newly added server. It is marked as unfinished meanwhile, in case of a crash. */
 export async function startAfresh(
   identity: Identity,
   parts: Pick<RestoreParts, "disk" | "logDisk" | "storeFiles">,
@@ -203,14 +199,14 @@ async function clear({
   logDisk,
   storeFiles,
 }: Pick<RestoreParts, "disk" | "logDisk" | "storeFiles">): Promise<void> {
-  const isOfLog = (name: string): boolean => name === SPARE_NAME || segmentNumber(name) !== undefined;
-  for (const name of await logDisk.list()) if (isOfLog(name)) await logDisk.remove(name);
+  const isLogFile = (name: string): boolean => name === SPARE_NAME || segmentNumber(name) !== undefined;
+  for (const name of await logDisk.list()) if (isLogFile(name)) await logDisk.remove(name);
   await logDisk.syncDirectory();
   for (const name of await disk.list()) if (storeFiles.includes(name)) await disk.remove(name);
   await disk.syncDirectory();
 }
 
-/** @returns the revision of the file */
+/** Loads a snapshot file into the empty store, and returns the file's revision. */
 async function fill(
   file: StoredSnapshotFile,
   { openLog, openRecords, onBegin }: RestoreParts,
@@ -222,7 +218,7 @@ async function fill(
   await log.close();
   const records = await openRecords();
   try {
-    // No server gives a client what it has still to clean.
+    // A server finishes pending cleaning before it sends a backup, so the compacted part has no obsolete records.
     const missing = { ...reader.about.missing, cleaned: reader.about.missing.gapsUntil };
     const incoming = MvccStore.open(records).receiveSnapshot(missing);
     for await (const piece of reader.pieces()) {

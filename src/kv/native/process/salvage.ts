@@ -68,7 +68,10 @@ function unknownIdentityWarning(directory: string): string {
   return `${join(directory, IDENTITY_FILE)} is damaged or missing, so the server and cluster ids are shown as 0; check that the directory belongs to the right cluster`;
 }
 
-/** @param dataDir  of the new server, where there is room for the copies */
+/**
+ * Returns a restore source that reads the surviving server's data directory at `path`.
+ * @param dataDir the new server's data directory, which holds the temporary copies
+ */
 export function survivorAt(path: string, dataDir: string, warn: (message: string) => void): Survivor {
   const file = join(dataDir, "salvaged.tmp");
   return {
@@ -89,14 +92,13 @@ export function survivorAt(path: string, dataDir: string, warn: (message: string
 }
 
 /**
- * Makes a snapshot file of the data directory of a server that has outlived its cluster. It has all of the log, also the
- * entries that the server does not know to be committed: clients may have been told that they are. The directory is only
- * read, and its server may run.
- *
- * @param scratch  a directory for a copy, which is removed again
- * @param save  is called a second time if the store turns out to be damaged while it is read
- * @param acceptLoss  use the store alone if the log is damaged or missing, and continue without a valid identity file
- * @throws KvServerError, and as `openState`
+ * Creates a snapshot file from the data directory of a server whose cluster is lost. It applies the whole log,
+ * including entries not known to be committed, because those may have been acknowledged to clients. The directory is
+ * only read, and its server may be running.
+ * @param scratch a directory for a temporary copy, which is removed afterwards
+ * @param save is called a second time if the store turns out to be damaged while it is read
+ * @param acceptLoss use the store alone if the log is damaged or missing, and continue without a valid identity file
+ * @throws KvServerError, and the errors of `openState`
  */
 export async function salvage(
   directory: string,

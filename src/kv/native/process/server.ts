@@ -1,3 +1,8 @@
+/**
+ * This folder manages the life cycle of a server process. It locks and opens the data directory, restores backups,
+ * forms or joins a cluster, and assembles the member's components. Start reading at `KvServer.start`, and continue with
+ * `data-directory.ts` and `member.ts`.
+ */
 import { RpcServer } from "../../../oncrpc/index.ts";
 import type { RpcService } from "../../../oncrpc/procedure.ts";
 import { ClientPort, type PortOptions } from "../../front/client-port.ts";
@@ -46,7 +51,7 @@ export interface KvServerOptions extends DataDirectoryOptions, ApproachOptions, 
   readonly onEvent: (event: ServerEvent) => void;
 }
 
-/** Every segment of the log is open. */
+/** The size of a log segment, for estimating the file descriptors needed. Every segment is kept open. */
 const SEGMENT_BYTES = 16 << 20;
 /** While a server fetches a snapshot, the log may grow to this many times `logRetainBytes`. */
 const LOG_GROWTH = 4;
@@ -64,16 +69,16 @@ export class KvServer {
   private identity!: Identity;
   private search: Pick<ClusterSearch, "stop"> | null = null;
   private member: MemberNode | null = null;
-  /** What it answers to other servers: that changes when it joins its cluster. */
+  /** The service that handles calls from other servers. It is replaced when this server joins its cluster. */
   private raft: RpcService = raftService(unformedRaftHandlers((args) => this.hello(args)));
   /** The addresses of other servers that were started with this one's id. */
-  private readonly namesakes = new Set<string>();
+  private readonly sameIdAddresses = new Set<string>();
   private stopping: Promise<void> | null = null;
-  /** Of the cluster that was just formed. */
+  /** Resolves when the pending update of the data directory, such as saving a new cluster's identity, is on disk. */
   private saving: Promise<void> = Promise.resolve();
 
   /**
-   * Opens the data directory and listens; what follows is told by `onEvent`.
+   * Opens the data directory and starts listening. Further progress is reported through `onEvent`.
    * @throws KvServerError, CertificateError
    */
   static async start(options: KvServerOptions): Promise<KvServer> {
@@ -133,7 +138,7 @@ export class KvServer {
     await closeDataDirectory(this.opened);
   }
 
-  /** Becomes the server that the cluster has added at this address. What the directory holds is of no use then. */
+  /** Erases the data directory, and reopens it with the id under which the cluster has added this address. */
   private async reopenAs(id: number): Promise<void> {
     this.port.serve({
       kv: unformedKvHandlers(id, this.options.advertise, true, this.port.monitor),
@@ -158,16 +163,16 @@ export class KvServer {
     this.port.serve({ kv, rights: this.member, holdings, storage });
   }
 
-  /** Who this server is, as long as it takes part in no cluster. */
+  /** Responds to RAFT_HELLO with this server's identity, while the server is not an active member of a cluster. */
   private hello({ self }: RaftHelloArgs): RaftHelloRes {
-    const { options, namesakes } = this;
+    const { options, sameIdAddresses } = this;
     const { server, incarnation, address, beganWith } = this.opened.identity;
     const introduction = introduce({ server, incarnation, address }, options.peers.addresses, beganWith);
     const { cluster } = this.identity;
     if (cluster !== null) return introduceAbsentee(introduction, cluster, self);
-    const isNamesake = !options.isIdAutomatic && self.server === server && self.incarnation !== incarnation;
-    if (isNamesake && !namesakes.has(self.address) && namesakes.size < RAFT_MEMBERS_MAX) {
-      namesakes.add(self.address);
+    const hasSameId = !options.isIdAutomatic && self.server === server && self.incarnation !== incarnation;
+    if (hasSameId && !sameIdAddresses.has(self.address) && sameIdAddresses.size < RAFT_MEMBERS_MAX) {
+      sameIdAddresses.add(self.address);
       options.onEvent({ kind: "sharedId", server, address: self.address });
     }
     return introduction;
@@ -175,17 +180,19 @@ export class KvServer {
 
   private async begin(): Promise<void> {
     const { options, identity, port } = this;
-    this.tellWhatWasFound();
+    this.reportRecovery();
     requireNotAlone(options, identity);
     const approach = approachOf(this.options, this.identity);
     await port.listen();
     if (identity.cluster !== null && !options.isIdAutomatic) this.comparePeers(identity.cluster);
-    const coming =
-      identity.former === undefined || approach?.kind === "seek" ? this.come(approach) : this.comeBack();
-    coming.catch((error: unknown) => options.onEvent({ kind: "failed", error }));
+    const starting =
+      identity.former === undefined || approach?.kind === "seek"
+        ? this.startMembership(approach)
+        : this.seekReadmission();
+    starting.catch((error: unknown) => options.onEvent({ kind: "failed", error }));
   }
 
-  private tellWhatWasFound(): void {
+  private reportRecovery(): void {
     const { restore, acceptLoss = false, onEvent } = this.options;
     const { log, machine, beganAnew, hasLostEnd } = this.opened;
     const { tornBytes } = log.recovered;
@@ -198,7 +205,7 @@ export class KvServer {
     else if (tornBytes > 0) onEvent({ kind: "tornTail", bytes: tornBytes });
   }
 
-  private async come(approach: Approach | null): Promise<void> {
+  private async startMembership(approach: Approach | null): Promise<void> {
     const { cluster } = this.identity;
     if (approach !== null) return this.enter(approach);
     this.saving = this.leapIfRestored(cluster!);
@@ -217,8 +224,8 @@ export class KvServer {
     this.options.onEvent({ kind: "restored", revision: this.opened.machine.revision });
   }
 
-  /** Has the members readmit this server, whose log has lost its end; then it goes on like any other. */
-  private async comeBack(): Promise<void> {
+  /** Asks the cluster to readmit this server after it has lost the end of its log, and then starts normally. */
+  private async seekReadmission(): Promise<void> {
     const { identity, port, options, opened } = this;
     const { cluster, former } = identity;
     const known = cluster!.members.map(({ address }) => address);
@@ -237,7 +244,7 @@ export class KvServer {
       this.identity = settled;
     });
     await this.saving;
-    if (this.stopping === null) await this.come(approachOf(this.options, this.identity));
+    if (this.stopping === null) await this.startMembership(approachOf(this.options, this.identity));
   }
 
   /** Finds the cluster, by asking others if need be, and takes part in it. */
@@ -269,7 +276,7 @@ export class KvServer {
       return this.stopping === null ? this.enter({ kind: "join", members, clusterId: found.id }) : undefined;
     }
     if (seat !== undefined) onEvent({ kind: "identified", server: seat.server });
-    // The server that answered may know less than this one.
+    // Use the newer configuration. The responding server's may be older than this server's.
     const cluster = before.cluster !== null && before.cluster.index > found.index ? before.cluster : found;
     this.identity = { ...before, server: seat?.server ?? server, address };
     this.saving = this.save(cluster).then(() => this.leapIfRestored(cluster));
@@ -299,7 +306,7 @@ export class KvServer {
     );
     log.onFullChange = (full) => {
       onEvent({ kind: "shortage", of: log.shortage });
-      // The disks of the others may have room; there is still some left here until one of them leads.
+      // Other servers may have free disk space. The remaining space here lasts until one of them is the leader.
       if (full) void this.member?.handOver();
     };
     this.member = new MemberNode({

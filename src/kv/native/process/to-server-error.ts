@@ -20,8 +20,8 @@ const DISK_ADVICE: Readonly<Record<string, string>> = {
 };
 
 /**
- * What went wrong, from any error that the parts of a server throw.
- * @param dataDir  for messages that concern it
+ * Converts any error from a server's components to a KvServerError, with advice for the operator.
+ * @param dataDir the data directory, for use in messages
  */
 export function toServerError(error: unknown, dataDir: string): KvServerError {
   if (error instanceof KvServerError) return error;
@@ -42,11 +42,11 @@ export function toServerError(error: unknown, dataDir: string): KvServerError {
   if (errno !== undefined && Object.hasOwn(DISK_ADVICE, errno)) {
     return new KvServerError(
       "DISK_FAILED",
-      `${placeOf(error) ?? dataDir}: ${DISK_ADVICE[errno]} (${errno})`,
+      `${filePathOf(error) ?? dataDir}: ${DISK_ADVICE[errno]} (${errno})`,
       error,
     );
   }
-  const isAboutFile = errno !== undefined && placeOf(error) !== undefined;
+  const isAboutFile = errno !== undefined && filePathOf(error) !== undefined;
   if (error instanceof Error && (isAboutFile || shortageOf(error) !== undefined)) {
     return new KvServerError("DISK_FAILED", `${dataDir}: ${error.message}`, error);
   }
@@ -54,14 +54,14 @@ export function toServerError(error: unknown, dataDir: string): KvServerError {
   return new KvServerError("INTERNAL", text, error);
 }
 
-/** This server may be the only one that has them, so its directory must not be thrown away. */
+/** Builds the message for committed writes that the other servers have lost. This directory may have the only copy. */
 function lostCommit({ message }: LostCommitError, dataDir: string): string {
   const what = "the others have lost writes that were acknowledged, and this server has them";
   return `${message}: ${what}; copy ${dataDir} before anything else, and see "The others have lost" in docs/troubleshooting.md`;
 }
 
-/** The system's errors about files name them; those about connections name an address. */
-function placeOf(error: unknown): string | undefined {
+/** Returns the file path in a system error, or undefined if it has none, as for a network error. */
+function filePathOf(error: unknown): string | undefined {
   const path: unknown = error instanceof Error ? (error as { path?: unknown }).path : undefined;
   return typeof path === "string" ? path : undefined;
 }

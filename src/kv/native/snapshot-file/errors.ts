@@ -1,14 +1,14 @@
-/** What is wrong with a part of a snapshot. The caller adds where the part is. */
+/** A header or item of a snapshot is invalid. The caller adds the file name and offset. */
 export class SnapshotPartError extends Error {
   override readonly name: string = "SnapshotPartError";
 }
 
-/** A file is not the snapshot that it was made to be, or none at all. */
+/** A snapshot file is damaged, or the file is not a snapshot at all. */
 export class SnapshotFileError extends Error {
   override readonly name: string = "SnapshotFileError";
   readonly code = "SNAPSHOT_FILE_DAMAGED";
   readonly file: string;
-  /** Where the part begins that is damaged. */
+  /** The byte offset at which the damaged part begins. */
   readonly offset: number;
   readonly problem: string;
 

@@ -15,13 +15,13 @@ export const HEADER_BYTES = 76;
 export const HISTORY_BYTES = 28;
 const MAGIC: Uint8Array = Buffer.from("sundsnap", "latin1");
 
-/** What a snapshot is of, how far it goes, and what it must come to. */
+/** A snapshot's metadata: its cluster, log position, revision, and the hashes that its content must match. */
 export type SnapshotAbout = Omit<SnapshotHeader, "magic" | "format" | "checksum"> & {
-  /** What there is not in it. */
+  /** The history that compaction has removed from the snapshot. */
   readonly missing: MissingHistory;
 };
 
-/** A snapshot in which nothing is missing is as release 0.1.0 makes it, and can begin a cluster with it. */
+/** Encodes a file's header. A snapshot with complete history uses the format that release 0.1.0 can restore. */
 export function encodeHeader({ missing, ...about }: SnapshotAbout): Uint8Array {
   const isWhole = missing.gapsUntil === 0;
   const format = isWhole ? SNAPSHOT_FORMAT : SNAPSHOT_COMPACTED_FORMAT;
@@ -41,8 +41,8 @@ function withChecksum(bytes: Uint8Array): Uint8Array {
 }
 
 /**
- * @param bytes  the `HISTORY_BYTES` after the header of a snapshot that has such, or fewer when the file
- *   ends there
+ * Decodes the header extension that describes a snapshot's compacted history.
+ * @param bytes the `HISTORY_BYTES` after the header, or fewer if the file is truncated
  * @throws SnapshotPartError
  */
 export function decodeHistory(bytes: Uint8Array): MissingHistory {
@@ -50,7 +50,7 @@ export function decodeHistory(bytes: Uint8Array): MissingHistory {
   const { checksum, ...missing } = decoded(snapshotHistoryCodec, bytes);
   if (checksum !== crc32(bytes.subarray(0, HISTORY_BYTES - 4)))
     throw new SnapshotPartError("the header fails its checksum");
-  // All is in the file that its reader needs.
+  // Purged deletions do not matter, because a file is always restored into an empty store.
   return { ...missing, purgedUntil: 0 };
 }
 

@@ -4,21 +4,21 @@ import { SnapshotFileError, SnapshotPartError } from "./errors.ts";
 import { decodeHeader, decodeHistory, HEADER_BYTES, HISTORY_BYTES, type SnapshotAbout } from "./header.ts";
 import { SnapshotTally } from "./tally.ts";
 
-/** A snapshot file, wherever it is. */
+/** A snapshot file that can be read as a stream, from the disk or any other source. */
 export interface SnapshotFile {
-  /** For messages to people. */
+  /** The file's path, for error messages. */
   readonly path: string;
-  /** Its bytes from the first on, in pieces of any size that do not change later. */
+  /** Streams the file from its start. Chunks can have any size, and must not be modified afterwards. */
   read(): AsyncIterable<Uint8Array>;
 }
 
-/** One that can be read from any place. */
+/** A snapshot file whose end can be read without streaming the whole file. */
 export interface StoredSnapshotFile extends SnapshotFile {
-  /** Its last `count` bytes, or all if there are fewer. */
+  /** Returns the file's last `count` bytes, or the whole file if it is shorter. */
   end(count: number): Promise<Uint8Array>;
 }
 
-/** The hash that a snapshot file ends with, and goes by. Nothing is checked. */
+/** Returns the hash at the end of a snapshot file, which identifies the file. The hash is not verified. */
 export async function hashAtEndOf(file: StoredSnapshotFile): Promise<string> {
   return Buffer.from(await file.end(SNAPSHOT_HASH_SIZE)).toString("hex");
 }
@@ -33,16 +33,15 @@ const LENGTH_BYTES = 4;
 const NOTHING: Uint8Array = new Uint8Array(0);
 
 /**
- * Reads a snapshot file (`idl/snapshot.x`) once from its beginning to its end, with one piece in memory at a
- * time, and checks all of it. What was read is to be trusted only when `pieces` has come to its end: then the
- * hash was right.
+ * Reads and verifies a snapshot file (`idl/snapshot.x`) in one pass, with one piece in memory at a time. The data can
+ * be trusted only after `pieces` has finished, because the hash is checked last.
  */
 export class SnapshotFileReader {
   readonly about: SnapshotAbout;
   readonly tally: SnapshotTally;
   private readonly bytes: FileBytes;
 
-  /** @throws SnapshotFileError, or what reading throws (the promise) */
+  /** Opens a file and reads its header. Rejects with SnapshotFileError or a read error. */
   static async open(file: SnapshotFile): Promise<SnapshotFileReader> {
     const bytes = new FileBytes(file);
     const header = await bytes.take(HEADER_BYTES);
@@ -59,23 +58,24 @@ export class SnapshotFileReader {
     this.tally = new SnapshotTally(about);
   }
 
-  /** How long the file is, as far as it was read. */
+  /** The number of bytes consumed so far. */
   get sizeBytes(): number {
     return this.bytes.offset;
   }
 
-  /**
-   * SHA-256 of all but the end, 32 bytes: the name of the snapshot. Known when `pieces` has come to its end.
-   */
+  /** The 32-byte SHA-256 of the content, which identifies the snapshot. Read it only after `pieces` has finished. */
   get hash(): Uint8Array {
     return this.bytes.digest();
   }
 
-  /** @throws SnapshotFileError, or what reading throws */
+  /**
+   * Yields the sessions and then the records, in batches.
+   * @throws SnapshotFileError, or a read error
+   */
   async *pieces(): AsyncGenerator<SnapshotPiece, void> {
     while (!this.tally.isComplete) {
       const areSessions = !this.tally.hasAllSessions;
-      const items = this.itemsAtHand();
+      const items = this.takeBufferedItems();
       if (items.length > 0)
         yield areSessions ? { sessions: items, records: [] } : { sessions: [], records: items };
       else if (!(await this.bytes.more()))
@@ -85,8 +85,8 @@ export class SnapshotFileReader {
     await this.requireEnd();
   }
 
-  /** The items, of one kind, that are in memory as a whole. */
-  private itemsAtHand(): Uint8Array[] {
+  /** Consumes the complete items in the read buffer. It returns either sessions or records, never both. */
+  private takeBufferedItems(): Uint8Array[] {
     const { bytes, tally } = this;
     const items: Uint8Array[] = [];
     const areSessions = !tally.hasAllSessions;
@@ -94,7 +94,7 @@ export class SnapshotFileReader {
       const length = bytes.peekLength();
       if (length > SNAPSHOT_ITEM_MAX) throw bytes.damaged("the length of an item is damaged");
       const padded = LENGTH_BYTES + Math.ceil(length / 4) * 4;
-      if (bytes.atHand < padded) break;
+      if (bytes.bufferedBytes < padded) break;
       const item = bytes.view(LENGTH_BYTES, length);
       checked(bytes, bytes.offset, () => tally.add(item));
       bytes.skip(padded);
@@ -112,7 +112,7 @@ export class SnapshotFileReader {
       new SnapshotFileError(bytes.path, offset, problem);
     if (noted.length < SNAPSHOT_HASH_SIZE) throw damaged("the file ends here, before its hash");
     if (Buffer.compare(noted, hash) !== 0) throw damaged("the file's contents do not match its hash");
-    if (bytes.atHand > 0 || (await bytes.more()))
+    if (bytes.bufferedBytes > 0 || (await bytes.more()))
       throw bytes.damaged("unexpected data after the end of the snapshot");
   }
 }
@@ -132,19 +132,19 @@ class FileBytes {
     this.chunks = file.read()[Symbol.asyncIterator]();
   }
 
-  /** Of the next byte, in the file. */
+  /** The file offset of the next byte to consume. */
   get offset(): number {
     return this.taken;
   }
 
-  /** Bytes in memory that were not taken. */
-  get atHand(): number {
+  /** The number of buffered bytes that have not been consumed. */
+  get bufferedBytes(): number {
     return this.buffer.length - this.at;
   }
 
-  /** The number that is next; 0 when it is not in memory as a whole: then no item is either. */
+  /** Returns the next item's length prefix without consuming it, or 0 if the prefix is not fully buffered. */
   peekLength(): number {
-    if (this.atHand < LENGTH_BYTES) return 0;
+    if (this.bufferedBytes < LENGTH_BYTES) return 0;
     return new DataView(this.buffer.buffer, this.buffer.byteOffset + this.at).getUint32(0);
   }
 
@@ -160,13 +160,13 @@ class FileBytes {
 
   /** The next `count` bytes; fewer only where the file ends. */
   async take(count: number): Promise<Uint8Array> {
-    while (this.atHand < count && (await this.more()));
+    while (this.bufferedBytes < count && (await this.more()));
     const bytes = this.view(0, count);
     this.skip(bytes.length);
     return bytes;
   }
 
-  /** Reads on. Returns false when there is nothing more. */
+  /** Reads another chunk into the buffer. Returns false at the end of the file. */
   async more(): Promise<boolean> {
     const { done, value } = await this.chunks.next();
     if (done === true) return false;
@@ -176,7 +176,7 @@ class FileBytes {
     return true;
   }
 
-  /** The hash of what was taken before the first call. */
+  /** Returns the hash of the consumed bytes. The first call finalizes it. */
   digest(): Uint8Array {
     this.digested ??= this.hash.digest();
     return this.digested;
@@ -187,7 +187,7 @@ class FileBytes {
   }
 }
 
-/** Says where the part is that `check` complains of. */
+/** Runs `check`, and adds the file name and offset to any SnapshotPartError that it throws. */
 function checked<T>(bytes: FileBytes, offset: number, check: () => T): T {
   try {
     return check();

@@ -26,12 +26,12 @@ export class SnapshotTally {
     return this.sessionCount;
   }
 
-  /** Of the last record that came. */
+  /** The revision of the last record that was added. */
   get revision(): number {
     return this.chain.revision;
   }
 
-  /** Keys that exist after the last record that came. */
+  /** The number of keys that exist as of the last record that was added. */
   get keys(): number {
     return this.keyCount;
   }
@@ -51,7 +51,7 @@ export class SnapshotTally {
   }
 
   /**
-   * Each item may be whole, and yet not be the one that belongs there.
+   * Checks all items against the hashes in the header. This detects a wrong item whose own checksum is valid.
    * @throws SnapshotPartError
    */
   requireWhole(): void {

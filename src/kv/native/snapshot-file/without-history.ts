@@ -8,16 +8,15 @@ import { SnapshotFileWriter } from "./writer.ts";
 /** A snapshot file as if history had been compacted up to its revision. */
 export interface LatestOnly {
   readonly revision: number;
-  /** Keys that exist. */
+  /** The number of keys in the snapshot. */
   readonly keys: number;
   /** The bytes of the file, to be read once. */
   readonly pieces: AsyncIterable<Uint8Array>;
 }
 
 /**
- * Leaves out of a snapshot file whatever was replaced or deleted. The file is read twice; in memory are its
- * keys, with some hundred bytes for each.
- * @throws SnapshotFileError, or what reading throws (the promise, and the pieces)
+ * Copies a snapshot file without its overwritten and deleted values. The file is read twice, and its keys are held in
+ * memory at about a hundred bytes each. Both this call and `pieces` can reject with SnapshotFileError or a read error.
  */
 export async function withoutHistory(file: SnapshotFile): Promise<LatestOnly> {
   const reader = await SnapshotFileReader.open(file);
@@ -34,7 +33,7 @@ export async function withoutHistory(file: SnapshotFile): Promise<LatestOnly> {
     }
   const { revision } = about;
   const missing = { compacted: revision, gapsUntil: revision, purgedUntil: 0, ...chain.hash.state };
-  // The last record says where the file ends, whatever it is.
+  // The last record is kept even if it is a deletion, because it marks the end of the file's records.
   const isKept = (item: Uint8Array): boolean => {
     const record = unseal(changeCodec, item);
     return (

@@ -1,3 +1,7 @@
+/**
+ * This folder writes, reads and verifies backup files (`idl/snapshot.x`). A file contains a header, the sessions, the
+ * records, and a SHA-256 hash. Start reading at `SnapshotFileWriter`, and then `reader.ts`.
+ */
 import { createHash } from "node:crypto";
 import { XdrWriter } from "../../../xdr/index.ts";
 import { snapshotItemCodec } from "../../gen/snapshot.ts";
@@ -5,8 +9,8 @@ import { encodeHeader, type SnapshotAbout } from "./header.ts";
 import { SnapshotTally } from "./tally.ts";
 
 /**
- * Makes the bytes of a snapshot file (`idl/snapshot.x`), piece by piece, and checks what goes in: a file that
- * is damaged from the start would be found out when it is needed.
+ * Encodes a snapshot file (`idl/snapshot.x`) piece by piece. It verifies its input, because a damaged backup would
+ * otherwise go unnoticed until it is needed.
  */
 export class SnapshotFileWriter {
   readonly tally: SnapshotTally;
@@ -18,13 +22,13 @@ export class SnapshotFileWriter {
     this.tally = new SnapshotTally(about);
   }
 
-  /** What the file begins with. */
+  /** Returns the header, which must be written first. */
   header(): Uint8Array {
     return this.hashed(encodeHeader(this.about));
   }
 
   /**
-   * The next sessions, or records when there were all sessions.
+   * Encodes the next items. All sessions must come before the first record.
    * @throws SnapshotPartError
    */
   items(items: readonly Uint8Array[]): Uint8Array {
@@ -37,8 +41,8 @@ export class SnapshotFileWriter {
   }
 
   /**
-   * What the file ends with.
-   * @throws SnapshotPartError when the items are not those that were announced
+   * Returns the hash that ends the file.
+   * @throws SnapshotPartError if the items do not match the header
    */
   end(): Uint8Array {
     this.tally.requireWhole();

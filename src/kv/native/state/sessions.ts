@@ -133,7 +133,7 @@ export class SessionTable implements Section {
   private readonly limits: SessionLimits;
   private readonly level: Pick<ClusterLevel, "value">;
   /** A lower bound for the log time at which the next session expires. */
-  private quietUntilMs = 0;
+  private earliestExpiryMs = 0;
 
   constructor(level: Pick<ClusterLevel, "value">, limits: SessionLimits = LIMITS) {
     this.level = level;
@@ -269,10 +269,10 @@ export class SessionTable implements Section {
    * and that entry must not outlive the session. A call drops at most one page, since each has thousands of sessions.
    */
   private expire(nowMs: number): void {
-    if (nowMs <= this.quietUntilMs) return;
+    if (nowMs <= this.earliestExpiryMs) return;
     this.dropExpired(nowMs);
     const oldestMs = Math.min(nowMs, this.archive.oldestMs, this.end.newer.session.lastUsedMs);
-    this.quietUntilMs = oldestMs + SESSION_IDLE_LIMIT_MS;
+    this.earliestExpiryMs = oldestMs + SESSION_IDLE_LIMIT_MS;
   }
 
   private dropExpired(nowMs: number): void {

@@ -1,7 +1,12 @@
-/** A scan can read a record twice: when it does not fit at the end of a page, and again for the next page. */
+/**
+ * The number of disk reads after which a record is cached. Two are not enough, because a paginated scan reads a record
+ * twice if it does not fit at the end of a page.
+ */
 const READS_TO_ADMIT = 3;
 
-/* The words of a slot. They hold the low 32 bits of their numbers, because a mix-up only admits a record early. */
+/**
+ * The offsets of a slot's fields. Each keeps only the low 32 bits, because a collision merely caches a record early.
+ */
 const REVISION = 0;
 const READ_AT = 1;
 const READS = 2;

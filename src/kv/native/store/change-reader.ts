@@ -18,17 +18,17 @@ const CHECKED_BYTES_MAX = 4096;
 /** From this size on, fetching a record costs much more than the rest of a listing's work for it. */
 const LARGE_RECORD_BYTES = 32 << 10;
 const LARGE_RECORDS_REMEMBERED = 8_192;
-/** Stands in for values of which only the length matters. */
+/** A placeholder for values whose length is needed, but whose content is not. */
 const BLANK = new Uint8Array(KV_VALUE_MAX);
 
 /**
- * Finds changes by their revisions: in memory, as long as no checkpoint has them, and then on the disk.
+ * Reads changes by revision: from memory until they have been checkpointed, and from disk afterwards.
  *
- * Only reads of pairs use the cache. The key index has shown that their records exist, whereas the cache may still
- * hold a record that compaction has removed.
+ * Only reads of pairs use the cache. The key index has shown that their records exist, whereas the cache may still hold
+ * a record that compaction has removed.
  */
 export class ChangeReader {
-  /** The file, for messages to people. */
+  /** The path of the store's file, for error messages. */
   readonly path: string;
   private readonly records: RecordStore;
   private readonly cache: RecordCache;
@@ -51,7 +51,7 @@ export class ChangeReader {
   }
 
   /**
-   * undefined: there is no such record, or not any more.
+   * Returns the change at `revision`, or undefined if its record does not exist or has been removed.
    * @throws StoreDamagedError
    */
   at(revision: number): Change | undefined {
@@ -62,7 +62,7 @@ export class ChangeReader {
   }
 
   /**
-   * The pair that a record has made, which must be there.
+   * Returns the key-value pair that was written at `revision`. The record must exist.
    * @throws StoreDamagedError
    */
   pairAt(revision: number): Pair {
@@ -74,8 +74,8 @@ export class ChangeReader {
   }
 
   /**
-   * Writes the same pair as a kv_pair, without decoding it.
-   * @returns the size of key and value
+   * Encodes the pair that was written at `revision` as a kv_pair, without decoding its record.
+   * @returns the combined size of the key and value
    * @throws StoreDamagedError
    */
   writePairAt(writer: XdrWriter, revision: number): number {
@@ -94,8 +94,8 @@ export class ChangeReader {
   }
 
   /**
-   * A record that must be there, without a look at its checksum: so its value costs nothing. Nothing of it may
-   * be served. It is valid until the next read.
+   * Returns a record that must exist, without verifying its checksum, which would mean reading the whole value. The
+   * result must not be sent to clients, and is valid until the next read.
    * @throws StoreDamagedError
    */
   glance(revision: number): Change {
@@ -166,8 +166,10 @@ export class ChangeReader {
   }
 
   /**
-   * The leap that has left out a revision; the store is the same there as before it. undefined: it was not left out.
-   * Compacted history has no say: each server removes its records in its own time, even that of the oldest revision.
+   * If a restore skipped `revision`, returns the revision at which the gap ends (see `format/leap.ts`). The store's
+   * content is the same on both sides of the gap. Otherwise returns undefined.
+   * Compacted history is ignored, because each server removes those records at its own pace, including the record of
+   * the oldest revision.
    */
   leapOver(revision: number): number | undefined {
     const last = this.firstInMemory - 1;
@@ -181,7 +183,7 @@ export class ChangeReader {
   }
 
   /**
-   * The first change of the transaction that this one belongs to.
+   * Returns the revision of the first change in the transaction that contains `revision`.
    * @throws StoreDamagedError
    */
   firstWith(revision: number): number {

@@ -2,10 +2,7 @@ import { KV_EVENTS_MAX } from "../../gen/kv.ts";
 import { type Change, isLast } from "./change.ts";
 import type { MvccStore } from "./mvcc-store.ts";
 
-/**
- * The cost of scanning a change, relative to a key of the index; then the size in bytes that adds as much
- * again.
- */
+/** Scanning a change costs `COST`, plus 1 for every `COST_BYTES` of data. Visiting a key in the index costs 1. */
 const COST = 4;
 const COST_BYTES = 1024;
 
@@ -24,7 +21,7 @@ type SearchedStore = Pick<MvccStore, "revision" | "oldestRevision" | "isBetweenH
 
 /** Finds past changes. There may be any number to scan, so the search runs in steps between other work. */
 export class ChangeSearch {
-  /** Of the changes that were found. */
+  /** The revisions of the matching changes found so far. */
   readonly revisions: number[] = [];
   private readonly store: SearchedStore;
   private readonly sought: SoughtChanges;
@@ -56,9 +53,9 @@ export class ChangeSearch {
   }
 
   /**
-   * Goes on.
-   * @param cost  how much work to do, perhaps a little more
-   * @returns how much work was done
+   * Continues the search.
+   * @param cost the work budget, which may be exceeded slightly
+   * @returns the amount of work done
    * @throws StoreDamagedError
    */
   advance(cost: number): number {

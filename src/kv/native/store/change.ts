@@ -10,18 +10,18 @@ import type { LocatedKey, Pair } from "../../protocol/model/pairs.ts";
 import type { KeyEntries, KeyState } from "./index/key-entries.ts";
 
 /**
- * A change of one key. `revision` is its own: all changes of a transaction show the last one, see
- * `revisionFor`.
+ * A put or deletion of one key. Each change has its own `revision`, but clients see all changes of a transaction at the
+ * revision of its last change (see `revisionFor`).
  */
 export interface Change extends StoreRecord {
   readonly kind: typeof StoreRecordKind.STORE_PUT | typeof StoreRecordKind.STORE_DELETE;
-  /** Its place in a transaction that changed several keys; undefined: it came alone. */
+  /** The change's position in a transaction that changed several keys, or undefined for a single change. */
   readonly together?: StoreTogether | undefined;
 }
 
 const NO_VALUE = new Uint8Array(0);
 
-/** In which revision clients see the change. */
+/** Returns the revision at which clients see the change, which is the last revision of its transaction. */
 export function revisionFor({ revision, together }: Change): number {
   return together === undefined ? revision : revision + together.behind;
 }
@@ -36,12 +36,12 @@ export function isLast({ together }: Change): boolean {
   return together === undefined || together.behind === 0;
 }
 
-/** The latest revision that clients see and that does not come after the change's own. */
+/** Returns the latest client-visible revision that is not greater than `change.revision`. */
 export function lastRevisionUpTo(change: Change): number {
   return isLast(change) ? change.revision : change.revision - change.together!.before - 1;
 }
 
-/** What the index knows of a key after the change, whose record takes `recordBytes`. */
+/** Returns the key's index entry after the change. `recordBytes` is the size of the change's record. */
 export function stateAfter(
   { revision: modRevision, createRevision, keyVersion, together }: Change,
   recordBytes: number,
@@ -49,7 +49,7 @@ export function stateAfter(
   return { modRevision, behind: together?.behind ?? 0, createRevision, keyVersion, recordBytes };
 }
 
-/** What becomes of a key that was just located. A `value` of null deletes it. */
+/** Builds the change that sets a key to `value`, or deletes it if `value` is null. The key's lookup must be current. */
 export function changeTo(
   { key, ref, modRevision }: LocatedKey,
   value: Uint8Array | null,
@@ -78,7 +78,7 @@ export const changeCodec: Codec<Change> = {
       return;
     }
     const kindTogether = kind === STORE_PUT ? STORE_PUT_TOGETHER : STORE_DELETE_TOGETHER;
-    // Field by field: a spread takes longer than the encoding.
+    // The fields are listed explicitly, because an object spread would take longer than the encoding.
     const { revision, createRevision, keyVersion, key, value } = change;
     storeRecordCodec.encode(writer, { kind: kindTogether, revision, createRevision, keyVersion, key, value });
     storeTogetherCodec.encode(writer, together);

@@ -10,9 +10,9 @@ import type { StoreHash } from "./format/store-hash.ts";
 import type { RecentRecords } from "./recent-records.ts";
 import type { RecoveredStore } from "./recover-store.ts";
 
-/** How far the replicated log was applied, for the checkpoint to remember. */
+/** The position in the Raft log up to which a checkpoint contains the applied entries. */
 export interface CheckpointPosition {
-  /** Which log that is; 0 when there was no checkpoint yet. */
+  /** The id of the log that the position refers to, or 0 if there is no checkpoint yet. */
   readonly logId: number;
   readonly appliedIndex: number;
   readonly appliedTerm: number;
@@ -21,14 +21,14 @@ export interface CheckpointPosition {
 
 /** The position of a checkpoint that is to be written. */
 export interface DuePosition extends CheckpointPosition {
-  /** Resolves when the log is on disk up to there; nothing is written before. If it rejects, the checkpoint fails. */
+  /** Resolves when the log is durable up to this position. The checkpoint waits for it, and fails if it rejects. */
   readonly logged?: Promise<void> | undefined;
 }
 
-/** A session as others see it: opaque bytes under an opaque id. */
+/** An update to a session or another state machine item. The store treats both the id and the state as opaque. */
 export interface SessionChange {
   readonly id: Uint8Array;
-  /** null: it is gone. */
+  /** The new state, or null if the session was removed. */
   readonly state: Uint8Array | null;
 }
 
@@ -44,20 +44,19 @@ export interface StorePoint extends HashedRevision {
   readonly compacted: number;
   /** The total size of all records. */
   readonly recordBytes: number;
-  /** Of the records that no checkpoint has yet. */
+  /** The XOR of the checksums of the records that are not yet in a checkpoint. */
   readonly recentXor: number;
 }
 
-/** How far history is clean when some records have gone. */
+/** The progress markers to update in the checkpoint's metadata when obsolete records are removed. */
 export type Cleaning = Partial<Gaps & Pick<StoreHistory, "cleaned" | "purgedUntil">>;
 
-/** Sessions that are looked at between two turns of the event loop. */
+/** The number of sessions to process before yielding to the event loop. */
 const SLICE_SESSIONS = 4096;
 
 /**
- * What of the store is on disk, and how it gets there: by checkpoints of its own, or by a snapshot of another
- * server, record by record and then all at once. One thing at a time goes to the record store; others wait
- * for their turn.
+ * Writes to the record store, one operation at a time, and tracks what is durable. Data arrives either as a local
+ * checkpoint, or as another server's snapshot, whose records are staged and then committed atomically.
  */
 export class CheckpointWriter {
   private readonly records: RecordStore;
@@ -82,25 +81,25 @@ export class CheckpointWriter {
     return this.others;
   }
 
-  /** As of the last durable checkpoint. */
+  /** The revision and hash of the last durable checkpoint. */
   get saved(): HashedRevision {
     return this.savedPoint;
   }
 
-  /** It came from another server. */
+  /** Whether the last checkpoint was installed from another server's snapshot. */
   get isForeign(): boolean {
     return this.savedMeta.origin !== null;
   }
 
-  /** What compaction had removed at that point. */
+  /** The progress of compaction, as of the last durable checkpoint. */
   get history(): StoreHistory {
     return this.savedMeta.history;
   }
 
   /**
-   * @param point  the store as it is now
-   * @param recent  its records that are in no checkpoint; the caller drops them when it is done
-   * @throws CheckpointError (the promise)
+   * Writes a checkpoint. Rejects with CheckpointError if that fails.
+   * @param point the store's current state
+   * @param recent the records that are not yet in a checkpoint. The caller drops them afterwards.
    */
   async save(
     { logged, ...position }: DuePosition,
@@ -130,7 +129,7 @@ export class CheckpointWriter {
     }
   }
 
-  /** The last durable checkpoint's data other than records, read consistently. */
+  /** Reads the metadata and sessions of the last durable checkpoint, while no write is in progress. */
   read(): Promise<CheckpointContent | undefined> {
     return this.exclusively(() => this.records.checkpoint());
   }
@@ -145,20 +144,16 @@ export class CheckpointWriter {
     });
   }
 
-  /**
-   * Removes all that was staged and does not count.
-   * @throws CheckpointError (the promise)
-   */
+  /** Removes all staged snapshot records that were not committed. Rejects with CheckpointError on failure. */
   unstage(): Promise<void> {
     this.others += 1;
     return this.exclusively(() => this.records.unstage(this.savedPoint.revision));
   }
 
   /**
-   * Removes records that nobody can read. It is durable when this resolves, as a whole or not at all.
-   * @param missingUntil  up to here some of them may be gone already
-   * @returns their size
-   * @throws StoreDamagedError, CheckpointError (the promise)
+   * Removes obsolete records, atomically and durably. Rejects with StoreDamagedError or CheckpointError.
+   * @param missingUntil records up to this revision may already have been removed
+   * @returns the total size of the removed records
    */
   clean(revisions: Iterable<number>, missingUntil: number, progress: Cleaning): Promise<number> {
     this.others += 1;
@@ -180,7 +175,7 @@ export class CheckpointWriter {
       const recordBytes = history.recordBytes - removedBytes;
       const meta = { ...this.savedMeta, history: { ...history, ...progress, recordBytes, ...count } };
       const writes = {
-        ...noRecordsBehind(this.savedPoint.revision),
+        ...noRecordsAfter(this.savedPoint.revision),
         sessions: new Map<string, Uint8Array>(),
       };
       await this.records.commit({ ...writes, removed, meta: seal(metaItemCodec, meta) });
@@ -190,10 +185,9 @@ export class CheckpointWriter {
   }
 
   /**
-   * Commits the staged records atomically, with exactly these sessions; durable when it resolves.
-   *
-   * @param history  what is missing in it
-   * @param pause  lets other things happen
+   * Commits the staged records and replaces all sessions, atomically and durably.
+   * @param history describes what compaction has removed from the new state
+   * @param pause yields to other work
    */
   switchTo(
     position: CheckpointPosition,
@@ -207,7 +201,7 @@ export class CheckpointWriter {
     return this.exclusively(async () => {
       const changes = await this.changesTo(sessions, pause);
       const meta = this.metaItem(position, point, history, this.savedSessions.after(changes), origin);
-      const writes = { ...noRecordsBehind(point.revision), sessions: changes };
+      const writes = { ...noRecordsAfter(point.revision), sessions: changes };
       await this.records.commit({ ...writes, meta: seal(metaItemCodec, meta) });
       this.hasSaved(point, meta, changes);
     });
@@ -263,7 +257,7 @@ export class CheckpointWriter {
     return changes;
   }
 
-  /** Nothing else is written meanwhile. */
+  /** Runs `work` after all earlier operations on the record store have ended, and before any later operation starts. */
   exclusively<T>(work: () => Promise<T>): Promise<T> {
     const done = this.turn === null ? work() : this.turn.then(work);
     const ended = (): void => {
@@ -275,7 +269,7 @@ export class CheckpointWriter {
   }
 }
 
-function noRecordsBehind(
+function noRecordsAfter(
   revision: number,
 ): Pick<CheckpointWrites, "firstRevision" | "lastRevision" | "recordBytes" | "recordAt"> {
   const recordAt = (): Uint8Array => {

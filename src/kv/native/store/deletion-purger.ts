@@ -3,7 +3,7 @@ import type { KeyIndex } from "./index/key-index.ts";
 
 /** Keys removed in one transaction, which takes a few milliseconds. */
 const SLICE_KEYS = 1000;
-/** Fewer deleted keys than this are not worth a pass. */
+/** The minimum number of deleted keys that justifies a purge pass. */
 const KEYS_MIN = 1000;
 const FIRST_KEY = new Uint8Array(0);
 
@@ -15,12 +15,12 @@ export class DeletionPurger {
   private readonly checkpoints: CheckpointWriter;
   private readonly index: KeyIndex;
   private readonly keysMin: number;
-  /** Where the pass over the deleted keys continues; null: the pass is finished. */
+  /** The key at which the current pass continues, or null if no pass is in progress. */
   private next: Uint8Array | null = null;
   /** This pass purges deletions up to this revision. */
   private end = 0;
 
-  /** @param keysMin  fewer deleted keys are not looked at */
+  /** @param keysMin the minimum number of deleted keys that justifies a pass */
   constructor(checkpoints: CheckpointWriter, index: KeyIndex, keysMin: number = KEYS_MIN) {
     this.checkpoints = checkpoints;
     this.index = index;
@@ -33,8 +33,8 @@ export class DeletionPurger {
   }
 
   /**
-   * @param known  every member has all changes up to here in a checkpoint, and so has the image of the index,
-   *   if there is one
+   * Returns whether a purge pass should start or continue.
+   * @param known the revision that every member's checkpoint has reached, as has the saved key index if there is one
    */
   isDue(known: number): boolean {
     if (this.checkpoints.isForeign) return false;
@@ -45,9 +45,8 @@ export class DeletionPurger {
   }
 
   /**
-   * Purges the next slice atomically; durable when it resolves.
+   * Purges the next batch of deleted keys, atomically and durably. Rejects with StoreDamagedError or CheckpointError.
    * @returns the size of the removed records
-   * @throws StoreDamagedError, CheckpointError (the promise)
    */
   async step(known: number): Promise<number> {
     const { checkpoints, index } = this;
@@ -63,13 +62,13 @@ export class DeletionPurger {
     return removedBytes;
   }
 
-  /** The very last record is always kept, because it marks the store's revision. */
+  /** Returns the last revision that may be purged. The newest record is kept, since it marks the store's revision. */
   private endFor(known: number): number {
     const { history, saved } = this.checkpoints;
     return !this.hasEnough ? 0 : Math.min(known, history.cleaned, saved.revision - 1);
   }
 
-  /** Deletions by the refs of their keys, and where to go on. */
+  /** Returns the next batch to purge, as a map from key ref to deletion revision, and the key to continue from. */
   private nextSlice(from: Uint8Array): {
     readonly deletions: ReadonlyMap<number, number>;
     readonly next: Uint8Array | null;

@@ -1,7 +1,7 @@
 import type { CheckpointWriter } from "./checkpoint-writer.ts";
 import type { RecordCopy, RecordStore, StagedRecord } from "./format/record-store.ts";
 
-/** What is copied in one go. */
+/** The maximum number of records, and of bytes, to copy in one step. */
 const SLICE_RECORDS = 1000;
 const SLICE_BYTES = 1 << 20;
 
@@ -25,9 +25,9 @@ export class FileShrinker {
   }
 
   /**
-   * @param pause  lets other things happen; when it rejects, all is as it was
-   * @returns false when it was given up
-   * @throws CheckpointError (the promise): `ENOSPC` when there is no room for two files
+   * Copies the store and replaces its file. Rejects with CheckpointError `ENOSPC` if two files do not fit on the disk.
+   * @param pause yields to other work. If it rejects, the original file stays unchanged.
+   * @returns false if the copy was abandoned
    */
   async run(pause: () => Promise<void>): Promise<boolean> {
     const { checkpoints } = this;
@@ -58,7 +58,7 @@ export class FileShrinker {
     }
   }
 
-  /** There are records of a snapshot that does not count yet. */
+  /** Whether the file contains staged records of a snapshot that has not been installed yet. */
   private get isReceiving(): boolean {
     let isReceiving = false;
     this.records.scan(this.checkpoints.saved.revision + 1, Number.MAX_SAFE_INTEGER - 1, () => {

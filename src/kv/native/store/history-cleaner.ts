@@ -12,7 +12,7 @@ const SLICE_RECORDS = 1000;
 const SLICE_BYTES = 1 << 20;
 
 interface Slice {
-  /** The last one of each key, by the key's ref. */
+  /** Maps the ref of each scanned key to the revision of its last record in this slice. */
   readonly successors: ReadonlyMap<number, number>;
   /** All records up to this revision have been scanned. */
   readonly cleaned: number;
@@ -35,16 +35,16 @@ export class HistoryCleaner {
     this.index = index;
   }
 
-  /** There are records to scan. The size of a newly installed snapshot's records has not been counted yet. */
+  /** Whether there are records to scan. Cleaning waits after a snapshot, until its records' size has been counted. */
   get isDue(): boolean {
     return !this.checkpoints.isForeign && this.checkpoints.history.cleaned < this.end;
   }
 
   /**
-   * Scans the next slice, and atomically removes the records that it supersedes; durable when it resolves.
-   * @param records  how many to scan at most
+   * Scans the next batch of records, and removes the records that they supersede, atomically and durably. Rejects with
+   * StoreDamagedError or CheckpointError.
+   * @param records the maximum number of records to scan
    * @returns the size of the removed records
-   * @throws StoreDamagedError, CheckpointError (the promise)
    */
   async step(records: number = SLICE_RECORDS): Promise<number> {
     const { successors, cleaned, chain } = this.nextSlice(Math.min(records, SLICE_RECORDS));

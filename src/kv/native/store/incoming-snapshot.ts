@@ -9,7 +9,7 @@ import type { RecordStore } from "./format/record-store.ts";
 import type { SnapshotPosition } from "./outgoing-snapshot.ts";
 import type { RecentRecords } from "./recent-records.ts";
 
-/** How much of the remains of an earlier try is checked in one turn of the event loop. */
+/** Limits how many records left by an interrupted transfer are verified in one turn of the event loop. */
 const SLICE_RECORDS = 1000;
 const SLICE_BYTES = 1 << 20;
 
@@ -26,9 +26,9 @@ export class IncomingSnapshot {
   private compacted: number;
   private purgedUntil: number;
   private hasRoomForGaps = false;
-  /** The records that are known. */
+  /** Tracks the last revision and the hash of the records received so far. */
   private chain: RecordChain;
-  /** Records of an earlier try are among them. */
+  /** Whether records from an earlier, interrupted transfer have been reused. */
   private hasLeftovers = false;
   private trustsLeftovers = true;
   private readonly sessions = new Map<string, Uint8Array>();
@@ -47,14 +47,14 @@ export class IncomingSnapshot {
     this.chain = this.fromCheckpoint();
   }
 
-  /** The first revision that is not known. */
+  /** The first revision that has not been received yet. */
   get nextRevision(): number {
     return this.chain.revision + 1;
   }
 
   /**
-   * Continues with another snapshot, given what compaction has removed from that one.
-   * @returns false when the records received so far cannot be reused
+   * Resumes the transfer from a different snapshot. `other` describes what compaction has removed from it.
+   * @returns false if the records received so far cannot be reused
    */
   goOnWith(other: MissingHistory): boolean {
     const { gapsUntil, compacted } = other;
@@ -74,7 +74,7 @@ export class IncomingSnapshot {
     return this.sessions.size;
   }
 
-  /** A checkpoint of this server has overtaken what came of the snapshot. */
+  /** Whether this server's own checkpoint is now ahead of the records received so far. */
   get isOvertaken(): boolean {
     return this.checkpoints.saved.revision > this.chain.revision;
   }
@@ -96,9 +96,9 @@ export class IncomingSnapshot {
   }
 
   /**
-   * The next records. They are on disk when it resolves.
-   * @throws SnapshotError when they are not the expected ones, or damaged
-   * @throws CheckpointError when they cannot be written; they are to come again then
+   * Verifies the next records of the snapshot, and resolves when they are on disk.
+   * @throws SnapshotError if they are damaged or out of sequence
+   * @throws CheckpointError if they cannot be written, in which case they must be fetched again
    */
   async addRecords(items: readonly Uint8Array[]): Promise<void> {
     const { revision, hash } = this.chain;
@@ -120,8 +120,8 @@ export class IncomingSnapshot {
   }
 
   /**
-   * Some of the sessions, in any order. They are kept in memory.
-   * @returns the opaque states, by id in latin1
+   * Adds a batch of the snapshot's sessions, in any order. They stay in memory until the snapshot is installed.
+   * @returns each session's id in latin1, and its opaque state
    * @throws SnapshotError
    */
   addSessions(items: readonly Uint8Array[]): [id: string, state: Uint8Array][] {
@@ -135,18 +135,17 @@ export class IncomingSnapshot {
     });
   }
 
-  /** Begins again with the sessions, which are those of another checkpoint. */
+  /** Discards the sessions received so far, because the transfer continues from a different checkpoint. */
   dropSessions(): void {
     this.sessions.clear();
     this.sessionsSum = 0;
   }
 
   /**
-   * All records have come; are they what the other server has?
-   *
-   * @returns false when those of an earlier try may be to blame: they are forgotten, and are to be fetched
-   *   again
-   * @throws SnapshotError
+   * Checks the received records against the sender's revision and hash. Call it after the last record.
+   * @returns false if records reused from an earlier transfer may have caused a mismatch. The records must then be
+   *   fetched again.
+   * @throws SnapshotError for any other mismatch
    */
   verifyRecords({ revision, storeHash }: SnapshotPosition): boolean {
     if (this.chain.revision === revision && this.chain.hash.value === storeHash) return true;
@@ -161,7 +160,7 @@ export class IncomingSnapshot {
   }
 
   /**
-   * All sessions have come; are they what the other server has?
+   * Checks the received sessions against the sender's count and checksum. Call it after the last session.
    * @throws SnapshotError
    */
   verifySessions({ sessions, sessionsSum }: SnapshotPosition): void {
@@ -170,11 +169,10 @@ export class IncomingSnapshot {
   }
 
   /**
-   * Keeps records that this server has made and no checkpoint has, as far as the snapshot may lack them. The key
-   * index knows them, and cleaning finds a replaced record only by the one that replaced it.
-   * @throws CheckpointError (the promise)
+   * Stages this server's uncheckpointed records that may have been compacted out of the snapshot. The key index refers
+   * to them, and cleaning finds a superseded record only through its successor. Rejects with CheckpointError.
    */
-  async keepOwn(recent: RecentRecords, lastRevision: number): Promise<void> {
+  async stageLocalRecords(recent: RecentRecords, lastRevision: number): Promise<void> {
     const { firstRevision } = recent;
     const length = Math.min(lastRevision, this.missing.gapsUntil) - firstRevision + 1;
     if (length > 0)
@@ -182,9 +180,8 @@ export class IncomingSnapshot {
   }
 
   /**
-   * Switches the store atomically to the snapshot, which must be verified; durable when it resolves. The
-   * records in memory are to follow, see `MvccStore.catchUp`.
-   * @throws CheckpointError (the promise)
+   * Switches the store on disk to the verified snapshot, atomically and durably. `MvccStore.catchUp` then updates the
+   * state in memory. Rejects with CheckpointError.
    */
   switchTo(position: CheckpointPosition, origin: StoreOrigin, pause: () => Promise<void>): Promise<void> {
     const { revision, hash } = this.chain;
@@ -192,7 +189,7 @@ export class IncomingSnapshot {
     const compacted = Math.max(own.compacted, this.compacted);
     const { compacted: _, ...gaps } = this.missing;
     const missing = gaps.gapsUntil > own.gapsUntil ? gaps : {};
-    // What this server has forgotten itself stays forgotten.
+    // This server may have purged more deletions than the sender has.
     const purgedUntil = Math.max(own.purgedUntil, this.purgedUntil);
     const history = { ...own, ...missing, compacted, purgedUntil, records: 0, recordsXor: 0 };
     return this.checkpoints.switchTo(
@@ -211,7 +208,7 @@ export class IncomingSnapshot {
   }
 }
 
-/** What is wrong with an item as the record of `revision`, or of any where that is null; null: nothing. */
+/** Describes what is wrong with a record, or returns null if it is valid. A null `revision` accepts any revision. */
 function problemOf(item: Uint8Array, revision: number | null): string | null {
   try {
     const record = unseal(changeCodec, item);

@@ -8,28 +8,29 @@ import type { ChangeReader } from "./change-reader.ts";
 import type { KeyIndex } from "./index/key-index.ts";
 
 /**
- * Finding the end of a level takes about as long as looking at this many keys, since the keys on the way are
- * all over the memory.
+ * The cost of skipping a level (a directory-like group of keys), measured in visited keys. The search for its end reads
+ * keys that are scattered in memory.
  */
 const LEVEL_KEYS = 20;
 
 /** The part of a search's result that fits into an answer. */
 export interface Fitting<Item> {
   readonly items: Item[];
-  /** The key to continue with; undefined: there are no more. */
+  /** The key at which the next page starts, or undefined if this is the last page. */
   readonly next: Uint8Array | undefined;
 }
 
 /**
- * Finds keys without reading any value. At the current revision the cost follows the result, and a level costs the
- * same however many keys are in it. As of an old revision it may have to look at any number of keys that did not
- * exist then, so it can be done in steps, with other things in between: what existed at a revision never changes.
+ * Lists keys without reading their values. At the current revision, the cost is proportional to the result, and a level
+ * (a directory-like group of keys) has a fixed cost. At an old revision, the search may have to skip any number of keys
+ * that did not exist then, so it can run in steps between other work. That is safe because the content of a revision
+ * never changes.
  */
 export class ListSearch {
   readonly revision: number;
   /** The keys' refs in the index. Valid while `revision` is readable, since none is purged before then. */
   private readonly refs: number[] = [];
-  /** For each of them, the record that gave it its value. */
+  /** For each key found, the revision of the record that holds its value. */
   private readonly records: number[] = [];
   private readonly changes: ChangeReader;
   private readonly index: KeyIndex;
@@ -60,12 +61,12 @@ export class ListSearch {
     return this.done;
   }
 
-  /** Some keys were looked at. */
+  /** Whether the search has visited at least one key. */
   get hasBegun(): boolean {
     return this.looked > 0;
   }
 
-  /** Entries that were found. */
+  /** The number of entries found so far. */
   get count(): number {
     return this.found;
   }
@@ -76,7 +77,7 @@ export class ListSearch {
     return this.refs.reduce((sum, ref) => sum + entries.recordBytes(ref), 0);
   }
 
-  /** The key to continue with; undefined: there are no more. */
+  /** The key to continue from, or undefined if there are no more keys. */
   get next(): Uint8Array | undefined {
     return this.nextKey;
   }
@@ -103,9 +104,9 @@ export class ListSearch {
   }
 
   /**
-   * Levels and pairs.
-   * @param needsValues  if false, `entryOf` may use only the length of the value
-   * @param entryOf  makes the entry of a pair, which this record has made
+   * Returns the entries that were found. Each is a key-value pair or a level (a directory-like group of keys).
+   * @param needsValues if false, `entryOf` may use only the length of the value
+   * @param entryOf builds an entry from a pair and the revision of its record
    * @throws StoreDamagedError
    */
   entries(
@@ -127,8 +128,8 @@ export class ListSearch {
   }
 
   /**
-   * Writes the same pairs as an array of kv_pair.
-   * @returns whether there are more
+   * Encodes the pairs that were found as an array of kv_pair, up to `limitBytes`.
+   * @returns whether more pairs follow
    * @throws StoreDamagedError
    */
   writePairs(writer: XdrWriter, limitBytes: number): boolean {
@@ -146,19 +147,16 @@ export class ListSearch {
     return this.nextKey !== undefined;
   }
 
-  /**
-   * Continues, and looks at about this many keys at most.
-   * @returns how many it has looked at
-   */
+  /** Continues the search for about `keys` more keys, and returns the number that it visited. */
   advance(keys: number): number {
     const before = this.looked;
-    // After a level it is not known yet which key is next.
+    // After skipping a level, keep going until the next key is known, even if the budget is used up.
     while (!this.done && (this.looked < before + keys || this.nextKey === undefined))
       this.walk(before + keys);
     return this.looked - before;
   }
 
-  /** Goes on until this many keys were looked at in all, or to the end of a level. */
+  /** Visits keys until the search's total reaches `lookedMax`, or until it has skipped a level. */
   private walk(lookedMax: number): void {
     const { index, query, left } = this;
     const { hidden = [] } = query;

@@ -1,9 +1,9 @@
 /**
- * The map of keys to values with all its history: etcd's model (`idl/kv.x`).
+ * This folder is the multi-version key-value store, with etcd's data model (`idl/kv.x`), and its checkpoints,
+ * compaction and snapshots. Start reading at `MvccStore.putAt` and `MvccStore.checkpoint`.
  *
- * Each change gives the whole store the next revision, and is one record. The key index, in memory, tells which
- * revisions changed a key; the records of a revision are in memory until a checkpoint with them is durable, and
- * then in the record store.
+ * Each change advances the store's revision and creates one record. The key index, in memory, maps each key to the
+ * revisions that changed it. A record stays in memory until a checkpoint has written it to the record store.
  */
 
 import { allAtOnce, type Steps } from "../../../base/steps.ts";
@@ -37,20 +37,19 @@ import { type RecoveredStore, type RecoveryOptions, recordOrDamaged, recoverStor
 import { SpaceReclaimer } from "./space-reclaimer.ts";
 import { SpanChanges } from "./span-changes.ts";
 
-/** The most of a snapshot to load in one step, which takes a few milliseconds. */
+/** The maximum number of snapshot records to load in one step, which takes a few milliseconds. */
 const CATCH_UP_RECORDS = 1000;
 const SMALL_CACHE_BYTES = 32 << 10;
 
 export class MvccStore {
-  /** What the last checkpoint remembered, as found when the store was opened. */
+  /** The log position of the checkpoint from which the store was opened. */
   readonly recovered: RecoveredStore["position"];
-  /** Where that came from; null: from this server itself. */
+  /** The origin of the checkpoint found at startup if it was a snapshot, or null if this server wrote it. */
   readonly recoveredOrigin: StoreOrigin | null;
-  /** The revision of the image from which the key index was made; 0: from none. */
+  /** The revision of the saved key index that was loaded at startup, or 0 if the index was rebuilt from the records. */
   readonly imageRevision: number;
-  /** Its sessions; to be taken over once and then forgotten. */
+  /** The sessions in the checkpoint found at startup. The state machine reads them once. */
   readonly recoveredSessions: RecoveredStore["sessions"];
-  /** Reclaims space. */
   readonly reclaimer: SpaceReclaimer;
   readonly hashes: RecentHashes = new RecentHashes();
   readonly changes: ChangeReader;
@@ -64,13 +63,13 @@ export class MvccStore {
   private currentRevision: number;
   /** The total size of all existing records. */
   private recordsBytes: number;
-  /** Of the last checkpoint that did not come as a snapshot: what the records take up to there was counted. */
+  /** The revision of the last local checkpoint, ignoring snapshots. Record sizes have been counted up to it. */
   private ownRevision: number;
   /** The next snapshot record to add to `recordsBytes`, among those that were already in memory. */
   private nextCounted = 1;
   private removedBytes = 0;
-  /** Takes in the records of a snapshot that was installed; null: there is none. */
-  private following: RecordChain | null = null;
+  /** Verifies an installed snapshot's records while `catchUp` loads them. It is null at other times. */
+  private snapshotChain: RecordChain | null = null;
 
   /**
    * Reads all records once, to rebuild the key index and to check them.
@@ -81,7 +80,7 @@ export class MvccStore {
     return allAtOnce(MvccStore.opening(records, options));
   }
 
-  /** The same in steps. */
+  /** Like `open`, but yields between steps so that the caller can do other work. */
   static *opening(records: RecordStore, options: RecoveryOptions = {}): Steps<MvccStore> {
     return new MvccStore(records, yield* recoverStore(records, options), options);
   }
@@ -116,27 +115,27 @@ export class MvccStore {
     this.hashes.note(recovered.revision, this.hash);
   }
 
-  /** The latest change of the store; 0: there was none. */
+  /** The revision of the latest change, or 0 if the store has never been changed. */
   get revision(): number {
     return this.currentRevision;
   }
 
-  /** The oldest revision that can be read; 0: all can. */
+  /** The oldest revision that can be read, or 0 if no history has been compacted. */
   get oldestRevision(): number {
     return this.compacted > 1 ? this.compacted : 0;
   }
 
-  /** Equal on two servers of equal revision, or one of them is damaged. 0 to 2^53 − 1. */
+  /** A 53-bit hash of the store's history. If two servers differ in it at the same revision, one is damaged. */
   get hash(): number {
     return this.rollingHash.value;
   }
 
-  /** Keys that exist now. */
+  /** The number of keys that currently exist. */
   get keyCount(): number {
     return this.index.liveCount;
   }
 
-  /** Of the keys that exist now, whatever history led to them. */
+  /** A hash of the keys that currently exist. It does not depend on their earlier history. */
   get liveHash(): number {
     return this.index.liveHash;
   }
@@ -156,17 +155,17 @@ export class MvccStore {
     return this.index.liveBytes;
   }
 
-  /** What all other records take on this server's disk: of earlier values and deleted keys, as far as they are not removed yet. */
+  /** The disk size of the old values and deletions that this server has not removed yet. */
   get historyBytes(): number {
     return Math.max(0, this.recordsBytes - this.liveBytes);
   }
 
-  /** The same with what was removed since the store was opened. */
+  /** `historyBytes`, plus the bytes that have been removed since the store was opened. */
   get historyBytesEver(): number {
     return this.historyBytes + this.removedBytes;
   }
 
-  /** What keys and the revisions that changed them take in memory. */
+  /** The memory used by the key index. */
   get indexBytes(): number {
     return this.index.bytes;
   }
@@ -176,7 +175,7 @@ export class MvccStore {
     return this.recent.sizeBytes;
   }
 
-  /** Where a key stands, from memory. It holds until the next write. */
+  /** Looks up a key in the index, without reading the disk. The result is valid until the next write. */
   locate(key: Uint8Array): LocatedKey {
     const { index } = this;
     const ref = index.find(key);
@@ -193,24 +192,27 @@ export class MvccStore {
     throw new StoreDamagedError(this.records.path, record, "the record is not the last one of its key");
   }
 
-  /** The record that gave a key the value which it had at `revision`; 0: there was no such key. */
+  /** Returns the revision of the record that holds a key's value as of `revision`, or 0 if the key did not exist. */
   recordAt({ ref }: LocatedKey, revision: number = this.currentRevision): number {
     return this.index.valueAt(ref, revision);
   }
 
-  /** The record of a key's last change up to `revision`, also if that is a deletion; 0: none is known. */
+  /** Returns the revision of a key's last put or deletion up to `revision`, or 0 if none is known. */
   lastChangeAt({ ref }: LocatedKey, revision: number): number {
     return Math.abs(this.index.changeAt(ref, revision));
   }
 
-  /** Of a key that was just located; zeros: there is no such key. */
+  /** Returns the create revision and version of a key from `locate`. Both are 0 if the key does not exist. */
   ageAt({ ref, modRevision }: LocatedKey): Pick<Pair, "createRevision" | "keyVersion"> {
     const { entries } = this.index;
     if (modRevision === 0) return { createRevision: 0, keyVersion: 0 };
     return { createRevision: entries.createRevision(ref), keyVersion: entries.keyVersion(ref) };
   }
 
-  /** From now on each change of an existing key is told, with its last record and the new one; 0: it was deleted. */
+  /**
+   * Sets the listener for changes to existing keys. It receives the revisions of the old record and the new record.
+   * `next` is 0 if the key was deleted.
+   */
   follow(replaced: (record: number, next: number) => void): void {
     this.index.onReplaced = replaced;
   }
@@ -220,7 +222,7 @@ export class MvccStore {
     return this.putAt(this.locate(key), value);
   }
 
-  /** The same for a key that was just located. */
+  /** Like `put`, for a key that `locate` has just returned. */
   putAt(at: LocatedKey, value: Uint8Array): { readonly revision: number; readonly keyVersion: number } {
     const change = changeTo(at, value, this.index.entries, this.currentRevision + 1);
     this.add(change, at.ref);
@@ -229,8 +231,8 @@ export class MvccStore {
   }
 
   /**
-   * Removes a key that was just located.
-   * @returns the revision that this made; 0 when there is no such key, and then it made none
+   * Deletes a key that `locate` has just returned.
+   * @returns the new revision, or 0 if the key does not exist and nothing was changed
    */
   deleteAt(at: LocatedKey): number {
     if (at.modRevision === 0) return 0;
@@ -238,9 +240,13 @@ export class MvccStore {
     return this.currentRevision;
   }
 
-  /** Makes all these changes at once, as one revision. They are of different keys, and delete only keys that exist. */
+  /**
+   * Applies changes atomically, so that clients see them at one revision. The keys must be distinct, and a key that is
+   * deleted must exist.
+   */
   changeTogether(changes: readonly KeyChange[]): void {
-    // Invisible to clients, but release 0.1.0, which cannot read such records, refuses a compacted store.
+    // Mark the store as compacted, so that release 0.1.0, which cannot read multi-key records, refuses to open it.
+    // Clients do not see this.
     if (changes.length > 1) this.compacted = Math.max(1, this.compacted);
     const last = changes.length - 1;
     changes.forEach(({ at, value }, before) => {
@@ -258,13 +264,13 @@ export class MvccStore {
     return change === 0 ? undefined : this.changes.pairAt(change);
   }
 
-  /** The same without a copy: valid until the next read or change. */
+  /** Like `get`, but without copying. The result is valid until the next read or change. */
   peek(key: Uint8Array, revision: number): Pair | undefined {
     const change = this.index.valueAt(this.index.find(key), revision);
     return change === 0 ? undefined : this.changes.peekAt(change);
   }
 
-  /** Begins to look for keys. */
+  /** Creates a search for the keys that match `query`. The caller runs it with `advance`. */
   search(query: ListQuery): ListSearch {
     return new ListSearch(this.index, this.changes, query);
   }
@@ -276,11 +282,13 @@ export class MvccStore {
   }
 
   /**
-   * A snapshot is being taken in that lacks what was compacted: until that is done, nothing can be read. In memory are changes whose
-   * records this server never had on its disk.
+   * Whether reads are impossible because a snapshot with compacted history is still being loaded. Meanwhile, the index
+   * refers to records that this server's disk never had.
    */
   get isBetweenHistories(): boolean {
-    return this.following !== null && (this.following.isInGaps || this.currentRevision < this.compacted);
+    return (
+      this.snapshotChain !== null && (this.snapshotChain.isInGaps || this.currentRevision < this.compacted)
+    );
   }
 
   /**
@@ -296,7 +304,10 @@ export class MvccStore {
     this.compacted = this.oldestAfter(revision);
   }
 
-  /** Continues at a far higher revision, see `leap.ts`. All changes must be in a checkpoint, and the next one must follow at once. */
+  /**
+   * Jumps to a far higher revision after a restore (see `format/leap.ts`). All changes must already be checkpointed,
+   * and another checkpoint must follow immediately.
+   */
   leap(revision: number): void {
     const change = leapTo(revision);
     this.recent = new RecentRecords(revision);
@@ -310,12 +321,11 @@ export class MvccStore {
   }
 
   /**
-   * Brings everything that was changed so far to disk, in the background; changes go on meanwhile.
-   * Not before the one that is under way has ended. When it fails, nothing is lost: the next one writes it.
-   *
-   * @param position  how far the log is applied now
-   * @param sessions  those that changed since the last call
-   * @throws CheckpointError (the promise): `ENOSPC` when it may be tried again later
+   * Writes all changes so far to disk in the background, while new changes continue. The previous checkpoint must have
+   * ended. A failure loses nothing, because the next checkpoint includes the same data.
+   * Rejects with CheckpointError, whose code is `ENOSPC` if it can be retried later.
+   * @param position the current applied position in the log
+   * @param sessions the sessions that have changed since the last call
    */
   async checkpoint(position: DuePosition, sessions: Iterable<SessionChange>): Promise<void> {
     const { currentRevision: revision, recent, compacted, recordsBytes } = this;
@@ -328,10 +338,10 @@ export class MvccStore {
   }
 
   /**
-   * Writes the key index to an empty file, for `RecoveryOptions.image`; changes go on meanwhile.
-   * @param pause  lets other things happen
-   * @param sliceKeys  how many keys are read in one go. Default: what takes a millisecond or two.
-   * @returns until a checkpoint has this revision, it must not be used
+   * Saves the key index to an empty file, for `RecoveryOptions.image`. The store can change meanwhile.
+   * @param pause yields to other work
+   * @param sliceKeys the number of keys to read in one step. The default takes a millisecond or two.
+   * @returns the revision that a checkpoint must reach before the image may be used
    */
   writeImage(file: DiskFile, pause: () => Promise<void>, sliceKeys?: number): Promise<number> {
     const { index, currentRevision: revision, recordsBytes: recordBytes } = this;
@@ -346,9 +356,8 @@ export class MvccStore {
   }
 
   /**
-   * What the last durable checkpoint holds, for another server; null when there was none. It stays readable as long
-   * as this store does.
-   * @throws StoreDamagedError (the promise)
+   * Opens the last durable checkpoint for sending to another server, or returns null if there is none. The snapshot
+   * stays readable while the store is open. Rejects with StoreDamagedError.
    */
   async openSnapshot(): Promise<OutgoingSnapshot | null> {
     const content = await this.checkpoints.read();
@@ -356,9 +365,9 @@ export class MvccStore {
   }
 
   /**
-   * Where the records of another server's snapshot go, as far as this store's last checkpoint lacks them.
-   * @param missing  what compaction has removed from the snapshot
-   * @throws SnapshotError when this store is so old that it would not learn of all deletions
+   * Starts receiving another server's snapshot, from the first record after this store's last checkpoint.
+   * @param missing what compaction has removed from the snapshot
+   * @throws SnapshotError if the sender has purged deletions that this store has not seen
    */
   receiveSnapshot(missing: MissingHistory = NOTHING_MISSING): IncomingSnapshot {
     if (this.currentRevision > 0 && missing.purgedUntil > this.savedRevision) throw new DeletionsLostError();
@@ -366,11 +375,9 @@ export class MvccStore {
   }
 
   /**
-   * Installs a verified snapshot on disk, atomically; durable when it resolves. In memory the store stays
-   * where it was, and must not be changed, until `catchUp` has come to its end.
-   *
-   * @param pause  lets other things happen
-   * @throws CheckpointError (the promise)
+   * Installs a verified snapshot on disk, atomically and durably. The state in memory is updated by `catchUp`, and the
+   * store must not be changed until that has finished. Rejects with CheckpointError.
+   * @param pause yields to other work
    */
   async install(
     snapshot: IncomingSnapshot,
@@ -378,21 +385,21 @@ export class MvccStore {
     origin: StoreOrigin,
     pause: () => Promise<void>,
   ): Promise<void> {
-    await snapshot.keepOwn(this.recent, this.currentRevision);
+    await snapshot.stageLocalRecords(this.recent, this.currentRevision);
     await snapshot.switchTo(position, origin, pause);
     this.hashes.forget();
     const { saved, history } = this.checkpoints;
     this.recent = new RecentRecords(saved.revision + 1);
-    this.following = new RecordChain(history, this.currentRevision, this.rollingHash);
+    this.snapshotChain = new RecordChain(history, this.currentRevision, this.rollingHash);
     this.compacted = history.compacted;
     this.recordsBytes = history.recordBytes;
     this.nextCounted = this.ownRevision + 1;
   }
 
   /**
-   * Takes in some records of a snapshot that is installed: its next revisions, which can be read from then on.
-   * @param limitBytes  how many bytes of them, but at least one record
-   * @returns true when there are more
+   * Loads the next records of an installed snapshot into the key index, which makes their revisions readable.
+   * @param limitBytes the number of bytes to load. At least one record is always loaded.
+   * @returns true if more records remain
    * @throws StoreDamagedError
    */
   catchUp(limitBytes: number): boolean {
@@ -408,7 +415,7 @@ export class MvccStore {
     });
     if (bytes >= limitBytes) return true;
     this.records.scan(this.currentRevision + 1, saved.revision, (revision, item) => {
-      const change = this.takeIn(revision, item);
+      const change = this.loadRecord(revision, item);
       if (change === undefined) return false;
       count += 1;
       bytes += item.length;
@@ -417,19 +424,19 @@ export class MvccStore {
     if (count === 0 && this.currentRevision < saved.revision)
       throw new StoreDamagedError(path, this.currentRevision + 1, "the record is missing");
     if (this.currentRevision < saved.revision) return true;
-    this.following = null;
+    this.snapshotChain = null;
     if (this.hash !== saved.hash.value)
       throw new StoreDamagedError(path, null, "the store in memory differed from the store on disk");
     this.hashes.note(this.currentRevision, this.hash);
     return false;
   }
 
-  /** Returns the change; undefined when one before it is missing. */
-  private takeIn(revision: number, item: Uint8Array): Change | undefined {
-    const following = this.following!;
-    if (!following.add(revision, checksumOf(item))) return undefined;
+  /** Adds a snapshot record to the index and returns its change, or undefined if an earlier record is missing. */
+  private loadRecord(revision: number, item: Uint8Array): Change | undefined {
+    const snapshotChain = this.snapshotChain!;
+    if (!snapshotChain.add(revision, checksumOf(item))) return undefined;
     const change = recordOrDamaged(item, this.records.path, revision);
-    this.rollingHash = following.hash;
+    this.rollingHash = snapshotChain.hash;
     this.index.change(change.key, this.index.find(change.key), stateAfter(change, item.length));
     this.recordsBytes += item.length;
     this.nextCounted = revision + 1;
@@ -437,7 +444,7 @@ export class MvccStore {
     return change;
   }
 
-  /** @param ref  of its key, as the index knows it before */
+  /** Appends a change to the store. `ref` is the key's address in the index, or 0 for a new key. */
   private add(change: Change, ref: number): void {
     const { revision, key, value } = change;
     const size = recordBytes(key.length, value.length, change.together !== undefined);

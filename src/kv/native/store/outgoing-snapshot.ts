@@ -13,21 +13,19 @@ export type SnapshotPosition = Pick<
   StoreMeta,
   "appliedIndex" | "appliedTerm" | "revision" | "logTimeMs" | "storeHash" | "sessionsSum"
 > & {
-  /** How many there are. */
+  /** The number of sessions in the snapshot. */
   readonly sessions: number;
 };
 
 /**
- * A checkpoint of this store as another server gets it, a piece at a time: its records from any revision on,
- * and its sessions. Records never change, so they are read when they are asked for; the sessions, which do,
- * are kept.
+ * A checkpoint that is being sent to another server in pieces: its records from a given revision, and its sessions.
+ * Records are immutable, so they are read on demand. Sessions change, so a copy is held in memory.
  *
- * Items are sent as stored, with their checksums, and are checked first so that this server detects its own
- * damage.
+ * Items are sent as stored, with their checksums. They are verified first, so that this server detects its own damage.
  */
 export class OutgoingSnapshot {
   readonly position: SnapshotPosition;
-  /** It came from another server itself, which was in this term; 0: it did not. */
+  /** If this checkpoint was itself received as a snapshot, the term of the server that sent it. Otherwise 0. */
   readonly originTerm: number;
   readonly missing: MissingHistory;
   /** Compaction has removed some records, but not yet all obsolete records of the same keys. */

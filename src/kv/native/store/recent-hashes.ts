@@ -1,24 +1,21 @@
-/**
- * A server at full speed makes this many revisions in half a second. When all is well, no other one is
- * further behind.
- */
+/** The number of hashes to keep: half a second of revisions at full speed. A healthy server lags by less. */
 const KEPT = 1 << 14;
 
 /**
- * The store's hash at each of its latest revisions, to be compared with what other servers had there. None is
- * known as long as a snapshot is being taken in.
+ * The store's hash at each recent revision, for comparison with other servers. It is empty while a snapshot is being
+ * loaded.
  */
 export class RecentHashes {
   private readonly hashes = new Float64Array(KEPT);
   private first = 0;
   private last = -1;
 
-  /** Of the latest revision that is known; undefined: none is. */
+  /** The latest revision that has a hash, or undefined if there is none. */
   get latest(): number | undefined {
     return this.last < this.first ? undefined : this.last;
   }
 
-  /** The store has come to `revision`: the next one, or any after `forget`. */
+  /** Records the hash at `revision`. Revisions must be consecutive, except after `forget`. */
   note(revision: number, hash: number): void {
     if (this.last < this.first) this.first = revision;
     this.last = revision;
@@ -30,7 +27,7 @@ export class RecentHashes {
     this.last = -1;
   }
 
-  /** The hash that the store had at `revision`; undefined: that is not known, or not any more. */
+  /** Returns the hash at `revision`, or undefined if that revision is not among the recent ones. */
   at(revision: number): number | undefined {
     const isKept = revision >= this.first && revision <= this.last && revision > this.last - KEPT;
     return isKept ? this.hashes[revision % KEPT] : undefined;

@@ -5,7 +5,7 @@ import { copyOf } from "./format/byte-views.ts";
 import { CHECKSUM_BYTES, decodeBody, recordBytes } from "./format/record-codec.ts";
 
 const CHUNK_BYTES = 1 << 20;
-/** Twice what comes between two checkpoints. */
+/** The maximum number of chunks kept for reuse: twice the amount that is written between two checkpoints. */
 const SPARE_CHUNKS_MAX = 32;
 /** Readers get a copy of a record up to this size, so that its chunk can be filled again. */
 const COPIED_BYTES_MAX = 2048;
@@ -18,10 +18,10 @@ class Chunk {
   private readonly buffer: ArrayBufferLike;
   /** Where the record of `firstRevision + i` begins. */
   readonly starts: number[] = [];
-  /** A reader has got a view of it, and may keep that for any time. */
+  /** Whether a reader holds a view of this chunk. It may keep that indefinitely, so the chunk cannot be reused. */
   isLent = false;
 
-  /** @param writer  with room for all that will be written */
+  /** @param writer must have capacity for the whole chunk, so that its buffer is never reallocated */
   constructor(firstRevision: number, writer: XdrWriter) {
     this.firstRevision = firstRevision;
     this.writer = writer;
@@ -39,10 +39,10 @@ class Chunk {
 }
 
 /**
- * The records that are not in a durable checkpoint yet, sealed as the record store will get them.
+ * The records that are not yet in a durable checkpoint, encoded and checksummed as they will be on disk.
  *
- * Each is encoded once, when it is made. While writes keep coming, the memory of dropped records is filled again:
- * left to V8, it would stay until the next full collection, and bring that about.
+ * Each record is encoded only once. Under continuous writes, the memory of dropped records is reused. V8 would free it
+ * only in a full garbage collection, and would run those more often.
  */
 export class RecentRecords {
   private readonly chunks: Chunk[] = [];
@@ -52,7 +52,7 @@ export class RecentRecords {
   private bytes = 0;
   private xor = 0;
 
-  /** @param firstRevision  of the first record that will be added */
+  /** @param firstRevision the revision of the first record that will be added */
   constructor(firstRevision: number) {
     this.first = firstRevision;
     this.next = firstRevision;
@@ -62,12 +62,12 @@ export class RecentRecords {
     return this.first;
   }
 
-  /** Bytes that the records take, up to a chunk of dropped ones included. */
+  /** The total size of the records. It can include up to one chunk of records that were already dropped. */
   get sizeBytes(): number {
     return this.bytes;
   }
 
-  /** Of the CRC-32s of all records here. */
+  /** The XOR of the CRC-32s of all records in this buffer. */
   get checksumsXor(): number {
     return this.xor;
   }
@@ -102,7 +102,7 @@ export class RecentRecords {
     return this.chunkOf(revision).at(revision, 0);
   }
 
-  /** The record; undefined when it is older than all here. Its key and value never change. */
+  /** Returns the change at `revision`, or undefined if it has been dropped. The caller may keep its key and value. */
   at(revision: number): Change | undefined {
     if (revision < this.first) return undefined;
     const chunk = this.chunkOf(revision);
@@ -114,8 +114,8 @@ export class RecentRecords {
   }
 
   /**
-   * Forgets the records up to `revision`. If none has come since, all memory is given back.
-   * @param checksumsXor  of these records
+   * Drops the records up to `revision`. If there are no newer records, all memory is released.
+   * @param checksumsXor the XOR of the dropped records' checksums
    */
   dropThrough(revision: number, checksumsXor: number): void {
     this.first = revision + 1;

@@ -6,13 +6,13 @@ import { mixed } from "./format/store-hash.ts";
 import type { KeyIndex } from "./index/key-index.ts";
 import { recordOrDamaged } from "./recover-store.ts";
 
-/** Read in one go, which takes a millisecond or two. */
+/** The maximum number of records, and of bytes, to read in one step, which takes a millisecond or two. */
 const SLICE_RECORDS = 500;
 const SLICE_BYTES = 1 << 20;
-/** Another server may have this many times more in the same span, since it has cleaned less. */
-const OTHERS_TIMES = 4;
+/** The factor on the read limit for a range that another server chose. This server may have cleaned less of it. */
+const PEER_SPAN_FACTOR = 4;
 
-/** The records from `first` to `last`, as far as they can be read in a store that is compacted up to `oldest`. */
+/** A range of revisions to compare. It covers only the records that are still readable after compaction to `oldest`. */
 export interface RecordSpan {
   readonly first: number;
   readonly last: number;
@@ -24,12 +24,12 @@ export interface HashedSpan extends RecordSpan {
 }
 
 /**
- * Reads records from the disk, to compare them with the key index and with other servers. It finds *strays*:
- * records that cleaning has passed over, as it could in release 0.2.0. Nothing reads them, but once their key
- * is deleted and purged, a start without an image, or a snapshot, would bring it back.
+ * Reads records from the disk, to compare them with the key index and with other servers.
+ * It also finds strays: superseded records that cleaning missed, as could happen in release 0.2.0. Nothing reads a
+ * stray. But after its key is deleted and purged, an index rebuild or a snapshot would resurrect the key.
  */
 export class RecordCheck {
-  /** Their revisions. */
+  /** The revisions of the superseded records that cleaning has missed. */
   readonly strays: Set<number> = new Set();
   private readonly records: RecordStore;
   private readonly checkpoints: CheckpointWriter;
@@ -42,8 +42,9 @@ export class RecordCheck {
   }
 
   /**
-   * The beginning of a span whose records are in a checkpoint and in the index.
-   * @param times  how many slices to read at most
+   * Verifies and hashes the first records of a range, and returns the part that it covered. The range must be both
+   * checkpointed and indexed.
+   * @param times the maximum number of slices to read
    * @throws StoreDamagedError
    */
   beginningOf(span: RecordSpan, times: number = 1): HashedSpan {
@@ -67,11 +68,11 @@ export class RecordCheck {
   }
 
   /**
-   * Of a span that another server has read; undefined: it is too much to read at once.
+   * Returns the hash of a range that another server chose, or undefined if it is too large to read in one step.
    * @throws StoreDamagedError
    */
   hashOf(span: RecordSpan): number | undefined {
-    const { last, hash } = this.beginningOf(span, OTHERS_TIMES);
+    const { last, hash } = this.beginningOf(span, PEER_SPAN_FACTOR);
     return last === span.last ? hash : undefined;
   }
 

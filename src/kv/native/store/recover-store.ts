@@ -18,27 +18,27 @@ export interface RecoveredStore {
   readonly index: KeyIndex;
   readonly hash: StoreHash;
   readonly revision: number;
-  /** That of the image from which the index was made; 0: from none. */
+  /** The revision of the saved key index that was loaded, or 0 if the index was rebuilt from the records. */
   readonly imageRevision: number;
-  /** Zeros when there was no checkpoint yet. */
+  /** The checkpoint's position in the log. All fields are 0 if there is no checkpoint yet. */
   readonly position: {
     readonly logId: number;
     readonly appliedIndex: number;
     readonly appliedTerm: number;
     readonly logTimeMs: number;
   };
-  /** Where the checkpoint came from; null: from this server itself. */
+  /** The checkpoint's origin if it was received as a snapshot, or null if this server wrote it. */
   readonly origin: StoreOrigin | null;
   readonly sessions: readonly { readonly id: Uint8Array; readonly state: Uint8Array }[];
   readonly sessionSum: SessionSum;
-  /** All that it says of itself, with its records counted. */
+  /** The checkpoint's metadata, with the record totals that recovery has computed. */
   readonly meta: MetaItem;
 }
 
-/** What messages call the item of `store_meta`. */
+/** The name of the `store_meta` item in error messages. */
 export const META_ITEM = "the item with the key 1 of the database meta";
 
-/** What one step reads of a disk that may be slow. */
+/** Limits on the reads in one step of recovery. They are small, because the disk may be slow. */
 const STEP_BYTES = 256 << 10;
 const STEP_LOOKUPS = 64;
 
@@ -55,19 +55,19 @@ const NOTHING: MetaItem = {
 };
 
 export interface RecoveryOptions {
-  /** What the index may take in memory. Default: anything. */
+  /** The memory limit for the key index. Default: unlimited. */
   readonly indexLimitBytes?: number | undefined;
   /** The size of the record cache. The default is small, for stores that serve no clients. */
   readonly cacheBytes?: number | undefined;
-  /** See `KeyIndex`. */
+  /** The key for the index's hash function. See `KeyIndex`. */
   readonly hashKey?: HashKey | undefined;
-  /** Fewer deleted keys are not looked for. Default: the fewest that are worth a pass. */
+  /** The minimum number of deleted keys that justifies a scan to purge them. Default: see `DeletionPurger`. */
   readonly purgedMin?: number | undefined;
   /** A saved image of the index. Default: the index is rebuilt from all records. */
   readonly image?: KeyImage | undefined;
 }
 
-/** The index, and what was seen of the records on the way. */
+/** A rebuilt key index, with the hash and totals of the records that it covers. */
 interface Indexed {
   readonly index: KeyIndex;
   readonly chain: RecordChain;
@@ -103,7 +103,10 @@ export function* recoverStore(records: RecordStore, options: RecoveryOptions): S
   };
 }
 
-/** Goes on from an image; undefined when there is none, or it is of another history than the records. */
+/**
+ * Builds the index from a saved image and the later records. Returns undefined if there is no image, or if it does not
+ * match the store's history.
+ */
 function* indexFrom(
   image: KeyImage | undefined,
   records: RecordStore,
@@ -119,13 +122,13 @@ function* indexFrom(
   const chain = new RecordChain(meta.history, revision, StoreHash.of(image));
   const { bytes } = yield* readInto(index, chain, records, meta.revision, limitBytes);
   if (chain.revision !== meta.revision || chain.hash.value !== meta.storeHash) return undefined;
-  // As long as nothing was compacted, the store does not say it.
+  // The metadata of a store that was never compacted lacks the total record size, so compute it.
   const isWhole = meta.history.compacted === 0 && meta.history.gapsUntil === 0;
   const history = isWhole ? { ...meta.history, recordBytes: recordBytes + bytes } : meta.history;
   return { index, chain, history };
 }
 
-/** An image may hold history and deleted keys that were removed later. Newer keys may need their memory. */
+/** Drops the history and deleted keys that were removed after the image was saved, to free memory for newer keys. */
 function* forgetRemoved(
   index: KeyIndex,
   records: RecordStore,
@@ -161,7 +164,7 @@ function* indexAll(
   return { index, chain, history: { ...meta.history, recordBytes: bytes, records: count, recordsXor: xor } };
 }
 
-/** Takes in the records after those of the chain, up to `last` or to where one is missing. */
+/** Verifies and indexes the records after `chain.revision`. Stops at `last`, or at the first missing record. */
 function* readInto(
   index: KeyIndex,
   chain: RecordChain,
@@ -180,7 +183,7 @@ function* readInto(
     bytes += item.length;
     xor ^= checksumOf(item);
     const ref = index.find(change.key);
-    // An image may have it already.
+    // An index that was loaded from an image may already contain this change.
     if (ref === 0 || index.entries.modRevision(ref) < revision)
       index.change(change.key, ref, stateAfter(change, item.length));
     if (index.bytes > limitBytes) throw new StoreTooLargeError(records.path);
@@ -202,7 +205,8 @@ export function recordOrDamaged(item: Uint8Array, path: string, revision: number
 }
 
 /**
- * @param which  the revision of a record, or what else the item is
+ * Verifies an item's checksum and decodes it.
+ * @param which identifies the item in an error: a record's revision, or a description
  * @throws StoreDamagedError instead of SealError
  */
 export function unsealOrDamaged<T>(

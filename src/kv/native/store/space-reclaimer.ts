@@ -13,7 +13,7 @@ import { RecordCheck } from "./record-check.ts";
  */
 export class SpaceReclaimer {
   readonly check: RecordCheck;
-  /** How many strays were removed since the store was opened. */
+  /** The number of records removed since startup that earlier cleaning had missed (see `RecordCheck`). */
   straysRemoved = 0;
   private readonly checkpoints: CheckpointWriter;
   private readonly cleaner: HistoryCleaner;
@@ -22,8 +22,8 @@ export class SpaceReclaimer {
   private readonly onRemoved: (bytes: number) => void;
 
   /**
-   * @param onRemoved  called with the size of the removed records
-   * @param purgedMin  fewer deleted keys are not looked for. Default: the fewest that are worth a pass.
+   * @param onRemoved called with the size of the removed records
+   * @param purgedMin the minimum number of deleted keys that justifies a purge. Default: see `DeletionPurger`.
    */
   constructor(
     records: RecordStore,
@@ -40,7 +40,7 @@ export class SpaceReclaimer {
     this.onRemoved = onRemoved;
   }
 
-  /** Grows with each step. */
+  /** A counter that increases with every step of cleaning or purging, and with every write of a received snapshot. */
   get steps(): number {
     return this.checkpoints.otherWrites;
   }
@@ -51,8 +51,8 @@ export class SpaceReclaimer {
   }
 
   /**
-   * Removes some of it, looking at `records` records at most.
-   * @throws StoreDamagedError, CheckpointError (the promise)
+   * Removes a batch of compacted history, scanning at most `records` records. Rejects with StoreDamagedError or
+   * CheckpointError.
    */
   async clean(records?: number): Promise<void> {
     const strays = [...this.check.strays];
@@ -68,18 +68,14 @@ export class SpaceReclaimer {
   }
 
   /**
-   * There are deleted keys that can be forgotten.
-   * @param known  every member has all changes up to here in a checkpoint, and so has the image of the index,
-   *   if there is one
+   * Returns whether there are deleted keys to purge.
+   * @param known the revision that every member's checkpoint has reached, as has the saved key index if there is one
    */
   isToBePurged(known: number): boolean {
     return this.purger.isDue(known);
   }
 
-  /**
-   * Forgets some of them.
-   * @throws StoreDamagedError, CheckpointError (the promise)
-   */
+  /** Purges a batch of deleted keys. Rejects with StoreDamagedError or CheckpointError. */
   async purge(known: number): Promise<void> {
     this.onRemoved(await this.purger.step(known));
   }
@@ -89,7 +85,7 @@ export class SpaceReclaimer {
     return this.shrinker.isDue;
   }
 
-  /** See `FileShrinker.run`; checkpoints go on meanwhile. */
+  /** Rewrites the store's file without its free space, while checkpoints continue. See `FileShrinker.run`. */
   shrink(pause: () => Promise<void>): Promise<boolean> {
     return this.shrinker.run(pause);
   }

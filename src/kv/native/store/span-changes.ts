@@ -4,7 +4,7 @@ import { lastRevisionUpTo } from "./change.ts";
 import type { ChangeReader } from "./change-reader.ts";
 import type { KeyIndex } from "./index/key-index.ts";
 
-/** The store as the checking transaction sees it. */
+/** The parts of the store that `SpanChanges` reads. */
 export interface SpanChangesParts {
   readonly index: KeyIndex;
   readonly changes: ChangeReader;
@@ -13,9 +13,9 @@ export interface SpanChangesParts {
 }
 
 /**
- * Whether keys of a span were changed, deletions included. Servers agree on it, however much of the past each
- * has forgotten. It costs the existing keys of the span or the changes since, whichever are fewer: deleted keys
- * are not visited, and no value is read.
+ * Determines whether any key in a range was put or deleted after a revision. All servers get the same answer, however
+ * much history each has purged. The cost is the number of existing keys in the range or the number of later changes,
+ * whichever is smaller. Deleted keys are not visited, and no value is read.
  */
 export class SpanChanges {
   private readonly parts: SpanChangesParts;
@@ -25,9 +25,9 @@ export class SpanChanges {
   }
 
   /**
-   * Whether anything was changed after the revision `asked`.
-   * @param looks  charged with the cost, which is the same on all servers
-   * @returns "gone": no longer known; "tooMany": it would take too long
+   * Returns whether a key in the range has changed after the revision `asked`.
+   * @param looks the transaction's work budget. It is reduced by the cost, which is the same on all servers.
+   * @returns "gone" if the history is no longer available, or "tooMany" if the budget is too small
    * @throws StoreDamagedError
    */
   since(span: KeySpan, asked: number, looks: Looks): boolean | "gone" | "tooMany" {
@@ -41,7 +41,7 @@ export class SpanChanges {
     const looked = isPastKnown && living > latest - asked ? Math.min(living, this.countSince(asked)) : living;
     if (looked > looks.left) return isPastKnown ? "tooMany" : "gone";
     looks.left -= looked;
-    if (looked < living) return index.hasLatelyChanged(span.start, end, latest - looked);
+    if (looked < living) return index.hasRecentChange(span.start, end, latest - looked);
     let isChanged = false;
     index.walk(span.start, end, latest, (ref) => {
       isChanged = index.entries.shownRevision(ref) > asked;
@@ -52,7 +52,7 @@ export class SpanChanges {
     return isChanged || (isPastKnown ? false : "gone");
   }
 
-  /** The changes after a revision, with all of a transaction that it is in the middle of. */
+  /** Counts the changes after a revision. If the revision is inside a transaction, the whole transaction counts. */
   private countSince(asked: number): number {
     const { changes, now } = this.parts;
     const { revision, oldestRevision } = now();

@@ -4,17 +4,17 @@ import type { X509Certificate } from "node:crypto";
 const SERVER_AUTH = "1.3.6.1.5.5.7.3.1";
 const CLIENT_AUTH = "1.3.6.1.5.5.7.3.2";
 
-/** Whom a certificate was made for. */
+/** The user and groups that a certificate identifies. */
 export interface Holder {
-  /** The common name of its subject. */
+  /** The common name (CN) of the certificate's subject. */
   readonly user: string;
-  /** Its organisations. */
+  /** The organisations (O) of the certificate's subject. */
   readonly groups: readonly string[];
 }
 
-/** The identity of whoever shows this certificate; undefined: it has no common name, or more than one. */
+/** Returns a certificate's user and groups, or undefined unless it has exactly one common name. */
 export function holderOf(certificate: X509Certificate): Holder | undefined {
-  // Node's typings have one string for each; a name that comes twice is an array.
+  // Node's typings declare each attribute as a string, but a repeated attribute is an array.
   const subject = certificate.toLegacyObject().subject as Partial<Record<string, string | string[]>> | null;
   const names = listOf(subject?.["CN"]);
   return names.length === 1 && names[0] !== ""
@@ -26,12 +26,12 @@ function listOf(value: string | string[] | undefined): readonly string[] {
   return value === undefined ? [] : [value].flat();
 }
 
-/** Whether the certificate says that it is for a server. It is not, if it says nothing about its use. */
+/** Returns whether the certificate's extended key usage explicitly includes serverAuth. */
 export function isOfServer(certificate: X509Certificate): boolean {
   return usagesOf(certificate)?.includes(SERVER_AUTH) === true;
 }
 
-/** Whether it may be shown by the side that connects. */
+/** Returns whether a TLS client may use the certificate: its extended key usage is absent or includes clientAuth. */
 export function isOfClient(certificate: X509Certificate): boolean {
   return usagesOf(certificate)?.includes(CLIENT_AUTH) !== false;
 }
@@ -40,12 +40,14 @@ function usagesOf({ keyUsage }: X509Certificate): readonly string[] | undefined 
   return keyUsage as readonly string[] | undefined;
 }
 
-/** The hosts that it is for; not its other names, such as URIs. */
+/**
+ * Returns the DNS names and IP addresses among the certificate's alternative names. Others, such as URIs, are omitted.
+ */
 export function hostsOf({ subjectAltName = "" }: X509Certificate): readonly string[] {
   return subjectAltName.split(", ").flatMap((name) => /^(?:DNS|IP Address):(.+)/.exec(name)?.[1] ?? []);
 }
 
-/** As a revocation names it: the serial number in hex, however it was written. */
+/** Normalizes a hexadecimal serial number to the form `cert:SERIAL`, which revocations use. */
 export function serialName(serial: string): string {
   return `cert:${serial
     .replace(/^0x|[:\s-]/gi, "")

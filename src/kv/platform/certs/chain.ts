@@ -2,8 +2,8 @@ import type { X509Certificate } from "node:crypto";
 import { endMs } from "./validity.ts";
 
 /**
- * The issuers of a certificate, through the intermediates in `between` to an authority, and on as far as the
- * authorities reach; undefined if none of them signed it.
+ * Returns a certificate's chain of issuers, or undefined if it does not lead to a trusted CA. The chain passes through
+ * the intermediates in `between`, and continues as far up as `authorities` allows.
  */
 export function signersOf(
   certificate: X509Certificate,

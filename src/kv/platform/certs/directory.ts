@@ -1,3 +1,7 @@
+/**
+ * This folder loads and validates the TLS certificates of servers and clients, and explains failed handshakes. Start
+ * reading at `CertificateDirectory.read`.
+ */
 import type { X509Certificate } from "node:crypto";
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { isAbsolute, join, resolve } from "node:path";
@@ -12,13 +16,13 @@ import { endMs, hasExpired, validityProblem } from "./validity.ts";
 
 export type CertificateRole = "server" | "client";
 
-/** Who signs, and whose signature is trusted: `ca.crt`, which may hold several certificates. */
+/** The file with the trusted CA certificates. It may contain several. */
 export const AUTHORITY_FILE = "ca.crt";
 export const AUTHORITY_KEY_FILE = "ca.key";
 export const certificateFile = (role: CertificateRole): string => `${role}.crt`;
 export const keyFile = (role: CertificateRole): string => `${role}.key`;
 
-/** The names in a Kubernetes secret, and those of cert-manager. */
+/** The file names of a certificate and its key in a Kubernetes secret, which cert-manager also uses. */
 const SECRET_FILES = ["tls.crt", "tls.key"];
 
 /** A certificate and the file that holds it. */
@@ -27,9 +31,9 @@ export interface FiledCertificate {
   readonly certificate: X509Certificate;
 }
 
-/** What is shown to the other side, and whom to trust. */
+/** A server's or client's own certificate and key, and the CAs that it trusts. */
 export interface Identity {
-  /** For OpenSSL: in plain PEM form, and in the order that it wants. */
+  /** The options for Node's TLS functions, as normalized PEM in the order that OpenSSL requires. */
   readonly tls: Record<"ca" | "cert" | "key", string>;
   readonly certificate: X509Certificate;
   /** Everything in `ca.crt`. */
@@ -46,7 +50,7 @@ export class CertificateDirectory {
   readonly role: CertificateRole;
   /** The base of a relative `path`. The process may change its working directory later. */
   private readonly base: string;
-  /** What was read last. */
+  /** The cached result of the last `read`, and the version of the files at that time. */
   private known: { readonly version: string; readonly identity: Identity } | undefined;
 
   constructor(path: string, role: CertificateRole) {
@@ -77,7 +81,10 @@ export class CertificateDirectory {
     return this.files.map((file) => versionOf(resolve(this.base, file))).join();
   }
 
-  /** @throws CertificateError when they are not there, do not belong together, or are for something else */
+  /**
+   * Loads and validates the certificates. The result is cached until a file changes or the certificate expires.
+   * @throws CertificateError if the files are missing, do not match each other, or do not suit the role
+   */
   read(): Identity {
     const { version, known } = this;
     if (known?.version === version && !hasExpired(known.identity.certificate)) return known.identity;
@@ -118,7 +125,7 @@ export class CertificateDirectory {
     if (problem !== undefined) throw new CertificateError(problem);
     const tls = {
       ca: authorities.map((one) => (lacksIssuer(one, authorities) ? anchorOf(one) : one)).join(""),
-      // The other side may have the root alone.
+      // Send the intermediates too, because the peer may have only the root CA.
       cert: [certificate, ...signers.filter((one) => !isRoot(one))].join(""),
       key: key.export({ type: "pkcs8", format: "pem" }).toString(),
     };
@@ -165,12 +172,12 @@ export function chainProblem(chain: readonly FiledCertificate[], role: Certifica
     .find((problem) => problem !== undefined);
 }
 
-/** Vault and cert-manager often hand out the issuing authority without its root. */
+/** Returns whether a CA is an intermediate whose issuer is not in `all`. Vault and cert-manager often omit the root. */
 function lacksIssuer(authority: X509Certificate, all: readonly X509Certificate[]): boolean {
   return !isRoot(authority) && signersOf(authority, [], all) === undefined;
 }
 
-/** OpenSSL has demands of its own, such as the length of a key. A running server must not take up what it refuses. */
+/** Checks OpenSSL's own requirements, such as key length, so that a running server never reloads unusable files. */
 function requireUsable(identity: TlsIdentity, file: string): void {
   try {
     tlsContext(identity);

@@ -97,9 +97,9 @@ function ownProblem({ directory, identity }: OwnSide): string | undefined {
 }
 
 /**
- * Works out why a server refused a certificate that is valid here, since Node hangs up without an alert. A server
- * always trusts the authority of its own certificate. If ours has the same one, that leaves the server's clock, or
- * its end.
+ * Guesses why a server rejected a certificate that is valid locally, since Node disconnects without a TLS alert. A
+ * server always trusts its own certificate's CA. If the client has the same CA, the remaining causes are the server's
+ * clock, a revocation, or a shutdown.
  */
 function likelyRefusal({ directory, identity }: OwnSide, server: X509Certificate): string {
   const { certificate, chain, authorities, endingFirst } = identity;

@@ -1,15 +1,15 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import { CertificateError } from "./errors.ts";
 
-/*
- * Reads certificates and keys as people have them: PEM with any line ends, indented, on one line, glued together
- * or in UTF-16; and DER. OpenSSL itself refuses most of these, or drops a part without a word.
+/**
+ * Parses certificates and keys leniently. It accepts DER, and PEM that has any line endings, is indented, is on one
+ * line, is concatenated or is in UTF-16. OpenSSL rejects most of these forms, or silently ignores a part.
  */
 
 const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----(.*?)(?=-----|$)(-----END \1-----)?/gs;
 const DER_SEQUENCE = 0x30;
 
-/** @returns one or more */
+/** Parses all certificates in a file's content. Throws CertificateError if there are none, or one is damaged. */
 export function certificatesIn(content: string | Buffer, file: string): X509Certificate[] {
   const blocks = isDer(content) ? [content] : blocksIn(content, /CERTIFICATE$/, file);
   if (blocks.length === 0) throw new CertificateError(`${file} has no certificate in PEM form`);
@@ -35,7 +35,7 @@ export function privateKeyIn(content: string | Buffer, file: string): KeyObject 
     try {
       return createPrivateKey(form);
     } catch {
-      // The next form may fit.
+      // Try the next encoding or PEM block.
     }
   }
   throw new CertificateError(`${file} has no private key in PEM form`);
@@ -45,12 +45,12 @@ function isDer(content: string | Buffer): content is Buffer {
   return typeof content !== "string" && content[0] === DER_SEQUENCE && !content.includes("-----BEGIN");
 }
 
-/** All that matters is ASCII, so UTF-16 only adds zeros. A line end may have been left as `\n`, from JSON. */
+/** Returns PEM content as ASCII. It removes the zero bytes of UTF-16, and literal `\n` escapes left over from JSON. */
 function textOf(content: string | Buffer): string {
   return content.toString("latin1").replace(/\0|\\[rn]/g, "");
 }
 
-/** The blocks with such a label, each in the form that OpenSSL takes. */
+/** Returns the PEM blocks whose label matches `wanted`, reformatted so that OpenSSL accepts them. */
 function blocksIn(content: string | Buffer, wanted: RegExp, file: string): string[] {
   return [...textOf(content).matchAll(BLOCK)]
     .filter(([, label]) => wanted.test(label!))

@@ -3,7 +3,7 @@ import { connect, createServer } from "node:tls";
 import { tlsContextOptions } from "../../../oncrpc/tls/tls-identity.ts";
 import { type CertificateDirectory, chainProblem, type Identity } from "./directory.ts";
 
-/** What OpenSSL's names for some of its demands mean. */
+/** Explanations of some of OpenSSL's verification error codes. */
 const CAUSES: Readonly<Record<string, string>> = {
   INVALID_CA: "one of its issuers is not a CA (basicConstraints), or may not sign certificates (keyUsage)",
   INVALID_PURPOSE:
@@ -13,10 +13,9 @@ const CAUSES: Readonly<Record<string, string>> = {
 };
 
 /**
- * Has a certificate judged as the other side will, by a handshake with itself in memory. OpenSSL has many more
- * rules than `CertificateDirectory` knows, and Node has no other way to ask it.
- *
- * @returns why it is refused; undefined: it is not
+ * Tests whether a peer would accept a certificate, by running a TLS handshake with itself in memory. OpenSSL has many
+ * more rules than `CertificateDirectory` checks, and Node offers no other way to apply them.
+ * @returns the reason for a rejection, or undefined if the certificate is accepted
  */
 export async function refusalInTrial(
   { file, role }: CertificateDirectory,
@@ -44,7 +43,7 @@ export async function refusalInTrial(
   for (const stream of [near, far]) stream.destroy();
   if (refusal === undefined || refusal === null) return undefined;
   const code = refusal instanceof Error ? refusal.message.trim() : String(refusal);
-  // Times were looked at above.
+  // `chainProblem` has already checked the validity periods.
   if (code === "CERT_HAS_EXPIRED" || code === "CERT_NOT_YET_VALID") return undefined;
   return `${file} is refused by OpenSSL (${code})${code in CAUSES ? `: ${CAUSES[code]}` : ""}; for details, run openssl verify -CAfile ca.crt -untrusted ${file} ${file}`;
 }

@@ -1,11 +1,14 @@
 import type { X509Certificate } from "node:crypto";
 
 const DAY_MS = 86_400_000;
-/** A certificate ends soon within this time, or in the last tenth of its life: by then any tool has renewed it. */
+/**
+ * A certificate counts as expiring soon in its last 30 days or the last tenth of its lifetime, whichever is shorter.
+ * Automatic renewal would have happened by then.
+ */
 const SOON_MS = 30 * DAY_MS;
 const SOON_PART = 1 / 10;
 
-/** Also when it has ended. */
+/** Returns whether a certificate expires soon or has already expired. */
 export function endsSoon(certificate: X509Certificate): boolean {
   const lifeMs = endMs(certificate) - startMs(certificate);
   return endMs(certificate) - Date.now() <= Math.min(SOON_MS, lifeMs * SOON_PART);
@@ -24,12 +27,12 @@ export function endMs({ validTo }: X509Certificate): number {
   return Date.parse(validTo);
 }
 
-/** Whole days until it expires; negative once it has. */
+/** Returns the whole days until a certificate expires. The result is negative after it has expired. */
 export function daysLeft(certificate: X509Certificate): number {
   return Math.floor((endMs(certificate) - Date.now()) / DAY_MS);
 }
 
-/** The day it ends, as in 2027-12-20. */
+/** Returns a certificate's expiry date, such as 2027-12-20. */
 export function lastDay({ validTo }: X509Certificate): string {
   return new Date(validTo).toISOString().slice(0, 10);
 }

@@ -5,7 +5,7 @@ const BUGS: readonly PlantedBug[] = [
   {
     name: "a snapshot takes away a record that only the key index knows, and what it replaced stays",
     file: "src/kv/native/store/mvcc-store.ts",
-    find: "    await snapshot.keepOwn(this.recent, this.currentRevision);\n",
+    find: "    await snapshot.stageLocalRecords(this.recent, this.currentRevision);\n",
     replace: "",
   },
   {

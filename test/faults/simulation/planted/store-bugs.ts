@@ -50,7 +50,7 @@ export const STORE_BUGS: readonly PlantedBug[] = [
   {
     name: "checklist 9: a server that ended between snapshot and log does not begin its log anew",
     file: "src/kv/native/process/consistency.ts",
-    find: "if (isOfThisLog && isAhead &&",
+    find: "if (matchesLog && isAhead &&",
     replace: "if (false &&",
   },
   {

@@ -7,7 +7,7 @@ export class StoreDamagedError extends Error {
   override readonly name: string = "StoreDamagedError";
   readonly code = "STORE_DAMAGED";
   readonly file: string;
-  /** The record that is damaged or missing; null when it is something else. */
+  /** The revision of the damaged or missing record, or null if the damage is not in a record. */
   readonly revision: number | null;
   readonly problem: string;
 
@@ -38,7 +38,7 @@ export class SnapshotError extends Error {
   readonly code = "SNAPSHOT_REFUSED";
 }
 
-/** This server was away for too long: it would not learn from a snapshot which keys are gone. */
+/** This server is too far behind to use a snapshot, because the sender has purged deletions that it missed. */
 export class DeletionsLostError extends SnapshotError {
   constructor() {
     super(
@@ -48,10 +48,10 @@ export class DeletionsLostError extends SnapshotError {
 }
 
 /**
- * A checkpoint could not be written. What it was to hold is still in memory.
+ * A checkpoint could not be written. Its data is still in memory.
  *
- * `ENOSPC`: there is no room; it may be tried again later. `EIO`: anything else; the owner ends the process,
- * since nobody knows what the disk holds now.
+ * `ENOSPC` means that the disk is full, and the checkpoint can be retried later. `EIO` covers all other failures. The
+ * caller must then end the process, because the state of the disk is unknown.
  */
 export class CheckpointError extends Error {
   override readonly name: string = "CheckpointError";

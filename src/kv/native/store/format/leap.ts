@@ -1,13 +1,13 @@
 import { type StoreRecord, StoreRecordKind } from "../../../gen/store.ts";
 
-/*
- * A restored cluster leaves out the revisions that the old one may have given since its backup (ADR 10). It *leaps* by
- * a record that changes nothing: the deletion of the empty key, which no client can name.
+/**
+ * A restored cluster skips the revisions that the old cluster may have used after the backup (ADR 10). This jump is
+ * called a leap. It is stored as a record with no effect: a deletion of the empty key, which clients cannot use.
  */
 
 /** The revision of a leap is a multiple of this. No other record may follow a revision that does not exist. */
 export const LEAP_UNIT: number = 2 ** 16;
-/** No leap ends below this. A cluster with a million changes a second takes 12 days for so many. */
+/** The lowest revision that a restored cluster jumps to. Reaching it takes 12 days at a million changes a second. */
 export const LEAP_MIN: number = 2 ** 40;
 
 const NONE = new Uint8Array(0);

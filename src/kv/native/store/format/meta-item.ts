@@ -9,12 +9,12 @@ import {
 } from "../../../gen/store.ts";
 import { WHOLE_HISTORY } from "./record-chain.ts";
 
-/** What a checkpoint says of itself. */
+/** A checkpoint's metadata: its log position, revision, hashes and compaction progress. */
 export interface MetaItem extends Omit<StoreMeta, "format"> {
   readonly history: StoreHistory;
 }
 
-/** A store of another format. */
+/** The store's format is not supported by this release. */
 export class StoreFormatError extends Error {
   override readonly name: string = "StoreFormatError";
 }

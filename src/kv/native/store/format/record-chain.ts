@@ -10,11 +10,11 @@ export type Gaps = Pick<StoreHistory, "gapsUntil" | "hashLow" | "hashHigh">;
 /** What compaction has removed from a store or its snapshot. */
 export type MissingHistory = Gaps &
   Pick<StoreHistory, "compacted" | "purgedUntil"> & {
-    /** Up to here nothing is left to be removed. Default: nobody knows. */
+    /** The revision up to which all obsolete records have been removed, if it is known. */
     readonly cleaned?: number;
   };
 
-/** Nothing was compacted. */
+/** The `MissingHistory` of a store that was never compacted. */
 export const NOTHING_MISSING: MissingHistory = {
   compacted: 0,
   gapsUntil: 0,
@@ -30,46 +30,45 @@ export const WHOLE_HISTORY: StoreHistory = {
 };
 
 /**
- * Whether somebody who has all records up to `revision` of one snapshot can go on with another one, without
- * missing a deletion.
+ * Returns whether a receiver that has the records of the snapshot `of` up to `revision` can resume from the snapshot
+ * `other` without missing a deletion.
  */
 export function knowsDeletions(of: MissingHistory, revision: number, other: MissingHistory): boolean {
   return other.purgedUntil <= Math.max(of.purgedUntil, revision);
 }
 
 /**
- * Follows the records in the order of their revisions, with the store's hash, and notices when one is missing
- * where none may be. Where records may be missing there is no hash; after that it goes on as if all had been
- * there.
+ * Checks that records arrive in revision order without gaps, and computes the store's hash from them. Gaps are allowed
+ * in compacted history. The hash is not computed there, and resumes from its saved state afterwards.
  */
 export class RecordChain {
   private readonly gaps: Gaps;
   private at: number;
   private rolling: StoreHash;
 
-  /** @param revision  of the last record that is known, with the hash of all up to there */
+  /** Starts the chain after `revision`. `hash` must cover all records up to that revision. */
   constructor(gaps: Gaps, revision: number = 0, hash: StoreHash = new StoreHash()) {
     this.gaps = gaps;
     this.at = revision;
     this.rolling = hash.copy();
   }
 
-  /** Of the last record that came. */
+  /** The revision of the last record that was added. */
   get revision(): number {
     return this.at;
   }
 
-  /** Of all records up to `revision`, unless there may be gaps. */
+  /** The hash of all records up to `revision`. It is not valid while `isInGaps` is true. */
   get hash(): StoreHash {
     return this.rolling;
   }
 
-  /** Records may be missing before the next one. */
+  /** Whether the chain is still in compacted history, where records may be missing. */
   get isInGaps(): boolean {
     return this.at < this.gaps.gapsUntil;
   }
 
-  /** The next record. Returns false, and takes nothing in, when one before it is missing. */
+  /** Adds the next record. Returns false and changes nothing if it is out of order or an earlier record is missing. */
   add(revision: number, checksum: number): boolean {
     if (revision <= this.gaps.gapsUntil) {
       if (revision <= this.at) return false;

@@ -1,29 +1,27 @@
-/**
- * Items as they lie in the record store: a CRC-32, then the XDR form of a type of `idl/store.x`.
- */
+/** Encodes the items of the record store. A "sealed" item is a CRC-32 followed by an XDR value of `idl/store.x`. */
 import { crc32 } from "node:zlib";
 import { type Codec, encodeXdr, XdrError, XdrReader } from "../../../../xdr/index.ts";
 import { viewOfPart } from "./byte-views.ts";
 
 export const CHECKSUM_BYTES = 4;
-/** Behind checksum and kind. */
+/** The offset of a record's revision, which follows its checksum and kind. */
 export const REVISION_AT = 8;
-/** Kind, three hypers, and the lengths of key and value. */
+/** The size of a record's fixed fields: checksum, kind, three hypers, and the lengths of key and value. */
 const RECORD_FIXED_BYTES = CHECKSUM_BYTES + 4 + 3 * 8 + 2 * 4;
 
-/** A store_together. */
+/** The size of the store_together that follows each record of a multi-key transaction. */
 const TOGETHER_BYTES = 8;
 
 /**
- * What the sealed record of such a key and value takes.
- * @param isTogether  it is of a transaction that changed several keys
+ * Returns the size on disk of a record with the given key and value sizes.
+ * @param isTogether whether the record belongs to a transaction that changed several keys
  */
 export function recordBytes(keyBytes: number, valueBytes: number, isTogether: boolean = false): number {
   const fixedBytes = RECORD_FIXED_BYTES + (isTogether ? TOGETHER_BYTES : 0);
   return fixedBytes + ((keyBytes + 3) & ~3) + ((valueBytes + 3) & ~3);
 }
 
-/** The item that holds `value`. */
+/** Encodes `value`, and prefixes it with its checksum. */
 export function seal<T>(codec: Codec<T>, value: T): Uint8Array {
   const body = encodeXdr(codec, value);
   const item = Buffer.allocUnsafeSlow(CHECKSUM_BYTES + body.length);
@@ -32,7 +30,7 @@ export function seal<T>(codec: Codec<T>, value: T): Uint8Array {
   return item;
 }
 
-/** Why bytes are not a sealed item of the type. */
+/** A stored item fails its checksum or cannot be decoded. */
 export class SealError extends Error {
   override readonly name: string = "SealError";
 }
@@ -44,7 +42,7 @@ export function isWhole(item: Uint8Array): boolean {
 }
 
 /**
- * Checks an item and takes it apart. Opaque data in the result are views of `item`.
+ * Verifies an item's checksum and decodes it. Byte arrays in the result are views of `item`.
  * @throws SealError
  */
 export function unseal<T>(codec: Codec<T>, item: Uint8Array): T {
@@ -58,7 +56,7 @@ export function unseal<T>(codec: Codec<T>, item: Uint8Array): T {
 }
 
 /**
- * Takes apart what follows the checksum of an item.
+ * Decodes the part of an item that follows its checksum.
  * @throws XdrError
  */
 export function decodeBody<T>(codec: Codec<T>, body: Uint8Array): T {
@@ -68,12 +66,12 @@ export function decodeBody<T>(codec: Codec<T>, body: Uint8Array): T {
   return value;
 }
 
-/** The revision of a sealed record, which must be whole. */
+/** Returns the revision of an encoded record, whose checksum must already have been verified. */
 export function revisionOf(item: Uint8Array): number {
   return hyperAt(item, REVISION_AT);
 }
 
-/** The CRC-32 that an item of at least `CHECKSUM_BYTES` claims. */
+/** Returns the CRC-32 stored in an item, without verifying it. The item must have at least `CHECKSUM_BYTES`. */
 export function checksumOf(item: Uint8Array): number {
   return wordAt(item, 0);
 }

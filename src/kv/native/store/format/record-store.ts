@@ -1,15 +1,19 @@
+/**
+ * This folder defines the store's on-disk format: checksummed ("sealed") records, checkpoint metadata, and the hashes
+ * that verify them. Start reading at `RecordStore`, the interface to the disk, and then `record-codec.ts`.
+ */
 /** What one checkpoint adds to a `RecordStore`. */
 export interface CheckpointWrites {
-  /** The records of these revisions, both included; none when `lastRevision` is the smaller. */
+  /** The inclusive range of revisions to write. It is empty if `lastRevision` is less than `firstRevision`. */
   readonly firstRevision: number;
   readonly lastRevision: number;
-  /** Bytes of all these records together. */
+  /** The total size of the records to write. */
   readonly recordBytes: number;
-  /** @returns bytes that do not change before the commit has ended */
+  /** Returns an encoded record. Its bytes must not change until the commit has ended. */
   recordAt(revision: number): Uint8Array;
-  /** State of each session that changed; null: it is gone. The id is the latin1 form of its bytes. */
+  /** The new state of each changed session, or null if it was removed. The keys are the ids as latin1 strings. */
   readonly sessions: ReadonlyMap<string, Uint8Array | null>;
-  /** Revisions whose records go away with it. Default: none. */
+  /** The revisions of the records to delete in the same commit. Default: none. */
   readonly removed?: readonly number[];
   readonly meta: Uint8Array;
 }
@@ -22,17 +26,17 @@ export interface StagedRecord {
 /** What the last checkpoint holds besides its records. */
 export interface CheckpointContent {
   readonly meta: Uint8Array;
-  /** In no particular order. */
+  /** The encoded sessions, in no particular order. */
   readonly sessions: readonly Uint8Array[];
 }
 
 /** A second file that receives the live data of the first, and then replaces it. */
 export interface RecordCopy {
-  /** @throws CheckpointError (the promise) */
+  /** Writes records to the copy. Rejects with CheckpointError on failure. */
   add(records: readonly StagedRecord[]): Promise<void>;
   /**
-   * All records are there: it gets the sessions and the meta item too, and takes the place of the first one,
-   * as a whole or not at all. Nothing else may be written meanwhile.
+   * Copies the sessions and metadata, and atomically replaces the original file. Call it after all records have been
+   * added. No other write may run meanwhile.
    */
   replace(): Promise<void>;
   drop(): Promise<void>;
@@ -45,17 +49,17 @@ export interface RecordCopy {
  * caller handles checksums, and must not overlap calls of `commit`, `stage` and `checkpoint`.
  */
 export interface RecordStore {
-  /** The file, for messages to people. */
+  /** The path of the store's file, for error messages. */
   readonly path: string;
-  /** As of the last checkpoint; undefined when there was none. */
+  /** Returns the last checkpoint's metadata, or undefined if there is no checkpoint. */
   meta(): Uint8Array | undefined;
-  /** Bytes of the caller's own; undefined when there is no such record. */
+  /** Returns a copy of a record, or undefined if it does not exist. */
   record(revision: number): Uint8Array | undefined;
-  /** The same without a copy, so that a large record costs no more than a small one. Valid until the next call. */
+  /** Like `record`, but returns a view instead of allocating a copy. The view is valid until the next call. */
   view(revision: number): Uint8Array | undefined;
   /**
-   * Calls `visit` for the records from `firstRevision` to `lastRevision` in order, those there are, until it
-   * returns false; the bytes are valid during the call.
+   * Calls `visit` for each existing record from `firstRevision` to `lastRevision`, in order, until it returns false.
+   * The bytes are valid only during that call.
    */
   scan(
     firstRevision: number,
@@ -63,27 +67,20 @@ export interface RecordStore {
     visit: (revision: number, bytes: Uint8Array) => boolean,
   ): void;
   sessions(): ReadonlyMap<string, Uint8Array>;
-  /** What `commit` has written last; undefined when there was none. Memory for it is taken in small steps. */
+  /** Reads the last checkpoint's metadata and sessions in small steps. Returns undefined if there is no checkpoint. */
   checkpoint(): Promise<CheckpointContent | undefined>;
-  /**
-   * Durable when it resolves.
-   * @throws CheckpointError (the promise); nothing of it has taken effect then
-   */
+  /** Writes a checkpoint, and resolves when it is durable. If it rejects with CheckpointError, it had no effect. */
   commit(writes: CheckpointWrites): Promise<void>;
   /**
-   * Puts records where they do not count before a `commit` says so: after those of the last checkpoint.
-   * Durable when it resolves. `scan` and `record` find them, also after a restart.
-   * @throws CheckpointError (the promise)
+   * Durably writes records that follow the last checkpoint. They become part of the store only when a `commit` covers
+   * them, but `scan` and `record` already find them, even after a restart. Rejects with CheckpointError.
    */
   stage(records: readonly StagedRecord[]): Promise<void>;
-  /**
-   * Removes the records after `revision`, which is that of the last checkpoint.
-   * @throws CheckpointError (the promise)
-   */
+  /** Removes the staged records after `revision`, the last checkpoint's revision. Rejects with CheckpointError. */
   unstage(revision: number): Promise<void>;
   /** Most of the file is free space. */
   readonly isLoose: boolean;
-  /** @throws CheckpointError `ENOSPC` (the promise) when there is no room for two */
+  /** Creates an empty second file. Rejects with CheckpointError `ENOSPC` if a copy would not fit on the disk. */
   beginCopy(): Promise<RecordCopy>;
   close(): Promise<void>;
 }

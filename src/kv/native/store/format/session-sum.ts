@@ -1,18 +1,17 @@
 import { checksumOf } from "./record-codec.ts";
 
-/** Sessions by id, sealed; null: the session is gone. */
+/** Maps session ids to their encoded and checksummed state, or to null for a removed session. */
 export type SealedSessions = ReadonlyMap<string, Uint8Array | null>;
 
 /**
- * The sum of the checksums of all sessions. Each session has a checksum of its own, but nothing else would
- * tell that one is missing, or is an older one; and a server that has forgotten a session applies a write
- * twice.
+ * The sum of the checksums of all sessions. A session's own checksum cannot reveal that it is missing or stale, and a
+ * server that has lost a session could apply a write twice.
  */
 export class SessionSum {
   private readonly checksums = new Map<string, number>();
   private sum = 0;
 
-  /** 131,072 sessions of 32 bits: exact as a number. */
+  /** The current sum. A double holds the sum of 131,072 checksums of 32 bits exactly. */
   get value(): number {
     return this.sum;
   }
@@ -21,7 +20,7 @@ export class SessionSum {
     return this.checksums.keys();
   }
 
-  /** What it will be when these have changed. */
+  /** Returns the sum that would result from `changes`, without applying them. */
   after(changes: SealedSessions): number {
     let sum = this.sum;
     for (const [id, item] of changes) {

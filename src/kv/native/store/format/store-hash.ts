@@ -1,22 +1,22 @@
-/** Two words of 32 bits. */
+/** The internal state of a `StoreHash`, as two 32-bit words. */
 export interface HashState {
   readonly hashLow: number;
   readonly hashHigh: number;
 }
 
 /**
- * A number that tells two histories apart: the same records in the same order give the same hash, others
- * another, but for a chance of about 2^-32 for a single record that differs.
+ * A rolling hash of the store's history. The same records in the same order give the same hash. A single differing
+ * record goes undetected with a probability of about 2^-32.
  *
- * It rolls over the CRC-32s of the records, which are computed anyway. Two lanes of 32 bits are mixed by
- * multiplication with odd constants (the golden ratio; the first constant of MurmurHash3's finalizer), which
- * loses nothing of the state; 53 bits of them are shown, so that the hash is a safe integer.
+ * Its input is the records' CRC-32s, which are computed anyway. Two 32-bit lanes are mixed by multiplication with odd
+ * constants (the golden ratio, and the first constant of MurmurHash3's finalizer), which loses no state. The value
+ * exposes 53 bits, so that it is a safe integer.
  */
 export class StoreHash {
   private low = 0x9e37_79b1 | 0;
   private high = 0x85eb_ca6b | 0;
 
-  /** The hash that had this state. */
+  /** Recreates a hash from its saved state. */
   static of({ hashLow, hashHigh }: HashState): StoreHash {
     const hash = new StoreHash();
     hash.low = hashLow | 0;
@@ -44,15 +44,15 @@ export class StoreHash {
     return copy;
   }
 
-  /** 0 to 2^53 − 1. */
+  /** The hash as an integer from 0 to 2^53 − 1. */
   get value(): number {
     return (this.high >>> 11) * 0x1_0000_0000 + (this.low >>> 0);
   }
 }
 
 /**
- * A hash of 32 bits, continued with a number of up to 53. A sum of such hashes stands for a set, whatever its
- * order. Servers of different versions compare these sums, so this never changes.
+ * Mixes an integer of up to 53 bits into a 32-bit hash. A sum of such hashes is an order-independent hash of a set.
+ * Servers of different releases compare these sums, so this function must never change.
  */
 export function mixed(hash: number, number: number): number {
   const low = Math.imul(hash ^ number, 0x9e37_79b1);

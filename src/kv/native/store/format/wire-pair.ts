@@ -8,8 +8,8 @@ const KEY_VERSION_AT = CREATE_REVISION_AT + 8;
 const KEY_AT = KEY_VERSION_AT + 8;
 
 /**
- * Writes the kv_pair of a sealed record, which must be whole, without decoding it: both have key and value side by side.
- * @returns the size of key and value
+ * Writes a verified record as a kv_pair. It needs no decoding, because both formats encode the key and value alike.
+ * @returns the combined size of the key and value
  */
 export function writePair(writer: XdrWriter, item: Uint8Array): number {
   const keyBytes = wordAt(item, KEY_AT);

@@ -3,8 +3,8 @@ import { CHUNK_BYTES, CHUNK_UNITS, chunkOf, REFS_MAX, UNIT_BYTES, unitOf } from 
 import { REF_MIN } from "./ref-table.ts";
 
 /**
- * The next items may be too large for small holes. So these count as room in full up to this share of the
- * arena, and beyond it with this share of their size.
+ * Discounts small holes when estimating free space, because new items may not fit in them. They count fully up to this
+ * fraction of the arena. Beyond that, only this fraction of their size counts.
  */
 const SMALL_HOLES_SHARE = 1 / 8;
 
@@ -31,7 +31,7 @@ export class Arena {
     return (units - room) * UNIT_BYTES;
   }
 
-  /** Reserves a ref of `units` units, at most `CHUNK_UNITS`. Its content is undefined. */
+  /** Allocates `units` eight-byte units, at most `CHUNK_UNITS`, and returns their ref. The memory is not cleared. */
   allocate(units: number): number {
     const freed = this.holes.take(units);
     if (freed !== 0) return freed;

@@ -1,9 +1,7 @@
 import type { Arena } from "./arena.ts";
 import { chunkOf, unitOf } from "./ref.ts";
 
-/**
- * Most keys that change do so only once. For a key that keeps changing, blocks double up to this capacity.
- */
+/** The maximum number of revisions in a block. Capacities double from 1, since most keys change at most once. */
 const CAPACITY_MAX = 1024;
 
 /**
@@ -31,7 +29,7 @@ export class ChangeChains {
     return block;
   }
 
-  /** The latest revision up to `revision`; 0: there is none. */
+  /** Returns the chain's latest revision up to `revision` (negated for a deletion), or 0 if there is none. */
   latestAt(chain: number, revision: number): number {
     for (let block = chain; block !== 0; block = this.before(block)) {
       const numbers = this.arena.numbers[chunkOf(block)]!;

@@ -11,14 +11,14 @@ const PREVIOUS = 2;
 
 /** The freed space of an `Arena`. Adjacent holes are merged, and an item gets the smallest hole that fits. */
 export class Holes {
-  /** Units in holes that fit any key, and in the other holes. */
+  /** The total size, in units, of the holes that fit any key, and of the smaller holes. */
   largeUnits = 0;
   smallUnits = 0;
   private readonly words: readonly Uint32Array[];
-  /** The first hole of each size, and a bit for each size that has one. */
+  /** The head of the free list for each hole size, and a bitmap of the lists that are not empty. */
   private readonly heads = new Uint32Array(LARGE + 1);
   private readonly listed = new Int32Array((LARGE + 1) / 32);
-  /** For each chunk with holes, a bit for each unit: it is the first or the last of a hole. */
+  /** For each chunk with holes, a bitmap that marks the first and last unit of every hole. */
   private readonly edges: (Int32Array | undefined)[] = [];
 
   /** @param words  the chunks of the arena */
@@ -34,7 +34,7 @@ export class Holes {
     this.insert(start, end - start);
   }
 
-  /** A ref of `units` units; 0: no hole fits. */
+  /** Allocates `units` units from the smallest hole that fits. Returns their ref, or 0 if no hole fits. */
   take(units: number): number {
     if (units > LARGE || units > this.largeUnits + this.smallUnits) return 0;
     let wanted = -1 << (units & 31);
@@ -61,7 +61,7 @@ export class Holes {
     this.setHead(units, ref);
   }
 
-  /** @returns the size of the hole */
+  /** Removes a hole from its free list, and returns its size in units. */
   private remove(ref: number): number {
     const units = this.word(ref, 0);
     this.mark(ref, units, false);

@@ -18,17 +18,17 @@ const TWO_32 = 0x1_0000_0000;
 const HIGH_BITS = 21;
 const HIGH_MASK = (1 << HIGH_BITS) - 1;
 
-/** Beyond this many equal bytes, going out of JavaScript to compare the rest is quicker. */
+/** The number of bytes compared in a JavaScript loop. The native `Buffer.compare` is faster for the rest. */
 const LOOPED_BYTES = 96;
 
 /** What is known of the latest change of a key. */
 export interface KeyState {
-  /** Of the record, see `Change`. */
+  /** The revision of the change's own record, which can be lower than the revision that clients see. See `Change`. */
   readonly modRevision: number;
   /** How many changes of the same transaction follow this one. Clients see the revision of the last. */
   readonly behind: number;
   readonly createRevision: number;
-  /** 0: the key was deleted. */
+  /** The number of puts since the key was created, or 0 if it is deleted. */
   readonly keyVersion: number;
   /** The size of its record on disk. */
   readonly recordBytes: number;
@@ -65,14 +65,14 @@ export class KeyEntries {
     words[lengths] = (words[lengths]! & KEY_LENGTH_MASK) | ((recordBytes >>> 2) << KEY_LENGTH_BITS);
   }
 
-  /** Of its last record. */
+  /** Returns the revision of the key's latest record. */
   modRevision(ref: number): number {
     const words = this.arena.words[chunkOf(ref)]!;
     const at = unitOf(ref) * 2;
     return (words[at + 1]! & HIGH_MASK) * TWO_32 + words[at]!;
   }
 
-  /** The revision that clients see. */
+  /** Returns the key's mod_revision as clients see it: the last revision of the transaction that changed it. */
   shownRevision(ref: number): number {
     return this.modRevision(ref) + (this.arena.words[chunkOf(ref)]![unitOf(ref) * 2 + 1]! >>> HIGH_BITS);
   }
@@ -81,7 +81,7 @@ export class KeyEntries {
     return this.arena.numbers[chunkOf(ref)]![unitOf(ref) + 1]!;
   }
 
-  /** 0: the key was deleted. */
+  /** Returns the number of puts since the key was created, or 0 if it is deleted. */
   keyVersion(ref: number): number {
     return this.arena.numbers[chunkOf(ref)]![unitOf(ref) + 2]!;
   }
@@ -90,7 +90,7 @@ export class KeyEntries {
     return (this.lengths(ref) >>> KEY_LENGTH_BITS) << 2;
   }
 
-  /** Of the earlier changes, see `ChangeChains`. */
+  /** Returns the ref of the list of the key's earlier revisions. See `ChangeChains`. */
   chain(ref: number): number {
     return this.arena.words[chunkOf(ref)]![unitOf(ref) * 2 + CHAIN_WORD]!;
   }
@@ -111,14 +111,14 @@ export class KeyEntries {
     return copy;
   }
 
-  /** A view that is valid until the next change of the index. */
+  /** Returns the key's bytes, as a view that is valid until the next change of the index. */
   key(ref: number): Uint8Array {
     const start = (unitOf(ref) + FIXED_UNITS) * UNIT_BYTES;
     const end = start + (this.lengths(ref) & KEY_LENGTH_MASK);
     return this.arena.bytes[chunkOf(ref)]!.subarray(start, end);
   }
 
-  /** Of the key, see `keyHash`. */
+  /** Returns the hash of the key at `ref`. See `keyHash`. */
   hash(ref: number, hashKey: HashKey): number {
     const start = (unitOf(ref) + FIXED_UNITS) * UNIT_BYTES;
     return keyHash(this.arena.bytes[chunkOf(ref)]!, start, this.lengths(ref) & KEY_LENGTH_MASK, hashKey);
@@ -133,8 +133,7 @@ export class KeyEntries {
   }
 
   /**
-   * Below 0 when the key at `ref` comes before `key` in the order of their bytes, 0 when it is that key,
-   * else above.
+   * Compares the key at `ref` with `key` bytewise. The result is negative if it sorts first, and 0 if they are equal.
    */
   compare(ref: number, key: Uint8Array): number {
     const length = this.lengths(ref) & KEY_LENGTH_MASK;
@@ -143,7 +142,7 @@ export class KeyEntries {
     return compareBytes(bytes, start, key, Math.min(length, key.length)) || length - key.length;
   }
 
-  /** Of the key, in bytes. */
+  /** Returns the key's length in bytes. */
   length(ref: number): number {
     return this.lengths(ref) & KEY_LENGTH_MASK;
   }

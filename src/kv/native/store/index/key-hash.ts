@@ -1,4 +1,4 @@
-/** Two secret words. Anyone who knew them could craft keys that all collide. */
+/** The secret 64-bit key of the hash function. Anyone who knew it could craft keys that all collide. */
 export interface HashKey {
   readonly low: number;
   readonly high: number;
@@ -9,7 +9,7 @@ export interface HashKey {
  * @param start  where the key begins in `bytes`
  */
 export function keyHash(bytes: Uint8Array, start: number, length: number, { low, high }: HashKey): number {
-  // As signed words, or V8 would keep them as doubles.
+  // Convert to signed 32-bit integers, because V8 would otherwise store the values as doubles.
   let v0 = low | 0;
   let v1 = high | 0;
   let v2 = 0x6c79_6765 ^ low;

@@ -22,22 +22,22 @@ const REFS_IN_PIECE = CHUNK_BYTES / Uint32Array.BYTES_PER_ELEMENT;
 const LENGTH_BYTES = 4;
 /** How many keys of the index are read in one go, which takes a millisecond or two. */
 const SLICE_KEYS = 2_000;
-/** How much is written between syncs. Small amounts cause less delay for other users of the disk. */
+/** The number of pieces written between syncs. Small amounts cause less delay for other users of the disk. */
 const SYNC_PIECES = 16;
-/** How many are read at once, on several threads. */
+/** The number of pieces of the file that are read in parallel. */
 const READ_PIECES = 16;
 const FIRST_KEY = new Uint8Array(0);
 
-/** What the index was made from. */
+/** The state of the store at the time when writing the image began. */
 export type ImageOrigin = Pick<StoreKeys, "revision" | "hashLow" | "hashHigh" | "recordBytes">;
 
 export interface KeyImage extends ImageOrigin {
-  /** It may have changes up to here. */
+  /** The latest revision whose change may be included in the image. */
   readonly until: number;
   readonly index: KeyIndex;
 }
 
-/** Pieces of a file, one after the other. */
+/** Appends pieces to an image file, and ends it with a trailer that lists their sizes and checksums. */
 class PieceWriter {
   readonly written: StorePiece[] = [];
   private readonly file: DiskFile;
@@ -73,8 +73,8 @@ export interface ImageWriting {
 }
 
 /**
- * Writes the index to an empty file, while it changes.
- * @returns the last change that may be in it: until a checkpoint has that, the image must not be used
+ * Writes the index to an empty file. The index can change meanwhile.
+ * @returns the latest revision that the image may contain. A checkpoint must reach it before the image is used.
  */
 export async function writeKeyImage(
   index: KeyIndex,
@@ -125,7 +125,7 @@ export async function writeKeyImage(
   return until;
 }
 
-/** Reads what `writeKeyImage` has written; undefined when it is of no use, for whatever reason. */
+/** Loads an image that `writeKeyImage` wrote. Returns undefined if it is incomplete, damaged or incompatible. */
 export async function readKeyImage(file: DiskFile, hashKey?: HashKey): Promise<KeyImage | undefined> {
   const about = await readEnd(file);
   if (about === undefined || about.format !== STORE_KEYS_FORMAT || about.littleEndian !== IS_LITTLE)

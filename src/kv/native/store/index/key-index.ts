@@ -1,3 +1,7 @@
+/**
+ * This folder is the in-memory index from each key to the revisions that changed it. It lives in typed arrays outside
+ * V8's heap, where items are addressed by 32-bit numbers called refs. Start reading at `KeyIndex`.
+ */
 import { mixed } from "../format/store-hash.ts";
 import { Arena } from "./arena.ts";
 import { ChangeChains } from "./change-chains.ts";
@@ -6,8 +10,11 @@ import { type HashKey, keyHash } from "./key-hash.ts";
 import { KeyOrder, type OrderCursor } from "./key-order.ts";
 import { type IdsByRef, RefTable } from "./ref-table.ts";
 
-/** A power of two, and more changes than the checks of a transaction may look at (KV_LOOKS_MAX). */
-const LATELY = 1 << 14;
+/**
+ * The size of the ring of recent changes. It must be a power of two, and exceed the number of changes that a
+ * transaction's checks may examine (KV_LOOKS_MAX).
+ */
+const RECENT_CHANGES = 1 << 14;
 
 /**
  * All keys in byte order, each with the revisions that changed it; in memory, but outside V8's heap.
@@ -23,9 +30,9 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
   /** For single-key lookups, which take a third of the time of an ordered search. */
   private readonly refs = new RefTable<Uint8Array>(this);
   private readonly hashKey: HashKey;
-  /** The keys of the latest changes, by revision, as long as they have not changed again. */
-  private readonly lately = new Uint32Array(LATELY);
-  /** See `MvccStore.follow`. */
+  /** A ring that maps each recent revision to the ref of the key that it changed, unless the key has changed again. */
+  private readonly recentRefs = new Uint32Array(RECENT_CHANGES);
+  /** Called when an existing key is overwritten or deleted. See `MvccStore.follow`. */
   onReplaced: (record: number, next: number) => void = () => {};
   private latest = 0;
   private latestBytes = 0;
@@ -38,11 +45,11 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
     this.entries = new KeyEntries(arena);
     this.chains = new ChangeChains(arena);
     this.living = new KeyOrder(this.entries);
-    this.deleted = new KeyOrder(this.entries, { isDated: true });
+    this.deleted = new KeyOrder(this.entries, { tracksNewest: true });
     this.hashKey = hashKey;
   }
 
-  /** Keys that exist now. */
+  /** The number of keys that currently exist. */
   get liveCount(): number {
     return this.living.size;
   }
@@ -62,17 +69,17 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
     return this.latestBytes;
   }
 
-  /** The same for the keys that are deleted, and have not been purged. */
+  /** The size on disk of the tombstones that have not been purged. */
   get deletedBytes(): number {
     return this.deletionBytes;
   }
 
-  /** Of the keys that exist, by the revisions of their latest records. */
+  /** An order-independent hash of the existing keys, computed from the revisions of their latest records. */
   get liveHash(): number {
     return this.sum >>> 0;
   }
 
-  /** The last change of any key. */
+  /** The revision of the latest change to any key. */
   get revision(): number {
     return this.latest;
   }
@@ -91,7 +98,7 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
     return ref !== 0 && this.entries.keyVersion(ref) !== 0;
   }
 
-  /** The key, which `find` has at `known`, was put (`keyVersion` > 0) or deleted (0). */
+  /** Records a put, or a deletion if `state.keyVersion` is 0. `known` must be the result of `find(key)`. */
   change(key: Uint8Array, known: number, state: KeyState): void {
     const { entries, chains } = this;
     const lives = state.keyVersion !== 0;
@@ -110,12 +117,12 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
     entries.change(known, state);
     if (lived !== lives) (lives ? this.living : this.deleted).add(known, key);
     // A snapshot may lack the put between two deletions.
-    else if (!lives) this.deleted.redate(key);
+    else if (!lives) this.deleted.updateNewest(key);
     this.count(known);
     if (lived) this.onReplaced(before, lives ? state.modRevision : 0);
   }
 
-  /** Makes room for this many keys, before any is there. */
+  /** Preallocates space for this many keys. The index must be empty. */
   reserve(keys: number): void {
     this.refs.reserve(keys);
   }
@@ -136,12 +143,12 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
     this.deleted.append(deleted);
   }
 
-  /** The revision that gave the key the value which it had at `revision`; 0: there was no such key then. */
+  /** Returns the revision that wrote the key's value as of `revision`, or 0 if the key did not exist then. */
   valueAt(ref: number, revision: number): number {
     return Math.max(0, this.changeAt(ref, revision));
   }
 
-  /** The key's last change up to `revision`, negative if that is a deletion; 0: none is known. */
+  /** Returns the revision of the key's last change up to `revision` (negated for a deletion), or 0 if none is known. */
   changeAt(ref: number, revision: number): number {
     if (ref === 0) return 0;
     const { entries } = this;
@@ -175,10 +182,9 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
   }
 
   /**
-   * Visits the keys from `start` on, up to but not including `end`, in order, until `visit` returns false.
-   *
-   * @param end  undefined: no upper bound
-   * @param revision  keys that existed then are always visited; those that came later may be
+   * Visits the keys from `start` up to but not including `end`, in order, until `visit` returns false.
+   * @param end undefined if there is no upper bound
+   * @param revision every key that existed at this revision is visited. Newer keys may be visited too.
    */
   walk(
     start: Uint8Array,
@@ -196,7 +202,7 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
     }
   }
 
-  /** The same backwards, from the last key before `end` down to `start`. */
+  /** Like `walk`, but in descending order, from the last key before `end` down to `start`. */
   walkBack(
     start: Uint8Array,
     end: Uint8Array | undefined,
@@ -227,11 +233,14 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
     return this.deleted.between(start, end, revision).ref !== 0;
   }
 
-  /** Whether a key of the span was put or deleted after `revision`, which clients see, and is at most KV_LOOKS_MAX ago. */
-  hasLatelyChanged(start: Uint8Array, end: Uint8Array | undefined, revision: number): boolean {
-    const { entries, lately } = this;
+  /**
+   * Returns whether a key in the range was put or deleted after `revision`. That revision must be visible to clients,
+   * and at most KV_LOOKS_MAX changes old.
+   */
+  hasRecentChange(start: Uint8Array, end: Uint8Array | undefined, revision: number): boolean {
+    const { entries, recentRefs } = this;
     for (let change = this.latest; change > revision; change--) {
-      const ref = lately[change & (LATELY - 1)]!;
+      const ref = recentRefs[change & (RECENT_CHANGES - 1)]!;
       if (ref === 0 || entries.modRevision(ref) !== change) continue;
       const isBefore = end === undefined || entries.compare(ref, end) < 0;
       if (isBefore && entries.compare(ref, start) >= 0) return true;
@@ -266,17 +275,18 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
     return this.entries.hasKey(ref, key);
   }
 
-  /** Adds the key's last change to all that is counted here. */
+  /** Adds the key's latest change to the size totals, the hash and the ring of recent changes. */
   private count(ref: number): void {
     const revision = this.entries.modRevision(ref);
     this.latest = Math.max(this.latest, revision);
-    if (revision > this.latest - LATELY) this.lately[revision & (LATELY - 1)] = ref;
+    if (revision > this.latest - RECENT_CHANGES) this.recentRefs[revision & (RECENT_CHANGES - 1)] = ref;
     this.add(ref, revision, 1);
   }
 
   private uncount(ref: number): void {
     const revision = this.entries.modRevision(ref);
-    if (this.lately[revision & (LATELY - 1)] === ref) this.lately[revision & (LATELY - 1)] = 0;
+    if (this.recentRefs[revision & (RECENT_CHANGES - 1)] === ref)
+      this.recentRefs[revision & (RECENT_CHANGES - 1)] = 0;
     this.add(ref, revision, -1);
   }
 

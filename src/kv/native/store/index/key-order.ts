@@ -1,7 +1,7 @@
 import type { KeyEntries } from "./key-entries.ts";
 import { SortedRefs } from "./sorted-refs.ts";
 
-/** Refs in a block, at most: adding one moves some kilobytes. */
+/** The maximum number of refs in a block. It limits the memory moved by an insertion to a few kilobytes. */
 const BLOCK_REFS = 512;
 /** The memory for a block, including its entry in the list of blocks. */
 const BLOCK_BYTES = BLOCK_REFS * 8 + 300;
@@ -14,7 +14,7 @@ interface Position {
 
 /** A position in the key order, moving in one direction. Valid until the next change. */
 export interface OrderCursor {
-  /** 0: there are no more. */
+  /** The ref of the current key, or 0 at the end. */
   readonly ref: number;
   next(): void;
 }
@@ -27,8 +27,8 @@ class ForwardCursor implements OrderCursor {
   private at: number;
 
   /**
-   * @param end  where moving forwards ends
-   * @param since  moving forwards passes over keys that have not changed after this revision
+   * @param end the position at which the cursor stops
+   * @param since the cursor skips keys that have not changed after this revision
    */
   constructor(blocks: readonly SortedRefs[], { block, at }: Position, end: Position, since: number) {
     this.blocks = blocks;
@@ -36,7 +36,7 @@ class ForwardCursor implements OrderCursor {
     this.at = at;
     this.end = end;
     this.since = since;
-    if (since > 0) this.passOver();
+    if (since > 0) this.skipUnchanged();
   }
 
   get ref(): number {
@@ -51,10 +51,10 @@ class ForwardCursor implements OrderCursor {
       this.block += 1;
       this.at = 0;
     }
-    if (this.since > 0) this.passOver();
+    if (this.since > 0) this.skipUnchanged();
   }
 
-  private passOver(): void {
+  private skipUnchanged(): void {
     const { blocks, since } = this;
     const last = Math.min(this.end.block, blocks.length - 1);
     let { block, at } = this;
@@ -107,18 +107,18 @@ export class KeyOrder {
   private readonly entries: KeyEntries;
   private readonly blocks: SortedRefs[] = [];
   private readonly firsts: SortedRefs;
-  private readonly isDated: boolean;
+  private readonly tracksNewest: boolean;
   private count = 0;
-  /** How many keys come before each block; undefined: not counted since the last change. */
+  /** Caches the number of keys before each block. Adding or removing a key resets it to undefined. */
   private ranks: number[] | undefined;
   /** The position after the key that was added last, where a sorted load continues. It is only a guess. */
   private expectedBlock = 0;
   private expectedAt = 1;
 
-  /** @param isDated  each block knows its newest change, so a key that changes must be `redate`d */
-  constructor(entries: KeyEntries, { isDated = false }: { readonly isDated?: boolean } = {}) {
+  /** @param tracksNewest whether each block tracks its newest revision. If so, call `updateNewest` on changes. */
+  constructor(entries: KeyEntries, { tracksNewest = false }: { readonly tracksNewest?: boolean } = {}) {
     this.entries = entries;
-    this.isDated = isDated;
+    this.tracksNewest = tracksNewest;
     this.firsts = new SortedRefs(entries, 16);
   }
 
@@ -131,7 +131,7 @@ export class KeyOrder {
     return this.blocks.length * BLOCK_BYTES;
   }
 
-  /** Adds a key that is not there. */
+  /** Adds a key, which must not be in the set yet. */
   add(ref: number, key: Uint8Array): void {
     this.resize(1);
     const isExpected = this.belongsAtExpected(key);
@@ -141,7 +141,7 @@ export class KeyOrder {
     this.expectedBlock = number;
     this.expectedAt = at + 1;
     const isLast = number >= this.blocks.length - 1 && at === (block?.count ?? 0);
-    // Keys that come in their order fill one block after the other.
+    // Start a new block instead of splitting the last, so that keys added in ascending order fill their blocks.
     if (block === undefined || (block.count === BLOCK_REFS && isLast)) this.addBlock(ref);
     else if (block.count < BLOCK_REFS) this.insert(number, at, ref);
     else {
@@ -168,7 +168,7 @@ export class KeyOrder {
     }
   }
 
-  /** Removes a key that is there. */
+  /** Removes a key, which must be in the set. */
   remove(key: Uint8Array): void {
     this.resize(-1);
     const number = this.blockFor(key);
@@ -182,14 +182,14 @@ export class KeyOrder {
     }
   }
 
-  /** A key that is there has changed. */
-  redate(key: Uint8Array): void {
-    this.blocks[this.blockFor(key)]!.redate();
+  /** Recomputes the newest revision of the block that contains `key`, after that key has changed. */
+  updateNewest(key: Uint8Array): void {
+    this.blocks[this.blockFor(key)]!.updateNewest();
   }
 
   /**
-   * A cursor over the keys with `start` <= key < `end`.
-   * @param since  only those that changed after this revision. Whole blocks of others cost one step each.
+   * Returns a cursor over the keys with `start` <= key < `end`.
+   * @param since skips keys that have not changed after this revision. A whole block of them is skipped in one step.
    */
   between(start: Uint8Array, end?: Uint8Array, since: number = 0): OrderCursor {
     return new ForwardCursor(this.blocks, this.positionOf(start), this.positionOf(end), since);
@@ -210,7 +210,7 @@ export class KeyOrder {
     return this.ranks[block]! + at;
   }
 
-  /** Of the first key that is >= `key`; undefined stands for one behind all. */
+  /** Returns the position of the first key that is >= `key`, or the end position if `key` is undefined. */
   private positionOf(key: Uint8Array | undefined): Position {
     if (key === undefined || this.count === 0) return { block: this.blocks.length, at: 0 };
     const block = this.blockFor(key);
@@ -246,13 +246,13 @@ export class KeyOrder {
   }
 
   private addBlock(ref: number): void {
-    const block = new SortedRefs(this.entries, BLOCK_REFS, this.isDated);
+    const block = new SortedRefs(this.entries, BLOCK_REFS, this.tracksNewest);
     block.insert(0, ref);
     this.firsts.insert(this.blocks.length, ref);
     this.blocks.push(block);
   }
 
-  /** Merges two blocks if they fit into one. */
+  /** Merges a block with its successor if together they fill at most half a block. Returns whether it did. */
   private joinNext(number: number): boolean {
     const block = this.blocks[number];
     const next = this.blocks[number + 1];

@@ -12,12 +12,15 @@ const GONE = 1;
 /** The lowest number that can be a ref. */
 export const REF_MIN = 2;
 
-/** The low bits of a hash lead to a part. Each part grows separately, which takes a millisecond or two. */
+/**
+ * The maximum number of partitions. The low bits of a hash select the partition. Each partition is resized separately,
+ * which takes a millisecond or two.
+ */
 const PARTS = 1024;
 const SLOTS_MIN = 8;
 /**
- * A part that would be larger splits in two, until there are `PARTS`. So a small table has few, which stay in
- * the processor's cache.
+ * The number of slots above which a partition splits in two, until there are `PARTS` of them. A small table therefore
+ * has few partitions, which stay in the CPU cache.
  */
 const SPLIT_SLOTS = 8192;
 
@@ -28,7 +31,7 @@ interface Part {
    * reads the id, which is a CPU cache miss, only if they match.
    */
   tagMask: number;
-  /** A power of two: the hashes of its ids are equal modulo this. */
+  /** The interval at which this partition repeats in `parts`, a power of two. Its hashes are all equal modulo this. */
   readonly step: number;
   /** Slots that are not empty, including tombstones. */
   used: number;
@@ -55,14 +58,14 @@ export class RefTable<Id> {
     return this.slots * Uint32Array.BYTES_PER_ELEMENT;
   }
 
-  /** The ref of `id`; 0: it has none. */
+  /** Returns the ref of `id`, or 0 if the id is not in the table. */
   find(id: Id, hash: number): number {
     const part = this.parts[hash & (PARTS - 1)]!;
     const slot = this.slotOf(part, id, hash);
     return slot === -1 ? 0 : refIn(part, part.slots[slot]!);
   }
 
-  /** Sets the ref of `id`, and forgets another one that it had. */
+  /** Sets the ref of `id`, replacing any previous ref. */
   set(id: Id, hash: number, ref: number): void {
     const part = this.parts[hash & (PARTS - 1)]!;
     const known = this.slotOf(part, id, hash);
@@ -70,7 +73,7 @@ export class RefTable<Id> {
     else fill(part, known, hash, ref);
   }
 
-  /** Makes room for this many ids in all, before any is there. */
+  /** Preallocates space for this many ids. The table must be empty. */
   reserve(refs: number): void {
     let length = SLOTS_MIN;
     while (refs * 1.5 > length) length *= 2;
@@ -79,7 +82,7 @@ export class RefTable<Id> {
     this.slots = length;
   }
 
-  /** Sets the ref of an id that has none. */
+  /** Adds the ref of an id, which must not be in the table yet. */
   add(hash: number, ref: number): void {
     const number = hash & (PARTS - 1);
     // A quarter of the slots stay empty.
@@ -88,7 +91,7 @@ export class RefTable<Id> {
     this.count += 1;
   }
 
-  /** Adds many, one part after the other: in any other order each would miss the processor's caches. */
+  /** Adds many refs. They are grouped by partition first, to avoid a CPU cache miss for every insertion. */
   addAll(hashes: Uint32Array, refs: Uint32Array): void {
     const ends = new Uint32Array(PARTS);
     for (let at = 0; at < hashes.length; at++) ends[hashes[at]! & (PARTS - 1)]! += 2;
@@ -129,7 +132,7 @@ export class RefTable<Id> {
     while ((part.live + 1) * 2 > length) length *= 2;
     const splits = length > SPLIT_SLOTS && part.step < PARTS;
     const step = splits ? 2 * part.step : part.step;
-    // Either half has room for all, however the hashes fall.
+    // Each half of a split can hold all the entries, in case the hashes are distributed unevenly.
     const each = splits ? part.slots.length : length;
     for (let first = number % part.step; first < step; first += part.step) {
       this.install(first, emptyPart(each, step));

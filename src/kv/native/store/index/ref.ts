@@ -4,7 +4,7 @@ const CHUNK_SHIFT = 17;
 export const CHUNK_UNITS: number = 1 << CHUNK_SHIFT;
 export const CHUNK_BYTES: number = CHUNK_UNITS * UNIT_BYTES;
 export const REFS_MAX: number = 2 ** 32;
-/** The size that the owner may allow. A third more is reserved for allocations that cannot be refused. */
+/** The highest memory limit that can be configured. A third more is reserved for allocations that cannot be refused. */
 export const ARENA_LIMIT_BYTES: number = (REFS_MAX * UNIT_BYTES * 3) / 4;
 
 /** The offset of a ref within its chunk. */

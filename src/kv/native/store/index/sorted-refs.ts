@@ -9,17 +9,17 @@ import { headOf } from "./key-head.ts";
  */
 export class SortedRefs {
   count = 0;
-  /** The latest revision in which clients see a change of these keys; 0 unless it is dated. */
+  /** The highest client-visible mod_revision of these keys. It stays 0 unless `tracksNewest` is set. */
   newest = 0;
-  private readonly isDated: boolean;
+  private readonly tracksNewest: boolean;
   private readonly entries: KeyEntries;
   private refs: Uint32Array;
   private heads: Uint32Array;
   /** All keys share at least this many leading bytes. */
   private shared = 0;
 
-  constructor(entries: KeyEntries, capacity: number, isDated: boolean = false) {
-    this.isDated = isDated;
+  constructor(entries: KeyEntries, capacity: number, tracksNewest: boolean = false) {
+    this.tracksNewest = tracksNewest;
     this.entries = entries;
     this.refs = new Uint32Array(capacity);
     this.heads = new Uint32Array(capacity);
@@ -33,7 +33,7 @@ export class SortedRefs {
     return this.refs[index]!;
   }
 
-  /** Where `key` is, or belongs: the first one that does not come before it. */
+  /** Returns the index of the first key that is >= `key`. */
   search(key: Uint8Array): number {
     const { entries, refs, heads, shared, count } = this;
     if (count === 0) return 0;
@@ -61,13 +61,15 @@ export class SortedRefs {
     }
     refs[index] = ref;
     this.count = count + 1;
-    if (this.isDated) this.newest = Math.max(this.newest, entries.shownRevision(ref));
+    if (this.tracksNewest) this.newest = Math.max(this.newest, entries.shownRevision(ref));
     const shared = count === 0 ? entries.length(ref) : entries.common(ref, refs[index === 0 ? 1 : 0]!);
     if (count === 0 || shared < this.shared) this.share(shared);
     else heads[index] = entries.head(ref, this.shared);
   }
 
-  /** The first index from `index` on whose key has changed after `revision`; `count`: there is none. */
+  /**
+   * Returns the first index at or after `index` whose key has changed after `revision`, or `count` if there is none.
+   */
   firstNewer(index: number, revision: number): number {
     const { entries, refs, count } = this;
     let at = index;
@@ -83,9 +85,9 @@ export class SortedRefs {
     return at;
   }
 
-  /** Finds `newest` again, which is known to be `most` at most. */
-  redate(most: number = Number.POSITIVE_INFINITY): void {
-    if (!this.isDated) return;
+  /** Recomputes `newest`. `most` is a known upper bound, at which the scan can stop early. */
+  updateNewest(most: number = Number.POSITIVE_INFINITY): void {
+    if (!this.tracksNewest) return;
     const { entries, refs, count } = this;
     let newest = 0;
     for (let at = 0; at < count && newest < most; at++)
@@ -94,14 +96,14 @@ export class SortedRefs {
   }
 
   remove(index: number): void {
-    const wasNewest = this.isDated && this.entries.shownRevision(this.at(index)) === this.newest;
+    const wasNewest = this.tracksNewest && this.entries.shownRevision(this.at(index)) === this.newest;
     this.refs.copyWithin(index, index + 1, this.count);
     this.heads.copyWithin(index, index + 1, this.count);
     this.count -= 1;
-    if (wasNewest) this.redate(this.newest);
+    if (wasNewest) this.updateNewest(this.newest);
   }
 
-  /** Puts another key in the place of one, between the same neighbours. */
+  /** Replaces the key at `index`. The new key must sort between the same neighbours. */
   replace(index: number, ref: number): void {
     this.remove(index);
     this.insert(index, ref);
@@ -109,7 +111,7 @@ export class SortedRefs {
 
   /** Moves the refs from `index` on into a new block of the same capacity. */
   split(index: number): SortedRefs {
-    const upper = new SortedRefs(this.entries, this.refs.length, this.isDated);
+    const upper = new SortedRefs(this.entries, this.refs.length, this.tracksNewest);
     upper.refs.set(this.refs.subarray(index, this.count));
     upper.count = this.count - index;
     this.count = index;
@@ -130,9 +132,9 @@ export class SortedRefs {
     this.review();
   }
 
-  /** The keys are others now. */
+  /** Recomputes the newest revision and the common prefix after a split or an append. */
   private review(): void {
-    this.redate();
+    this.updateNewest();
     if (this.count > 0) this.share(this.entries.common(this.refs[0]!, this.refs[this.count - 1]!));
   }
 

@@ -11,7 +11,7 @@ const DAMAGE_CODES: ReadonlySet<unknown> = new Set([
   -30782, // MDB_BAD_TXN
   -30781, // MDB_BAD_VALSIZE
 ]);
-/** What the library throws itself when LMDB hands it such a key. It has no code. */
+/** Matches the error, which has no code, that the lmdb package throws when it reads a key of an invalid size. */
 const BAD_KEY = /^Invalid key size/;
 
 /** @throws StoreDamagedError in place of what LMDB throws when it finds damage */

@@ -1,11 +1,14 @@
 import type { Database, GetOptions, Key, RootDatabase, RootDatabaseOptionsWithPath, Transaction } from "lmdb";
 import type { LmdbLibrary } from "./lmdb-library.ts";
 
-/** The library leaves its files open to all. Its typings leave this option out. */
-const FOR_OWNER = { permissionsMode: 0o600 };
+/**
+ * Restricts the files to their owner. By default the lmdb package lets everyone read them. Its typings omit this
+ * option.
+ */
+const OWNER_ONLY = { permissionsMode: 0o600 };
 const TWO_32 = 0x1_0000_0000;
 
-/** A revision as an unsigned hyper: the order of the bytes is the order of the numbers. */
+/** Encodes revisions as big-endian 64-bit keys, so that LMDB's byte order is their numeric order. */
 const revisionKeys = { writeKey: writeRevision, readKey: readRevision };
 
 function writeRevision(revision: number, target: Uint8Array, start: number): number {
@@ -34,7 +37,7 @@ const recordViews = {
     new Uint8Array(buffer.buffer, buffer.byteOffset, size),
 };
 
-/** What the library counts of a tree, or of the file. Its typings say nothing of it. */
+/** The page statistics of a B-tree, from the lmdb package's `getStats`. Its typings omit them. */
 interface TreeStats {
   readonly pageSize: number;
   readonly treeBranchPageCount: number;
@@ -77,14 +80,14 @@ export interface LmdbEnvironment {
 
 export function environmentOptions(path: string): RootDatabaseOptionsWithPath {
   return {
-    ...FOR_OWNER,
+    ...OWNER_ONLY,
     path,
     noSubdir: true,
     maxDbs: 4,
     encoding: "binary",
-    // A commit is durable when it says so, and never half: the plain way of LMDB.
+    // Use LMDB's standard commit, which is atomic and is durable by the time that it resolves.
     overlappingSync: false,
-    // Otherwise a failed commit also rejects a promise that nobody can reach.
+    // With batching, a failed commit also rejects an internal promise, whose rejection cannot be handled.
     eventTurnBatching: false,
   };
 }
@@ -93,10 +96,10 @@ export function openEnvironment({ open }: LmdbLibrary, path: string): LmdbEnviro
   const root: RootDatabase<Buffer, Uint8Array> = open(environmentOptions(path));
   const bytes = { encoding: "binary", keyEncoding: "binary" } as const;
   // The typings leave out keyEncoder, which the library documents.
-  const ofRecords = { encoding: "binary", keyEncoder: revisionKeys, encoder: recordViews } as const;
+  const recordOptions = { encoding: "binary", keyEncoder: revisionKeys, encoder: recordViews } as const;
   return {
     root,
-    records: root.openDB("records", ofRecords),
+    records: root.openDB("records", recordOptions),
     sessions: root.openDB("sessions", bytes),
     staged: root.openDB("staged", bytes),
     meta: root.openDB("meta", bytes),
@@ -108,7 +111,7 @@ export function lastCommitOf({ root }: LmdbEnvironment): number {
   return (root.getStats() as FileStats).lastTxnId;
 }
 
-/** What the file takes, and how much of it is in use. */
+/** Returns the size of the file, and the number of its bytes that are in use. */
 export function sizesOf({ root, records, sessions, staged, meta, pinned }: LmdbEnvironment): FileSizes {
   if (pinned.sizes !== undefined) return pinned.sizes;
   const file = root.getStats() as FileStats;

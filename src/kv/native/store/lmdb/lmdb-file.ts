@@ -6,9 +6,9 @@ import { StoreDamagedError } from "../format/errors.ts";
 import { LmdbNumbers } from "./lmdb-numbers.ts";
 import { type LmdbTree, LmdbTreeError, LmdbTrees, NO_PAGE, PAGE_HEADER_BYTES, treeAt } from "./lmdb-trees.ts";
 
-/*
- * A file of LMDB begins with two meta pages, and the one of the later transaction leads to all others (mdb.c:
- * MDB_page_header, MDB_meta). Pages are numbered from 0.
+/**
+ * An LMDB file begins with two meta pages. All other pages are reachable from the meta page with the later transaction
+ * (mdb.c: MDB_page_header, MDB_meta). Pages are numbered from 0.
  */
 const META_BYTES = 136;
 const TREES_AT = [24, 72] as const;
@@ -22,11 +22,11 @@ const UNWRITTEN_PAGES_MAX = 65_536;
 const META = 0x08;
 
 interface MetaPage {
-  /** Where in the file it lies. */
+  /** The page's byte offset in the file. */
   readonly at: number;
   readonly pageBytes: number;
   readonly flags: number;
-  /** Of the free pages, and of the names of the databases. */
+  /** The two top-level trees: the free list, and the directory of named databases. */
   readonly trees: readonly LmdbTree[];
   readonly lastPage: number;
   readonly transaction: number;
@@ -50,8 +50,8 @@ export async function requireLmdbFile(path: string): Promise<void> {
 }
 
 /**
- * LMDB ends the process where it cannot use its lock file.
- * @throws the error of the system (the promise)
+ * Checks that an existing lock file can be opened, because LMDB ends the process if it cannot. Rejects with the
+ * operating system's error.
  */
 export async function requireLockFile(path: string): Promise<void> {
   const file = await openIfThere(path);
@@ -61,8 +61,8 @@ export async function requireLockFile(path: string): Promise<void> {
 async function openIfThere(path: string): Promise<FileHandle | undefined> {
   try {
     const file = await open(path, "r+");
-    // Earlier versions left it open to all, which shows where somebody else made the directory. Only its
-    // owner can change that.
+    // Earlier releases left the file readable by everyone, which matters if the server did not create the directory.
+    // Failure is ignored, because only the file's owner can change its mode.
     await file.chmod(0o600).catch(() => {});
     return file;
   } catch (error) {

@@ -3,8 +3,8 @@ import { KvServerError } from "../../../platform/server-error.ts";
 export type LmdbLibrary = typeof import("lmdb");
 
 /**
- * Loads LMDB's native code. If there is no build for this machine, only the store fails, with an explanation.
- * @throws KvServerError `INTERNAL` (the promise)
+ * Loads LMDB's native code on demand, so that only the store fails if there is no build for this machine. In that case
+ * it rejects with KvServerError `INTERNAL` and an explanation.
  */
 export async function loadLmdb(
   load: () => Promise<LmdbLibrary> = () => import("lmdb"),

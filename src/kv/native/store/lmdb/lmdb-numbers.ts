@@ -2,7 +2,7 @@ import { endianness } from "node:os";
 
 const IS_LITTLE = endianness() === "LE";
 
-/** Bytes of a file of LMDB, with its numbers in the byte order of the machine. */
+/** Reads integers from part of an LMDB file, which stores them in the machine's byte order. */
 export class LmdbNumbers {
   private readonly view: DataView;
 
@@ -23,7 +23,9 @@ export class LmdbNumbers {
     return this.view.getUint32(at, IS_LITTLE);
   }
 
-  /** As a number where it is a safe integer; infinite where it is larger, as no page number or count is. */
+  /**
+   * Reads a 64-bit integer. Returns Infinity if it is not a safe integer, which every valid page number or count is.
+   */
   u64(at: number): number {
     const high = this.u32(IS_LITTLE ? at + 4 : at);
     return high >= HIGH_MAX ? Number.POSITIVE_INFINITY : high * TWO_32 + this.u32(IS_LITTLE ? at : at + 4);

@@ -1,3 +1,7 @@
+/**
+ * This folder implements `RecordStore` on LMDB, and guards against damaged files and full disks. Start reading at
+ * `LmdbRecordStore.commit`, which writes a checkpoint.
+ */
 import { open as openFile, rename } from "node:fs/promises";
 import { dirname } from "node:path";
 import { setImmediate } from "node:timers/promises";
@@ -22,25 +26,24 @@ import { type SessionItem, SLICE_BYTES, SLICE_ITEMS, SLICE_RECORDS, sessionsAfte
 import { copyOf, exceedsQuota, freeBytesAt, removeCopy, syncDirectoryOf } from "./store-directory.ts";
 import { explainWriteFailure, requireFreeSpace, SPARE_BYTES } from "./write-failure.ts";
 
-/** Smaller files are not worth the work of making them smaller. */
+/** The minimum size of a file that is worth shrinking. */
 const LOOSE_MIN_BYTES = 64 << 20;
-/** How much room is left for others on the disk while there are two files. */
+/** The disk space that must remain free while the store's file and its copy both exist. */
 const COPY_SPARE_BYTES = 512 << 20;
 /** An estimate of the tree pages that a small transaction copies. */
 const TREE_BYTES = 64 << 10;
 
 const META_KEY = Buffer.from([1]);
-/** Present while the staged sessions are part of the checkpoint and not yet among the others. */
+/** The key of a marker that exists while staged sessions are committed, but not yet moved to the sessions database. */
 const STAGED_KEY = Buffer.from([2]);
 const REMOVED = Buffer.alloc(0);
 
 /**
  * The store on disk: one LMDB environment (`idl/store.x`).
  *
- * A checkpoint is handed over in slices, each a durable transaction of its own, so that neither the event
- * loop nor the disk is held for long. What makes it whole is the last transaction, which writes the meta
- * item: records after what that says do not count, and the sessions, which have no revision to tell old from
- * new by, wait in a database of their own until then.
+ * A checkpoint is written as several small durable transactions, so that it blocks neither the event loop nor the disk
+ * for long. The transaction that writes the meta item commits it atomically. Records beyond the meta item's revision
+ * are ignored. Sessions have no revision, so they are staged in a separate database until the commit.
  */
 export class LmdbRecordStore implements RecordStore {
   readonly path: string;
@@ -52,12 +55,10 @@ export class LmdbRecordStore implements RecordStore {
   private readonly writer: LmdbWriter;
 
   /**
-   * Opens the file `path`, or makes it. One process at a time; the caller holds the lock of the data
-   * directory.
-   *
-   * @param freeBytes  how much the file system has room for. Default: what it says.
-   * @param requireHeld  throws when that lock is lost; asked before each transaction
-   * @param onTransaction  called when a transaction starts, with a promise that settles when it is on disk
+   * Opens or creates the file at `path`. The caller must hold the data directory's lock.
+   * @param freeBytes returns the free disk space. By default, it queries the file system.
+   * @param requireHeld throws if the directory lock has been lost. It is called before each transaction.
+   * @param onTransaction called when a transaction starts, with a promise that settles when it is on disk
    */
   static async open(
     path: string,
@@ -116,7 +117,7 @@ export class LmdbRecordStore implements RecordStore {
     const bytes = orDamaged(this.path, revision, () =>
       this.file.records.getBinaryFast(revision, this.file.pinned),
     );
-    // The library's own buffer only claims to have that length.
+    // The lmdb package returns a larger shared buffer with an overridden `length`, so create a real view.
     return bytes && viewOfPart(bytes, 0);
   }
 
@@ -150,7 +151,7 @@ export class LmdbRecordStore implements RecordStore {
     if (meta === undefined) return undefined;
     const sessions: Uint8Array[] = [];
     for (let last: Uint8Array | undefined; ; ) {
-      const slice = this.sliceBehind(this.file.sessions, last);
+      const slice = this.sliceAfter(this.file.sessions, last);
       if (slice.length === 0) return { meta, sessions };
       for (const { value } of slice) sessions.push(value);
       last = slice[slice.length - 1]!.key;
@@ -205,7 +206,7 @@ export class LmdbRecordStore implements RecordStore {
     } catch (error) {
       throw await this.explain(error);
     }
-    // From here on the checkpoint counts. What is left to do can also be done later.
+    // The checkpoint is now committed. If moving the staged sessions fails, it is retried later.
     if (writes.sessions.size > 0) await this.applyStagedSessions().catch(() => {});
   }
 
@@ -255,11 +256,11 @@ export class LmdbRecordStore implements RecordStore {
     return new LmdbRecordStore(this.lmdb, path, this.freeBytes, this.requireHeld, this.onTransaction);
   }
 
-  /** The file gets the name of this one while it is open, which the system allows. */
+  /** Completes the copy with the sessions and metadata, and renames it over this store's file while both are open. */
   private async replaceBy(copy: LmdbRecordStore): Promise<void> {
     if (this.hasStagedSessions()) await this.applyStagedSessions();
     for (let last: Uint8Array | undefined; ; ) {
-      const slice = this.sliceBehind(this.file.sessions, last);
+      const slice = this.sliceAfter(this.file.sessions, last);
       if (slice.length === 0) break;
       await copy.transaction(() => {
         for (const { key, value } of slice) copy.file.sessions.put(key, value);
@@ -308,7 +309,7 @@ export class LmdbRecordStore implements RecordStore {
 
   private async stageSessions(sessions: ReadonlyMap<string, Uint8Array | null>): Promise<void> {
     if (sessions.size === 0) return;
-    // A checkpoint that failed may have left some.
+    // Clear any staged sessions that a failed checkpoint left behind.
     await this.transaction(() => {
       this.file.staged.clearAsync();
     });
@@ -327,7 +328,7 @@ export class LmdbRecordStore implements RecordStore {
     }
   }
 
-  private sliceBehind(sessions: LmdbEnvironment["sessions"], id: Uint8Array | undefined): SessionItem[] {
+  private sliceAfter(sessions: LmdbEnvironment["sessions"], id: Uint8Array | undefined): SessionItem[] {
     return orDamaged(this.path, null, () => sessionsAfter(this.file, sessions, id));
   }
 
@@ -339,10 +340,10 @@ export class LmdbRecordStore implements RecordStore {
     );
   }
 
-  /** Moves the staged sessions among the others. Doing it twice, or from the start again, does no harm. */
+  /** Moves the staged sessions into the sessions database. It is idempotent, and can be repeated after a crash. */
   private async applyStagedSessions(): Promise<void> {
     for (let last: Uint8Array | undefined; ; ) {
-      const slice = this.sliceBehind(this.file.staged, last);
+      const slice = this.sliceAfter(this.file.staged, last);
       if (slice.length === 0) break;
       await this.transaction(() => {
         for (const { key, value } of slice) {
@@ -358,7 +359,7 @@ export class LmdbRecordStore implements RecordStore {
     });
   }
 
-  /** One durable transaction of what `write` puts and removes. */
+  /** Runs the puts and removals of `write` as one durable transaction. */
   private transaction(write: () => void): Promise<void> {
     return this.writer.transaction(write);
   }

@@ -1,9 +1,9 @@
 import type { Steps } from "../../../../base/steps.ts";
 import { LmdbNumbers } from "./lmdb-numbers.ts";
 
-/*
- * The pages of a tree of LMDB (mdb.c: MDB_page_header, MDB_node, MDB_db, MDB_ovpage). A page is a header,
- * then the places of its nodes, in the order of their keys, and at its end the nodes themselves.
+/**
+ * The layout of LMDB's B-tree pages (mdb.c: MDB_page_header, MDB_node, MDB_db, MDB_ovpage). A page has a header, then
+ * the offsets of its nodes in key order, and the nodes themselves at its end.
  */
 export const PAGE_HEADER_BYTES = 24;
 const NODE_HEADER_BYTES = 8;
@@ -13,15 +13,15 @@ const OVERFLOW_NODE_BYTES = 24;
 const BRANCH = 0x01;
 const LEAF = 0x02;
 const OVERFLOW = 0x04;
-/** Of a page's flags, those that say what it is. */
+/** The bits of a page's flags that give its type. */
 const KIND_MASK = 0x6f;
 
-/** The value of a node lies in pages of its own. */
+/** The node flag for a value that is stored in overflow pages. */
 const BIG_DATA = 0x01;
-/** The value of a node is a tree: a named database. */
+/** The node flag for a value that is itself a tree, which is how LMDB stores a named database. */
 const SUB_DATA = 0x02;
 
-/** The root of a tree without pages: all bits set. */
+/** The root page number of an empty tree. On disk it has all bits set, which `LmdbNumbers` reads as Infinity. */
 export const NO_PAGE: number = Number.POSITIVE_INFINITY;
 /** The size of the stack, in pages, with which LMDB descends into a tree. */
 const DEPTH_MAX = 32;
@@ -35,25 +35,24 @@ export interface LmdbTree {
   readonly root: number;
 }
 
-/** A tree as a meta page or a node has it. */
+/** Parses the tree descriptor (MDB_db) at offset `at` of a meta page or node. */
 export function treeAt(numbers: LmdbNumbers, at: number): LmdbTree {
   return { depth: numbers.u16(at + 6), entries: numbers.u64(at + 32), root: numbers.u64(at + 40) };
 }
 
-/** On a volume in the cloud each may take a millisecond or more. */
+/** The number of disk reads between yields. On a cloud volume, each read may take a millisecond or more. */
 const STEP_READS = 32;
 
-/** Why the trees of a file are not what LMDB wrote. */
+/** A B-tree in an LMDB file is damaged. */
 export class LmdbTreeError extends Error {
   override readonly name: string = "LmdbTreeError";
 }
 
 /**
- * Looks at every page of the trees of a file: that each is the one it should be and lies inside the file,
- * that what is in it lies inside the page, that none is in two places, and that each tree has as many entries
- * as it says.
+ * Validates the structure of the B-trees in an LMDB file. Every page must have the expected number and type, lie within
+ * the file, contain its nodes, and be referenced only once. Every tree must have its declared entry count.
  *
- * What the entries hold is not its business. It reads on the calling thread, some pages in a step.
+ * The content of entries is not checked. Pages are read synchronously, a few in each step.
  */
 export class LmdbTrees {
   private readonly readFile: (target: Buffer, at: number) => number;
@@ -69,8 +68,8 @@ export class LmdbTrees {
   private readsInStep = 0;
 
   /**
-   * @param transaction  the last one that was committed
-   * @param readFile  reads from the file, as much as there is at `at` and fits; returns the number of bytes
+   * @param transaction the id of the last committed transaction
+   * @param readFile reads into `target` from the file offset `at`, and returns the number of bytes read
    */
   constructor(
     { pageBytes, sizeBytes, transaction }: { pageBytes: number; sizeBytes: number; transaction: number },
@@ -93,7 +92,7 @@ export class LmdbTrees {
     for (const database of this.databases.splice(0)) yield* this.check(...database);
   }
 
-  /** @returns the entries below the page */
+  /** Validates a page and its descendants, and returns the number of entries in them. */
   private *checkPage(number: number, depth: number): Steps<number> {
     if (this.readsInStep >= STEP_READS) {
       this.readsInStep = 0;
@@ -119,7 +118,7 @@ export class LmdbTrees {
     return entries;
   }
 
-  /** @param node  where it begins in the page */
+  /** Validates one node of a leaf page. `node` is its offset in the page. */
   private checkLeaf(page: LmdbNumbers, node: number, room: number, number: number): number {
     const flags = page.u16(node + 4);
     const valueAt = node + NODE_HEADER_BYTES + page.u16(node + 6);
@@ -143,7 +142,7 @@ export class LmdbTrees {
       throw damaged(number, "has the wrong overflow page count");
   }
 
-  /** Pages 0 and 1 are the meta pages. */
+  /** Marks pages as seen, and rejects duplicates and invalid numbers. Pages 0 and 1 are reserved for the meta pages. */
   private visit(number: number, count: number): void {
     if (number < 2 || number + count > this.pages)
       throw new LmdbTreeError(`page ${number} is referenced, but the file has only ${this.pages} pages`);
@@ -157,12 +156,12 @@ export class LmdbTrees {
     const page = new LmdbNumbers(this.pageAt(number * this.pageBytes, kind));
     if (page.u64(0) !== number || (page.u16(18) & KIND_MASK) !== kind)
       throw damaged(number, "has the wrong number or type");
-    // LMDB would take it for one that it is changing itself.
+    // LMDB would mistake such a page for a dirty page of its current transaction.
     if (page.u64(8) > this.transaction) throw damaged(number, "is newer than the last transaction");
     return page;
   }
 
-  /** A leaf is valid until the next one is read. Of an overflow page only the header is needed. */
+  /** Reads a page, or only the header of an overflow page. A leaf's buffer is valid until the next leaf is read. */
   private pageAt(at: number, kind: number): Buffer {
     if (kind !== LEAF)
       return this.readInto(Buffer.allocUnsafe(kind === BRANCH ? this.pageBytes : PAGE_HEADER_BYTES), at);

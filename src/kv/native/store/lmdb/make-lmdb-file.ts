@@ -3,11 +3,10 @@ import type { RootDatabaseOptionsWithPath } from "lmdb";
 import type { LmdbLibrary } from "./lmdb-library.ts";
 
 /**
- * Makes a file of LMDB where there is none, or an empty one. LMDB writes the first pages one by one: if the
- * power failed meanwhile, some of them would be missing, and the file be taken for a damaged one. So it gets
- * its name when it is whole. The name itself is for the caller to make durable.
- *
- * @param options  those with which it is opened later
+ * Creates an LMDB file if it is missing or empty. LMDB writes the first pages one by one, so a power failure could
+ * leave a file that looks damaged. The file is therefore created under a temporary name and then renamed. The caller
+ * must sync the directory.
+ * @param options the options with which the file will be opened later
  */
 export async function makeLmdbFile(
   { open: openLmdb }: LmdbLibrary,

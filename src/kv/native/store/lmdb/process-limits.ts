@@ -2,7 +2,7 @@
 import { readFileSync, statSync } from "node:fs";
 import { CheckpointError } from "../format/errors.ts";
 
-/** Room for the writes that stay in memory once checkpoints fail. A small store does not need it yet. */
+/** The address space reserved for writes that pile up in memory when checkpoints fail. Small stores are exempt. */
 const RESERVED_BYTES = 384 << 20;
 const SMALL_STORE_BYTES = 32 << 20;
 /** Records can take twice their size in partly filled pages. */

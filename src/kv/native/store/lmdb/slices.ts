@@ -1,10 +1,13 @@
 /** Large reads and writes are divided into slices, so that they do not block the event loop for long. */
 import type { LmdbEnvironment } from "./lmdb-environment.ts";
 
-/** How much a transaction holds at most. Handing it over blocks the event loop for 1 to 3 ms. */
+/** The maximum items and bytes in one LMDB transaction. Submitting that much blocks the event loop for 1 to 3 ms. */
 export const SLICE_ITEMS = 1000;
 export const SLICE_BYTES: number = 1 << 20;
-/** Records take less time each, and each transaction leaves pages of the file in the process's memory. */
+/**
+ * The maximum number of records in one LMDB transaction. It exceeds `SLICE_ITEMS` because records are quicker to write,
+ * and because every transaction leaves pages of the file in the process's memory.
+ */
 export const SLICE_RECORDS = 4000;
 
 export interface SessionItem {

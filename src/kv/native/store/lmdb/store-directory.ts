@@ -16,7 +16,7 @@ export async function removeCopy(path: string): Promise<void> {
   for (const left of [copy, `${copy}-lock`]) await rm(left, { force: true });
 }
 
-/** LMDB makes its file, but leaves it to others to make the file's name durable. */
+/** Syncs the directory that contains `path`. LMDB does not do that after creating its file. */
 export async function syncDirectoryOf(path: string): Promise<void> {
   const directory = await open(dirname(path), "r");
   await directory.sync().finally(() => directory.close());

@@ -3,9 +3,11 @@ import { KvServerError } from "../../../platform/server-error.ts";
 import { CheckpointError } from "../format/errors.ts";
 import { exceedsQuota } from "./store-directory.ts";
 
-/** What a checkpoint needs besides its data: copied pages, the free list, and some for others on the disk. */
+/**
+ * The disk space that a checkpoint needs beyond its data: copied pages, the free list, and a margin for other files.
+ */
 export const SPARE_BYTES: number = 8 << 20;
-/** A quota this close explains a failed write, because the log may have freed a segment since then. */
+/** A failed write is blamed on the disk quota if less than this remains. The log may have freed a segment meanwhile. */
 const QUOTA_MARGIN_BYTES = 64 << 20;
 
 /** @throws CheckpointError `ENOSPC` if growing the file by `bytes` would leave the disk nearly full */
@@ -19,8 +21,8 @@ export function requireFreeSpace(path: string, bytes: number, freeBytes: number)
 }
 
 /**
- * LMDB reports a full disk as an I/O error when the system wrote a part; the room that is left tells them
- * apart.
+ * Converts an LMDB write failure to a CheckpointError. LMDB reports a partial write to a full disk as an I/O error, so
+ * the remaining free space decides between `ENOSPC` and `EIO`.
  */
 export async function explainWriteFailure(
   error: unknown,
