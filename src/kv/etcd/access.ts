@@ -9,9 +9,8 @@ import { TXN } from "./protocol.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";
 
 /**
- * For a change that etcd cannot make conditional: makes sure that the rights against which its caller was checked are
- * still the current ones.
- * @throws Refused (the promise)
+ * Confirms that the permissions have not changed since the caller was authorized. Use it before a request that etcd
+ * cannot make conditional. Rejects with `Refused` if they have changed.
  */
 export async function confirmRights(parts: EtcdParts, call: EtcdCall): Promise<void> {
   const checked = parts.rights.access.all;
@@ -20,8 +19,8 @@ export async function confirmRights(parts: EtcdParts, call: EtcdCall): Promise<v
 }
 
 /**
- * @param checked  `Access.all` when the caller was checked; unlike a version, it cannot recur after a restore
- * @throws Refused if the gateway has replaced its copy of the rights since then
+ * Throws `Refused` if the gateway has replaced its copy of the permissions since the caller was authorized.
+ * @param checked the value of `Access.all` at that time; unlike a version, it cannot recur after a restore
  */
 export function requireRights({ rights }: EtcdParts, checked: readonly KvRight[]): void {
   if (rights.access.all !== checked) throw new Refused(KvStatus.KV_UNAVAILABLE, RIGHTS_CHANGED);

@@ -13,7 +13,7 @@ export type RefusableName = Exclude<
 
 export type ResultOf<N extends RefusableName> = ResOf<N>["result"];
 
-/** What the gateway does for some procedures. Each may throw `Refused` instead of returning a refusal. */
+/** The gateway's handlers for the named procedures. A handler may throw `Refused` instead of returning a refusal. */
 export type EtcdAnswers<Names extends RefusableName> = {
   readonly [N in Names]: (args: ArgsOf<N>, call: EtcdCall, context: KvContext) => Promise<ResultOf<N>>;
 };
@@ -22,12 +22,12 @@ export function okWith<Ok>(ok: Ok): { readonly status: typeof KvStatus.KV_OK; re
   return { status: KvStatus.KV_OK, ok };
 }
 
-/** etcd's id of the cluster, cut to what a number of `idl/kv.x` holds; 0: etcd has not answered yet. */
+/** Returns etcd's cluster id, truncated to the 53 bits that `idl/kv.x` allows, or 0 before etcd's first response. */
 export function clusterOf({ clusterId }: Header__Output): number {
   return Number(BigInt.asUintN(53, BigInt(clusterId)));
 }
 
-/** A gateway is no member of the cluster, so it has no id. */
+/** Builds a response header. The server id is 0, because a gateway is not a member of the cluster. */
 export function gatewayHeader({ header }: EtcdClient, revision: number = 0): KvHeader {
   return {
     cluster: clusterOf(header),

@@ -33,8 +33,9 @@ export class BulkDeletions {
   }
 
   /**
-   * @param isFirst  false after a conflict. The batch is then unconditional, so that other writers cannot starve it.
-   *   It is also half as large, to leave room for the keys that they create in the meantime.
+   * Plans the deletion of the next batch of keys.
+   * @param isFirst false after a conflict. The batch is then unconditional, so that other writers cannot starve it. It
+   * is also half as large, to leave room for the keys that they create in the meantime.
    */
   async plan(reader: EtcdReader, span: KeySpan, isFirst: boolean): Promise<WritePlan<KvTxnResult>> {
     const name = spanName(span);

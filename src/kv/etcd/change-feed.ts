@@ -4,26 +4,26 @@ import { SpanIndex } from "../protocol/model/span-index.ts";
 import { EtcdError } from "./errors.ts";
 import { type EtcdRevision, revisionsFrom, type WatchParts } from "./revisions.ts";
 
-/** Recent changes are kept for watchers that are between two calls. Older ones are asked of etcd again. */
+/** The size of the cache of recent changes, which serves watchers between two calls. Older changes come from etcd. */
 const KEPT_BYTES = 32 << 20;
-/** What an event takes in memory besides key and value. */
+/** The memory overhead of an event, excluding its key and value. */
 const EVENT_BYTES = 400;
-/** etcd has later revisions, and has sent none for this long: the connection leads nowhere. */
+/** A watch counts as stalled if etcd has newer revisions but has sent none for this long. */
 const STALLED_MS = 2_000;
 
-/** Is shown each revision that changes one of its spans. */
+/** A subscriber that receives each revision that changes a key in its ranges. */
 export interface FeedListener {
   readonly spans: readonly KeySpan[];
-  hear(revision: EtcdRevision): void;
+  onRevision(revision: EtcdRevision): void;
 }
 
-/** One watch of etcd that all watchers of a gateway share. After a broken connection it goes on where it was. */
+/** A single etcd watch that all watchers of a gateway share. It resumes automatically after a broken connection. */
 export class ChangeFeed {
-  /** It has all revisions after this one … */
+  /** The feed holds every revision after this revision, up to `through`. */
   after: number;
-  /** … up to this one. */
+  /** The latest revision that the feed has received. */
   through: number;
-  /** Why it has ended. */
+  /** The error that ended the feed, or undefined while it is running. */
   failure: unknown;
   private readonly parts: WatchParts;
   private readonly kept: EtcdRevision[] = [];
@@ -37,7 +37,7 @@ export class ChangeFeed {
     | { readonly through: number; readonly sinceMs: number; readonly patienceMs: number }
     | undefined;
 
-  /** @param present  etcd's revision */
+  /** @param present etcd's current revision, after which the feed starts */
   constructor(parts: WatchParts, present: number, withPrevious: boolean) {
     this.parts = parts;
     this.after = present;
@@ -45,7 +45,7 @@ export class ChangeFeed {
     this.follow(withPrevious).catch((error: unknown) => this.end(error));
   }
 
-  /** The revisions that it has from `from` on. */
+  /** Yields the cached revisions, starting at revision `from`. */
   *since(from: number): Generator<EtcdRevision, void> {
     const { kept } = this;
     for (let at = kept.findLastIndex(({ revision }) => revision < from) + 1; at < kept.length; at++)
@@ -53,8 +53,8 @@ export class ChangeFeed {
   }
 
   /**
-   * @param onEnd  called when the feed ends
-   * @returns a function that takes the listener away
+   * Subscribes a listener, and returns a function that unsubscribes it.
+   * @param onEnd called when the feed ends
    */
   listen(listener: FeedListener, onEnd: () => void): () => void {
     for (const span of listener.spans) this.index.add(span, listener);
@@ -65,7 +65,7 @@ export class ChangeFeed {
     };
   }
 
-  /** Resolves when the feed has come to `revision`, has ended, or the time is over. */
+  /** Resolves when the feed reaches `revision` or ends, or when the timeout expires. */
   reach(revision: number, timeoutMs: number): Promise<void> {
     if (this.through >= revision || this.failure !== undefined) return Promise.resolve();
     return new Promise((resolve) => {
@@ -79,7 +79,7 @@ export class ChangeFeed {
     });
   }
 
-  /** Is told etcd's revision every second or so. */
+  /** Restarts the watch if it has stalled. Called about once a second with etcd's current revision. */
   check(present: number): void {
     const { through, lag } = this;
     const nowMs = this.parts.etcd.clock.nowMs();
@@ -87,7 +87,7 @@ export class ChangeFeed {
     else if (lag?.through !== through)
       this.lag = { through, sinceMs: nowMs, patienceMs: STALLED_MS + 8 * this.parts.etcd.roundTripMs };
     else if (nowMs - lag.sinceMs >= lag.patienceMs) {
-      // Or a very large message is on its way, which must get through in the end.
+      // Double the timeout, because the cause may be a very large message that needs more time to arrive.
       this.lag = { through, sinceMs: nowMs, patienceMs: 2 * lag.patienceMs };
       this.stream.abort();
     }
@@ -102,8 +102,8 @@ export class ChangeFeed {
   private async follow(withPrevious: boolean): Promise<void> {
     const { etcd } = this.parts;
     while (this.failure === undefined) {
-      // The call is to get a stream. When one that has worked breaks, the time begins again.
-      await etcd.persist(etcd.newCall(), "watch", async (connection, envelope) => {
+      // The deadline covers only opening a stream. If a working stream breaks, the retry gets a new deadline.
+      await etcd.withFailover(etcd.newCall(), "watch", async (connection, envelope) => {
         if (this.failure !== undefined) return;
         this.stream = new AbortController();
         const query = { after: this.through, withPrevious, signal: this.stream.signal };
@@ -116,7 +116,7 @@ export class ChangeFeed {
           // The stream has stalled, so its connection may be dead.
           if (this.failure === undefined) connection.reconnect();
         } catch (error) {
-          if (!(hasWorked && error instanceof EtcdError && error.isPassing)) throw error;
+          if (!(hasWorked && error instanceof EtcdError && error.isTransient)) throw error;
         }
       });
     }
@@ -125,7 +125,7 @@ export class ChangeFeed {
   private take(revisions: readonly EtcdRevision[]): void {
     for (const revision of revisions) {
       for (const { pair } of revision.events)
-        this.index.forEach(pair.key, (listener) => listener.hear(revision));
+        this.index.forEach(pair.key, (listener) => listener.onRevision(revision));
       this.through = revision.revision;
       if (revision.events.length === 0) continue;
       this.kept.push(revision);

@@ -15,32 +15,32 @@ export interface EtcdOptions {
 }
 
 /**
- * What a request needs, and what sending it again does:
+ * The kind of a request, which determines its connection and whether it may be retried:
  *
- *     local        any member answers, also without a leader
- *     repeatable   needs a leader; twice is as good as once
- *     renewal      like repeatable, but on a connection without bulk data
- *     watch        like repeatable, but a stream without a timeout
- *     lockWatch    like watch, but on the connection for locks
- *     conditional  a write that its own checks keep from being applied twice
- *     once         a write that must not be sent again after it may have arrived
+ * - `local`: any member can respond, even without a leader.
+ * - `repeatable`: needs a leader, and is idempotent.
+ * - `renewal`: like `repeatable`, but on a connection without bulk data.
+ * - `watch`: like `repeatable`, but a stream without a timeout.
+ * - `lockWatch`: like `watch`, but on the connection for locks.
+ * - `conditional`: a write whose own checks prevent it from being applied twice.
+ * - `once`: a write that must not be retried if it may have reached etcd.
  */
-export type Manner = "local" | "repeatable" | "renewal" | "watch" | "lockWatch" | "conditional" | "once";
+export type RequestKind = "local" | "repeatable" | "renewal" | "watch" | "lockWatch" | "conditional" | "once";
 
 export type Attempt<T> = (connection: EtcdConnection, envelope: Envelope, timeoutMs: number) => Promise<T>;
 
 const ROUND_PAUSE_MS = 100;
-/** This is shorter than the time that it takes to stop, restore and restart etcd. */
+/** How often `period` changes behind a proxy. It takes longer than this to stop, restore and restart etcd. */
 const PROXY_PERIOD_MS = 250;
 /** A member is pinged whenever a request has taken this share of the request timeout, and gets as long to respond. */
 const PATIENCE_SHARE = 1 / 6;
 
-/** All members of etcd as one: turns to the next when one fails, and logs in when etcd asks for it. */
+/** A client for the whole etcd cluster. It fails over between members, and logs in when etcd requires it. */
 export class EtcdClient {
   readonly endpoints: readonly EtcdEndpoint[];
   readonly clock: Clock;
   readonly pin: ClusterPin;
-  /** Of etcd's last answer. */
+  /** The header of etcd's latest response. */
   header: Header__Output = { clusterId: "0", memberId: "0", revision: "0", raftTerm: "0" };
   private readonly endpointOptions: EndpointOptions;
   private readonly timeoutMs: number;
@@ -75,70 +75,70 @@ export class EtcdClient {
     return new EtcdEndpoint(url, { ...this.endpointOptions, user: undefined });
   }
 
-  /** Begins the time of a call. */
+  /** Creates the state for one call. Its timeout starts now. */
   newCall(timeoutMs: number = this.timeoutMs): EtcdCall {
     return new EtcdCall(this.clock, timeoutMs);
   }
 
   /**
-   * @param beforeSend  runs before each attempt, once the member has been checked for a restore; throws to give up
-   * @throws EtcdError (the promise)
+   * Sends a unary request, with failover. Rejects with `EtcdError`.
+   * @param beforeSend runs before each attempt, once the member has been checked for a restore; throws to give up
    */
   ask<Request, Response extends Done__Output>(
     call: EtcdCall,
-    manner: Manner,
+    requestKind: RequestKind,
     method: Method<Request, Response>,
     request: Request,
     beforeSend?: () => void,
   ): Promise<Response> {
-    return this.exchange(call, manner, (connection, envelope, timeoutMs) => {
+    return this.exchange(call, requestKind, (connection, envelope, timeoutMs) => {
       beforeSend?.();
       return connection.ask(method, request, envelope, timeoutMs);
     });
   }
 
-  /** Like `persist`, and records the header of the response. */
+  /** Runs a request through `withFailover`, and records the header of the response. */
   async exchange<Response extends Done__Output>(
     call: EtcdCall,
-    manner: Manner,
+    requestKind: RequestKind,
     attempt: Attempt<Response>,
   ): Promise<Response> {
     const { timeline } = this.pin;
     const before = timeline.progress;
-    const response = await this.persist(call, manner, attempt);
+    const response = await this.withFailover(call, requestKind, attempt);
     const { header } = response;
     if (header !== null && header.revision !== "0") {
       this.header = header;
       this.pin.noteRevision(header.revision);
       call.revision = Number(header.revision);
       // Only reads and transactions are linearizable. A lagging member can respond to a request about leases.
-      if (manner !== "local" && "responses" in response) timeline.checkRevision(before, call.revision);
+      if (requestKind !== "local" && "responses" in response) timeline.checkRevision(before, call.revision);
       timeline.advance(before, call.revision);
     }
     return response;
   }
 
-  /** Tries one member after the other, until one answers or the call's time is over. */
-  async persist<T>(call: EtcdCall, manner: Manner, attempt: Attempt<T>): Promise<T> {
-    const isWrite = manner === "conditional" || manner === "once";
-    const isWatch = manner === "watch" || manner === "lockWatch";
-    let telling: EtcdError | undefined;
+  /** Runs `attempt` against each member in turn, until a member responds or the call's deadline passes. */
+  async withFailover<T>(call: EtcdCall, requestKind: RequestKind, attempt: Attempt<T>): Promise<T> {
+    const isWrite = requestKind === "conditional" || requestKind === "once";
+    const isWatch = requestKind === "watch" || requestKind === "lockWatch";
+    let bestError: EtcdError | undefined;
     for (let tries = 1; ; tries++) {
       const endpoint = this.endpoints[this.preferred]!;
       // A second slow attempt is not abandoned: the cause is then more likely the load than the member.
-      const mayAbandon = manner !== "once" && telling?.code !== "NO_ANSWER";
+      const mayAbandon = requestKind !== "once" && bestError?.code !== "NO_ANSWER";
       try {
-        const connection = connectionFor(endpoint, manner);
+        const connection = connectionFor(endpoint, requestKind);
         if (!connection.isVerified || !endpoint.isLoggedIn)
           await this.prepare(call, endpoint, this.pin.verify(endpoint, connection));
-        if (manner !== "local" && this.pin.timeline.isSuspect(connection))
+        if (requestKind !== "local" && this.pin.timeline.isSuspect(connection))
           await this.prepare(call, endpoint, this.examine(endpoint, connection));
         if (!endpoint.isLoggedIn) throw notSent(timedOut(endpoint.url));
         const response = endpoint.withToken((token) => {
           this.latestToken = token;
           return attempt(
             connection,
-            { token, needsLeader: manner !== "local", cluster: this.pin.id },
+            { token, needsLeader: requestKind !== "local", cluster: this.pin.id },
             call.leftMs,
           );
         });
@@ -146,18 +146,18 @@ export class EtcdClient {
       } catch (error) {
         if (!(error instanceof EtcdError)) throw error;
         call.mayBeApplied ||= isWrite && error.code === "NO_ANSWER";
-        if (!error.isPassing) throw error;
+        if (!error.isTransient) throw error;
         if (error.code !== "TOKEN_OLD") this.avoid(endpoint);
-        // A member that answers knows more than one that is down.
-        if (telling === undefined || error.code !== "UNREACHABLE") telling = error;
-        if ((manner === "once" && error.code === "NO_ANSWER") || call.leftMs <= 2 * ROUND_PAUSE_MS)
-          throw telling;
+        // Prefer the error of a reachable member, because it is more informative than a connection failure.
+        if (bestError === undefined || error.code !== "UNREACHABLE") bestError = error;
+        if ((requestKind === "once" && error.code === "NO_ANSWER") || call.leftMs <= 2 * ROUND_PAUSE_MS)
+          throw bestError;
         if (tries % this.endpoints.length === 0) await sleep(this.clock, ROUND_PAUSE_MS);
       }
     }
   }
 
-  /** Requests go to the next member from now on, if they went to this one. */
+  /** Switches to the next member if `endpoint` is currently receiving the requests. */
   avoid(endpoint: EtcdEndpoint): void {
     if (this.endpoints[this.preferred] === endpoint)
       this.preferred = (this.preferred + 1) % this.endpoints.length;
@@ -242,9 +242,9 @@ function notSent({ status, message }: EtcdError): EtcdError {
 
 function connectionFor(
   { requests, watches, lockWatches, control }: EtcdEndpoint,
-  manner: Manner,
+  requestKind: RequestKind,
 ): EtcdConnection {
-  if (manner === "watch") return watches;
-  if (manner === "lockWatch") return lockWatches;
-  return manner === "renewal" ? control : requests;
+  if (requestKind === "watch") return watches;
+  if (requestKind === "lockWatch") return lockWatches;
+  return requestKind === "renewal" ? control : requests;
 }

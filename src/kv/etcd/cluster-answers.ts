@@ -21,7 +21,7 @@ export interface ClusterParts extends EtcdParts {
 
 const REPLICAS_PAUSE_MS = { least: 5, most: 200 };
 
-/** The procedures that are about etcd's cluster as a whole. */
+/** Returns the handlers for the cluster-wide procedures. */
 export function clusterAnswers(parts: ClusterParts): EtcdAnswers<"members" | "replicas" | "compact"> {
   const { etcd, watchers, waits } = parts;
   return {
@@ -66,7 +66,7 @@ async function countReplicas(
       throw new Refused(KvStatus.KV_UNAVAILABLE, "etcd did not return its member list");
     const having = voters.filter(({ status }) => Number(status?.header?.revision ?? 0) >= revision).length;
     const mayGrow = having < voters.filter(({ seat }) => seat.reachable).length;
-    // A revision that can be read is on a majority of the disks, whoever answers now.
+    // A readable revision is on a majority of the disks, even if fewer members respond now.
     if (!mayGrow || signal.aborted)
       return { replicas: Math.max(having, Math.floor(voters.length / 2) + 1), members: voters.length };
     await sleep(etcd.clock, pauseMs);
@@ -83,7 +83,7 @@ const settings = leftToEtcd(
   "set history and quota with etcd's --auto-compaction-retention and --quota-backend-bytes",
 );
 
-/** What is done with etcd's own tools. */
+/** Handlers that reject unsupported administrative calls, and name the etcd tool to use instead. */
 export const LEFT_TO_ETCD: EtcdAnswers<
   | "changeMembers"
   | "moveLeader"

@@ -14,8 +14,10 @@ export interface ReportedCluster extends ClusterIdentity {
 }
 
 /**
- * The id alone does not identify a cluster. A member keeps it with `--force-new-cluster`, and the founder of a
- * cluster gets the same id again if it restarts without its data. Both then lack the other members.
+ * Checks whether a reported cluster is the known cluster: it needs the same id and most of the known voters.
+ *
+ * The id alone is not enough. A member keeps it with `--force-new-cluster`, and the founder of a cluster gets the same
+ * id again if it restarts without its data. Both then lack the other members.
  */
 export function belongsTo(known: ClusterIdentity, { id, voters }: ClusterIdentity): boolean {
   if (id !== known.id) return false;

@@ -42,7 +42,7 @@ export class ClusterPin {
     this.hasData ||= Number(revision) > 1;
   }
 
-  /** @throws EtcdError (the promise) unless the connection leads to the gateway's cluster */
+  /** Rejects with `EtcdError` unless the connection leads to the gateway's cluster. */
   async verify(endpoint: EtcdEndpoint, connection: EtcdConnection): Promise<void> {
     if (this.cluster === undefined) {
       const survey = await this.survey();

@@ -2,9 +2,9 @@ import type { Compare } from "../gen/etcd.ts";
 import type { KeySpan } from "../protocol/arguments.ts";
 import { rangesOf } from "./keys.ts";
 
-/* Checks that etcd makes in the transaction that writes: what the gateway has read before must still be so. */
+/** Comparisons for etcd transactions. They make a write fail if data that the gateway has read has since changed. */
 
-/** @param modRevision  0: there is no such key */
+/** Requires that the key was last modified at `modRevision`, or that it does not exist if `modRevision` is 0. */
 export function isAt(key: Uint8Array, modRevision: number): Compare {
   return { key, target: "MOD", result: "EQUAL", modRevision };
 }
@@ -13,7 +13,7 @@ export function isPresent(key: Uint8Array): Compare {
   return { key, target: "CREATE", result: "GREATER", createRevision: 0 };
 }
 
-/** A check of a range looks at the keys that exist, so it does not notice deletions. */
+/** Requires that no key in the range was created after `revision`. A range comparison cannot detect deletions. */
 export function noneCreatedSince(span: KeySpan, revision: number): Compare[] {
   return rangesOf(span).map((range) => ({
     ...range,

@@ -8,9 +8,9 @@ import { grpc, type Method } from "./protocol.ts";
 import { ROTATING_SCHEME, ROTATION_OPTION } from "./rotating-resolver.ts";
 import { traitsOf, type VersionTraits } from "./versions.ts";
 
-/** In PEM form. */
+/** The certificates and private key for connections to etcd, in PEM format. */
 export interface EtcdTls {
-  /** Default: the authorities that Node trusts. */
+  /** The CAs to trust. The default is Node's built-in list. */
   readonly ca?: Buffer | undefined;
   readonly cert?: Buffer | undefined;
   readonly key?: Buffer | undefined;
@@ -18,11 +18,11 @@ export interface EtcdTls {
   readonly renewed?: () => EtcdTls | undefined;
 }
 
-/** What goes with a request. */
+/** The metadata and requirements that accompany a request. */
 export interface Envelope {
-  /** Empty: none. */
+  /** The authentication token, or an empty string if there is none. */
   readonly token: string;
-  /** A member without a leader is to say so at once, and to end a stream when it loses its leader. */
+  /** Makes a member without a leader reject the request immediately, and end a stream if it loses its leader. */
   readonly needsLeader: boolean;
   /** The id of the cluster that must respond. Only probes leave it out. */
   readonly cluster?: string | undefined;
@@ -37,7 +37,7 @@ const CHANNEL = {
   "grpc.use_local_subchannel_pool": 1,
   "grpc.initial_reconnect_backoff_ms": 100,
   "grpc.max_reconnect_backoff_ms": 1_000,
-  // Whether a request may be sent again is for `EtcdClient` to say.
+  // Only `EtcdClient` knows whether a request is safe to retry.
   "grpc.enable_retries": 0,
   "grpc.enable_channelz": 0,
   "grpc.enable_http_proxy": 0,
@@ -58,7 +58,7 @@ export class EtcdConnection {
   generation = 0;
   /** Whether the member behind the current TCP connection is known to belong to the gateway's cluster. */
   isVerified = false;
-  /** Valid while `isVerified` is true. */
+  /** The capabilities of the member's etcd version. Valid while `isVerified` is true. */
   traits: VersionTraits = traitsOf("");
   private readonly createClient: () => Client;
   private readonly clock: Clock;
@@ -97,7 +97,7 @@ export class EtcdConnection {
     this.observe(this.client);
   }
 
-  /** Leaves a member that cannot serve. A load balancer or a DNS name may lead to another member next time. */
+  /** Reconnects, at a limited rate, in the hope that a load balancer or DNS name leads to a healthier member. */
   seekOtherMember(): void {
     const nowMs = this.clock.nowMs();
     if (nowMs < this.nextSeekMs) return;
@@ -140,7 +140,9 @@ export class EtcdConnection {
     });
   }
 
-  /** The responses to some requests on a stream, until `signal` is aborted. Any other end is an error. */
+  /**
+   * Sends the requests on a stream, and yields responses until `signal` is aborted. Throws if the stream ends first.
+   */
   async *stream<Request, Response extends Done__Output>(
     method: Method<Request, Response>,
     requests: readonly Request[],
@@ -159,7 +161,7 @@ export class EtcdConnection {
     // grpc-js has no option for this. By default, it reads 16 messages of any size ahead of a paused consumer.
     (stream as unknown as { _readableState: { highWaterMark: number } })._readableState.highWaterMark = 1;
     const cancel = (): void => stream.cancel();
-    // Cancelling is reported as an error, when nobody reads any more.
+    // Cancelling the stream emits an error after the loop below has stopped listening.
     stream.on("error", () => {});
     signal.addEventListener("abort", cancel);
     let details = "the stream has ended";
@@ -193,7 +195,7 @@ export class EtcdConnection {
     return error;
   }
 
-  /** A connection may have failed because of a certificate that has been replaced on disk. */
+  /** Reconnects if the certificate files have changed, because an outdated certificate may have caused a failure. */
   private useRenewedCertificates(): void {
     const renewed = this.tls.renewed?.();
     if (renewed === undefined) return;
@@ -214,7 +216,10 @@ export class EtcdConnection {
     });
   }
 
-  /** Behind a proxy, the cluster can change while the connection lasts. The proxy's own responses have no id. */
+  /**
+   * Returns an error if a response comes from an unexpected cluster. Behind a proxy, the cluster can change while the
+   * connection lasts. The proxy's own responses have no cluster id.
+   */
   private wrongCluster({ header }: Done__Output, { cluster }: Envelope): EtcdError | undefined {
     const id = header?.clusterId ?? "0";
     if (cluster === undefined || id === cluster || id === "0") return undefined;

@@ -6,25 +6,29 @@ import { NO_KEY } from "./keys.ts";
 import { pairsIn } from "./pair.ts";
 import type { EtcdReader } from "./reader.ts";
 
-/** Shorter than any restore. Within one step, numbers are consecutive, which makes a predecessor cheap to find. */
+/**
+ * The resolution of the clock that seeds the counters. It is shorter than any restore of etcd. Within one step, numbers
+ * are consecutive, which makes a lock waiter's predecessor cheap to find.
+ */
 const CLOCK_STEP_MS = 250;
-/** Leaves room to count even if a clock is centuries ahead. */
+/** The cap on a number derived from the clock. It leaves room to count even if the clock is centuries ahead. */
 const CLOCK_NUMBER_MAX = 2 ** 52;
 
 /**
- * Numbers for numbered keys and for places in queues. Sundial's own store takes the revision of the write;
- * etcd tells that only afterwards, so counters keep a number from being given twice.
+ * Allocates unique numbers for numbered keys and for places in lock queues, from counters stored in etcd. The native
+ * engine uses the revision of the write instead, but etcd reveals that revision only after the write.
  */
 export class Counters {
   /**
-   * At least the revision that was read, and about the time in microseconds. A restore takes counters and revisions
-   * back, but not the time, so a new place does not get the key of a lost place that a client still renews.
+   * The number after which allocation starts. It is at least the revision that was read, and about the time in
+   * microseconds. A restore rolls back counters and revisions, but not the time, so a new lock waiter does not get the
+   * key of a lost waiter whose client still renews it.
    */
   readonly last: number;
   readonly compares: readonly Compare[];
   private readonly keys: readonly Uint8Array[];
 
-  /** @param keys  see `counterKey` */
+  /** Reads the counters stored under `keys`, which come from `counterKey`. */
   static async read(reader: EtcdReader, keys: readonly Uint8Array[]): Promise<Counters> {
     const distinct = [...new Map(keys.map((key) => [toLatin1(key), key])).values()];
     const responses = distinct.length === 0 ? [] : await reader.read(distinct.map((key) => ({ key })));
@@ -51,7 +55,7 @@ export class Counters {
     this.compares = keys.map((key, at) => isAt(key, pairs[at]?.modRevision ?? 0));
   }
 
-  /** What to write when `count` numbers after `last` are given. */
+  /** Returns the etcd operations that allocate the next `count` numbers after `last`. */
   advance(count: number): RequestOp[] {
     return this.keys.map((key) => ({ put: { key, value: Buffer.from(String(this.last + count)) } }));
   }

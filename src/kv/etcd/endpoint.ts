@@ -22,17 +22,20 @@ export interface EndpointOptions {
 /** What a member reports about itself and its cluster. */
 export interface MemberReport {
   readonly status: StatusResponse__Output;
-  /** Undefined if the member does not return the list. */
+  /** The cluster's member list, or undefined if this member does not return it. */
   readonly members: readonly Member__Output[] | undefined;
   readonly cluster: ReportedCluster;
-  /** See `EtcdConnection.generation`. */
+  /** The value of `EtcdConnection.generation` when the probe was sent. */
   readonly generation: number;
 }
 
 /** Stands for the id of a leader that the member does not reveal. */
 export const UNKNOWN_LEADER = "unknown";
 
-/** Callers stop waiting earlier, but a late response still completes the login and measures the round trip. */
+/**
+ * The timeout of a probe or login. Callers stop waiting earlier, but a late response still completes the login and
+ * measures the round trip.
+ */
 const PROBE_TIMEOUT_MS = 10_000;
 export const SMALLEST_READ: RangeRequest = { key: ACCESS_KEY, countOnly: true };
 
@@ -43,7 +46,9 @@ export class EtcdEndpoint {
   readonly requests: EtcdConnection;
   /** Watches have their own connection, because one message can hold a thousand revisions. */
   readonly watches: EtcdConnection;
-  /** Each contended lock takes a stream, so locks can use up etcd's --max-concurrent-streams. */
+  /**
+   * Lock watches have their own connection, because a stream per contended lock can use up --max-concurrent-streams.
+   */
   readonly lockWatches: EtcdConnection;
   /** Carries probes and lease renewals, which must not queue behind bulk data. */
   readonly control: EtcdConnection;
@@ -138,7 +143,10 @@ export class EtcdEndpoint {
     return this.connections.reduce((sum, { generation }) => sum + generation, this.unansweredRequests);
   }
 
-  /** A restored etcd does not reject an earlier token. It hangs until it reaches the Raft index in that token. */
+  /**
+   * Logs in again if etcd may have been restored. A restored etcd does not reject an earlier token, but hangs until it
+   * reaches the Raft index in that token.
+   */
   private async renewDoubtfulToken(): Promise<void> {
     if (!this.hasToken) return;
     const isBorrowed = this.options.user === undefined;
@@ -201,7 +209,7 @@ export class EtcdEndpoint {
   }
 }
 
-/** If access to the status is denied, a read shows which member responds and whether it has a leader. */
+/** Fetches a member's status. If that is denied, a read reveals the member's id and whether it has a leader. */
 async function statusOn(connection: EtcdConnection, envelope: Envelope): Promise<StatusResponse__Output> {
   const status = await connection.ask(MEMBER_STATUS, {}, envelope, PROBE_TIMEOUT_MS).catch(unless("DENIED"));
   if (status !== undefined) return status;

@@ -1,3 +1,9 @@
+/**
+ * The etcd engine: a gateway that serves Sundial's protocol from an etcd cluster (docs/etcd.md).
+ *
+ * Start reading at `EtcdEngine` below, which assembles the handlers. Reads go through `reader.ts`, writes through
+ * `writer.ts` and watches through `watchers.ts`. `client.ts` sends the gRPC requests and fails over between members.
+ */
 import { type Reports, reportAnswers } from "../front/reports.ts";
 import type { KnownRights } from "../front/rights-guard.ts";
 import { type KvHeader, KvStatus } from "../gen/kv.ts";
@@ -41,8 +47,8 @@ export interface EtcdEngineOptions {
   readonly onEvent: (event: EtcdEvent) => void;
 }
 
-/** Calls that are at etcd at a time, those that wait for changes aside. More are answered KV_BUSY. */
-const UNDER_WAY = { calls: 2_048, bytes: 64 << 20 };
+/** The limits on calls in flight, excluding calls that wait for changes. Further calls get KV_BUSY. */
+const IN_FLIGHT_MAX = { calls: 2_048, bytes: 64 << 20 };
 
 /** The KV program, served from an etcd cluster. It keeps nothing that another gateway would need. */
 export class EtcdEngine implements KnownRights {
@@ -50,7 +56,7 @@ export class EtcdEngine implements KnownRights {
   readonly health: EtcdHealth;
   private readonly parts: ClusterParts & WriterParts;
   private readonly limits: KvLimits;
-  private readonly underWay = { calls: 0, bytes: 0 };
+  private readonly inFlight = { calls: 0, bytes: 0 };
 
   constructor(options: EtcdEngineOptions) {
     const { clock, random, limits } = options;
@@ -108,7 +114,7 @@ export class EtcdEngine implements KnownRights {
     return (await this.health.read()) === undefined;
   }
 
-  /** Answers the calls that wait. */
+  /** Begins the shutdown: stops the health checks, and ends the waiting calls so that they get a response. */
   leave(): void {
     this.health.stop();
     this.parts.waits.stop();
@@ -128,31 +134,34 @@ export class EtcdEngine implements KnownRights {
     const { problem, waitMs } = PROCEDURES[name];
     const {
       parts: { etcd },
-      underWay,
+      inFlight,
     } = this;
     return async (args, context) => {
       const call = etcd.newCall();
       const [calls, bytes] = waitMs === undefined ? [1, context.argBytes.length] : [0, 0];
       let result: unknown = problem?.(args, this.limits);
-      if (calls > 0 && (underWay.calls >= UNDER_WAY.calls || underWay.bytes > UNDER_WAY.bytes))
+      if (calls > 0 && (inFlight.calls >= IN_FLIGHT_MAX.calls || inFlight.bytes > IN_FLIGHT_MAX.bytes))
         result ??= refusal(KvStatus.KV_BUSY);
-      underWay.calls += calls;
-      underWay.bytes += bytes;
+      inFlight.calls += calls;
+      inFlight.bytes += bytes;
       try {
         result ??= await answers[name](args, call, context);
       } catch (error) {
         if (!(error instanceof Refused)) throw error;
         result = refusalFor(error, call);
       } finally {
-        underWay.calls -= calls;
-        underWay.bytes -= bytes;
+        inFlight.calls -= calls;
+        inFlight.bytes -= bytes;
       }
       return { header: gatewayHeader(etcd, call.revision), result };
     };
   }
 }
 
-/** Every status but KV_UNCERTAIN promises that nothing was changed. */
+/**
+ * Converts an error to a result. A write that may have been applied gets KV_UNCERTAIN, because every other error status
+ * promises that nothing was changed.
+ */
 function refusalFor({ status, message }: Refused, { mayBeApplied }: EtcdCall): unknown {
   const text = mayBeApplied ? `the write may or may not have been applied: ${message}` : message;
   return refusal(mayBeApplied ? KvStatus.KV_UNCERTAIN : status, text);

@@ -19,7 +19,7 @@ import { levelOf } from "../protocol/model/list-query.ts";
 import type { EtcdClient } from "./client.ts";
 import type { EtcdCall } from "./etcd-call.ts";
 import { NO_KEY } from "./keys.ts";
-import { someAtOnce, stateOf } from "./leases.ts";
+import { mapInBatches, stateOf } from "./leases.ts";
 import { isOwnLease } from "./own-leases.ts";
 import { type EtcdPair, pairsIn, requireCarriable } from "./pair.ts";
 import { CAUTIOUS_PAIRS, type EtcdReader } from "./reader.ts";
@@ -34,7 +34,7 @@ interface Reading {
   readonly call: EtcdCall;
 }
 
-/** The entries for the pairs, or the keys and levels, of a list. etcd tells the size of a value only by sending it. */
+/** Builds a KV_ENTRIES result from a listing. It needs the values, because etcd cannot return only their sizes. */
 export async function entriesOf(
   { etcd, reader, call }: Reading,
   args: KvEntriesArgs,
@@ -53,7 +53,7 @@ export async function entriesOf(
       pairs?.slice(at, at + CAUTIOUS_PAIRS) ??
       (await reader.read(some.filter((key) => !isLevel(key)).map((key) => ({ key })))).flatMap(pairsIn);
     const unknown = new Set(found.map(({ lease }) => lease).filter((id) => id !== "0" && !leases.has(id)));
-    await someAtOnce([...unknown], async (id) => {
+    await mapInBatches([...unknown], async (id) => {
       const state = await stateOf(etcd, call, id, false);
       if (state.ttlMs > 0) leases.set(id, isOwnLease(id) ? { ...state, lease: NO_LEASE_NAME } : state);
       else leases.set(id, PAST_LEASE);
@@ -73,7 +73,10 @@ export async function entriesOf(
   return { entries, next, revision: reader.revision };
 }
 
-/** A level must be in reach from here in either direction. */
+/**
+ * Returns the key at which the next page starts. If the entry is a level (a directory-like group of keys), a backward
+ * listing must resume at the end of that group.
+ */
 function continuation({ flags }: KvEntriesArgs, { pair: { key, modRevision } }: KvEntry): Uint8Array {
   const isAtEnd = modRevision === 0 && (flags & KV_BACKWARDS) !== 0;
   return isAtEnd ? Buffer.concat([key, Buffer.alloc(KV_KEY_MAX - key.length, 0xff)]) : key;

@@ -20,7 +20,7 @@ export type EtcdErrorCode =
   | "NO_LEASE"
   | "LEASE_EXISTS";
 
-/** Ends a call of a client with a status other than KV_OK. */
+/** An error that ends a client's call with the given status. */
 export class Refused extends Error {
   override readonly name: string = "Refused";
   readonly status: KvStatus;
@@ -31,7 +31,7 @@ export class Refused extends Error {
   }
 }
 
-/** What etcd, or the way to it, has made of a request. */
+/** A failed request to etcd, either rejected by etcd or lost in the network. */
 export class EtcdError extends Refused {
   override readonly name: string = "EtcdError";
   readonly code: EtcdErrorCode;
@@ -41,7 +41,7 @@ export class EtcdError extends Refused {
     this.code = code;
   }
 
-  get isPassing(): boolean {
+  get isTransient(): boolean {
     return ["UNREACHABLE", "NO_LEADER", "NO_ANSWER", "BUSY", "TOKEN_OLD"].includes(this.code);
   }
 }
@@ -50,7 +50,7 @@ export function hasCode(error: unknown, code: EtcdErrorCode): error is EtcdError
   return error instanceof EtcdError && error.code === code;
 }
 
-/** For `catch`: undefined in place of one kind of error. */
+/** Returns a `catch` handler that turns errors with this code into undefined, and rethrows all others. */
 export function unless(code: EtcdErrorCode): (error: unknown) => undefined {
   return (error) => {
     if (hasCode(error, code)) return undefined;
@@ -85,7 +85,7 @@ export function timedOut(url: string): EtcdError {
 
 const { KV_UNAVAILABLE, KV_INVALID, KV_TOO_LARGE } = KvStatus;
 
-/** etcd's errors share a few gRPC codes; its own client tells them apart by their texts, too. */
+/** etcd's errors, recognised by their text as in etcd's own client, because they share only a few gRPC codes. */
 const KNOWN: readonly (readonly [RegExp, EtcdErrorCode, KvStatus, string?])[] = [
   [
     /etcdserver: no leader/,
@@ -140,11 +140,11 @@ const KNOWN: readonly (readonly [RegExp, EtcdErrorCode, KvStatus, string?])[] = 
   [/lease already exists/, "LEASE_EXISTS", KvStatus.KV_BUSY],
 ];
 
-/** What grpc-js says of a request that it has not sent. With any other text, a write may have been applied. */
+/** Matches the grpc-js errors for a request that was never sent. After other errors, a write may have been applied. */
 const NOT_SENT =
   /^No connection established|^Name resolution failed|^Channel closed before|Waiting for LB pick|waiting for name resolution/;
 
-/** @param details  of a gRPC status, or why etcd has cancelled a watch */
+/** Classifies an error text: the details of a gRPC status, or the reason why etcd cancelled a watch. */
 export function etcdErrorOf(url: string, details: string): EtcdError {
   const known = KNOWN.find(([pattern]) => pattern.test(details));
   if (known !== undefined) return new EtcdError(known[1], known[2], known[3]);

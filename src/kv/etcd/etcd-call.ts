@@ -1,10 +1,10 @@
 import type { Clock } from "../platform/ports.ts";
 
-/** One call of a client, over all the requests to etcd that it takes. */
+/** The deadline and state of one client call, shared by all the etcd requests that it needs. */
 export class EtcdCall {
-  /** Of the store, in etcd's last answer; 0: there was none. */
+  /** The store's revision in etcd's latest response to this call, or 0 before the first response. */
   revision = 0;
-  /** A write was sent, and what became of it is not known. */
+  /** True if a write was sent and may have taken effect. */
   mayBeApplied = false;
   private readonly clock: Clock;
   private deadlineMs: number;
@@ -18,8 +18,8 @@ export class EtcdCall {
     return Math.max(0, this.deadlineMs - this.clock.nowMs());
   }
 
-  /** Waits for something at the caller's wish. That time does not count. */
-  async aside<T>(wait: () => Promise<T>): Promise<T> {
+  /** Runs a wait that the client has requested, and extends the deadline by its duration. */
+  async pauseDeadline<T>(wait: () => Promise<T>): Promise<T> {
     const { leftMs } = this;
     try {
       return await wait();

@@ -27,13 +27,13 @@ export interface Listing extends FirstKeys {
 }
 
 /**
- * etcd as of one revision, for the code that decides transactions in Sundial's own store. That code does not
- * wait, so `compute` runs it until it misses something, fetches that, and runs it again.
+ * A lazily fetched view of etcd at one revision, for the native engine's transaction logic. That logic is synchronous,
+ * so `compute` runs it until it needs missing data, fetches the data, and runs it again.
  */
 export class FetchedStore implements DraftBase, CheckedStore {
   lastNumber = 0;
   readonly reader: EtcdReader;
-  /** By their keys in latin1; undefined: there is no such key. Heads may lack their values. */
+  /** Fetched pairs, possibly without values, by key in latin1. A key that does not exist maps to undefined. */
   private readonly heads = new Map<string, EtcdPair | undefined>();
   private readonly pairs = new Map<string, EtcdPair | undefined>();
   /** The keys of the listings, whose values and leases are unknown. */
@@ -41,14 +41,14 @@ export class FetchedStore implements DraftBase, CheckedStore {
   private readonly listings = new Map<string, Listing>();
   private readonly counts = new Map<string, number>();
   private readonly changes = new Map<string, boolean | "gone">();
-  /** Values that are missed are most likely those of this listing, in order. */
+  /** The most recently used listing. Its values are fetched in batches, because they are likely to be read in order. */
   private latest: Listing | undefined;
 
   constructor(reader: EtcdReader) {
     this.reader = reader;
   }
 
-  /** @param computation  must change nothing but what it makes itself */
+  /** Reruns `computation` until all the data that it needs has been fetched. It must have no side effects. */
   async compute<T>(computation: () => T): Promise<T> {
     for (;;) {
       try {
@@ -60,12 +60,12 @@ export class FetchedStore implements DraftBase, CheckedStore {
     }
   }
 
-  /** What the key holds will not matter, so it is not read. */
+  /** Treats a key as absent without reading it, for use when its current state cannot affect the result. */
   ignore(key: Uint8Array): void {
     this.heads.set(toLatin1(key), undefined);
   }
 
-  /** Fetches keys that will be needed, by one request. Unless all are ignored, the reader has its revision afterwards. */
+  /** Prefetches keys in one batch. This also fixes the reader's revision, unless all keys were passed to `ignore`. */
   async fetch(wanted: readonly { readonly key: Uint8Array; readonly keysOnly: boolean }[]): Promise<void> {
     const requests = new Map<string, (typeof wanted)[number]>();
     for (const request of wanted) {
@@ -121,7 +121,7 @@ export class FetchedStore implements DraftBase, CheckedStore {
     return { keys: keys.slice(0, limit), more: known.more || keys.length > limit };
   }
 
-  /** All that `keys` has seen of a span. */
+  /** Returns the keys fetched so far for a range, or undefined if the range has not been listed. */
   listingOf(span: KeySpan): Listing | undefined {
     return this.listings.get(spanName(span));
   }
@@ -136,7 +136,7 @@ export class FetchedStore implements DraftBase, CheckedStore {
       const newer = { minModRevision: revision + 1, limit: 1, keysOnly: true };
       const responses = await this.reader.read(rangesOf(span).map((range) => ({ ...range, ...newer })));
       if (responses.flatMap(pairsIn).length > 0) return true;
-      // All keys of now were there then. If there were more, some have been deleted.
+      // Every current key already existed at `revision`, so a different count means that keys were deleted.
       const before = await this.reader.at(Math.max(1, revision)).count(span).catch(unless("COMPACTED"));
       return before === undefined ? "gone" : before !== (await this.reader.count(span));
     });

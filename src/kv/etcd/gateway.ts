@@ -15,7 +15,7 @@ export class EtcdGateway {
   readonly port: ClientPort;
   private readonly engine: EtcdEngine;
 
-  /** @throws KvServerError, CertificateError, RpcTransportError `LISTEN_FAILED` (the promise) */
+  /** Starts a gateway. Rejects with `KvServerError`, `CertificateError` or `RpcTransportError` (`LISTEN_FAILED`). */
   static async start(options: EtcdGatewayOptions): Promise<EtcdGateway> {
     const gateway = new EtcdGateway(options);
     try {
@@ -44,7 +44,7 @@ export class EtcdGateway {
     this.engine = engine;
   }
 
-  /** Answers the calls in flight, and ends. */
+  /** Responds to the calls in flight, and then shuts down. */
   async stop(): Promise<void> {
     this.engine.leave();
     await this.port.close();

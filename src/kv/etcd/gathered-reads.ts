@@ -1,22 +1,22 @@
 import type { RangeRequest, ResponseOp__Output } from "../gen/etcd.ts";
-import type { EtcdClient, Manner } from "./client.ts";
+import type { EtcdClient, RequestKind } from "./client.ts";
 import { EtcdError } from "./errors.ts";
 import type { EtcdCall } from "./etcd-call.ts";
 import { readingOf } from "./range-requests.ts";
 import type { StoredRights } from "./stored-rights.ts";
 
-/** Below etcd's default of 128 operations in a transaction. */
+/** The maximum number of reads in a batch. It is below etcd's default limit of 128 operations per transaction. */
 export const READS_AT_ONCE = 100;
-/** A read with its value counts as so many, so that an answer of the largest values still fits. */
+/** A read that returns a value counts as this many reads, so that a batch of the largest values fits in a response. */
 const VALUE_WEIGHT = 3;
-/** The longest that reads wait for the request before them. */
+/** The longest time that a batch of reads waits for the previous batch to finish. */
 const GATHER_MS = 2;
-/** A call with less time left does not try again by itself. */
+/** After a transient failure of its batch, a call is retried separately only if it has this much time left. */
 const LAST_MS = 500;
 
 export interface ReadAnswer {
   readonly responses: ResponseOp__Output[];
-  /** Of the store. */
+  /** The store's revision when etcd served the reads. */
   readonly revision: number;
 }
 
@@ -27,25 +27,25 @@ interface Waiting {
 }
 
 /**
- * Sends reads to etcd, and with each request asks whether the rights have changed. Linearizable reads of single keys that
- * wait together go as one batch. None joins a request that has left, so each sees all that was written before it.
+ * Sends reads to etcd, and checks in each request whether the permissions have changed. Concurrent linearizable reads
+ * of single keys are batched. A read never joins a batch that has been sent, so it sees all earlier writes.
  */
 export class GatheredReads {
   private readonly etcd: EtcdClient;
   private readonly rights: StoredRights;
-  private readonly manner: Manner;
+  private readonly requestKind: RequestKind;
   private waiting: Waiting[] = [];
   private weight = 0;
-  private underWay = 0;
+  private inFlight = 0;
   private cancel: (() => void) | undefined;
 
-  constructor(etcd: EtcdClient, rights: StoredRights, manner: Manner = "repeatable") {
-    this.manner = manner;
+  constructor(etcd: EtcdClient, rights: StoredRights, requestKind: RequestKind = "repeatable") {
+    this.requestKind = requestKind;
     this.etcd = etcd;
     this.rights = rights;
   }
 
-  /** @throws EtcdError (the promise) */
+  /** Reads the ranges, in a batch with other calls if possible. Rejects with `EtcdError`. */
   read(call: EtcdCall, ranges: readonly RangeRequest[], serializable: boolean): Promise<ReadAnswer> {
     if (serializable || ranges.some(({ rangeEnd, revision = 0 }) => rangeEnd !== undefined || revision !== 0))
       return this.ask(call, ranges, serializable);
@@ -54,7 +54,7 @@ export class GatheredReads {
     this.weight += weight;
     return new Promise((resolve) => {
       if (this.waiting.push({ call, ranges, resolve }) > 1) return;
-      if (this.underWay === 0) this.etcd.clock.endOfTurn(() => this.send());
+      if (this.inFlight === 0) this.etcd.clock.endOfTurn(() => this.send());
       else this.cancel = this.etcd.clock.after(GATHER_MS, () => this.send());
     });
   }
@@ -65,9 +65,9 @@ export class GatheredReads {
     this.cancel?.();
     this.waiting = [];
     this.weight = 0;
-    this.underWay += 1;
+    this.inFlight += 1;
     void this.askFor(waiting).then(() => {
-      if (--this.underWay === 0) this.send();
+      if (--this.inFlight === 0) this.send();
     });
   }
 
@@ -84,9 +84,9 @@ export class GatheredReads {
       }
     } catch (error) {
       // One key that is denied, or one call whose time is over, must not fail the others.
-      const isPassing = error instanceof EtcdError && error.isPassing;
+      const isTransient = error instanceof EtcdError && error.isTransient;
       for (const { call, ranges, resolve } of waiting) {
-        const isOwn = waiting.length === 1 || (isPassing && call.leftMs < LAST_MS);
+        const isOwn = waiting.length === 1 || (isTransient && call.leftMs < LAST_MS);
         resolve(isOwn ? asked : this.ask(call, ranges, false));
       }
     }
@@ -100,7 +100,11 @@ export class GatheredReads {
     const { etcd, rights } = this;
     const { epoch } = rights;
     const reading = readingOf([...ranges, ...rights.questions], serializable);
-    const { header, responses } = await etcd.exchange(call, serializable ? "local" : this.manner, reading);
+    const { header, responses } = await etcd.exchange(
+      call,
+      serializable ? "local" : this.requestKind,
+      reading,
+    );
     if (epoch !== rights.epoch) return this.ask(call, ranges, serializable);
     const revision = Number(header!.revision);
     rights.answered(responses.splice(ranges.length), revision, epoch);

@@ -9,7 +9,7 @@ import { EtcdReader } from "./reader.ts";
 import { TESTED_VERSIONS, traitsOf } from "./versions.ts";
 
 export type EtcdEvent =
-  /** All is well with etcd, for the first time or again. */
+  /** etcd is healthy, for the first time or after a problem. */
   | { readonly kind: "etcdServes"; readonly version: string; readonly members: number }
   | { readonly kind: "etcdProblem"; readonly message: string }
   /** The gateway cannot go on; the process must end. */
@@ -19,14 +19,14 @@ const PROXY_WITH_PASSWORD =
   "with password authentication, recent versions of etcd grpc-proxy do not renew leases or locks, and can stall watches; list etcd's members in --etcd instead of the proxy";
 
 const LOOK_MS = 1_000;
-/** To count keys etcd walks over all of them. That may take this share of its time. */
+/** The maximum share of the time spent on counting keys, for which etcd has to visit every key. */
 const COUNTING_SHARE = 0.01;
 
-/** Looks at etcd every second: tells the operator what changes, and keeps rights and feeds from going stale. */
+/** Checks etcd every second. It reports changes in health, refreshes the permissions and restarts stalled watches. */
 export class EtcdHealth {
   private readonly parts: ClusterParts;
   private readonly onEvent: (event: EtcdEvent) => void;
-  private told: string | undefined;
+  private reportedState: string | undefined;
   private readonly warnings = new Set<string>();
   private counted = { keys: 0, againMs: 0 };
   private cancel: () => void = () => {};
@@ -39,8 +39,8 @@ export class EtcdHealth {
   }
 
   /**
-   * An etcd that is down is waited for.
-   * @throws KvServerError `USAGE` (the promise) when etcd answers, and does not let the gateway in
+   * Starts the periodic checks, even if etcd is down. Rejects with `KvServerError` (`USAGE`) if etcd denies the gateway
+   * access.
    */
   async start(): Promise<void> {
     const failure = await this.read();
@@ -54,7 +54,7 @@ export class EtcdHealth {
     this.cancel();
   }
 
-  /** Makes a linearizable read. Resolves with what is in its way; undefined: nothing. */
+  /** Tests etcd with a linearizable read. Resolves with the error, or with undefined on success. */
   async read(): Promise<EtcdError | undefined> {
     const { etcd, watchers, lockWaiters } = this.parts;
     const reader = new EtcdReader(this.parts, etcd.newCall());
@@ -69,7 +69,7 @@ export class EtcdHealth {
     return undefined;
   }
 
-  /** For KV_STATUS. */
+  /** Builds the response to KV_STATUS. */
   async status(): Promise<KvServerStatus> {
     const cluster = await this.parts.members.look();
     const { members, leader, latest, versions, strays } = cluster;
@@ -152,15 +152,15 @@ export class EtcdHealth {
       ...strays.map(strayText),
     ]);
     const problem = [...problems].join("; and ") || undefined;
-    // Which member fails first differs from one look to the next.
+    // Compare error codes instead of messages, which name whichever member happened to fail first.
     const state = failure === undefined ? (problem ?? version) : `${failure.code} ${cluster.strays}`;
-    if (state !== this.told)
+    if (state !== this.reportedState)
       this.onEvent(
         problem === undefined
           ? { kind: "etcdServes", version, members: cluster.members.length }
           : { kind: "etcdProblem", message: problem },
       );
-    this.told = state;
+    this.reportedState = state;
     this.cancel = this.parts.etcd.clock.after(LOOK_MS, () => {
       this.read()
         .then((next) => this.report(next))

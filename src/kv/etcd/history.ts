@@ -4,27 +4,27 @@ import { hasCode, Refused } from "./errors.ts";
 import { type EtcdRevision, revisionsFrom, type WatchParts } from "./revisions.ts";
 import type { WatchAnswer } from "./watch-answer.ts";
 
-/** For each watch that is behind, etcd reads all later revisions into its memory. */
+/** The limit on concurrent catch-up watches. For each of them, etcd loads all later revisions into memory. */
 const RUNNING_PASSES_MAX = 3;
-/** This includes the paused passes, each of which keeps a message in memory. */
+/** The limit on catch-up watches, including paused watches, each of which keeps a message in memory. */
 const PASSES_MAX = 6;
-/** A paused pass ends if no call has used it for this long. */
+/** A paused catch-up watch ends if no call has used it for this long. */
 const IDLE_MS = 30_000;
 const TOO_MANY = "too many watchers are catching up with etcd's history; retry later";
 
-interface Rider {
+interface Subscriber {
   readonly answer: WatchAnswer;
   readonly feed: Pick<ChangeFeed, "after">;
   leave(failure?: unknown): void;
 }
 
 /**
- * One watch of etcd that runs through old revisions. A message from etcd can fill many answers, so the pass keeps its
- * latest message, and pauses until a call needs the next one.
+ * A catch-up watch: an etcd watch that passes through old revisions. A message from etcd can fill many responses, so
+ * the pass keeps its latest message, and pauses until a call needs the next message.
  */
 interface Pass {
   readonly withPrevious: boolean;
-  readonly riders: Set<Rider>;
+  readonly subscribers: Set<Subscriber>;
   readonly end: AbortController;
   /** The revisions of the latest message: all after `after`, up to `through`. */
   latest: readonly EtcdRevision[];
@@ -36,11 +36,13 @@ interface Pass {
   resume: () => void;
 }
 
-/** Changes that are older than a feed has. Calls share a pass that has not come to their revision yet. */
+/**
+ * Serves changes that are too old for a `ChangeFeed`. Calls share a catch-up watch that has not passed their revision.
+ */
 export class EtcdHistory {
   private readonly parts: WatchParts;
   private readonly passes = new Set<Pass>();
-  /** How long a pass may wait for a message, even if its calls time out. */
+  /** How long a catch-up watch may wait for a message, even if the calls that use it time out. */
   private patienceMs = 0;
 
   constructor(parts: WatchParts) {
@@ -48,12 +50,12 @@ export class EtcdHistory {
   }
 
   /**
-   * Adds revisions to the answer until it has news, the feed has the rest, or `signal` is aborted.
-   * @throws Refused (the promise)
+   * Adds old revisions to `answer` until it has events to return, it has caught up with `feed`, or `signal` is aborted.
+   * Rejects with `Refused`.
    */
   async read(
     answer: WatchAnswer,
-    feed: Rider["feed"],
+    feed: Subscriber["feed"],
     withPrevious: boolean,
     signal: AbortSignal,
   ): Promise<void> {
@@ -65,30 +67,35 @@ export class EtcdHistory {
         answer.skipThrough(pass.through);
         continue;
       }
-      const failure = await this.ride(pass, answer, feed, signal);
+      const failure = await this.subscribe(pass, answer, feed, signal);
       // The pass may have been at an older revision than this call needs.
-      const isOfOthers = hasCode(failure, "COMPACTED") && answer.next > pass.through + 1;
-      if (failure !== undefined && !isOfOthers) throw failure;
+      const affectsOnlyOthers = hasCode(failure, "COMPACTED") && answer.next > pass.through + 1;
+      if (failure !== undefined && !affectsOnlyOthers) throw failure;
     }
   }
 
-  /** Ends the passes that are not used any more. */
+  /** Ends idle catch-up watches. */
   sweep(): void {
     const nowMs = this.parts.etcd.clock.nowMs();
     for (const pass of this.passes)
-      if (pass.riders.size === 0 && nowMs - pass.usedMs > IDLE_MS) this.drop(pass);
+      if (pass.subscribers.size === 0 && nowMs - pass.usedMs > IDLE_MS) this.drop(pass);
   }
 
-  /** Ends all passes. The calls that are using them fail with `failure`, or start over if there is none. */
+  /** Ends all catch-up watches. Their calls fail with `failure`, or start over if it is undefined. */
   clear(failure?: Refused): void {
     for (const pass of this.passes) this.drop(pass, failure);
   }
 
-  /** Resolves when the call leaves the pass, with the failure if there was one. */
-  private ride(pass: Pass, answer: WatchAnswer, feed: Rider["feed"], signal: AbortSignal): Promise<unknown> {
+  /** Subscribes a call to a catch-up watch. Resolves when the subscription ends, with the error if there was one. */
+  private subscribe(
+    pass: Pass,
+    answer: WatchAnswer,
+    feed: Subscriber["feed"],
+    signal: AbortSignal,
+  ): Promise<unknown> {
     return new Promise((resolve) => {
       const leave = (failure?: unknown): void => {
-        pass.riders.delete(rider);
+        pass.subscribers.delete(subscriber);
         signal.removeEventListener("abort", giveUp);
         resolve(failure);
       };
@@ -96,13 +103,13 @@ export class EtcdHistory {
         leave();
         pass.usedMs = this.parts.etcd.clock.nowMs();
         const waitedMs = pass.usedMs - pass.waitingSinceMs;
-        if (pass.riders.size > 0 || waitedMs < this.patienceMs) return;
+        if (pass.subscribers.size > 0 || waitedMs < this.patienceMs) return;
         // The member may hang, so the next call gets a new stream. That stream gets longer, in case the link is slow.
         this.patienceMs = 2 * waitedMs;
         this.drop(pass);
       };
-      const rider = { answer, feed, leave };
-      pass.riders.add(rider);
+      const subscriber = { answer, feed, leave };
+      pass.subscribers.add(subscriber);
       signal.addEventListener("abort", giveUp);
       pass.resume();
     });
@@ -114,14 +121,16 @@ export class EtcdHistory {
       .filter((pass) => pass.withPrevious === withPrevious && pass.after < next)
       .filter((pass) => next <= pass.through || !pass.end.signal.aborted)
       .sort((a, b) => b.through - a.through);
-    const paused = all.filter(({ riders }) => riders.size === 0).sort((a, b) => a.usedMs - b.usedMs);
+    const paused = all
+      .filter(({ subscribers }) => subscribers.size === 0)
+      .sort((a, b) => a.usedMs - b.usedMs);
     const isBusy = all.length - paused.length >= RUNNING_PASSES_MAX;
     if (nearest !== undefined && (next <= nearest.through + 1 || isBusy)) return nearest;
     if (isBusy) throw new Refused(KvStatus.KV_BUSY, TOO_MANY);
     if (all.length === PASSES_MAX) this.drop(paused[0]!);
     const pass: Pass = {
       withPrevious,
-      riders: new Set(),
+      subscribers: new Set(),
       end: new AbortController(),
       latest: [],
       after: next - 1,
@@ -137,7 +146,7 @@ export class EtcdHistory {
 
   private run(pass: Pass): Promise<void> {
     const { etcd } = this.parts;
-    return etcd.persist(etcd.newCall(), "watch", async (connection, envelope) => {
+    return etcd.withFailover(etcd.newCall(), "watch", async (connection, envelope) => {
       const query = { after: pass.through, withPrevious: pass.withPrevious, signal: pass.end.signal };
       for await (const revisions of revisionsFrom(connection, envelope, this.parts, query)) {
         if (revisions.length === 0) continue;
@@ -146,13 +155,13 @@ export class EtcdHistory {
         pass.through = revisions.at(-1)!.revision;
         pass.usedMs = etcd.clock.nowMs();
         this.patienceMs = 2 * (pass.usedMs - pass.waitingSinceMs);
-        const hasReachedFeed = [...pass.riders].every(({ feed }) => pass.through >= feed.after);
-        for (const { answer, feed, leave } of pass.riders) {
+        const hasReachedFeed = [...pass.subscribers].every(({ feed }) => pass.through >= feed.after);
+        for (const { answer, feed, leave } of pass.subscribers) {
           for (const revision of revisions) answer.add(revision);
           if (answer.hasNews || answer.next > feed.after) leave();
         }
         if (hasReachedFeed) return pass.end.abort();
-        if (pass.riders.size === 0)
+        if (pass.subscribers.size === 0)
           await new Promise<void>((resolve) => {
             pass.resume = resolve;
           });
@@ -165,6 +174,6 @@ export class EtcdHistory {
     this.passes.delete(pass);
     pass.end.abort();
     pass.resume();
-    for (const rider of pass.riders) rider.leave(failure);
+    for (const subscriber of pass.subscribers) subscriber.leave(failure);
   }
 }

@@ -17,7 +17,7 @@ const FIRST_REVISION = 2;
 /** The outcome of looking for an earlier change. "unknown" means that the search could not go back far enough. */
 type Change = KvEvent | "none" | "unknown";
 
-/** KV_HISTORY: each pair names the revision before which the one that it has replaced can be read. */
+/** Serves KV_HISTORY. It finds each earlier version by reading the key just before the later version's revision. */
 export async function historyOf(
   reader: EtcdReader,
   call: EtcdCall,
@@ -42,7 +42,7 @@ export async function historyOf(
           : { kind: KvEventKind.KV_EVENT_PUT, pair, previous: null };
     } catch (error) {
       if (!(error instanceof EtcdError) || events.length === 0) throw error;
-      if (error.isPassing) return toBeContinued;
+      if (error.isTransient) return toBeContinued;
       change = "unknown";
     }
     if (typeof change === "string") return { events, next: 0, cutOff: change === "unknown" };

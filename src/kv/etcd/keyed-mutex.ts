@@ -1,8 +1,8 @@
 import { toLatin1 } from "../protocol/model/latin1.ts";
 
 /**
- * Lets writes that depend on the same keys go one after the other. Side by side all but one would fail their
- * compares, again and again.
+ * Serializes writes that depend on the same keys. If they ran concurrently, all but one would fail their comparisons on
+ * each attempt.
  */
 export class KeyedMutex {
   private readonly lasts = new Map<string, Promise<unknown>>();

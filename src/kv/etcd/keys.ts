@@ -6,21 +6,21 @@ import { endOfPrefix } from "../protocol/key-prefix.ts";
 import { toLatin1 } from "../protocol/model/latin1.ts";
 import { Refused } from "./errors.ts";
 
-/*
- * Clients' keys are etcd's keys, unchanged. One prefix belongs to the gateways (`idl/gateway.x`), and is cut
- * out of every span.
+/**
+ * The key layout in etcd. Clients' keys are stored unchanged. One prefix is reserved for the gateways
+ * (`idl/gateway.x`), and is excluded from every key range.
  */
 
 const PREFIX = "__sundial/";
 const RESERVED = { start: Buffer.from(PREFIX), end: endOfPrefix(Buffer.from(PREFIX)) };
-/** As a key it is the first one; as the end of a range it lies after the last one. */
+/** etcd's lowest key. As the end of a range, it means that there is no upper bound. */
 const ZERO = Buffer.of(0);
 
 export const NO_KEY: Uint8Array = new Uint8Array(0);
 export const ACCESS_KEY: Buffer = Buffer.from(`${PREFIX}access`);
 export const PROGRESS_KEY: Buffer = Buffer.from(`${PREFIX}progress`);
 
-/** Keys as etcd names them. */
+/** A key range in etcd's format. */
 export interface EtcdRange {
   readonly key: Uint8Array;
   readonly rangeEnd: Uint8Array;
@@ -38,12 +38,15 @@ export function sessionKey(session: Uint8Array): Buffer {
   return Buffer.from(`${PREFIX}session/${Buffer.from(session).toString("hex")}`);
 }
 
-/** Counters stay for ever, so there is a fixed number of them; a single one would make all queues wait for each other. */
+/**
+ * Returns the key of the counter for a lock or prefix. Names are hashed to 256 counters: counters are never deleted, so
+ * their number must be bounded, but a single counter would make all queues contend.
+ */
 export function counterKey(name: Uint8Array): Buffer {
   return Buffer.from(`${PREFIX}number/${Buffer.of(crc32(name) & 0xff).toString("hex")}`);
 }
 
-/** Exists while a write has priority on `key`, see `WritePriority`. */
+/** Returns the marker key that exists while a write has priority on `key`. See `WritePriority`. */
 export function priorityKey(key: Uint8Array): Buffer {
   return Buffer.from(`${PREFIX}priority/${crc32(key).toString(16)}`);
 }
@@ -52,13 +55,13 @@ export function isReserved(key: Uint8Array): boolean {
   return key[0] === RESERVED.start[0] && RESERVED.start.equals(key.subarray(0, PREFIX.length));
 }
 
-/** @throws Refused */
+/** Throws `Refused` if the key is reserved for the gateways. */
 export function requireOrdinary(key: Uint8Array): void {
   if (isReserved(key))
     throw new Refused(KvStatus.KV_INVALID, `keys that begin with ${PREFIX} are reserved on etcd`);
 }
 
-/** A span without the reserved keys: none, one or two ranges, in order. */
+/** Converts a key range to at most two etcd ranges, in order, that exclude the reserved keys. */
 export function rangesOf({ start, end }: KeySpan): EtcdRange[] {
   const key = start.length === 0 ? ZERO : start;
   const isBefore = (one: Uint8Array, bound: Uint8Array): boolean =>
@@ -76,7 +79,7 @@ export function spanName({ start, end }: KeySpan): string {
   return `${start.length} ${toLatin1(start)}${toLatin1(end)}`;
 }
 
-/** For a message. */
+/** Quotes and truncates a key for an error message. */
 export function shownKey(key: Uint8Array): string {
   return JSON.stringify(Buffer.from(key.subarray(0, 100)).toString());
 }

@@ -10,14 +10,14 @@ import { isOwnLease, ttlSeconds } from "./own-leases.ts";
 import { LEASE_GRANT, LEASE_KEEP_ALIVE, LEASE_LEASES, LEASE_REVOKE, LEASE_TIME_TO_LIVE } from "./protocol.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";
 
-/** etcd is asked about each lease by itself, so an answer to KV_LEASES has fewer than it could carry. */
+/** The page size of KV_LEASES. It is below the protocol's limit, because each lease needs its own request to etcd. */
 const LISTED_MAX = 500;
 const AT_ONCE = 100;
 
 /**
- * etcd's id for the name of a lease. The first bit does not count: etcd 3.4 forgets leases with negative ids
- * when it is restarted.
- * @throws Refused
+ * Converts a lease name to an etcd lease id. The top bit is dropped, because etcd 3.4 loses leases with negative ids
+ * when it restarts.
+ * @throws Refused if the id is reserved
  */
 export function leaseIdOf(name: Uint8Array): string {
   const id = String(BigInt.asUintN(63, Buffer.from(name).readBigUInt64BE()));
@@ -35,12 +35,12 @@ function millisecondsOf(seconds: string): number {
   return Math.max(0, Number(seconds) * 1_000);
 }
 
-/** Lets leases begin anew. Resolves with the time of each in milliseconds; 0: it had ended. */
+/** Renews leases. Resolves with the TTL of each lease in milliseconds, or with 0 for a lease that has expired. */
 export function keepAlive(etcd: EtcdClient, call: EtcdCall, ids: readonly string[]): Promise<number[]> {
-  // etcd's proxy answers in any order. A second try asks for those that are left.
+  // etcd's proxy responds in any order. A retry renews only the remaining leases.
   const times = new Map<string, number>();
   const left = new Set(ids);
-  return etcd.persist(call, "renewal", (connection, envelope, timeoutMs) =>
+  return etcd.withFailover(call, "renewal", (connection, envelope, timeoutMs) =>
     within(etcd.clock, timeoutMs, async (signal) => {
       // An abandoned attempt may have received the last response in the meantime.
       if (left.size === 0) return ids.map((one) => times.get(one)!);
@@ -54,7 +54,7 @@ export function keepAlive(etcd: EtcdClient, call: EtcdCall, ids: readonly string
   );
 }
 
-/** Clients' leases are etcd's leases. */
+/** Returns the handlers for the lease procedures. Each client lease maps directly to an etcd lease. */
 export function etcdLeaseAnswers(
   parts: EtcdParts,
 ): EtcdAnswers<"leaseGrant" | "leaseRenew" | "leaseRevoke" | "leases"> {
@@ -82,12 +82,12 @@ export function etcdLeaseAnswers(
     async leaseRevoke({ leases, onlyLate }, call) {
       await confirmRights(parts, call);
       const ok = { ended: 0, deleted: 0 };
-      // etcd ends the late ones by itself.
+      // etcd revokes expired leases automatically, so `onlyLate` leaves nothing to do.
       const ids = new Set(onlyLate ? [] : leases.map(leaseIdOf));
-      // A large call may not finish in time. When it comes again, it goes on with the leases that are left.
+      // A large call may time out. Skip leases that no longer exist, so that its retry makes progress.
       const existing = ids.size <= AT_ONCE ? undefined : await allIds(etcd, call).catch(unless("DENIED"));
       const left = existing?.filter((id) => ids.has(id)) ?? [...ids];
-      await someAtOnce(left, async (id) => {
+      await mapInBatches(left, async (id) => {
         const { keys } = await stateOf(etcd, call, id);
         if (
           (await etcd.ask(call, "conditional", LEASE_REVOKE, { id }).catch(unless("NO_LEASE"))) === undefined
@@ -100,14 +100,14 @@ export function etcdLeaseAnswers(
       return okWith(ok);
     },
     async leases({ from, consistency }, call) {
-      // A member lists what it has; after a linearizable read it has all.
+      // A member lists leases from its local state. A linearizable read first brings that state up to date.
       await new EtcdReader(parts, call, 0, consistency).read();
       const first = Buffer.from(from).readBigUInt64BE();
       const ids = (await allIds(etcd, call))
         .map(BigInt)
         .filter((id) => id >= first)
         .sort((a, b) => (a < b ? -1 : 1));
-      const states = await someAtOnce(ids.slice(0, LISTED_MAX), (id) => stateOf(etcd, call, String(id)));
+      const states = await mapInBatches(ids.slice(0, LISTED_MAX), (id) => stateOf(etcd, call, String(id)));
       return okWith({
         leases: states
           .filter(({ ttlMs }) => ttlMs > 0)
@@ -118,14 +118,14 @@ export function etcdLeaseAnswers(
   };
 }
 
-export async function someAtOnce<Item, Result>(
+export async function mapInBatches<Item, Result>(
   items: readonly Item[],
   work: (item: Item) => Promise<Result>,
 ): Promise<Result[]> {
   const results: Result[] = [];
   for (let at = 0; at < items.length; at += AT_ONCE) {
     const some = items.slice(at, at + AT_ONCE).map(work);
-    // Nothing may still be on its way when a failure is reported.
+    // No request may still be in flight when a failure is reported.
     await Promise.allSettled(some);
     results.push(...(await Promise.all(some)));
   }
@@ -137,7 +137,10 @@ async function allIds(etcd: EtcdClient, call: EtcdCall): Promise<string[]> {
   return leases.map(({ id }) => id).filter((id) => !isOwnLease(id));
 }
 
-/** @param countsKeys  false: `keys` is 0, which saves etcd sending them all */
+/**
+ * Fetches a lease's TTL, remaining time and number of keys.
+ * @param countsKeys if false, the result reports 0 keys, which saves etcd from sending them all
+ */
 export async function stateOf(
   etcd: EtcdClient,
   call: EtcdCall,

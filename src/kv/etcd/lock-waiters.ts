@@ -8,7 +8,7 @@ import { pairOf } from "./pair.ts";
 import { WATCH } from "./protocol.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";
 
-/** A place that waits for its turn. It is remembered between the calls of its client. */
+/** A waiter in a lock's queue. The gateway remembers it between the calls of its client. */
 export interface LockWaiter {
   readonly standing: KvLockOk;
   readonly lease: string;
@@ -77,7 +77,7 @@ export class LockWaiters {
     return waiter;
   }
 
-  /** Remembers a new place if its lock is already watched, so that its first wait can start without a request. */
+  /** Registers a new waiter if its lock is already watched, so that its first wait can start without a request. */
   expect(standing: KvLockOk, lease: string, grantedMs: number): void {
     if (standing.held || !this.queues.has(toLatin1(lockOf(standing.place)))) return;
     this.add(standing, lease).grantedMs = grantedMs;
@@ -128,7 +128,10 @@ export class LockWaiters {
     for (const { end } of this.queues.values()) end.abort();
   }
 
-  /** The watch misses earlier deletions. Starting it at a past revision would take up to 100 ms, unlike a read. */
+  /**
+   * Polls the waiter's predecessor until the queue's watch exists, because the watch misses earlier deletions. Starting
+   * the watch at a past revision would take up to 100 ms, unlike a read.
+   */
   private async pollUntilWatched(queue: WatchedQueue, waiter: LockWaiter): Promise<void> {
     const { etcd } = this.parts;
     let isWatched = await orTimeout(etcd.clock, POLL_MS, queue.created);
@@ -178,7 +181,7 @@ export class LockWaiters {
     const span = queueOf(name);
     const create = { key: span.start, rangeEnd: span.end, filters: ["NOPUT" as const] };
     etcd
-      .persist(etcd.newCall(), "lockWatch", async (connection, envelope) => {
+      .withFailover(etcd.newCall(), "lockWatch", async (connection, envelope) => {
         try {
           for await (const response of connection.stream(WATCH, [{ create }], envelope, end.signal)) {
             if (response.canceled) return;

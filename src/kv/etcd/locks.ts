@@ -29,7 +29,7 @@ import { type EtcdWrite, WriteOnce, type WriterParts } from "./writer.ts";
 /** In a busy queue, the number of a place is at most this much greater than that of its predecessor. */
 const NEARBY = 32;
 
-/** Locks, as in Sundial's own store: a queue of keys, each bound to a lease of its own. */
+/** Returns the handler for KV_LOCK. As in the native engine, a lock is a queue of keys, each with its own lease. */
 export function lockAnswers(parts: WriterParts, waiters: LockWaiters): EtcdAnswers<"lock"> {
   return {
     lock: (args, call, context) =>
@@ -48,7 +48,7 @@ export function lockWaitAnswers(
       let waiter = args.waitMs === 0 ? undefined : waiters.find(args.place);
       let validMs: number;
       if (waiter === undefined) {
-        const { result, lease } = await keep(parts, call, args.place, checked);
+        const { result, lease } = await renewPlace(parts, call, args.place, checked);
         if (!("ok" in result) || result.ok.held || args.waitMs === 0) return result;
         waiter = waiters.add(result.ok, lease);
         validMs = result.ok.validMs;
@@ -60,7 +60,9 @@ export function lockWaitAnswers(
       const outdated = waiter.outdated.signal;
       const waitMs = waiters.align(patienceOf(args, validMs));
       const wait = (over: AbortSignal): Promise<void> => firstAbort([over, outdated]);
-      await call.aside(() => waits.run(context, (gone) => within(parts.etcd.clock, waitMs, wait, gone)));
+      await call.pauseDeadline(() =>
+        waits.run(context, (gone) => within(parts.etcd.clock, waitMs, wait, gone)),
+      );
       let result = outdated.aborted
         ? undefined
         : await unchangedStanding(new EtcdReader(parts, call), waiter, validMs);
@@ -122,13 +124,14 @@ function placeFor(
       };
     },
     again: async (_reader, _revision, { number }) =>
-      (await keep(parts, call, placeOf(name, number + 1), checked)).result,
+      (await renewPlace(parts, call, placeOf(name, number + 1), checked)).result,
   };
 }
 
 /**
- * Numbered keys under `NAME/` have the same form as places. A lock advances their counter as well as its own, so a
- * concurrent lock and numbered put conflict, and the second one sees the key of the first.
+ * Returns the counters that a lock request advances: its own, and the counter for numbered keys under `NAME/`. Those
+ * keys look like the lock's queue entries, so a concurrent lock and numbered put must conflict. The second of them then
+ * sees the key of the first.
  */
 function counterKeysOf(name: Uint8Array): Buffer[] {
   const own = counterKey(name);
@@ -146,7 +149,10 @@ function placeBefore(place: Uint8Array): RangeRequest {
   };
 }
 
-/** To find the last key of a range, etcd loads and sorts all of it. These two reads usually avoid that. */
+/**
+ * Returns two reads that usually find the previous key in a lock's queue. They avoid asking for the last key of the
+ * whole range, which etcd would have to load and sort.
+ */
 function predecessorReads(place: Uint8Array): RangeRequest[] {
   const name = lockOf(place);
   const number = Number.parseInt(toLatin1(place.subarray(name.length + 1)), 16);
@@ -204,8 +210,8 @@ async function standing(reader: EtcdReader, place: Uint8Array, validMs: number):
   return { result: placed(place, own.createRevision, before, validMs, reader.revision), lease: own.lease };
 }
 
-/** Renews a place, and says where it stands. */
-async function keep(
+/** Renews the lease of a lock's holder or waiter, and returns its position in the queue. */
+async function renewPlace(
   parts: EtcdParts,
   call: EtcdCall,
   place: Uint8Array,
@@ -218,7 +224,10 @@ async function keep(
   return { result: validMs === 0 ? LOST : okWith({ ...result.ok, validMs }), lease };
 }
 
-/** New places join at the end, so a waiter keeps its position while its own key and its predecessor exist. */
+/**
+ * Returns a waiter's cached queue position, or undefined if it is outdated. New waiters join at the end, so the
+ * position is valid while the waiter's key and its predecessor exist.
+ */
 async function unchangedStanding(
   reader: EtcdReader,
   waiter: LockWaiter,

@@ -12,7 +12,7 @@ import type { EtcdClient } from "./client.ts";
 import { type EtcdEndpoint, type MemberReport, UNKNOWN_LEADER } from "./endpoint.ts";
 import { ETCD_CORRUPT, ETCD_FULL } from "./errors.ts";
 
-/** A member of etcd, and what it has said of itself; undefined: it did not answer. */
+/** An etcd member and its reported status, which is undefined if the member did not respond. */
 export interface SeenMember {
   readonly seat: KvSeat;
   readonly status: StatusResponse__Output | undefined;
@@ -20,9 +20,9 @@ export interface SeenMember {
 
 export interface SeenCluster {
   readonly members: readonly SeenMember[];
-  /** Its number among the members; 0: there is none. See KV_LEADER_UNTOLD. */
+  /** The leader's member number, 0 if there is no leader, or KV_LEADER_UNTOLD if its identity is hidden. */
   readonly leader: number;
-  /** Of the member that has come furthest. */
+  /** The status of the member with the highest Raft index. */
   readonly latest: StatusResponse__Output | undefined;
   /** The distinct versions of the members that responded. */
   readonly versions: readonly string[];
@@ -30,21 +30,23 @@ export interface SeenCluster {
   readonly strays: readonly string[];
 }
 
-/** Who the members of etcd are and how they are doing. They are numbered from 1, in the order of their names. */
+/** Tracks etcd's members and their status. Members are numbered from 1, in the order of their names. */
 export class EtcdMembers {
   private readonly etcd: EtcdClient;
   private known: readonly Member__Output[] = [];
-  /** To members that `--etcd` does not name, by the URLs that they advertise. Only their status is asked for. */
+  /**
+   * Endpoints for the members that `--etcd` does not list, by advertised URL. They are only probed for their status.
+   */
   private readonly others = new Map<string, EtcdEndpoint>();
-  /** The ids of the members that have answered at the named endpoints. */
-  private readonly met = new Map<EtcdEndpoint, string>();
+  /** The id of the member that last responded at each configured endpoint. */
+  private readonly memberIds = new Map<EtcdEndpoint, string>();
   private looking: Promise<SeenCluster> | undefined;
 
   constructor(etcd: EtcdClient) {
     this.etcd = etcd;
   }
 
-  /** Asks all members. Calls at the same time share the answers. */
+  /** Probes all members. Concurrent calls share the result. */
   look(): Promise<SeenCluster> {
     this.looking ??= this.lookNow(true).finally(() => {
       this.looking = undefined;
@@ -61,12 +63,12 @@ export class EtcdMembers {
     const unlisted = this.unnamed();
     const { reports, strays } = await this.etcd.pin.survey(unlisted);
     const named = [...reports].filter(([endpoint]) => !unlisted.includes(endpoint));
-    for (const [endpoint, { status }] of named) this.met.set(endpoint, status.header!.memberId);
+    for (const [endpoint, { status }] of named) this.memberIds.set(endpoint, status.header!.memberId);
     // A deposed leader may not have noticed the election yet.
     const [leading] = named
       .filter(([, { status }]) => status.leader === status.header!.memberId)
       .sort(([, a], [, b]) => Number(b.status.header!.raftTerm) - Number(a.status.header!.raftTerm));
-    // Any other member would hand each write on to this one.
+    // Prefer the leader, because any other member would forward each write to it.
     if (leading !== undefined) this.etcd.prefer(leading[0]);
     const listing = [...(leading === undefined ? [] : [leading]), ...named].filter(
       ([, { members }]) => members !== undefined,
@@ -111,7 +113,7 @@ export class EtcdMembers {
     // The token must not go out in plain text where TLS was asked for.
     const scheme = endpoints[0]!.url.replace(/\/\/.*/, "//");
     const urls = this.known
-      .filter(({ id }) => ![...this.met.values()].includes(id))
+      .filter(({ id }) => ![...this.memberIds.values()].includes(id))
       .flatMap(({ clientUrls }) => clientUrls.find((url) => url.startsWith(scheme)) ?? [])
       .filter((url) => endpoints.every((endpoint) => endpoint.url !== url));
     for (const [url, endpoint] of this.others)

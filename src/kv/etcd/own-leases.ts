@@ -5,12 +5,11 @@ import { unless } from "./errors.ts";
 import type { EtcdCall } from "./etcd-call.ts";
 import { LEASE_GRANT, LEASE_REVOKE, LEASE_TIME_TO_LIVE } from "./protocol.ts";
 
-/*
- * Leases that the gateways take for themselves. The first four bytes of their ids say so; clients can neither
- * see nor name them.
+/**
+ * The gateways' internal leases, marked by the first four bytes of their ids. Clients can neither list nor use them.
  */
 
-/** "Sund" and "Sunl" */
+/** The id prefixes of internal leases: "Sund" and "Sunl" in ASCII. */
 const MARKS = { sessions: 0x5375_6e64n, place: 0x5375_6e6cn };
 
 export type OwnLeaseKind = keyof typeof MARKS;
@@ -21,14 +20,16 @@ export function isOwnLease(id: string, kind?: OwnLeaseKind): boolean {
   return kind === undefined ? Object.values(MARKS).includes(mark) : mark === MARKS[kind];
 }
 
-/** etcd counts whole seconds, and a lease must not end early. */
+/** Converts a TTL to etcd's whole seconds. It rounds up, because a lease must not expire early. */
 export function ttlSeconds(ttlMs: number): number {
   return Math.ceil(ttlMs / 1_000);
 }
 
-/** A lease takes the records of sessions for this long, … */
+/** How long session records are attached to the same lease before a new lease is granted. */
 const USE_MS = 60_000;
-/** … or this many sessions: for each put, etcd checks a non-root user's permission on every key of the lease. */
+/**
+ * The limit on sessions per lease. For each put, etcd checks a non-root user's permission on every key of the lease.
+ */
 const SESSIONS_MAX = 500;
 
 export class OwnLeases {
@@ -56,18 +57,18 @@ export class OwnLeases {
     }
   }
 
-  /** Ends a lease that is not needed any more. If that fails, it ends when its time is over. */
+  /** Revokes a lease in the background. If that fails, the lease expires later. */
   discard(id: string): void {
     this.etcd.ask(this.etcd.newCall(), "repeatable", LEASE_REVOKE, { id }).catch(() => {});
   }
 
-  /** A lease that lasts well beyond KV_SESSION_MIN_MS from now. */
+  /** Returns a shared lease for a session record. The lease lasts well beyond KV_SESSION_MIN_MS from now. */
   forSession(recordKey: Buffer): Promise<string> {
     const { clock } = this.etcd;
     const sinceMs = clock.nowMs();
     const sinceDayMs = clock.timeOfDayMs();
     let { current } = this;
-    // The first clock stands still while the machine sleeps, and the second can be set back.
+    // Check both clocks: the monotonic clock stops while the machine sleeps, and the wall clock can be set back.
     if (
       current === undefined ||
       Math.max(sinceMs - current.sinceMs, sinceDayMs - current.sinceDayMs) > USE_MS ||
@@ -82,7 +83,7 @@ export class OwnLeases {
     return current.id;
   }
 
-  /** Whether a lease of `forSession` was revoked by somebody else. Then the next session gets a new one. */
+  /** Checks whether a lease from `forSession` has been revoked. If so, the next session gets a new lease. */
   async isLost(call: EtcdCall, lease: Promise<string>): Promise<boolean> {
     const { grantedTtl } = await this.etcd.ask(call, "repeatable", LEASE_TIME_TO_LIVE, { id: await lease });
     if (grantedTtl === "0") this.forget(lease);

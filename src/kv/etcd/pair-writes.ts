@@ -22,7 +22,7 @@ import { isOwnLease, type OwnLeases } from "./own-leases.ts";
 import { pairsIn } from "./pair.ts";
 import { type EtcdWrite, WriteOnce, type WriterParts } from "./writer.ts";
 
-/** KV_PUT and KV_DELETE. As a rule each is one request: nothing is read first, unless the compares fail. */
+/** Returns the handlers for KV_PUT and KV_DELETE. Each usually needs one etcd request, unless its comparisons fail. */
 export function pairWriteAnswers(parts: WriterParts): EtcdAnswers<"put" | "delete"> {
   return {
     put: (args, call, context) => new WriteOnce(parts, args, call, context, putOf(args)).run(),
@@ -46,7 +46,7 @@ function putOf({ key, value, condition }: KvPutArgs): EtcdWrite<KvPutResult> {
       if (looks && modRevision !== (wanted ?? modRevision))
         return { status: KvStatus.KV_CONFLICT, modRevision };
       const compared = looks ? modRevision : wanted;
-      // A put frees a key from its lease, but a place stays in its queue.
+      // A put detaches a key from its lease, but a key in a lock's queue must keep its lease.
       const put = isOwnLease(lease, "place") ? { key, value, lease } : { key, value };
       return {
         compares: compared === undefined ? [] : [isAt(key, compared)],
@@ -77,7 +77,7 @@ function deleteOf({ key, condition }: KvDeleteArgs, leases: OwnLeases): EtcdWrit
       }
       return {
         compares: [wanted === undefined ? isPresent(key) : isAt(key, wanted)],
-        // A keys-only read may omit the lease, which matters only for a place.
+        // A keys-only read may omit the lease, which matters only for a key in a lock's queue.
         ops: [{ range: { key, keysOnly: !looksLikePlace(key) } }, { deleteRange: { key } }],
         result(revision, [before]) {
           const { modRevision: prevRevision, lease } = pairsIn(before)[0]!;

@@ -4,11 +4,11 @@ import { Refused } from "./errors.ts";
 import { NO_KEY, shownKey } from "./keys.ts";
 
 export interface EtcdPair extends KvPair {
-  /** In decimal; "0": none. */
+  /** The lease id in decimal, or "0" if the key has no lease. */
   readonly lease: string;
 }
 
-/* The tags of a KeyValue's fields: eight times the number, and 2 more for bytes. */
+/** The protobuf tags of a KeyValue's fields: the field number times 8, plus 2 for a length-delimited field. */
 const KEY = 10;
 const CREATE_REVISION = 16;
 const MOD_REVISION = 24;
@@ -54,12 +54,12 @@ export function pairsIn(response: ResponseOp__Output | undefined): EtcdPair[] {
   return response?.range?.kvs.map(pairOf) ?? [];
 }
 
-/** etcd's own clients can write more than `idl/kv.x` can carry. */
+/** Checks that a pair is within the size limits of `idl/kv.x`, which etcd's own clients can exceed. */
 export function isCarriable({ key, value }: KvPair): boolean {
   return key.length <= KV_KEY_MAX && value.length <= KV_VALUE_MAX;
 }
 
-/** @throws Refused */
+/** Throws `Refused` if the pair is too large for a response. */
 export function requireCarriable(pair: KvPair): void {
   if (isCarriable(pair)) return;
   const { key, value, modRevision } = pair;

@@ -4,12 +4,12 @@ import type * as Loader from "@grpc/proto-loader";
 import type * as pb from "../gen/etcd.ts";
 import { packageFile } from "../platform/package-files.ts";
 
-// In the one file of kv_server an import would come first, and servers without etcd would load gRPC too.
+// kv_server is bundled into one file, where an import would be hoisted and would load gRPC even without etcd.
 const load = createRequire(import.meta.url);
 export const grpc: typeof Grpc = load("@grpc/grpc-js");
 const loader: typeof Loader = load("@grpc/proto-loader");
 
-/** Ids have 64 bits, so such numbers are decoded as text. */
+/** etcd's gRPC services. 64-bit integers are decoded as strings, because ids do not fit in a JavaScript number. */
 const SERVICES = loader.loadSync(packageFile("idl/etcd.proto"), {
   longs: String,
   enums: String,

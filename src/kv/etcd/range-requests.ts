@@ -23,7 +23,7 @@ export function readingOf(ranges: readonly RangeRequest[], serializable: boolean
   };
 }
 
-/** The first response fixes the revision for the other requests. */
+/** Reads ranges without a transaction. The first response fixes the revision for the other requests. */
 async function readSeparately(
   [first, ...others]: readonly RangeRequest[],
   send: (request: RangeRequest) => Promise<RangeResponse__Output>,

@@ -13,7 +13,7 @@ import { type EtcdPair, pairsIn } from "./pair.ts";
 import { SplitPoints, WINDOW_KEYS_MAX } from "./split-points.ts";
 import { StoredRights } from "./stored-rights.ts";
 
-/** The way to etcd's data. */
+/** The shared components through which a gateway reads from etcd. */
 export interface EtcdParts {
   readonly etcd: EtcdClient;
   readonly rights: StoredRights;
@@ -36,7 +36,7 @@ export function partsFor(etcd: EtcdClient): EtcdParts {
 
 export interface PageQuery {
   readonly limit: number;
-  /** The pairs then have no value, and their `lease` is meaningless. */
+  /** If true, the pairs have no value, and their `lease` is meaningless. */
   readonly keysOnly?: boolean;
   readonly isBackwards?: boolean;
 }
@@ -46,10 +46,12 @@ export interface EtcdPage {
   readonly more: boolean;
 }
 
-/** etcd limits an answer by pairs, not by bytes. This many of the largest fit into what the gateway takes. */
+/**
+ * A page size that fits the gateway's message limit even with the largest values. etcd cannot limit a page by bytes.
+ */
 export const CAUTIOUS_PAIRS = 16;
 
-/** Reads etcd as of one revision: the one that it is given, or else that of its first answer. */
+/** Reads etcd at a fixed revision: the given revision, or otherwise the revision of its first response. */
 export class EtcdReader {
   revision: number;
   private readonly parts: EtcdParts;
@@ -67,12 +69,12 @@ export class EtcdReader {
     return this.parts.etcd.clock;
   }
 
-  /** The same store at another revision. */
+  /** Returns a reader for the same call at another revision. */
   at(revision: number): EtcdReader {
     return new EtcdReader(this.parts, this.call, revision);
   }
 
-  /** Without any request it still finds out the revision, and brings the rights up to date. */
+  /** Sends range requests in batches. Even without requests, it fetches the revision and refreshes the permissions. */
   async read(
     requests: readonly RangeRequest[] = [],
     batchSize: number = READS_AT_ONCE,
@@ -100,7 +102,7 @@ export class EtcdReader {
     return pairsIn((await this.read([{ key }]))[0])[0];
   }
 
-  /** The pair without its value. */
+  /** Reads a key's metadata without its value. */
   async head(key: Uint8Array): Promise<EtcdPair | undefined> {
     return pairsIn((await this.read([{ key, keysOnly: true }]))[0])[0];
   }
@@ -131,7 +133,9 @@ export class EtcdReader {
     }
   }
 
-  /** Like `page`, but stops early when more than `limitBytes` have come: it first looks how large the pairs are. */
+  /**
+   * Like `page`, but stops once it has more than `limitBytes`. A small first request estimates the size of the pairs.
+   */
   async fill(span: KeySpan, query: PageQuery, limitBytes: number): Promise<EtcdPage> {
     if (query.keysOnly === true) return this.page(span, query);
     const pairs: EtcdPair[] = [];
@@ -160,8 +164,8 @@ export class EtcdReader {
   }
 
   /**
-   * The oldest revision that can be read. etcd does not say it, so it is searched for by halves.
-   * @param gone  a revision that cannot
+   * Finds the oldest readable revision by binary search, because etcd does not report it.
+   * @param gone a revision that is known to be compacted
    */
   async oldest(gone: number): Promise<number> {
     const now = this.at(0);
@@ -196,7 +200,7 @@ export class EtcdReader {
     return { pairs: responses.flatMap(pairsIn), more, count: totalCount(responses) };
   }
 
-  /** To read backwards, etcd loads and sorts every pair in the range. The last windows must be made small first. */
+  /** Splits the end of a range into small windows, because etcd loads and sorts a whole range to read it backwards. */
   private async splitEnd(span: KeySpan, windows: number): Promise<void> {
     for (let previousCount = Number.POSITIVE_INFINITY; ; ) {
       const { window } = this.parts.splitPoints.take(span, windows, true);
@@ -207,7 +211,9 @@ export class EtcdReader {
     }
   }
 
-  /** Splitting only saves work, so it must neither fail the call nor use up its time. */
+  /**
+   * Adds split points to a large range. This is an optimization, so it must neither fail the call nor use up its time.
+   */
   private async split({ end }: KeySpan, first: EtcdPair): Promise<void> {
     const { etcd, splitPoints } = this.parts;
     const counter = new EtcdReader(this.parts, etcd.newCall(), this.revision, KvConsistency.KV_SERIALIZABLE);

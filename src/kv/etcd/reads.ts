@@ -24,16 +24,21 @@ import { isReserved, NO_KEY } from "./keys.ts";
 import { type EtcdPair, isCarriable, requireCarriable } from "./pair.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";
 
-/** Keys that are fetched at a time for a list by level. Those that lie in one level are fetched in vain. */
+/**
+ * The page size for a directory-style listing. Only one key of each directory is useful, so large pages are wasteful.
+ */
 const LEVEL_PAGE = 250;
-/** After this many keys a count with a limit says where to go on. */
+/** The most keys that a count reports when it exceeds its limit and returns a continuation key. */
 const COUNT_PAGE = 10_000;
 
 export function readAnswers(
   parts: EtcdParts,
   { rangeBytes }: KvLimits,
 ): EtcdAnswers<"get" | "range" | "list" | "entries" | "history"> {
-  /** @param gone  the status for a compacted revision: clients of the first procedures do not know KV_COMPACTED */
+  /**
+   * Wraps a read handler with the handling of compactions.
+   * @param gone the status for a compacted revision; clients of the oldest procedures do not know KV_COMPACTED
+   */
   const reading =
     <Args extends Pick<KvGetArgs, "revision" | "consistency">, Result>(
       gone: KvStatus,
@@ -44,7 +49,7 @@ export function readAnswers(
         const reader = new EtcdReader(parts, call, args.revision, args.consistency);
         const result = await read(reader, args, call).catch(unless("COMPACTED"));
         if (result !== undefined) return result;
-        // Else a compaction came between two requests for the present.
+        // A read of the current revision is retried: a compaction happened between two of its requests.
         if (args.revision !== 0)
           throw new Refused(gone, compactedAt(await reader.oldest(args.revision)).message);
       }
@@ -84,7 +89,7 @@ function limitOf({ limit }: { readonly limit: number }): number {
   return Math.min(limit || KV_RANGE_MAX, KV_RANGE_MAX);
 }
 
-/** As many of the pairs as an answer can carry, and at least one. */
+/** Returns the leading pairs that fit in a response. The first pair may exceed `limitBytes`. */
 function fitting(pairs: readonly EtcdPair[], limitBytes: number): EtcdPair[] {
   if (pairs.length > 0) requireCarriable(pairs[0]!);
   let bytes = 0;
@@ -113,7 +118,7 @@ async function list(
     return { count: limit, next: keyOf(pairs[limit]) };
   }
   const keysOnly = what === KvListWhat.KV_LIST_KEYS;
-  // The pair after the last one says where to go on.
+  // Read one extra pair, whose key is the start of the next page.
   const page = await reader.fill(span, { limit: limitOf(args) + 1, keysOnly, isBackwards }, limitBytes);
   const pairs = fitting(page.pairs.slice(0, limitOf(args)), limitBytes);
   const next = keyOf(

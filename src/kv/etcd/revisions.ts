@@ -20,18 +20,17 @@ export interface EtcdRevision {
 }
 
 export interface RevisionsQuery {
-  /** The last revision that is not wanted. */
+  /** The stream starts after this revision. */
   readonly after: number;
   readonly withPrevious: boolean;
   readonly signal: AbortSignal;
 }
 
 /**
- * Every revision of etcd after a given one, whole and in order, some at a time.
+ * Yields all of etcd's revisions after `query.after`, complete and in order, in batches.
  *
- * It watches all keys. Only so does the gateway know how far it has heard: a watch of some keys is silent
- * whether or not it has caught up, and in etcd 3.4 a report of progress can overtake events.
- *
+ * It watches all keys, so that the gateway knows which revision it has reached. A watch of fewer keys is silent whether
+ * or not it has caught up, and in etcd 3.4 a progress notification can overtake events.
  * @throws EtcdError
  */
 export async function* revisionsFrom(
@@ -43,7 +42,7 @@ export async function* revisionsFrom(
   let { after } = query;
   const { timeline } = parts.etcd.pin;
   const before = timeline.progress;
-  // Fragments are the last resort: to cut a message of many small events takes etcd minutes of a processor.
+  // Fragmentation is the last resort: splitting a message of many small events costs etcd minutes of CPU time.
   for (let fragment = false; !query.signal.aborted; fragment = !fragment) {
     try {
       for await (const [revisions, isWhole] of watchAll(
@@ -72,7 +71,7 @@ async function* watchAll(
   { after, withPrevious, signal }: RevisionsQuery,
   fragment: boolean,
 ): AsyncGenerator<[EtcdRevision[], boolean], void> {
-  // It begins one early: etcd lets a watch begin at the compacted revision, whose deletions it may have lost.
+  // Start one revision early: etcd lets a watch start at the compacted revision, whose deletions it may have lost.
   const create = {
     ...uniqueRangeOfAllKeys(random),
     startRevision: Math.max(1, after),
@@ -108,7 +107,7 @@ async function* watchAll(
   }
 }
 
-/** A view would keep the whole message in memory. */
+/** Decodes a copy of a KeyValue, because a view would keep the whole message in memory. */
 function owned(keyValue: Uint8Array): KvPair {
   return pairOf(Buffer.from(keyValue));
 }

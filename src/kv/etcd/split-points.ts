@@ -2,7 +2,7 @@ import type { Clock } from "../platform/ports.ts";
 import type { KeySpan } from "../protocol/arguments.ts";
 import { toLatin1 } from "../protocol/model/latin1.ts";
 
-/** A window with more keys than this is worth splitting. */
+/** A key range with more keys than this is worth splitting into smaller windows. */
 export const WINDOW_KEYS_MAX = 4_000;
 /** A split joins neighbouring parts until they have this many keys. */
 const WINDOW_KEYS_MIN = 1_000;
@@ -10,7 +10,9 @@ const POINTS_MAX = 10_000;
 /** The points are forgotten this long after the last split, because the keys may have changed. */
 const LIFETIME_MS = 60_000;
 
-/* These values give at most 96 candidates, which one request can count. */
+/**
+ * The parameters of `candidatesIn`. They give at most 96 candidate split points, so that one request can count them.
+ */
 const FINE_STEPS = [1, 2, 3, 4, 6, 8, 16, 32, 64];
 const FINE_BYTES = 7;
 const COARSE_BYTES = 32;
@@ -25,7 +27,7 @@ const COARSE_BYTES = 32;
 export class SplitPoints {
   private readonly clock: Clock;
   private readonly splitting = new Map<string, Promise<void>>();
-  /** In ascending order. */
+  /** The split points, in ascending order. */
   private points: Uint8Array[] = [];
   private expiresMs = 0;
 

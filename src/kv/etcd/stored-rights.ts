@@ -5,7 +5,7 @@ import { Access } from "../protocol/model/access.ts";
 import { ACCESS_KEY, NO_KEY } from "./keys.ts";
 import { pairsIn } from "./pair.ts";
 
-/** No key has this revision, so the next read fetches the rights, and no write succeeds until then. */
+/** A version that matches no real revision. It makes writes fail until the next read has fetched the permissions. */
 const UNKNOWN_VERSION = 2 ** 52;
 
 /**
@@ -14,7 +14,7 @@ const UNKNOWN_VERSION = 2 ** 52;
  */
 export class StoredRights {
   readonly access: Access = new Access();
-  /** The revision of the store for which the copy is known to be right. Answers overtake each other. */
+  /** The latest revision at which the copy is known to be correct. Responses can arrive out of order. */
   private asOf = 0;
   /** Increases with each restore of etcd. Responses to the requests of an earlier epoch are ignored. */
   epoch = 0;
@@ -28,12 +28,14 @@ export class StoredRights {
     this.currentPeriod = currentPeriod;
   }
 
-  /** Whether an undetected restore may have given the copy's version to other rights. The next read settles this. */
+  /**
+   * True if an undetected restore may have changed the permissions but not their version. The next read checks this.
+   */
   get isDoubtful(): boolean {
     return this.access.version !== 0 && this.periodOfLastFetch !== this.currentPeriod();
   }
 
-  /** These reads return the value only if its version differs from that of the copy, or if the copy is doubtful. */
+  /** The reads to add to a request. They return the stored permissions only if the cached copy may be outdated. */
   get questions(): RangeRequest[] {
     if (this.isDoubtful) return [{ key: ACCESS_KEY }];
     const { version } = this.access;
@@ -41,7 +43,7 @@ export class StoredRights {
     return version === 0 ? [newer] : [newer, { key: ACCESS_KEY, maxModRevision: version - 1 }];
   }
 
-  /** After a restore of etcd, the same version can stand for different rights. */
+  /** Invalidates the copy after a restore of etcd, when the same version can stand for different permissions. */
   restored(): void {
     const { version, all: rights } = this.access;
     this.epoch += 1;
@@ -50,7 +52,7 @@ export class StoredRights {
       this.access.restore(encodeXdr(kvAccessOkCodec, { rightsVersion: UNKNOWN_VERSION, rights }));
   }
 
-  /** Takes the answers to the `questions` that were asked in `epoch`. */
+  /** Updates the copy from the responses to the reads in `questions`, which were sent in `epoch`. */
   answered(responses: readonly ResponseOp__Output[], revision: number, epoch: number): void {
     if (epoch !== this.epoch) return;
     const [pair] = responses.flatMap(pairsIn);
@@ -59,12 +61,15 @@ export class StoredRights {
     else this.asOf = Math.max(this.asOf, revision);
   }
 
-  /** Takes a change from a watch that started in `epoch`. Only a read can tell whether the change is an old one. */
+  /**
+   * Updates the copy from an event of a watch that started in `epoch`. Events are ignored until the first read, because
+   * only a read shows whether an event is outdated.
+   */
   watched(pair: KvPair | undefined, revision: number, epoch: number): void {
     if (epoch === this.epoch && this.asOf !== 0) this.learn(pair, revision);
   }
 
-  /** @param pair  undefined: there are no rights at that revision */
+  /** Replaces the copy, unless it is newer. `pair` is undefined if no permissions are stored at `revision`. */
   private learn(pair: KvPair | undefined, revision: number): void {
     if (revision < this.asOf) return;
     this.asOf = revision;
@@ -76,7 +81,7 @@ export class StoredRights {
   }
 }
 
-/** Rights that cannot be read must not open the store to everybody. */
+/** The fallback for stored permissions that cannot be decoded, which must not open the store to everybody. */
 const FOR_NOBODY: KvRight = { who: "", denied: true, may: KV_MAY_ADMINISTER, start: NO_KEY, end: NO_KEY };
 
 function rightsIn(pair: KvPair | undefined): readonly KvRight[] {

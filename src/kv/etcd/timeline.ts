@@ -22,7 +22,10 @@ export class EtcdTimeline {
   /** Connections whose member was behind when it was verified. It was either lagging or restored. */
   private readonly suspects = new WeakSet<EtcdConnection>();
 
-  /** @param before  the progress when the request was sent */
+  /**
+   * Records that etcd has reached a revision and Raft index.
+   * @param before the progress when the request was sent
+   */
   advance(before: EtcdProgress, revision: number, raftIndex: number = 0): void {
     const { progress } = this;
     if (before.epoch !== progress.epoch) return;
@@ -33,7 +36,7 @@ export class EtcdTimeline {
     };
   }
 
-  /** Checks the revision of a linearizable response. */
+  /** Reports a restore if a linearizable response has a lower revision than was known before the request. */
   checkRevision(before: EtcdProgress, revision: number): void {
     if (revision < before.revision)
       this.restart(`its revision has gone from ${before.revision} to ${revision}`, before);
@@ -58,7 +61,7 @@ export class EtcdTimeline {
 
   /**
    * Distinguishes a restored member from a lagging member, which catches up before it serves a linearizable read.
-   * @throws EtcdError (the promise)
+   * Rejects with `EtcdError`.
    */
   async examine(connection: EtcdConnection, envelope: Envelope, timeoutMs: number): Promise<void> {
     const before = this.progress;

@@ -18,33 +18,33 @@ import { toLatin1 } from "../protocol/model/latin1.ts";
 import { isAt, isPresent, noneCreatedSince, nonePutSince } from "./compares.ts";
 import type { FetchedStore } from "./fetched-store.ts";
 
-/*
- * What must not change between the revision at which a transaction was decided and the one at which etcd
- * carries it out. etcd cannot check a span for deletions, so where they matter each key is a compare of its own.
+/**
+ * Builds the comparisons that protect a transaction from changes between its evaluation in the gateway and its commit
+ * in etcd. etcd cannot check a range for deletions, so where they matter, each key needs its own comparison.
  */
 
-/** More keys than this are not compared one by one; unless its limit was raised, etcd refuses far fewer. */
+/** The most keys that are compared individually. With its default limit, etcd rejects far fewer. */
 const COMPARED_KEYS_MAX = KV_LOOKS_MAX;
-/** See `isBulkDeletion`. */
+/** A range deletion with a higher limit than this counts as a bulk deletion. See `isBulkDeletion`. */
 const FEW_KEYS = 64;
-/** See `isSweep`. */
+/** The most keys that a range may have to be deleted without comparisons. See `isSweep`. */
 const SWEPT_KEYS_MAX = 0.9 * KV_OPS_MAX;
 
-export function isOfSpan(item: KvCheck | KvOp): boolean {
+export function targetsSpan(item: KvCheck | KvOp): boolean {
   if ("field" in item) return item.field === KvField.KV_SPAN_COUNT || item.field === KvField.KV_SPAN_CHANGE;
   return item.kind === KvOpKind.KV_OP_RANGE || item.kind === KvOpKind.KV_OP_DELETE_SPAN;
 }
 
-/** Whether the outcome depends on what its one key is before. */
+/** Whether a check or operation depends on the previous state of a single key. */
 export function readsKey(item: KvCheck | KvOp): boolean {
   const isBlind =
     "kind" in item && (item.kind === KvOpKind.KV_OP_PUT || item.kind === KvOpKind.KV_OP_PUT_NUMBERED);
-  return !isBlind && !isOfSpan(item);
+  return !isBlind && !targetsSpan(item);
 }
 
 /**
- * Whether all that a branch does is to delete up to a large number of keys, as `del --prefix` does. If others
- * delete some of them first, it deletes fewer, and no other operation can be misled by that.
+ * Whether a branch consists of one range deletion with a high limit, as in `del --prefix`. If other clients delete some
+ * of the keys first, it just deletes fewer, and no other operation depends on that.
  */
 export function isBulkDeletion(ops: readonly KvOp[]): boolean {
   return ops.length === 1 && ops[0]!.kind === KvOpKind.KV_OP_DELETE_SPAN && ops[0]!.number > FEW_KEYS;
@@ -61,9 +61,9 @@ export function isSweep(store: FetchedStore, { kind, key, end, number }: KvOp): 
 }
 
 /**
- * To be called within `FetchedStore.compute`.
- * @param checks  those that have decided which branch is carried out
- * @param sweeps  the deletions that need no comparisons
+ * Returns the comparisons that fail if a transaction's inputs have changed. Call it within `FetchedStore.compute`.
+ * @param checks the checks that determined which branch runs
+ * @param sweeps the deletions that need no comparisons
  */
 export function comparesOf(
   store: FetchedStore,
@@ -76,13 +76,15 @@ export function comparesOf(
   return [
     ...[...keys.values()].map((key) => isAt(key, store.locate(key).modRevision)),
     ...checks
-      .filter(isOfSpan)
+      .filter(targetsSpan)
       .flatMap((check) =>
-        check.field === KvField.KV_SPAN_COUNT ? ofCount(store, check) : ofChange(store, check),
+        check.field === KvField.KV_SPAN_COUNT
+          ? comparesForCount(store, check)
+          : comparesForChange(store, check),
       ),
     ...ops.flatMap((op, at) =>
       op.kind === KvOpKind.KV_OP_DELETE_SPAN && !sweeps.includes(op)
-        ? ofDeletion(store, op, results[at]!.more && !isBulkDeletion(ops))
+        ? comparesForDeletion(store, op, results[at]!.more && !isBulkDeletion(ops))
         : [],
     ),
   ];
@@ -90,17 +92,17 @@ export function comparesOf(
 
 export function comparesOfChanges(store: FetchedStore, changes: readonly Drafted[]): Compare[] {
   const put = changes.filter(({ value }) => value !== null).map(({ at }) => at.key);
-  // If others had deleted all the keys, etcd would change nothing, and answer with their revision.
+  // If other clients had deleted all the keys, etcd would change nothing, and return another write's revision.
   if (put.length === 0) return [isPresent(changes.at(-1)!.at.key)];
-  // A place keeps its lease.
+  // A key in a lock's queue is rewritten with the lease that was read, so it must not have changed.
   return put
     .filter(looksLikePlace)
     .filter((key) => store.head(key) !== undefined)
     .map((key) => isAt(key, store.locate(key).modRevision));
 }
 
-/** The count may move, as long as the check comes to the same. */
-function ofCount(store: FetchedStore, { key, end, relation, number }: KvCheck): Compare[] {
+/** Returns the comparisons for a key count check. The count may change as long as the check's outcome does not. */
+function comparesForCount(store: FetchedStore, { key, end, relation, number }: KvCheck): Compare[] {
   const span = { start: key, end };
   const count = store.count(span);
   const turning = [number - 1, number, number + 1].filter(
@@ -113,15 +115,18 @@ function ofCount(store: FetchedStore, { key, end, relation, number }: KvCheck): 
   ];
 }
 
-function ofChange(store: FetchedStore, { key, end, number }: KvCheck): Compare[] {
+function comparesForChange(store: FetchedStore, { key, end, number }: KvCheck): Compare[] {
   const span = { start: key, end };
-  // No later change can make the last one earlier.
+  // Once the range has changed after the given revision, further writes cannot alter the check's outcome.
   if (number < 0 || store.changedSince(span, number) === true) return [];
   return [...nonePutSince(span, store.reader.revision), ...stillThere(store, span, store.count(span))];
 }
 
-/** @param isCut  its limit has left keys over, which would move up if one before them went */
-function ofDeletion(store: FetchedStore, { key, end }: KvOp, isCut: boolean): Compare[] {
+/**
+ * Returns the comparisons for a range deletion.
+ * @param isCut whether the limit leaves keys behind, which would come within the limit if an earlier key were deleted
+ */
+function comparesForDeletion(store: FetchedStore, { key, end }: KvOp, isCut: boolean): Compare[] {
   const { keys, more } = store.listingOf({ start: key, end })!;
   const seen = { start: key, end: more ? keyAfter(keys.at(-1)!) : end };
   return [...noneCreatedSince(seen, store.reader.revision), ...(isCut ? keys.map(isPresent) : [])];

@@ -34,15 +34,15 @@ import {
   comparesOf,
   comparesOfChanges,
   isBulkDeletion,
-  isOfSpan,
   isSweep,
   readsKey,
+  targetsSpan,
 } from "./transaction-compares.ts";
 import { type EtcdWrite, type WriteNotes, WriteOnce, type WritePlan, type WriterParts } from "./writer.ts";
 
 /**
- * KV_TXN. etcd has no branches, sums or numbered keys, so the gateway reads, decides by the code of Sundial's
- * own store, and writes the changes under compares.
+ * Returns the handler for KV_TXN. etcd has no multi-way branches, additions or numbered keys. The gateway therefore
+ * reads the keys, evaluates the transaction with the native engine's code, and writes the changes conditionally.
  */
 export function transactionAnswers(parts: WriterParts): EtcdAnswers<"txn"> {
   const deletions = new BulkDeletions(parts.etcd.clock);
@@ -55,14 +55,14 @@ export function transactionAnswers(parts: WriterParts): EtcdAnswers<"txn"> {
 function transactionOf(branches: readonly KvBranch[], deletions: BulkDeletions): EtcdWrite<KvTxnResult> {
   const ops = branches.flatMap((branch) => branch.ops);
   const items = [...branches.flatMap(({ checks }) => checks), ...ops];
-  for (const item of items) if (!isOfSpan(item)) requireOrdinary(item.key);
+  for (const item of items) if (!targetsSpan(item)) requireOrdinary(item.key);
   const written = new Set(
     ops
       .filter(({ kind }) => kind !== KvOpKind.KV_OP_GET && kind !== KvOpKind.KV_OP_RANGE)
       .map(({ key }) => toLatin1(key)),
   );
   const readAndWritten = items.filter(
-    (item) => (readsKey(item) || isOfSpan(item)) && written.has(toLatin1(item.key)),
+    (item) => (readsKey(item) || targetsSpan(item)) && written.has(toLatin1(item.key)),
   );
   return {
     proc: KV_TXN.proc,
@@ -73,7 +73,7 @@ function transactionOf(branches: readonly KvBranch[], deletions: BulkDeletions):
       const span = spanToEmpty(branches);
       if (span !== undefined) return deletions.plan(reader, span, isFirst);
       return planOf(new FetchedStore(reader), branches, isFirst).catch((error: unknown) => {
-        // What the store holds is in the way. That is a result, to be recorded like any other.
+        // A refusal caused by the stored data is a result, and is recorded in the session like any other.
         const isResult =
           error instanceof TransactionRefusal ||
           (error instanceof Refused && error.status === KvStatus.KV_TOO_LARGE);
@@ -122,19 +122,19 @@ async function planOf(
     ],
     ops: [...requestsFor(store, ops, changes, sweeps), ...counters.advance(numbered.length)],
     notes,
-    // The pairs of spans are not compared, so they may have been others by then.
+    // The pairs in ranges are not compared, so recompute the results if another write came in between.
     result: (revision) =>
-      revision === reader.revision + 1 || !ops.some(isOfSpan)
+      revision === reader.revision + 1 || !ops.some(targetsSpan)
         ? done(branch, revision, results)
         : replay(reader, ops, revision, notes),
   };
 }
 
-/** The keys that are only overwritten. A place keeps its lease, and so has to be read. */
+/** Returns the keys that can be overwritten without being read. Keys in lock queues are read, to keep their leases. */
 function blindlyPut(branches: readonly KvBranch[]): Uint8Array[] {
   const checks = branches.flatMap((branch) => branch.checks);
   const ops = branches.flatMap((branch) => branch.ops);
-  if (checks.some(isOfSpan) || ops.some(({ kind }) => kind !== KvOpKind.KV_OP_PUT)) return [];
+  if (checks.some(targetsSpan) || ops.some(({ kind }) => kind !== KvOpKind.KV_OP_PUT)) return [];
   const checked = new Set(checks.map(({ key }) => toLatin1(key)));
   return ops.map(({ key }) => key).filter((key) => !checked.has(toLatin1(key)) && !looksLikePlace(key));
 }
@@ -145,7 +145,9 @@ function fetchKeys(store: FetchedStore, items: readonly (KvCheck | KvOp)[]): Pro
       ? item.field === KvField.KV_VALUE || item.field === KvField.KV_NUMBER
       : item.kind === KvOpKind.KV_OP_GET || item.kind === KvOpKind.KV_OP_ADD;
   return store.fetch(
-    items.filter((item) => !isOfSpan(item)).map((item) => ({ key: item.key, keysOnly: !needsValue(item) })),
+    items
+      .filter((item) => !targetsSpan(item))
+      .map((item) => ({ key: item.key, keysOnly: !needsValue(item) })),
   );
 }
 
@@ -174,7 +176,7 @@ function done(branch: number, revision: number, results: readonly KvOpResult[]):
   return okWith({ branch, revision, results: results.map((result) => withRevision(result, revision)) });
 }
 
-/** The results of a branch that was carried out at `revision`, from the store as it was just before. */
+/** Recomputes the results of a branch that was applied at `revision`, from the store's preceding state. */
 async function replay(
   reader: EtcdReader,
   ops: readonly KvOp[],
@@ -190,7 +192,7 @@ async function replay(
     return [{ pairs: [], more: has > 0, number: had - has }];
   };
   const results = await resultsOf().catch((error: unknown) => {
-    // The branch was applied, even if a sweep has met more keys than a draft can hold.
+    // The branch was applied, even if a range deletion removed too many keys to recompute its results.
     if (error instanceof TransactionRefusal || hasCode(error, "COMPACTED")) return [];
     throw error;
   });
@@ -198,8 +200,8 @@ async function replay(
 }
 
 /**
- * etcd's operations for the changes. Neighbours that a span deletes go by one operation; it must not reach over
- * a key that is put, since etcd lets a transaction write a key only once.
+ * Converts the changes to etcd operations. Adjacent keys of a range deletion share one operation. It must not cover a
+ * key that is also put, because an etcd transaction may write a key only once.
  */
 function requestsFor(
   store: FetchedStore,

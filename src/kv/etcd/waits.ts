@@ -9,12 +9,14 @@ export class Waits {
   private readonly current = new Set<AbortController>();
   private isStopping = false;
 
-  /** @param limit  connections that may be there for nothing but waiting */
+  /** @param limit the maximum number of connections with waiting calls */
   constructor(limit: number) {
     this.slots = new WatcherSlots(limit);
   }
 
-  /** @throws Refused (the promise) */
+  /**
+   * Runs `wait` with a signal that ends it early. Rejects with `Refused` during shutdown, or if too many clients wait.
+   */
   async run<T>(context: KvContext, wait: (signal: AbortSignal) => Promise<T>): Promise<T> {
     if (this.isStopping)
       throw new Refused(KvStatus.KV_UNAVAILABLE, "this gateway is stopping; try another gateway");

@@ -8,20 +8,20 @@ import { Refused } from "./errors.ts";
 import { isCarriable, requireCarriable } from "./pair.ts";
 import type { EtcdRevision } from "./revisions.ts";
 
-/** Of the keys and values of a revision that has an answer to itself: each event takes some bytes more. */
+/** The limit on key and value bytes for a response with a single revision. It leaves room for each event's overhead. */
 const ALONE_BYTES_MAX = RESULT_BYTES_MAX - PAIR_BYTES * KV_EVENTS_MAX;
 
 /** Collects the events for one answer to KV_WATCH: whole revisions, as long as there is room. */
 export class WatchAnswer {
-  /** The first revision that it has not seen. */
+  /** The first revision that this response does not cover. */
   next: number;
-  /** The revision `next` has no room in it. */
+  /** True if the revision `next` did not fit in the response. */
   isFull = false;
   private readonly events: KvEvent[] = [];
   private readonly flags: number;
   private readonly hasKey: (key: Uint8Array) => boolean;
   private room: number;
-  /** Of the revision that had no room. */
+  /** The events of the revision that did not fit. */
   private leftOver: readonly KvEvent[] = [];
 
   constructor({ from, spans, flags }: Pick<KvWatchArgs, "from" | "spans" | "flags">, limitBytes: number) {
@@ -35,7 +35,7 @@ export class WatchAnswer {
     return this.isFull || this.events.length > 0;
   }
 
-  /** Revisions must come in order; one that comes again is passed over. */
+  /** Adds a revision's matching events if they fit. Revisions must arrive in order, and duplicates are ignored. */
   add({ revision, events: all }: EtcdRevision): void {
     if (this.isFull || revision < this.next) return;
     const events = all.filter((event) => this.wants(event)).map((event) => this.shaped(event));
@@ -60,12 +60,12 @@ export class WatchAnswer {
     this.next = revision + 1;
   }
 
-  /** It has been shown all revisions up to this one that concern it. */
+  /** Advances past `revision`. The caller must have added all matching events up to that revision. */
   skipThrough(revision: number): void {
     if (!this.isFull) this.next = Math.max(this.next, revision + 1);
   }
 
-  /** @throws Refused where a client of etcd has changed more in one revision than any answer can carry */
+  /** @throws Refused if a direct client of etcd has changed more in one revision than fits in a response */
   result(): ResultOf<"watch"> {
     const { events, next, leftOver } = this;
     if (events.length > 0 || !this.isFull) return okWith({ events, next });

@@ -15,24 +15,24 @@ import type { EtcdRevision, WatchParts } from "./revisions.ts";
 import type { Waits } from "./waits.ts";
 import { WatchAnswer } from "./watch-answer.ts";
 
-/** A feed that nobody has asked for in this time is ended. No call waits that long. */
+/** A change feed ends after being unused for this long. No call waits that long. */
 const IDLE_MS = 2 * KV_WAIT_MAX_MS;
 /** How long a call waits for an existing revision before it suspects that a proxy hides it. */
 const HIDDEN_AFTER_MS = 500;
 const RESTORED = "etcd was restored or replaced; read the keys again";
 const BEHIND = "timed out waiting for changes from etcd; retry, or try another gateway";
 
-/** KV_WATCH: recent and coming changes from a shared feed, older ones from etcd's history. */
+/** Serves KV_WATCH. Recent and future changes come from a shared feed, and older changes from etcd's history. */
 export class EtcdWatchers {
   private readonly parts: WatchParts;
   private readonly history: EtcdHistory;
   private readonly interrupted = new InterruptedWatches();
   private readonly waits: Waits;
   private readonly limitBytes: number;
-  /** By whether they have previous values, for each of which etcd has to read its store. */
+  /** The shared feeds, keyed by whether they include previous values, each of which costs etcd an extra read. */
   private readonly feeds = new Map<boolean, { readonly feed: ChangeFeed; usedMs: number }>();
 
-  /** The highest revision that etcd has had, until it is there again; -1: it has not gone back. */
+  /** etcd's highest revision before a restore, or -1 if there was no restore or etcd has since passed that revision. */
   private lostUntil = -1;
   /** The revision that the pending or completed write of `PROGRESS_KEY` is known to follow. */
   private markedAfter = 0;
@@ -80,7 +80,7 @@ export class EtcdWatchers {
         const { next: first } = answer;
         const read = (late: AbortSignal): Promise<void> =>
           this.ensureProgress(feed.after, this.history.read(answer, feed, wantsPrevious(args), late));
-        await call.aside(() => within(clock, call.leftMs + endMs - clock.nowMs(), read, signal));
+        await call.pauseDeadline(() => within(clock, call.leftMs + endMs - clock.nowMs(), read, signal));
         if (answer.next === first && !answer.isFull) throw new Refused(KvStatus.KV_UNAVAILABLE, BEHIND);
         if (answer.next <= feed.after) return;
       }
@@ -96,7 +96,7 @@ export class EtcdWatchers {
     return answer.result();
   }
 
-  /** Is told etcd's revision every second or so. */
+  /** Restarts stalled feeds and ends idle feeds. Called about once a second with etcd's current revision. */
   check(present: number): void {
     if (present > this.lostUntil) this.lostUntil = -1;
     this.history.sweep();
@@ -108,20 +108,20 @@ export class EtcdWatchers {
     }
   }
 
-  /** etcd has gone back from this revision. Whoever has watched it until then would miss changes. */
+  /** Ends all watches after etcd was rolled back from `revision`, because they would otherwise miss changes. */
   restored(revision: number): void {
     this.lostUntil = Math.max(this.lostUntil, revision);
     this.markedAfter = 0;
     this.end(new Refused(KvStatus.KV_OTHER_CLUSTER, RESTORED));
   }
 
-  /** Changes up to `revision` are not to be told any more. */
+  /** Stops serving cached changes up to `revision`, after a compaction. */
   compacted(revision: number): void {
     for (const { feed } of this.feeds.values()) feed.after = Math.max(feed.after, revision);
     this.history.clear();
   }
 
-  /** Ends the feeds, and with them the calls that wait. Later calls begin new ones. */
+  /** Ends the feeds and the calls that wait on them. Later calls start new feeds. */
   end(why: Refused): void {
     for (const { feed } of this.feeds.values()) feed.end(why);
     this.feeds.clear();
@@ -157,16 +157,16 @@ export class EtcdWatchers {
     const woken = new Promise<void>((resolve) => {
       wake = resolve;
     });
-    const hear = (revision: EtcdRevision): void => {
+    const onRevision = (revision: EtcdRevision): void => {
       const { hasNews: hadNews } = answer;
       answer.add(revision);
       if (answer.isFull || (answer.hasNews && args.gatherMs === 0)) wake();
       else if (answer.hasNews && !hadNews) cleanUps.push(clock.after(Math.min(args.gatherMs, waitMs), wake));
     };
-    const cleanUps = [feed.listen({ spans: args.spans, hear }, wake), clock.after(waitMs, wake)];
+    const cleanUps = [feed.listen({ spans: args.spans, onRevision }, wake), clock.after(waitMs, wake)];
     signal.addEventListener("abort", wake);
     try {
-      if (feed.failure === undefined && !signal.aborted) await call.aside(() => woken);
+      if (feed.failure === undefined && !signal.aborted) await call.pauseDeadline(() => woken);
       if (!answer.hasNews && !signal.aborted) await this.confirmSilence(call, feed);
       answer.skipThrough(feed.through);
     } finally {
@@ -192,11 +192,11 @@ export class EtcdWatchers {
     return waiting.finally(cancel);
   }
 
-  /** An answer without changes means that there were none. */
+  /** Waits until the feed reaches etcd's current revision, so that an empty response proves that nothing changed. */
   private async confirmSilence(call: EtcdCall, feed: ChangeFeed): Promise<void> {
     const present = feed.failure === undefined ? await this.present(call) : 0;
     await this.ensureProgress(present, feed.reach(present, call.leftMs));
-    // That the feed has fallen behind a compaction says nothing of this caller, who asks again.
+    // A compaction has overtaken the feed, but not necessarily this client, which will call again.
     if (hasCode(feed.failure, "COMPACTED")) return;
     if (feed.failure !== undefined) throw feed.failure;
     if (feed.through < present) throw new Refused(KvStatus.KV_UNAVAILABLE, BEHIND);

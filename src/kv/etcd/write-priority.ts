@@ -10,11 +10,13 @@ import { TXN } from "./protocol.ts";
 
 /** A write claims priority after this many conflicts, and gives it up after as many more. */
 const CONFLICTS = 2;
-/** It must also have used this share of its time, because a quick retry is cheaper than a claim. */
+/** A write claims priority only after this share of its timeout, because a quick retry is cheaper than a claim. */
 const PATIENCE_SHARE = 0.05;
 /** How long the claim of a crashed gateway delays other writes. */
 const CLAIM_TTL_MS = 2_000;
-/** Far below etcd's --max-txn-ops, so that priority never makes a transaction too large. */
+/**
+ * The limit on comparisons for claims. It is far below --max-txn-ops, so priority never makes a transaction too large.
+ */
 const COMPARES_MAX = 16;
 
 /**
@@ -49,7 +51,7 @@ export class WritePriority {
   async noteConflict(compares: readonly Compare[]): Promise<void> {
     this.conflicts += 1;
     if (this.conflicts < CONFLICTS) return;
-    // If the claim has not helped, the rival ignores it, and it only delays the others.
+    // If the claim has not helped, the competing writer ignores claims, so keeping it only delays other writers.
     if (this.isHeld) this.release();
     else if (this.call.leftMs < this.claimBelowMs) await this.claim(compares);
   }

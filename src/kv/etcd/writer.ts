@@ -19,31 +19,31 @@ import { TXN } from "./protocol.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";
 import { WritePriority } from "./write-priority.ts";
 
-/** What a session's record says of a write besides its revision, see `idl/gateway.x`. */
+/** The fields of a session record from which a retry reconstructs the write's result. See `idl/gateway.x`. */
 export type WriteNotes = Pick<GatewayWrite, "branch" | "number" | "readRevision">;
 
-/** One transaction of etcd that would carry a write out. */
+/** The etcd transaction for one attempt at a write. */
 export interface WritePlan<Result> {
   readonly compares: readonly Compare[];
   readonly ops: readonly RequestOp[];
   readonly notes?: Partial<WriteNotes>;
-  /** @param responses  to `ops` */
+  /** Builds the result after the commit, from etcd's responses to `ops`. */
   result(revision: number, responses: readonly ResponseOp__Output[]): Result | Promise<Result>;
 }
 
 export interface EtcdWrite<Result> {
   readonly proc: number;
   readonly codec: Codec<Result>;
-  /** The keys that its compares depend on, see `KeyedMutex`. */
+  /** The keys on which the write's comparisons depend. Writes that share a key are serialized by `KeyedMutex`. */
   readonly contended: readonly Uint8Array[];
   /** True if no plan changes a key. The call is then served even if etcd has no space for the session record. */
   readonly isReadOnly?: boolean;
   /**
-   * Decides what to do; called again whenever the compares have failed.
-   * @returns a result instead of a plan: the write is refused
+   * Plans the etcd transaction. Called again whenever its comparisons fail.
+   * @returns the plan, or a result if the write is refused
    */
   plan(reader: EtcdReader, isFirst: boolean): Promise<WritePlan<Result> | Result>;
-  /** The result of a write that was carried out before, at `revision`. */
+  /** Reconstructs the result for a retry of a write that was already applied at `revision`. */
   again(reader: EtcdReader, revision: number, notes: WriteNotes): Promise<Result>;
 }
 
@@ -60,24 +60,24 @@ interface InSession {
 
 const NO_NOTES: WriteNotes = { branch: 0, number: 0, readRevision: 0 };
 const PAUSE_MAX_MS = 32;
-/** With less of the call's time left, a write is not sent: it would only end as uncertain. */
+/** A write is not sent with less than this share of its timeout left, because it would probably end as KV_UNCERTAIN. */
 const LAST_SHARE = 0.1;
 const CONTENDED =
   "too many concurrent writes depend on the same keys in etcd; nothing was written; try again";
 
 /**
- * Carries a write out exactly once. The transaction that writes is conditional on the session's record, and
- * replaces it. A refusal is recorded too, or a copy of the call that comes late could still be applied.
+ * Applies a write exactly once. Its etcd transaction is conditional on the session's record, and replaces that record.
+ * Refusals are recorded too, because a delayed duplicate of the call could otherwise still be applied.
  */
 export class WriteOnce<Result extends { readonly status: KvStatus }> {
   private readonly parts: WriterParts;
   private readonly call: EtcdCall;
   private readonly write: EtcdWrite<Result>;
-  /** Of the session's record; undefined: there is no session. */
+  /** The key of the session's record, or undefined if the write has no session. */
   private key: Buffer | undefined;
   private readonly sequence: number;
   private readonly checksum: number;
-  /** Against which the caller was checked. */
+  /** The permissions with which the caller was authorized. */
   private readonly checkedRights: readonly KvRight[];
   private readonly rightsVersion: number;
   private readonly lastMs: number;
@@ -102,21 +102,21 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
     this.priority = new WritePriority(parts.etcd, parts.leases, call);
   }
 
-  /** @throws Refused (the promise) */
+  /** Applies the write, or returns its earlier result if this call is a retry. Rejects with `Refused`. */
   async run(): Promise<Result> {
     const { contended } = this.write;
     try {
       return await (contended.length === 0
-        ? this.persist()
-        : this.parts.mutex.take(contended, () => this.persist()));
+        ? this.commitWithRetries()
+        : this.parts.mutex.take(contended, () => this.commitWithRetries()));
     } catch (error) {
       if (!hasCode(error, "NO_SPACE")) throw error;
       if (this.write.isReadOnly === true) {
         this.key = undefined;
-        return this.persist();
+        return this.commitWithRetries();
       }
-      // etcd applies the write that takes it over its quota, and then says that there is no space. And the
-      // call may have come before, when there was room.
+      // Check the session's record. etcd applies the write that exceeds its quota, but still reports NO_SPACE. The call
+      // may also be a retry of a write that succeeded while there was space.
       const { mayBeApplied } = this.call;
       this.call.mayBeApplied = true;
       if (this.key === undefined) throw error;
@@ -130,7 +130,7 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
     }
   }
 
-  private async persist(): Promise<Result> {
+  private async commitWithRetries(): Promise<Result> {
     const { etcd, rights, random } = this.parts;
     if (rights.isDoubtful) await this.reader().read();
     for (let tries = 0; this.call.leftMs > this.lastMs; tries++) {
@@ -147,7 +147,7 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
     return this.commit({ compares: [], ops: [], result: () => result }, encodeXdr(this.write.codec, result));
   }
 
-  /** Resolves with undefined when the write has to be planned again. */
+  /** Sends the planned transaction. Resolves with the result, or with undefined if the write must be planned again. */
   private async commit(plan: WritePlan<Result>, refused: Uint8Array = NO_KEY): Promise<Result | undefined> {
     const {
       parts: { etcd, rights, leases },
@@ -187,17 +187,17 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
     }
     let response: TxnResponse__Output;
     try {
-      const manner = key === undefined ? "once" : "conditional";
-      response = await etcd.ask(call, manner, TXN, { compare, success, failure }, () =>
+      const requestKind = key === undefined ? "once" : "conditional";
+      response = await etcd.ask(call, requestKind, TXN, { compare, success, failure }, () =>
         requireRights(this.parts, this.checkedRights),
       );
     } catch (error) {
       if (hasCode(error, "NO_LEASE") && lease !== undefined && (await leases.isLost(call, lease)))
         return undefined;
-      const isOfPlan =
+      const isCausedByPlan =
         plan.ops.length > 0 && (hasCode(error, "NO_LEASE") || hasCode(error, "REQUEST_TOO_LARGE"));
-      if (!isOfPlan) throw error;
-      // The plan for a call that comes again can fail where the first did not: the record has the last word.
+      if (!isCausedByPlan) throw error;
+      // A retry can fail although the original call succeeded. Recording the refusal checks the session for that case.
       return this.refuse(refusal(error.status, error.message) as unknown as Result);
     }
     const { succeeded, responses } = response;
@@ -210,7 +210,7 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
     return key && this.recorded(record);
   }
 
-  /** What the session's record makes of this write; undefined: it is the next one. */
+  /** Returns this write's result according to the session's record, or undefined if the write is new. */
   private async recorded(pair: EtcdPair | undefined): Promise<Result | undefined> {
     if (pair === undefined) {
       if (this.sequence === 1) return undefined;

@@ -33,14 +33,14 @@ testWithEtcd("a write finishes although another gateway tries to overtake every 
     const distant = new EtcdCall({ ...etcd.clock, nowMs: () => rivals.length * 60_000 }, 600_000);
     let onRivalAttempt = (): void => {};
     const ask = etcd.ask.bind(etcd);
-    etcd.ask = async (call, manner, method, request) => {
-      if (call === distant && manner === "conditional")
+    etcd.ask = async (call, requestKind, method, request) => {
+      if (call === distant && requestKind === "conditional")
         await new Promise<void>((resolve) => {
           onRivalAttempt = resolve;
           rivals.push(add(etcd.newCall()));
         });
-      const response = await ask(call, manner, method, request);
-      if (manner === "conditional") onRivalAttempt();
+      const response = await ask(call, requestKind, method, request);
+      if (requestKind === "conditional") onRivalAttempt();
       return response;
     };
     await add(distant);
@@ -61,9 +61,9 @@ testWithEtcd("reads adapt to a low --max-txn-ops", { flags: ["--max-txn-ops=20"]
 testWithEtcd("a waiter notices its turn while its watch is waiting for a stream", {}, ({ urls }) =>
   inProcess(urls, async (parts) => {
     const { etcd, fill } = parts;
-    const persist = etcd.persist.bind(etcd);
-    etcd.persist = (call, manner, attempt) =>
-      manner === "lockWatch" ? new Promise(() => {}) : persist(call, manner, attempt);
+    const withFailover = etcd.withFailover.bind(etcd);
+    etcd.withFailover = (call, requestKind, attempt) =>
+      requestKind === "lockWatch" ? new Promise(() => {}) : withFailover(call, requestKind, attempt);
     const behind = placeOf(B("job"), 1);
     await fill([T(behind)]);
     const standing = {
@@ -101,12 +101,12 @@ testWithEtcd("a lock and a numbered put of the same name cannot overtake each ot
       ["a", lock, put],
       ["b", put, lock],
     ] as const) {
-      etcd.ask = async (call, manner, method, request) => {
-        if (manner === "conditional") {
+      etcd.ask = async (call, requestKind, method, request) => {
+        if (requestKind === "conditional") {
           etcd.ask = ask;
           assertStatus(await fast(name), "KV_OK");
         }
-        return ask(call, manner, method, request);
+        return ask(call, requestKind, method, request);
       };
       assertStatus(await slow(name), "KV_INVALID");
     }

@@ -117,7 +117,7 @@ testWithEtcd(
   ({ urls }) =>
     inProcess(urls, async (parts) => {
       const { etcd } = parts;
-      await etcd.persist(etcd.newCall(), "lockWatch", async () => {});
+      await etcd.withFailover(etcd.newCall(), "lockWatch", async () => {});
       await etcd.ask(etcd.newCall(), "repeatable", LEASE_GRANT, { id: "1", ttl: 600 });
       const { clock } = etcd;
       const nowMs = Math.floor(clock.nowMs());

@@ -61,15 +61,15 @@ testWithEtcd("calls that detect a restore do not use lost rights of the same ver
   inProcess(urls, async (parts) => {
     const { etcd, rights, reader } = parts;
     const { modRevision } = await grantOnly(parts, "user:alice");
-    const persist = etcd.persist.bind(etcd);
+    const withFailover = etcd.withFailover.bind(etcd);
     const detectRestoreIn = (wanted: string): void => {
       rights.access.restore(rightsFor("user:lost", modRevision));
-      etcd.persist = (call, manner, attempt) => {
-        if (manner === wanted) {
-          etcd.persist = persist;
+      etcd.withFailover = (call, requestKind, attempt) => {
+        if (requestKind === wanted) {
+          etcd.withFailover = withFailover;
           rights.restored();
         }
-        return persist(call, manner, attempt);
+        return withFailover(call, requestKind, attempt);
       };
     };
     detectRestoreIn("repeatable");
