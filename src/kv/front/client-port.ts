@@ -1,3 +1,9 @@
+/**
+ * The front of a server: everything between clients and either engine. This covers TLS, permissions, fairness between
+ * clients, monitoring and HTTP.
+ *
+ * Start reading at the constructor of `ClientPort` below, which wraps the engine's handlers in these layers.
+ */
 import { isLoopbackHost } from "../../base/loopback-host.ts";
 import { formatAddress, type HostPort } from "../../oncrpc/address.ts";
 import type { RpcService } from "../../oncrpc/procedure.ts";
@@ -36,17 +42,17 @@ const IDLE_TIMEOUT_MS = 600_000;
 
 /** Serves the KV program: a member of Sundial's own cluster, or a gateway to etcd. */
 export interface KvEngine extends MonitoredEngine {
-  /** null: it takes part in no cluster yet, and answers nothing that needs a right. */
+  /** The cluster's permissions, or null before the server joins a cluster. It then serves no call that needs them. */
   readonly rights: KnownRights | null;
 }
 
-/** What a server observes of itself, from before it has opened its data. */
+/** A server's measurements and recent log lines. Collection starts before the server opens its data. */
 export interface Observation {
   readonly meters: Meters;
   readonly journal: Journal;
 }
 
-/** @param onSlow  is told of calls that take long. Default: nobody is */
+/** @param onSlow receives reports of slow calls, which are discarded by default */
 export function newObservation(onSlow: (call: SlowCall) => void = () => {}): Observation {
   const timeSpent = new TimeSpent();
   const slow = new SlowCalls(realClock, timeSpent, onSlow);
@@ -65,24 +71,24 @@ export interface PortOptions {
   /** Open files to leave for the connections of a front end. Default: 0. */
   readonly reservedFiles?: number;
   readonly limits: KvLimits;
-  /** How callers and this server prove who they are. Default: nobody does, and nothing is encrypted. */
+  /** The TLS certificates. By default, connections are neither authenticated nor encrypted. */
   readonly certs?: CertificateOptions;
-  /** Each looks at all calls of clients. */
+  /** Hooks that inspect every client call. */
   readonly guards?: readonly Guard[];
-  /** What is counted and told of it. Default: one of its own. */
+  /** Where to record measurements and log lines. By default, the port creates its own `Observation`. */
   readonly observation?: Observation;
   readonly onEvent: (event: PortEvent) => void;
 }
 
-/** What an engine needs of the machine and the port. */
+/** The resources that the port must reserve for an engine. */
 export interface EngineNeeds {
-  /** How many files it may have open for its data. */
+  /** The maximum number of data files that the engine keeps open. */
   readonly dataFiles: number;
-  /** The programs by which other servers call it, for which some connections are kept. */
+  /** The RPC programs that other servers call. Some connections are reserved for those servers. */
   readonly forServers: readonly RpcService[];
 }
 
-/** The share of connections that may only wait. They do not make room for others, as idle ones do. */
+/** The share of connections that long polls may occupy. Unlike idle connections, they cannot be evicted. */
 const WATCHERS_SHARE = 7 / 8;
 /** The header of a server that is in no cluster yet. */
 const NO_HEADER: KvHeader = { cluster: 0, server: 0, term: 0, revision: 0 };
@@ -91,11 +97,11 @@ const NO_HEADER: KvHeader = { cluster: 0, server: 0, term: 0, revision: 0 };
 export class ClientPort {
   readonly observation: Observation;
   readonly certificates: ServerCertificates | undefined;
-  /** The way to other servers. */
+  /** The network for calls to other servers. */
   readonly network: Network;
   readonly monitor: Monitor;
   readonly fairness: Fairness;
-  /** How many connections may be there for nothing but waiting. */
+  /** The maximum number of connections that long polls may occupy. */
   readonly watchersLimit: number;
   readonly options: PortOptions;
   private readonly rpc: RpcServer;
@@ -156,7 +162,7 @@ export class ClientPort {
     });
   }
 
-  /** Where it listens; undefined when it does not. */
+  /** The listening address, or undefined if the port is not listening. */
   get address(): HostPort | undefined {
     return this.rpc.address;
   }
@@ -166,7 +172,7 @@ export class ClientPort {
     return this.engine.gateway && this.engine.rights?.header.cluster;
   }
 
-  /** From now on this engine answers, also on the connections that are open. */
+  /** Routes all further calls to this engine, including calls on existing connections. */
   serve(engine: KvEngine): void {
     this.engine = engine;
     this.service = kvService(engine.kv);
@@ -191,7 +197,7 @@ export class ClientPort {
     return this.certificates?.endSoon === true ? KV_ALARM_CERTIFICATE : 0;
   }
 
-  /** @throws CertificateError, RpcTransportError `LISTEN_FAILED` (the promise) */
+  /** Starts listening. Rejects with `CertificateError` or `RpcTransportError` (`LISTEN_FAILED`). */
   async listen(): Promise<void> {
     const { host, port, advertise, onEvent } = this.options;
     await this.certificates?.requireAccepted();
@@ -205,18 +211,17 @@ export class ClientPort {
   }
 
   /**
-   * For a front end in this process. Calls that come this way count as those of `caller`: for rights, the audit,
-   * limits and metrics.
-   *
-   * @param caller  the front end's own client: its address, and its TLS session, which the front end has verified
+   * Returns an in-process transport for a front end such as the HTTP API. Permissions, auditing, limits and metrics
+   * attribute its calls to the front end's client.
+   * @param caller that client's address and TLS session, which the front end has verified
    */
   transportFor({ peer, tls }: Pick<ByteStream, "peer" | "tls">): ClientTransport {
     return memoryTransport((stream) => this.rpc.serve(Object.assign(stream, { tls })), { peer });
   }
 
   /**
-   * The changes of the revisions from `first` to `last`, without values and without a check of rights; undefined:
-   * the engine cannot say, or not in time.
+   * Returns the changes in revisions `first` to `last`, without values and without checking permissions. Returns
+   * undefined if the engine cannot supply them in time.
    */
   async changesIn(first: number, last: number): Promise<KvEvent[] | undefined> {
     const all = [{ start: new Uint8Array(0), end: new Uint8Array(0) }];
@@ -237,7 +242,7 @@ export class ClientPort {
     return found;
   }
 
-  /** Answers the calls in flight, and takes no others. */
+  /** Stops accepting calls, and finishes the calls in flight. */
   close(): Promise<void> {
     this.certificates?.stop();
     return this.rpc.close();

@@ -6,21 +6,18 @@ import { statusOfAnswer } from "../protocol/refusal.ts";
 
 /**
  * Called once with the outcome of a call, whether or not the caller is still waiting.
- * @param status  undefined: there is no answer
- * @param outcome  the answer, as it is or in XDR; or why there is none
+ * @param status the response's status, or undefined if the call failed without a response
+ * @param outcome the response, as an object or in XDR, or otherwise the error
  */
 export type CallEnd = (status: KvStatus | undefined, outcome: unknown) => void;
 
 /** Inspects each client call at the server that received it, even if another server answers it. */
 export interface Guard {
-  /** @throws CallRefusal when the caller may not do that */
+  /** Runs before the handler, and may return a callback for the outcome. Throws `CallRefusal` to reject the call. */
   begin(name: KvName, touched: Touched, context: CallContext, args: unknown): CallEnd | undefined;
 }
 
-/**
- * The KV program with a guard before each call. A call that another server hands over has passed the guard
- * there.
- */
+/** Wraps the KV service so that a guard runs before each call. Forwarded calls were checked by the first server. */
 export function guarded(service: RpcService, guard: Guard): RpcService {
   return withHandlers(service, (proc, { handler }) => {
     const name = nameOf(proc)!;
@@ -32,9 +29,7 @@ export function guarded(service: RpcService, guard: Guard): RpcService {
   });
 }
 
-/**
- * The KV program with all calls seen by `observerOf`, once each, at the server that the client has called.
- */
+/** Wraps the KV service so that each call is observed once, at the server that the client has called. */
 export function observed(service: RpcService, observerOf: (name: KvName) => CallObserver): RpcService {
   return withHandlers(service, (proc, { handler }) => {
     const observer = observerOf(nameOf(proc)!);
@@ -57,10 +52,7 @@ async function answerSeen(answer: () => unknown, end: CallEnd): Promise<unknown>
   return seeResult(answered, (result) => end(statusOfAnswer(result), result), failed);
 }
 
-/**
- * The same procedures, answered by what `current` is at each call: that changes when a server joins its
- * cluster.
- */
+/** Returns a service that delegates each call to `current()`, which changes when a server joins its cluster. */
 export function following(current: () => RpcService): RpcService {
   return withHandlers(current(), (proc) => {
     let service: RpcService | undefined;
@@ -79,7 +71,7 @@ export function following(current: () => RpcService): RpcService {
 // biome-ignore lint/suspicious/noExplicitAny: the rows differ in their types; each is consistent in itself
 type AnyRow = ServiceProcedure<any, any>;
 
-/** The same procedures, each with another handler. */
+/** Returns a copy of the service in which `handlerOf` supplies each procedure's handler. */
 export function withHandlers(
   service: RpcService,
   handlerOf: (proc: number, row: AnyRow) => AnyRow["handler"],

@@ -1,40 +1,39 @@
 import { readFileSync } from "node:fs";
 import { RAFT_MEMBERS_MAX } from "../gen/raft.ts";
 
-/** Links to the other servers, LMDB, directories, snapshots, and what Node has open itself. */
+/** The file descriptors reserved for links to other servers, LMDB, directories, snapshots and Node itself. */
 const OWN_FILES = 96;
 
-/** Three connections of each other member, and some that were not noticed to have ended. */
+/** The connections reserved for other members: three each, plus spares for dead connections not yet detected. */
 const GUESTS_LIMIT = 4 * RAFT_MEMBERS_MAX;
 
 /**
- * How many files this process may have open, connections included; no limit where nobody says. Node has
- * raised that to what the system allows at most (the hard limit) when it started.
+ * Returns the process's limit on open files, including sockets, or `MAX_SAFE_INTEGER` if it is unknown. Node raises it
+ * to the hard limit at startup.
  */
 export function openFilesLimit(path: string = "/proc/self/limits"): number {
   try {
     const limit = /^Max open files +(\d+)/m.exec(readFileSync(path, "latin1"));
     return limit === null ? Number.MAX_SAFE_INTEGER : Number(limit[1]);
   } catch {
-    // Only Linux has it.
+    // Only Linux has /proc/self/limits.
     return Number.MAX_SAFE_INTEGER;
   }
 }
 
-/** Those of clients, and those that are for other servers (`ServerLimits.guestsLimit`). */
+/** The connection limits for clients and for other servers (`ServerLimits.guestsLimit`). */
 export interface Connections {
   readonly connectionsLimit: number;
   readonly guestsLimit: number;
 }
 
 /**
- * As many connections as were asked for, or as leave the server enough files for its own work: without one for
- * the next segment of the log it could write nothing any more.
- *
- * @param dataFiles  how many files the engine may have open for its data
+ * Lowers the wanted connection limit if necessary, to leave the server enough file descriptors. Without a descriptor
+ * for the next log segment, it could no longer write.
+ * @param dataFiles how many files the engine may have open for its data
  */
 export function connectionsWithin(openFiles: number, wanted: number, dataFiles: number): Connections {
-  // Where so little is allowed, no side can have what it may need one day.
+  // If the limit is too low for everyone, other servers get at most an eighth of it, and clients at least a quarter.
   const guestsLimit = Math.min(GUESTS_LIMIT, Math.floor(openFiles / 8));
   const left = Math.max(openFiles - OWN_FILES - dataFiles - guestsLimit, Math.floor(openFiles / 4));
   return { connectionsLimit: Math.min(wanted, left), guestsLimit };

@@ -16,7 +16,7 @@ export const realClock: Clock = {
   },
 };
 
-/** How long this process's thread was not waiting, since it began. */
+/** Returns the total time for which the event loop has been busy. */
 export function busyMs(): number {
   return performance.eventLoopUtilization().active;
 }
@@ -30,7 +30,7 @@ export const realRandom: Random = {
   bytes: (count) => randomBytes(count),
 };
 
-/** Resolves when connections have had their turn. */
+/** Resolves after the event loop has processed pending I/O. */
 export function nextTurn(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }

@@ -2,7 +2,7 @@ import type { KvHeader, KvLine, KvMetric, KvRoundTrip, KvStorage } from "../gen/
 import type { KvHandlers } from "../protocol/handlers.ts";
 import { NO_STORAGE } from "./monitor/monitor.ts";
 
-/** What a server tells of itself, whether it takes part in a cluster or not. */
+/** The monitoring data that a server provides even before it has joined a cluster. */
 export interface Reports {
   metrics(): Promise<readonly KvMetric[]>;
   readonly lines: readonly KvLine[];

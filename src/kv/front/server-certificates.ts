@@ -22,12 +22,10 @@ import type { Clock } from "../platform/ports.ts";
 import type { PortEvent } from "./events.ts";
 import type { CertificateChecks, CertificateInUse } from "./rights-guard.ts";
 
-/** What `--certs` says, and `--insecure` beside it. */
+/** The values of `--certs` and `--insecure`. */
 export interface CertificateOptions {
   readonly directory: string;
-  /**
-   * Also accepts plain-text calls, and calls servers without TLS in plain text, while a cluster changes over.
-   */
+  /** Accepts plain-text calls, and falls back to plain text for other servers, while a cluster migrates to TLS. */
   readonly takesPlain: boolean;
 }
 
@@ -36,16 +34,16 @@ type EventClock = Pick<Clock, "after" | "nowMs">;
 const REVOKED = "its certificate, or a CA above it, was revoked";
 const DAY_MS = 86_400_000;
 /** The same message is logged at most once in this time. */
-const NEWS_MS = 600_000;
-const NEWS_MAX = 1_000;
+const LOG_REPEAT_MS = 600_000;
+const LOGGED_MESSAGES_MAX = 1_000;
 /** Unusable files are read again after this long: time or a `chown` can make them usable. */
 const RETRY_MS = 10_000;
-/** How often the files, and the certificates of open connections, are looked at. */
-const LOOK_MS = 1_000;
+/** How often the certificate files and the certificates of open connections are checked. */
+const CHECK_INTERVAL_MS = 1_000;
 /** The timeout for each round trip of fetching another server's certificate. */
 const ASK_MS = 1_000;
 
-/** The certificates of a server: what it shows to clients and to other servers, and whom it trusts. */
+/** Manages the certificate that a server presents and the CAs that it trusts, including renewal and revocation. */
 export class ServerCertificates implements CertificateChecks {
   /** Returns the serial numbers that the cluster has revoked, or undefined if the server is in no cluster yet. */
   revoked: () => ReadonlySet<string> | undefined = () => undefined;
@@ -56,9 +54,9 @@ export class ServerCertificates implements CertificateChecks {
   private readonly directory: CertificateDirectory;
   private version: string;
   private identity: Identity;
-  /** What the port was last given. */
+  /** The certificates that the listening port currently uses. */
   private served: Identity;
-  /** The latest one that has passed its trial. */
+  /** The latest certificates that have passed a test handshake. */
   private proven: Identity;
   /** Verifies peers against the CAs of `identity`. */
   private chains: PeerChains;
@@ -69,7 +67,7 @@ export class ServerCertificates implements CertificateChecks {
   private warnAtMs = 0;
   private retryAtMs = Number.POSITIVE_INFINITY;
   /** When each message was last logged. */
-  private readonly told = new Map<string, number>();
+  private readonly loggedAtMs = new Map<string, number>();
   private cancel: (() => void) | undefined;
 
   /** @throws CertificateError */
@@ -91,7 +89,7 @@ export class ServerCertificates implements CertificateChecks {
     this.chains = new PeerChains(this.identity.authorities);
   }
 
-  /** @throws CertificateError */
+  /** Reads the certificates. Throws `CertificateError` if they are unusable or do not cover the advertised host. */
   private read(): Identity {
     const { host } = this;
     const identity = this.directory.read();
@@ -103,26 +101,30 @@ export class ServerCertificates implements CertificateChecks {
     );
   }
 
-  /** For the server's own port. */
+  /** The TLS options for the server's listening port. */
   get serving(): TlsServerOptions {
     return {
       ...this.identity.tls,
       clientCertificates: "required",
       require: !this.options.takesPlain,
-      // For stunnel and other TLS clients that know nothing of RPC. KvClient skips the probe too.
+      // ALPN and the STARTTLS probe are optional, for generic TLS clients such as stunnel. KvClient skips the probe
+      // too.
       alpn: "optional",
       probe: "optional",
       renewal: () => this.renewal(),
-      onOutcome: (outcome) => this.turnedAway(outcome),
+      onOutcome: (outcome) => this.logFailedHandshake(outcome),
     };
   }
 
-  /** Whether a certificate in the chain ends soon, or already has. */
+  /** Whether a certificate in the chain has expired or will expire soon. */
   get endSoon(): boolean {
     return this.current().chain.some(({ certificate }) => endsSoon(certificate));
   }
 
-  /** Asks by new connections: the open ones may be older than a renewal. A server that is down or hangs is left out. */
+  /**
+   * Returns the certificates that this server and the servers at `addresses` present. It opens new connections, because
+   * existing connections may predate a renewal. Servers that do not respond are omitted.
+   */
   async inUse(addresses: readonly string[]): Promise<CertificateInUse[]> {
     const others = addresses.map(async (address) => {
       const connect = async () => connectInSteps(this.transport(parseAddress(address)), this.clock, ASK_MS);
@@ -139,7 +141,10 @@ export class ServerCertificates implements CertificateChecks {
     return this.chains.of(shown).serials;
   }
 
-  /** A chain that could never be verified counts as revoked, because any revoked CA could be part of it. */
+  /**
+   * Whether a certificate or a CA above it was revoked. A chain that could never be verified counts as revoked, because
+   * any revoked CA could be part of it.
+   */
   isRevoked(shown: X509Certificate): boolean {
     const revoked = this.revoked();
     if (revoked === undefined || revoked.size === 0) return false;
@@ -150,7 +155,7 @@ export class ServerCertificates implements CertificateChecks {
 
   /** Returns the reason why a peer's certificate is no longer trusted, or undefined if it still is. */
   lapseOf(shown: X509Certificate): string | undefined {
-    // New files may still fail their trial, so their CAs are no reason to close a connection yet.
+    // New certificates may still fail their test handshake, so their CAs are no reason to close a connection yet.
     if (this.identity === this.proven) {
       const { trustedUntilMs } = this.chains.of(shown);
       if (trustedUntilMs === undefined) return "its certificate authority was removed from ca.crt";
@@ -174,12 +179,16 @@ export class ServerCertificates implements CertificateChecks {
       connect: (signal, timeoutMs, onStep) =>
         transport
           .connect(signal, timeoutMs, onStep)
-          .then((stream) => this.kept(stream))
+          .then((stream) => this.trackOutgoing(stream))
           .catch((error: Error) => {
             const reason = error instanceof CertificateError ? error : error.cause;
             if (reason instanceof CertificateError)
-              this.tell({ kind: "peerNotTrusted", address: transport.target, message: reason.message });
-            // What the network or the other server do shows as its absence; the rest is a fault here.
+              this.logUnlessRepeated({
+                kind: "peerNotTrusted",
+                address: transport.target,
+                message: reason.message,
+              });
+            // Report only internal errors. Network and peer failures already appear as an unreachable member.
             else if (!(error instanceof RpcError || errnoOf(error) !== undefined || signal.aborted))
               this.onEvent({ kind: "connectionFailed", peer: transport.target, error });
             throw error;
@@ -187,15 +196,17 @@ export class ServerCertificates implements CertificateChecks {
     };
   }
 
-  /** @throws CertificateError (the promise) when OpenSSL would not accept them of another server */
+  /** Tests the server's own certificates in a handshake. Rejects with `CertificateError` if OpenSSL refuses them. */
   async requireAccepted(): Promise<void> {
     const refusal = await refusalInTrial(this.directory, this.identity);
     if (refusal !== undefined) throw new CertificateError(refusal);
   }
 
-  /** From now on it closes connections whose certificates have lapsed, and warns once a day when its own end soon. */
+  /**
+   * Periodically closes connections that are no longer trusted, and warns daily if this server's chain expires soon.
+   */
   watch(server: Pick<RpcServer, "closeConnections">): void {
-    this.cancel = this.clock.after(LOOK_MS, () => this.watch(server));
+    this.cancel = this.clock.after(CHECK_INTERVAL_MS, () => this.watch(server));
     const ending = this.current().chain.find(({ certificate }) => endsSoon(certificate));
     if (ending !== undefined && this.clock.nowMs() >= this.warnAtMs) {
       const { file, certificate } = ending;
@@ -218,12 +229,12 @@ export class ServerCertificates implements CertificateChecks {
   private reasonToClose({ peer, tls }: Pick<ByteStream, "peer" | "tls">): string | undefined {
     const message = tls?.peerCertificate && this.lapseOf(tls.peerCertificate);
     if (message !== undefined)
-      this.tell({ kind: "accessEnded", address: peer.replace(/:\d+$/, ""), message });
+      this.logUnlessRepeated({ kind: "accessEnded", address: peer.replace(/:\d+$/, ""), message });
     return message;
   }
 
-  /** Keeps a connection to another server in sight for as long as it is open. */
-  private kept(stream: ByteStream): ByteStream {
+  /** Rejects an outgoing connection with a revoked certificate, and otherwise tracks it for the periodic checks. */
+  private trackOutgoing(stream: ByteStream): ByteStream {
     const shown = stream.tls?.peerCertificate;
     if (shown === undefined) return stream;
     if (this.isRevoked(shown)) {
@@ -253,7 +264,7 @@ export class ServerCertificates implements CertificateChecks {
       if (!(error instanceof CertificateError)) throw error;
       // The files may be being replaced one at a time.
       this.retryAtMs = this.clock.nowMs() + RETRY_MS;
-      this.tell({ kind: "certificatesUnfit", message: error.message });
+      this.logUnlessRepeated({ kind: "certificatesUnfit", message: error.message });
       return this.identity;
     }
     void this.prove(this.identity);
@@ -265,13 +276,13 @@ export class ServerCertificates implements CertificateChecks {
     this.chains = new PeerChains(identity.authorities);
   }
 
-  /** New certificates serve at once, and for good when they have passed their trial, some milliseconds later. */
+  /** Tests new certificates, which are already in use, in a handshake. If it fails, the previous ones are restored. */
   private async prove(identity: Identity): Promise<void> {
     const message = await refusalInTrial(this.directory, identity);
     if (identity !== this.identity) return;
     if (message !== undefined) {
       this.use(this.proven);
-      return this.tell({ kind: "certificatesUnfit", message });
+      return this.logUnlessRepeated({ kind: "certificatesUnfit", message });
     }
     this.proven = identity;
     this.warnAtMs = 0;
@@ -282,10 +293,10 @@ export class ServerCertificates implements CertificateChecks {
     });
   }
 
-  private turnedAway(outcome: TlsOutcome): void {
+  private logFailedHandshake(outcome: TlsOutcome): void {
     if (outcome.outcome !== "failed") return;
     const { host } = parseAddress(outcome.peer);
-    this.tell({
+    this.logUnlessRepeated({
       kind: "callerNotTrusted",
       address: host,
       message: adviceOfServer({ directory: this.directory, identity: this.served }, outcome),
@@ -293,18 +304,20 @@ export class ServerCertificates implements CertificateChecks {
   }
 
   /** Logs an event unless it is a repeat. Digits are ignored, since messages contain the time. */
-  private tell(event: PortEvent & { readonly message: string; readonly address?: string }): void {
-    const { told } = this;
+  private logUnlessRepeated(
+    event: PortEvent & { readonly message: string; readonly address?: string },
+  ): void {
+    const { loggedAtMs } = this;
     const nowMs = this.clock.nowMs();
     const key = `${event.address} ${event.message.replace(/\d/g, "")}`;
-    if (nowMs - (told.get(key) ?? Number.NEGATIVE_INFINITY) < NEWS_MS) return;
-    if (told.size >= NEWS_MAX) told.clear();
-    told.set(key, nowMs);
+    if (nowMs - (loggedAtMs.get(key) ?? Number.NEGATIVE_INFINITY) < LOG_REPEAT_MS) return;
+    if (loggedAtMs.size >= LOGGED_MESSAGES_MAX) loggedAtMs.clear();
+    loggedAtMs.set(key, nowMs);
     this.onEvent(event);
   }
 }
 
-/** Has a stream in `open` from its start to its end. */
+/** Keeps a stream in the set `open` from when it starts until it closes. */
 function whileOpen(stream: ByteStream, open: Set<ByteStream>): ByteStream {
   const start = stream.start.bind(stream);
   stream.start = (receiver) => {

@@ -4,7 +4,7 @@ import { RpcLinks } from "../platform/liveness/rpc-links.ts";
 import type { Network } from "../platform/ports.ts";
 import type { ServerCertificates } from "./server-certificates.ts";
 
-/** The other servers, over TCP. */
+/** Creates the network for calling other servers over TCP, with TLS if there are certificates. */
 export function tcpNetwork(
   certificates: ServerCertificates | undefined,
   onConnectionError: OnConnectionError,

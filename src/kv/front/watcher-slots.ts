@@ -4,10 +4,10 @@
  */
 export class WatcherSlots {
   private readonly limit: number;
-  /** The calls that wait, by the addresses of their callers. */
+  /** The number of waiting calls for each caller's address. */
   private readonly calls = new Map<string, number>();
 
-  /** @param limit  connections at a time */
+  /** @param limit the maximum number of connections with waiting calls */
   constructor(limit: number) {
     this.limit = limit;
   }

@@ -21,7 +21,7 @@ interface Alarm {
   readonly text: string;
   readonly advice: string;
   readonly isSerious?: true;
-  /** Every server says it, since it is true of the cluster. */
+  /** The alarm concerns the whole cluster, so every server raises it, but it is shown only once. */
   readonly isShared?: true;
 }
 

@@ -9,7 +9,7 @@ import {
 
 /** One member of a cluster, and the report of the server at its address. */
 export interface MemberView {
-  /** Undefined if the member list is not known, or does not include this server. */
+  /** The server's entry in the member list, or undefined if the list is unknown or does not include it. */
   readonly seat: KvSeat | undefined;
   readonly report: ServerReport;
 }
@@ -92,7 +92,7 @@ export function alarmsOf({ status: { alarms } }: UpReport): number {
   return alarms & KV_ALARM_DISK_HUNG ? alarms & ~KV_ALARM_STALLED : alarms;
 }
 
-/** Of two servers at the same revision. While a snapshot is taken in, the number of keys says nothing. */
+/** Whether two servers at the same revision have different data. Key counts are ignored during a snapshot transfer. */
 export function haveOtherData(report: UpReport, { status: other }: UpReport): boolean {
   const { alarms, storeHash, keys } = report.status;
   const isCounted = !isGateway(report) && ((alarms | other.alarms) & KV_ALARM_SNAPSHOT) === 0;

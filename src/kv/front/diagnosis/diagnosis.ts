@@ -1,3 +1,8 @@
+/**
+ * Turns the status reports of a cluster's servers into problems and advice, for the CLI and the status page.
+ *
+ * Start reading at `diagnose` below. `cluster-view.ts` collects its input.
+ */
 import { isGateway, type UpReport } from "../../client/admin/server-report.ts";
 import { isOfRevoked } from "../../client/calls/try-failure.ts";
 import {
@@ -83,8 +88,9 @@ function withoutCluster(views: readonly MemberView[], up: readonly UpReport[]): 
 }
 
 /**
- * @param members  the active members of the cluster
- * @param survivors  all servers that hold its data, including those that wait to return
+ * Explains why the cluster has no leader, if it has none.
+ * @param members the active members of the cluster
+ * @param survivors all servers that hold its data, including those that wait to return
  */
 function withoutLeader(
   views: readonly MemberView[],
@@ -96,7 +102,7 @@ function withoutLeader(
   const active = seatedAmong(voters, members);
   const needed = Math.floor(voters.length / 2) + 1;
   if (active.length >= needed) {
-    // The alarm of a hung disk gives the cause.
+    // The hung disk is the cause, and its alarm is reported separately.
     if (active.some(({ status }) => status.alarms & KV_ALARM_DISK_HUNG)) return [];
     const text = "no server leads, though enough of them run";
     return [
@@ -118,7 +124,9 @@ function withoutLeader(
   return [serious(0, text, advice)];
 }
 
-/** A leader stays in office as long as its followers respond, even if they cannot store its entries. */
+/**
+ * Reports if too few voters have a working disk. The cluster still has a leader then, because its followers respond.
+ */
 function withoutStoringQuorum(views: readonly MemberView[], members: readonly UpReport[]): Problem[] {
   const voters = votersOf(views);
   const active = seatedAmong(voters, members);
@@ -154,7 +162,7 @@ function displaced(views: readonly MemberView[], up: readonly UpReport[], cluste
   return [serious(0, text, advice)];
 }
 
-/** The servers that fill these seats. An empty server at a member's address does not. */
+/** Returns the reports in `members` that match `views` by id. An empty server at a member's address does not match. */
 function seatedAmong(views: readonly MemberView[], members: readonly UpReport[]): UpReport[] {
   return members.filter((member) =>
     views.some(
@@ -179,7 +187,7 @@ function missing(views: readonly MemberView[], members: readonly UpReport[]): Pr
   });
 }
 
-/** Servers that run, and do not reach each other. */
+/** Finds running servers that cannot reach each other. */
 function cutOff(views: readonly MemberView[], members: readonly UpReport[]): Problem[] {
   const runs = (server: number): boolean => members.some(({ header }) => header.server === server);
   const isMember = (server: number): boolean => views.some(({ seat }) => seat?.server === server);
@@ -256,7 +264,7 @@ function inactive({ header: { server }, address, storage }: UpReport): Problem {
   );
 }
 
-/** Without a member list, every named server counts as a voter. */
+/** Returns the voters. Without a member list, every server that the user has named counts as a voter. */
 function votersOf(views: readonly MemberView[]): readonly MemberView[] {
   if (views.every(({ seat }) => seat === undefined)) return views;
   return views.filter(({ seat }) => seat?.standing === KvStanding.KV_VOTER);

@@ -23,7 +23,7 @@ import {
 export function diagnoseGateways(views: readonly MemberView[], [first]: readonly UpReport[]): Diagnosis {
   const all = views.flatMap(({ report }) =>
     report.up
-      ? ofGateway(report)
+      ? gatewayProblems(report)
       : [
           minor(
             0,
@@ -34,18 +34,18 @@ export function diagnoseGateways(views: readonly MemberView[], [first]: readonly
   );
   const { leader, members } = first!.status;
   const answering = members.length === 1 ? "it is alone" : `all ${members.length} members answer`;
-  // Each gateway says the same of etcd.
+  // Remove duplicates, because every gateway reports the same etcd problems.
   const problems = [...new Map(all.map((problem) => [problem.text, problem])).values()];
   const who = leader === KV_LEADER_UNTOLD ? "a member" : `member ${leader}`;
   return concluded(problems, () => `Healthy: ${who} of etcd leads, and ${answering}.`);
 }
 
-function ofGateway({ address, status }: UpReport): Problem[] {
+function gatewayProblems({ address, status }: UpReport): Problem[] {
   const { leader, alarms } = status;
   // A gateway lists the endpoints of other clusters with numbers that no member can have.
   const strays = status.members.filter(({ server }) => server > KV_MEMBERS_MAX).map((stray) => stray.address);
   const members = status.members.filter(({ server }) => server <= KV_MEMBERS_MAX);
-  const ofStrays = strays.map((url) =>
+  const strayProblems = strays.map((url) =>
     minor(
       0,
       `the endpoint ${url} belongs to another etcd cluster, and is not used`,
@@ -58,7 +58,7 @@ function ofGateway({ address, status }: UpReport): Problem[] {
   if (away.length === members.length)
     return [
       serious(0, `the gateway ${address} does not reach ${unreached}`, "see its log for the reason"),
-      ...ofStrays,
+      ...strayProblems,
     ];
   const room = "free some space with etcdctl del, compact and defrag, then etcdctl alarm disarm";
   return [
@@ -77,7 +77,7 @@ function ofGateway({ address, status }: UpReport): Problem[] {
     ...(alarms & KV_ALARM_TLS_OFF
       ? [serious(0, `${address} denies all clients, because TLS is off`, "restart it with --certs")]
       : []),
-    ...ofStrays,
+    ...strayProblems,
     ...away
       .filter((member) => !strays.includes(member.address))
       .map((member) =>

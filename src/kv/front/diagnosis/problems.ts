@@ -1,21 +1,21 @@
 import type { ServerReport } from "../../client/admin/server-report.ts";
 import { isOfCertificates, isOfRevoked } from "../../client/calls/try-failure.ts";
 
-/** Something that is not as it should be, and what to do about it. */
+/** A problem in a cluster, with advice on fixing it. */
 export interface Problem {
-  /** Whose it is; 0: that of the whole cluster. */
+  /** The id of the affected server, or 0 if the problem concerns the whole cluster. */
   readonly server: number;
   readonly text: string;
   readonly advice: string;
-  /** Clients notice it: some of what they ask for is not done. */
+  /** True if the problem affects clients' requests. */
   readonly isSerious: boolean;
 }
 
-/** How a cluster is, in words for people. */
+/** A human-readable assessment of a cluster's health. */
 export interface Diagnosis {
-  /** The worst comes first. */
+  /** The problems, with the most serious first. */
   readonly problems: readonly Problem[];
-  /** All of it: healthy, or what is wrong and what to do. */
+  /** A summary: either that the cluster is healthy, or its worst problem and the fix. */
   readonly sentence: string;
 }
 

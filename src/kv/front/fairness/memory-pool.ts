@@ -1,6 +1,6 @@
 /** Every connection may hold this much, which is enough for one small call of any kind. */
 const GUARANTEED_BYTES = 40 * 1024;
-/** Beyond the pool lies a reserve of half its size, of which a connection may hold this share of what is left. */
+/** The pool has an extra reserve of half its size. A connection may hold this share of the remaining reserve. */
 const RESERVE_SHARE = 1 / 32;
 
 /**

@@ -8,14 +8,14 @@ const OVERTAKING_CALLS_MAX = 64;
 
 export interface Claim {
   readonly pool: MemoryPool;
-  /** The connection's part of that pool. */
+  /** The connection's memory usage in `pool`. */
   readonly account: MemoryAccount;
   readonly bytes: number;
-  /** See `holdsStoredData`. */
+  /** Whether the engine loads stored values for this call before its reply is written. */
   readonly holdsData: boolean;
 }
 
-/** One call holds memory until its reply is written, and a part of the window while the engine works on it. */
+/** One call's resources: memory until its reply is written, and room in the `WorkWindow` while the engine runs it. */
 export class Reservation implements CallReservation {
   private readonly window: WorkWindow;
   private readonly client: ClientBudget;
@@ -46,7 +46,7 @@ export class Reservation implements CallReservation {
     client.engineBytes += this.expectedResultBytes;
   }
 
-  /** Starts the call although the window has no room, unless too many calls of its connection have done so. */
+  /** Lets the call skip the queue of a full `WorkWindow`, unless too many calls of its connection have done so. */
   tryToOvertake(): boolean {
     if (this.client.overtakingCalls >= OVERTAKING_CALLS_MAX) return false;
     this.client.overtakingCalls += 1;

@@ -2,13 +2,13 @@ import type { Clock } from "../../platform/ports.ts";
 import type { ThrottleReason } from "../monitor/meters.ts";
 
 const INTERVAL_MS = 60_000;
-/** A short burst is normal. A client is named once it has been delayed this often within an interval. */
+/** A client is logged after this many delays within an interval, because a short burst is normal. */
 const DELAYS_BEFORE_LOGGING = 200;
 /** Bounds the log's rate, and the memory for counting. */
 const LINES_PER_INTERVAL = 5;
 const CLIENTS_MAX = 10_000;
 
-/** Names the clients that are throttled, each at most once a minute. */
+/** Logs the clients that are throttled, each at most once a minute. */
 export class ThrottleLog {
   private readonly clock: Pick<Clock, "nowMs">;
   private readonly log: (client: string, reason: ThrottleReason) => void;

@@ -2,13 +2,13 @@ import type { Clock } from "../../platform/ports.ts";
 
 /** The time that all clients together may use in one turn of the event loop. A step that has begun always finishes. */
 export const TURN_MS = 10;
-/** The time that one share may use in one turn. */
+/** The time that one client may use in one turn of the event loop. */
 export const SLICE_MS = 2;
-/** Throttled shares are resumed only in this part of a turn. The rest is kept for work that arrives during the turn. */
+/** Throttled clients resume only in this first part of a turn. The rest is kept for newly arriving work. */
 const RESUME_MS = TURN_MS / 2;
 /** The number of steps in one turn that may run regardless of the budget. */
 const URGENT_STEPS = 128;
-/** Past usage counts half after this many turns. */
+/** The half-life of a client's recorded CPU usage, in turns of the event loop. */
 const HALF_LIFE_TURNS = 64;
 
 /**
@@ -40,7 +40,7 @@ export class TurnBudget {
     return new TurnShare(this, onThrottled, onResume);
   }
 
-  /** Starts a step, or throttles the share and returns false. */
+  /** Starts timing a unit of a client's work. If the budget is used up, throttles the client and returns false. */
   takeStep(share: TurnShare): boolean {
     if (share.isThrottled) return false;
     this.openTurn();
@@ -55,7 +55,7 @@ export class TurnBudget {
     return false;
   }
 
-  /** Allows a small, urgent step without a share, unless there have been too many in this turn. */
+  /** Allows a small, urgent unit of work outside the budget, unless there have been too many in this turn. */
   takeUrgentStep(): boolean {
     this.openTurn();
     this.urgentSteps += 1;
@@ -146,7 +146,7 @@ export class TurnShare {
 
   throttle(): void {
     this.isThrottled = true;
-    // A share that waits only because others have used up the turn is not the one to report.
+    // Report a client only if it has used up its own time slice, not if other clients have used up the turn.
     if (this.turnMs >= SLICE_MS) this.onThrottled();
   }
 

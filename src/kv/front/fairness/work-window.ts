@@ -3,9 +3,9 @@ import { RoundRobinQueue } from "../../protocol/model/round-robin-queue.ts";
 
 /** The total cost of the calls that the engine works on at a time. */
 export const WINDOW_BYTES: number = 8 << 20;
-/** What one connection may have in the engine while other connections are active, in addition to one call. */
+/** The cost limit for one connection's calls in the engine while others are active. One call may exceed it. */
 const SHARE_BYTES = 512 << 10;
-/** What one connection may have in the engine even when the window is full. */
+/** The total cost of calls that one connection may have in the engine even when the window is full. */
 const GUARANTEED_BYTES = 128 << 10;
 /** A connection may use the whole window when no other connection has called for this long. */
 const ALONE_AFTER_MS = 250;
@@ -21,7 +21,7 @@ export interface QueuedCall {
   readonly deadlineMs: number;
   /** Starts the call, which enters the window. It must not throw. */
   start(): void;
-  /** The call, or an earlier call of its connection, has waited until its deadline. */
+  /** Called when this call, or an earlier call of its connection, reaches its deadline in the queue. */
   expire(): void;
 }
 
@@ -63,7 +63,7 @@ export class WorkWindow {
     this.scheduleStart();
   }
 
-  /** To be called when room has become free. */
+  /** Schedules the start of queued calls. Call it whenever capacity has become free. */
   scheduleStart(): void {
     if (this.queue.isEmpty || this.isStartScheduled) return;
     // At most one window of queued calls starts in each turn, even if they complete at once.

@@ -18,9 +18,9 @@ import type { HttpService } from "./server.ts";
 import { SharedSlots } from "./shared-slots.ts";
 import { reconnectReply } from "./watches.ts";
 
-/** The share of connections that may only wait. They do not make room for others, as idle ones do. */
+/** The share of connections that long polls and streams may occupy. Unlike idle connections, they cannot be evicted. */
 const WAITING_SHARE = 7 / 8;
-/** Of those that are being carried out, and do not wait. Pipelining makes more of them than there are connections. */
+/** The limit on requests in progress, excluding long polls. With pipelining, requests can outnumber connections. */
 const REQUESTS_MAX = 4_096;
 const LAST_ANSWERS_MS = 1_000;
 
@@ -51,7 +51,7 @@ export class HttpApi implements HttpService {
     this.obstacle = undefined;
   }
 
-  /** Refuses further requests, ends those that wait, and gives the others a moment. */
+  /** Begins the shutdown: rejects new requests, ends long polls, and waits briefly for other requests to finish. */
   leave(): Promise<void> {
     this.obstacle = "the server is stopping";
     this.callers?.endWaits(new Problem("UNAVAILABLE", this.obstacle));
@@ -155,7 +155,7 @@ export class HttpApi implements HttpService {
   }
 }
 
-/** Protects the connection from being closed for a newer one, until the result is called. */
+/** Protects the connection from eviction until the returned function is called. */
 function keepConnection(connection: HttpConnection): () => void {
   const release = connection.keep();
   if (release !== undefined) return release;
@@ -173,7 +173,7 @@ async function answerInLane({ queue }: Caller, route: Route, request: ApiRequest
       "too many requests of this kind from your address are in progress; retry later",
     );
   try {
-    // A burst of requests starts over several turns. Routes that take JSON ration their own parsing if it can be large.
+    // Spread a burst of requests over several event loop turns. JSON routes call `compute` themselves for large bodies.
     const start = (): Promise<Reply> => route.answer(request);
     const reply = await (takesJson(route) ? start() : request.compute(start));
     return reply.buildJson === undefined ? reply : await request.compute(() => encodedReply(reply));

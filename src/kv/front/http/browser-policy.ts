@@ -12,7 +12,10 @@ export interface BrowserPolicyOptions {
 }
 
 const LOCALHOST_OR_ADDRESS = /^(?:localhost|[\d.]+|\[[\da-f:.]+\])(?::\d+)?$/i;
-/** "Mozilla" would also match PowerShell. A page cannot change User-Agent without a CORS preflight. */
+/**
+ * Detects a browser by User-Agent, which a page cannot change without a CORS preflight. "Mozilla" would also match
+ * PowerShell.
+ */
 const BROWSER_ENGINE = /AppleWebKit|Gecko/;
 
 /**
@@ -58,7 +61,7 @@ export class BrowserPolicy {
 
   private checkOrigin(headers: IncomingHttpHeaders): void {
     const { host = "", origin, referer, "sec-fetch-site": site, "user-agent": agent = "" } = headers;
-    // The browser knows best, because a proxy may have changed the Host header.
+    // Trust the browser's Sec-Fetch-Site header first, because a proxy may have changed the Host header.
     if (site === "same-origin") return;
     if (origin !== undefined && this.options.origins.includes(origin)) return;
     if (site !== undefined && site !== "none") throw crossOrigin(`the Sec-Fetch-Site header is ${site}`);

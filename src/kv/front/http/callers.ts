@@ -23,21 +23,21 @@ export interface Caller {
   readonly kv: Store;
   /** The value of `ClientPort.etcdCluster` when the client was created. */
   readonly etcdCluster: number | undefined;
-  /** Empty without a certificate. */
+  /** The user name in the client certificate, or an empty string without a certificate. */
   readonly user: string;
-  /** Of its requests that wait for something to happen. */
+  /** The abort controllers of this caller's long polls and streams. */
   readonly waits: Set<AbortController>;
   /** Limits concurrent requests, if the lane has a limit. */
   readonly queue: CallQueue | undefined;
-  /** See `ApiRequest.watchPages`. */
+  /** Limits the memory of watch results that have been read but not yet encoded. */
   readonly watchPages: CallQueue;
-  /** See `ApiRequest.compute`. */
+  /** Runs synchronous work within this caller's share of CPU time. */
   compute<Result>(work: () => Result): Promise<Result>;
-  /** Keeps the client open until the result is called, which must happen exactly once. */
+  /** Keeps the client open until the returned function is called, which must happen exactly once. */
   retain(): () => void;
 }
 
-/** Time for the server's own refusal to arrive, which is more certain than a time-out. */
+/** Extra time beyond the server's request timeout, so that its definite refusal arrives before the client times out. */
 const GRACE_MS = 500;
 const TIMEOUT_MAX_MS = 240_000;
 
@@ -89,7 +89,8 @@ export class Callers {
       for (const wait of waits) wait.abort(problem);
     };
     const inProcess = port.transportFor({ peer: formatAddress(address, 0), ...(tls && { tls }) });
-    // The port closes a connection whose certificate has lapsed, and no handshake would refuse the next one.
+    // Check the certificate on each reconnect. The port closes a connection whose certificate has expired or was
+    // revoked, but an in-process connection has no handshake that would reject it.
     const connect: typeof inProcess.connect = async (signal) => {
       try {
         requireTrusted(tls, port.monitor);
@@ -99,7 +100,7 @@ export class Callers {
       }
       return inProcess.connect(signal);
     };
-    // The server is in this process, and cannot hang by itself.
+    // Periodic health checks are disabled, because a server in this process cannot hang while its client runs.
     const world = {
       ...realWorld(() => ({ ...inProcess, connect })),
       every: () => () => {},
@@ -111,7 +112,7 @@ export class Callers {
       timeoutMs,
       tryTimeoutMs: timeoutMs,
       world,
-      // Another server may be able to go on.
+      // End the long polls during an outage, so that their clients can try another server.
       onOutage: (error) => error && endWaits(new Problem("UNAVAILABLE", error.message)),
     });
     let uses = 0;

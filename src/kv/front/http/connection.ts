@@ -16,7 +16,7 @@ export class HttpConnection {
   readonly address: string;
   /** The client's IP address and port. */
   readonly peer: string;
-  /** The same for all connections from one address with the same certificate chain. */
+  /** Identifies the caller. It is the same for all connections from one address with the same certificate chain. */
   readonly caller: string;
   readonly tls: TlsSession | undefined;
   readonly pipeline: Pipeline = new Pipeline();
@@ -24,7 +24,7 @@ export class HttpConnection {
   readonly unsent: ServerResponse[] = [];
   /** An event stream is open, so a later request would never get its response. */
   hasStream: boolean = false;
-  /** See `NewestConnections.keep`. */
+  /** Protects this connection from eviction. See `NewestConnections.keep`. */
   readonly keep: () => (() => void) | undefined;
 
   constructor(socket: Socket, keep: (peer: string, caller: string) => (() => void) | undefined) {
@@ -50,14 +50,14 @@ export function requireTrusted(tls: TlsSession | undefined, trust: Pick<Monitor,
   if (lapse !== undefined) throw new Problem("DENIED", `this client is no longer accepted: ${lapse}`);
 }
 
-/** The same for a TLS socket and the one under it. */
+/** Returns the remote address and port, which are the same for a TLS socket and its underlying TCP socket. */
 export function peerOf({ remoteAddress = "unknown", remotePort = 0 }: Socket): string {
   return formatAddress(remoteAddress, remotePort);
 }
 
 /**
- * To be called once for a connection: Node tells the intermediates that came with a certificate only once. In a resumed
- * session it says `authorized` also of a client that has never shown a certificate.
+ * Describes a socket's TLS session. Call it once per connection, because Node returns the intermediate certificates
+ * only once. In a resumed session, `authorized` is true even if the client never presented a certificate.
  */
 function sessionOf(socket: TLSSocket): TlsSession {
   const peerCertificate = socket.authorized ? socket.getPeerX509Certificate() : undefined;

@@ -25,7 +25,7 @@ export class Idempotency {
   private readonly kv: Store;
   private readonly seed: string;
 
-  /** @throws Problem */
+  /** Parses the Idempotency-Key header. Returns undefined if it is absent, and throws `Problem` if it is invalid. */
   static of(
     headers: IncomingHttpHeaders,
     { kv, user }: Pick<Caller, "kv" | "user">,
@@ -34,7 +34,7 @@ export class Idempotency {
     if (key === undefined) return undefined;
     if (key === "" || key.length > KEY_LENGTH_MAX)
       throw invalid(`Idempotency-Key must have 1 to ${KEY_LENGTH_MAX} characters`);
-    // Two users who choose the same key have nothing to do with each other.
+    // Include the user, so that two users who choose the same key do not collide.
     return new Idempotency(kv, JSON.stringify([user, key]));
   }
 
@@ -72,7 +72,7 @@ export class Idempotency {
     );
   }
 
-  /** Returns false if the store did not record the fact. That must not fail a request that has already taken effect. */
+  /** Records a fact for retries. Returns false if the store fails, because the request has already taken effect. */
   async mark(fact: string): Promise<boolean> {
     try {
       await this.kv.openSession(this.derive(`mark ${fact}`));

@@ -9,7 +9,7 @@ export class JsonFields {
   private readonly path: string;
   private readonly unread: Set<string>;
 
-  /** No body is an object without fields. */
+  /** Parses a request body. An empty body counts as `{}`. */
   static of(body: Buffer): JsonFields {
     let parsed: unknown;
     try {
@@ -37,7 +37,7 @@ export class JsonFields {
     this.unread = new Set(Object.keys(value).filter((name) => this.fields[name] !== null));
   }
 
-  /** Text, or hex under the name with `Hex` at its end. */
+  /** Reads bytes from the text field `name`, or from its hexadecimal variant, such as `keyHex` for `key`. */
   bytes(name: string): Buffer | undefined {
     const text = this.take<string>(
       name,
@@ -74,7 +74,7 @@ export class JsonFields {
     throw invalid(`${this.path}${name} is missing`);
   }
 
-  /** Refuses what was not asked for. */
+  /** Rejects the object if it has a field that has not been read. */
   end(): void {
     const [other] = this.unread;
     if (other !== undefined) throw invalid(`${this.path}${other.slice(0, 100)} is not a valid field here`);

@@ -1,7 +1,7 @@
 import { encodingOf } from "../../../base/text-encoding.ts";
 import { invalid, type Problem } from "./problem.ts";
 
-/** A valid body has three levels. */
+/** The limit on JSON nesting. A valid body has three levels. */
 const DEPTH_MAX = 16;
 /** The largest valid transaction has about 10,000 items. */
 const ITEMS_MAX = 20_000;

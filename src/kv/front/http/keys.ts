@@ -155,7 +155,7 @@ export async function deleteKey(
 
 /**
  * Whether the key was missing before a write.
- * @param found  the number of keys that the transaction found; undefined if it was repeated after a compaction
+ * @param found the number of keys that the transaction found, or undefined for a retry after a compaction
  */
 async function wasMissing(
   { idempotency }: ApiRequest,

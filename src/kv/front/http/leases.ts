@@ -68,7 +68,7 @@ async function grantAndPut(
     if (problem === undefined) throw error;
     const { code, message, status } = problem;
     const leftover = leftoverOf(id);
-    // A copy of the request shares the lease, and can succeed on another server unless the refusal is the same there.
+    // A duplicate request shares the lease. Revoke it only if every server would reject that duplicate too.
     const isUnused = idempotency === undefined ? code !== "UNCERTAIN" : [400, 403, 412].includes(status);
     if (isUnused) {
       await undo(request, leftover, () => kv.leases.revoke(id));

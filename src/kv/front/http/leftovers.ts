@@ -34,7 +34,7 @@ export async function undo(
   try {
     await retryWhileBusy(request, remove);
   } catch (error) {
-    // A TTL stands still without a quorum, so an abandoned queue entry would outlast the outage and get the lock.
+    // Keep trying: TTLs pause without a quorum, so an abandoned queue entry would outlast the outage and get the lock.
     if (isTemporary(error))
       void retry(remove, isTemporary, BACKGROUND_PAUSE_MS, BACKGROUND_LIMIT_MS)
         .catch(() => {})
@@ -43,7 +43,7 @@ export async function undo(
   }
 }
 
-/** Other calls leave the retry after KV_BUSY to the HTTP client, but a cleanup cannot. */
+/** Retries a cleanup call after KV_BUSY. Other calls leave that retry to the HTTP client. */
 export function retryWhileBusy<Result>(
   { timeoutMs }: ApiRequest,
   call: () => Promise<Result>,

@@ -17,9 +17,9 @@ const SITE_OPTIONS: ServerOptions = {
   // Node.js would reject the request without an explanation.
   requireHostHeader: false,
 };
-/** The API has bodies, and keys in its paths. */
+/** The API needs higher limits, because its requests have bodies and its URLs contain keys. */
 const API_OPTIONS: ServerOptions = { ...SITE_OPTIONS, requestTimeout: 30_000, maxHeaderSize: 32 << 10 };
-/** Longer than any request may wait: a client that reads nothing for this long is cut off. */
+/** A client that reads nothing for this long is disconnected. This exceeds the longest wait of any request. */
 const STALLED_MS = 90_000;
 
 /** Supplies the server's certificates. `read` returns the same object until they change. */
@@ -61,11 +61,11 @@ function secureServer(limits: ServerOptions, certificates: IdentitySource, repor
   let served = certificates.read();
   const asking = { requestCert: true, rejectUnauthorized: false, handshakeTimeout: REQUEST_TIMEOUT_MS };
   const server = createSecureServer({ ...limits, ...asking, ...contextOf(served) });
-  // Only after the handshake, so that an abandoned handshake closes at once.
+  // Allow half-open sockets only after the handshake, so that an abandoned handshake closes at once.
   server.on("secureConnection", (socket) => {
     socket.allowHalfOpen = true;
   });
-  // Runs before Node's own listener, so that replaced files already serve this connection.
+  // This runs before Node's own listener, so that renewed certificates already apply to this connection.
   server.prependListener("connection", (socket: Socket) => {
     try {
       const current = certificates.read();
@@ -79,7 +79,7 @@ function secureServer(limits: ServerOptions, certificates: IdentitySource, repor
   return server;
 }
 
-/** Without session tickets, since a resumed session skips the check of the certificate. */
+/** Returns TLS options that disable session tickets, because a resumed session skips the certificate check. */
 function contextOf({ tls }: Identity): SecureContextOptions {
   return { ...tls, secureOptions: constants.SSL_OP_NO_TICKET };
 }

@@ -19,7 +19,7 @@ import type { Reply } from "./reply.ts";
 import { type ApiRequest, JSON_BYTES, type Route } from "./route.ts";
 import type { Store } from "./store.ts";
 
-/* The client renews its lock, not the server: a lock has to end when its holder does. */
+/** The routes for locks. The HTTP client must renew its lock itself, so that the lock expires if the client dies. */
 
 export const LOCK_ROUTES: readonly Route[] = [
   { method: "GET", path: "locks", parameters: ["prefix", "cursor"], lane: "listings", answer: list },
@@ -43,10 +43,10 @@ export const LOCK_ROUTES: readonly Route[] = [
 
 const DEFAULT_TTL_MS = 10_000;
 const TIMED_OUT = "wait timed out";
-/** The store has no index of locks. One request looks through this many keys, and finds this many locks. */
+/** The most keys that one request scans, and the most locks that it returns. The store has no index of locks. */
 const SEARCH = { keys: 50_000, locks: 100 };
 const PLACES_SHOWN = 100;
-/** In the list of all locks. */
+/** The list of all locks omits values that are larger than this. */
 const VALUE_SHOWN_BYTES = 256;
 
 function parseLockBody(body: Buffer): { ttlMs: number; waitMs: number; value: Buffer } {
@@ -116,7 +116,10 @@ async function waitAndRenew(kv: Store, entry: QueueEntry, wait: LockWait): Promi
   return held !== undefined && kv.remainingMs(held) < (wait.ttlMs * 3) / 4 ? kv.renewPlace(held.place) : held;
 }
 
-/** A copy of the request has the same place, and may have been told that it holds the lock. */
+/**
+ * Leaves a lock's queue unless the entry holds the lock, and returns whether it left. A duplicate request shares the
+ * entry, and may already have reported that it holds the lock.
+ */
 async function leaveUnlessFirst(kv: Store, place: Uint8Array): Promise<boolean> {
   const ahead = { start: startOfPlaces(lockOf(place)), end: place };
   return (await kv.txn().if(ahead).hasAtLeast(1).delete(place).else().commit()).branch === 0;
@@ -148,7 +151,10 @@ async function release(request: ApiRequest): Promise<Reply> {
   return { json: { revision } };
 }
 
-/** Returns false for a caller without read permission, who must still be able to release a lock. */
+/**
+ * Whether the key holds ordinary data instead of a lock's queue entry. Returns false for a caller without read
+ * permission, who must still be able to release a lock.
+ */
 async function isDataKey({ kv, name }: ApiRequest): Promise<boolean> {
   try {
     const entry = await kv.entry(name);
@@ -159,7 +165,9 @@ async function isDataKey({ kv, name }: ApiRequest): Promise<boolean> {
   }
 }
 
-/** Numbered keys look like places, but only a place has a lease without an id. */
+/**
+ * Whether a key is in a lock's queue. Numbered keys look the same, but only a queue entry has a lease without an id.
+ */
 function isPlace({ key, lease }: KvEntry): boolean {
   return looksLikePlace(key) && lease !== undefined && lease.id === undefined;
 }
@@ -189,7 +197,7 @@ async function show({ kv, name }: ApiRequest): Promise<Reply> {
   return { buildJson: () => json };
 }
 
-/** The first of the queue holds the lock. */
+/** Describes a lock's queue as JSON. The first entry holds the lock. */
 async function queueJson(
   kv: Store,
   name: Buffer,

@@ -4,9 +4,9 @@ import { realClock } from "../real-ports.ts";
 import { Problem } from "./problem.ts";
 
 const POOL_BYTES = 128 << 20;
-/** A request, and a reply of no more than this, count as the connection's own. */
+/** Requests and responses up to this size are always admitted, as part of a connection's overhead. */
 const FREE_BYTES = 16 << 10;
-/** Node.js would read up to 2 MiB from each connection in one turn of the event loop. */
+/** The read limit per request and turn of the event loop. Node.js would otherwise read up to 2 MiB per connection. */
 const BYTES_PER_TURN = 32 << 10;
 /** Reading a rejected body is useless work, so it gets a lower rate: about 10 MB per second. */
 const REJECTED_PAUSE_MS = 5;
@@ -86,7 +86,7 @@ export class MemoryBudget {
       if ("content-range" in request.headers)
         throw new Problem("INVALID", "Content-Range is not supported; send the whole body");
       onAccepted?.();
-      // One buffer: a chunk of one byte takes a hundred.
+      // Copy the chunks into one buffer, because each retained chunk costs about a hundred bytes of overhead.
       let body: Buffer = NO_BODY;
       let bytes = 0;
       let receivedBytes = 0;

@@ -14,18 +14,18 @@ export const RESERVED_SHARE: number = 1 / 32;
 const REFUSAL = closingResponse(new Problem("BUSY", TOO_MANY_CONNECTIONS));
 
 /**
- * The connection that was used longest ago makes room. If new ones were refused, idle ones could fail a probe and get
- * the server restarted.
+ * Enforces the connection limit by closing the least recently used idle connection. If new connections were refused
+ * instead, idle clients could make a liveness probe fail and get the server restarted.
  */
 export class NewestConnections {
   private readonly open = new Set<Socket>();
   private readonly byPeer = new Map<string, Socket>();
-  /** Those that may be closed, the oldest first. */
+  /** The connections that may be evicted, least recently used first. */
   private readonly idle = new Set<Socket>();
   /** The number of active `keep` calls, for each connection that has ever had one. */
   private readonly keeps = new WeakMap<Socket, number>();
   private readonly slots: SharedSlots;
-  /** Frees the slot of a connection that is kept. */
+  /** For each connection that `keep` protects, the function that frees its slot. */
   private readonly freeSlot = new WeakMap<Socket, () => void>();
 
   /** @param sendsRefusal  a connection that is closed before its first request gets a 503; not possible with TLS */

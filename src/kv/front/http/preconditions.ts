@@ -19,7 +19,8 @@ export function preconditionFailed(): Problem {
 }
 
 /**
- * For routes without entity tags. A read may have If-None-Match, because ignoring it only sends the whole response.
+ * Rejects conditional headers on a route without entity tags. A read may have If-None-Match, because ignoring it only
+ * sends the whole response.
  * @throws Problem
  */
 export function rejectPreconditions(headers: IncomingHttpHeaders, isSafe: boolean): void {
@@ -31,7 +32,7 @@ export class Preconditions {
   private readonly match: Tags;
   private readonly noneMatch: Tags;
 
-  /** @throws Problem */
+  /** @throws Problem if a header is malformed */
   constructor(headers: IncomingHttpHeaders) {
     this.match = tagsOf(headers["if-match"], false);
     this.noneMatch = tagsOf(headers["if-none-match"], true);
@@ -41,7 +42,7 @@ export class Preconditions {
     return this.match === undefined && this.noneMatch === undefined;
   }
 
-  /** @throws Problem */
+  /** Whether a read should return 304 Not Modified. Throws `Problem` if If-Match fails. */
   isNotModified(revision: number): boolean {
     const has = (tags: NonNullable<Tags>): boolean => tags === "*" || tags.includes(revision);
     if (this.match !== undefined && !has(this.match)) throw preconditionFailed();
@@ -49,8 +50,8 @@ export class Preconditions {
   }
 
   /**
-   * The checks of a branch for each way in which they can hold.
-   * @throws Problem
+   * Converts the preconditions to transaction checks, with one list for each alternative that satisfies them.
+   * @throws Problem if they can never hold
    */
   checks(key: Uint8Array): KvCheck[][] {
     const { match, noneMatch = [] } = this;
@@ -72,7 +73,7 @@ export class Preconditions {
   }
 }
 
-/** Tags that no key can have are left out. A number without quotes is taken too, since shells take them off. */
+/** Parses entity tags, and drops those that are not revisions. Quotes are optional, because shells remove them. */
 function tagsOf(header: string | undefined, takesWeak: boolean): Tags {
   if (header === undefined || header === "*") return header;
   const tags = header.split(",");

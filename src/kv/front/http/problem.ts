@@ -4,7 +4,7 @@ import { KvCancelledError, KvConditionsError, KvError, type KvErrorCode } from "
 import { KvStatus } from "../../gen/kv.ts";
 import { OTHER_CALL } from "../../protocol/refusal.ts";
 
-/** An answer of RFC 9457, with the `code` that the library's error would have. */
+/** An HTTP error response (RFC 9457 problem details), with the same `code` as the client library's error. */
 export class Problem extends Error {
   override readonly name: string = "Problem";
   readonly code: KvErrorCode;

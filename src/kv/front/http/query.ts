@@ -1,6 +1,6 @@
 import { invalid } from "./problem.ts";
 
-/** The bytes that a part of a URL stands for. `URLSearchParams` would take them for UTF-8. */
+/** Decodes part of a URL to raw bytes. `URLSearchParams` would interpret them as UTF-8. */
 export function percentDecoded(text: string): Buffer {
   if (!text.includes("%")) return Buffer.from(text, "latin1");
   if (/%(?![0-9a-f]{2})/i.test(text))
@@ -17,11 +17,11 @@ export function percentEncoded(bytes: Buffer): string {
     .replace(/[^\w~-]/g, (byte) => `%${byte.charCodeAt(0).toString(16).padStart(2, "0").toUpperCase()}`);
 }
 
-/** The parameters after the `?`. Each method throws a `Problem`. */
+/** The parameters of a query string. Methods throw a `Problem` for an invalid value. */
 export class Query {
   private readonly values = new Map<string, Buffer>();
 
-  /** @param known  any other is refused: a misspelled condition must not be ignored */
+  /** @param known the accepted parameter names; others are rejected, so that a misspelled condition is not ignored */
   constructor(text: string, known: readonly string[]) {
     if (text === "") return;
     for (const part of text.split("&")) {
@@ -44,7 +44,7 @@ export class Query {
     return this.values.get(name)?.toString();
   }
 
-  /** The name alone means true. */
+  /** Reads a boolean parameter. A name without a value means true. */
   flag(name: string, byDefault: boolean = false): boolean {
     const text = this.text(name);
     if (text === undefined) return byDefault;

@@ -5,7 +5,7 @@ import { Problem } from "./problem.ts";
 import { bodyOf, type NextEvents, problemReply, type Reply, writeReply, written } from "./reply.ts";
 import type { HttpRequest } from "./request.ts";
 
-/** Whatever a value holds, a browser must neither run it nor keep it, nor hand it to another site. */
+/** Security headers that stop a browser from executing a stored value, caching it or exposing it to another site. */
 const SAFETY = Object.entries({
   "cache-control": "no-store",
   "content-security-policy": "default-src 'none'; frame-ancestors 'none'; sandbox",
@@ -13,10 +13,10 @@ const SAFETY = Object.entries({
   "x-content-type-options": "nosniff",
 }).flat();
 
-/** Proxies close a stream that is silent, and a client that has vanished is noticed only by writing. */
+/** The keep-alive interval of event streams. Proxies close silent streams, and only a write detects a dead client. */
 const KEEP_ALIVE_MS = 15_000;
 
-const UNTOLD = new Problem(
+const RESPONSE_DROPPED = new Problem(
   "UNCERTAIN",
   "the request succeeded, but its response was dropped because the server is sending too many large responses",
 );
@@ -31,7 +31,7 @@ export class ReplySender {
     this.budget = budget;
   }
 
-  /** See `HttpService.send`. */
+  /** Sends a reply. Returns a promise if it has not been sent completely yet. */
   send(request: HttpRequest, reply: Reply): Promise<void> | undefined {
     const { connection } = request;
     const { events, isReadOnly = request.isSafe } = reply;
@@ -39,7 +39,7 @@ export class ReplySender {
     const body = bodyOf(reply);
     const bytes = request.method === "HEAD" ? 0 : Buffer.byteLength(body);
     if (!this.reserve(connection, bytes))
-      return this.send(request, problemReply(isReadOnly ? budgetExceeded() : UNTOLD));
+      return this.send(request, problemReply(isReadOnly ? budgetExceeded() : RESPONSE_DROPPED));
     request.onEnd(() => this.budget.release(connection.caller, bytes));
     return writeReply(request, SAFETY, reply, body);
   }
@@ -50,7 +50,7 @@ export class ReplySender {
     return isReserved;
   }
 
-  /** A client that is cut off for want of room resumes where it was. */
+  /** Sends server-sent events. The stream ends if the memory budget runs out, and the client can then resume it. */
   private async stream(request: HttpRequest, events: NextEvents): Promise<void> {
     const { connection, response } = request;
     response.writeHead(200, [...SAFETY, "content-type", "text/event-stream", "x-accel-buffering", "no"]);

@@ -8,7 +8,7 @@ export type Headers = Readonly<Record<string, string>>;
 export type NextEvents = () => Promise<Uint8Array | undefined>;
 
 export interface Reply {
-  /** Default: 200. */
+  /** The HTTP status code. Default: 200. */
   readonly status?: number;
   /** Default: JSON for `json`, and otherwise `application/octet-stream`. */
   readonly contentType?: string;

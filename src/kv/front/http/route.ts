@@ -8,7 +8,7 @@ import type { Store } from "./store.ts";
 
 /** The arguments of a route: the parsed request, and the resources of its caller. */
 export interface ApiRequest {
-  /** Calls as the request's sender. */
+  /** A client of the store that acts with the identity of the request's sender. */
   readonly kv: Store;
   /** Undefined if the request has no Idempotency-Key. */
   readonly idempotency: Idempotency | undefined;
@@ -22,12 +22,12 @@ export interface ApiRequest {
   /** How long the server may take for a call. */
   readonly timeoutMs: number;
   /**
-   * To be called before waiting for something to happen. The signal is aborted with a `Problem` when the client has
-   * left, or the server can wait no more.
-   * @throws Problem when too many wait
+   * Registers the request as a long poll. The returned signal is aborted with a `Problem` when the client disconnects
+   * or the server can no longer serve it.
+   * @throws Problem if too many requests are waiting
    */
   beginWait(): AbortSignal;
-  /** Keeps `kv` open, even after the response, until the result is called. */
+  /** Keeps `kv` open, even after the response, until the returned function is called. */
   retain(): () => void;
   /** Runs work whose cost depends on the size of the data, within the caller's share of the server's CPU time. */
   compute<Result>(work: () => Result): Promise<Result>;
@@ -36,17 +36,17 @@ export interface ApiRequest {
 /** An operation of `idl/openapi.yaml`. */
 export interface Route {
   readonly method: "GET" | "PUT" | "POST" | "DELETE";
-  /** After `/v1/`. What stands in braces is all the rest, slashes too. */
+  /** The path after `/v1/`. A placeholder in braces matches the rest of the path, including slashes. */
   readonly path: string;
   readonly parameters: readonly string[];
-  /** Default: it takes no body. */
+  /** The maximum size of the request body. By default, no body is allowed. */
   readonly bodyBytes?: number;
   /** The route evaluates If-Match and If-None-Match. Default: it rejects them. */
   readonly isConditional?: boolean;
-  /** Default: `keys`. */
+  /** The class of requests whose connection and budgets this route shares. Default: `keys`. */
   readonly lane?: Lane;
   readonly answer: (request: ApiRequest) => Promise<Reply>;
 }
 
-/** The limit of a body of JSON: what a transaction may hold, in hex. */
+/** The maximum size of a JSON body, which is enough for the largest transaction in hexadecimal. */
 export const JSON_BYTES: number = 5 << 20;

@@ -89,7 +89,7 @@ class NameScan {
   /** @param end  the end of the listed range, if these are its last entries */
   examine(entries: readonly { readonly key: Buffer }[], end: Uint8Array | undefined): void {
     for (const { key } of entries) {
-      // A readable range can start inside a level. The store then lists that level's contents, so group them here.
+      // A readable range can start inside a directory. The store then lists its contents, so group them here.
       if (this.hasPassed(key)) continue;
       if (this.isFull) return;
       const levelEnd =

@@ -1,3 +1,8 @@
+/**
+ * The HTTP server behind `--http`: metrics, health probes and the status page (`site.ts`), and the data API (`api.ts`).
+ *
+ * Start reading at `HttpServer.serve` below. `routes.ts` lists the API's routes.
+ */
 import type { Server, ServerResponse } from "node:http";
 import { isLoopbackHost } from "../../../base/loopback-host.ts";
 import { describeSystemError } from "../../../base/system-error.ts";
@@ -37,12 +42,12 @@ export interface HttpDenial {
 }
 
 export interface HttpOptions {
-  /** Default: nothing can be changed here, and no key is shown. */
+  /** The data API. Without it, the HTTP server neither shows nor changes keys. */
   readonly api?: (HttpService & { readonly connectionsLimit: number }) | undefined;
   readonly address: HostPort;
   /** The server's certificates for HTTPS. Default: plain HTTP. */
   readonly certificates?: IdentitySource | undefined;
-  /** See `BrowserPolicyOptions`. Default: none. */
+  /** Additional host names that the Host header may contain. See `BrowserPolicyOptions`. */
   readonly names?: readonly string[];
   readonly origins?: readonly string[];
   /** Receives an internal error, which affects only its own request or connection. */
@@ -54,7 +59,7 @@ export interface HttpOptions {
 const CONNECTIONS_LIMIT = 64;
 /** The limit on the requests of one connection whose responses have not been sent. */
 const PIPELINE_MAX = 64;
-/** Health probes rarely have a client certificate. */
+/** The paths that need no client certificate, because health probes rarely have one. */
 const PROBE_PATHS = ["/livez", "/readyz"];
 
 /** Accepts requests, checks who sent them, and passes them to the site or the API in the right order. */
@@ -66,12 +71,12 @@ export class HttpServer {
   private readonly newest: NewestConnections;
   private readonly connections = new WeakMap<Socket, HttpConnection>();
 
-  /** @throws KvServerError `CANNOT_LISTEN` (the promise) */
+  /** Starts an HTTP server. Rejects with `KvServerError` (`CANNOT_LISTEN`). */
   static async listen(options: HttpOptions, site: HttpSite): Promise<HttpServer> {
     const { address } = options;
     const http = new HttpServer(options, site);
     await new Promise<void>((resolve, reject) => {
-      // A connection that cannot be accepted later on is no reason for a server to end.
+      // The listener stays registered, so that a later failure to accept a connection does not crash the server.
       http.server.on("error", (error) => reject(cannotListen(error)));
       http.server.listen(address.port, address.host, resolve);
     });
@@ -97,7 +102,7 @@ export class HttpServer {
     this.server.on("clientError", (error, socket) => this.closeBroken(error, socket as Socket));
   }
 
-  /** Requests in progress are answered first. */
+  /** Stops listening, and resolves when the requests in progress have finished. */
   close(): Promise<void> {
     return new Promise((resolve) => {
       this.server.close(() => resolve());

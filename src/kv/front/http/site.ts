@@ -10,7 +10,7 @@ import { plain, type Reply, writeReply } from "./reply.ts";
 import type { HttpRequest } from "./request.ts";
 import { type HttpOptions, HttpServer, type HttpSite } from "./server.ts";
 
-/** A server whose reads take longer than this is of no use to clients. */
+/** The readiness probe fails if a read takes longer than this. */
 const READY_WITHIN_MS = 1_000;
 const OPEN_METRICS = "application/openmetrics-text";
 const NO_API = "the HTTP API is disabled; start the server with --http-data";
@@ -35,9 +35,8 @@ export class Site implements HttpSite {
   private obstacle: string | undefined = "the server is starting and is still loading its data";
 
   /**
-   * Starts listening before the server exists: opening the data can take minutes, and liveness probes must
-   * succeed meanwhile.
-   * @throws KvServerError `CANNOT_LISTEN` (the promise)
+   * Starts listening before the server exists: opening the data can take minutes, and liveness probes must succeed
+   * meanwhile. Rejects with `KvServerError` (`CANNOT_LISTEN`).
    */
   static async open(options: HttpOptions, clock: Clock): Promise<Site> {
     const site = new Site(clock);
@@ -59,7 +58,7 @@ export class Site implements HttpSite {
     this.obstacle = undefined;
   }
 
-  /** The server is about to stop, and should get no more traffic. */
+  /** Makes the readiness probe fail, so that a server that is about to stop gets no more traffic. */
   leave(): void {
     this.watch?.close();
     this.obstacle = "the server is stopping";
@@ -122,7 +121,7 @@ export class Site implements HttpSite {
     return problem === undefined ? plain(200, "ok") : plain(503, `not ready: ${problem}`);
   }
 
-  /** A server is ready if its disk responds and it can answer a linearizable read. */
+  /** Returns why the server is not ready, or undefined if its disk responds and a linearizable read succeeds. */
   private problem(): Promise<string | undefined> {
     return new Promise((resolve, reject) => {
       const late = `a read did not complete within ${READY_WITHIN_MS} ms; check that a majority of the servers is running, and that this server's disk is not full`;

@@ -20,10 +20,10 @@ interface LeaseStore {
   randomLeaseId(): Buffer;
 }
 
-/** A result of undefined or "lost" means that the entry has expired or was deleted. */
+/** Operations on lock queues. A result of undefined or "lost" means that the entry has expired or was deleted. */
 interface LockStore {
   joinQueue(request: LockRequest, sessions?: SessionPool): Promise<QueueEntry | "taken" | "lost">;
-  /** @throws KvTakenError at the end of the wait. After any error, the entry remains in the queue. */
+  /** Waits for the lock. Rejects with `KvTakenError` on timeout. After any error, the entry remains in the queue. */
   waitForTurn(entry: QueueEntry, wait: LockWait): Promise<QueueEntry | undefined>;
   renewPlace(place: Uint8Array): Promise<QueueEntry | undefined>;
   leaveQueue(place: Uint8Array): Promise<unknown>;

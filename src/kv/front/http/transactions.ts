@@ -15,10 +15,10 @@ import { type ApiRequest, JSON_BYTES, type Route } from "./route.ts";
 // biome-ignore lint/suspicious/noExplicitAny: its results are known only when the body is read
 type Transaction = KvTransaction<any, any, any>;
 
-/** Makes JSON of the result of an operation; undefined: the library gives none for it. */
+/** Converts an operation's result to JSON. It is undefined for an operation that has no result. */
 type View = ((result: never) => object) | undefined;
 
-/** Closures in `addOperation` would keep the parsed body in memory until the transaction ends. */
+/** The JSON converter for each operation. Closures in `addOperation` would keep the parsed body in memory. */
 const VIEWS = {
   putNumbered: (key: Buffer) => jsonData("key", key),
   get: (pair: KvPair | undefined) => ({ pair: pair === undefined ? null : pairJson(pair) }),

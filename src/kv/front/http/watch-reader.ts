@@ -5,12 +5,12 @@ import { KV_VALUE_MAX, KV_WAIT_MAX_MS } from "../../gen/kv.ts";
 import type { ApiRequest } from "./route.ts";
 import type { WatchStore } from "./store.ts";
 
-/** The objects of one decoded pair. */
+/** The memory overhead of one decoded key-value pair. */
 const PAIR_BYTES = 512;
-/** Reserved for a page that has not been read yet. */
+/** The memory to reserve for a page of watch results before its size is known. */
 const FULL_PAGE_BYTES = 2 * KV_VALUE_MAX;
 
-/** Converts the batches of one page. The result must not refer to them. */
+/** Encodes one page of watch results. The output must not refer to the batches, so that they can be freed. */
 type Encode<Encoded> = (batches: readonly KvBatch[]) => Encoded;
 
 /**
@@ -63,7 +63,7 @@ export class WatchReader<Encoded extends object> {
   }
 
   private async readIfRoom(waitMs: number | undefined): Promise<Encoded | "empty" | "must queue"> {
-    // Reading the state does not wait for a change, so memory can be reserved first.
+    // Reading the watch's initial state does not wait for a change, so memory can be reserved first.
     if (this.watch.isInState) return "must queue";
     const page = await this.watch.read(this.line, waitMs);
     this.isEstablished = true;

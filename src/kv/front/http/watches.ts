@@ -24,7 +24,7 @@ function watchOptions({ query, headers }: ApiRequest): KvWatchOptions {
   const key = query.bytes("key");
   const prefix = query.bytes("prefix");
   const from = query.integer("from", 1);
-  // A browser comes back with the same URL.
+  // A browser reconnects with the same URL, so Last-Event-ID overrides the start position in the query.
   const resumed = String(headers["last-event-id"] ?? "") || undefined;
   return {
     ...(key !== undefined && { key }),
@@ -40,13 +40,15 @@ async function firstPage<Encoded extends object>(
   timeoutMs: number,
 ): Promise<Encoded> {
   const first = reader.next();
-  // An established watch that is late is only waiting its turn.
+  // If the watch is established, the delay comes only from queueing for CPU time or memory.
   if ((await within(timeoutMs, first)) === LATE && !reader.isEstablished)
     throw new Problem("UNAVAILABLE", "this server cannot serve watches at the moment; try another server");
   return first;
 }
 
-/** The watch ends with the request, by its signal. */
+/**
+ * Resolves with the result of `wait`, or with `LATE` after `ms`. The watch itself is cancelled when the request ends.
+ */
 async function within<Result>(ms: number, wait: Promise<Result>): Promise<Result | typeof LATE> {
   let cancel = (): void => {};
   const late = new Promise<typeof LATE>((resolve) => {
@@ -56,7 +58,7 @@ async function within<Result>(ms: number, wait: Promise<Result>): Promise<Result
   return Promise.race([wait, late]).finally(cancel);
 }
 
-/** Answers with the first changes, and with those that are known at once after them. */
+/** Serves a long poll. It responds with the first page of changes, or with no changes when the wait expires. */
 async function poll(request: ApiRequest): Promise<Reply> {
   const { query } = request;
   const endMs = realClock.nowMs() + (query.integer("waitMs", 0, KV_WAIT_MAX_MS) ?? DEFAULT_WAIT_MS);
@@ -82,8 +84,9 @@ async function poll(request: ApiRequest): Promise<Reply> {
 }
 
 /**
- * The store reports progress only when a wait ends. The waits get shorter towards the end of a poll, so that it returns
- * a recent position. They are powers of two, because only polls with equal waits share a call.
+ * Returns the wait time for a long poll's next call to the store, which reports progress only when a wait ends. The
+ * waits get shorter towards the end of the poll, so that it returns a recent position. They are powers of two, because
+ * only polls with equal waits share a call.
  */
 function storeWaitMs(endMs: number): number {
   const remainingMs = Math.max(endMs - realClock.nowMs() - SHORTEST_WAIT_MS, SHORTEST_WAIT_MS);

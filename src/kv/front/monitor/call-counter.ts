@@ -2,7 +2,7 @@ import { type CallContext, type CallObserver, Unanswered } from "../../../oncrpc
 import { KvStatus } from "../../gen/kv.ts";
 import { type KvName, PROCEDURES } from "../../protocol/procedures.ts";
 import { statusOfAnswer } from "../../protocol/refusal.ts";
-import { SIDELINES } from "./figures.ts";
+import { MONITORING_PROCEDURES } from "./figures.ts";
 import { Histogram } from "./histogram.ts";
 import type { TurnClock, TurnEnder } from "./turn-clock.ts";
 
@@ -22,7 +22,7 @@ const SLOW_MS = 100;
 /** Called for each slow call, except for procedures that are meant to wait. */
 export type SlowListener = (name: KvName, ms: number, outcome: Outcome, context: CallContext) => void;
 
-/** Counts the calls of one procedure. Those that may wait, and those of monitoring, are not timed. */
+/** Counts and times the calls of one procedure. Long polls and monitoring calls are not timed. */
 export class CallCounter implements CallObserver, TurnEnder {
   readonly name: KvName;
   readonly times: Histogram = new Histogram();
@@ -39,7 +39,7 @@ export class CallCounter implements CallObserver, TurnEnder {
     this.name = name;
     this.turns = turns;
     this.onSlow = onSlow;
-    this.isTimed = PROCEDURES[name].waitMs === undefined && !SIDELINES.has(name);
+    this.isTimed = PROCEDURES[name].waitMs === undefined && !MONITORING_PROCEDURES.has(name);
   }
 
   began(): number {
@@ -72,7 +72,7 @@ export class CallCounter implements CallObserver, TurnEnder {
   *byOutcome(): Generator<readonly [outcome: Outcome, text: string, count: number]> {
     for (const [outcome, text] of OUTCOMES) {
       const count = this.counts[placeOf(outcome)]!;
-      // Prometheus sees no increase in a series that begins at 1.
+      // Report FAILED even at 0, because Prometheus sees no increase in a series that begins at 1.
       if (count > 0 || text === "FAILED") yield [outcome, text, count];
     }
   }

@@ -10,18 +10,18 @@ import type { Monitor } from "./monitor.ts";
 
 const debug = logFor("kv:monitor");
 
-const LOOK_MS = 5_000;
+const POLL_MS = 5_000;
 const ANSWER_MS = 1_000;
-/** An hour. */
-const LOOKS_KEPT = 720;
+/** The number of polls to keep, which covers an hour. */
+const POLLS_KEPT = 720;
 
 /** A member as of the last poll. */
 export interface ObservedMember extends MemberView {
-  /** Empty if the member does not answer, or runs release 0.1.0. */
+  /** The member's metrics. The list is empty if the member does not respond, or runs release 0.1.0. */
   readonly metrics: readonly KvMetric[];
   /** The member's latest journal lines, which are kept when it stops answering. */
   readonly lines: readonly KvLine[];
-  /** The first of the polls in a row that it has not answered. */
+  /** The time of the first poll at which the member stopped responding. */
   readonly downSinceMs?: number;
 }
 
@@ -41,26 +41,26 @@ export interface ClusterWatchParts {
  * cluster, including what another server did before it stopped.
  */
 export class ClusterWatch {
-  /** Resolves when there is something to show. */
+  /** Resolves when the first poll has finished. */
   readonly firstLook: Promise<void>;
   private readonly parts: ClusterWatchParts;
   private readonly links = new Map<string, Link>();
   private seen: readonly ObservedMember[] = [];
   private past: readonly Moment[] = [];
-  private lookedMs = 0;
+  private polledMs = 0;
   private cancel: () => void = () => {};
   private isClosed = false;
 
   constructor(parts: ClusterWatchParts) {
     this.parts = parts;
-    this.firstLook = this.go();
+    this.firstLook = this.pollRepeatedly();
   }
 
   get members(): readonly ObservedMember[] {
     return this.seen;
   }
 
-  /** Oldest first. */
+  /** The chart data of the retained polls, oldest first. */
   get moments(): readonly Moment[] {
     return this.past;
   }
@@ -71,34 +71,34 @@ export class ClusterWatch {
     for (const link of this.links.values()) link.close();
   }
 
-  private async go(): Promise<void> {
-    await this.look().catch((error: unknown) => debug("%O", error));
+  private async pollRepeatedly(): Promise<void> {
+    await this.poll().catch((error: unknown) => debug("%O", error));
     if (this.isClosed) return;
-    this.cancel = this.parts.clock.after(LOOK_MS, () => void this.go());
+    this.cancel = this.parts.clock.after(POLL_MS, () => void this.pollRepeatedly());
   }
 
-  private async look(): Promise<void> {
+  private async poll(): Promise<void> {
     const { monitor, clock } = this.parts;
     const { self, seats } = await monitor.seats();
     const before = new Map(this.seen.map((member) => [member.seat?.server, member.metrics]));
     const members = await Promise.all(
-      seats.map((seat) => (seat.server === self ? this.lookHere(seat) : this.lookAt(seat))),
+      seats.map((seat) => (seat.server === self ? this.pollSelf(seat) : this.pollPeer(seat))),
     );
     const nowMs = clock.nowMs();
-    const seconds = (nowMs - this.lookedMs) / 1_000;
+    const seconds = (nowMs - this.polledMs) / 1_000;
     const figures = new Map<number, Figures>();
     for (const { seat, metrics } of members) {
       const earlier = before.get(seat!.server) ?? [];
       if (earlier.length > 0 && metrics.length > 0)
         figures.set(seat!.server, figuresBetween(earlier, metrics, seconds));
     }
-    this.lookedMs = nowMs;
+    this.polledMs = nowMs;
     this.seen = members;
-    this.past = [...this.past, { timeMs: clock.timeOfDayMs(), figures }].slice(-LOOKS_KEPT);
+    this.past = [...this.past, { timeMs: clock.timeOfDayMs(), figures }].slice(-POLLS_KEPT);
     this.forget(seats);
   }
 
-  private async lookHere(seat: KvSeat): Promise<ObservedMember> {
+  private async pollSelf(seat: KvSeat): Promise<ObservedMember> {
     const { monitor } = this.parts;
     const report = {
       up: true,
@@ -109,7 +109,7 @@ export class ClusterWatch {
     return { seat, report, metrics: await monitor.metrics(), lines: monitor.lines };
   }
 
-  private async lookAt(seat: KvSeat): Promise<ObservedMember> {
+  private async pollPeer(seat: KvSeat): Promise<ObservedMember> {
     const { address } = seat;
     const link = this.linkTo(address);
     const client = new KvV1Client(link);

@@ -14,7 +14,7 @@ export interface Exposition {
  * counters are too slow for the path of every call.
  */
 export async function expose(families: readonly MetricFamily[], isOpenMetrics: boolean): Promise<Exposition> {
-  // The whole package would also load its collectors and OpenTelemetry, which every full collection then has to scan.
+  // Load only the registry. The whole package adds collectors and OpenTelemetry, which slow every full GC.
   const Registers: typeof Registry = load("prom-client/lib/registry.js");
   const contentType = isOpenMetrics ? Registers.OPENMETRICS_CONTENT_TYPE : Registers.PROMETHEUS_CONTENT_TYPE;
   const registry: Registry<RegistryContentType> = new Registers();

@@ -26,24 +26,24 @@ import type { Outcome } from "./call-counter.ts";
 import type { Meters } from "./meters.ts";
 import { counter, gauge, histogram, type Labels, type MetricFamily } from "./metric-family.ts";
 
-/** What a server takes of its machine. */
+/** The resource usage of the server process. */
 export interface ProcessHoldings {
   readonly connections: number;
-  /** Since the start of the process. */
+  /** The CPU time used since the process started. */
   readonly processorMs: number;
-  /** How long its one thread was not waiting. */
+  /** The total time for which the event loop was busy. */
   readonly busyMs: number;
-  /** Since 1970; undefined: it has none. */
+  /** When the server's certificate expires, in ms since 1970, or undefined without a certificate. */
   readonly certificateEndMs: number | undefined;
 }
 
-/** What the data of a server with a store of its own take. */
+/** The memory and disk usage of a server that stores its own data. */
 export interface DataHoldings {
-  /** How much of a snapshot has arrived; undefined: none is being received. */
+  /** The progress of an incoming snapshot, or undefined if no snapshot is being received. */
   readonly snapshotPercent?: number | undefined;
   readonly keyMemoryBytes: number;
   readonly keyMemoryLimitBytes: number;
-  /** What its files have taken of the disk, and what is left there. */
+  /** The disk space used by the store's files. */
   readonly storeFileBytes: number;
   readonly logFileBytes: number;
   readonly diskFreeBytes: number;
@@ -51,11 +51,11 @@ export interface DataHoldings {
   readonly diskPendingMs: number;
 }
 
-/** All that there is to tell of a server. */
+/** The inputs from which a server's metrics are built. */
 export interface Findings {
   readonly meters: Meters;
   readonly status: KvStatusRes;
-  /** Empty as long as it takes part in no cluster. */
+  /** The cluster's settings. The list is empty until the server has joined a cluster. */
   readonly settings: readonly KvSettingInUse[];
   readonly holdings: ProcessHoldings & (DataHoldings | object);
 }
@@ -78,18 +78,23 @@ const ALARMS: readonly (readonly [alarm: number, name: string])[] = [
   [KV_ALARM_TLS_OFF, "tls_off"],
 ];
 
-/** A write that came to this was wanted, and the cluster could not do it. */
+/** The outcomes that count as failed proposals: the write was valid, but the cluster could not complete it. */
 const FAILURES: ReadonlySet<Outcome> = new Set<Outcome>([
   ...[KvStatus.KV_NO_SPACE, KvStatus.KV_BUSY, KvStatus.KV_UNAVAILABLE, KvStatus.KV_UNCERTAIN],
   "failed",
 ]);
 
-/** `docs/monitoring.md` lists them for operators. */
+/** Builds all of a server's metrics. `docs/monitoring.md` lists them for operators. */
 export function familiesOf(findings: Findings): readonly MetricFamily[] {
-  return [...ofCluster(findings), ...ofStore(findings), ...ofCalls(findings), ...ofProcess(findings)];
+  return [
+    ...clusterMetrics(findings),
+    ...storeMetrics(findings),
+    ...callMetrics(findings),
+    ...processMetrics(findings),
+  ];
 }
 
-function ofCluster({ meters, status: { header, status } }: Findings): MetricFamily[] {
+function clusterMetrics({ meters, status: { header, status } }: Findings): MetricFamily[] {
   const others = status.members.filter(({ server }) => server !== header.server);
   const to = (server: number): Labels => ({ to: String(server) });
   const met = others.flatMap(({ server, address }) => {
@@ -143,7 +148,7 @@ function ofCluster({ meters, status: { header, status } }: Findings): MetricFami
   ];
 }
 
-function ofStore({ status: { header, status }, settings, holdings }: Findings): MetricFamily[] {
+function storeMetrics({ status: { header, status }, settings, holdings }: Findings): MetricFamily[] {
   const data = [
     gauge("revision", "Current revision of this server's store.", header.revision),
     gauge("keys", "Number of keys.", status.keys),
@@ -194,7 +199,7 @@ function ofStore({ status: { header, status }, settings, holdings }: Findings): 
   ];
 }
 
-function ofCalls({ meters }: Findings): MetricFamily[] {
+function callMetrics({ meters }: Findings): MetricFamily[] {
   const { calls } = meters;
   const failed = calls.filter(({ name }) => isWrite(name)).flatMap((call) => [...call.byOutcome()]);
   return [
@@ -225,7 +230,7 @@ function ofCalls({ meters }: Findings): MetricFamily[] {
   ];
 }
 
-function ofProcess({ meters, status: { status }, holdings }: Findings): MetricFamily[] {
+function processMetrics({ meters, status: { status }, holdings }: Findings): MetricFamily[] {
   const { connections, processorMs, busyMs, certificateEndMs } = holdings;
   const certificates =
     certificateEndMs === undefined

@@ -16,7 +16,7 @@ export interface Figures {
 type Metrics = readonly KvMetric[];
 
 /** Procedures for monitoring and health checks, which do not count as work for clients. */
-export const SIDELINES: ReadonlySet<string> = new Set<KvName>([
+export const MONITORING_PROCEDURES: ReadonlySet<string> = new Set<KvName>([
   "null",
   "status",
   "storage",
@@ -25,25 +25,28 @@ export const SIDELINES: ReadonlySet<string> = new Set<KvName>([
   "members",
 ]);
 
-/** @param seconds  between the two polls */
+/** Computes rates and latencies from two polls of a server's metrics, taken `seconds` apart. */
 export function figuresBetween(before: Metrics, after: Metrics, seconds: number): Figures {
   const growth = growthOf(before, after);
-  const writing = (labels: string): boolean => isOf(labels, (name) => isWrite(name));
+  const writing = (labels: string): boolean => matchesProcedure(labels, (name) => isWrite(name));
   const reading = (labels: string): boolean =>
-    isOf(labels, (name) => !isWrite(name) && !SIDELINES.has(name) && PROCEDURES[name].waitMs === undefined);
+    matchesProcedure(
+      labels,
+      (name) => !isWrite(name) && !MONITORING_PROCEDURES.has(name) && PROCEDURES[name].waitMs === undefined,
+    );
   const sum = (name: string, has: (labels: string) => boolean = () => true): number =>
     growth.reduce((all, one) => (one.name === name && has(one.labels) ? all + one.value : all), 0);
   return {
     writes: sum("sundial_calls_total", writing) / seconds,
     reads: sum("sundial_calls_total", reading) / seconds,
-    writeMs: mostMs(growth, "sundial_call_seconds_bucket", writing),
-    readMs: mostMs(growth, "sundial_call_seconds_bucket", reading),
-    syncMs: mostMs(growth, "sundial_log_sync_seconds_bucket", () => true),
+    writeMs: p99Ms(growth, "sundial_call_seconds_bucket", writing),
+    readMs: p99Ms(growth, "sundial_call_seconds_bucket", reading),
+    syncMs: p99Ms(growth, "sundial_log_sync_seconds_bucket", () => true),
     busy: Math.min(1, sum("sundial_busy_seconds_total") / seconds),
   };
 }
 
-function isOf(labels: string, has: (name: KvName) => boolean): boolean {
+function matchesProcedure(labels: string, has: (name: KvName) => boolean): boolean {
   const name = /procedure="(\w+)"/.exec(labels)?.[1];
   return name !== undefined && name in PROCEDURES && has(name as KvName);
 }
@@ -63,8 +66,8 @@ function growthOf(before: Metrics, after: Metrics): Metrics {
 
 const SHARE = 0.99;
 
-/** The 99th percentile, estimated from a histogram's buckets; null: there were no samples. */
-function mostMs(growth: Metrics, name: string, has: (labels: string) => boolean): number | null {
+/** Estimates the 99th percentile from a histogram's buckets. Returns null if there were no samples. */
+function p99Ms(growth: Metrics, name: string, has: (labels: string) => boolean): number | null {
   const ends = new Map<number, number>();
   for (const { name: found, labels, value } of growth) {
     if (found !== name || !has(labels)) continue;

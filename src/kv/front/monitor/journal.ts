@@ -11,7 +11,7 @@ export class Journal {
     this.clock = clock;
   }
 
-  /** Oldest first. */
+  /** The retained log lines, oldest first. */
   get lines(): readonly KvLine[] {
     return this.kept;
   }

@@ -9,20 +9,20 @@ import { TurnClock } from "./turn-clock.ts";
 /** A client had to wait for CPU time, for memory or for its turn in the queue, or it received KV_BUSY. */
 export type ThrottleReason = "cpu" | "memory" | "queue" | "refused";
 
-/** What a server counts and measures while it does its work, from its start on. */
+/** A server's counters and histograms, accumulated since it started. */
 export class Meters {
   readonly calls: readonly CallCounter[];
-  /** How long it took until the log was on the disk. */
+  /** The latency of syncing the log to disk. */
   readonly logSyncs: Histogram = new Histogram();
   /** How often clients were delayed or refused to protect other clients. */
   readonly throttled: Record<ThrottleReason, number> = { cpu: 0, memory: 0, queue: 0, refused: 0 };
   readonly checkpoints: Histogram = new Histogram();
-  /** By the addresses of the other servers. */
+  /** The measurements of the link to each other server, by address. */
   readonly peers: ReadonlyMap<string, PeerMeter>;
   /** How often the leader has changed. */
   leaderChanges = 0;
   private leader = 0;
-  /** Files that are being made durable now. */
+  /** The number of log syncs in progress. */
   private syncing = 0;
   readonly startedMs: number;
   private readonly peerMeters = new Map<string, PeerMeter>();
@@ -39,7 +39,7 @@ export class Meters {
     this.calls = names.map((name) => new CallCounter(name, turns, onSlow));
   }
 
-  /** For `observed`. */
+  /** Returns the counter for a procedure's calls. */
   readonly counterOf = (name: KvName): CallCounter => this.calls.find((counter) => counter.name === name)!;
 
   /** Marks the start of a log sync. Call the returned function when the sync ends. */
@@ -55,7 +55,7 @@ export class Meters {
     };
   };
 
-  /** @param leader  0: none is known */
+  /** Records the current leader's id, which is 0 if no leader is known. */
   follows(leader: number): void {
     const nowMs = this.clock.nowMs();
     if (leader === 0) {

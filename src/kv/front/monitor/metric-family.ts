@@ -28,7 +28,7 @@ export function counter(name: string, help: string, values: Values): MetricFamil
   return { name: `sundial_${name}`, type: "counter", help, samples: samplesOf(values) };
 }
 
-/** Times, in seconds. */
+/** Builds a histogram family, and converts its durations from milliseconds to seconds. */
 export function histogram(
   name: string,
   help: string,

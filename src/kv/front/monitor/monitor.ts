@@ -1,3 +1,8 @@
+/**
+ * A server's monitoring: metrics, slow call reports, recent log lines and the data for the status page.
+ *
+ * Start reading at `Monitor` below. `meters.ts` takes the measurements, and `families.ts` defines the metrics.
+ */
 import type { X509Certificate } from "node:crypto";
 import {
   KV_ALARM_DISK_HUNG,
@@ -22,29 +27,29 @@ import type { Labels, MetricFamily } from "./metric-family.ts";
 /** The answer to KV_STORAGE of a server without a data directory. */
 export const NO_STORAGE: KvStorage = { cluster: 0, lastTerm: 0, lastIndex: 0, obstacle: "" };
 
-/** An engine, as far as it is looked at. */
+/** The parts of an engine that monitoring needs. */
 export interface MonitoredEngine {
   readonly kv: KvHandlers;
-  /** Of one with data of its own. */
+  /** Returns the memory and disk usage, if the engine stores its own data. */
   readonly holdings?: () => Promise<DataHoldings>;
   /** Describes the data directory, if the engine has one. */
   readonly storage?: () => KvStorage;
-  /** Of a gateway to etcd, which has no members of its own kind and no settings. */
+  /** The address and readiness check of an etcd gateway, which has neither Sundial peers nor settings. */
   readonly gateway?: { readonly address: string; readonly read: Monitor["read"] };
 }
 
 export interface MonitorParts {
   readonly meters: Meters;
   readonly journal: Journal;
-  /** What answers clients now. */
+  /** Returns the engine that currently serves clients. */
   readonly engine: () => MonitoredEngine;
   readonly holdings: () => ProcessHoldings;
   readonly network: Network;
-  /** Why a certificate that was good at its handshake is not any more. Default: it stays good. */
+  /** Returns why a previously accepted certificate is no longer trusted, if so. By default, it remains trusted. */
   readonly lapseOf?: (shown: X509Certificate) => string | undefined;
 }
 
-/** Puts together what a server knows of itself. */
+/** Collects a server's status, metrics and recent log lines. */
 export class Monitor {
   private readonly parts: MonitorParts;
 
@@ -52,7 +57,7 @@ export class Monitor {
     this.parts = parts;
   }
 
-  /** Where the other servers are looked at from. */
+  /** The network for polling the other servers. */
   get network(): Network {
     return this.parts.network;
   }
@@ -65,7 +70,7 @@ export class Monitor {
     return callHandler(this.parts.engine().kv, "status", undefined);
   }
 
-  /** This server, and all members as it knows them; before it has joined its cluster that is itself. */
+  /** Returns this server's id and its member list. Before it joins a cluster, the list contains only this server. */
   async seats(): Promise<{ readonly self: number; readonly seats: readonly KvSeat[] }> {
     const standing = KvStanding.KV_VOTER;
     const { gateway } = this.parts.engine();
@@ -103,7 +108,7 @@ export class Monitor {
     return result.status === KvStatus.KV_OK ? undefined : result.message;
   }
 
-  /** For KV_METRICS. */
+  /** Returns the metrics as a flat list, for KV_METRICS. */
   async metrics(): Promise<readonly KvMetric[]> {
     const families = await this.families();
     return families
@@ -117,12 +122,12 @@ export class Monitor {
       .slice(0, KV_METRICS_MAX);
   }
 
-  /** For KV_STORAGE. */
+  /** The state of the data directory, for KV_STORAGE. */
   get storage(): KvStorage {
     return this.parts.engine().storage?.() ?? NO_STORAGE;
   }
 
-  /** For KV_JOURNAL. */
+  /** The recent log lines, for KV_JOURNAL. */
   get lines(): readonly KvLine[] {
     return this.parts.journal.lines;
   }

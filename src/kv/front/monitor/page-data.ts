@@ -5,7 +5,7 @@ import type { Problem } from "../diagnosis/problems.ts";
 import type { ClusterWatch, ObservedMember } from "./cluster-watch.ts";
 import type { Figures } from "./figures.ts";
 
-/** What the page shows. Texts are untrusted, so the page must display them literally. */
+/** The data for the status page. Its strings are untrusted, so the page must display them literally. */
 export interface PageData {
   /** The id of the server that collected the data. */
   readonly self: number;
@@ -15,12 +15,9 @@ export interface PageData {
   readonly servers: readonly ServerData[];
   /** The times of `charts`, oldest first. */
   readonly times: readonly number[];
-  /**
-   * By figure and id, a value for each time; null: the server did not answer, or there was nothing to
-   * measure.
-   */
+  /** The series by chart and server id. A value is null if the server did not respond or had nothing to measure. */
   readonly charts: Readonly<Record<keyof Figures, Readonly<Record<string, readonly (number | null)[]>>>>;
-  /** The latest first. */
+  /** Recent log lines from all members, newest first. */
   readonly events: readonly EventData[];
 }
 
@@ -29,16 +26,16 @@ export interface ServerData {
   readonly address: string;
   /** `leader`, `follower`, `candidate`, `learner`, `joining`, `gateway` or `down`. */
   readonly role: string;
-  /** Why it is down. */
+  /** Why the server is considered down. */
   readonly reason?: string;
-  /** Since when this server knows that it is down. */
+  /** When polling first found the server down. */
   readonly downSinceMs?: number | undefined;
   readonly version?: string;
   readonly revision?: number;
-  /** Entries of the leader's log that are not in its store yet. */
+  /** The number of committed log entries that the server has not applied yet. */
   readonly behind?: number;
   readonly startedMs?: number;
-  /** By their names in docs/monitoring.md, without `sundial_`. */
+  /** Selected metrics, by their names in docs/monitoring.md without the prefix `sundial_`. */
   readonly values: Readonly<Record<string, number>>;
 }
 
@@ -145,7 +142,7 @@ function eventsOf(members: readonly ObservedMember[]): readonly EventData[] {
     .slice(0, EVENTS_SHOWN);
 }
 
-/** Three digits are enough for a chart, and less to send. */
+/** Rounds to three significant digits, which is enough for a chart and keeps the response small. */
 function rounded(value: number | null | undefined): number | null {
   return value === null || value === undefined ? null : Number(value.toPrecision(3));
 }

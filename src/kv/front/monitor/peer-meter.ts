@@ -12,7 +12,7 @@ export class PeerMeter {
 
 /**
  * Wraps a network to measure the links to other servers. Every few seconds servers ask each other for a hash
- * (`node/background/hash-check.ts`). That call needs no disk, so its duration is the network's round-trip time.
+ * (`hash-check.ts` in the native engine). That call needs no disk, so its duration is the network's round-trip time.
  */
 export function measuredNetwork(
   network: Network,

@@ -12,13 +12,13 @@ export interface SlowCall {
   readonly peer: string;
   readonly outcome: Outcome;
   readonly ms: number;
-  /** The rest of the time was spent on other servers, in the network, or on the machine's other work. */
+  /** Milliseconds of waiting, by cause. The rest was spent on other servers, the network or other processes. */
   readonly spent: Readonly<Record<Reason, number>>;
   /** How many other calls were slow since the last report. */
   readonly others: number;
 }
 
-/** On an overloaded machine all calls are slow, and reporting each would slow them further. */
+/** The minimum time between reports. Under overload all calls are slow, and reporting each would slow them further. */
 const PAUSE_MIN_MS = 1_000;
 const PAUSE_MAX_MS = 300_000;
 
@@ -26,33 +26,33 @@ const PAUSE_MAX_MS = 300_000;
 export class SlowCalls {
   private readonly clock: Clock;
   private readonly timeSpent: TimeSpent;
-  private readonly tell: (call: SlowCall) => void;
-  private toldMs = Number.NEGATIVE_INFINITY;
+  private readonly report: (call: SlowCall) => void;
+  private reportedMs = Number.NEGATIVE_INFINITY;
   private seenMs = Number.NEGATIVE_INFINITY;
   private pauseMs = PAUSE_MIN_MS;
   private others = 0;
 
-  constructor(clock: Clock, timeSpent: TimeSpent, tell: (call: SlowCall) => void) {
+  constructor(clock: Clock, timeSpent: TimeSpent, report: (call: SlowCall) => void) {
     this.clock = clock;
     this.timeSpent = timeSpent;
-    this.tell = tell;
+    this.report = report;
   }
 
   readonly noted = (name: KvName, ms: number, outcome: Outcome, context: CallContext): void => {
     const nowMs = this.clock.nowMs();
     if (nowMs - this.seenMs > PAUSE_MAX_MS) this.pauseMs = PAUSE_MIN_MS;
     this.seenMs = nowMs;
-    if (nowMs - this.toldMs < this.pauseMs) {
+    if (nowMs - this.reportedMs < this.pauseMs) {
       this.others += 1;
       return;
     }
-    if (nowMs - this.toldMs < PAUSE_MAX_MS) this.pauseMs = Math.min(PAUSE_MAX_MS, 2 * this.pauseMs);
+    if (nowMs - this.reportedMs < PAUSE_MAX_MS) this.pauseMs = Math.min(PAUSE_MAX_MS, 2 * this.pauseMs);
     const { others, timeSpent } = this;
-    this.toldMs = nowMs;
+    this.reportedMs = nowMs;
     this.others = 0;
     const of = (reason: Reason): number => timeSpent.between(reason, nowMs - ms, nowMs);
     const spent = { disk: of("disk"), busy: of("busy"), leaderless: of("leaderless") };
-    this.tell({ name, touched: touchedBy(name, context), peer: context.peer, outcome, ms, spent, others });
+    this.report({ name, touched: touchedBy(name, context), peer: context.peer, outcome, ms, spent, others });
   };
 }
 

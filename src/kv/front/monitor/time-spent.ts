@@ -7,7 +7,7 @@ interface Interval {
 }
 
 const KEPT = 256;
-/** Shorter waits cannot make a call slow. */
+/** The shortest wait that is recorded. Shorter waits cannot make a call slow. */
 const NOTED_MS = 5;
 
 /**

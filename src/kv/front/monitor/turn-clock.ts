@@ -1,9 +1,9 @@
 import type { Clock } from "../../platform/ports.ts";
 import type { TimeSpent } from "./time-spent.ts";
 
-/** Has something to do at the end of a turn. */
+/** A listener for the end of the current turn of the event loop. */
 export interface TurnEnder {
-  /** @param nowMs  when the answers of the turn leave */
+  /** @param nowMs the time at which this turn's responses are sent */
   endTurn(nowMs: number): void;
 }
 
@@ -26,7 +26,7 @@ export class TurnClock {
     for (const ender of enders) ender.endTurn(nowMs);
   };
 
-  /** @param timeSpent  is told of turns that took long */
+  /** @param timeSpent records long turns of the event loop */
   constructor(clock: Clock, timeSpent?: TimeSpent) {
     this.clock = clock;
     this.timeSpent = timeSpent;
@@ -42,8 +42,8 @@ export class TurnClock {
   }
 
   /**
-   * The same for a call that ends. If none has begun in this turn, it ends with the answers that are ready:
-   * waiting for the event loop would make that go round once more for each batch of writes.
+   * Like `nowMs`, but for a call that is finishing. If no call has begun in this turn, the turn ends in a microtask,
+   * because `endOfTurn` would cost an extra iteration of the event loop for each batch of writes.
    */
   get endingMs(): number {
     if (this.beganMs < 0) {
