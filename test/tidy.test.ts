@@ -54,7 +54,7 @@ const FOLDERS: Readonly<Record<string, Readonly<Record<string, readonly string[]
   kv: {
     platform: [],
     "platform/certs": ["platform"],
-    "platform/liveness": ["platform"],
+    "platform/liveness": ["platform", "platform/certs"],
     protocol: ["platform"],
     "protocol/model": ["platform", "protocol"],
     ...each(CLIENT, [...SHARED, ...CLIENT]),
@@ -78,7 +78,7 @@ const FOLDERS: Readonly<Record<string, Readonly<Record<string, readonly string[]
       "native/store/index",
     ],
     "native/state": ["platform", ...PROTOCOL, "native/store", "native/store/format", "native/store/index"],
-    "native/members": [...SHARED, "native/log", "client/calls"],
+    "native/members": [...SHARED, "native/log"],
     ...each(NODE, [...BELOW_NODE, ...NODE]),
     "native/snapshots": [...BELOW_NODE, ...NODE],
     "native/handlers": BELOW_HANDLERS,

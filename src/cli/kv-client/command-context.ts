@@ -11,6 +11,7 @@ import { parseAddress } from "../../oncrpc/address.ts";
 import { tcpTransport } from "../../oncrpc/stream/tcp-stream.ts";
 import { durationText, UNIX_ADDRESS } from "./arguments/option-values.ts";
 import { type CommandIo, commandIo, type ProcessIo } from "./command-io.ts";
+import { DEFAULT_DEADLINE } from "./default-deadline.ts";
 import type { OutputFormat } from "./output/output-format.ts";
 import { SilenceNote } from "./output/silence-note.ts";
 
@@ -115,6 +116,10 @@ export async function runCommand(
   const tls =
     certs === undefined || isRelay ? undefined : await import("../../kv/platform/certs/transport.ts");
   const plain = isRelay ? await relayTransport(options.server[0]!) : tcpTransport;
+  const callPolicy = {
+    isPlain: (transport ?? tls ?? plain) === tcpTransport,
+    deadline: options.limit.timeoutMs === undefined ? DEFAULT_DEADLINE : undefined,
+  };
   let world: ClientWorld | undefined;
   const clients: (KvClient | ServerLink)[] = [];
   const note = (text: string): Promise<void> => io.stderr.write(noteLine(text, options));
@@ -127,10 +132,7 @@ export async function runCommand(
     );
   const sharedWorld = (): ClientWorld => {
     if (options.clusterError !== undefined) throw options.clusterError;
-    world ??= silence.in({
-      ...realWorld(transport ?? tls?.certificates(certs!) ?? plain),
-      extendsTimeouts: options.limit.timeoutMs === undefined,
-    });
+    world ??= silence.in(realWorld(transport ?? tls?.certificates(certs!) ?? plain));
     return world;
   };
   const link = (address: string): ServerLink => {
@@ -150,7 +152,14 @@ export async function runCommand(
     ]);
     const client =
       session?.clients.get(name) ??
-      new KvClient({ servers, preferNearest, timeoutMs: options.timeout, onOutage, world: sharedWorld() });
+      new KvClient({
+        servers,
+        preferNearest,
+        timeoutMs: options.timeout,
+        onOutage,
+        callPolicy,
+        world: sharedWorld(),
+      });
     if (session === undefined) clients.push(client);
     else session.clients.set(name, client);
     return client;

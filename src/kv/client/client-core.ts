@@ -47,7 +47,8 @@ export class ClientCore {
     this.world = world;
     this.timeoutMs = checkedTimeout(options.timeoutMs ?? DEFAULT_TIMEOUT_MS);
     this.tryTimeoutMs = checkedTimeout(options.tryTimeoutMs ?? DEFAULT_TRY_TIMEOUT_MS, "tryTimeoutMs");
-    this.connections = new Connections(new ServerList(endpointsOf(servers, world), world));
+    const { callPolicy = { isPlain: options.world === undefined && transport === tcpTransport } } = options;
+    this.connections = new Connections(new ServerList(endpointsOf(servers, world), world, callPolicy));
     if (options.preferNearest === true) this.connections.data.preferNearest();
     this.sessions = new SessionPool(world);
     this.outages = new Outages(this.connections.data, options.onOutage || undefined);

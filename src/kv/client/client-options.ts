@@ -1,6 +1,7 @@
 import { warnOfIgnoredOptions } from "../../oncrpc/ignored-options.ts";
 import { kindOf } from "./arguments/key-value-bytes.ts";
 import { CLIENT_OPTIONS } from "./arguments/known-options.ts";
+import type { CallPolicy } from "./calls/call-policy.ts";
 import type { OnOutage } from "./calls/outages.ts";
 import type { ClientWorld, TransportFactory } from "./client-world.ts";
 
@@ -18,9 +19,9 @@ export interface KvClientOptions {
   /** The timeout for a call, including all retries, in milliseconds. Default: 10,000. Maximum: 240,000. */
   readonly timeoutMs?: number | undefined;
   /**
-   * How long to wait for one server before trying the next, in milliseconds. The time doubles after each
-   * round through all servers. It is extended while data is being transferred, and while the server works
-   * through a backlog. Default: 3,500.
+   * How long an attempt on one server may go without progress before the client tries the next, in milliseconds.
+   * Transferring data and working through earlier calls count as progress. The time doubles after each round
+   * through all servers. Default: 3,500.
    *
    * Keep it longer than the servers' `--request-timeout-ms`. A server without a quorum responds after that
    * time, and only its response proves that a write was not applied. A hung server is detected sooner.
@@ -35,11 +36,13 @@ export interface KvClientOptions {
    * `holders` and calls that wait for a lock keep retrying during such an outage.
    */
   readonly onOutage?: OnOutage | undefined;
-  /** @internal Default: the real one. */
+  /** @internal Set by the command line and the HTTP front end. */
+  readonly callPolicy?: CallPolicy | undefined;
+  /** @internal The clock, network and source of randomness. Default: those of the process. */
   readonly world?: ClientWorld | undefined;
 }
 
-/** @throws TypeError */
+/** @throws TypeError if an option is misspelled or has the wrong type */
 export function checkClientOptions(options: KvClientOptions): void {
   if (typeof options !== "object" || options === null || Array.isArray(options))
     throw new TypeError('options: expected an object, such as { servers: ["localhost:9001"] }');

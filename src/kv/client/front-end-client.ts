@@ -47,7 +47,7 @@ export class FrontEndClient extends KvClient {
     await this.writeNothing(session, 1);
   }
 
-  /** Only sequence 1 opens a session, so asking with sequence 2 does not change the answer. */
+  /** Whether the servers know the session. It asks with sequence number 2, because number 1 would open the session. */
   hasSession(session: Uint8Array): Promise<boolean> {
     return this.writeNothing(session, 2);
   }

@@ -245,7 +245,7 @@ export class KvClient {
       if (options !== NO_OPTIONS && typeof options !== "number") GET_OPTIONS.check(options);
       const args = { key: keyBytes(key), revision: revisionOf(options), consistency: consistencyOf(options) };
       const delivery = this.delivery(KV_GET, options);
-      return delivery.carryOutFor(new PairRecipient(delivery), KV_GET, args);
+      return delivery.send(new PairRecipient(delivery), KV_GET, args);
     } catch (error) {
       return Promise.reject(error);
     }

@@ -1,10 +1,11 @@
 import type { Done__Output, Header__Output } from "../gen/etcd.ts";
+import { orTimeout } from "../platform/or-timeout.ts";
 import type { Clock } from "../platform/ports.ts";
 import { ClusterPin } from "./cluster-pin.ts";
 import type { Envelope, EtcdConnection, EtcdTls } from "./connection.ts";
 import { type EndpointOptions, EtcdEndpoint, type EtcdUser } from "./endpoint.ts";
 import { EtcdError, hasCode, timedOut } from "./errors.ts";
-import { EtcdCall, orTimeout, sleep } from "./etcd-call.ts";
+import { EtcdCall, sleep } from "./etcd-call.ts";
 import type { Method } from "./protocol.ts";
 
 /** How to reach etcd. */

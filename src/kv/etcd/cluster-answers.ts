@@ -4,7 +4,7 @@ import { refusal } from "../protocol/refusal.ts";
 import { confirmRights } from "./access.ts";
 import { type EtcdAnswers, okWith } from "./answer.ts";
 import { Refused, unless } from "./errors.ts";
-import { sleep, within } from "./etcd-call.ts";
+import { sleep, withTimeoutSignal } from "./etcd-call.ts";
 import type { LockWaiters } from "./lock-waiters.ts";
 import type { EtcdMembers } from "./members.ts";
 import { COMPACT } from "./protocol.ts";
@@ -41,7 +41,7 @@ export function clusterAnswers(parts: ClusterParts): EtcdAnswers<"members" | "re
         countReplicas(parts, args.revision, signal);
       return okWith(
         await waits.run(context, (gone) =>
-          within(etcd.clock, PROCEDURES.replicas.waitMs!(args), count, gone),
+          withTimeoutSignal(etcd.clock, PROCEDURES.replicas.waitMs!(args), count, gone),
         ),
       );
     },

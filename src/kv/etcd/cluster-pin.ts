@@ -1,10 +1,10 @@
 import { KvStatus } from "../gen/kv.ts";
+import { orTimeout } from "../platform/or-timeout.ts";
 import type { Clock } from "../platform/ports.ts";
 import { belongsTo, type ClusterIdentity, firstCluster, replacementOf } from "./cluster-choice.ts";
 import type { EtcdConnection } from "./connection.ts";
 import type { EtcdEndpoint, MemberReport } from "./endpoint.ts";
 import { EtcdError, strayText, timedOut } from "./errors.ts";
-import { orTimeout } from "./etcd-call.ts";
 import { EtcdTimeline } from "./timeline.ts";
 
 /** The result of probing all endpoints. */

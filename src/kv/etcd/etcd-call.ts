@@ -33,16 +33,8 @@ export function sleep(clock: Clock, delayMs: number): Promise<void> {
   return new Promise((resolve) => void clock.after(delayMs, resolve));
 }
 
-/** Stops waiting after `timeoutMs`, and then resolves with undefined. The work itself continues. */
-export function orTimeout<T>(clock: Clock, timeoutMs: number, work: Promise<T>): Promise<T | undefined> {
-  return new Promise((resolve, reject) => {
-    const cancel = clock.after(timeoutMs, () => resolve(undefined));
-    void work.then(resolve, reject).then(cancel);
-  });
-}
-
 /** Runs `work` with a signal that is aborted after `timeoutMs`, or when `outer` is. */
-export async function within<T>(
+export async function withTimeoutSignal<T>(
   clock: Clock,
   timeoutMs: number,
   work: (signal: AbortSignal) => Promise<T>,

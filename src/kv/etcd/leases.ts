@@ -5,7 +5,7 @@ import { confirmRights } from "./access.ts";
 import { type EtcdAnswers, okWith } from "./answer.ts";
 import type { EtcdClient } from "./client.ts";
 import { Refused, timedOut, unless } from "./errors.ts";
-import { type EtcdCall, within } from "./etcd-call.ts";
+import { type EtcdCall, withTimeoutSignal } from "./etcd-call.ts";
 import { isOwnLease, ttlSeconds } from "./own-leases.ts";
 import { LEASE_GRANT, LEASE_KEEP_ALIVE, LEASE_LEASES, LEASE_REVOKE, LEASE_TIME_TO_LIVE } from "./protocol.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";
@@ -41,7 +41,7 @@ export function keepAlive(etcd: EtcdClient, call: EtcdCall, ids: readonly string
   const times = new Map<string, number>();
   const left = new Set(ids);
   return etcd.withFailover(call, "renewal", (connection, envelope, timeoutMs) =>
-    within(etcd.clock, timeoutMs, async (signal) => {
+    withTimeoutSignal(etcd.clock, timeoutMs, async (signal) => {
       // An abandoned attempt may have received the last response in the meantime.
       if (left.size === 0) return ids.map((one) => times.get(one)!);
       const requests = [...left].map((id) => ({ id }));

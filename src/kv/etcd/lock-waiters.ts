@@ -1,8 +1,9 @@
 import type { KvLockOk } from "../gen/kv.ts";
+import { orTimeout } from "../platform/or-timeout.ts";
 import { lockOf, queueOf } from "../protocol/lease.ts";
 import { toLatin1 } from "../protocol/model/latin1.ts";
 import { requireRights } from "./access.ts";
-import { orTimeout, sleep } from "./etcd-call.ts";
+import { sleep } from "./etcd-call.ts";
 import { keepAlive } from "./leases.ts";
 import { pairOf } from "./pair.ts";
 import { WATCH } from "./protocol.ts";

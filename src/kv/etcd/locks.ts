@@ -16,7 +16,7 @@ import { requireRights } from "./access.ts";
 import { type EtcdAnswers, okWith } from "./answer.ts";
 import { Counters } from "./counters.ts";
 import { unless } from "./errors.ts";
-import { type EtcdCall, within } from "./etcd-call.ts";
+import { type EtcdCall, withTimeoutSignal } from "./etcd-call.ts";
 import { counterKey, NO_KEY, requireOrdinary } from "./keys.ts";
 import { keepAlive } from "./leases.ts";
 import type { LockWaiter, LockWaiters } from "./lock-waiters.ts";
@@ -61,7 +61,7 @@ export function lockWaitAnswers(
       const waitMs = waiters.align(patienceOf(args, validMs));
       const wait = (over: AbortSignal): Promise<void> => firstAbort([over, outdated]);
       await call.pauseDeadline(() =>
-        waits.run(context, (gone) => within(parts.etcd.clock, waitMs, wait, gone)),
+        waits.run(context, (gone) => withTimeoutSignal(parts.etcd.clock, waitMs, wait, gone)),
       );
       let result = outdated.aborted
         ? undefined

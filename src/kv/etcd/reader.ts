@@ -1,12 +1,13 @@
 import type { RangeRequest, ResponseOp__Output } from "../gen/etcd.ts";
 import { KV_VALUE_MAX, KvConsistency, KvStatus } from "../gen/kv.ts";
+import { orTimeout } from "../platform/or-timeout.ts";
 import type { Clock } from "../platform/ports.ts";
 import type { KeySpan } from "../protocol/arguments.ts";
 import { keyAfter } from "../protocol/key-prefix.ts";
 import { bytesOf } from "../protocol/model/pairs.ts";
 import type { EtcdClient } from "./client.ts";
 import { hasCode, Refused, unless } from "./errors.ts";
-import { type EtcdCall, orTimeout } from "./etcd-call.ts";
+import type { EtcdCall } from "./etcd-call.ts";
 import { GatheredReads, READS_AT_ONCE, type ReadAnswer } from "./gathered-reads.ts";
 import { ACCESS_KEY, rangesOf } from "./keys.ts";
 import { type EtcdPair, pairsIn } from "./pair.ts";

@@ -5,7 +5,7 @@ import { refusal } from "../protocol/refusal.ts";
 import { clusterOf, okWith, type ResultOf } from "./answer.ts";
 import { ChangeFeed } from "./change-feed.ts";
 import { hasCode, Refused } from "./errors.ts";
-import { type EtcdCall, within } from "./etcd-call.ts";
+import { type EtcdCall, withTimeoutSignal } from "./etcd-call.ts";
 import { EtcdHistory } from "./history.ts";
 import { InterruptedWatches } from "./interrupted-watches.ts";
 import { PROGRESS_KEY } from "./keys.ts";
@@ -80,7 +80,9 @@ export class EtcdWatchers {
         const { next: first } = answer;
         const read = (late: AbortSignal): Promise<void> =>
           this.ensureProgress(feed.after, this.history.read(answer, feed, wantsPrevious(args), late));
-        await call.pauseDeadline(() => within(clock, call.leftMs + endMs - clock.nowMs(), read, signal));
+        await call.pauseDeadline(() =>
+          withTimeoutSignal(clock, call.leftMs + endMs - clock.nowMs(), read, signal),
+        );
         if (answer.next === first && !answer.isFull) throw new Refused(KvStatus.KV_UNAVAILABLE, BEHIND);
         if (answer.next <= feed.after) return;
       }

@@ -1,32 +1,32 @@
-import type { RpcCaller } from "../../oncrpc/procedure.ts";
-
 /**
- * The world as the node, the log and the sessions see it. Production plugs in the real ones
- * (`real-ports.ts`); the simulator plugs in its own, and so runs the very same code. Clients have theirs in
- * `client/client-world.ts`. Nothing else under `src/kv` may call `fs`, `Date`, `setTimeout` or `Math.random`.
+ * This folder holds what clients and servers need from their platform: time, randomness, files, connections and
+ * certificates. Start reading at the interfaces (ports) in this file.
+ *
+ * Production uses the real implementations (`front/real-ports.ts`). The simulator supplies its own, and so runs the
+ * same code. The client's ports are in `client/client-world.ts`. Apart from these implementations, nothing under
+ * `src/kv` may call `fs`, `Date`, `setTimeout` or `Math.random`.
  */
 
-/** Time that only goes forward, and timers on it. */
+import type { RpcCaller } from "../../oncrpc/procedure.ts";
+
+/** A monotonic clock with timers. */
 export interface Clock {
   /** Milliseconds since an arbitrary moment; never goes back, whatever the wall clock does. */
   nowMs(): number;
   /**
-   * The time of day, in ms since 1970. It does not stand still while the machine sleeps, but somebody may set
-   * it: nothing that has to be right may rely on it alone.
+   * The wall-clock time, in milliseconds since 1970. It runs while the machine sleeps, but it can be set, so
+   * correctness must not depend on it alone.
    */
   timeOfDayMs(): number;
-  /** Calls `callback` once, `delayMs` from now. Returns a function that takes it back. */
+  /** Calls `callback` once, `delayMs` from now. Returns a function that cancels the timer. */
   after(delayMs: number, callback: () => void): () => void;
-  /**
-   * Calls `callback` when the input that is at hand has been dealt with, before time goes on (one turn of the
-   * event loop).
-   */
+  /** Calls `callback` at the end of this turn of the event loop, after pending input has been handled. */
   endOfTurn(callback: () => void): void;
 }
 
-/** Numbers that nobody can foresee. */
+/** A source of unpredictable random values. */
 export interface Random {
-  /** An integer, 1 to 2^53 − 1. */
+  /** Returns a random integer from 1 to 2^53 − 1. */
   identifier(): number;
   /** `count` random bytes. */
   bytes(count: number): Uint8Array;
@@ -37,11 +37,11 @@ export interface Random {
  * All operations reject with the errno of the system in `code` (`ENOSPC`, `EIO`, …).
  */
 export interface Disk {
-  /** Where the directory is, for messages to people. */
+  /** The directory's path, for use in messages. */
   readonly path: string;
   list(): Promise<string[]>;
   open(name: string): Promise<DiskFile>;
-  /** Makes a new, empty file; fails when there is one. */
+  /** Creates an empty file. Fails if the file exists. */
   create(name: string): Promise<DiskFile>;
   /** Replaces `to`, if there is one. Durable only after `syncDirectory`. */
   rename(from: string, to: string): Promise<void>;
@@ -52,7 +52,7 @@ export interface Disk {
 
 export interface DiskFile {
   size(): Promise<number>;
-  /** Up to `lengthBytes` from `position`; fewer only at the end of the file. */
+  /** Reads `lengthBytes` from `position`. Returns fewer bytes only at the end of the file. */
   read(position: number, lengthBytes: number): Promise<Uint8Array>;
   /** Writes all of `bytes`. Durable only after `sync`. `bytes` must not change until it resolves. */
   write(position: number, bytes: Uint8Array): Promise<void>;
@@ -67,7 +67,7 @@ export interface DiskFile {
  * carries the calls itself.
  */
 export interface Network {
-  /** A way to call the server at `address`; connects when it is used, and again after a disconnection. */
+  /** Creates a link to the server at `address`, which connects on first use and reconnects as needed. */
   link(address: string, events: LinkEvents): Link;
 }
 

@@ -5,9 +5,9 @@
 export type KvServerErrorCode =
   /** The flags contradict each other or the data directory. */
   | "USAGE"
-  /** The port is in use, or the host is not one of this machine. */
+  /** The port is in use, or the address does not belong to this machine. */
   | "CANNOT_LISTEN"
-  /** rpcbind does not run, or does not register the server, which was told to be. */
+  /** Registration with rpcbind was requested, but rpcbind is not running or rejected it. */
   | "NOT_REGISTERED"
   /** The servers do not agree on who the members are. */
   | "DISAGREEMENT"
@@ -22,7 +22,7 @@ export type KvServerErrorCode =
    * on.
    */
   | "DISK_FAILED"
-  /** A fault in the program. */
+  /** A bug in the server. */
   | "INTERNAL";
 
 export class KvServerError extends Error {
@@ -36,8 +36,8 @@ export class KvServerError extends Error {
 }
 
 /**
- * What to do with a server whose data cannot be trusted. An older copy would do harm: the server would have
- * forgotten votes and entries that it has promised to keep.
+ * The advice for a server with damaged data. Restoring an older copy is unsafe, because the server would forget votes
+ * and log entries that it has acknowledged.
  */
 export const DAMAGE_ADVICE =
   "restore the data directory from a copy made after this server last ran. If there is no such copy, replace the server (kv_client member remove, then member add), or restore a single-server cluster from a backup (--restore)";

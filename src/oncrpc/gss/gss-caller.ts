@@ -99,9 +99,9 @@ export class GssCaller implements RpcCaller, RpcSender {
     use: (session: GssSession) => Promise<T>,
   ): Promise<{ outcome: Promise<T> }> {
     const established = this.established();
-    let session = await within(time, established);
+    let session = await waitForSession(time, established);
     if (this.session === established && !session.isFresh) this.discard();
-    if (this.session !== established) session = await within(time, this.established());
+    if (this.session !== established) session = await waitForSession(time, this.established());
     return { outcome: use(session) };
   }
 
@@ -141,7 +141,7 @@ function checkCredential(name: string, options: SendOptions | undefined): void {
 }
 
 /** Waits for a session within a call's timeout. Establishing continues after a timeout, as other calls may need it. */
-function within(time: CallTime, session: Promise<GssSession>): Promise<GssSession> {
+function waitForSession(time: CallTime, session: Promise<GssSession>): Promise<GssSession> {
   return time.wait((resolve, reject) => {
     session.then(resolve, reject);
     return () => {};

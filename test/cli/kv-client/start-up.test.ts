@@ -42,6 +42,7 @@ for (const command of ["get", "put"]) {
           "src/kv/protocol/access-condition.ts",
           "src/kv/protocol/arguments.ts",
           "src/kv/platform/certs/errors.ts",
+          "src/kv/platform/or-timeout.ts",
           "src/kv/gen/kv.ts",
           "src/kv/protocol/key-prefix.ts",
           "src/kv/protocol/lease.ts",

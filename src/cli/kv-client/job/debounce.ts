@@ -1,4 +1,6 @@
 import type { KvBatch } from "../../../kv/client/watches/watch.ts";
+import { processClock } from "../../../kv/platform/liveness/rpc-links.ts";
+import { orTimeout } from "../../../kv/platform/or-timeout.ts";
 
 /** Changes that never pause are still delivered after this many quiet periods. */
 const MAX_PERIODS = 10;
@@ -29,7 +31,8 @@ export async function* debounced(
     const latestMs = performance.now() + MAX_PERIODS * quietMs;
     while (bytes < MAX_BURST_BYTES && performance.now() < latestMs) {
       pending = source.next();
-      const next = await within(pending, Math.min(quietAtMs, latestMs) - performance.now());
+      const waitMs = Math.min(quietAtMs, latestMs) - performance.now();
+      const next = await orTimeout(processClock, waitMs, pending).catch(() => undefined);
       // After a timeout, an error or the end of the source, the outer loop awaits the same promise again.
       if (next?.value === undefined) break;
       pending = undefined;
@@ -44,12 +47,4 @@ export async function* debounced(
 
 function sizeOf({ changes }: KvBatch): number {
   return changes.reduce((sum, { key, value }) => sum + key.length + value.length + CHANGE_OVERHEAD_BYTES, 0);
-}
-
-/** Resolves with undefined if the promise rejects or takes too long. */
-function within<Result>(promise: Promise<Result>, timeoutMs: number): Promise<Result | undefined> {
-  return new Promise((resolve) => {
-    const timer = setTimeout(() => resolve(undefined), Math.max(0, timeoutMs));
-    void promise.then(resolve, () => resolve(undefined)).finally(() => clearTimeout(timer));
-  });
 }

@@ -1,5 +1,5 @@
 import type { Command } from "commander";
-import { areTooOld, isOfCertificates } from "../../../kv/client/calls/try-failure.ts";
+import { areTooOld, isCertificateProblem } from "../../../kv/client/calls/try-failure.ts";
 import {
   KvError,
   KvLostError,
@@ -36,7 +36,7 @@ export function failureReport(error: unknown, command: Command | undefined): Fai
     return report(ExitCode.UNAVAILABLE, `${error.message}; read the key before you retry`, error.code);
   if (error instanceof KvUnavailableError) {
     // The message of a certificate error already includes advice.
-    const advice = isOfCertificates(error) ? "" : `; ${adviceFor(error, command)}`;
+    const advice = isCertificateProblem(error) ? "" : `; ${adviceFor(error, command)}`;
     return report(ExitCode.UNAVAILABLE, `${error.message}${advice}`, error.code);
   }
   if (error instanceof KvError) return report(exitCodeOf(error), error.message, error.code);

@@ -52,6 +52,9 @@ export class SilenceNote {
         get receivedBytes() {
           return real.receivedBytes;
         },
+        get lastDataMs() {
+          return real.lastDataMs;
+        },
         get roundTripMs() {
           return real.roundTripMs;
         },

@@ -1,9 +1,8 @@
 import { KV_ROUND_TRIPS, KV_STATUS, KV_STORAGE, type KvRoundTrip, type KvStorage } from "../../gen/kv.ts";
 import { distantTimeout } from "../../platform/liveness/distant-timeout.ts";
-import { LOOKUP_ALLOWANCE_MS } from "../../platform/liveness/timeouts.ts";
+import { orTimeout } from "../../platform/or-timeout.ts";
 import type { Endpoint } from "../calls/endpoint.ts";
 import type { ServerList } from "../calls/server-list.ts";
-import { settlesInTime } from "../calls/tasks.ts";
 import { failureOfError, LOOKUP_PENDING } from "../calls/try-failure.ts";
 import { KvCancelledError, KvUnavailableError } from "../errors.ts";
 import type { KvServerReport } from "../keys/results.ts";
@@ -35,21 +34,20 @@ const reported = new WeakSet<Endpoint>();
  * @param totalMs  the time limit including a slow DNS lookup
  */
 export async function reportOf(
-  servers: Pick<ServerList, "isClosed" | "world">,
+  servers: Pick<ServerList, "isClosed" | "world" | "policy">,
   endpoint: Endpoint,
   timeoutMs: number,
   signal: AbortSignal | undefined,
   totalMs: number = timeoutMs,
 ): Promise<KvServerReport> {
   const { address } = endpoint;
-  const lookupMs =
-    servers.world.extendsTimeouts === true && !reported.has(endpoint) ? LOOKUP_ALLOWANCE_MS : 0;
+  const { deadline } = servers.policy;
+  const lookupMs = deadline === undefined || reported.has(endpoint) ? 0 : deadline.lookupLimitMs;
   reported.add(endpoint);
   const deadlineMs = servers.world.nowMs() + totalMs + lookupMs;
   if (servers.isClosed) throw new KvCancelledError("CLOSED", false);
   try {
-    const timeout =
-      servers.world.extendsTimeouts === true ? distantTimeout(endpoint.rpc, timeoutMs) : { timeoutMs };
+    const timeout = deadline !== undefined ? distantTimeout(endpoint.rpc, timeoutMs) : { timeoutMs };
     const limits = signal === undefined ? timeout : { ...timeout, signal };
     const res = await endpoint.rpc.call(KV_STATUS, undefined, limits);
     return { up: true, address, ...res };
@@ -74,23 +72,24 @@ export async function reportOf(
 
 /** Returns true if a DNS lookup was delaying the connection, and has finished before the deadline. */
 async function awaitLookup(
-  servers: Pick<ServerList, "isClosed" | "world">,
+  servers: Pick<ServerList, "isClosed" | "world" | "policy">,
   { pendingLookup }: Endpoint,
   deadlineMs: number,
   signal: AbortSignal | undefined,
 ): Promise<boolean> {
   if (pendingLookup === undefined) return false;
   const { world } = servers;
+  const hasFinished = Promise.allSettled([pendingLookup]).then(() => true);
   while (!servers.isClosed && signal?.aborted !== true && world.nowMs() < deadlineMs) {
     const waitMs = Math.min(CLOSE_CHECK_MS, deadlineMs - world.nowMs());
-    if (await settlesInTime(world, pendingLookup, waitMs, signal)) return true;
+    if (await orTimeout(world, waitMs, hasFinished, signal)) return true;
   }
   return false;
 }
 
 /** Like `reportOf`, and adds the data directory and the round-trip times if the server can report them. */
 export async function reportWithStorage(
-  servers: Pick<ServerList, "isClosed" | "world">,
+  servers: Pick<ServerList, "isClosed" | "world" | "policy">,
   endpoint: Endpoint,
   timeoutMs: number,
   totalMs: number = timeoutMs,

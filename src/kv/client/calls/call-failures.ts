@@ -1,4 +1,5 @@
 import { KvStatus } from "../../gen/kv.ts";
+import { isDenial, isRevokedError, REVOKED } from "../../platform/liveness/failure-reason.ts";
 import {
   KvDeniedError,
   KvRefusedError,
@@ -10,13 +11,10 @@ import type { Endpoint } from "./endpoint.ts";
 import {
   failuresText,
   HOPELESS,
-  isDenial,
-  isOfRevocation,
-  isOfRevoked,
-  isOfRights,
   OTHER_CLUSTER,
-  REVOKED,
   type TryFailure,
+  wasDenied,
+  wasRevoked,
 } from "./try-failure.ts";
 
 /** The latest failure of one call on each server, and the error that they amount to. */
@@ -45,14 +43,14 @@ export class CallFailures {
     // A denial explains most, followed by any other error that every try would repeat.
     const withError = all.filter((failure) => failure.error !== undefined);
     const cause = (
-      withError.find(isOfRevocation) ??
-      withError.find((failure) => this.missing !== undefined && isOfRights(failure)) ??
+      withError.find(wasRevoked) ??
+      withError.find((failure) => this.missing !== undefined && wasDenied(failure)) ??
       withError.find((failure) => failure.isLasting) ??
       withError[0]
     )?.error;
     if (this.missing !== undefined && !mayBeApplied && isDenial(cause))
       return new KvDeniedError(this.missing, cause);
-    if (!mayBeApplied && isOfRevoked(cause)) return new KvDeniedError(REVOKED, cause);
+    if (!mayBeApplied && isRevokedError(cause)) return new KvDeniedError(REVOKED, cause);
     const stranger = failures.find(({ reason }) => reason === OTHER_CLUSTER);
     if (stranger !== undefined && status === undefined && !mayBeApplied)
       return new KvRefusedError(stranger.server, KvStatus.KV_OTHER_CLUSTER, OTHER_CLUSTER);
@@ -67,11 +65,13 @@ export class CallFailures {
     return error;
   }
 
-  /** None of the servers will ever answer; or all were asked, and one knows that the caller has no right to it. */
+  /**
+   * Whether retrying is pointless: every server was tried, and either all failed permanently or one denied the caller.
+   */
   isHopeless(): boolean {
     if (this.failures.size !== this.serverCount) return false;
     const all = [...this.failures.values()];
-    if (all.some(isOfRevocation)) return true;
-    return all.every((failure) => failure.isLasting) || (this.missing !== undefined && all.some(isOfRights));
+    if (all.some(wasRevoked)) return true;
+    return all.every((failure) => failure.isLasting) || (this.missing !== undefined && all.some(wasDenied));
   }
 }

@@ -20,7 +20,8 @@ export class Connections {
   /** For the small calls that acquire, renew and release locks and leases. */
   get control(): ServerList {
     if (this.controlServers === undefined) {
-      this.controlServers = this.data.world.isInProcess === true ? this.data : this.data.patient();
+      this.controlServers =
+        this.data.policy.isInProcess === true ? this.data : this.data.separateConnections();
       this.controlServers.preferSameAs(this.data);
     }
     return this.controlServers;

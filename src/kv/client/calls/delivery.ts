@@ -1,10 +1,17 @@
+/**
+ * This folder takes a client's call to a server: it queues the call, chooses the server, retries and fails over, and
+ * uses sessions to apply each write at most once. Start reading at `Delivery.send`. `attempt.ts` has the timeout rule.
+ */
+
 import { backoffDelayMs } from "../../../oncrpc/client/backoff.ts";
 import { abortedError } from "../../../oncrpc/client/call-table.ts";
-import type { ExtendableCallOptions, TimeoutExtender } from "../../../oncrpc/client/pending-calls.ts";
+import type { TimeoutExtender } from "../../../oncrpc/client/pending-calls.ts";
 import { RpcCancelledError, RpcTimeoutError } from "../../../oncrpc/errors.ts";
 import type { Procedure } from "../../../oncrpc/procedure.ts";
 import { KV_SESSION_MIN_MS, KvStatus } from "../../gen/kv.ts";
-import { FIRST_CALL_ROUND_TRIPS, LOOKUP_ALLOWANCE_MS } from "../../platform/liveness/timeouts.ts";
+import { isDenial } from "../../platform/liveness/failure-reason.ts";
+import { networkMs } from "../../platform/liveness/timeouts.ts";
+import { orTimeout } from "../../platform/or-timeout.ts";
 import { HISTORY_COMPACTED } from "../../protocol/refusal.ts";
 import type { ServerLink } from "../client-world.ts";
 import {
@@ -14,20 +21,19 @@ import {
   KvUnavailableError,
   type KvUncertainError,
 } from "../errors.ts";
+import { Attempt } from "./attempt.ts";
 import { CallFailures } from "./call-failures.ts";
 import { payloadBytes } from "./call-payload.ts";
 import { QUEUE_SHARE } from "./call-queue.ts";
-import { type DeliveryLimits, extraReadMs, extraTryMs } from "./delivery-limits.ts";
+import type { DeliveryLimits } from "./delivery-limits.ts";
 import type { Endpoint } from "./endpoint.ts";
 import { missingRight } from "./missing-right.ts";
-import { AGAIN, AS_IT_IS, type Recipient } from "./recipient.ts";
+import { AGAIN, PASS_THROUGH, type Recipient } from "./recipient.ts";
 import type { ServerList } from "./server-list.ts";
-import { settlesInTime } from "./tasks.ts";
 import {
   failureOfAnswer,
   failureOfError,
   failureOfTimeout,
-  isDenial,
   isFinal,
   isServerFailure,
   LOOKUP_PENDING,
@@ -35,53 +41,46 @@ import {
   type TryFailure,
 } from "./try-failure.ts";
 
-/** The part that the results of all refusable procedures have in common. */
+/** The fields that all responses with a status have in common. */
 export interface StatusResult {
   readonly header: { readonly cluster: number };
   readonly result: { readonly status: KvStatus };
 }
 
-/** Between two rounds over the servers. An election takes some tenths of a second. */
+/** The pause between two rounds through the servers. An election takes a few tenths of a second. */
 const ROUND_BACKOFF = { minMs: 25, maxMs: 400 };
 
-/** The first try leaves time for another at the next server, however short the time for all is. */
+/** The share of the timeout that the first attempt may wait, so that even a short call can try a second server. */
 const FIRST_TRY_SHARE = 0.7;
 /** The timeout for the request that checks the cluster id. Calls with different deadlines share it. */
-const MEET_TIMEOUT_MS = 60_000;
+const VERIFY_TIMEOUT_MS = 60_000;
 
 /**
- * One call on its way to an answer.
+ * One call, including its retries.
  *
- * The call goes to the preferred server. If that server cannot be reached, does not answer in time, or says
- * that it cannot help now, the call goes to the next one, and so on in rounds, with a pause after each round,
- * until one answers or the time is up. A write is sent again as it was, with the same session and sequence,
- * so it does not matter how many servers have seen it.
+ * The call goes to the preferred server. If that server is unreachable, makes no progress or is unavailable, the call
+ * moves to the next server. It pauses after each round, and ends with a result or at its deadline. Every attempt of a
+ * write has the same session and sequence number, so the write is applied at most once.
  */
 export class Delivery implements TimeoutExtender {
-  private readonly servers: ServerList;
-  private readonly limits: DeliveryLimits;
+  readonly servers: ServerList;
+  readonly limits: DeliveryLimits;
   readonly startedMs: number;
-  /** By the time of day. */
+  /** The start of the call on the wall clock, which also runs while the machine sleeps. */
   private readonly startedAtMs: number;
-  private endpoint: Endpoint;
+  /** The server of the current attempt. */
+  endpoint: Endpoint;
+  attemptStartedMs: number;
+  private attempt: Attempt | undefined;
+  /** How long the current attempt may last, if progress has extended it. */
+  private extendedMs: number | undefined;
   private tries = 0;
-  private tryBeganMs: number;
-  /** How long a server waited for a majority before it said that there is none; the longest of all tries. */
+  /** The longest time that a server took to report that it has no quorum. */
   private noMajorityMs = 0;
-  /** How long servers have waited since they were asked to. */
+  /** The time that failed attempts spent in long polls. It does not count towards the timeout. */
   private waitedMs = 0;
-  /** How long the call waited before it could be sent. */
-  private queuedMs = 0;
-  /** The end of the latest extension of the current try, if it has one. */
-  private extendedUntilMs: number | undefined;
-  /** The size of this call's keys and values. */
-  private bytes = 0;
-  /** When the current try was sent: the bytes of all calls in flight, and the bytes that its link had received. */
-  private uploadBytes = 0;
-  private receivedBytes = 0;
-  /** The time that was added to the default timeout because a large response was arriving. */
-  private downloadMs = 0;
-  /** The time that was added to the default timeout because a DNS lookup was pending. */
+  /** The largest download of any attempt, and the time spent waiting for DNS. A `FlexibleDeadline` allows for both. */
+  private downloadedBytes = 0;
   private lookupMs = 0;
   private wasMayBeApplied = false;
   /** Created on first use, because most calls succeed immediately. */
@@ -92,11 +91,11 @@ export class Delivery implements TimeoutExtender {
     this.limits = limits;
     this.startedMs = servers.world.nowMs();
     this.startedAtMs = servers.world.timeOfDayMs();
-    this.tryBeganMs = this.startedMs;
+    this.attemptStartedMs = this.startedMs;
     this.endpoint = servers.preferred;
   }
 
-  /** How long the server is to wait in the next try. */
+  /** How long the next attempt's long poll may wait at the server, or 0 if it is not a long poll. */
   get waitMs(): number {
     return this.limits.waitsOnce === true && this.tries > 0 ? 0 : (this.limits.waitMs ?? 0);
   }
@@ -107,25 +106,23 @@ export class Delivery implements TimeoutExtender {
   }
 
   /**
-   * Carries out the call, and may be used again with other arguments within the same limits.
+   * Sends the call until a server returns a final status. Calling this again shares the same deadline.
    *
-   * @returns an answer whose status says what became of the call: neither "unavailable", "busy" nor
-   *   "uncertain" (but see `ClientWorld.failsWhenBusy`)
+   * @returns a response whose status is not unavailable, uncertain or busy (but see `CallPolicy.isInProcess`)
    * @throws KvUnavailableError, KvUncertainError, KvCancelledError
    */
   carryOut<Args, Res extends StatusResult>(procedure: Procedure<Args, Res>, args: Args): Promise<Res> {
-    return this.carryOutFor(AS_IT_IS as Recipient<Args, Res, Res>, procedure, args);
+    return this.send(PASS_THROUGH as Recipient<Args, Res, Res>, procedure, args);
   }
 
-  /** The same, with what `recipient` makes of the answer. That saves a write an async function of its own. */
-  async carryOutFor<Args, Res extends StatusResult, Outcome>(
+  /** Like `carryOut`, but `recipient` converts the response. This saves the caller an async function of its own. */
+  async send<Args, Res extends StatusResult, Outcome>(
     recipient: Recipient<Args, Res, Outcome>,
     procedure: Procedure<Args, Res>,
     args: Args,
   ): Promise<Outcome> {
     const queue = this.limits.usesQueue === true ? this.servers.queue : undefined;
     const bytes = queue === undefined ? 0 : payloadBytes(args);
-    this.bytes = bytes;
     if (queue?.tryAdmit(bytes) === false) await this.waitInQueue(bytes);
     try {
       recipient.begin(args);
@@ -138,24 +135,23 @@ export class Delivery implements TimeoutExtender {
         let res: Res;
         let isCalled = false;
         try {
-          if (this.mustMeet(endpoint)) await this.meet(endpoint, rpc);
-          this.requireMemory();
+          if (this.mustVerifyCluster(endpoint)) await this.verifyCluster(endpoint, rpc);
+          this.requireLiveSession();
           isCalled = true;
-          this.uploadBytes = this.servers.queue.bytesInFlight;
-          this.receivedBytes = rpc.receivedBytes;
-          res = await rpc.call(procedure, args, this.callOptions());
+          this.attempt = new Attempt(this, this.idleLimitMs(), bytes);
+          res = await rpc.call(procedure, args, this.attempt);
           this.requireCluster(endpoint, rpc, res.header.cluster);
         } catch (error) {
           await this.moveOn(rpc, this.failureOf(error, isCalled, procedure, args));
           continue;
         }
-        if (!isFinal(res.result.status, this.mayBeApplied, this.servers.world.failsWhenBusy === true)) {
+        if (!isFinal(res.result.status, this.mayBeApplied, this.servers.policy.isInProcess === true)) {
           await this.moveOn(rpc, failureOfAnswer(res.result));
           continue;
         }
         if (this.tries > 0) this.servers.prefer(endpoint);
         if (queue !== undefined) {
-          endpoint.lastCompleted.sentMs = this.tryBeganMs;
+          endpoint.lastCompleted.sentMs = this.attemptStartedMs;
           endpoint.lastCompleted.answeredMs = this.servers.world.nowMs();
         }
         const outcome = recipient.take(res);
@@ -167,37 +163,24 @@ export class Delivery implements TimeoutExtender {
     }
   }
 
-  /**
-   * Extends a try by the time that the data on its connection may need. It is also extended while the server works
-   * through a backlog, which it shows by completing calls that are about as old as this one. If the server completes
-   * much newer calls, a small call is stuck and must move on. Dead connections are detected by the link instead.
-   */
-  extensionMs(tryMs: number): number {
-    const { lastCompleted, rpc } = this.endpoint;
-    const { world } = this.servers;
-    const marginMs = tryMs / 2;
-    const isOvertaken = lastCompleted.sentMs > this.tryBeganMs + marginMs;
-    const bytes = isOvertaken ? this.bytes : this.uploadBytes + rpc.receivedBytes - this.receivedBytes;
-    if (world.extendsTimeouts === true && !this.limits.isWrite && !isOvertaken)
-      this.downloadMs = Math.max(this.downloadMs, extraReadMs(rpc.receivedBytes - this.receivedBytes));
-    const distanceMs = this.limits.usesQueue === true && !isOvertaken ? this.endpoint.slowStartMs : 0;
-    const transferMs = world.isInProcess === true ? 0 : extraTryMs(bytes) + distanceMs;
-    let untilMs = transferMs > 0 ? this.tryBeganMs + tryMs + transferMs : Number.NEGATIVE_INFINITY;
-    if (this.limits.usesQueue === true && !isOvertaken)
-      untilMs = Math.max(untilMs, lastCompleted.answeredMs + marginMs);
-    const limitMs = world.isInProcess === true ? Number.POSITIVE_INFINITY : this.remainingMs() + this.waitMs;
-    const extensionMs = Math.min(untilMs - world.nowMs(), limitMs);
-    if (extensionMs > 0) this.extendedUntilMs = world.nowMs() + extensionMs;
+  /** Called by the RPC client when the attempt's timer expires. Returns the time that progress has gained for it. */
+  extensionMs(): number {
+    const { world, policy } = this.servers;
+    const { endMs, receivedBytes } = this.attempt!;
+    if (!this.limits.isWrite) this.downloadedBytes = Math.max(this.downloadedBytes, receivedBytes);
+    const nowMs = world.nowMs();
+    const limitMs = policy.isInProcess === true ? Number.POSITIVE_INFINITY : this.remainingMs() + this.waitMs;
+    const extensionMs = Math.min(endMs - nowMs, limitMs);
+    if (extensionMs > 0) this.extendedMs = nowMs + extensionMs - this.attemptStartedMs;
     return extensionMs;
   }
 
   /** Lets a client's first calls start at the nearest server. Half of the time is kept for the call itself. */
   private async waitForSurvey(survey: Promise<void>): Promise<void> {
     const { world } = this.servers;
-    await settlesInTime(world, survey, this.remainingMs() / 2, this.limits.signal);
+    await orTimeout(world, this.remainingMs() / 2, survey, this.limits.signal);
     this.endpoint = this.servers.preferred;
-    this.tryBeganMs = world.nowMs();
-    this.queuedMs = this.tryBeganMs - this.startedMs;
+    this.attemptStartedMs = world.nowMs();
   }
 
   /** @throws KvCancelledError or KvUnavailableError if the call leaves the queue without being admitted */
@@ -207,20 +190,20 @@ export class Delivery implements TimeoutExtender {
     const queuedAtMs = servers.world.nowMs();
     const isAdmitted = await servers.queue.wait(bytes, timeoutMs * QUEUE_SHARE, signal);
     this.endpoint = servers.preferred;
-    this.tryBeganMs = servers.world.nowMs();
-    this.queuedMs = this.tryBeganMs - queuedAtMs;
+    this.attemptStartedMs = servers.world.nowMs();
     if (isAdmitted) return;
     if (signal?.aborted) throw new KvCancelledError("ABORTED", false, signal.reason);
     if (servers.isClosed) throw new KvCancelledError("CLOSED", false);
-    const reason = `the call was not sent, because it waited ${Math.round(this.queuedMs)} ms behind earlier calls`;
+    const reason = `the call was not sent, because it waited ${Math.round(this.attemptStartedMs - queuedAtMs)} ms behind earlier calls`;
     throw new KvUnavailableError(`${reason}; make fewer calls at a time, or allow a longer timeout`, [
       { server: this.endpoint.address, reason },
     ]);
   }
 
   /**
-   * @param isCalled  false if the error comes from `meet`, before the call itself was made
-   * @throws KvCancelledError
+   * Classifies the error of an attempt.
+   * @param isCalled  false if the error comes from `verifyCluster`, before the request itself was sent
+   * @throws KvCancelledError if the call was cancelled or the client was closed
    */
   private failureOf<Args>(
     error: unknown,
@@ -228,56 +211,55 @@ export class Delivery implements TimeoutExtender {
     procedure: Procedure<Args, StatusResult>,
     args: Args,
   ): TryFailure {
-    if (error instanceof RpcCancelledError) this.throwIfOwn(error, isCalled);
+    if (error instanceof RpcCancelledError) this.throwIfCancelled(error, isCalled);
     const failure = { ...failureOfError(error), ...(!isCalled && { mayBeApplied: false }) };
-    if (isDenial(error) && this.servers.world.isPlain !== true)
+    if (isDenial(error) && this.servers.policy.isPlain !== true)
       this.failures.missing = missingRight(procedure, args);
     if (!(error instanceof RpcTimeoutError)) return failure;
-    const tryMs =
-      this.extendedUntilMs === undefined ? error.timeoutMs : this.extendedUntilMs - this.tryBeganMs;
-    return failureOfTimeout(failure, tryMs, this.noMajorityMs);
+    return failureOfTimeout(failure, this.extendedMs ?? error.timeoutMs, this.noMajorityMs);
   }
 
   /**
-   * Before a write is sent over a new connection, makes sure that the same cluster as before answers there.
-   * An answer of another cluster to a read does no harm: the answer names its cluster.
+   * Whether the connection's cluster id must be checked before the request is sent. Only writes need this, because the
+   * response to a read contains the id and can be discarded.
    */
-  private mustMeet(endpoint: Endpoint): boolean {
+  private mustVerifyCluster(endpoint: Endpoint): boolean {
     const { cluster } = this.servers;
-    return this.limits.isWrite && cluster !== 0 && !endpoint.hasMet(cluster);
+    return this.limits.isWrite && cluster !== 0 && !endpoint.hasVerified(cluster);
   }
 
-  private async meet(endpoint: Endpoint, link: ServerLink): Promise<void> {
+  private async verifyCluster(endpoint: Endpoint, link: ServerLink): Promise<void> {
     // Other calls may wait for the same answer, so it cannot be cancelled.
-    const cluster = endpoint.ask({ timeoutMs: MEET_TIMEOUT_MS });
+    const response = endpoint.requestClusterId({ timeoutMs: VERIFY_TIMEOUT_MS });
     const { signal } = this.limits;
-    const timeoutMs = this.tryTimeoutMs();
-    if (!(await settlesInTime(this.servers.world, cluster, timeoutMs, signal))) {
+    const timeoutMs = this.idleLimitMs();
+    const cluster = await orTimeout(this.servers.world, timeoutMs, response, signal);
+    if (cluster === undefined) {
       if (signal?.aborted) throw abortedError("KV_STATUS", signal, false);
       throw new RpcTimeoutError(`KV_STATUS: no reply from ${endpoint.address}`, timeoutMs, false);
     }
-    this.queuedMs = this.servers.world.nowMs() - this.startedMs;
-    this.requireCluster(endpoint, link, await cluster);
+    this.attemptStartedMs = this.servers.world.nowMs();
+    this.requireCluster(endpoint, link, cluster);
   }
 
-  /** @throws OtherClusterError */
+  /** Records the cluster id of a response. @throws OtherClusterError if it is not the client's cluster */
   private requireCluster(endpoint: Endpoint, link: ServerLink, cluster: number): void {
     if (cluster === 0) return;
     if (this.servers.cluster === 0) this.servers.cluster = cluster;
-    endpoint.heardOf(cluster, link);
+    endpoint.recordCluster(cluster, link);
     if (cluster !== this.servers.cluster) throw new OtherClusterError();
   }
 
   /**
-   * A session is forgotten some time after its last write, and then the write would be applied again. The
-   * clock by which time-outs are measured stands still while the machine sleeps; the time of day does not.
+   * Throws if the servers may have forgotten an uncertain write's session, because a retry could apply it twice. This
+   * reads the wall clock, because the monotonic clock stops while the machine sleeps.
    */
-  private requireMemory(): void {
+  private requireLiveSession(): void {
     if (this.mayBeApplied && this.servers.world.timeOfDayMs() - this.startedAtMs >= KV_SESSION_MIN_MS)
       throw this.noAnswer();
   }
 
-  /** The error for an answer that is neither success nor any use in asking again. */
+  /** Returns the error for a server's final rejection of the call. */
   refusal({ status, message = "" }: { status: KvStatus; message?: string }): KvRefusedError {
     if (status === KvStatus.KV_OK) throw new TypeError("KV_OK is not a refusal");
     // KV_GET and KV_RANGE are older than the status.
@@ -285,7 +267,7 @@ export class Delivery implements TimeoutExtender {
     return new KvRefusedError(this.endpoint.address, isCompacted ? KvStatus.KV_COMPACTED : status, message);
   }
 
-  /** The error for a call without an answer, at this moment. */
+  /** Returns the error for giving up now, which lists the latest failure on each server. */
   noAnswer(): KvUnavailableError | KvUncertainError | KvDeniedError | KvRefusedError {
     const elapsedMs = Math.round(this.servers.world.nowMs() - this.startedMs);
     return this.failures.toError(this.mayBeApplied, elapsedMs);
@@ -296,58 +278,48 @@ export class Delivery implements TimeoutExtender {
     return this.recordedFailures;
   }
 
-  private callOptions(): ExtendableCallOptions {
-    const { signal } = this.limits;
-    const timeoutMs = this.waitMs + this.tryTimeoutMs();
-    return signal === undefined ? { timeoutMs, extender: this } : { timeoutMs, extender: this, signal };
-  }
-
-  private tryTimeoutMs(): number {
-    const { timeoutMs, tryTimeoutMs } = this.limits;
+  /** How long the next attempt may go without progress. */
+  private idleLimitMs(): number {
     const count = this.servers.endpoints.length;
-    const isFirst = this.tries === 0;
-    const leftMs = Math.max(isFirst ? timeoutMs - this.queuedMs : this.remainingMs(), 1);
-    const shareMs = isFirst && count > 1 ? leftMs * FIRST_TRY_SHARE : leftMs;
-    const roundMs = tryTimeoutMs * 2 ** Math.floor(this.tries / count);
-    const latencyMs = FIRST_CALL_ROUND_TRIPS * this.endpoint.rpc.roundTripMs;
-    return Math.min(leftMs, Math.max(Math.min(roundMs, shareMs), latencyMs));
+    const leftMs = Math.max(this.remainingMs(this.attemptStartedMs), 1);
+    const shareMs = this.tries === 0 && count > 1 ? leftMs * FIRST_TRY_SHARE : leftMs;
+    const roundMs = this.limits.tryTimeoutMs * 2 ** Math.floor(this.tries / count);
+    return Math.min(leftMs, Math.max(Math.min(roundMs, shareMs), networkMs(this.endpoint.rpc, 0)));
   }
 
-  remainingMs(): number {
-    const { timeoutMs, waitedLimitMs = this.waitedMs } = this.limits;
-    const { world } = this.servers;
-    const distanceMs =
-      world.extendsTimeouts === true && this.limits.usesQueue === true ? this.endpoint.slowStartMs : 0;
-    const extraMs = distanceMs + this.downloadMs + this.lookupMs + Math.min(this.waitedMs, waitedLimitMs);
-    return this.startedMs + timeoutMs + extraMs - world.nowMs();
+  /** The time until the call's deadline. */
+  remainingMs(nowMs: number = this.servers.world.nowMs()): number {
+    const { timeoutMs, usesQueue, waitedLimitMs = this.waitedMs } = this.limits;
+    const roundTripMs = usesQueue === true ? this.endpoint.roundTripMs : 0;
+    const extraMs =
+      this.servers.policy.deadline?.extraMs(roundTripMs, this.downloadedBytes, this.lookupMs) ?? 0;
+    return timeoutMs + extraMs + Math.min(this.waitedMs, waitedLimitMs) - (nowMs - this.startedMs);
   }
 
   private failed(failure: TryFailure): void {
     this.failures.add(this.endpoint, failure);
-    this.waitedMs += Math.min(this.waitMs, this.servers.world.nowMs() - this.tryBeganMs);
+    this.waitedMs += Math.min(this.waitMs, this.servers.world.nowMs() - this.attemptStartedMs);
     this.tries += 1;
-    this.extendedUntilMs = undefined;
+    this.extendedMs = undefined;
     if (failure.status === KvStatus.KV_UNAVAILABLE) {
-      this.noMajorityMs = Math.max(this.noMajorityMs, this.servers.world.nowMs() - this.tryBeganMs);
+      this.noMajorityMs = Math.max(this.noMajorityMs, this.servers.world.nowMs() - this.attemptStartedMs);
     }
     if (this.limits.isWrite && failure.mayBeApplied) this.wasMayBeApplied = true;
   }
 
   private failedInLookup(failure: TryFailure): void {
-    const { world } = this.servers;
-    if (world.extendsTimeouts === true)
-      this.lookupMs = Math.min(world.nowMs() - this.startedMs, LOOKUP_ALLOWANCE_MS);
+    this.lookupMs = this.servers.world.nowMs() - this.startedMs;
     this.failed({ ...failure, reason: LOOKUP_PENDING });
   }
 
-  /** Turns to the next server, after a pause where it was the last of a round. */
+  /** Records a failure and selects the next server, with a pause after each round. Throws if the call must give up. */
   private async moveOn(link: ServerLink, failure: TryFailure): Promise<void> {
     if (this.endpoint.pendingLookup === undefined) this.failed(failure);
     else this.failedInLookup(failure);
     if (isServerFailure(failure)) this.endpoint.leaveAddress(link);
     const { servers } = this;
     const remainingMs = this.remainingMs();
-    // Or calls with a short time-out would never get past the servers that hang.
+    // Later calls start at another server. Otherwise, calls with a short timeout would never get past hung servers.
     if (remainingMs <= 0 && servers.preferred.lastCompleted.answeredMs <= this.startedMs)
       servers.prefer(this.tries === 1 ? servers.after(this.endpoint) : this.endpoint);
     if (remainingMs <= 0 || this.failures.isHopeless()) throw this.noAnswer();
@@ -361,13 +333,12 @@ export class Delivery implements TimeoutExtender {
       );
       await servers.pauses.wait(Math.min(delayMs, remainingMs / 2), this.limits.signal);
     }
-    this.tryBeganMs = this.servers.world.nowMs();
+    this.attemptStartedMs = this.servers.world.nowMs();
   }
 
   /**
-   * Servers have said, after they had waited for a majority, that there is none. They would wait as long
-   * again; without the time to hear them say so, a write that has certainly not been applied would become one
-   * that may have been.
+   * Whether too little time is left for a server to report again that it has no quorum. Another attempt would time out,
+   * and turn a write that was certainly not applied into an uncertain write.
    */
   private wouldEndUncertain(remainingMs: number): boolean {
     // Another server of the same host name may have a majority.
@@ -375,20 +346,23 @@ export class Delivery implements TimeoutExtender {
     return this.limits.isWrite && !this.mayBeApplied && remainingMs < this.noMajorityMs;
   }
 
-  /** Without this, callers that always cancel before a try ends would never get past a hung server. */
+  /**
+   * After a cancellation, directs later calls away from a stalled server. Otherwise, callers that always cancel before
+   * an attempt ends would never get past it.
+   */
   private leaveStalledServer(): void {
     const { servers, endpoint } = this;
     if (this.tries > 0) servers.prefer(endpoint);
     else if (
       this.waitMs === 0 &&
       endpoint === servers.preferred &&
-      endpoint.isStalledAfterCancel(this.tryBeganMs)
+      endpoint.isStalledAfterCancel(this.attemptStartedMs)
     )
       servers.prefer(servers.after(endpoint));
   }
 
   /** Throws if the caller has cancelled the call or closed the client. */
-  private throwIfOwn(error: RpcCancelledError, isCalled: boolean): void {
+  private throwIfCancelled(error: RpcCancelledError, isCalled: boolean): void {
     const uncertain = this.limits.isWrite && (this.mayBeApplied || (isCalled && error.sent));
     if (error.code === "CALL_ABORTED") {
       this.leaveStalledServer();

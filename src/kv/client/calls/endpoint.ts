@@ -8,8 +8,6 @@ import type { ClientWorld, ServerLink } from "../client-world.ts";
 
 /** A server that has completed no call for this long, while callers gave up on it, is stalled. */
 const STALLED_MS = 500;
-/** TCP needs about eight round trips to send 1 MB after a pause, and a value crosses up to three connections. */
-const SLOW_START_ROUND_TRIPS = 24;
 const DRAIN_CHECK_MS = 250;
 
 /** One server of the cluster, and the connection to it. */
@@ -21,15 +19,15 @@ export class Endpoint {
     sentMs: Number.NEGATIVE_INFINITY,
     answeredMs: Number.NEGATIVE_INFINITY,
   };
-  /** The cluster that has answered on the current connection; 0: there was no answer yet. */
-  private met = 0;
-  /** When the first call was sent that was cancelled since the last completed call. */
+  /** The cluster id in the responses on the current connection, or 0 before the first response. */
+  private verifiedCluster = 0;
+  /** The send time of the first call that was cancelled since the server last completed a call. */
   private stalledSinceMs = Number.NEGATIVE_INFINITY;
-  private asking: Promise<number> | undefined;
+  private clusterIdRequest: Promise<number> | undefined;
   private readonly server: HostPort;
   private readonly world: ClientWorld;
   private client: ServerLink | undefined;
-  /** Links to addresses that were left. Each is closed when its calls have finished. */
+  /** Links to IP addresses that new calls avoid. Each link is closed when its calls have finished. */
   private readonly draining = new Set<ServerLink>();
   private isClosed = false;
 
@@ -39,8 +37,8 @@ export class Endpoint {
     this.world = world;
   }
 
-  /** The same server, over a separate connection. */
-  patient(): Endpoint {
+  /** Returns an endpoint for the same server, with its own connection. */
+  separateConnections(): Endpoint {
     return new Endpoint(this.server, this.world);
   }
 
@@ -50,14 +48,14 @@ export class Endpoint {
    */
   get rpc(): ServerLink {
     this.client ??= this.world.link(this.server, () => {
-      this.met = 0;
+      this.verifiedCluster = 0;
     });
     return this.client;
   }
 
-  /** The time that the distance adds to a large call. It is rounded down to seconds, so it is 0 on a local network. */
-  get slowStartMs(): number {
-    return Math.floor((SLOW_START_ROUND_TRIPS * (this.client?.roundTripMs ?? 0)) / 1_000) * 1_000;
+  /** The measured round-trip time, or 0 without a link. Unlike `rpc`, this does not create a link. */
+  get roundTripMs(): number {
+    return this.client?.roundTripMs ?? 0;
   }
 
   /** Records that a call sent at `sentMs` was cancelled. Returns true if new calls should try another server. */
@@ -70,22 +68,22 @@ export class Endpoint {
     return true;
   }
 
-  /** Whether it was `cluster` that answered on the connection of now. */
-  hasMet(cluster: number): boolean {
-    return this.met === cluster && this.client?.connected === true;
+  /** Whether a response on the current connection has shown that the server belongs to `cluster`. */
+  hasVerified(cluster: number): boolean {
+    return this.verifiedCluster === cluster && this.client?.connected === true;
   }
 
-  /** Notes which cluster has answered on `link`. */
-  heardOf(cluster: number, link: ServerLink): void {
-    if (link === this.client) this.met = cluster;
+  /** Records the cluster id of a response on `link`, unless that link has been replaced. */
+  recordCluster(cluster: number, link: ServerLink): void {
+    if (link === this.client) this.verifiedCluster = cluster;
   }
 
-  /** Asks which cluster answers at the address; 0: none was formed yet. @throws RpcError (the promise) */
-  ask(options: CallOptions): Promise<number> {
-    this.asking ??= this.askNow(options).finally(() => {
-      this.asking = undefined;
+  /** Requests the server's cluster id, which is 0 if no cluster has formed yet. Rejects with RpcError. */
+  requestClusterId(options: CallOptions): Promise<number> {
+    this.clusterIdRequest ??= this.fetchClusterId(options).finally(() => {
+      this.clusterIdRequest = undefined;
     });
-    return this.asking;
+    return this.clusterIdRequest;
   }
 
   /** The DNS lookup that connecting is waiting for, if any. */
@@ -107,7 +105,7 @@ export class Endpoint {
     if (this.isClosed || link !== this.client || link.peer === undefined || !this.hasSeveralServers) return;
     this.world.names?.avoidAddress(link.peer);
     this.client = undefined;
-    this.asking = undefined;
+    this.clusterIdRequest = undefined;
     this.draining.add(link);
     const stop = this.world.every(DRAIN_CHECK_MS, () => {
       if (link.callsInFlight > 0) return;
@@ -123,15 +121,15 @@ export class Endpoint {
     this.client?.close();
   }
 
-  private async askNow(options: CallOptions): Promise<number> {
+  private async fetchClusterId(options: CallOptions): Promise<number> {
     const { header } = await this.rpc.call(KV_STATUS, undefined, options);
     return header.cluster;
   }
 }
 
 /**
- * The servers that a program names.
- * @throws TypeError, RangeError, RpcAddressError for what names none
+ * Creates an endpoint for each address in the `servers` option.
+ * @throws TypeError, RangeError or RpcAddressError if the list or an address is invalid
  */
 export function endpointsOf(servers: readonly string[], world: ClientWorld): Endpoint[] {
   if (!Array.isArray(servers))

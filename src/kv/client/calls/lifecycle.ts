@@ -1,8 +1,9 @@
+import { orTimeout } from "../../platform/or-timeout.ts";
 import type { ClientWorld } from "../client-world.ts";
 import { KvCancelledError } from "../errors.ts";
 import type { KeepAlive } from "../locks/keep-alive.ts";
 import type { Connections } from "./connections.ts";
-import { settlesInTime, Tasks } from "./tasks.ts";
+import { Tasks } from "./tasks.ts";
 
 /** How long to wait for the removal of a lease or queue entry that is not needed. Otherwise, it expires. */
 export const CLEANUP_WAIT_MS = 2_000;
@@ -51,7 +52,7 @@ export class Lifecycle {
 
   /** Waits up to `waitMs` for a release, which then continues in the background. Its errors are ignored. */
   async cleanUp(release: Promise<unknown>, waitMs: number = CLEANUP_WAIT_MS): Promise<void> {
-    await settlesInTime(this.world, this.cleanups.track(release), waitMs);
+    await orTimeout(this.world, waitMs, this.cleanups.track(release)).catch(() => {});
   }
 
   close(): void {
@@ -62,13 +63,12 @@ export class Lifecycle {
     for (const alive of this.kept) alive.close();
     connections.data.close();
     if (cleanups.isIdle) connections.closeControl();
-    else
-      void settlesInTime(this.world, cleanups.idle(), CLEANUP_WAIT_MS).then(() => connections.closeControl());
+    else void orTimeout(this.world, CLEANUP_WAIT_MS, cleanups.idle()).then(() => connections.closeControl());
   }
 
   async shutdown(timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
     this.drained ??= this.drain();
-    await settlesInTime(this.world, this.drained, timeoutMs, signal);
+    await orTimeout(this.world, timeoutMs, this.drained, signal).catch(() => {});
     this.close();
     this.connections.closeControl();
   }
@@ -78,7 +78,10 @@ export class Lifecycle {
     this.connections.closeLongPolls();
   }
 
-  /** Each kind of work needs the next kind to finish. Without an `await`, the very next call is rejected. */
+  /**
+   * Waits for critical sections, then operations, then calls, because each needs the next kind to finish. It then
+   * releases locks and leases. Idle stages are not awaited, so that an idle client rejects the very next call.
+   */
   private async drain(): Promise<void> {
     this.stopWaits();
     if (!this.criticalSections.isIdle) await this.criticalSections.idle();

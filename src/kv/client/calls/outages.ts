@@ -6,10 +6,10 @@ import { isHopeless } from "./try-failure.ts";
 /** Called once with the error when no server responds, and with undefined when a server responds again. */
 export type OnOutage = (error: KvUnavailableError | KvUncertainError | undefined) => void;
 
-/** A call pauses between its rounds over the servers, too. */
+/** The pause before a failed call is repeated. It can be short, because each call also pauses between its rounds. */
 const PAUSE_MS = 200;
 
-/** Lets what waits for ever, such as a watch, outlast the times in which no server answers. */
+/** Keeps operations without a deadline, such as watches, retrying while no server responds. */
 export class Outages {
   private readonly servers: ServerList;
   private readonly tell: OnOutage;
@@ -22,8 +22,8 @@ export class Outages {
   }
 
   /**
-   * Makes a call until it is answered. It fails as any other does where the caller has set a time-out, where no try can
-   * ever succeed, and before the client has had its first answer: the addresses may be wrong.
+   * Repeats `call` until a server responds. It gives up if the caller has set a timeout, if `isLate` returns true, if
+   * no retry can succeed, or if the client has never reached a server, because the addresses may be wrong.
    */
   async outlast<Result>(
     { timeoutMs, signal }: KvCallOptions,
@@ -53,7 +53,7 @@ export class Outages {
     }
   }
 
-  /** It ends early when the client is closed. */
+  /** Waits for `ms`, or until the signal is aborted or the client is closed. */
   pause(ms: number, signal: AbortSignal | undefined): Promise<void> {
     return this.servers.pauses.wait(ms, signal);
   }

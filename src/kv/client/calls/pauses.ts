@@ -1,7 +1,7 @@
 import { onAbort } from "../../../oncrpc/client/abort-watch.ts";
 import type { ClientWorld } from "../client-world.ts";
 
-/** Waits that all end at once when there is nothing left to wait for. */
+/** Delays that can all be ended at once, for example when the client is closed. */
 export class Pauses {
   private readonly world: Pick<ClientWorld, "after">;
   private readonly ends = new Set<() => void>();

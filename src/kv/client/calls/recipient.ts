@@ -1,18 +1,18 @@
-/** The call is to be made again, with arguments that were changed in place. */
+/** Returned by `Recipient.take` to repeat the call, after it has changed the arguments in place. */
 export const AGAIN: unique symbol = Symbol("again");
 
-/** Who a call is carried out for. */
+/** Hooks that prepare a call's arguments, convert its response and clean up afterwards. */
 export interface Recipient<Args, Res, Outcome> {
-  /** The call has left the queue, and will be sent with these arguments. */
+  /** Called when the call has left the queue, before it is sent with `args`. */
   begin(args: Args): void;
-  /** Gets an answer that says what became of the call. What it throws is the outcome, too. */
+  /** Converts the final response into the call's result. If this throws, the call rejects with that error. */
   take(res: Res): Outcome | typeof AGAIN;
-  /** A call that began has ended, in whichever way. */
+  /** Called after `begin`, when the call has succeeded or failed. */
   end(): void;
 }
 
 /** Passes the response on unchanged. */
-export const AS_IT_IS: Recipient<unknown, unknown, unknown> = {
+export const PASS_THROUGH: Recipient<unknown, unknown, unknown> = {
   begin: () => {},
   take: (res) => res,
   end: () => {},

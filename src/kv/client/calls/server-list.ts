@@ -1,4 +1,5 @@
 import type { ClientWorld } from "../client-world.ts";
+import type { CallPolicy } from "./call-policy.ts";
 import { CallQueue } from "./call-queue.ts";
 import type { Endpoint } from "./endpoint.ts";
 import { chooseNearest, DistanceSurvey, type Distances } from "./nearest-server.ts";
@@ -8,6 +9,7 @@ import { Pauses } from "./pauses.ts";
 export class ServerList {
   readonly endpoints: readonly Endpoint[];
   readonly world: ClientWorld;
+  readonly policy: CallPolicy;
   readonly pauses: Pauses;
   readonly queue: CallQueue;
   /** Set if the client prefers the nearest server. All lists of a client share it. */
@@ -21,9 +23,11 @@ export class ServerList {
   constructor(
     endpoints: readonly Endpoint[],
     world: ClientWorld,
+    policy: CallPolicy,
     home: { cluster: number } = { cluster: 0 },
   ) {
     this.world = world;
+    this.policy = policy;
     this.pauses = new Pauses(world);
     this.queue = new CallQueue(world);
     this.endpoints = endpoints;
@@ -32,8 +36,8 @@ export class ServerList {
   }
 
   /**
-   * The cluster of the first answer; 0: there was none yet. An address can come to belong to another cluster,
-   * and what is read or written there would be the wrong store.
+   * The cluster id of the client's first response, or 0 before it. Later responses must match, because an address can
+   * be reassigned to another cluster.
    */
   get cluster(): number {
     return this.home.cluster;
@@ -44,12 +48,12 @@ export class ServerList {
   }
 
   /**
-   * The same servers over other connections, for calls that wait for something to happen. The first server is
-   * drawn at random, unless the client prefers the nearest.
+   * Returns a list of the same servers with its own connections, for long polls or renewals. It starts with a random
+   * server, unless the client prefers the nearest.
    */
-  patient(): ServerList {
-    const endpoints = this.endpoints.map((endpoint) => endpoint.patient());
-    const list = new ServerList(endpoints, this.world, this.home);
+  separateConnections(): ServerList {
+    const endpoints = this.endpoints.map((endpoint) => endpoint.separateConnections());
+    const list = new ServerList(endpoints, this.world, this.policy, this.home);
     const first =
       this.survey === undefined
         ? Math.floor(this.world.random() * endpoints.length)

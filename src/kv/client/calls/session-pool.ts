@@ -2,15 +2,15 @@ import { KV_SESSION_MIN_MS, KV_SESSION_SIZE } from "../../gen/kv.ts";
 import type { ClientWorld } from "../client-world.ts";
 
 /**
- * A session of `idl/kv.x`: a name that the client drew, and the sequence of its last write.
+ * A session as defined in `idl/kv.x`: a random id, and the sequence number of its last write.
  *
- * It carries one write at a time. Sequences are never used for a second write, whatever became of the first,
- * so a straggler of a write that was given up is refused by the servers once the session has gone on.
+ * It carries one write at a time. A sequence number is never reused for another write, so the servers reject a delayed
+ * copy of an abandoned write once the session has moved on.
  */
 export class WriteSession {
   readonly id: Uint8Array;
   private sequence = 0;
-  /** When the last write that it carried began, on the client's clock. */
+  /** When the session's last write began, on the client's clock. */
   lastUsedMs = 0;
 
   constructor(id: Uint8Array) {
@@ -30,9 +30,8 @@ export class WriteSession {
 }
 
 /**
- * The sessions of one client that carry no write at the moment. Concurrent writes take one each, so there are
- * as many as there were writes at a time. The one used last goes out first: a client that has become calm
- * keeps using a few, and the servers may forget the others.
+ * A client's idle sessions. Each concurrent write needs its own session. The most recently used session is reused
+ * first, so that after a burst the client keeps using a few, and the servers can forget the rest.
  */
 export class SessionPool {
   private readonly world: Pick<ClientWorld, "bytes">;
@@ -42,7 +41,7 @@ export class SessionPool {
     this.world = world;
   }
 
-  /** A session for one write, which hands it back when it has ended. */
+  /** Returns a session for one write. Call `giveBack` when the write has ended. */
   take(nowMs: number): WriteSession {
     const session = this.free.pop();
     if (session === undefined) return this.draw();
@@ -52,12 +51,12 @@ export class SessionPool {
     return this.draw();
   }
 
-  /** A session that no server knows yet, in place of one that the servers have forgotten. */
+  /** Creates a session with a new random id. */
   draw(): WriteSession {
     return new WriteSession(this.world.bytes(KV_SESSION_SIZE));
   }
 
-  /** @param takenMs  when it was taken: the servers have seen it at that time or later */
+  /** @param takenMs  when the session was taken from the pool. The servers last saw it at that time or later. */
   giveBack(session: WriteSession, takenMs: number): void {
     session.lastUsedMs = takenMs;
     this.free.push(session);

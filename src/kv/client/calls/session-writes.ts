@@ -23,17 +23,17 @@ export interface SessionArgs {
   sequence: number;
 }
 
-/** Stands for the session until one is taken. */
+/** The placeholder in a write's arguments until the write gets its session. */
 export const NO_SESSION: Uint8Array = new Uint8Array(0);
 
-/** Says that a result is a refusal, and no outcome of the write. */
+/** Returned by an outcome function if the server rejected the write. The call then fails with `KvRefusedError`. */
 export const REFUSED: unique symbol = Symbol("refused");
 
 /**
- * Carries out a write within a session, see `idl/kv.x`.
+ * Sends a write within a session, so that it is applied at most once (see `idl/kv.x`).
  *
- * @param args  with any session
- * @param outcomeOf  what a result means; REFUSED: it is none of those that this write is about
+ * @param args  the arguments, whose session and sequence number are overwritten
+ * @param outcomeOf  converts the server's result, or returns `REFUSED` for a status that it does not handle
  */
 export function writeInSession<Args extends SessionArgs, Res extends StatusResult, Outcome>(
   sessions: SessionSource,
@@ -42,7 +42,7 @@ export function writeInSession<Args extends SessionArgs, Res extends StatusResul
   args: Args,
   outcomeOf: (result: Res["result"]) => Outcome | typeof REFUSED,
 ): Promise<Outcome> {
-  return delivery.carryOutFor(new SessionWrite(sessions, delivery, outcomeOf), procedure, args);
+  return delivery.send(new SessionWrite(sessions, delivery, outcomeOf), procedure, args);
 }
 
 /** Holds a session for as long as its write is under way. */
@@ -50,7 +50,7 @@ class SessionWrite<Res extends StatusResult, Outcome> implements Recipient<Sessi
   private readonly sessions: SessionSource;
   private readonly delivery: Delivery;
   private readonly outcomeOf: (result: Res["result"]) => Outcome | typeof REFUSED;
-  /** `begin` sets these two, so a queued write holds no session. */
+  /** `begin` sets `args` and `session`, so a queued write holds no session. */
   private args!: SessionArgs;
   private session!: WriteSession;
   private hasOutcome = false;
@@ -86,8 +86,8 @@ class SessionWrite<Res extends StatusResult, Outcome> implements Recipient<Sessi
   }
 
   end(): void {
-    // A first write that was given up may open its session at any time. Servers of release 0.1.0 could then
-    // apply the second one, after they have refused it for want of a session.
+    // Discard a session whose first write was abandoned, because that write may still open it. Servers of release 0.1.0
+    // could then apply the second write after having rejected it for lack of a session.
     if (this.args.sequence === 1 && !this.hasOutcome) return;
     this.sessions.giveBack(this.session, this.delivery.startedMs);
   }

@@ -6,11 +6,11 @@ interface Shared<Result> {
   callers: number;
 }
 
-/** Lets those who would make the same call wait for one answer. The call is cancelled when all have left. */
+/** Lets callers of identical calls share one request. The request is cancelled when all callers have cancelled. */
 export class SharedCalls<Result> {
   private readonly open = new Map<string, Shared<Result>>();
 
-  /** @param name  says all that the call depends on */
+  /** @param name  identifies the call, and must include every argument that affects its result */
   join(
     name: string,
     signal: AbortSignal | undefined,

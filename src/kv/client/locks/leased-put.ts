@@ -1,4 +1,5 @@
 import { KV_LEASE_MAX_MS, KV_LEASE_MIN_MS, type KvPutOk } from "../../gen/kv.ts";
+import { orTimeout } from "../../platform/or-timeout.ts";
 import { copyKey } from "../arguments/argument-copies.ts";
 import { ArgumentError } from "../arguments/argument-error.ts";
 import type { KvAddOptions, KvCallOptions, KvPutOptions, KvWriteOptions } from "../arguments/call-options.ts";
@@ -7,7 +8,6 @@ import { PUT_OPTIONS } from "../arguments/known-options.ts";
 import { limitsOf, millisecondsOf, throwIfAborted } from "../arguments/read-arguments.ts";
 import { QUEUE_SHARE } from "../calls/call-queue.ts";
 import { Deadline } from "../calls/deadline.ts";
-import { settlesInTime } from "../calls/tasks.ts";
 import { failuresText } from "../calls/try-failure.ts";
 import type { ClientCore } from "../client-core.ts";
 import {
@@ -163,7 +163,7 @@ async function expiringWrite<Result>(
 
 /** Revokes an unused lease. After the deadline, this continues in the background. */
 async function discard({ world }: ClientCore, lease: KvLease, { leftMs, signal }: Deadline): Promise<void> {
-  await settlesInTime(world, lease.end(), Math.max(leftMs, 0), signal);
+  await orTimeout(world, leftMs, lease.end(), signal).catch(() => {});
 }
 
 function mayBeApplied(error: unknown): boolean {

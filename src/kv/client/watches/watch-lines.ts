@@ -82,15 +82,15 @@ export class WatchLines {
    * Whether the connection to the preferred server is still being established. Without `leading`, this lasts until the
    * server has responded to a call, so that a hung server is detected.
    */
-  private isConnecting({ world, preferred, cluster }: ServerList): boolean {
-    if (world.isInProcess === true) return false;
+  private isConnecting({ policy, preferred, cluster }: ServerList): boolean {
+    if (policy.isInProcess === true) return false;
     if (this.leading !== undefined) return !preferred.rpc.connected;
-    return cluster === 0 || !preferred.hasMet(cluster);
+    return cluster === 0 || !preferred.hasVerified(cluster);
   }
 
   private open(): WatchLine {
     const line = {
-      servers: this.servers.patient(),
+      servers: this.servers.separateConnections(),
       calls: new SharedCalls<KvWatched>(),
       watches: 0,
       cancelledUntilMs: [],

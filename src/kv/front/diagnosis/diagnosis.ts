@@ -4,7 +4,6 @@
  * Start reading at `diagnose` below. `cluster-view.ts` collects its input.
  */
 import { isGateway, type UpReport } from "../../client/admin/server-report.ts";
-import { isOfRevoked } from "../../client/calls/try-failure.ts";
 import {
   KV_ALARM_DISK_FULL,
   KV_ALARM_DISK_HUNG,
@@ -12,6 +11,7 @@ import {
   KV_ALARM_VOTER_LAGS,
   KvStanding,
 } from "../../gen/kv.ts";
+import { isRevokedError } from "../../platform/liveness/failure-reason.ts";
 import { alarmProblems } from "./alarm-problems.ts";
 import { clusterOf, haveOtherData, isUnformed, type MemberView, mainCluster } from "./cluster-view.ts";
 import { diagnoseGateways } from "./gateway-diagnosis.ts";
@@ -68,7 +68,7 @@ function withoutCluster(views: readonly MemberView[], up: readonly UpReport[]): 
   if (up.length === 0) {
     const failed = views.flatMap(({ report }) => (report.up ? [] : [report]));
     const rejected =
-      failed.find(({ error }) => isOfRevoked(error.cause)) ?? failed.find(isCertificateFailure);
+      failed.find(({ error }) => isRevokedError(error.cause)) ?? failed.find(isCertificateFailure);
     if (rejected !== undefined)
       return [
         serious(

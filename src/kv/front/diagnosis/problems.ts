@@ -1,5 +1,6 @@
 import type { ServerReport } from "../../client/admin/server-report.ts";
-import { isOfCertificates, isOfRevoked } from "../../client/calls/try-failure.ts";
+import { isCertificateProblem } from "../../client/calls/try-failure.ts";
+import { isRevokedError } from "../../platform/liveness/failure-reason.ts";
 
 /** A problem in a cluster, with advice on fixing it. */
 export interface Problem {
@@ -23,7 +24,7 @@ export const CHECK_CERTIFICATES = 'see "When a connection is refused" in docs/se
 
 /** Whether a server gave no report because a certificate is missing or was rejected. */
 export function isCertificateFailure(report: ServerReport): boolean {
-  return !report.up && (isOfRevoked(report.error.cause) || isOfCertificates(report.error));
+  return !report.up && (isRevokedError(report.error.cause) || isCertificateProblem(report.error));
 }
 
 export function concluded(problems: readonly Problem[], allIsWell: () => string): Diagnosis {

@@ -1,6 +1,6 @@
 import { formatAddress } from "../../../oncrpc/address.ts";
 import { CallQueue } from "../../client/calls/call-queue.ts";
-import { realWorld } from "../../client/client-world.ts";
+import { realWorld, WITHOUT_CHECKS } from "../../client/client-world.ts";
 import { FrontEndClient } from "../../client/front-end-client.ts";
 import { holderOf } from "../../platform/certs/certificate.ts";
 import type { ClientPort } from "../client-port.ts";
@@ -101,17 +101,13 @@ export class Callers {
       return inProcess.connect(signal);
     };
     // Periodic health checks are disabled, because a server in this process cannot hang while its client runs.
-    const world = {
-      ...realWorld(() => ({ ...inProcess, connect })),
-      every: () => () => {},
-      failsWhenBusy: true,
-      isInProcess: true,
-    };
+    const world = realWorld(() => ({ ...inProcess, connect }), WITHOUT_CHECKS);
     const kv = new FrontEndClient({
       servers: [port.options.advertise],
       timeoutMs,
       tryTimeoutMs: timeoutMs,
       world,
+      callPolicy: { isInProcess: true },
       // End the long polls during an outage, so that their clients can try another server.
       onOutage: (error) => error && endWaits(new Problem("UNAVAILABLE", error.message)),
     });

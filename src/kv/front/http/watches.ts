@@ -2,6 +2,7 @@ import type { IncomingHttpHeaders } from "node:http";
 import { changeJson } from "../../client/keys/json-views.ts";
 import { type KvBatch, type KvWatchOptions, WAIT_MS } from "../../client/watches/watch.ts";
 import { KV_WAIT_MAX_MS } from "../../gen/kv.ts";
+import { orTimeout } from "../../platform/or-timeout.ts";
 import { realClock } from "../real-ports.ts";
 import { Problem, problemOf } from "./problem.ts";
 import { encodedReply, type Reply } from "./reply.ts";
@@ -18,7 +19,6 @@ export const WATCH_ROUTES: readonly Route[] = [
 const DEFAULT_WAIT_MS = 30_000;
 const SHORTEST_WAIT_MS = 64;
 const RETRY = "retry: 1000\n";
-const LATE = Symbol("late");
 
 function watchOptions({ query, headers }: ApiRequest): KvWatchOptions {
   const key = query.bytes("key");
@@ -41,21 +41,9 @@ async function firstPage<Encoded extends object>(
 ): Promise<Encoded> {
   const first = reader.next();
   // If the watch is established, the delay comes only from queueing for CPU time or memory.
-  if ((await within(timeoutMs, first)) === LATE && !reader.isEstablished)
+  if ((await orTimeout(realClock, timeoutMs, first)) === undefined && !reader.isEstablished)
     throw new Problem("UNAVAILABLE", "this server cannot serve watches at the moment; try another server");
   return first;
-}
-
-/**
- * Resolves with the result of `wait`, or with `LATE` after `ms`. The watch itself is cancelled when the request ends.
- */
-async function within<Result>(ms: number, wait: Promise<Result>): Promise<Result | typeof LATE> {
-  let cancel = (): void => {};
-  const late = new Promise<typeof LATE>((resolve) => {
-    if (ms <= 0) realClock.endOfTurn(() => resolve(LATE));
-    else cancel = realClock.after(ms, () => resolve(LATE));
-  });
-  return Promise.race([wait, late]).finally(cancel);
 }
 
 /** Serves a long poll. It responds with the first page of changes, or with no changes when the wait expires. */
@@ -73,11 +61,12 @@ async function poll(request: ApiRequest): Promise<Reply> {
   });
   let page = await firstPage(reader, request.timeoutMs);
   while (!page.hasChanges) {
-    const next = await within(
+    const next = await orTimeout(
+      realClock,
       endMs - realClock.nowMs(),
       reader.next(() => storeWaitMs(endMs)),
     );
-    if (next === LATE) break;
+    if (next === undefined) break;
     page = next;
   }
   return page.reply;

@@ -1,6 +1,6 @@
 import { RpcError } from "../../../oncrpc/errors.ts";
-import { failureOfError } from "../../client/calls/try-failure.ts";
 import type { RaftCluster, RaftHelloArgs, RaftHelloRes } from "../../gen/raft.ts";
+import { failureReason } from "../../platform/liveness/failure-reason.ts";
 import type { Clock } from "../../platform/ports.ts";
 import { KvServerError } from "../../platform/server-error.ts";
 import { type Agreement, agreeOnMembers, introduce, type Newcomer } from "./agreement.ts";
@@ -139,5 +139,5 @@ export class Formation {
 function reasonOf(error: RpcError): string {
   return error.code === "SYSTEM_ERR"
     ? "its cluster has no quorum; run kv_client status for advice"
-    : failureOfError(error).reason;
+    : failureReason(error);
 }

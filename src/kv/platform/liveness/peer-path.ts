@@ -1,11 +1,11 @@
-/** A longer sample comes from a pause or a queue, and says nothing about the distance. */
+/** The cap on a round-trip sample. A longer time comes from a pause or a queue, not from distance. */
 const MAX_ROUND_TRIP_MS = 1_000;
 /** The weight of a sample that is above the estimate. */
 const RISE_WEIGHT = 0.25;
 
 /** What all connections to one server have learned about it, and about the network path to it. */
 export class PeerPath {
-  /** Grows whenever any connection hears from the server. */
+  /** A counter that grows whenever any connection receives something from the server. */
   signsOfLife = 0;
   private estimateMs: number | undefined;
 

@@ -1,14 +1,18 @@
 import { RpcClient, type RpcClientOptions } from "../../../oncrpc/client/client.ts";
 import type { ClientTransport } from "../../../oncrpc/stream/byte-stream.ts";
-import type { LinkEvents } from "../ports.ts";
+import type { Clock, LinkEvents } from "../ports.ts";
 import { PeerPath } from "./peer-path.ts";
 import { type LivenessClock, type RawLinkEvents, WatchedLink } from "./watched-link.ts";
 
 /** The timeout for each round trip of connecting. It allows for one lost SYN, which TCP repeats after a second. */
 export const CONNECT_STEP_TIMEOUT_MS = 2_000;
 
-export const processClock: LivenessClock = {
+export const processClock: LivenessClock & Pick<Clock, "after"> = {
   nowMs: () => performance.now(),
+  after(delayMs, callback) {
+    const timer = setTimeout(callback, delayMs);
+    return () => clearTimeout(timer);
+  },
   every(periodMs, check) {
     const timer = setInterval(check, periodMs).unref();
     return () => clearInterval(timer);

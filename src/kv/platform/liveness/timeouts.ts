@@ -15,11 +15,17 @@ export function transferMs(bytes: number): number {
   return bytes / SLOWEST_BYTES_PER_MS;
 }
 
-/** The timeout for a call of `bytes` on which the server may work for `workMs`, with the network's share added. */
-export function timeoutOn(link: Link, workMs: number, bytes: number = 0): CallOptions {
-  const networkMs = FIRST_CALL_ROUND_TRIPS * link.roundTripMs + transferMs(link.unconfirmedBytes + bytes);
-  return { timeoutMs: workMs + networkMs };
+/** The longest time that the network may add to a call that has to send `bytes` over `link`. */
+export function networkMs(link: Link, bytes: number): number {
+  return FIRST_CALL_ROUND_TRIPS * link.roundTripMs + transferMs(bytes);
 }
 
-/** The most that DNS lookups add to a default timeout. Resolvers usually wait 5 s for each name server that is down. */
-export const LOOKUP_ALLOWANCE_MS = 10_000;
+/** The timeout for a call of `bytes` on which the server may work for `workMs`, with the network's share added. */
+export function timeoutOn(link: Link, workMs: number, bytes: number = 0): CallOptions {
+  return { timeoutMs: workMs + networkMs(link, link.unconfirmedBytes + bytes) };
+}
+
+/** Rounds milliseconds down to whole seconds, so that small calls on a local network get no extra time. */
+export function wholeSeconds(ms: number): number {
+  return Math.floor(ms / 1_000) * 1_000;
+}

@@ -1,3 +1,8 @@
+/**
+ * This folder detects hung servers and dead connections, and derives timeouts from the measured round-trip time (ADR
+ * 32). Clients and servers both use it. Start reading at `WatchedLink`.
+ */
+
 import type { ConnectionTraffic } from "../../../oncrpc/client/client-connection.ts";
 import { RpcError } from "../../../oncrpc/errors.ts";
 import type { CallOptions, Procedure, RpcCaller } from "../../../oncrpc/procedure.ts";
@@ -6,7 +11,9 @@ import type { Link, LinkEvents } from "../ports.ts";
 import type { PeerPath } from "./peer-path.ts";
 import { BULK_BYTES, FIRST_CALL_ROUND_TRIPS, transferMs } from "./timeouts.ts";
 
-/** Silence is counted in checks, so a pause of this process is not blamed on the server. */
+/**
+ * The interval between checks. Silence is counted in checks, so a pause of this process is not blamed on the server.
+ */
 const CHECK_MS = 250;
 /** How long a probe may take on a fast network. */
 const PROBE_MS = 1_000;
@@ -17,12 +24,14 @@ const LARGEST_CALL_BYTES = 2 << 20;
 /** A server can stop reading a connection with this many calls until its request timeout ends some of them. */
 const BACKLOG_CALLS = 64;
 const BACKLOG_MS = 3_000;
+/** Fewer bytes than this between two checks are only responses to pings or other small calls, and no download. */
+const DATA_MIN_BYTES = 1_024;
 
 const NO_TIMEOUT: CallOptions = { timeoutMs: Number.POSITIVE_INFINITY };
 
 /** An RPC client that connects on demand, and does not judge the server's silence. */
 export interface RawLink extends RpcCaller {
-  /** Undefined while there is no connection. */
+  /** The current connection's byte counters, or undefined while there is no connection. */
   readonly traffic: ConnectionTraffic | undefined;
   readonly callsInFlight: number;
   close(): void;
@@ -62,6 +71,8 @@ export class WatchedLink implements Link {
   private readonly raw: RawLink;
   private latestTraffic: ConnectionTraffic | undefined;
   private earlierReceivedBytes = 0;
+  /** The time of the latest check that found a download in progress. */
+  private dataSeenMs = Number.NEGATIVE_INFINITY;
   private stopChecks: (() => void) | undefined;
   private probe: RawLink | undefined;
   private isProbing = false;
@@ -114,6 +125,11 @@ export class WatchedLink implements Link {
 
   get receivedBytes(): number {
     return this.earlierReceivedBytes + (this.latestTraffic?.receivedBytes ?? 0);
+  }
+
+  get lastDataMs(): number {
+    const newBytes = (this.raw.traffic?.receivedBytes ?? 0) - this.seen.receivedBytes;
+    return newBytes >= DATA_MIN_BYTES ? this.clock.nowMs() : this.dataSeenMs;
   }
 
   get unconfirmedBytes(): number {
@@ -173,6 +189,7 @@ export class WatchedLink implements Link {
     const { traffic } = this.raw;
     this.isMeasuring = false;
     if (traffic !== undefined && traffic.receivedBytes !== this.seen.receivedBytes) {
+      this.dataSeenMs = this.lastDataMs;
       this.seen.receivedBytes = traffic.receivedBytes;
       this.path.signsOfLife += 1;
       this.endSilence();
@@ -209,7 +226,10 @@ export class WatchedLink implements Link {
     }
   }
 
-  /** Nothing arrives during an upload, and the operating system does not report the upload's progress. */
+  /**
+   * How long a connection to a live server may be silent. This includes the time for an upload, because nothing arrives
+   * meanwhile, and the operating system does not report the upload's progress.
+   */
   private deadAfterMs(): number {
     const baseMs = DEAD_CONNECTION_MS + 4 * this.roundTripMs;
     const backlogMs = this.callsInFlight >= BACKLOG_CALLS ? BACKLOG_MS : 0;

@@ -80,8 +80,10 @@ test("calls stay with a server that works through its backlog, and move on when 
       pass(300);
       await turns(30);
     }
+    pass(999);
+    await turns(30);
     assert.equal(cluster.servers[1]!.calls, []);
-    pass(500);
+    pass(1);
     await turns(30);
     assert.equal(cluster.servers[1]!.calls, ["KV_GET"]);
     await Promise.all(gets);
@@ -105,7 +107,7 @@ test("a stuck call moves on even though the server completes newer calls", () =>
 
 test("a front end's client returns KV_BUSY without a retry", async () => {
   const { servers, addresses, transport } = new FakeCluster(1);
-  const kv = new KvClient({ servers: addresses, world: { ...realWorld(transport), failsWhenBusy: true } });
+  const kv = new KvClient({ servers: addresses, transport, callPolicy: { isInProcess: true } });
   servers[0]!.faults.push(answering(KvStatus.KV_BUSY));
   const problem = problemOf(await failureOfClass(Error, kv.put("k", "v")));
   assert.equal([problem?.status, problem?.code, problem?.headers], [503, "BUSY", { "retry-after": "1" }]);
@@ -120,8 +122,14 @@ for (const isInProcess of [false, true]) {
   test(title, () =>
     withStoppedTime(async (pass) => {
       const { servers, addresses, transport } = new FakeCluster(1);
-      const world = { ...realWorld(transport), isInProcess };
-      const kv = new KvClient({ servers: addresses, world, tryTimeoutMs: 1_000, timeoutMs: 1_600 });
+      const callPolicy = { isInProcess };
+      const kv = new KvClient({
+        servers: addresses,
+        transport,
+        callPolicy,
+        tryTimeoutMs: 1_000,
+        timeoutMs: 1_600,
+      });
       const delaysMs = [300, 600, 900, 1_200, 1_500, 1_800];
       servers[0]!.faults.push(...delaysMs.map((ms) => answering(KvStatus.KV_NOT_FOUND, "", ms)));
       const gets = delaysMs.map(() => kv.get("k").then(() => "answered", String));

@@ -1,6 +1,7 @@
 import dns, { type LookupAddress } from "node:dns";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { DEFAULT_DEADLINE } from "../../../../src/cli/kv-client/default-deadline.ts";
 import { ClientCore } from "../../../../src/kv/client/client-core.ts";
 import { realWorld, type TransportFactory } from "../../../../src/kv/client/client-world.ts";
 import { KeepAlive } from "../../../../src/kv/client/locks/keep-alive.ts";
@@ -82,7 +83,12 @@ test("a slow lookup extends the default timeout, but not a timeout that the user
   );
   const world = realWorld(byName(new FakeCluster(3)));
   const servers = ["slower.test:4"];
-  const byDefault = new KvClient({ servers, timeoutMs: 2_000, world: { ...world, extendsTimeouts: true } });
+  const byDefault = new KvClient({
+    servers,
+    timeoutMs: 2_000,
+    world,
+    callPolicy: { deadline: DEFAULT_DEADLINE },
+  });
   const chosen = new KvClient({ servers, timeoutMs: 2_500, world });
   try {
     const calls = Promise.allSettled([byDefault.put("a", "1"), byDefault.status()]);

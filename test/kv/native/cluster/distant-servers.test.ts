@@ -3,6 +3,7 @@
 
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { DEFAULT_DEADLINE } from "../../../../src/cli/kv-client/default-deadline.ts";
 import { diagnose } from "../../../../src/kv/front/diagnosis/diagnosis.ts";
 import { KvClient } from "../../../../src/kv/index.ts";
 import type { WatchedLink } from "../../../../src/kv/platform/liveness/watched-link.ts";
@@ -215,11 +216,19 @@ test("a slow download extends the default timeout, but not a timeout that the us
     const kv = new KvClient({
       servers: [leader.address],
       timeoutMs: 5_000,
-      world: Object.assign(world, { extendsTimeouts }),
+      world,
+      callPolicy: { deadline: extendsTimeouts ? DEFAULT_DEADLINE : undefined },
     });
     const [read] = await cluster.complete(Promise.allSettled([kv.get("large")]), "get", 60_000);
     assert.is(read.status, extendsTimeouts ? "fulfilled" : "rejected");
   }
+});
+
+test("a download below the assumed link speed is not requested again while its data arrives", async () => {
+  const { cluster, leader } = await start(0, 1, { servers: 1 });
+  await cluster.complete(clientAt(cluster, leader).put("large", MEGABYTE.subarray(0, 250_000)), "put");
+  cluster.network.shapeOf = () => ({ roundTripMs: 2, megabitsPerSecond: 0.1 });
+  assert.ok((await durationOf(cluster, clientAt(cluster, leader).get("large"))) < 22_000);
 });
 
 test.run();

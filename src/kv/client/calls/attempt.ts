@@ -1,0 +1,79 @@
+import type { ExtendableCallOptions, TimeoutExtender } from "../../../oncrpc/client/pending-calls.ts";
+import { networkMs, wholeSeconds } from "../../platform/liveness/timeouts.ts";
+import type { DeliveryLimits } from "./delivery-limits.ts";
+import type { Endpoint } from "./endpoint.ts";
+import type { ServerList } from "./server-list.ts";
+
+const NEVER = Number.NEGATIVE_INFINITY;
+
+/** The call that an attempt belongs to. */
+interface AttemptedCall extends TimeoutExtender {
+  readonly endpoint: Endpoint;
+  readonly attemptStartedMs: number;
+  readonly waitMs: number;
+  readonly servers: ServerList;
+  readonly limits: DeliveryLimits;
+}
+
+/**
+ * One request to one server. It ends after `idleLimitMs` without progress (rule 3.2 of docs/client-specification.md).
+ *
+ * An attempt is also the options object of its RPC call, and uses that call's timer. Progress is examined only when
+ * the timer expires, so a call that succeeds in time pays nothing for it.
+ */
+export class Attempt implements ExtendableCallOptions {
+  readonly timeoutMs: number;
+  readonly signal?: AbortSignal;
+  readonly extender: AttemptedCall;
+  private readonly idleLimitMs: number;
+  private readonly requestBytes: number;
+  /** The size of this request and of the requests ahead of it. */
+  private readonly bytesInFlight: number;
+  private readonly receivedBytesAtStart: number;
+
+  constructor(call: AttemptedCall, idleLimitMs: number, requestBytes: number) {
+    this.timeoutMs = call.waitMs + idleLimitMs;
+    if (call.limits.signal !== undefined) this.signal = call.limits.signal;
+    this.extender = call;
+    this.idleLimitMs = idleLimitMs;
+    this.requestBytes = requestBytes;
+    this.bytesInFlight = call.servers.queue.bytesInFlight;
+    this.receivedBytesAtStart = call.endpoint.rpc.receivedBytes;
+  }
+
+  /** The bytes that have arrived and may belong to this attempt's response, or to the responses ahead of it. */
+  get receivedBytes(): number {
+    return this.isOvertaken ? 0 : this.extender.endpoint.rpc.receivedBytes - this.receivedBytesAtStart;
+  }
+
+  /** When the attempt ends, unless it makes further progress. */
+  get endMs(): number {
+    return this.lastProgressMs + this.idleLimitMs;
+  }
+
+  private get lastProgressMs(): number {
+    const { endpoint, limits, servers } = this.extender;
+    const { isOvertaken } = this;
+    // Renewals and long polls upload almost nothing, and do not wait behind other calls.
+    const isDataCall = limits.usesQueue === true;
+    const backlogMs = isDataCall && !isOvertaken ? endpoint.lastCompleted.answeredMs : NEVER;
+    if (servers.policy.isInProcess === true) return backlogMs;
+    const uploadMs = isDataCall
+      ? this.arrivalMs(isOvertaken ? this.requestBytes : this.bytesInFlight)
+      : NEVER;
+    const downloadMs = isOvertaken ? NEVER : endpoint.rpc.lastDataMs;
+    return Math.max(uploadMs, backlogMs, downloadMs);
+  }
+
+  /** Estimates when an upload has arrived, because the operating system does not report its progress. */
+  private arrivalMs(bytes: number): number {
+    const { endpoint, attemptStartedMs } = this.extender;
+    return attemptStartedMs + wholeSeconds(networkMs(endpoint.rpc, bytes));
+  }
+
+  /** Whether the server has completed a much newer call. Other calls' traffic is then no progress for this one. */
+  private get isOvertaken(): boolean {
+    const { endpoint, attemptStartedMs } = this.extender;
+    return endpoint.lastCompleted.sentMs > attemptStartedMs + this.idleLimitMs / 2;
+  }
+}
