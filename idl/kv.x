@@ -17,7 +17,8 @@
  * PROC_UNAVAIL for a procedure that it does not support (docs/upgrading.md).
  *
  *     Pairs              KV_PUT, KV_DELETE, KV_GET, KV_RANGE
- *     Lists and history  KV_LIST (keys and counts), KV_ENTRIES (sizes and expiry), KV_HISTORY (the changes of a key)
+ *     Lists and history  KV_LIST (keys and counts), KV_ENTRIES (sizes and expiry), KV_HISTORY (the changes of a key),
+ *                        KV_LIST_DATA (KV_LIST without lock entries)
  *     Transactions       KV_TXN
  *     Watches            KV_WATCH
  *     Leases             KV_LEASE_GRANT, KV_LEASE_RENEW, KV_LEASE_REVOKE, KV_LEASES
@@ -248,6 +249,9 @@ struct kv_span { kv_key start; kv_key end; };
  *     from "dir/" to "dir0"       dir/b, dir/c, dir/sub/
  *
  * So an entry with a separator at its end is a level, unless it is the start of the span itself.
+ *
+ * KV_LIST_DATA has the same arguments and results, but leaves out lock entries (see KV_LOCK), and levels that contain
+ * nothing else. It has to visit each key that it counts or leaves out.
  */
 enum kv_list_what {
     KV_LIST_PAIRS = 0,          /* keys with their values */
@@ -308,12 +312,16 @@ const KV_BACKWARDS = 8;
 const KV_MARK_UNKNOWN_TTL = 16;     /* release 0.3.0 returns KV_INVALID for this flag */
 const KV_TIMES_IN_SECONDS = 32;     /* ttl_ms and left_ms are in seconds, rounded up. Use it if ttl_ms is 0xffffffff,
                                        which stands for any longer etcd lease. Release 0.3.0 returns KV_INVALID */
+const KV_MARK_LOCKS = 64;           /* set KV_LOCK_MARK in the value_size of each lock entry */
+const KV_WITHOUT_LOCKS = 128;       /* leave out lock entries, as KV_LIST_DATA does. Releases up to 0.4.0 return
+                                       KV_INVALID for this flag and for KV_MARK_LOCKS */
 
 const KV_TTL_UNKNOWN = 1;
+const KV_LOCK_MARK = 0x40000000;    /* a bit that no real size has */
 
 struct kv_entries_args {
     kv_span span;                   /* as in KV_RANGE; if end equals start and is not empty: that key only */
-    unsigned int flags;             /* bitwise OR of the six flags above */
+    unsigned int flags;             /* bitwise OR of the eight flags above */
     unsigned int separator;         /* for KV_BY_LEVEL: a byte, such as '/' */
     unsigned int limit;             /* maximum number of entries; 0: KV_RANGE_MAX */
     kv_revision revision;           /* the revision to read at, or 0 for the current revision */
@@ -475,6 +483,13 @@ enum kv_op_kind {
 };
 
 /*
+ * If the value of a KV_OP_DELETE_SPAN is the single byte KV_SPARE_LOCKS, the operation neither deletes nor counts lock
+ * entries. The call returns KV_TOO_LARGE if it would have to pass over more than KV_LOOKS_MAX of them. It returns
+ * KV_INVALID until all servers run release 0.5.0 or later.
+ */
+const KV_SPARE_LOCKS = 1;
+
+/*
  * Operations run in order, and each sees the effects of the earlier ones. Only the net effect is recorded: a call makes
  * at most one change to each key.
  *
@@ -566,6 +581,7 @@ const KV_WATCH_NO_PUTS = 1;
 const KV_WATCH_NO_DELETES = 2;
 const KV_WATCH_NO_VALUES = 4;       /* return empty values */
 const KV_WATCH_PREVIOUS = 8;        /* also return the pair as it was before the change */
+const KV_WATCH_NO_LOCKS = 16;       /* leave out the changes of lock entries. Releases up to 0.4.0 return KV_INVALID */
 
 struct kv_watch_args {
     unsigned hyper cluster;         /* the id of the cluster that `from` refers to (see kv_header), or 0 for any
@@ -729,7 +745,11 @@ struct kv_leases_res {
  * The queue consists of ordinary keys. The key of a place is the lock's name, a slash, and the ticket in 16 hex digits;
  * you choose its value. A lock therefore also works as an election: the first key in the queue belongs to the leader,
  * its value identifies the leader, and KV_WATCH reports when that changes. All places of the lock "jobs" begin with
- * "jobs/00", so keep no other keys under that prefix.
+ * "jobs/00", so keep no other keys under that prefix. While a lock is in use, KV_LOCK returns KV_INVALID for a name that
+ * begins like one of its places.
+ *
+ * The key of a place is also called a lock entry. A numbered key has the same form, so use KV_MARK_LOCKS to tell the two
+ * apart. On a gateway, the keys of etcd's own locks and elections are lock entries too.
  */
 struct kv_lock_args {
     kv_session session;
@@ -1348,5 +1368,6 @@ program KV_PROGRAM {
         kv_whoami_res KV_WHOAMI(kv_access_args) = 36;
         kv_storage_res KV_STORAGE(void) = 37;
         kv_round_trips_res KV_ROUND_TRIPS(void) = 38;
+        kv_list_res KV_LIST_DATA(kv_list_args) = 39;
     } = 1;
 } = 0x20004B56;

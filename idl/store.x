@@ -122,7 +122,8 @@ struct store_leases {
 /*
  * The lease history records which replaced or deleted values had a lease. The session "lease history, page N" holds a
  * bitmap of the records from N * 8 * STORE_LEASED_PAGE_BYTES on, lowest bit first. The session "lease history" holds the
- * range of revisions for which the bitmaps are complete.
+ * range of revisions for which the bitmaps are complete. The sessions "lock history, page N" and "lock history" record in
+ * the same way which of these values were lock entries.
  */
 const STORE_LEASED_PAGE_BYTES = 512;
 

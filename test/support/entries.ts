@@ -12,7 +12,7 @@ import { type Entry, EntryKind, EntryRun } from "../../src/raft/index.ts";
 export function applyEntry(machine: StateMachine, entry: Entry): WriteResult | null {
   const result = machine.apply(EntryRun.of([entry]), entry.index);
   if (result === null || !("before" in result)) return result;
-  const replay = new Replay(machine.store, commandIn(entry.data).args as KvTxnArgs, result as UnreadResult);
+  const replay = new Replay(machine, commandIn(entry.data).args as KvTxnArgs, result as UnreadResult);
   while (!replay.isDone) replay.advance(3);
   return replay.result;
 }

@@ -220,6 +220,11 @@ export class FakeKvServer implements Omit<KvV1Handlers, "entries" | "history" | 
     return this.carryOut(run, (result) => ({ header: this.header, result }));
   }
 
+  /** The fake store has no locks. */
+  listData(args: KvListArgs): Promise<KvListRes> {
+    return this.list(args);
+  }
+
   list(args: KvListArgs): Promise<KvListRes> {
     this.saw("KV_LIST");
     const run = (): KvListRes => {

@@ -2,22 +2,33 @@ import { KV_ITEM_MAX, KV_OPS_MAX, type KvBranch, KvOpKind, type KvTxnResult } fr
 import type { Clock } from "../platform/ports.ts";
 import type { KeySpan } from "../protocol/arguments.ts";
 import { keyAfter } from "../protocol/key-prefix.ts";
+import { sparesLocks } from "../protocol/transaction.ts";
 import { okWith } from "./answer.ts";
 import { noneCreatedSince } from "./compares.ts";
 import { rangesOf, spanName } from "./keys.ts";
+import { dataPage } from "./lock-entries.ts";
+import type { EtcdPair } from "./pair.ts";
 import type { EtcdReader } from "./reader.ts";
 import type { WritePlan } from "./writer.ts";
 
 /** How long after a batch the next request for the same span counts as its continuation. */
 const CONTINUATION_MS = 5_000;
 const POSITIONS_MAX = 100;
+/** The most separate ranges that one batch deletes. By default, etcd accepts 128 operations in a transaction. */
+const RUNS_MAX = 100;
+
+export interface SpanToEmpty extends KeySpan {
+  readonly sparesLocks: boolean;
+}
 
 /** Returns the span if the transaction only deletes as many of its keys as possible, as a client's `deleteRange` does. */
-export function spanToEmpty(branches: readonly KvBranch[]): KeySpan | undefined {
+export function spanToEmpty(branches: readonly KvBranch[]): SpanToEmpty | undefined {
   const { checks, ops } = branches[0]!;
   if (checks.length > 0 || ops.length !== 1) return undefined;
   const { kind, key, end, number } = ops[0]!;
-  return kind === KvOpKind.KV_OP_DELETE_SPAN && number >= KV_OPS_MAX ? { start: key, end } : undefined;
+  return kind === KvOpKind.KV_OP_DELETE_SPAN && number >= KV_OPS_MAX
+    ? { start: key, end, sparesLocks: sparesLocks(ops[0]!) }
+    : undefined;
 }
 
 /**
@@ -37,13 +48,15 @@ export class BulkDeletions {
    * @param isFirst false after a conflict. The batch is then unconditional, so that other writers cannot starve it. It
    * is also half as large, to leave room for the keys that they create in the meantime.
    */
-  async plan(reader: EtcdReader, span: KeySpan, isFirst: boolean): Promise<WritePlan<KvTxnResult>> {
+  async plan(reader: EtcdReader, span: SpanToEmpty, isFirst: boolean): Promise<WritePlan<KvTxnResult>> {
     const name = spanName(span);
     const position = this.positions.get(name);
     const isContinued = position !== undefined && this.clock.nowMs() < position.expiresMs;
     const start = isContinued ? position.key : span.start;
     const limit = isFirst ? KV_OPS_MAX : KV_OPS_MAX / 2;
-    const page = await reader.page({ start, end: span.end }, { limit, keysOnly: true });
+    const rest = { start, end: span.end };
+    const data = span.sparesLocks ? await dataPage(reader, rest, { limit, keysOnly: true }) : undefined;
+    const page = data ?? (await reader.page(rest, { limit, keysOnly: true }));
     if (isContinued && !page.more) {
       this.positions.delete(name);
       return this.plan(reader, span, isFirst);
@@ -62,11 +75,14 @@ export class BulkDeletions {
       bytes += key.length;
       return at === 0 || bytes <= KV_ITEM_MAX;
     });
-    const more = page.more || pairs.length < page.pairs.length;
-    const batch = { start, end: more ? keyAfter(pairs.at(-1)!.key) : span.end };
+    // Without the comparison, a lock entry could appear between any two keys, so each key is deleted separately.
+    const runs = data && runsOf(pairs, (pair) => !isFirst || data.afterLocks.has(pair)).slice(0, RUNS_MAX);
+    const reached = runs?.at(-1)?.end ?? keyAfter(pairs.at(-1)!.key);
+    const more = page.more || Buffer.compare(reached, page.pairs.at(-1)!.key) <= 0;
+    const batch = { start, end: more ? reached : span.end };
     return {
       compares: isFirst ? noneCreatedSince(batch, reader.revision) : [],
-      ops: rangesOf(batch).map((deleteRange) => ({ deleteRange })),
+      ops: (runs ?? [batch]).flatMap(rangesOf).map((deleteRange) => ({ deleteRange })),
       result: (revision, responses) => {
         if (this.positions.size >= POSITIONS_MAX) this.positions.clear();
         if (more)
@@ -79,6 +95,16 @@ export class BulkDeletions {
       },
     };
   }
+}
+
+/** Groups sorted pairs into key ranges. A new range begins at each pair that `startsRun` selects. */
+function runsOf(pairs: readonly EtcdPair[], startsRun: (pair: EtcdPair) => boolean): KeySpan[] {
+  const runs: KeySpan[] = [];
+  for (const pair of pairs) {
+    const start = runs.length === 0 || startsRun(pair) ? pair.key : runs.pop()!.start;
+    runs.push({ start, end: keyAfter(pair.key) });
+  }
+  return runs;
 }
 
 function done(revision: number, number: number, more: boolean): KvTxnResult {

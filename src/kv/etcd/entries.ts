@@ -1,6 +1,7 @@
 import {
   KV_BACKWARDS,
   KV_KEY_MAX,
+  KV_MARK_LOCKS,
   type KvEntriesArgs,
   type KvEntriesOk,
   type KvEntry,
@@ -10,6 +11,7 @@ import {
   type EntryLease,
   levelEntry,
   listOf,
+  markedAsLock,
   NO_LEASE_NAME,
   PAST_LEASE,
   pairEntry,
@@ -20,6 +22,7 @@ import type { EtcdClient } from "./client.ts";
 import type { EtcdCall } from "./etcd-call.ts";
 import { NO_KEY } from "./keys.ts";
 import { mapInBatches, stateOf } from "./leases.ts";
+import { isLockEntry } from "./lock-entries.ts";
 import { isOwnLease } from "./own-leases.ts";
 import { type EtcdPair, pairsIn, requireCarriable } from "./pair.ts";
 import { CAUTIOUS_PAIRS, type EtcdReader } from "./reader.ts";
@@ -67,7 +70,8 @@ export async function entriesOf(
       if (isFull && entries.length > 0)
         return { entries, next: continuation(args, entry), revision: reader.revision };
       requireCarriable(entry.pair);
-      entries.push(entry);
+      const isMarked = (args.flags & KV_MARK_LOCKS) !== 0 && pair !== undefined && isLockEntry(pair);
+      entries.push(isMarked ? markedAsLock(entry) : entry);
     }
   }
   return { entries, next, revision: reader.revision };

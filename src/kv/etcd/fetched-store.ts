@@ -1,13 +1,14 @@
-import { KV_VALUE_MAX, type KvPair } from "../gen/kv.ts";
+import { KV_LOOKS_MAX, KV_VALUE_MAX, type KvPair } from "../gen/kv.ts";
 import type { KeySpan } from "../protocol/arguments.ts";
 import { keyAfter } from "../protocol/key-prefix.ts";
 import type { CheckedStore } from "../protocol/model/checks.ts";
-import type { DraftBase, FirstKeys } from "../protocol/model/draft.ts";
+import { type DraftBase, type FirstKeys, tooManyLockEntries } from "../protocol/model/draft.ts";
 import { toLatin1 } from "../protocol/model/latin1.ts";
 import type { LocatedKey } from "../protocol/model/pairs.ts";
 import { unless } from "./errors.ts";
 import { rangesOf, spanName } from "./keys.ts";
 import { leaseIdOf } from "./leases.ts";
+import { lockEntriesAmong } from "./lock-entries.ts";
 import { type EtcdPair, pairsIn } from "./pair.ts";
 import type { EtcdReader } from "./reader.ts";
 
@@ -37,7 +38,9 @@ export class FetchedStore implements DraftBase, CheckedStore {
   private readonly heads = new Map<string, EtcdPair | undefined>();
   private readonly pairs = new Map<string, EtcdPair | undefined>();
   /** The keys of the listings, whose values and leases are unknown. */
-  private readonly listed = new Map<string, KvPair>();
+  private readonly listed = new Map<string, EtcdPair>();
+  /** Whether each listed key is a lock entry, as far as a deletion has needed to know. */
+  private readonly lockFlags = new Map<string, boolean>();
   private readonly listings = new Map<string, Listing>();
   private readonly counts = new Map<string, number>();
   private readonly changes = new Map<string, boolean | "gone">();
@@ -106,7 +109,13 @@ export class FetchedStore implements DraftBase, CheckedStore {
     return this.head(key)?.lease === (lease.length === 0 ? "0" : leaseIdOf(lease));
   }
 
-  keys(span: KeySpan, limit: number, hidden: readonly LocatedKey[]): FirstKeys {
+  keys(
+    span: KeySpan,
+    limit: number,
+    hidden: readonly LocatedKey[],
+    withoutLocks: boolean = false,
+  ): FirstKeys {
+    if (withoutLocks) return this.dataKeys(span, limit, hidden);
     const known = this.listingOf(span);
     const needed = limit + hidden.length;
     if (known === undefined || (known.more && known.limit < needed))
@@ -140,6 +149,24 @@ export class FetchedStore implements DraftBase, CheckedStore {
       const before = await this.reader.at(Math.max(1, revision)).count(span).catch(unless("COMPACTED"));
       return before === undefined ? "gone" : before !== (await this.reader.count(span));
     });
+  }
+
+  /** Lists ever more keys, until `limit` of them are not lock entries and it is known whether more data follows. */
+  private dataKeys(span: KeySpan, limit: number, hidden: readonly LocatedKey[]): FirstKeys {
+    for (let wanted = limit + 1; ; wanted *= 2) {
+      const { keys, more } = this.keys(span, wanted, hidden);
+      const unknown = keys.map(toLatin1).filter((name) => !this.lockFlags.has(name));
+      if (unknown.length > 0) throw new NotFetched(() => this.fetchLockFlags(unknown));
+      const data = keys.filter((key) => !this.lockFlags.get(toLatin1(key)));
+      if (data.length > limit || !more) return { keys: data.slice(0, limit), more: data.length > limit };
+      if (keys.length - data.length > KV_LOOKS_MAX) throw tooManyLockEntries();
+    }
+  }
+
+  private async fetchLockFlags(names: readonly string[]): Promise<void> {
+    const pairs = names.map((name) => this.listed.get(name)!);
+    const locks = new Set(await lockEntriesAmong(this.reader, pairs));
+    for (const pair of pairs) this.lockFlags.set(toLatin1(pair.key), locks.has(pair));
   }
 
   private revisionsOf(key: Uint8Array): KvPair | undefined {

@@ -8,7 +8,15 @@ import {
   KvStatus,
   kvLockResultCodec,
 } from "../gen/kv.ts";
-import { lockOf, looksLikePlace, placeOf, queueOf, startOfPlaces } from "../protocol/lease.ts";
+import {
+  insideQueue,
+  lockOf,
+  looksLikePlace,
+  placeOf,
+  queueOf,
+  queuesAround,
+  startOfPlaces,
+} from "../protocol/lease.ts";
 import { toLatin1 } from "../protocol/model/latin1.ts";
 import { PLACE_LOST, patienceOf, refusalOfPlace } from "../protocol/model/locks.ts";
 import { refusal } from "../protocol/refusal.ts";
@@ -19,6 +27,7 @@ import { unless } from "./errors.ts";
 import { type EtcdCall, withTimeoutSignal } from "./etcd-call.ts";
 import { counterKey, NO_KEY, requireOrdinary } from "./keys.ts";
 import { keepAlive } from "./leases.ts";
+import { holderOfAny } from "./lock-entries.ts";
 import type { LockWaiter, LockWaiters } from "./lock-waiters.ts";
 import { isOwnLease } from "./own-leases.ts";
 import { pairsIn } from "./pair.ts";
@@ -103,6 +112,8 @@ function placeFor(
       const head = first && { key: first.key, isPlace: isOwnLease(first.lease, "place") };
       const refused = refusalOfPlace({ name, onlyIfFree }, head);
       if (refused !== undefined) return refused;
+      const outerHolder = await holderOfAny(reader, queuesAround(name));
+      if (outerHolder !== undefined) return insideQueue(outerHolder);
       grantedMs ??= parts.etcd.clock.nowMs();
       lease ??= await parts.leases.grant(call, "place", ttlMs);
       const place = placeOf(name, counters.last + 1);

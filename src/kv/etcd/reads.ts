@@ -1,5 +1,6 @@
 import {
   KV_RANGE_MAX,
+  KV_WITHOUT_LOCKS,
   type KvEntriesArgs,
   type KvGetArgs,
   type KvHistoryArgs,
@@ -21,6 +22,7 @@ import { compactedAt, Refused, unless } from "./errors.ts";
 import type { EtcdCall } from "./etcd-call.ts";
 import { historyOf } from "./key-history.ts";
 import { isReserved, NO_KEY } from "./keys.ts";
+import { DataReader } from "./lock-entries.ts";
 import { type EtcdPair, isCarriable, requireCarriable } from "./pair.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";
 
@@ -34,7 +36,7 @@ const COUNT_PAGE = 10_000;
 export function readAnswers(
   parts: EtcdParts,
   { rangeBytes }: KvLimits,
-): EtcdAnswers<"get" | "range" | "list" | "entries" | "history"> {
+): EtcdAnswers<"get" | "range" | "list" | "listData" | "entries" | "history"> {
   /**
    * Wraps a read handler with the handling of compactions.
    * @param gone the status for a compacted revision; clients of the oldest procedures do not know KV_COMPACTED
@@ -43,10 +45,12 @@ export function readAnswers(
     <Args extends Pick<KvGetArgs, "revision" | "consistency">, Result>(
       gone: KvStatus,
       read: (reader: EtcdReader, args: Args, call: EtcdCall) => Promise<Result>,
+      withoutLocks: (args: Args) => boolean = () => false,
     ) =>
     async (args: Args, call: EtcdCall): Promise<Result> => {
+      const Reader = withoutLocks(args) ? DataReader : EtcdReader;
       for (;;) {
-        const reader = new EtcdReader(parts, call, args.revision, args.consistency);
+        const reader = new Reader(parts, call, args.revision, args.consistency);
         const result = await read(reader, args, call).catch(unless("COMPACTED"));
         if (result !== undefined) return result;
         // A read of the current revision is retried: a compaction happened between two of its requests.
@@ -54,6 +58,11 @@ export function readAnswers(
           throw new Refused(gone, compactedAt(await reader.oldest(args.revision)).message);
       }
     };
+  const listing = async (reader: EtcdReader, args: KvListArgs, call: EtcdCall): Promise<ResultOf<"list">> => {
+    const listed = await list(reader, args, rangeBytes, call);
+    const { pairs = [], keys = [], count = pairs.length + keys.length, next = NO_KEY } = listed;
+    return okWith({ pairs, keys, count, next, revision: reader.revision });
+  };
   return {
     get: reading(KvStatus.KV_INVALID, async (reader, { key }: KvGetArgs): Promise<ResultOf<"get">> => {
       const pair = await reader.get(key);
@@ -70,15 +79,16 @@ export function readAnswers(
         revision: reader.revision,
       });
     }),
-    list: reading(KvStatus.KV_COMPACTED, async (reader, args: KvListArgs, call) => {
-      const listed = await list(reader, args, rangeBytes, call);
-      const { pairs = [], keys = [], count = pairs.length + keys.length, next = NO_KEY } = listed;
-      return okWith({ pairs, keys, count, next, revision: reader.revision });
-    }),
-    entries: reading(KvStatus.KV_COMPACTED, async (reader, args: KvEntriesArgs, call) => {
-      const listed = await list(reader, listOf(args), rangeBytes, call);
-      return okWith(await entriesOf({ etcd: parts.etcd, reader, call }, args, listed, rangeBytes));
-    }),
+    list: reading(KvStatus.KV_COMPACTED, listing),
+    listData: reading(KvStatus.KV_COMPACTED, listing, () => true),
+    entries: reading(
+      KvStatus.KV_COMPACTED,
+      async (reader, args: KvEntriesArgs, call) => {
+        const listed = await list(reader, listOf(args), rangeBytes, call);
+        return okWith(await entriesOf({ etcd: parts.etcd, reader, call }, args, listed, rangeBytes));
+      },
+      ({ flags }) => (flags & KV_WITHOUT_LOCKS) !== 0,
+    ),
     history: reading(KvStatus.KV_COMPACTED, async (reader, args: KvHistoryArgs, call) =>
       okWith(await historyOf(reader, call, args, rangeBytes)),
     ),
@@ -110,13 +120,7 @@ async function list(
   const { start, end = NO_KEY } = keysLeft({ ...args.span, from, isBackwards });
   const span = { start, end };
   if (what === KvListWhat.KV_LIST_LEVELS) return levels(reader, args, span, limitBytes, call);
-  if (what === KvListWhat.KV_LIST_COUNT) {
-    const count = await reader.count(span);
-    if (args.limit === 0 || count <= args.limit) return { count };
-    const limit = Math.min(args.limit, COUNT_PAGE);
-    const { pairs } = await reader.page(span, { limit: limit + 1, keysOnly: true, isBackwards });
-    return { count: limit, next: keyOf(pairs[limit]) };
-  }
+  if (what === KvListWhat.KV_LIST_COUNT) return countKeys(reader, args, span);
   const keysOnly = what === KvListWhat.KV_LIST_KEYS;
   // Read one extra pair, whose key is the start of the next page.
   const page = await reader.fill(span, { limit: limitOf(args) + 1, keysOnly, isBackwards }, limitBytes);
@@ -126,6 +130,22 @@ async function list(
       (page.more ? await following(reader, span, pairs.at(-1)!, isBackwards) : undefined),
   );
   return keysOnly ? { keys: pairs.map(({ key }) => key), next } : { pairs, next };
+}
+
+async function countKeys(reader: EtcdReader, args: KvListArgs, span: KeySpan): Promise<Listed> {
+  const isFiltered = reader instanceof DataReader;
+  if (!isFiltered) {
+    const count = await reader.count(span);
+    if (args.limit === 0 || count <= args.limit) return { count };
+  }
+  const pageKeys = isFiltered ? KV_RANGE_MAX : COUNT_PAGE;
+  const limit = Math.min(args.limit || pageKeys, pageKeys);
+  const { pairs } = await reader.page(span, {
+    limit: limit + 1,
+    keysOnly: true,
+    isBackwards: args.backwards,
+  });
+  return { count: Math.min(limit, pairs.length), next: keyOf(pairs[limit]) };
 }
 
 async function following(

@@ -1,11 +1,17 @@
-import { type KvEvent, KvEventKind, type KvPair } from "../gen/kv.ts";
+import { type KvEvent, KvEventKind } from "../gen/kv.ts";
 import type { Random } from "../platform/ports.ts";
 import type { Envelope, EtcdConnection } from "./connection.ts";
 import { compactedAt, etcdErrorOf, hasCode } from "./errors.ts";
 import { ACCESS_KEY, isReserved, uniqueRangeOfAllKeys } from "./keys.ts";
-import { pairOf } from "./pair.ts";
+import { type EtcdPair, pairOf } from "./pair.ts";
 import { RANGE, WATCH } from "./protocol.ts";
 import type { EtcdParts } from "./reader.ts";
+
+/** An event whose pairs include their leases. */
+export interface EtcdChange extends KvEvent {
+  readonly pair: EtcdPair;
+  readonly previous: EtcdPair | null;
+}
 
 const TOKEN_CHECK_TIMEOUT_MS = 2_000;
 
@@ -16,7 +22,7 @@ export interface WatchParts extends EtcdParts {
 /** All changes of one revision, without those of reserved keys. */
 export interface EtcdRevision {
   readonly revision: number;
-  readonly events: KvEvent[];
+  readonly events: EtcdChange[];
 }
 
 export interface RevisionsQuery {
@@ -108,6 +114,6 @@ async function* watchAll(
 }
 
 /** Decodes a copy of a KeyValue, because a view would keep the whole message in memory. */
-function owned(keyValue: Uint8Array): KvPair {
+function owned(keyValue: Uint8Array): EtcdPair {
   return pairOf(Buffer.from(keyValue));
 }

@@ -15,6 +15,7 @@ import { looksLikePlace } from "../protocol/lease.ts";
 import { compares } from "../protocol/model/checks.ts";
 import { type Drafted, TransactionRefusal } from "../protocol/model/draft.ts";
 import { toLatin1 } from "../protocol/model/latin1.ts";
+import { sparesLocks } from "../protocol/transaction.ts";
 import { isAt, isPresent, noneCreatedSince, nonePutSince } from "./compares.ts";
 import type { FetchedStore } from "./fetched-store.ts";
 
@@ -54,7 +55,9 @@ export function isBulkDeletion(ops: readonly KvOp[]): boolean {
  * Whether a deletion takes all keys of its span, and leaves room for more. etcd can then delete the whole span without
  * comparisons, including the keys that are created in the meantime.
  */
-export function isSweep(store: FetchedStore, { kind, key, end, number }: KvOp): boolean {
+export function isSweep(store: FetchedStore, op: KvOp): boolean {
+  const { kind, key, end, number } = op;
+  if (sparesLocks(op)) return false;
   if (kind !== KvOpKind.KV_OP_DELETE_SPAN || (number !== 0 && number < KV_OPS_MAX)) return false;
   const { keys, more } = store.listingOf({ start: key, end })!;
   return !more && keys.length <= SWEPT_KEYS_MAX;

@@ -19,7 +19,7 @@ import { Draft, type Drafted, SAME_LEASE, TransactionRefusal } from "../protocol
 import { toLatin1 } from "../protocol/model/latin1.ts";
 import { runOperations, withRevision } from "../protocol/model/operations.ts";
 import { refusal } from "../protocol/refusal.ts";
-import { numberedKey } from "../protocol/transaction.ts";
+import { numberedKey, sparesLocks } from "../protocol/transaction.ts";
 import { type EtcdAnswers, okWith } from "./answer.ts";
 import { BulkDeletions, spanToEmpty } from "./bulk-deletion.ts";
 import { Counters } from "./counters.ts";
@@ -27,6 +27,7 @@ import { hasCode, Refused } from "./errors.ts";
 import { FetchedStore } from "./fetched-store.ts";
 import { counterKey, rangesOf, requireOrdinary } from "./keys.ts";
 import { leaseIdOf } from "./leases.ts";
+import { dataPage, holderOfAny } from "./lock-entries.ts";
 import { isOwnLease } from "./own-leases.ts";
 import { requireCarriable } from "./pair.ts";
 import type { EtcdReader } from "./reader.ts";
@@ -95,10 +96,8 @@ async function planOf(
   isFirst: boolean,
 ): Promise<WritePlan<KvTxnResult> | KvTxnResult> {
   const { reader } = store;
-  for (const queue of queuesMetBy({ branches })) {
-    const [first] = (await reader.page(queue, { limit: 1 })).pairs;
-    if (first !== undefined && isOwnLease(first.lease, "place")) return amongPlaces(first.key);
-  }
+  const holder = await holderOfAny(reader, queuesMetBy({ branches }));
+  if (holder !== undefined) return amongPlaces(holder);
   for (const key of blindlyPut(branches)) store.ignore(key);
   await fetchKeys(store, [...branches.flatMap(({ checks }) => checks), ...branches[0]!.ops]);
   const failed = await store.compute(() => failedChecks(store, branches));
@@ -189,7 +188,10 @@ async function replay(
     if (!isBulkDeletion(ops)) return (await draftOf(new FetchedStore(before), ops, number)).results;
     const span = { start: ops[0]!.key, end: ops[0]!.end };
     const [had, has] = await Promise.all([before.count(span), after.count(span)]);
-    return [{ pairs: [], more: has > 0, number: had - has }];
+    const left = sparesLocks(ops[0]!)
+      ? (await dataPage(after, span, { limit: 1, keysOnly: true })).pairs.length
+      : has;
+    return [{ pairs: [], more: left > 0, number: had - has }];
   };
   const results = await resultsOf().catch((error: unknown) => {
     // The branch was applied, even if a range deletion removed too many keys to recompute its results.

@@ -1,12 +1,21 @@
-import { KV_EVENTS_MAX, type KvEvent, KvEventKind, KvStatus, type KvWatchArgs } from "../gen/kv.ts";
+import {
+  KV_EVENTS_MAX,
+  KV_WATCH_NO_LOCKS,
+  KV_WATCH_PREVIOUS,
+  type KvEvent,
+  KvEventKind,
+  KvStatus,
+  type KvWatchArgs,
+} from "../gen/kv.ts";
 import { RESULT_BYTES_MAX } from "../protocol/arguments.ts";
 import { isWanted, PAIR_BYTES, shownPair } from "../protocol/model/events.ts";
 import { bytesOf } from "../protocol/model/pairs.ts";
 import { spanMatcher } from "../protocol/model/span-index.ts";
 import { okWith, type ResultOf } from "./answer.ts";
 import { Refused } from "./errors.ts";
+import { isLockEntry } from "./lock-entries.ts";
 import { isCarriable, requireCarriable } from "./pair.ts";
-import type { EtcdRevision } from "./revisions.ts";
+import type { EtcdChange, EtcdRevision } from "./revisions.ts";
 
 /** The limit on key and value bytes for a response with a single revision. It leaves room for each event's overhead. */
 const ALONE_BYTES_MAX = RESULT_BYTES_MAX - PAIR_BYTES * KV_EVENTS_MAX;
@@ -76,12 +85,16 @@ export class WatchAnswer {
     );
   }
 
-  private wants({ kind, pair }: KvEvent): boolean {
-    return isWanted(this.flags, kind === KvEventKind.KV_EVENT_PUT) && this.hasKey(pair.key);
+  private wants({ kind, pair, previous }: EtcdChange): boolean {
+    const isPut = kind === KvEventKind.KV_EVENT_PUT;
+    if (!isWanted(this.flags, isPut) || !this.hasKey(pair.key)) return false;
+    const changed = isPut ? pair : previous;
+    return !(this.flags & KV_WATCH_NO_LOCKS && changed !== null && isLockEntry(changed));
   }
 
   private shaped({ kind, pair, previous }: KvEvent): KvEvent {
-    const before = previous && shownPair(this.flags, previous);
+    const before =
+      previous !== null && this.flags & KV_WATCH_PREVIOUS ? shownPair(this.flags, previous) : null;
     return {
       kind,
       pair: shownPair(this.flags, pair),

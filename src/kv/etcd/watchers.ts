@@ -1,4 +1,10 @@
-import { KV_WAIT_MAX_MS, KV_WATCH_PREVIOUS, KvStatus, type KvWatchArgs } from "../gen/kv.ts";
+import {
+  KV_WAIT_MAX_MS,
+  KV_WATCH_NO_LOCKS,
+  KV_WATCH_PREVIOUS,
+  KvStatus,
+  type KvWatchArgs,
+} from "../gen/kv.ts";
 import type { KvContext } from "../protocol/handlers.ts";
 import { PROCEDURES } from "../protocol/procedures.ts";
 import { refusal } from "../protocol/refusal.ts";
@@ -205,6 +211,7 @@ export class EtcdWatchers {
   }
 }
 
+/** Whether a watch needs previous pairs. Only the previous pair shows that a deleted key was a lock entry. */
 function wantsPrevious({ flags }: KvWatchArgs): boolean {
-  return (flags & KV_WATCH_PREVIOUS) !== 0;
+  return (flags & (KV_WATCH_PREVIOUS | KV_WATCH_NO_LOCKS)) !== 0;
 }

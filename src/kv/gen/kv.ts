@@ -22,7 +22,8 @@
  *
  *     Pairs              KV_PUT, KV_DELETE, KV_GET, KV_RANGE
  *     Lists and history  KV_LIST (keys and counts), KV_ENTRIES (sizes and expiry), KV_HISTORY (the changes of
- *     a key)
+ *     a key),
+ *                        KV_LIST_DATA (KV_LIST without lock entries)
  *     Transactions       KV_TXN
  *     Watches            KV_WATCH
  *     Leases             KV_LEASE_GRANT, KV_LEASE_RENEW, KV_LEASE_REVOKE, KV_LEASES
@@ -759,6 +760,10 @@ export const kvSpanCodec: Codec<KvSpan> = {
  *     from "dir/" to "dir0"       dir/b, dir/c, dir/sub/
  *
  * So an entry with a separator at its end is a level, unless it is the start of the span itself.
+ *
+ * KV_LIST_DATA has the same arguments and results, but leaves out lock entries (see KV_LOCK), and levels that
+ * contain
+ * nothing else. It has to visit each key that it counts or leaves out.
  */
 export const KvListWhat = {
   /** keys with their values */
@@ -944,13 +949,22 @@ export const KV_MARK_UNKNOWN_TTL = 16;
  * which stands for any longer etcd lease. Release 0.3.0 returns KV_INVALID
  */
 export const KV_TIMES_IN_SECONDS = 32;
+/** set KV_LOCK_MARK in the value_size of each lock entry */
+export const KV_MARK_LOCKS = 64;
+/**
+ * leave out lock entries, as KV_LIST_DATA does. Releases up to 0.4.0 return
+ * KV_INVALID for this flag and for KV_MARK_LOCKS
+ */
+export const KV_WITHOUT_LOCKS = 128;
 export const KV_TTL_UNKNOWN = 1;
+/** a bit that no real size has */
+export const KV_LOCK_MARK = 0x40000000;
 
 /** struct kv_entries_args */
 export interface KvEntriesArgs {
   /** as in KV_RANGE; if end equals start and is not empty: that key only */
   readonly span: KvSpan;
-  /** bitwise OR of the six flags above */
+  /** bitwise OR of the eight flags above */
   readonly flags: number;
   /** for KV_BY_LEVEL: a byte, such as '/' */
   readonly separator: number;
@@ -1454,6 +1468,15 @@ function checkKvOpKind(value: number): KvOpKind {
 }
 
 /**
+ * If the value of a KV_OP_DELETE_SPAN is the single byte KV_SPARE_LOCKS, the operation neither deletes nor
+ * counts lock
+ * entries. The call returns KV_TOO_LARGE if it would have to pass over more than KV_LOOKS_MAX of them. It
+ * returns
+ * KV_INVALID until all servers run release 0.5.0 or later.
+ */
+export const KV_SPARE_LOCKS = 1;
+
+/**
  * Operations run in order, and each sees the effects of the earlier ones. Only the net effect is recorded: a
  * call makes
  * at most one change to each key.
@@ -1701,6 +1724,8 @@ export const KV_WATCH_NO_DELETES = 2;
 export const KV_WATCH_NO_VALUES = 4;
 /** also return the pair as it was before the change */
 export const KV_WATCH_PREVIOUS = 8;
+/** leave out the changes of lock entries. Releases up to 0.4.0 return KV_INVALID */
+export const KV_WATCH_NO_LOCKS = 16;
 
 /** struct kv_watch_args */
 export interface KvWatchArgs {
@@ -2200,7 +2225,13 @@ export const kvLeasesResCodec: Codec<KvLeasesRes> = {
  * leader,
  * its value identifies the leader, and KV_WATCH reports when that changes. All places of the lock "jobs"
  * begin with
- * "jobs/00", so keep no other keys under that prefix.
+ * "jobs/00", so keep no other keys under that prefix. While a lock is in use, KV_LOCK returns KV_INVALID for
+ * a name that
+ * begins like one of its places.
+ *
+ * The key of a place is also called a lock entry. A numbered key has the same form, so use KV_MARK_LOCKS to
+ * tell the two
+ * apart. On a gateway, the keys of etcd's own locks and elections are lock entries too.
  */
 export interface KvLockArgs {
   readonly session: KvSession;
@@ -4373,6 +4404,15 @@ export const KV_ROUND_TRIPS: Procedure<void, KvRoundTripsRes> = {
   result: kvRoundTripsResCodec,
 };
 
+export const KV_LIST_DATA: Procedure<KvListArgs, KvListRes> = {
+  name: "KV_LIST_DATA",
+  prog: KV_PROGRAM,
+  vers: KV_V1,
+  proc: 39,
+  args: kvListArgsCodec,
+  result: kvListResCodec,
+};
+
 /** Calls version KV_V1 of KV_PROGRAM. */
 export class KvV1Client {
   readonly #caller: RpcCaller;
@@ -4516,6 +4556,10 @@ export class KvV1Client {
   roundTrips(options?: CallOptions): Promise<KvRoundTripsRes> {
     return this.#caller.call(KV_ROUND_TRIPS, undefined, options);
   }
+
+  listData(args: KvListArgs, options?: CallOptions): Promise<KvListRes> {
+    return this.#caller.call(KV_LIST_DATA, args, options);
+  }
 }
 
 /** What a server of version KV_V1 of KV_PROGRAM answers. */
@@ -4572,6 +4616,7 @@ export interface KvV1Handlers {
   whoami(args: KvAccessArgs, context: CallContext): KvWhoamiRes | Promise<KvWhoamiRes>;
   storage(context: CallContext): KvStorageRes | Promise<KvStorageRes>;
   roundTrips(context: CallContext): KvRoundTripsRes | Promise<KvRoundTripsRes>;
+  listData(args: KvListArgs, context: CallContext): KvListRes | Promise<KvListRes>;
 }
 
 /**
@@ -4623,6 +4668,7 @@ export function kvV1Service(handlers: Partial<KvV1Handlers>): RpcService {
       dispatch(KV_WHOAMI, "whoami", (args, context) => handlers.whoami!(args, context)),
       dispatch(KV_STORAGE, "storage", (_args, context) => handlers.storage!(context)),
       dispatch(KV_ROUND_TRIPS, "roundTrips", (_args, context) => handlers.roundTrips!(context)),
+      dispatch(KV_LIST_DATA, "listData", (args, context) => handlers.listData!(args, context)),
     ]),
   };
 }

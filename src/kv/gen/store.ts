@@ -340,7 +340,9 @@ export const storeLeasesCodec: Codec<StoreLeases> = {
  * holds a
  * bitmap of the records from N * 8 * STORE_LEASED_PAGE_BYTES on, lowest bit first. The session "lease
  * history" holds the
- * range of revisions for which the bitmaps are complete.
+ * range of revisions for which the bitmaps are complete. The sessions "lock history, page N" and "lock
+ * history" record in
+ * the same way which of these values were lock entries.
  */
 export const STORE_LEASED_PAGE_BYTES = 512;
 

@@ -10,6 +10,7 @@ import {
   KV_QUOTA_BYTES,
   KV_SESSION_MIN_MS,
   KV_WATCH_NO_DELETES,
+  KV_WATCH_NO_LOCKS,
   KV_WATCH_NO_PUTS,
   KV_WATCH_NO_VALUES,
   KV_WATCH_PREVIOUS,
@@ -73,7 +74,8 @@ export function unfitRights({ granted, revoked }: KvChangeAccessArgs): Problem |
   return undefined;
 }
 
-const WATCH_FLAGS = KV_WATCH_NO_PUTS | KV_WATCH_NO_DELETES | KV_WATCH_NO_VALUES | KV_WATCH_PREVIOUS;
+const WATCH_FLAGS =
+  KV_WATCH_NO_PUTS | KV_WATCH_NO_DELETES | KV_WATCH_NO_VALUES | KV_WATCH_PREVIOUS | KV_WATCH_NO_LOCKS;
 
 export function unfitWatch({ spans, flags }: KvWatchArgs): Problem | undefined {
   if (spans.length === 0) return refusal(KvStatus.KV_INVALID, "a watch needs at least one key range");

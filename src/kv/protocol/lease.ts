@@ -116,3 +116,28 @@ export function amongPlaces(place: Uint8Array): Problem {
     `the numbered keys would collide with the queue of the lock ${name}; use another name for the queue or the lock`,
   );
 }
+
+/** Whether a lock entry that lies in the key range `queue` belongs to that lock, and not to a lock with a longer name. */
+export function belongsToQueue(place: Uint8Array, queue: KeySpan): boolean {
+  return place.length === queue.start.length - FIRST_DIGITS.length + TICKET_DIGITS;
+}
+
+/** Returns the queues of other locks among whose entries the entries of the lock `name` would lie. */
+export function queuesAround(name: Uint8Array): KeySpan[] {
+  const queues: KeySpan[] = [];
+  for (let at = name.indexOf(SLASH, 1); at !== -1; at = name.indexOf(SLASH, at + 1)) {
+    const end = at + 1 + TICKET_DIGITS;
+    if (end <= name.length && looksLikePlace(name.subarray(0, end)))
+      queues.push(queueOf(name.subarray(0, at)));
+  }
+  return queues;
+}
+
+/** The refusal of a lock whose entries would lie in the queue that `place` belongs to. */
+export function insideQueue(place: Uint8Array): Problem {
+  const name = JSON.stringify(Buffer.from(lockOf(place).subarray(0, 100)).toString());
+  return refusal(
+    KvStatus.KV_INVALID,
+    `this lock's name begins like an entry of the lock ${name}, and would block its queue; use another name`,
+  );
+}

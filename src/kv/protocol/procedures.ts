@@ -24,6 +24,7 @@ import {
   KV_LEASE_REVOKE,
   KV_LEASES,
   KV_LIST,
+  KV_LIST_DATA,
   KV_LOCK,
   KV_LOCK_WAIT,
   KV_MEMBERS,
@@ -63,7 +64,6 @@ import * as costs from "./call-costs.ts";
 import {
   ACCESS_LEVEL,
   COMPACTION_LEVEL,
-  KEEP_LEASE_LEVEL,
   LEASE_LEVEL,
   REVOCATION_LEVEL,
   SITES_LEVEL,
@@ -72,7 +72,7 @@ import {
 import { keyAfter, keyOrSpan } from "./key-prefix.ts";
 import { queueOf, unfitGrant, unfitLeases, unfitLock } from "./lease.ts";
 import { refusal } from "./refusal.ts";
-import { addsToStore, keepsLease, touchedByTransaction, unfitTransaction } from "./transaction.ts";
+import { addsToStore, levelOfTransaction, touchedByTransaction, unfitTransaction } from "./transaction.ts";
 import { rightsForTransaction } from "./transaction-rights.ts";
 
 export type { KeySpan, KvLimits, Problem } from "./arguments.ts";
@@ -210,6 +210,16 @@ const waitMs = ({ waitMs }: { readonly waitMs: number }): number => Math.min(wai
 
 const LEASE_DEFAULTS = { route: "log", touches: forWriters, again: "sameEnd", since: LEASE_LEVEL } as const;
 
+const LIST: KvProcedure<ArgsOf<"list">, ResOf<"list">, "read"> = {
+  call: KV_LIST,
+  route: "read",
+  touches: ({ span }) => ({ reads: [span] }),
+  again: "nothing",
+  cost: costs.listing,
+  holdsData: ifEager,
+  problem: unfitList,
+};
+
 export const PROCEDURES: {
   readonly [N in KvName]: KvProcedure<ArgsOf<N>, ResOf<N>, N extends WriteName ? "log" : Reading>;
 } = {
@@ -326,15 +336,8 @@ export const PROCEDURES: {
       changes.some(({ name }) => name === KV_PREFERRED_LEADER) ? SITES_LEVEL : undefined,
     problem: unfitSetting,
   },
-  list: {
-    call: KV_LIST,
-    route: "read",
-    touches: ({ span }) => ({ reads: [span] }),
-    again: "nothing",
-    cost: costs.listing,
-    holdsData: ifEager,
-    problem: unfitList,
-  },
+  list: LIST,
+  listData: { ...LIST, call: KV_LIST_DATA },
   entries: {
     call: KV_ENTRIES,
     route: "read",
@@ -372,7 +375,7 @@ export const PROCEDURES: {
     holdsData: costs.returnsValues,
     permissions: rightsForTransaction,
     since: TRANSACTION_LEVEL,
-    sinceWith: (args) => (keepsLease(args) ? KEEP_LEASE_LEVEL : undefined),
+    sinceWith: levelOfTransaction,
     adds: addsToStore,
     problem: unfitTransaction,
   },

@@ -2,6 +2,7 @@ import {
   KV_BRANCHES_MAX,
   KV_KEY_MAX,
   KV_OPS_MAX,
+  KV_SPARE_LOCKS,
   type KvCheck,
   KvField,
   type KvOp,
@@ -11,6 +12,7 @@ import {
   type KvTxnArgs,
 } from "../gen/kv.ts";
 import type { KeySpan, KvLimits, Problem } from "./arguments.ts";
+import { KEEP_LEASE_LEVEL, SPARE_LOCKS_LEVEL } from "./feature-level.ts";
 import { keyAfter } from "./key-prefix.ts";
 import { refusal } from "./refusal.ts";
 
@@ -106,7 +108,7 @@ function unfitOp(op: KvOp): string | undefined {
   const { kind, end, number } = op;
   if (kind === KvOpKind.KV_OP_NONE) return "its kind is not set";
   const members = OPERATION_MEMBERS[kind];
-  const problem = unfitMembers(op, members);
+  const problem = unfitMembers(op, sparesLocks(op) ? [...members, "value"] : members);
   if (problem !== undefined) return problem;
   if (kind === KvOpKind.KV_OP_PUT_NUMBERED && op.key.length > KV_KEY_MAX - NUMBER_DIGITS)
     return "the key is too long to append a number";
@@ -183,6 +185,19 @@ export function addsToStore({ branches }: KvTxnArgs): boolean {
   return branches.some(({ ops }) => ops.some(({ kind }) => ADDING.includes(kind)));
 }
 
-export function keepsLease({ branches }: KvTxnArgs): boolean {
-  return branches.some(({ ops }) => ops.some(({ kind }) => kind === KvOpKind.KV_OP_PUT_KEEP_LEASE));
+/** Whether an operation is a range deletion that leaves lock entries in place. */
+export function sparesLocks({ kind, value }: KvOp): boolean {
+  return kind === KvOpKind.KV_OP_DELETE_SPAN && value.length === 1 && value[0] === KV_SPARE_LOCKS;
+}
+
+/** Returns the feature level that the operations need, or undefined if any level with transactions will do. */
+export function levelOfTransaction({ branches }: KvTxnArgs): number | undefined {
+  let level: number | undefined;
+  for (const { ops } of branches) {
+    for (const op of ops) {
+      if (sparesLocks(op)) return SPARE_LOCKS_LEVEL;
+      if (op.kind === KvOpKind.KV_OP_PUT_KEEP_LEASE) level = KEEP_LEASE_LEVEL;
+    }
+  }
+  return level;
 }

@@ -59,6 +59,7 @@ const CALLS: { readonly [N in KvName]: ArgsOf<N> } = {
   changeSettings: { session: new Uint8Array(8), sequence: 0, changes: [] },
   watch: { cluster: 0, from: 1, spans: [EVERYTHING], flags: 0, waitMs: 0, gatherMs: 0 },
   list: { span: { start: KEY, end: NO_KEY } } as unknown as ArgsOf<"list">,
+  listData: { span: { start: KEY, end: NO_KEY } } as unknown as ArgsOf<"list">,
   txn: { ...SESSION, branches: [{ checks: [], ops: [op] }] } as ArgsOf<"txn">,
   leaseGrant: { lease: LEASE, ttlMs: 2_000, endsWithKeys: false },
   leaseRenew: { leases: [LEASE] },

@@ -10,6 +10,7 @@ import { Caller } from "./caller.ts";
 import { OF_COMPACTED_HISTORY, OF_ENTRIES } from "./entries.ts";
 import { OF_EXTREMES } from "./extremes.ts";
 import { OF_LEASES } from "./leases.ts";
+import { OF_LOCK_ENTRIES } from "./lock-entries.ts";
 import { OF_PAIRS } from "./pairs.ts";
 import { isSelected } from "./selected-engine.ts";
 import { OF_TRANSACTIONS } from "./transactions.ts";
@@ -33,6 +34,7 @@ function behaves(engine: string, lack: string | undefined, begin: () => Promise<
     ...OF_PAIRS,
     ...OF_TRANSACTIONS,
     ...OF_LEASES,
+    ...OF_LOCK_ENTRIES,
     ...OF_COMPACTED_HISTORY,
     ...OF_EXTREMES,
   });

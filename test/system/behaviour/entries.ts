@@ -64,7 +64,8 @@ export const OF_ENTRIES: Behaviours = {
     assert.equal((await entries(b, "", { span: one })).map(shown), ["en/a 0"]);
     assert.equal((await entries(b, "", { span: one, revision: revision - 1 })).map(shown), ["en/a 8"]);
     assertStatus(
-      (await a.stub.entries({ span: one, flags: 64, separator: 0, limit: 0, from: B(""), ...NOW })).result,
+      (await a.stub.entries({ span: one, flags: 1 << 20, separator: 0, limit: 0, from: B(""), ...NOW }))
+        .result,
       "KV_INVALID",
     );
   },

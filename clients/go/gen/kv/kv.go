@@ -18,7 +18,8 @@
 // PROC_UNAVAIL for a procedure that it does not support (docs/upgrading.md).
 //
 //     Pairs              KV_PUT, KV_DELETE, KV_GET, KV_RANGE
-//     Lists and history  KV_LIST (keys and counts), KV_ENTRIES (sizes and expiry), KV_HISTORY (the changes of a key)
+//     Lists and history  KV_LIST (keys and counts), KV_ENTRIES (sizes and expiry), KV_HISTORY (the changes of a key),
+//                        KV_LIST_DATA (KV_LIST without lock entries)
 //     Transactions       KV_TXN
 //     Watches            KV_WATCH
 //     Leases             KV_LEASE_GRANT, KV_LEASE_RENEW, KV_LEASE_REVOKE, KV_LEASES
@@ -767,6 +768,9 @@ func WriteKvSpan(w *xdr.Writer, v KvSpan) {
 //	from "dir/" to "dir0"       dir/b, dir/c, dir/sub/
 //
 // So an entry with a separator at its end is a level, unless it is the start of the span itself.
+//
+// KV_LIST_DATA has the same arguments and results, but leaves out lock entries (see KV_LOCK), and levels that contain
+// nothing else. It has to visit each key that it counts or leaves out.
 type KvListWhat int32
 
 const (
@@ -952,12 +956,22 @@ const KV_MARK_UNKNOWN_TTL = 16
 // which stands for any longer etcd lease. Release 0.3.0 returns KV_INVALID
 const KV_TIMES_IN_SECONDS = 32
 
+// set KV_LOCK_MARK in the value_size of each lock entry
+const KV_MARK_LOCKS = 64
+
+// leave out lock entries, as KV_LIST_DATA does. Releases up to 0.4.0 return
+// KV_INVALID for this flag and for KV_MARK_LOCKS
+const KV_WITHOUT_LOCKS = 128
+
 const KV_TTL_UNKNOWN = 1
+
+// a bit that no real size has
+const KV_LOCK_MARK = 1073741824
 
 type KvEntriesArgs struct {
 	// as in KV_RANGE; if end equals start and is not empty: that key only
 	Span KvSpan
-	// bitwise OR of the six flags above
+	// bitwise OR of the eight flags above
 	Flags uint32
 	// for KV_BY_LEVEL: a byte, such as '/'
 	Separator uint32
@@ -1477,6 +1491,11 @@ func WriteKvOpKind(w *xdr.Writer, v KvOpKind) {
 	w.Int32(int32(v))
 }
 
+// If the value of a KV_OP_DELETE_SPAN is the single byte KV_SPARE_LOCKS, the operation neither deletes nor counts lock
+// entries. The call returns KV_TOO_LARGE if it would have to pass over more than KV_LOOKS_MAX of them. It returns
+// KV_INVALID until all servers run release 0.5.0 or later.
+const KV_SPARE_LOCKS = 1
+
 // Operations run in order, and each sees the effects of the earlier ones. Only the net effect is recorded: a call makes
 // at most one change to each key.
 //
@@ -1682,6 +1701,9 @@ const KV_WATCH_NO_VALUES = 4
 
 // also return the pair as it was before the change
 const KV_WATCH_PREVIOUS = 8
+
+// leave out the changes of lock entries. Releases up to 0.4.0 return KV_INVALID
+const KV_WATCH_NO_LOCKS = 16
 
 type KvWatchArgs struct {
 	// the id of the cluster that `from` refers to (see kv_header), or 0 for any
@@ -2151,7 +2173,11 @@ func WriteKvLeasesRes(w *xdr.Writer, v KvLeasesRes) {
 // The queue consists of ordinary keys. The key of a place is the lock's name, a slash, and the ticket in 16 hex digits;
 // you choose its value. A lock therefore also works as an election: the first key in the queue belongs to the leader,
 // its value identifies the leader, and KV_WATCH reports when that changes. All places of the lock "jobs" begin with
-// "jobs/00", so keep no other keys under that prefix.
+// "jobs/00", so keep no other keys under that prefix. While a lock is in use, KV_LOCK returns KV_INVALID for a name that
+// begins like one of its places.
+//
+// The key of a place is also called a lock entry. A numbered key has the same form, so use KV_MARK_LOCKS to tell the two
+// apart. On a gateway, the keys of etcd's own locks and elections are lock entries too.
 type KvLockArgs struct {
 	Session  KvSession
 	Sequence uint64
@@ -4214,4 +4240,10 @@ func (c KvV1Client) Storage(ctx context.Context) (KvStorageRes, error) {
 func (c KvV1Client) RoundTrips(ctx context.Context) (KvRoundTripsRes, error) {
 	return oncrpc.Call(ctx, c.RPC, KV_PROGRAM, KV_V1, 38, func(w *xdr.Writer) {
 	}, ReadKvRoundTripsRes)
+}
+
+func (c KvV1Client) ListData(ctx context.Context, args KvListArgs) (KvListRes, error) {
+	return oncrpc.Call(ctx, c.RPC, KV_PROGRAM, KV_V1, 39, func(w *xdr.Writer) {
+		WriteKvListArgs(w, args)
+	}, ReadKvListRes)
 }

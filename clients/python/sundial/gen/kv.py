@@ -17,7 +17,8 @@ The procedures are listed below in the order of this file, and are numbered at i
 PROC_UNAVAIL for a procedure that it does not support (docs/upgrading.md).
 
     Pairs              KV_PUT, KV_DELETE, KV_GET, KV_RANGE
-    Lists and history  KV_LIST (keys and counts), KV_ENTRIES (sizes and expiry), KV_HISTORY (the changes of a key)
+    Lists and history  KV_LIST (keys and counts), KV_ENTRIES (sizes and expiry), KV_HISTORY (the changes of a key),
+                       KV_LIST_DATA (KV_LIST without lock entries)
     Transactions       KV_TXN
     Watches            KV_WATCH
     Leases             KV_LEASE_GRANT, KV_LEASE_RENEW, KV_LEASE_REVOKE, KV_LEASES
@@ -647,6 +648,9 @@ class KvListWhat(IntEnum):
         from "dir/" to "dir0"       dir/b, dir/c, dir/sub/
 
     So an entry with a separator at its end is a level, unless it is the start of the span itself.
+
+    KV_LIST_DATA has the same arguments and results, but leaves out lock entries (see KV_LOCK), and levels that contain
+    nothing else. It has to visit each key that it counts or leaves out.
     """
     # keys with their values
     KV_LIST_PAIRS = 0
@@ -803,14 +807,21 @@ KV_MARK_UNKNOWN_TTL: Final = 16
 # ttl_ms and left_ms are in seconds, rounded up. Use it if ttl_ms is 0xffffffff,
 # which stands for any longer etcd lease. Release 0.3.0 returns KV_INVALID
 KV_TIMES_IN_SECONDS: Final = 32
+# set KV_LOCK_MARK in the value_size of each lock entry
+KV_MARK_LOCKS: Final = 64
+# leave out lock entries, as KV_LIST_DATA does. Releases up to 0.4.0 return
+# KV_INVALID for this flag and for KV_MARK_LOCKS
+KV_WITHOUT_LOCKS: Final = 128
 KV_TTL_UNKNOWN: Final = 1
+# a bit that no real size has
+KV_LOCK_MARK: Final = 1073741824
 
 
 @dataclass(slots=True)
 class KvEntriesArgs:
     # as in KV_RANGE; if end equals start and is not empty: that key only
     span: KvSpan
-    # bitwise OR of the six flags above
+    # bitwise OR of the eight flags above
     flags: int
     # for KV_BY_LEVEL: a byte, such as '/'
     separator: int
@@ -1226,6 +1237,12 @@ def write_kv_op_kind(w: xdr.Writer, v: KvOpKind) -> None:
     w.int32(_KvOpKind_members[v])
 
 
+# If the value of a KV_OP_DELETE_SPAN is the single byte KV_SPARE_LOCKS, the operation neither deletes nor counts lock
+# entries. The call returns KV_TOO_LARGE if it would have to pass over more than KV_LOOKS_MAX of them. It returns
+# KV_INVALID until all servers run release 0.5.0 or later.
+KV_SPARE_LOCKS: Final = 1
+
+
 @dataclass(slots=True)
 class KvOp:
     """Operations run in order, and each sees the effects of the earlier ones. Only the net effect is recorded: a call makes
@@ -1437,6 +1454,8 @@ KV_WATCH_NO_DELETES: Final = 2
 KV_WATCH_NO_VALUES: Final = 4
 # also return the pair as it was before the change
 KV_WATCH_PREVIOUS: Final = 8
+# leave out the changes of lock entries. Releases up to 0.4.0 return KV_INVALID
+KV_WATCH_NO_LOCKS: Final = 16
 
 
 @dataclass(slots=True)
@@ -1875,7 +1894,11 @@ class KvLockArgs:
     The queue consists of ordinary keys. The key of a place is the lock's name, a slash, and the ticket in 16 hex digits;
     you choose its value. A lock therefore also works as an election: the first key in the queue belongs to the leader,
     its value identifies the leader, and KV_WATCH reports when that changes. All places of the lock "jobs" begin with
-    "jobs/00", so keep no other keys under that prefix.
+    "jobs/00", so keep no other keys under that prefix. While a lock is in use, KV_LOCK returns KV_INVALID for a name that
+    begins like one of its places.
+
+    The key of a place is also called a lock entry. A numbered key has the same form, so use KV_MARK_LOCKS to tell the two
+    apart. On a gateway, the keys of etcd's own locks and elections are lock entries too.
     """
     session: KvSession
     sequence: int
@@ -3701,3 +3724,8 @@ class KvV1Client:
     def round_trips(self, timeout: float | None = None) -> KvRoundTripsRes:
         w = xdr.Writer()
         return self._rpc.call(KV_PROGRAM, KV_V1, 38, w, read_kv_round_trips_res, timeout)
+
+    def list_data(self, args: KvListArgs, timeout: float | None = None) -> KvListRes:
+        w = xdr.Writer()
+        write_kv_list_args(w, args)
+        return self._rpc.call(KV_PROGRAM, KV_V1, 39, w, read_kv_list_res, timeout)

@@ -1,9 +1,12 @@
 import { LateResult, type Reply } from "../../../oncrpc/late-result.ts";
 import {
+  KV_MARK_LOCKS,
   KV_MARK_UNKNOWN_TTL,
   KV_RANGE_MAX,
   KV_WITH_VALUES,
+  KV_WITHOUT_LOCKS,
   type KvEntriesOk,
+  type KvEntry,
   type KvHeader,
   type KvListArgs,
   type KvListOk,
@@ -12,9 +15,18 @@ import {
   KvStatus,
 } from "../../gen/kv.ts";
 import type { KvHandlers } from "../../protocol/handlers.ts";
-import { listOf, PAST_LEASE, pairEntry, UNKNOWN_LEASE } from "../../protocol/model/entries.ts";
+import {
+  type EntryLease,
+  listOf,
+  markedAsLock,
+  PAST_LEASE,
+  pairEntry,
+  UNKNOWN_LEASE,
+} from "../../protocol/model/entries.ts";
 import type { ListQuery } from "../../protocol/model/list-query.ts";
+import type { Pair } from "../../protocol/model/pairs.ts";
 import { refusal } from "../../protocol/refusal.ts";
+import { lockEntriesAt } from "../state/lock-entries.ts";
 import type { ListSearch } from "../store/list-search.ts";
 import { answerHeader } from "./answer-header.ts";
 import { leaseState } from "./leases.ts";
@@ -26,14 +38,19 @@ const TOO_LONG = "timed out while scanning the keys; retry later";
 const NOTHING: Pick<KvListOk, "pairs" | "keys" | "next"> = { pairs: [], keys: [], next: new Uint8Array(0) };
 
 /** Returns the handlers that count keys or list them: by level, backwards, without values, or with sizes and leases. */
-export function listAnswers(parts: PairAnswerParts): Pick<KvHandlers, "list" | "entries"> {
+export function listAnswers(parts: PairAnswerParts): Pick<KvHandlers, "list" | "listData" | "entries"> {
   return {
     list: (args) => {
       if (args.what !== KvListWhat.KV_LIST_COUNT || args.revision !== 0 || args.limit !== 0)
         return searched(parts, args, (search) => readList(parts, args, search));
       return new LateResult(() => ({ header: answerHeader(parts), result: countNow(parts, args) }));
     },
-    entries: (args) => searched(parts, listOf(args), (search) => readEntries(parts, args.flags, search)),
+    listData: (args) =>
+      searched(parts, { ...args, withoutLocks: true }, (search) => readList(parts, args, search)),
+    entries: (args) =>
+      searched(parts, { ...listOf(args), withoutLocks: (args.flags & KV_WITHOUT_LOCKS) !== 0 }, (search) =>
+        readEntries(parts, args.flags, search),
+      ),
   };
 }
 
@@ -56,12 +73,17 @@ interface Answer<Ok> {
 /** Searches for the matching keys, and defers `read` until the response is about to be sent. */
 function searched<Ok>(
   parts: PairAnswerParts,
-  args: KvListArgs,
+  args: KvListArgs & { readonly withoutLocks?: boolean },
   read: (search: ListSearch) => Ok,
 ): Reply<Answer<Ok>> | Promise<Reply<Answer<Ok>>> {
   const { machine, searches } = parts;
   const answer = (result: Answer<Ok>["result"]): Answer<Ok> => ({ header: answerHeader(parts), result });
-  const begin = (): ListSearch => machine.store.search(queryOf(args, revisionFor(machine, args.revision)));
+  const begin = (): ListSearch => {
+    const query = queryOf(args, revisionFor(machine, args.revision));
+    return machine.store.search(
+      args.withoutLocks ? { ...query, isSkipped: lockEntriesAt(machine, query.revision) } : query,
+    );
+  };
   // History may have been compacted while the keys were looked for.
   const finish = (search: ListSearch): Answer<Ok> =>
     answer(
@@ -71,8 +93,12 @@ function searched<Ok>(
       },
     );
   const { what, revision } = args;
-  // At the current revision, listing keys costs in proportion to the answer.
-  if (revision === 0 && (what === KvListWhat.KV_LIST_PAIRS || what === KvListWhat.KV_LIST_KEYS))
+  // At the current revision, listing keys costs in proportion to the answer, unless keys are left out.
+  if (
+    revision === 0 &&
+    !args.withoutLocks &&
+    (what === KvListWhat.KV_LIST_PAIRS || what === KvListWhat.KV_LIST_KEYS)
+  )
     return new LateResult(() => {
       const search = begin();
       search.advance(Number.POSITIVE_INFINITY);
@@ -111,18 +137,19 @@ function readEntries({ machine, limits }: PairAnswerParts, flags: number, search
   const { leaseHistory } = machine.sections;
   const needsValues = (flags & KV_WITH_VALUES) !== 0;
   const mayBeUnknown = (flags & KV_MARK_UNKNOWN_TTL) !== 0 && search.revision < leaseHistory.completeFrom;
-  const { items: entries, next = NOTHING.next } = search.entries(
-    limits.rangeBytes,
-    needsValues,
-    (pair, record) => {
-      const lease = machine.leases.ownerOf(record);
-      if (lease !== undefined) return pairEntry(flags, pair, leaseState(lease, machine.logTimeMs));
-      if (leaseHistory.has(record)) return pairEntry(flags, pair, PAST_LEASE);
-      const isUnknown =
-        mayBeUnknown && store.recordAt(store.locate(pair.key), leaseHistory.completeFrom) !== record;
-      return pairEntry(flags, pair, isUnknown ? UNKNOWN_LEASE : undefined);
-    },
-  );
+  const isLockEntry = flags & KV_MARK_LOCKS ? lockEntriesAt(machine, search.revision) : undefined;
+  const leaseOf = ({ key }: Pair, record: number): EntryLease | undefined => {
+    const lease = machine.leases.ownerOf(record);
+    if (lease !== undefined) return leaseState(lease, machine.logTimeMs);
+    if (leaseHistory.has(record)) return PAST_LEASE;
+    const isUnknown = mayBeUnknown && store.recordAt(store.locate(key), leaseHistory.completeFrom) !== record;
+    return isUnknown ? UNKNOWN_LEASE : undefined;
+  };
+  const entryOf = (pair: Pair, record: number): KvEntry => {
+    const entry = pairEntry(flags, pair, leaseOf(pair, record));
+    return isLockEntry?.(record, pair.key) ? markedAsLock(entry) : entry;
+  };
+  const { items: entries, next = NOTHING.next } = search.entries(limits.rangeBytes, needsValues, entryOf);
   return { entries, next, revision: search.revision };
 }
 

@@ -1,8 +1,8 @@
 import { decodeXdr } from "../../../xdr/index.ts";
 import { type KvTxnResult, kvTxnArgsCodec } from "../../gen/kv.ts";
+import type { LockedState } from "../state/lock-entries.ts";
 import { Replay } from "../state/replay.ts";
 import type { UnreadResult } from "../state/transactions.ts";
-import type { MvccStore } from "../store/mvcc-store.ts";
 import type { Searches } from "./searches.ts";
 
 /**
@@ -10,12 +10,12 @@ import type { Searches } from "./searches.ts";
  * If that times out, the response has no results. Rejects with StoreDamagedError if the store is damaged.
  */
 export async function answerByReplay(
-  store: MvccStore,
+  state: LockedState,
   searches: Searches,
   argBytes: Uint8Array,
   unread: UnreadResult,
 ): Promise<KvTxnResult> {
-  const replay = new Replay(store, decodeXdr(kvTxnArgsCodec, argBytes), unread);
+  const replay = new Replay(state, decodeXdr(kvTxnArgsCodec, argBytes), unread);
   await searches.complete(replay);
   return replay.result;
 }

@@ -2,7 +2,7 @@ import { EncodedResult } from "../../../oncrpc/late-result.ts";
 import { madeOf, PendingResult } from "../../../oncrpc/pending-result.ts";
 import type { Raft } from "../../../raft/index.ts";
 import { KvConsistency, KvStatus } from "../../gen/kv.ts";
-import { hasSession } from "../../protocol/arguments.ts";
+import { hasSession, type Problem } from "../../protocol/arguments.ts";
 import { type AnyHandler, handlersFrom, type KvHandlers } from "../../protocol/handlers.ts";
 import { toLatin1 } from "../../protocol/model/latin1.ts";
 import {
@@ -18,7 +18,7 @@ import type { CapacityLimit, SpaceEffect } from "../node/quota.ts";
 import type { ReadBarriers } from "../node/read-barriers.ts";
 import type { WriteAnswer, WriteQueue } from "../node/write-queue.ts";
 import { isWayOut } from "../state/growth.ts";
-import { numberedAmongPlaces } from "../state/locks.ts";
+import { lockAmongPlaces, numberedAmongPlaces } from "../state/locks.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
 
@@ -110,8 +110,8 @@ function sharedBarrier(reads: RouteParts["reads"]): () => PendingResult<boolean>
 }
 
 /**
- * On the leader, returns a refusal if a write exceeds the memory limit or quota, or would put a numbered key among a
- * lock's keys. A retry of an applied write is not refused, because it only fetches the earlier result.
+ * On the leader, returns a refusal if a write exceeds the memory limit or quota, or would put a foreign key into a
+ * lock's queue. A retry of an applied write is not refused, because it only fetches the earlier result.
  */
 function obstacleTo(
   name: WriteName,
@@ -122,11 +122,16 @@ function obstacleTo(
   if (raft.role !== "leader") return undefined;
   let lack = memory.obstacleTo(need) ?? quota.obstacleTo(need);
   if (lack !== undefined && isWayOut(machine, name, args)) lack = memory.obstacleTo({ adds: false });
-  const mixing = "branches" in args ? numberedAmongPlaces(machine, args) : undefined;
-  const obstacle = lack === undefined ? mixing : refusal(KvStatus.KV_NO_SPACE, lack);
+  const obstacle =
+    lack === undefined ? collisionWithQueue(machine, args) : refusal(KvStatus.KV_NO_SPACE, lack);
   if (obstacle === undefined) return undefined;
   const isDone = "session" in args && machine.sessions.remembers(toLatin1(args.session), args.sequence);
   return isDone ? undefined : obstacle;
+}
+
+function collisionWithQueue(machine: StateMachine, args: ArgsOf<WriteName>): Problem | undefined {
+  if ("branches" in args) return numberedAmongPlaces(machine, args);
+  return "onlyIfFree" in args ? lockAmongPlaces(machine, args) : undefined;
 }
 
 /**

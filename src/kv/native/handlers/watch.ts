@@ -2,6 +2,7 @@ import { EncodedResult, LateResult } from "../../../oncrpc/late-result.ts";
 import { encodeXdr } from "../../../xdr/index.ts";
 import { WatcherSlots } from "../../front/watcher-slots.ts";
 import {
+  KV_WATCH_NO_LOCKS,
   KvStatus,
   type KvWatchArgs,
   type KvWatchRes,
@@ -18,6 +19,7 @@ import { type KvLimits, PROCEDURES } from "../../protocol/procedures.ts";
 import { refusal } from "../../protocol/refusal.ts";
 import type { ChangeWaiters, Found, Interest, Waited } from "../node/change-waiters.ts";
 import type { ReadBarriers } from "../node/read-barriers.ts";
+import { changesLockEntry } from "../state/lock-entries.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import type { Change } from "../store/change.ts";
 import { ChangeSearch } from "../store/change-search.ts";
@@ -122,12 +124,12 @@ async function changesFrom(
 ): Promise<Found | Refusal> {
   const { machine, clock, random, searches, waiters, reads, limits, pace, finds } = parts;
   const { store } = machine;
-  const interest = interestOf(args);
+  const interest = interestOf(machine, args);
   // Created on first use, because it copies the spans and most watchers have no past changes to search.
   let hasKey: ((key: Uint8Array) => boolean) | undefined;
   const isSought = (change: Change): boolean => {
     hasKey ??= spanMatcher(args.spans);
-    return interest.wants(change) && hasKey(change.key) && !isLeap(change);
+    return hasKey(change.key) && interest.wants(change) && !isLeap(change);
   };
   const waitMs = PROCEDURES.watch.waitMs!(args) * (1 - (WAIT_JITTER * random.identifier()) / RANDOM_RANGE);
   const deadlineMs = clock.nowMs() + waitMs;
@@ -169,13 +171,15 @@ async function changesFrom(
   }
 }
 
-function interestOf(args: KvWatchArgs): Interest {
+function interestOf(machine: StateMachine, args: KvWatchArgs): Interest {
   const { spans, flags, gatherMs } = args;
   return {
     name: toLatin1(encodeXdr(kvWatchArgsCodec, { cluster: 0, from: 0, spans, flags, waitMs: 0, gatherMs })),
     spans,
     gatherMs,
-    wants: ({ kind }) => isWanted(flags, kind === StoreRecordKind.STORE_PUT),
+    wants: (change) =>
+      isWanted(flags, change.kind === StoreRecordKind.STORE_PUT) &&
+      !(flags & KV_WATCH_NO_LOCKS && changesLockEntry(machine, change)),
   };
 }
 

@@ -3,6 +3,7 @@ import type { LogIndex, Raft, ServerId, Term } from "../../../raft/index.ts";
 import { KV_SESSION_MIN_MS, KvStatus } from "../../gen/kv.ts";
 import { LOG_ENTRY_MAX } from "../../gen/log.ts";
 import type { Clock } from "../../platform/ports.ts";
+import { statusBelowLevel } from "../../protocol/feature-level.ts";
 import { type KvCall, renewsLease } from "../../protocol/procedures.ts";
 import { refusal, statusOfReply } from "../../protocol/refusal.ts";
 import type { Log } from "../log/log.ts";
@@ -325,7 +326,7 @@ export class WriteQueue {
       const { since = 1 } = write.procedure;
       const obstacle = needsHigherLevel(write) ? levels.obstacleTo(since) : undefined;
       if (obstacle !== undefined)
-        answer(write, refusal(uncertainOr(write, KvStatus.KV_UNAVAILABLE), obstacle));
+        answer(write, refusal(uncertainOr(write, statusBelowLevel(since)), obstacle));
       else if (!needsHigherLevel(write) || raft.role !== "leader") this.enqueue(write);
       else {
         this.held.add(write);

@@ -310,7 +310,7 @@ export class MemberNode implements KnownRights {
     // Replays of newly applied transactions need no timeout: their cost is bounded, and they arrive one at a time.
     const firsts = new Searches(clock, Number.POSITIVE_INFINITY, this.options.searchPace);
     const replay: WriteQueueOptions["replay"] = (argBytes, repeated) =>
-      answerByReplay(machine.store, repeated.isFirst ? firsts : this.searches, argBytes, repeated).catch(
+      answerByReplay(machine, repeated.isFirst ? firsts : this.searches, argBytes, repeated).catch(
         (error: unknown) => {
           if (error instanceof StoreDamagedError) this.failed(error);
           else machine.onFault(error, "txn");

@@ -5,8 +5,6 @@ import type { MvccStore } from "../store/mvcc-store.ts";
 import type { ClusterLevel } from "./cluster-level.ts";
 import { type Item, lastingItem, type Section } from "./section.ts";
 
-const COVERAGE_ID = "lease history";
-const PAGE_ID = "lease history, page ";
 const PAGE_RECORDS = 8 * STORE_LEASED_PAGE_BYTES;
 
 type Revisions = Pick<MvccStore, "revision" | "oldestRevision">;
@@ -23,8 +21,12 @@ interface Page {
  *
  * No write depends on this section, so it needs no feature level. Releases up to 0.3.0 keep its items but do not update
  * them. The saved revision reveals such a gap, and expiry before the gap is then reported as unknown.
+ *
+ * A second instance, the lock history, covers only the leases of lock entries. Releases up to 0.4.0 do not update it.
  */
 export class LeaseHistory implements Section {
+  private readonly coverageId: string;
+  private readonly pageId: string;
   private readonly level: ClusterLevel;
   private readonly pages = new Map<number, Page>();
   private readonly changedPages = new Set<number>();
@@ -32,7 +34,10 @@ export class LeaseHistory implements Section {
   private firstRevision = 0;
   private savedRevision = 0;
 
-  constructor(level: ClusterLevel) {
+  /** @param name  the id of the section's items in a checkpoint */
+  constructor(level: ClusterLevel, name: "lease history" | "lock history" = "lease history") {
+    this.coverageId = name;
+    this.pageId = `${name}, page `;
     this.level = level;
   }
 
@@ -67,7 +72,7 @@ export class LeaseHistory implements Section {
   }
 
   owns(id: string): boolean {
-    return id === COVERAGE_ID || id.startsWith(PAGE_ID);
+    return id === this.coverageId || id.startsWith(this.pageId);
   }
 
   takeChanged(): string[] {
@@ -78,29 +83,29 @@ export class LeaseHistory implements Section {
       this.pages.delete(number);
       this.changedPages.add(number);
     }
-    const ids = Array.from(this.changedPages, (number) => PAGE_ID + number);
+    const ids = Array.from(this.changedPages, (number) => this.pageId + number);
     this.changedPages.clear();
-    if (this.savedRevision !== this.store.revision) ids.push(COVERAGE_ID);
+    if (this.savedRevision !== this.store.revision) ids.push(this.coverageId);
     this.savedRevision = this.store.revision;
     return ids;
   }
 
   save(id: string): Item | undefined {
-    if (id === COVERAGE_ID) {
+    if (id === this.coverageId) {
       const coverage = { first: this.firstRevision, last: this.savedRevision };
       return lastingItem(0, encodeXdr(storeLeaseHistoryCodec, coverage));
     }
-    const page = this.pages.get(Number(id.slice(PAGE_ID.length)));
+    const page = this.pages.get(Number(id.slice(this.pageId.length)));
     return page && lastingItem(page.visibleUntil, page.bits);
   }
 
   restore(id: string, { number, content }: Item): void {
-    if (id === COVERAGE_ID) {
+    if (id === this.coverageId) {
       const { first, last } = decodeXdr(storeLeaseHistoryCodec, content);
       this.firstRevision = first;
       this.savedRevision = last;
     } else {
-      this.pages.set(Number(id.slice(PAGE_ID.length)), { bits: content, visibleUntil: number });
+      this.pages.set(Number(id.slice(this.pageId.length)), { bits: content, visibleUntil: number });
     }
   }
 

@@ -42,9 +42,14 @@ export class LeaseTable implements Section {
   private kept: ReadonlySet<Lease> | undefined;
   private sum = 0;
   private readonly history: LeaseHistory | undefined;
+  private readonly lockHistory: LeaseHistory | undefined;
 
-  /** @param history is notified of each record that is detached from its lease */
-  constructor(history?: LeaseHistory) {
+  /**
+   * @param history  receives each record that leaves its lease
+   * @param lockHistory  receives each such record of a lock entry
+   */
+  constructor(history?: LeaseHistory, lockHistory?: LeaseHistory) {
+    this.lockHistory = lockHistory;
     this.history = history;
   }
 
@@ -83,6 +88,11 @@ export class LeaseTable implements Section {
   /** The lease of the key whose last change is `record`. */
   ownerOf(record: number): Lease | undefined {
     return this.owners.get(record);
+  }
+
+  /** Whether `record` holds the current value of an entry in a lock's queue. */
+  isLockEntry(record: number): boolean {
+    return this.owners.get(record)?.kind === STORE_PLACE;
   }
 
   /** Creates a lease, which must not exist yet. */
@@ -170,6 +180,7 @@ export class LeaseTable implements Section {
 
   private disown(lease: Lease, record: number): void {
     this.history?.add(record);
+    if (lease.kind === STORE_PLACE) this.lockHistory?.add(record);
     this.owners.delete(record);
     this.count(-mixed(hashOfId(lease), record));
   }

@@ -8,8 +8,18 @@ import {
   KvStatus,
 } from "../../gen/kv.ts";
 import { StoreLeaseKind, storeTxnCodec } from "../../gen/store.ts";
-import type { Problem } from "../../protocol/arguments.ts";
-import { amongPlaces, lockOf, placeOf, queueOf, queuesMetBy, startOfPlaces } from "../../protocol/lease.ts";
+import type { KeySpan, Problem } from "../../protocol/arguments.ts";
+import {
+  amongPlaces,
+  belongsToQueue,
+  insideQueue,
+  lockOf,
+  placeOf,
+  queueOf,
+  queuesAround,
+  queuesMetBy,
+  startOfPlaces,
+} from "../../protocol/lease.ts";
 import { type Decision, Effect } from "../../protocol/model/decision.ts";
 import { PLACE_LOST, refusalOfPlace } from "../../protocol/model/locks.ts";
 import { OTHER_CALL, refusal } from "../../protocol/refusal.ts";
@@ -90,9 +100,22 @@ export function retriedLockResult(
  * that consumes the numbered keys would mistake the lock's keys for jobs.
  */
 export function numberedAmongPlaces(state: LeasedState, args: KvTxnArgs): Problem | undefined {
-  for (const { start, end } of queuesMetBy(args)) {
-    const first = nearest(state.store, start, end, false);
-    if (first !== undefined && placeAt(state, first) !== undefined) return amongPlaces(first);
+  const holder = holderOfAny(state, queuesMetBy(args));
+  return holder && amongPlaces(holder);
+}
+
+/** Returns a refusal if the entries of the requested lock would lie in the queue of another lock that is in use. */
+export function lockAmongPlaces(state: LeasedState, { name }: KvLockArgs): Problem | undefined {
+  const holder = holderOfAny(state, queuesAround(name));
+  return holder && insideQueue(holder);
+}
+
+/** Returns the entry of a client that holds one of these locks, or undefined if all are free. */
+function holderOfAny(state: LeasedState, queues: readonly KeySpan[]): Uint8Array | undefined {
+  for (const queue of queues) {
+    const first = nearest(state.store, queue.start, queue.end, false);
+    if (first !== undefined && belongsToQueue(first, queue) && placeAt(state, first) !== undefined)
+      return first;
   }
   return undefined;
 }

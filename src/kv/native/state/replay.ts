@@ -3,6 +3,7 @@ import { Draft, TransactionRefusal } from "../../protocol/model/draft.ts";
 import { Operations, withRevision } from "../../protocol/model/operations.ts";
 import { OTHER_CALL, refusal } from "../../protocol/refusal.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
+import { type LockedState, lockEntriesAt } from "./lock-entries.ts";
 import { OUT_OF_STEPS, StoreAsOf } from "./store-views.ts";
 import type { UnreadResult } from "./transactions.ts";
 
@@ -22,11 +23,12 @@ export class Replay {
   private end: KvTxnResult | undefined;
 
   /** @param args the transaction. Its byte arrays are not copied, and must not change during the replay. */
-  constructor(store: MvccStore, args: KvTxnArgs, unread: UnreadResult) {
+  constructor(state: LockedState, args: KvTxnArgs, unread: UnreadResult) {
+    const { store } = state;
     this.store = store;
     this.unread = unread;
     this.branch = args.branches[unread.ok.branch];
-    this.past = new StoreAsOf(store, unread.before);
+    this.past = new StoreAsOf(store, unread.before, lockEntriesAt(state, unread.before));
     this.draft = new Draft(this.past);
     this.operations = new Operations(this.draft);
   }

@@ -15,7 +15,8 @@ export class Sections {
   readonly settings: ClusterSettings = new ClusterSettings();
   readonly access: Access = new Access();
   readonly leaseHistory: LeaseHistory = new LeaseHistory(this.featureLevel);
-  readonly leases: LeaseTable = new LeaseTable(this.leaseHistory);
+  readonly lockHistory: LeaseHistory = new LeaseHistory(this.featureLevel, "lock history");
+  readonly leases: LeaseTable = new LeaseTable(this.leaseHistory, this.lockHistory);
   readonly sessions: SessionTable;
   private readonly all: readonly Section[];
   private readonly limits: SessionLimits | undefined;
@@ -31,6 +32,7 @@ export class Sections {
       inOneItem("access", this.access),
       this.leases,
       this.leaseHistory,
+      this.lockHistory,
     ];
   }
 

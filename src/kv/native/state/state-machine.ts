@@ -53,6 +53,7 @@ export class StateMachine {
     this.term = position.appliedTerm;
     this.timeMs = position.logTimeMs;
     sections.leaseHistory.attach(store);
+    sections.lockHistory.attach(store);
     store.follow((record, next) => this.leases.replaced(record, next));
     this.states.note(this);
   }
@@ -114,6 +115,7 @@ export class StateMachine {
     this.term = position.appliedTerm;
     this.timeMs = position.logTimeMs;
     sections.leaseHistory.attach(this.store);
+    sections.lockHistory.attach(this.store);
     this.states.forget();
     this.states.note(this);
   }

@@ -1,7 +1,9 @@
+import { KV_LOOKS_MAX } from "../../gen/kv.ts";
 import type { KeySpan } from "../../protocol/arguments.ts";
 import type { CheckedStore } from "../../protocol/model/checks.ts";
-import type { DraftBase, FirstKeys } from "../../protocol/model/draft.ts";
+import { type DraftBase, type FirstKeys, tooManyLockEntries } from "../../protocol/model/draft.ts";
 import { toLatin1 } from "../../protocol/model/latin1.ts";
+import type { RecordFilter } from "../../protocol/model/list-query.ts";
 import type { LocatedKey, Looks, Pair } from "../../protocol/model/pairs.ts";
 import type { ListSearch } from "../store/list-search.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
@@ -29,11 +31,13 @@ export class StoreAsOf implements DraftBase {
   stepsMax: number = Number.POSITIVE_INFINITY;
   protected readonly store: MvccStore;
   private readonly revision: number;
+  private readonly isLockEntry: RecordFilter;
   /** The search to resume, if the last call of `keys` was interrupted. */
   private search: ListSearch | undefined;
 
   /** @param revision  the current one, or an earlier one that can still be read */
-  constructor(store: MvccStore, revision: number) {
+  constructor(store: MvccStore, revision: number, isLockEntry: RecordFilter) {
+    this.isLockEntry = isLockEntry;
     this.store = store;
     this.revision = revision;
   }
@@ -65,9 +69,15 @@ export class StoreAsOf implements DraftBase {
    * Lists up to `limit` keys of a range, excluding the `hidden` keys.
    * @throws OUT_OF_STEPS
    */
-  keys({ start, end }: KeySpan, limit: number, hidden: readonly LocatedKey[]): FirstKeys {
+  keys(
+    { start, end }: KeySpan,
+    limit: number,
+    hidden: readonly LocatedKey[],
+    withoutLocks: boolean,
+  ): FirstKeys {
     const { store, revision } = this;
-    const search = this.search ?? store.search({ start, end, limit, revision, hidden });
+    const isSkipped = withoutLocks ? this.isLockEntry : undefined;
+    const search = this.search ?? store.search({ start, end, limit, revision, hidden, isSkipped });
     this.steps += search.advance(Math.max(1, this.stepsMax - this.steps));
     this.search = search.isDone ? undefined : search;
     if (!search.isDone) throw OUT_OF_STEPS;
@@ -82,7 +92,7 @@ export class StoreNow extends StoreAsOf implements CheckedStore {
   private readonly ranks = new Map<LocatedKey, number>();
 
   constructor({ store, leases }: LeasedState) {
-    super(store, store.revision);
+    super(store, store.revision, boundedLockFilter(leases));
     this.leases = leases;
   }
 
@@ -98,8 +108,13 @@ export class StoreNow extends StoreAsOf implements CheckedStore {
    * Lists the keys of a range, and skips the leading `hidden` keys by rank. Otherwise each of a thousand range
    * deletions in a transaction could visit a thousand keys that are already deleted.
    */
-  override keys(span: KeySpan, limit: number, hidden: readonly LocatedKey[]): FirstKeys {
-    if (hidden.length < COUNTED_MIN) return super.keys(span, limit, hidden);
+  override keys(
+    span: KeySpan,
+    limit: number,
+    hidden: readonly LocatedKey[],
+    withoutLocks: boolean,
+  ): FirstKeys {
+    if (hidden.length < COUNTED_MIN) return super.keys(span, limit, hidden, withoutLocks);
     if (this.count(span) === hidden.length) return { keys: [], more: false };
     // Binary search for the number of hidden keys that precede the first visible key.
     let low = 0;
@@ -115,6 +130,7 @@ export class StoreNow extends StoreAsOf implements CheckedStore {
       { ...span, start: low === 0 ? span.start : hidden[first]!.key },
       limit,
       hidden.slice(first),
+      withoutLocks,
     );
   }
 
@@ -137,4 +153,15 @@ export class StoreNow extends StoreAsOf implements CheckedStore {
     this.ranks.set(at, rank);
     return rank;
   }
+}
+
+/** Returns a test for current lock entries. It throws after KV_LOOKS_MAX matches, to bound a transaction's work. */
+function boundedLockFilter(leases: LeasedState["leases"]): RecordFilter {
+  let matches = 0;
+  return (record) => {
+    if (!leases.isLockEntry(record)) return false;
+    matches += 1;
+    if (matches > KV_LOOKS_MAX) throw tooManyLockEntries();
+    return true;
+  };
 }

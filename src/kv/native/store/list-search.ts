@@ -159,7 +159,7 @@ export class ListSearch {
   /** Visits keys until the search's total reaches `lookedMax`, or until it has skipped a level. */
   private walk(lookedMax: number): void {
     const { index, query, left } = this;
-    const { hidden = [] } = query;
+    const { hidden = [], isSkipped } = query;
     this.done = true;
     this.nextKey = undefined;
     const visit = (ref: number): boolean => {
@@ -173,7 +173,7 @@ export class ListSearch {
         return true;
       }
       const record = index.valueAt(ref, query.revision);
-      if (record === 0) return true;
+      if (record === 0 || isSkipped?.(record, index.entries.key(ref))) return true;
       if (this.found === query.limit) return this.stopAt(ref);
       this.found += 1;
       if (!query.isCount) {

@@ -1,4 +1,4 @@
-import { KV_ITEM_MAX, KV_OPS_MAX, KvStatus } from "../../gen/kv.ts";
+import { KV_ITEM_MAX, KV_LOOKS_MAX, KV_OPS_MAX, KvStatus } from "../../gen/kv.ts";
 import type { KeySpan } from "../procedures.ts";
 import { numberedKey } from "../transaction.ts";
 import { toLatin1 } from "./latin1.ts";
@@ -20,6 +20,14 @@ export class TransactionRefusal extends Error {
     super(message);
     this.status = status;
   }
+}
+
+/** The refusal of a transaction whose deletions would have to pass over more than KV_LOOKS_MAX lock entries. */
+export function tooManyLockEntries(): TransactionRefusal {
+  return new TransactionRefusal(
+    KvStatus.KV_TOO_LARGE,
+    `the deletion would have to spare more than ${KV_LOOKS_MAX} lock entries; delete smaller ranges`,
+  );
 }
 
 /** Passed instead of a lease id, to keep the key's current lease. */
@@ -53,8 +61,9 @@ export interface DraftBase {
   /**
    * Returns the first `limit` keys of a span. They may be views that are valid only until the store changes.
    * @param hidden  existing keys of the span to skip, in key order
+   * @param withoutLocks  whether to leave out lock entries too
    */
-  keys(span: KeySpan, limit: number, hidden: readonly LocatedKey[]): FirstKeys;
+  keys(span: KeySpan, limit: number, hidden: readonly LocatedKey[], withoutLocks: boolean): FirstKeys;
 }
 
 /** A transaction's private view of the store: its uncommitted changes on top of one revision. */
@@ -108,7 +117,7 @@ export class Draft {
   }
 
   /** Returns the first `limit` keys of a span, including pending changes. The keys stay valid if the store changes. */
-  keys({ start, end }: KeySpan, limit: number): FirstKeys {
+  keys({ start, end }: KeySpan, limit: number, withoutLocks: boolean = false): FirstKeys {
     const hidden: LocatedKey[] = [];
     const added: Uint8Array[] = [];
     this.ordered ??= [...this.drafted.values()].sort((a, b) => Buffer.compare(a.at.key, b.at.key));
@@ -119,7 +128,7 @@ export class Draft {
       if (value === null && at.modRevision !== 0) hidden.push(at);
       else if (value !== null && at.modRevision === 0) added.push(at.key);
     }
-    const stored = this.base.keys({ start, end }, limit, hidden);
+    const stored = this.base.keys({ start, end }, limit, hidden, withoutLocks);
     const keys: Uint8Array[] = [];
     let next = 0;
     for (const found of stored.keys) {

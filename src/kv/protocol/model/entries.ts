@@ -2,6 +2,7 @@ import {
   KV_BACKWARDS,
   KV_BY_LEVEL,
   KV_LEASE_MIN_MS,
+  KV_LOCK_MARK,
   KV_TIMES_IN_SECONDS,
   KV_TTL_UNKNOWN,
   KV_WITH_LEASE_NAMES,
@@ -54,5 +55,10 @@ export function levelEntry(key: Uint8Array): KvEntry {
 }
 
 export function weightOf({ pair, valueSize }: KvEntry): number {
-  return pair.key.length + Math.max(pair.value.length, valueSize * UNSENT_SHARE);
+  return pair.key.length + Math.max(pair.value.length, (valueSize & ~KV_LOCK_MARK) * UNSENT_SHARE);
+}
+
+/** Returns the entry with the mark that KV_MARK_LOCKS asks for. */
+export function markedAsLock(entry: KvEntry): KvEntry {
+  return { ...entry, valueSize: entry.valueSize | KV_LOCK_MARK };
 }

@@ -20,7 +20,12 @@ export interface ListQuery {
   readonly revision: number;
   /** Existing keys of the range to skip, sorted in the direction of the search. Default: none. */
   readonly hidden?: readonly LocatedKey[];
+  /** Selects further keys to leave out. */
+  readonly isSkipped?: RecordFilter | undefined;
 }
+
+/** Tests a key, given the number of the record that holds its value. */
+export type RecordFilter = (record: number, key: Uint8Array) => boolean;
 
 /** A range of keys; an undefined `end` means no upper bound. */
 export interface KeysLeft {

@@ -3,6 +3,7 @@
  * and watch filters. Start reading at `Operations`, which runs a transaction's branch on a `Draft` after `checks.ts`
  * has chosen the branch.
  */
+
 import {
   KV_ITEM_MAX,
   KV_OPS_MAX,
@@ -14,6 +15,7 @@ import {
   type KvPair,
   KvStatus,
 } from "../../gen/kv.ts";
+import { sparesLocks } from "../transaction.ts";
 import { decimalOf, sumOf } from "./decimal.ts";
 import { type Draft, SAME_LEASE, THIS_REVISION, TransactionRefusal } from "./draft.ts";
 
@@ -113,9 +115,10 @@ function isNone(lease: Uint8Array): boolean {
   return true;
 }
 
-function deleteSpan(draft: Draft, { key, end, number }: KvOp): KvOpResult {
+function deleteSpan(draft: Draft, op: KvOp): KvOpResult {
+  const { key, end, number } = op;
   const limit = number === 0 ? KV_OPS_MAX : Math.min(number, KV_OPS_MAX);
-  const { keys, more } = draft.keys({ start: key, end }, limit);
+  const { keys, more } = draft.keys({ start: key, end }, limit, sparesLocks(op));
   if (more && number === 0)
     throw new TransactionRefusal(
       KvStatus.KV_TOO_LARGE,

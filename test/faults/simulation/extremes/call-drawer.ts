@@ -11,10 +11,12 @@ import {
   KV_MAY_ADMINISTER,
   KV_QUOTA_BYTES,
   KV_SESSION_MIN_MS,
+  KV_SPARE_LOCKS,
   KV_VALUE_MAX,
   type KvCheck,
   KvField,
   type KvOp,
+  KvOpKind,
   type KvRight,
   type KvSetting,
 } from "../../../../src/kv/gen/kv.ts";
@@ -273,6 +275,8 @@ export class CallDrawer {
     if (type === "kv_check" && used.includes("number") && this.dice.oneIn(2))
       empty["number"] = this.revision();
     if (type === "kv_op" && used.includes("end")) empty["number"] = Math.abs(drawn["number"] as number);
+    if (type === "kv_op" && kind === KvOpKind.KV_OP_DELETE_SPAN && (empty["number"] as number) % 2 === 1)
+      empty["value"] = Buffer.of(KV_SPARE_LOCKS);
     return { ...drawn, ...empty };
   }
 

@@ -202,7 +202,7 @@ class Operations {
         if (pair !== undefined) this.set(key, null, undefined);
         return { number: pair === undefined ? 0 : 1 };
       case KvOpKind.KV_OP_DELETE_SPAN:
-        return this.deleteSpan(keyBytes, end, number);
+        return this.deleteSpan(keyBytes, end, number, value.length > 0);
       default: {
         const sum = numberIn(pair) + number;
         refuseIf(!Number.isSafeInteger(sum), KV_INVALID);
@@ -237,9 +237,16 @@ class Operations {
     return isFirst || this.readBytes[room] <= KV_VALUE_MAX;
   }
 
-  private deleteSpan(start: Uint8Array, end: Uint8Array, most: number): Partial<KvOpResult> {
+  private deleteSpan(
+    start: Uint8Array,
+    end: Uint8Array,
+    most: number,
+    sparesLocks: boolean,
+  ): Partial<KvOpResult> {
     const limit = Math.min(most || KV_OPS_MAX, KV_OPS_MAX);
-    const found = within(this.pairs, start, end, limit + 1);
+    const found = within(this.pairs, start, end, sparesLocks ? undefined : limit + 1).filter(
+      ([key]) => !(sparesLocks && this.state.pairs.get(key)?.lease?.startsWith("p")),
+    );
     refuseIf(most === 0 && found.length > limit, KV_TOO_LARGE);
     let keyBytes = 0;
     let number = 0;

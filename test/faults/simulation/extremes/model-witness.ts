@@ -185,9 +185,9 @@ function spanDeletionsIn({ args }: Command): number {
   return ops.filter(({ kind }) => kind === KvOpKind.KV_OP_DELETE_SPAN).length;
 }
 
-function answerOf({ store }: StateMachine, { args }: Command, result: WriteResult): WriteResult {
+function answerOf(machine: StateMachine, { args }: Command, result: WriteResult): WriteResult {
   if (!("before" in result)) return result;
-  const replay = new Replay(store, args as KvTxnArgs, result as UnreadResult);
+  const replay = new Replay(machine, args as KvTxnArgs, result as UnreadResult);
   while (!replay.isDone) replay.advance(100);
   return replay.result;
 }

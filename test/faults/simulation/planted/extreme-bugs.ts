@@ -45,10 +45,10 @@ const BUGS: readonly PlantedBug[] = [
     file: "src/kv/native/state/writes.ts",
     find: "export function writeOf(",
     replace: `import { Replay } from "./replay.ts";
-      WRITES.txn.again.answer = ({ store }, args, argBytes, remembered) => {
+      WRITES.txn.again.answer = (state, args, argBytes, remembered) => {
         const result = retriedTransactionResult(argBytes, remembered);
         if (!("before" in result)) return result;
-        const replay = new Replay(store, args, result);
+        const replay = new Replay(state, args, result);
         while (!replay.isDone) replay.advance(Infinity);
         return result;
       };

@@ -17,8 +17,8 @@ export const TRANSACTION_BUGS: readonly PlantedBug[] = [
   {
     name: "transactions: what one that comes again has read is as of now",
     file: "src/kv/native/state/replay.ts",
-    find: "new StoreAsOf(store, unread.before)",
-    replace: "new StoreAsOf(store, store.revision)",
+    find: "new StoreAsOf(store, unread.before,",
+    replace: "new StoreAsOf(store, store.revision,",
   },
   {
     name: "transactions: the store is read as of the middle of one",

@@ -316,7 +316,7 @@ test("questions that make no sense, or are for another cluster", async () => {
     (await bench.watch(args)).result.status;
   bench.fill("a");
   assert.is(await status({ spans: [] }), KvStatus.KV_INVALID);
-  assert.is(await status({ flags: 16 }), KvStatus.KV_INVALID);
+  assert.is(await status({ flags: 1 << 20 }), KvStatus.KV_INVALID);
   assert.is(await status({ cluster: 54 }), KvStatus.KV_OTHER_CLUSTER);
   assert.is(await status({ cluster: 55 }), KvStatus.KV_OK);
   assert.is(await status({ spans: [{ start: EMPTY, end: EMPTY }] }), KvStatus.KV_OK);

@@ -27,6 +27,12 @@ export const DIFFERENCES: readonly Difference[] = [
     today: "--prefix d4 --delete-others`",
   },
   {
+    reason: "the flag that served as an example of an unknown flag is now KV_MARK_LOCKS",
+    file: "test/behaviour/entries.ts",
+    released: "flags: 64,",
+    today: "flags: 1 << 20,",
+  },
+  {
     reason: "a repeated grant returns a lease that exists",
     file: "test/behaviour/http-edge-cases.ts",
     released: '{lease.id}`), "410 GONE");',
