@@ -30,8 +30,9 @@ const DIRECTORY = project();
 const PACKAGE = join(DIRECTORY, "node_modules", "sundial-rpc");
 
 test("the toolkit package needs no database and mentions no other package", () => {
-  const { dependencies } = JSON.parse(readFileSync(join(PACKAGE, "package.json"), "utf8"));
+  const { dependencies, peerDependencies } = JSON.parse(readFileSync(join(PACKAGE, "package.json"), "utf8"));
   assert.equal(Object.keys(dependencies), ["commander", "debug"]);
+  assert.equal(Object.keys(peerDependencies), ["koffi"]);
   const files = readdirSync(PACKAGE, { recursive: true, encoding: "utf8" }).filter((name) =>
     statSync(join(PACKAGE, name)).isFile(),
   );

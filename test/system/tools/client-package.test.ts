@@ -1,0 +1,48 @@
+// test-limit-ms: 240000
+/** The package of the client alone, installed outside the checkout. */
+import { execFileSync } from "node:child_process";
+import { cpSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { packClient } from "../../../tools/client-package.ts";
+import { ROOT } from "../../support/child-programs.ts";
+import { succeed } from "../../support/languages.ts";
+import { withCluster } from "../../support/real-cluster.ts";
+import { scratchDirectory } from "../../support/scratch-directory.ts";
+import { compileProject } from "../released/compile-project.ts";
+
+const cwd = scratchDirectory();
+const modules = join(cwd, "node_modules");
+mkdirSync(modules);
+execFileSync("tar", ["-xzf", packClient(cwd), "-C", modules]);
+renameSync(join(modules, "package"), join(modules, "sundial-client"));
+for (const name of ["debug", "ms"])
+  cpSync(join(ROOT, "node_modules", name), join(modules, name), { recursive: true });
+
+test("the client package depends only on debug, and loads with require", async () => {
+  const manifest = JSON.parse(readFileSync(join(modules, "sundial-client", "package.json"), "utf8"));
+  assert.equal(Object.keys(manifest.dependencies), ["debug"]);
+  assert.is(manifest.peerDependencies, undefined);
+  assert.is(
+    await succeed([process.execPath, "-p", 'typeof require("sundial-client").KvClient'], { cwd }),
+    "function\n",
+  );
+});
+
+test("the README's example compiles and runs with the client package", async () => {
+  const [example] = /import \{ KvClient \}[\s\S]*?(?=```)/.exec(
+    readFileSync(join(ROOT, "README.md"), "utf8"),
+  )!;
+  await withCluster({ size: 1 }, async (cluster) => {
+    const { address } = await cluster.leader();
+    const program = example
+      .replace("sundial-kv", "sundial-client")
+      .replace(/servers: \[.*?\]/, `servers: ["${address}"]`);
+    writeFileSync(join(cwd, "main.ts"), program);
+    assert.is(await compileProject(cwd, { emit: true }), "");
+    assert.is(await succeed([process.execPath, "main.js"], { cwd }), "Hello from TypeScript\n");
+  });
+});
+
+test.run();
