@@ -14,7 +14,7 @@ let wasDetected: boolean | undefined;
  * terminal and the parent process still exist. Later calls return the first result.
  */
 export function isUnderNohup(): boolean {
-  // nohup redirects the standard streams away from the terminal.
+  // nohup redirects the standard streams away from the terminal, so it is ruled out if any of them is a terminal.
   wasDetected ??=
     !STANDARD_STREAMS.some(isatty) && (shellRanNohup() || parentIgnoresHangUp() || logsToFileFromTerminal());
   return wasDetected;
