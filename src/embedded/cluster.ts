@@ -36,7 +36,7 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Embedd
     await Promise.all(servers.map((server) => server.restart()));
     await cluster.leader();
   } catch (error) {
-    // The first error is the cause. An unusable directory, for example, cannot be deleted either.
+    // Ignore a failure of the cleanup, so that the caller gets the error that prevented the start.
     await cluster.close().catch(() => {});
     throw error;
   }
@@ -117,13 +117,13 @@ export class EmbeddedCluster {
     const members = this.servers.filter(({ error }) => error?.code !== "REMOVED");
     if (reports.length <= members.length / 2) return undefined;
     const leader = members.find(({ id }) => reports.every(({ status }) => status.leader === id));
-    // Followers name a dead leader until they notice its failure.
+    // Require a response from the leader itself, because followers report a dead leader until they notice its failure.
     return reports.some(({ address }) => address === leader?.address) ? leader : undefined;
   }
 
   private async destroy(): Promise<void> {
     this.clients.close();
-    // The data is about to be deleted, so a clean shutdown is of no use.
+    // Kill the servers without a clean shutdown, because their data is about to be deleted.
     await Promise.allSettled(this.servers.flatMap((server) => [server.kill(), server.close()]));
     await rm(this.directory, { recursive: true, force: true });
   }

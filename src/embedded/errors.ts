@@ -2,7 +2,7 @@ import type { KvServerErrorCode } from "../kv/platform/server-error.ts";
 
 export type EmbeddedServerErrorCode =
   | KvServerErrorCode
-  /** A signal from elsewhere ended the server's process. */
+  /** The server's process was ended by a signal that did not come from `stop`, `kill` or `close`. */
   | "KILLED"
   /** The cluster had no leader in time, or a server did not stop in time. */
   | "TIMEOUT"

@@ -106,7 +106,7 @@ export function checkOptions(options: unknown, types: Readonly<Record<string, Op
       );
     const { accepts, description } = types[name]!;
     if (accepts(value)) continue;
-    // The etcd options can contain credentials.
+    // For the etcd options, show only the type of the value, because it can contain credentials.
     const shown = name.startsWith("etcd") ? typeof value : inspect(value);
     throw new EmbeddedServerError("USAGE", `${name} must be ${description}; got ${shown}`);
   }

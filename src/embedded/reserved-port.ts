@@ -33,7 +33,8 @@ export async function reservePort(): Promise<ReservedPort> {
       listener.on("error", reject).on("connection", (socket) => {
         if (socket.remotePort === caller.localPort) resolve(undefined);
       });
-      // A process that has no descriptors left drops the connection without an error event.
+      // Report an early close as a lack of file descriptors: the listener then drops connections without an error
+      // event.
       caller.on("error", reject).on("close", () => reject(new Error("too many open files")));
       caller.connect(port, LOOPBACK);
     });

@@ -84,7 +84,10 @@ export class ServerProcess {
     return this.state === "ended" ? undefined : this.child.pid;
   }
 
-  /** @throws EmbeddedServerError if the shutdown was not clean. The process has ended in either case. */
+  /**
+   * Stops the process with SIGTERM, and kills it if it does not end in time.
+   * @throws EmbeddedServerError if the shutdown was not clean. The process has ended in either case.
+   */
   async stop(): Promise<void> {
     if (this.state === "ended") return;
     const timer = setTimeout(() => {
@@ -122,7 +125,7 @@ export class ServerProcess {
   }
 
   private errorOf(exitCode: number | null, signal: NodeJS.Signals | null): EmbeddedServerError | undefined {
-    // kv_server exits with 0 only after a signal.
+    // Exit code 0 also means that a signal ended the server, because kv_server exits with 0 in no other case.
     if (exitCode === 0 || signal === "SIGKILL" || signal === "SIGTERM") {
       if (this.state === "stopping") return undefined;
       return new EmbeddedServerError(
@@ -139,7 +142,8 @@ export class ServerProcess {
 
 function environmentFor(args: readonly string[]): NodeJS.ProcessEnv {
   const environment = { ...process.env, ...HIDDEN_VARIABLES };
-  // Loading these CAs can take a quarter of the startup time, and a member trusts only the CAs in `certs`.
+  // Only an etcd gateway inherits NODE_EXTRA_CA_CERTS. Loading those CAs can take a quarter of the startup time, and a
+  // cluster member trusts only the CAs in `certs`.
   if (!args.includes("--engine=etcd")) environment["NODE_EXTRA_CA_CERTS"] = undefined;
   return environment;
 }

@@ -73,7 +73,7 @@ async function recordedPort({
     const identity = JSON.parse(await readFile(join(dataDir, "identity.json"), "utf8"));
     return parseAddress(identity.address).port;
   } catch {
-    // Either the directory is new, or the server will report what is wrong with it.
+    // Ignore an unreadable identity.json. Either the data directory is new, or the server will report the problem.
     return undefined;
   }
 }
