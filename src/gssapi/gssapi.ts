@@ -275,9 +275,12 @@ export class Gssapi {
   }
 }
 
-/** Each version of a keytab gets its own ticket cache, because a new version may hold another principal. */
+/**
+ * Returns the name of the in-memory ticket cache for a keytab. The name changes whenever the keytab file does, because
+ * the new contents may be for another principal.
+ */
 async function memoryCacheFor(keytab: string): Promise<string> {
-  // The library reports a missing file, and also supports keytabs that are not files.
+  // Ignore a failed stat. The GSS-API library reports a missing file itself, and some keytabs are not files.
   const file = await stat(keytab.replace(/^(WR)?FILE:/, "")).catch(() => undefined);
   return file === undefined ? `MEMORY:${keytab}` : `MEMORY:${keytab}:${file.ino}:${file.ctimeMs}`;
 }
