@@ -186,7 +186,7 @@ export function optionalPart(element: Part, isBoxed: boolean): Part {
   };
 }
 
-/** Deeper JSON would overflow the stack. */
+/** The maximum nesting depth of a recursive value. Deeper JSON would overflow the stack. */
 export const DEPTH_MAX = 512;
 let depth = 0;
 

@@ -5,7 +5,10 @@ import { XdrError } from "../xdr/index.ts";
 import { armName, listIn, tagOf } from "./mapping.ts";
 import type { Json } from "./part.ts";
 
-/** The item count after which optionals and variable arrays stay empty, so that interlinked types cannot explode. */
+/**
+ * Once an example value has this many items, further optionals and variable arrays are left empty. This limits its size
+ * if many types refer to each other.
+ */
 const SHOWN_ITEMS = 1000;
 const ITEMS_MAX = 1 << 20;
 
