@@ -38,7 +38,10 @@ export interface DirectoryEntry<File extends FileInfo = FileInfo> {
    * the directory has changed.
    */
   readonly cookie: bigint;
-  /** If its handle is empty, the attributes are unavailable, and clients get only the name and `id`. */
+  /**
+   * The entry's file. An empty handle means that its attributes are unavailable; clients then get only the name and
+   * `id`.
+   */
   readonly file: File;
 }
 

@@ -96,7 +96,7 @@ async function* entriesOf(
 /** Replaces the errors that a program on Linux would see as the end of the directory. */
 function throwVisibly(error: unknown): never {
   const code = errnoOf(error) ?? "";
-  // readdir(3) hides ENOENT, and the kernel hides the others.
+  // readdir(3) treats ENOENT as the end of the directory, and Linux's NFS client does so with the four codes below.
   if (code === "ENOENT") throw fileError("ESTALE");
   if (["EBADCOOKIE", "EBAD_COOKIE", "ENOT_SYNC", "ETOOSMALL"].includes(code))
     throw new Error(`a directory listing cannot continue (${code}); list the directory again`, {

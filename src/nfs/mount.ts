@@ -46,7 +46,7 @@ const IGNORES_HANG_UP = isUnderNohup();
 const LINKS_MAX = 40;
 /** The time limit for commands such as `mount`, which keeps waiting while the file system returns EAGAIN. */
 const COMMAND_TIMEOUT = { timeout: 120_000, killSignal: "SIGKILL" } as const;
-/** The server cannot respond while the process exits, so `umount` must not wait for it indefinitely. */
+/** The options for running `umount` at process exit. It needs a timeout, because the server can no longer respond. */
 const AT_EXIT = { timeout: 10_000, killSignal: "SIGKILL", stdio: "ignore" } as const;
 
 const activeMounts = new Set<{ close(): Promise<unknown>; unmountAtExit(): void }>();
@@ -145,10 +145,11 @@ async function findMismatch(
 ): Promise<string | undefined> {
   const flags = flagsMountedAt(directory);
   if (files.writer !== undefined && flags.includes("ro")) return "is read-only";
-  // Such a mount still works, so it is not a failure for a user who cannot replace it.
+  // A mount with unwanted lookup caching still works, so report it only to root, who can replace the mount.
   if (!cacheLookups && !flags.includes("lookupcache=none") && process.getuid?.() === 0)
     return "caches lookups";
-  // The kernel never caches statfs. A call from this process could occupy a thread that the server needs.
+  // Test the mount with statfs, which the kernel never caches. Use a child process, because a call from this process
+  // could occupy a thread that the server needs.
   const failure = await failureOf(["env", "LC_ALL=C", "stat", "-f", directory]);
   // Error 521 is the kernel's EBADHANDLE, which means that another kind of file system made the root's handle.
   return /(Stale (NFS )?file handle|Unknown error 521)$/.test(failure ?? "")

@@ -4,7 +4,10 @@ const NOTHING = (): void => {};
 export class ReadWriteLock {
   /** Resolves when the latest exclusive task has finished. */
   private barrier: Promise<unknown> = Promise.resolve();
-  /** The completions of the shared tasks that arrived after the latest exclusive task, by subject. */
+  /**
+   * For each `subject` passed to `shared`, a promise for the end of its last task. Only tasks that arrived after the
+   * latest exclusive task are included.
+   */
   private readonly ends = new Map<unknown, Promise<unknown>>();
 
   /** @param subject  shared tasks with the same subject run one at a time. By default, each task is independent */

@@ -103,10 +103,10 @@ export function readingHandlers(files: FileSystem, userOf: UserMapping): Partial
  */
 async function accessOf(files: FileSystem, user: User, file: FileInfo): Promise<number> {
   let allowed = 0;
-  // Writes to pipes, sockets and devices never reach the server.
+  // Pipes, sockets and devices stay writable in a read-only export, because writes to them never reach the server.
   const isReadOnly = files.writer === undefined && (file.type === "file" || file.type === "directory");
   for (const permission of isReadOnly ? [READ, EXECUTE] : [READ, WRITE, EXECUTE]) {
-    // To change a directory, a single ACL entry must grant both permissions.
+    // Check write and execute together for a directory, because changing it needs one ACL entry that grants both.
     const rights = permission === WRITE && file.type === "directory" ? WRITE | EXECUTE : permission;
     if (await may(files, user, file, rights)) allowed |= permission;
   }

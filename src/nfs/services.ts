@@ -66,7 +66,7 @@ export function servicesFor(
         : lock.shared(work, Buffer.from(subject(call.args as never)).toString("latin1")),
     );
   };
-  // Without a writer no call gets as far as `WriteProcedures`.
+  // `writer!` is safe: on a read-only file system, changes are rejected before they reach `WriteProcedures`.
   const handlers = Object.assign(
     new WriteProcedures(files, writer!, userOf),
     readingHandlers(files, userOf),

@@ -230,7 +230,7 @@ export class WriteProcedures {
       ...wanted,
       mode: modeWithin((isCallers ? 0o7777 : 0o1777) & ~withheldMode),
     });
-    // Clients assume that they can write a file that they have created, and do not call ACCESS first.
+    // Fail now if the caller cannot write the new file. Clients assume that they can, and do not call ACCESS first.
     if (file.type === "file") await requireData(this.files, user, file, WRITE);
     return file;
   }

@@ -21,7 +21,10 @@ interface Probe {
   readonly suffix?: string;
 }
 
-/** Only the owner may use O_NOATIME. Linux checks that after the permissions, so the file is never really opened. */
+/**
+ * Flags that make open(2) check a non-owner's permissions without opening the file. Linux first checks the permissions,
+ * and then fails with EPERM, because only the owner may use O_NOATIME.
+ */
 const CHECK_ONLY = O_NOATIME | O_NONBLOCK;
 const FILE_PROBES: Readonly<Record<number, Probe>> = {
   [READ]: { flags: O_RDONLY | CHECK_ONLY },
@@ -32,7 +35,10 @@ const DIRECTORY_PROBES: Readonly<Record<number, Probe>> = {
   [EXECUTE]: { flags: O_PATH, suffix: "/." },
   [WRITE | EXECUTE]: { flags: O_WRONLY | O_TMPFILE },
 };
-/** These results mean that the permissions were sufficient, or that the operation itself will fail. */
+/**
+ * The results of a trial open(2) that count as "access allowed". Either the permissions were sufficient, or the real
+ * operation will fail with the same error.
+ */
 const NOT_DENIED = new Set(["OK", "EPERM", "ENOTSUP", "EROFS", "ENOSPC", "EDQUOT"]);
 
 const OPEN_PROGRAM = `
@@ -61,7 +67,10 @@ process.on("message", ({ path, uid, gid, gids, flags, suffix = "" }) => {
   }
 });`;
 
-/** A script for a single access(2) check. That call tests the real user, which Node.js can change only once. */
+/**
+ * A script that switches to a user and calls access(2). Each check needs a new process, because access(2) tests the
+ * real user ID, which Node.js can change only once.
+ */
 const ACCESS_PROGRAM = `
 const { uid, gid, gids, rights } = JSON.parse(process.argv[1]);
 process.setgroups(gids);

@@ -23,10 +23,10 @@ export class Acls {
   /** Implements `FileSystem.permits`. If the kernel cannot decide, it refuses every file that has an ACL. */
   async permits(file: PathFile, user: User, rights: number): Promise<boolean> {
     const serverUid = process.geteuid!();
-    // The kernel checks the server's own user in each operation.
+    // Symbolic links have no ACL. The server's own user needs no check here, as the kernel checks it in each operation.
     if (file.type === "symlink" || user.uid === serverUid) return true;
     if (serverUid === 0) {
-      // There is no fast probe for this right, and detecting an ACL is much cheaper than starting Node.js.
+      // Checking execute permission on a file takes a new Node.js process, so skip the check if the file has no ACL.
       if (file.type === "file" && rights === EXECUTE && !(await this.mayHaveAcl(file))) return true;
       const question = [rights, user.uid, user.gid, ...user.gids].join();
       const decision =
@@ -66,7 +66,8 @@ export class Acls {
 
 /** Checks whether a file has an ACL. Returns undefined if neither `ls` nor `getfacl` can determine that. */
 async function hasAcl(path: string): Promise<boolean | undefined> {
-  // GNU ls prints a plus sign after the mode. BusyBox does not, so the long option makes it fail.
+  // GNU ls marks a file that has an ACL with "+" after the mode. BusyBox's ls does not, so pass a long option that it
+  // rejects, and then fall back to getfacl.
   const line = await runOnFile(path, "ls", ["-dn", "--dereference"]);
   if (line !== undefined) return line.startsWith("+", "drwxrwxrwx".length);
   const entries = await runOnFile(path, "getfacl", ["--skip-base", "--numeric"]);

@@ -18,7 +18,7 @@ export interface Identity {
   readonly firstStampNs: bigint;
   /** The file's most recently observed stamp (its birth time, or else its change time). */
   stampNs: bigint;
-  /** The number of the server's own operations in progress that can change the stamp. */
+  /** The number of the server's own operations in progress that can change the file's birth time or change time. */
   pins: number;
 }
 
@@ -71,7 +71,7 @@ export class Identities {
   confirm(known: Identity, stats: PromisesStats, hasSameName: boolean): boolean {
     if (known.id !== this.idOf(stats) || known.type !== typeOf(stats)) return false;
     const stampNs = stampOf(stats);
-    // A concurrent call may already have recorded a later stamp.
+    // Accept an earlier timestamp of this file too, because a concurrent call may already have recorded a later one.
     if (stampNs === known.stampNs || (stampNs >= known.firstStampNs && stampNs < known.stampNs)) return true;
     if (this.hasFixedStamp(stats)) return false;
     if (known.pins === 0 && !this.isChangedDirectory(stats, hasSameName)) return false;
@@ -118,8 +118,8 @@ export class Identities {
 
   private isChangedDirectory(stats: PromisesStats, hasSameName: boolean): boolean {
     if (typeOf(stats) !== "directory") return false;
-    // Without birth times, go by the name. Otherwise a directory would become stale whenever another process created a
-    // file in it.
+    // Without birth times, identify a directory by its name. Its change time is no use for that: its handle would
+    // become stale whenever another process created a file in it.
     if (!this.hasBirthTime(stats)) return hasSameName;
     // overlayfs reports one link for a directory that was copied up. The directory keeps the inode number of the
     // read-only lower layer, which cannot be reused.

@@ -12,14 +12,17 @@ export interface Place {
 }
 
 export interface Inode extends Identity {
-  /** Identifies the file in handles. It equals `id`, except below a repeated mount. */
+  /** Identifies the file in handles. It equals `id`, except below a second mount of a file system (a bind mount). */
   readonly key: bigint;
   /** The number of earlier files that had the same inode number within the same clock tick. */
   readonly generation: number;
   /** The known names, with the most recently seen first. There is at least one, but it may be out of date. */
   places: readonly Place[];
   hasHardLinks: boolean;
-  /** The number of full searches that had started when the file was last seen, or `LOST`. */
+  /**
+   * The number of searches of the whole export that had started when the file was last seen, or `LOST` if a search has
+   * failed to find the file.
+   */
   seenAt: number;
   /** Overrides the owner that the file system reports. */
   owner?: Owner | undefined;

@@ -14,7 +14,7 @@ import { deviceNumbersOf, nsOf, typeOf } from "./stats.ts";
 
 interface SearchResult {
   readonly isComplete: boolean;
-  /** The first error. If there is one, a file that was not found may still exist. */
+  /** The first error during the search. If there is one, a file that the search did not find may still exist. */
   readonly failure: unknown;
 }
 
@@ -25,7 +25,10 @@ export interface PathFile extends FileInfo, IdentifiedFile {
 
 /** At least this many of the most recently used files are remembered. */
 const INODES_KEPT = 500_000;
-/** How many entries to examine when a file has disappeared. The limit is low, because it was probably deleted. */
+/**
+ * How many directory entries to search for a file that is no longer at its known path. The limit is low, because the
+ * file was probably deleted.
+ */
 const QUICK_SEARCH_ENTRIES = 1_000;
 const REMOVED_KEPT = 10_000;
 const PLACES_KEPT = 16;
@@ -47,18 +50,18 @@ export class Inodes {
   private readonly top: Inode;
   private readonly volume: bigint;
   private readonly repeatedMounts: RepeatedMounts | undefined;
-  /** The keys of all files that were ever in `known`. */
+  /** A Bloom filter of all files that were ever in the `known` cache. */
   private readonly everKnown = new KeyFilter();
   private readonly known = new LruCache<bigint, Inode>(INODES_KEPT);
   /** The files that have an `owner`. They are never evicted, because a search could not recover the owner. */
   private readonly owned = new Map<bigint, Inode>();
   /** The files that the server has removed. */
   private readonly removed = new LruCache<bigint, Inode>(REMOVED_KEPT);
-  /** The keys that a full search did not find while the export contained `mounts`. */
+  /** The keys of files that a search of the whole export did not find. It is reset when the export's mounts change. */
   private missing = new LruCache<bigint, true>(REMOVED_KEPT);
   private mounts = "";
   private readonly searchLock = new ReadWriteLock();
-  /** The number of files in `known`, including those that it has evicted. */
+  /** The number of files in the `known` cache, plus those that the cache has evicted. */
   private fileCount = 0;
   private searchesStarted = 0;
   /** The number of the last full search that reached the end of the export. */
@@ -111,7 +114,8 @@ export class Inodes {
       !isOwn &&
       Math.abs(Date.now() - Number(stampOf(stats)) / 1e6) < CLOCK_TICK_MS
     ) {
-      // Until the clock ticks, another process could replace the file with one that has the same identity.
+      // The file is brand new, so wait for the file system's clock to tick. Until then, another process could replace
+      // it with a file that has the same inode number and timestamp, and so the same handle.
       await sleep(CLOCK_TICK_MS);
       stats = await this.fs.lstat(nativeOf(path), BIGINT);
       if (this.mayShareNumber(stats, path)) await this.requireUniqueNumber(stats, path);
@@ -164,8 +168,8 @@ export class Inodes {
   }
 
   /**
-   * Returns a number for the repeated mount that contains `place`, or 0 if there is none. Two mounts of a file need
-   * separate handles, because their options and submounts can differ.
+   * Returns a number for the second mount of a file system (such as a bind mount) that contains `place`, or 0 if there
+   * is none. Two mounts of a file need separate handles, because their options and submounts can differ.
    */
   private mountTagOf(place: Place): bigint {
     const mountPoints = this.repeatedMounts?.mountPoints();
@@ -188,7 +192,8 @@ export class Inodes {
     const isElsewhere = ({ parent, name }: Place): boolean => parent !== place.parent || name !== place.name;
     let inode = this.inodeOf(this.keyOf(stats, place));
     if (inode?.places.every(isElsewhere)) {
-      // A file that seems to have moved may be visible through a new mount instead.
+      // Reread the mount table, because a file that seems to have moved may instead be visible through a new bind
+      // mount.
       this.repeatedMounts?.refresh();
       inode = this.inodeOf(this.keyOf(stats, place));
     }
@@ -324,7 +329,10 @@ export class Inodes {
     return (await this.atKnownPlace(directory)) !== undefined;
   }
 
-  /** Runs a full search, one at a time. It continues until the cache is full, because other handles will follow. */
+  /**
+   * Searches the whole export for a file; only one such search runs at a time. Even after `isSettled` returns true, it
+   * continues until the cache is full, because clients are likely to send other unknown handles.
+   */
   private async searchExport(isSettled: () => boolean): Promise<void> {
     if (isSettled()) return;
     await this.searchLock.exclusive(async () => {
@@ -365,7 +373,7 @@ export class Inodes {
 
   private pathOf({ parent, name }: Place): string {
     if (parent === undefined) return name;
-    // A directory stays in the cache for as long as its files are used.
+    // Mark the parent directory as recently used, so that it stays in the cache for as long as its files are used.
     this.known.get(parent.key);
     return pathIn({ path: this.pathOf(parent.places[0]!) }, name);
   }

@@ -36,8 +36,8 @@ export function correctMemfs(fs: PromisesFs): PromisesFs {
       await fs.chmod(path, mode);
       await restoreTimes(fs, path, before);
     },
-    // memfs has no superuser, so the server would lose access to a file that it gave away. The adapter records
-    // the owner instead.
+    // Leave the owner of an in-memory file unchanged; the adapter records the new owner itself. memfs has no superuser,
+    // so the server would lose access to a file that belonged to another user.
     async lchown(path, uid, gid) {
       const stats = await fs.lstat(path, BIGINT);
       await (isMemoryFile(stats) ? restoreTimes(fs, path, stats) : fs.lchown(path, uid, gid));
@@ -66,13 +66,13 @@ async function lstat(fs: PromisesFs, path: Path): Promise<PromisesStats> {
   const isLink = typeOf(stats) === "symlink";
   const mode = isLink ? Number(stats.mode) | 0o777 : stats.mode;
   const size = isLink ? Buffer.byteLength(await fs.readlink(path, { encoding: "buffer" })) : stats.size;
-  // Inheriting from the original also keeps the fields that are getters.
+  // Use `stats` as the prototype of the result, because a copy would lose the fields that are getters.
   return Object.create(stats, { mode: { value: mode }, size: { value: size }, blocks: { value: undefined } });
 }
 
 /** Sets the access and modification times to those in `stats`, which also updates the change time. */
 async function restoreTimes(fs: PromisesFs, path: Path, stats: PromisesStats): Promise<void> {
-  // unionfs has no lutimes.
+  // `lutimes` is called only if it exists, because the unionfs package lacks it.
   if (isMemoryFile(stats)) await fs.lutimes?.(path, secondsOf(nsOf(stats, "a")), secondsOf(nsOf(stats, "m")));
 }
 
@@ -84,7 +84,7 @@ async function rename(fs: PromisesFs, from: string, to: string): Promise<void> {
   const moved = await fs.lstat(from, BIGINT);
   const replaced = await fs.lstat(to, BIGINT).catch(ifGone);
   if (!isMemoryFile(moved)) return fs.rename(from, to);
-  // The rename must not fail once the replaced file is gone.
+  // Check that both directories are writable first, so that the rename cannot fail after its target has been deleted.
   for (const path of [from, to]) await fs.access?.(posix.dirname(path), constants.W_OK);
   if (replaced?.ino === moved.ino) return;
   if (replaced !== undefined) await (typeOf(replaced) === "directory" ? fs.rmdir(to) : fs.unlink(to));

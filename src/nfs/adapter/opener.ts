@@ -36,19 +36,22 @@ export class Opener {
           throw fileError("ESTALE");
         return await use(open);
       } catch (error) {
-        // This is how memfs rejects a file that is too large for a buffer.
+        // memfs throws ERR_OUT_OF_RANGE for a file that is too large for a buffer. Report that as EFBIG.
         throw errnoOf(error) === "ERR_OUT_OF_RANGE" ? fileError("EFBIG") : error;
       } finally {
         await open?.close();
       }
     };
-    // Reading affects a birth time only if `OwnerAccess` changes the mode.
-    // A virtual file system may update the change time.
+    // Use `pinned` if the operation may change the timestamp that identifies the file. Even a read can do so if the
+    // server must first make the file readable, or if that timestamp is the change time of a virtual file system.
     const keepsStamp = purpose === "read" && this.identities.hasBirthTimes && file.mode & S_IRUSR;
     return keepsStamp ? operation() : this.identities.pinned(file, operation);
   }
 
-  /** Implements `FileSystem.allowedAccess`. Opening the file as a test would make overlayfs copy it. */
+  /**
+   * Returns the permissions in `wanted` that the server's process has on a file (see `FileSystem.allowedAccess`). It
+   * does not open the file as a test, because overlayfs would then copy it to the upper layer.
+   */
   async allowedAccess(file: PathFile, wanted: number): Promise<number> {
     if (file.type !== "file" && file.type !== "directory") return wanted;
     if (await this.allows(file, wanted)) return wanted;
@@ -62,12 +65,12 @@ export class Opener {
     { type, path, mode, uid, gid, inode }: PathFile,
     permissions: number,
   ): Promise<boolean> {
-    // A client executes a file by reading it.
+    // To let a client execute a file, the server needs only read permission on it.
     const needed = type === "file" && permissions & EXECUTE ? (permissions & ~EXECUTE) | READ : permissions;
     const refusal = await this.refusalOf(path, needed);
     const canBeAdded = needed === READ || needed === (type === "file" ? WRITE : EXECUTE);
     if (refusal !== "EACCES" || !canBeAdded || this.isReadOnly) return refusal === undefined;
-    // `OwnerAccess` adds a missing permission to the server's own files.
+    // Despite EACCES, the server can access a file that it owns, because `OwnerAccess` briefly adds the permission.
     const isOwn = inode.owner !== undefined || (uid === process.geteuid?.() && canRestoreMode(mode, gid));
     return isOwn && !(mode & (needed << 6)) && (await this.refusalOf(dirname(path), WRITE)) !== "EROFS";
   }

@@ -83,7 +83,8 @@ export class OwnerAccess {
         if (mode & need.bit || !canRestoreMode(mode, Number(stats.gid))) continue;
         await this.plainFs.chmod(path, mode | need.bit).then(
           () => changed.push({ path, mode }),
-          // The file belongs to another user, or is read-only. The operation reports the error.
+          // Ignore a failed chmod (another user's file, or a read-only file system). The operation reports its own
+          // error.
           () => undefined,
         );
       }

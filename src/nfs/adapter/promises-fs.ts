@@ -42,7 +42,10 @@ export interface PromisesFs {
   chmod(path: Path, mode: number): Promise<void>;
   lchown(path: Path, uid: number, gid: number): Promise<void>;
   lutimes(path: Path, atime: number, mtime: number): Promise<void>;
-  /** Without this method, clients discover that the server cannot write a file only after they have opened it. */
+  /**
+   * Checks permissions, like `fs.promises.access`. Without this method, clients discover that the server cannot write a
+   * file only after they have opened it.
+   */
   access?(path: Path, mode: number): Promise<unknown>;
   link?(from: Path, to: Path): Promise<void>;
   statfs?(

@@ -7,7 +7,7 @@ const MAX_AGE_MS = 100;
 
 /** Tracks the mounts in an export whose file system is already part of the export, such as bind mounts. */
 export class RepeatedMounts {
-  /** The results of {@link tagOf} so far. */
+  /** The identifying numbers that {@link tagOf} has assigned to mount points so far. */
   readonly tags: Set<bigint> = new Set();
   private readonly root: string;
   private paths = new Set<string>();

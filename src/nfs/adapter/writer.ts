@@ -75,16 +75,17 @@ export function writerOf(volume: Volume): FileWriter<PathFile> {
 }
 
 /**
- * overlayfs separates a name from its other hard links when it copies the file from a lower layer. A handle does not
- * say which name the client means, so a change could reach the wrong file. This triggers the copy without changing
- * the file, and fails with ESTALE if the result is a different file.
+ * Throws ESTALE if changing a file would separate it from its other hard links. overlayfs does that when it copies a
+ * file up from a lower layer. A handle does not identify one link, so the change could reach the wrong file. To find
+ * out, this function triggers the copy without changing the file.
  */
 async function requireStableLinks({ fs, identities }: Volume, file: PathFile): Promise<void> {
   if (!file.inode.hasHardLinks) return;
   const path = nativeOf(file.path);
   if (!identities.mayBeOverlay(await fs.lstat(path, BIGINT))) return;
   await identities.pinned(file, async () => {
-    // chmod is preferred, because even a chown that keeps the owner clears the set-user-ID bit.
+    // Make overlayfs copy the file up, with a chmod that changes nothing. chown is only the fallback, because it clears
+    // the set-user-ID bit even if the owner stays the same.
     const isCopied =
       file.type !== "symlink" && (await fs.chmod(path, file.mode).then(() => true, ignoring("EPERM")));
     if (!isCopied) await fs.lchown(path, -1, -1);
@@ -116,7 +117,7 @@ async function create(
         () => true,
         ignoring("EPERM", "EINVAL"),
       );
-      // Without root, the server cannot give the file away, but its creator must be able to use it.
+      // If chown failed, as it does without root, record the owner in memory so that the creator can use the file.
       if (!isStored) inodes.setOwner(file, { uid, gid });
     }
     await setAttributes(volume, file, { ...others, mode: mode === file.mode ? undefined : mode });
@@ -140,7 +141,8 @@ async function makeDirectory(
   await fs.mkdir(path, mode);
   if (acls === undefined || process.geteuid!() === 0 || canRestoreMode(parent.mode, parent.gid)) return;
   const isNarrowed = (mode & ~Number((await fs.lstat(path, BIGINT)).mode)) !== 0;
-  // The arguments of a program must be UTF-8.
+  // Keep the directory as it is if the umask removed no permission, if a default ACL may have set its mode, or if its
+  // name is not UTF-8 and so cannot be passed to a child process.
   if (!isNarrowed || nativeOf(name) !== name || (await acls.mayHaveAcl(parent))) return;
   await fs.rmdir(path);
   const args = ["-c", 'umask "$1" && exec mkdir "$3/$2"', "sh", (~mode & 0o777).toString(8), name];
@@ -158,7 +160,7 @@ async function rename(
   const { fs, identities, inodes } = volume;
   const file = await inodes.lookup(from, name);
   const replaced = await inodes.lookup(to, newName).catch(ifGone);
-  // memfs would move a directory into itself.
+  // Reject moving a directory into itself, because memfs does not check for that.
   if (`${to.path}/`.startsWith(`${file.path}/`)) throw fileError("EINVAL");
   const newPath = pathIn(to, newName);
   const move = (): Promise<void> =>
@@ -181,13 +183,15 @@ async function setAttributes(volume: Volume, file: PathFile, changes: FileChange
     await setOwner(volume, file, { uid, gid });
   if (size !== undefined) await opener.using(file, "write", (open) => open.truncate(size));
   const current = size === undefined ? file : await inodes.find(file.handle);
-  // Truncating can clear the set-user-ID bit of a file whose mode the server may not change.
+  // Skip chmod if truncating has already produced the requested mode by clearing the set-user-ID bit. The server may
+  // lack the permission to chmod the file.
   const hasMode = size !== undefined && current.mode === mode;
-  // chmod would follow a symbolic link, whose own mode has no effect.
+  // Skip symbolic links: chmod would change the link's target, and the link's own mode has no effect.
   if (mode !== undefined && !hasMode && file.type !== "symlink")
     await fs.chmod(path, hasVirtualOwner && file.type === "file" ? mode & ~(SET_UID | SET_GID) : mode);
   if ((atimeNs ?? mtimeNs) === undefined) return;
-  // The kernel's clock for file times lags behind Date.now(), so a file that is written next could seem older.
+  // For "now", let the kernel choose the time. Its clock for file times lags behind Date.now(), so with an explicit
+  // time, a file that is written later could seem older.
   if (
     changes.isTouch &&
     volume.isLocal &&
@@ -199,7 +203,8 @@ async function setAttributes(volume: Volume, file: PathFile, changes: FileChange
     await fs.lutimes(path, secondsOf(atimeNs ?? current.atimeNs), secondsOf(mtimeNs ?? current.mtimeNs));
   } catch (error) {
     if (errnoOf(error) !== "EPERM") throw error;
-    // Clients send the current time with a truncation. Only the owner can set it, but truncating has done so already.
+    // Ignore EPERM after a truncation. Clients send the current time along with it, and truncating has already set
+    // that.
     if (size !== undefined) return;
     if (!changes.isTouch || !(await touch(volume, file))) throw error;
   }
@@ -222,7 +227,8 @@ async function setTimesToNow(fs: PromisesFs, path: string): Promise<boolean> {
 
 async function setOwner({ fs, inodes }: Volume, file: PathFile, owner: Owner): Promise<void> {
   const path = nativeOf(file.path);
-  // An unchanged user or group that is recorded only in memory stays there, because the server may not store it.
+  // If the user or group is recorded only in memory and does not change, pass the value on disk to chown. The server
+  // may lack the permission to store the recorded value.
   const recorded = file.isInMemory ? undefined : file.inode.owner;
   const stored = recorded === undefined ? owner : await fs.lstat(path, BIGINT);
   const uid = owner.uid === recorded?.uid ? Number(stored.uid) : owner.uid;
@@ -240,7 +246,8 @@ async function syncMetadata(volume: Volume, ...files: readonly PathFile[]): Prom
   if (!volume.shouldSync) return;
   for (const file of files.filter(({ isInMemory }) => !isInMemory))
     await syncFileOrParent(volume, file).catch((cause) => {
-      // The client gets EIO. Other statuses would imply that nothing has changed, or make the client repeat the change.
+      // Drop the error code, so that the client gets EIO. Other statuses would imply that nothing has changed, or make
+      // the client repeat the change.
       throw new Error(`cannot sync ${file.path}: ${cause.message}`, { cause });
     });
 }
