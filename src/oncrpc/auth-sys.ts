@@ -31,7 +31,7 @@ export function authSys(claims: Partial<Omit<AuthSysCredential, "flavor">> = {})
 }
 
 function supplementaryGroups(ownGid: number): number[] {
-  // Node adds the group of the process if the system's list lacks it.
+  // Leave out the primary group, which Node's `getgroups` includes even if it is not a supplementary group.
   const groups = process.getgroups?.().filter((group) => group !== ownGid) ?? [];
   return groups.slice(0, AUTH_SYS_GIDS_MAX);
 }

@@ -17,7 +17,7 @@ export interface CallCredential {
   readonly sign?: (header: Uint8Array) => Uint8Array;
   /** If true, `onVerifier` is called for every accepted reply, even if its verifier is empty. */
   readonly expectsVerifier?: boolean;
-  /** True for a call that the runtime makes on its own. Such a call neither closes nor confirms a batch. */
+  /** True for a call that the runtime makes on its own. It neither ends nor confirms a batch of one-way calls. */
   readonly isControl?: boolean;
   /** Receives the errors with which the server rejects one-way calls. All calls of a security context share one function. */
   readonly onRejected?: (error: Error) => void;

@@ -7,11 +7,11 @@ export interface ConnectionBudget {
   takeStep(): boolean;
   /** Marks the end of a series of steps. */
   endSteps(): void;
-  /** True from a refused step until the connection is resumed. */
+  /** True from when `takeStep` returns false until the budget resumes the connection. */
   readonly isThrottled: boolean;
   /** Returns false if no further call may start until one of the connection's calls has ended. */
   hasMemory(): boolean;
-  /** Decides whether a step of this call may go ahead of the connection's waiting work. */
+  /** Whether this call, or its reply, may skip ahead of the work that is queued on the connection. */
   mayOvertake(call: Uint8Array): boolean;
 }
 

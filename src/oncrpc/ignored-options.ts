@@ -1,15 +1,17 @@
 import { isOneSlipApart, plainSpelling } from "../base/spelling.ts";
 
 /*
- * An options object often has fields of the program's own, so unknown fields are accepted. But a program must learn
- * when a security option has no effect, because it is misspelled, misplaced or not supported.
+ * Warns about security options that have no effect, because they are misspelled, misplaced or not supported. Other
+ * unknown fields are accepted, because an options object often has fields of the application's own.
  */
 
 /** Describes what a function does with its options. */
 export interface OptionUse {
   /** The options that the function reads, and whose misspellings are reported. */
   readonly reads?: readonly string[];
-  /** Options of `node:tls` whose names are too common to be reported by other functions. */
+  /**
+   * Unsupported options of `node:tls` to warn about. Their names are too generic to warn about in every options object.
+   */
   readonly unsupported?: readonly string[];
   /** Options that are already in effect. Repeating one with the same value is no mistake. */
   readonly applied?: object | undefined;
@@ -84,7 +86,10 @@ const ADVICE: ReadonlyMap<string, string> = new Map(
   SECURITY_OPTIONS.flatMap(({ names, advice }) => names.map((name) => [name, advice])),
 );
 
-/** Programs use these names for other purposes too, so only a matching value marks a security option. */
+/**
+ * Security options with generic names, which applications also use for other purposes. Such a field counts as a
+ * security option only if its value matches the pattern.
+ */
 const TELLING_VALUES: ReadonlyMap<string, RegExp> = new Map([
   ["require", /^true$/],
   ["renewal", /^function$/],

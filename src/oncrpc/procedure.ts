@@ -111,10 +111,7 @@ export interface CallContext {
    * @internal
    */
   readonly budget?: ConnectionBudget | undefined;
-  /**
-   * A handler sets this to have the reservation released when the call ends.
-   * @internal
-   */
+  /** The resources that a handler has reserved for this call. They are released when the call ends. @internal */
   reservation?: CallReservation | undefined;
 }
 

@@ -27,7 +27,10 @@ export class Backpressure {
     return this.output.unsentBytes > this.limitBytes;
   }
 
-  /** Returns the error for a call that cannot be buffered. A sender that awaits each send fails only after a stall. */
+  /**
+   * Returns the error for a call that cannot be buffered, or undefined if it can. A sender that awaits each one-way
+   * call gets an error only after nothing could be written for `timeoutMs`.
+   */
   refusal(name: string, target: string, isOneWay: boolean): RpcTransportError | undefined {
     if (isOneWay && this.stalledAtBytes === this.output.sentBytes)
       return bufferFullError(
@@ -63,7 +66,8 @@ export class Backpressure {
         }, timerDelay(this.timeoutMs));
       };
       output.flush();
-      // Even if the write succeeds at once, a loop of sends must let the event loop run.
+      // Resolve through setImmediate, so that a loop of sends lets the event loop run even if each write succeeds at
+      // once.
       output.whenSent((isSent) => setImmediate(resolve, isSent));
       if (output.isBlocked) watchProgress(output.sentBytes);
     });

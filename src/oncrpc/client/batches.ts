@@ -90,7 +90,8 @@ export class Batches {
     batch.hasFailed = true;
     const call = this.firstCallAfter(batch);
     if (call !== undefined) return { call, error: batchFailedError(call.procedure.name, cause) };
-    // If a newer batch has begun, the closing call has already failed, so no further report is needed.
+    // Save the newest batch's failure for the next call to report. For an older batch, the caller already got an error
+    // from the normal call that followed it.
     if (batch === this.unconfirmed.at(-1)) this.unreported ??= { cause, batch };
     return undefined;
   }
@@ -110,7 +111,8 @@ export class Batches {
   }
 
   private begin(xid: number): Batch {
-    // The closing call of that batch has failed, so the caller already knows that it is unconfirmed.
+    // Discard an earlier batch's unreported failure if a normal call followed that batch. That call has failed, so the
+    // caller already knows that the batch is unconfirmed.
     if (this.unreported?.batch.closingXid !== undefined) this.unreported = undefined;
     const batch: Batch = {
       firstXid: xid,
@@ -123,7 +125,10 @@ export class Batches {
     return batch;
   }
 
-  /** Finds the closing call or, if that has failed and no new batch has begun, the next call that still waits. */
+  /**
+   * Finds the pending call that must report a batch's failure: the normal call that ended the batch or, if that has
+   * failed and no new batch has begun, the next pending call.
+   */
   private firstCallAfter(batch: Batch): PendingCall | undefined {
     const { closingXid } = batch;
     if (closingXid === undefined) return undefined;

@@ -54,8 +54,8 @@ const ONE_WAY_CALL: Pick<Procedure<never, void>, "name" | "result"> = {
 };
 
 /*
- * A promise passes `resolve` and `reject` only to its executor. All promises can share one executor, since it
- * runs synchronously.
+ * The `resolve` and `reject` functions of the promise that was just created with `captureSettlers`. All promises can
+ * share that one executor, since it runs synchronously.
  */
 let newResolve: (result: never) => void;
 let newReject: (error: Error) => void;

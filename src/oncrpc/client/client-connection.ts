@@ -34,7 +34,7 @@ export interface ClientConnectionOwner {
   onError(error: unknown): void;
 }
 
-/** What the owner of a client needs to decide whether a connection is dead. */
+/** The traffic counters of a connection, from which a client's owner can decide whether the connection is dead. */
 export interface ConnectionTraffic {
   /** See `ByteStream.peer`. */
   readonly peer?: string;
@@ -164,7 +164,7 @@ export class ClientConnection implements ByteStreamReceiver, ConnectionTraffic {
   }
 
   onEnd(): void {
-    // A server that will send no more cannot reply either.
+    // The server has closed its sending side, so no more replies can arrive. Treat the connection as lost.
     this.abandon(new Error("closed by the server"));
   }
 

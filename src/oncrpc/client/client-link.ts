@@ -119,7 +119,8 @@ export class ClientLink {
       if (onConnectStep === undefined || attempt !== this.attempt) return;
       this.timer?.refresh();
       const returned: unknown = onConnectStep(steps++, performance.now() - startedMs);
-      // If the hook throws, the attempt fails. A rejected promise may come too late for that, so it is only reported.
+      // If `onConnectStep` returns a promise, only report its rejection. Unlike an exception, it may come too late to
+      // fail the connection attempt.
       if (isPromise(returned)) returned.then(undefined, (error) => this.owner.onError(error));
       startedMs = performance.now();
     };

@@ -328,7 +328,7 @@ export class RpcClient implements RpcCaller, RpcSender {
 
   private linkDown(error: RpcTransportError, wasUp: boolean): void {
     this.connection = undefined;
-    // One-way calls that never had a connection are rejected themselves, so no later call has to report them.
+    // Report unconfirmed one-way calls as lost only if there was a connection. Otherwise their own promises reject.
     if (wasUp) this.calls.batches.connectionLost(error);
     else this.calls.batches.clear();
     this.failAll(

@@ -55,7 +55,10 @@ export interface DispatcherOptions {
   readonly gss?: GssServerOptions | undefined;
   /** Denies all plaintext calls except the AUTH_TLS probe. */
   readonly requireTls?: boolean | undefined;
-  /** Denies calls in a TLS session without a verified certificate. A stream can bring such a session to `serve`. */
+  /**
+   * Denies calls in a TLS session without a verified client certificate. Such a session can come from an already
+   * encrypted stream that is passed to `RpcServer.serve`.
+   */
   readonly requireCertificate?: boolean | undefined;
   /** Receives the exceptions that `onHandlerError` throws. */
   readonly onError: OnConnectionError;
@@ -111,8 +114,8 @@ export class Dispatcher {
       return true;
     }
     if (this.isTooWeak(origin)) {
-      // RFC 9289 §4.1 leaves to policy whether to go on without TLS; RFC 5531 §9 defines the status for
-      // refusing.
+      // Deny a call that lacks the required TLS or client certificate. RFC 9289 §4.1 leaves that to the server's
+      // policy, and RFC 5531 §9 defines the status.
       denyAuth(header.xid, AuthStat.AUTH_TOOWEAK, origin);
       return true;
     }

@@ -81,7 +81,7 @@ export class GssGate {
     const isFirst = call.gssProc === RpcGssProc.RPCSEC_GSS_INIT;
     if (isFirst || call.gssProc === RpcGssProc.RPCSEC_GSS_CONTINUE_INIT) {
       const served = proc === 0 ? this.unfinished(isFirst, call.handle, origin) : undefined;
-      // Not RPCSEC_GSS_CREDPROBLEM, which RFC 2203 §5.2.3.2 rules out here.
+      // Deny a failed context creation with AUTH_REJECTEDCRED. RFC 2203 §5.2.3.2 forbids RPCSEC_GSS_CREDPROBLEM for it.
       if (served === undefined) denyAuth(xid, AuthStat.AUTH_REJECTEDCRED, origin);
       else {
         origin.callBegan();

@@ -233,7 +233,7 @@ export class GssSession {
           this.rpc.call(sealed, undefined, options),
         );
     } catch {
-      // A failure is harmless, because the server eventually evicts the context.
+      // Ignore a failed request to destroy the context, because the server eventually evicts the context anyway.
     }
     this.retire();
   }
@@ -284,7 +284,7 @@ export class GssSession {
       },
       result: {
         encode: (writer, value) => result.encode(writer, value),
-        // Reuse the reader, to keep the program's strictness options.
+        // Decode the unwrapped bytes with the same reader, so that the application's XDR options still apply.
         decode: (reader) => {
           reader.reset(opened(context, protection, seqNum, reader.rest()));
           return result.decode(reader);

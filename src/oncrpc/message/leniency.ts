@@ -1,6 +1,6 @@
 import type { XdrError, XdrErrorCode, XdrReaderOptions } from "../../xdr/index.ts";
 
-/** Deviations from the `.x` file that other implementations have, and that the `xdr` options accept. */
+/** Maps each decoding error to the `xdr` option that tolerates it, for peers that deviate from the `.x` file. */
 const OPTIONS: { readonly [Code in XdrErrorCode]?: keyof XdrReaderOptions } = {
   XDR_TRAILING: "allowTrailingBytes",
   XDR_BAD_ENUM: "allowUnknownEnums",

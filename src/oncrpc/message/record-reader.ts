@@ -25,7 +25,10 @@ export const DEFAULT_FRAGMENTS_LIMIT: number = 1024;
 
 const HEADER_BYTES = 4;
 const LENGTH_MASK = 0x7fff_ffff;
-/** Larger fragments cost little per byte, so `recordLimitBytes` is enough to bound their number. */
+/**
+ * Only fragments below this size count towards `fragmentsLimit`. Larger fragments cost little per byte, so
+ * `recordLimitBytes` is enough to bound their number.
+ */
 const SMALL_FRAGMENT_BYTES = 512;
 const JOINED_BYTES_MIN = 4096;
 const GROWTH_FACTOR = 4;
@@ -188,12 +191,12 @@ export class RecordReader {
   }
 
   private grow(needed: number): boolean {
-    // Geometric growth keeps copying linear; there is no use in exceeding the announced size.
+    // Grow the buffer geometrically to keep copying linear, but not beyond the size in the fragment's header.
     const announced = this.joinedBytes + this.fragmentRemaining;
     const capacity = Math.min(announced, Math.max(needed * GROWTH_FACTOR, JOINED_BYTES_MIN));
     const more = capacity - this.joined.length;
     if (this.budget?.take(more) === false) this.abandon();
-    // To free memory, the budget may have evicted this reader's own record.
+    // `take` may have freed memory by discarding this reader's own record. In that case, give the new memory back.
     else if (this.violation !== undefined) this.budget?.give(more);
     if (this.violation !== undefined) return false;
     // Uninitialized memory is safe here, because every byte is overwritten before the record is returned.
@@ -239,7 +242,10 @@ export class RecordReader {
   }
 }
 
-/** Unlike `Buffer.concat`, this never returns a part of Node's shared pool, so the result can be transferred. */
+/**
+ * Concatenates `parts`. Unlike `Buffer.concat`, it avoids Node's shared pool, so the result can be transferred to
+ * another thread.
+ */
 function concatenate(parts: readonly Uint8Array[], totalBytes: number): Uint8Array {
   const whole = Buffer.allocUnsafeSlow(totalBytes);
   let at = 0;

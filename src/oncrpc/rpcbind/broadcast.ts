@@ -39,7 +39,7 @@ export async function* broadcast<Args, Result>(
       const ownResult = decodeXdr(procedure.result, result.res, options.xdr);
       yield { from: { host: from.host, port: result.port }, result: ownResult };
     } catch (error) {
-      // A server with another `.x` file must not hide the replies of the others.
+      // Skip a reply that cannot be decoded, so that one server with a different `.x` file does not end the broadcast.
       if (!(error instanceof XdrError)) throw error;
     }
   }

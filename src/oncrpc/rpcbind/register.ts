@@ -38,7 +38,10 @@ const RPCBIND_TIMEOUT_MS = 5_000;
 /** The timeout for the ping that checks whether a registered local server is still running. */
 const PING_TIMEOUT_MS = 1_000;
 
-/** This process's newest registration of each entry, for servers that restart at the same address. */
+/**
+ * This process's newest registration of each rpcbind entry. It keeps an old server from unregistering a successor that
+ * has the same address.
+ */
 const newest = new Map<string, RpcbindRegistration>();
 
 /**
@@ -95,7 +98,7 @@ export function checkedAddress(program: ServedProgram): string {
 function isEntryOf({ prog, vers, netid, at }: ServedProgram, entry: Registration): boolean {
   if (entry.prog !== prog || entry.vers !== vers || entry.netid !== netid) return false;
   if (entry.address === toUniversalAddress(addressFor(netid, at))) return true;
-  // A version 2 port mapper stores neither the host nor the owner.
+  // A version 2 port mapper stores neither the host nor the owner, so match its entries by port alone.
   return (
     entry.owner === "unknown" &&
     "port" in at &&
@@ -106,7 +109,8 @@ function isEntryOf({ prog, vers, netid, at }: ServedProgram, entry: Registration
 async function registerAll(programs: readonly ServedProgram[], rpcbind: RpcbindClient): Promise<void> {
   // SET also succeeds for an identical entry, such as that of another cluster worker. A rollback must keep that entry.
   const existing = programs.length > 1 ? await rpcbind.dump().catch(() => []) : [];
-  // Workers share TCP ports but not UDP ports. If two start together, the loser then fails before it touches TCP.
+  // Register UDP first. `node:cluster` workers share TCP ports but may have different UDP ports, so if two start
+  // together, the loser fails before it touches the shared TCP entry.
   const isUdp = ({ netid }: ServedProgram): boolean => netid.startsWith("udp");
   const udpFirst = [...programs.filter(isUdp), ...programs.filter((program) => !isUdp(program))];
   const done: ServedProgram[] = [];

@@ -301,7 +301,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   private take(records: readonly Uint8Array[]): void {
     for (const record of records) {
       if (this.state === "open" && this.held.length === 0 && this.mayServe(record)) this.serve(record);
-      // After a probe for TLS, records are only kept, so that the handshake can check that there are none.
+      // After an AUTH_TLS probe, queue records without executing them. The connection closes if there are any.
       else if (this.state === "securing") this.held.add(record);
       else if (!isCall(record)) this.takeReply(record);
       else if (this.state !== "open") this.dropCall(record);
@@ -444,7 +444,8 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   private pauseOrResume(): void {
     // Replies to callbacks may arrive behind queued calls, so keep reading until `recordLimitBytes` are queued.
     const seeksReplies = this.dependsOnReading && this.held.bytes < this.limits.recordLimitBytes;
-    // A paused stream does not report its end, which may be the only event that frees the calls in flight.
+    // Keep reading while handlers listen for a disconnect (`onGone`), because a paused stream does not report its end.
+    // That may be the only event that ends their calls.
     const seeksEnd = this.hasRoom && !this.goneListeners.isEmpty;
     const readsAhead =
       seeksReplies || ((seeksEnd || this.budget !== undefined) && this.held.bytes < READ_AHEAD_BYTES);

@@ -47,7 +47,8 @@ function connectSharing(to: NetConnectOpts): Socket {
     const chunk = Buffer.allocUnsafe(length);
     chunk.set(new Uint8Array(buffer, 0, length));
     socket.emit("data", chunk);
-    // A `resume` starts reading in the next tick, whether or not a `pause` has followed it.
+    // Return false to stop reading if the socket is paused. Node starts reading in the tick after a `resume`, even if
+    // `pause` has been called since.
     return !socket.isPaused();
   };
   const socket = connect({ ...to, onread: { buffer: readBuffer, callback } });

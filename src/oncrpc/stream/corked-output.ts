@@ -2,7 +2,10 @@ import { XdrWriter } from "../../xdr/index.ts";
 import type { ByteStream } from "./byte-stream.ts";
 
 const NEW_BUFFER_BYTES = 4096;
-/** A larger write is split, so that the peer's progress is visible; its buffer is not reused. */
+/**
+ * The maximum size of one write to the stream. Larger output is split, so that the peer's progress in reading it is
+ * visible, and its buffer is not reused.
+ */
 const PART_BYTES = 256 * 1024;
 const NO_BYTES = new Uint8Array(0);
 

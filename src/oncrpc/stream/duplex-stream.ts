@@ -71,7 +71,7 @@ export class DuplexStream implements ByteStream {
     this.receiver = receiver;
     this.listen();
     const { duplex } = this;
-    // The stream does not repeat events that it emitted earlier.
+    // If the stream has already closed or ended, notify the receiver here, because those events are not emitted again.
     if (duplex.destroyed) {
       this.error ??= duplex.errored ?? undefined;
       setImmediate(this.emitClose);
@@ -191,7 +191,7 @@ export class DuplexStream implements ByteStream {
 export function duplexStream(duplex: Duplex, peer: string = peerOf(duplex)): ByteStream {
   if (duplex.readableObjectMode || duplex.writableObjectMode || duplex.readableEncoding !== null)
     throw new TypeError("an RPC connection needs a stream of bytes, not of objects or text");
-  // Calls that arrived before the end of the input must still be executed and answered.
+  // Stay writable after the input ends, so that the calls that have already arrived can still be answered.
   duplex.allowHalfOpen = true;
   ensureClose(duplex);
   return new DuplexStream(duplex, "stream", peer, false);

@@ -47,7 +47,7 @@ export function listenSocket(
     });
     server.on("error", (error) => reject(listenFailed(name, error)));
     try {
-      // For a descriptor, Node reads the backlog only from this argument.
+      // Pass the backlog as a separate argument, because Node ignores the `backlog` option for a file descriptor.
       server.listen(on, BACKLOG, () => resolve(server));
     } catch (error) {
       reject(listenFailed(name, error));

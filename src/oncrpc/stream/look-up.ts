@@ -4,7 +4,10 @@ import { errnoOf } from "../../base/system-error.ts";
 
 /** How long to wait for a lookup before using the name's previous addresses. A cached DNS answer arrives sooner. */
 const PATIENCE_MS = 250;
-/** The result of a lookup that took this long is reused, because another pending lookup would delay the program's exit. */
+/**
+ * A DNS lookup that takes this long counts as slow, and its result is reused for `REUSE_MS`. Repeating it could leave a
+ * lookup pending, which would delay the program's exit.
+ */
 const SLOW_MS = 1_000;
 const REUSE_MS = 5_000;
 /** The maximum number of cached host names, more than a program normally uses. The least recently used is evicted. */
@@ -26,7 +29,7 @@ interface Name {
 }
 
 export interface SharedLookUp extends LookupFunction {
-  /** The state of a name that was looked up for any address family. */
+  /** Returns the cached addresses and pending lookup of a host name, for lookups that accept both IPv4 and IPv6. */
   stateOf(host: string): Readonly<Name> | undefined;
 }
 
@@ -95,7 +98,7 @@ export function sharedLookUp(
 const lookUp = sharedLookUp((host, options, callback) => {
   void import("node:dns")
     .then(({ default: dns }) => {
-      // The same hints as in `net.connect`.
+      // Pass the same getaddrinfo flags as `net.connect` does.
       const hints = options.family === 0 && process.platform !== "win32" ? dns.ADDRCONFIG : 0;
       dns.lookup(host, { ...options, hints }, callback);
     })

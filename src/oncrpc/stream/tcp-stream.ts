@@ -67,7 +67,7 @@ export async function connectTcp(
     return await connectTo(first);
   } catch (error) {
     if (signal.aborted) throw error;
-    // The second address failed too; the first error is just as informative.
+    // Try the IPv6 loopback address. If that fails too, report the error from IPv4.
     return connectTo(second).catch(() => Promise.reject(error));
   }
 }

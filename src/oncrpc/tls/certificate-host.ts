@@ -7,7 +7,8 @@ import { isIP } from "node:net";
  * a wildcard.
  */
 export function isForHost(certificate: X509Certificate, host: string): boolean {
-  // Node throws at the zone of an address (`%eth0`) and at a NUL; to OpenSSL a leading dot is a wildcard.
+  // Reject a leading dot, which OpenSSL treats as a wildcard, and a NUL, which makes Node throw. Node also throws for
+  // an IPv6 zone (`%eth0`), so that is removed below.
   if (host.startsWith(".") || host.includes("\0")) return false;
   const found = isIP(host)
     ? certificate.checkIP(host.replace(/%.*/, ""))

@@ -35,7 +35,7 @@ export type ClientPolicy = "unrequested" | "lenient" | "optional" | "required";
 /** Combines the options, and warns about each one that does not take effect. */
 export function clientPolicyOf(options: ClientPolicyOptions): ClientPolicy {
   const { clientCertificates, requestCert, rejectUnauthorized } = options;
-  // Node compares with true and false in the same way.
+  // As in `node:tls`, only the exact values true and false count, not other truthy or falsy values.
   const isLenient = rejectUnauthorized === false;
   if (requestCert === true && !isLenient) {
     if (clientCertificates === "optional")

@@ -99,7 +99,7 @@ export class TlsAcceptor {
 
   private handshake(plain: Duplex, events: TlsUpgradeEvents, fail: (error: unknown) => void): void {
     const isHalfOpen = plain.allowHalfOpen;
-    // A client that ends its side in the middle of a handshake will not complete it.
+    // Close the connection if the client ends its side during the handshake, because it can then never complete.
     plain.allowHalfOpen = false;
     const failed = (error: Error, socket: TLSSocket): void => {
       socket.destroy();
@@ -128,7 +128,7 @@ export class TlsAcceptor {
       const [first, second] = args;
       const isSecured = event === "secureConnection" && first instanceof TLSSocket;
       const isFailed = event === "tlsClientError" && isError(first) && second instanceof TLSSocket;
-      // One failure may be reported several times.
+      // Handle only the first outcome of the handshake, because Node may report one failure several times.
       if (isSettled || !(isSecured || isFailed)) return;
       isSettled = true;
       if (isSecured) contain(() => succeeded(first), fail);
@@ -162,7 +162,7 @@ export class TlsAcceptor {
   }
 
   private rejection(socket: TLSSocket): Error {
-    // Node's typings say Error, but it is a code.
+    // `authorizationError` is an error code string, although Node's typings declare an Error.
     const code = String(socket.authorizationError);
     const problem = certificateProblem(code, "clientAuth") ?? code;
     const hint =

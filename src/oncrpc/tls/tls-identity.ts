@@ -112,7 +112,8 @@ function revocationListsOf(crl: Pem | readonly Pem[]): string[] {
       throw new RpcTlsOptionsError(
         "tls: crl has no revocation list in PEM form; pass the contents of the file, not its name",
       );
-    // A file that is still being written must not lose its last list unnoticed.
+    // Reject a list without its END line, as in a file that is still being written. It would otherwise be skipped
+    // silently.
     if (blocks.length !== text.split("-----BEGIN X509 CRL").length - 1)
       throw new RpcTlsOptionsError("tls: crl has an incomplete revocation list");
     return blocks;

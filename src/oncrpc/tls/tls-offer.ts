@@ -83,7 +83,7 @@ export class TlsOffer {
   private readonly semaphore: Semaphore;
   private handshakesDone = 0;
   private handshakesFailed = 0;
-  /** Renewals are numbered, so that a slow one cannot replace the identity from a later one. */
+  /** The sequence number of the latest certificate renewal. It keeps a slow renewal from overwriting a later one. */
   private lastStarted = 0;
   private lastApplied = 0;
   private lastWarning: string | undefined;
@@ -112,8 +112,8 @@ export class TlsOffer {
     );
     if (this.policy === "required" && options.ca === undefined) {
       if (options.clientCertificates === "required") throw new RpcTlsOptionsError(CA_MISSING);
-      // These options are valid in `node:tls`, so only warn. Unlike Node, do not trust public CAs, which sign for
-      // anybody.
+      // `requestCert` without `ca` is valid in `node:tls`, so only warn. Unlike Node, do not fall back to the public
+      // CAs, which sign certificates for anybody.
       warnOfOption("tls has requestCert: true without the ca option, so every client is rejected");
     }
   }

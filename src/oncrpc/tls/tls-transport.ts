@@ -74,7 +74,9 @@ export interface TlsClientOptions extends TlsCommonOptions, LocalEnd {
 
 /** The server ended the connection right after the handshake, which is how TLS 1.3 refuses a client certificate. */
 export class TlsRefusedError extends RpcTransportError {
-  /** Holds the server's verified certificate, from which a caller may work out the reason. */
+  /**
+   * The TLS session. It has the server's verified certificate, which can help to explain why the client was refused.
+   */
   readonly session: TlsSession;
 
   constructor(message: string, session: TlsSession, cause: unknown) {
@@ -96,7 +98,7 @@ const OPTION_NAMES: readonly (keyof TlsClientOptions)[] = [
 /** The options with which `tls.connect` opens its socket. */
 const SOCKET_OPTION_NAMES = ["host", "port", "path", "socket", "lookup", "timeout"];
 
-/** A reply without results has at most 436 bytes (RFC 5531 §9). */
+/** The size limit for the reply to the AUTH_TLS probe. A reply without results has at most 436 bytes (RFC 5531 §9). */
 const REPLY_LIMIT_BYTES = 512;
 
 /**
@@ -257,7 +259,8 @@ class TlsAttempt {
     try {
       await handshakeOf(secured);
     } catch (error) {
-      // A rejected server certificate is final. A second connection would only offer a way around it.
+      // If a handshake without the AUTH_TLS probe failed, reconnect and send the probe. Do not retry if the server's
+      // certificate was rejected, because a second connection would only offer a way around that check.
       if (!hasProbed && !secured.authorizationError) throw new ProbeNeededError();
       throw thrown ?? this.failure("TLS_FAILED", this.explain(error as Error), error);
     }
@@ -299,7 +302,8 @@ class TlsAttempt {
     const details = outcome.outcome === "secured" ? outcome.session.cipher : outcome.reason;
     log("%s: TLS: %s: %s", outcome.peer, outcome.outcome, details);
     const returned: unknown = this.options.onOutcome?.(outcome);
-    // If the hook throws, the attempt fails. A rejected promise may come too late for that, so it is only reported.
+    // If `onOutcome` returns a promise, only warn about its rejection. Unlike an exception, it may come too late to
+    // fail the connection attempt.
     if (isPromise(returned)) returned.then(undefined, (error) => warn(error, this.target));
   }
 }

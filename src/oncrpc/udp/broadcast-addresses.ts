@@ -1,7 +1,7 @@
 import { isIPv4 } from "node:net";
 import { networkInterfaces } from "node:os";
 
-/** A network with a longer prefix has no broadcast address (RFC 3021). */
+/** The longest prefix of an IPv4 network that has a broadcast address (RFC 3021). */
 const PREFIX_BITS_MAX = 30;
 
 /** The broadcast address of each IPv4 network that this machine is on. */

@@ -44,8 +44,8 @@ export class ByteRing {
     const { head } = this;
     if (oldestStart === undefined) return 0;
     if (length === 0) return head;
-    // The ring never fills up to the oldest piece, so that head and oldestStart are equal only when all pieces are
-    // empty.
+    // Always leave a gap before the oldest piece, so that `head === oldestStart` means an empty ring and never a full
+    // one.
     if (head < oldestStart) return head + length < oldestStart ? head : undefined;
     if (head + length <= this.bytes.length) return head;
     return length < oldestStart ? 0 : undefined;

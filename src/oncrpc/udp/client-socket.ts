@@ -4,7 +4,10 @@ import { fromLocalPort } from "../stream/local-end.ts";
 import { bindUdp, createUdpSocket, setReceiveBuffer } from "./udp-socket.ts";
 import type { UdpOrigin } from "./udp-target.ts";
 
-/** How long a datagram may go unanswered before a probe follows it. The delay doubles until there is a reply. */
+/**
+ * How long a call may go unanswered before a null call tests whether the server's port is reachable. The delay doubles
+ * until there is a reply.
+ */
 const PROBE_DELAY_MIN_MS = 100;
 const PROBE_DELAY_MAX_MS = 10_000;
 /** The start of every call: xid, mtype, rpcvers, prog and vers (RFC 5531 §9). */
@@ -39,7 +42,10 @@ export class ClientSocket {
   private probeTimer: NodeJS.Timeout | undefined;
   private probeDelayMs = PROBE_DELAY_MIN_MS;
   private server: HostPort;
-  /** Which source addresses are accepted. "learned" is the server's address, after a reply came from it. */
+  /**
+   * The source addresses from which replies are accepted: "any", or only the called address. That restriction applies
+   * from the start ("called"), or since a reply came from that address ("learned").
+   */
   private accepted: "any" | "learned" | "called" = "any";
   private isConnected = false;
 
@@ -55,7 +61,9 @@ export class ClientSocket {
     return { host: address, port };
   }
 
-  /** Whether this socket now ignores replies that a new socket would accept. */
+  /**
+   * Whether the socket has stopped accepting replies from other addresses, because one came from the called address.
+   */
   get hasLearnedAddress(): boolean {
     return this.accepted === "learned";
   }
@@ -67,7 +75,7 @@ export class ClientSocket {
     this.probe = probe;
     await bindUdp(probe, 0, localAddress);
     await connectUdp(probe, this.server);
-    // Connecting has selected the source address, and has put the server's address into its canonical form.
+    // Take the local source address, and the canonical form of the server's address, from the connected socket.
     const source = probe.address().address;
     this.server = { host: probe.remoteAddress().address, port: this.server.port };
     const bindAddress = this.acceptsAnyPort ? localAddress : source;
@@ -78,7 +86,7 @@ export class ClientSocket {
     probe.on("error", (error) => this.owner.onError(error));
     probe.on("message", () => this.acceptOnly("learned"));
 
-    // If the system routes a call from an address to itself, it routes the reply in the same way.
+    // If the source address is also the server's address, the reply comes from it too, so no other need be accepted.
     const isToItself = localAddress === undefined && source === this.server.host;
     if (this.acceptsAnyPort) this.closeProbe();
     if (anyAddress === false || (anyAddress !== true && isToItself)) this.acceptOnly("called");
@@ -117,7 +125,7 @@ export class ClientSocket {
       this.owner.onHeard();
       this.owner.onMessage(message);
     } else if (this.accepted === "any" && this.owner.onMessage(message)) {
-      // Only the xid shows that this datagram came from the server.
+      // The datagram came from another address, but its xid matches a pending call, so the server is reachable.
       this.cancelProbe();
       this.owner.onHeard();
     }

@@ -47,7 +47,7 @@ export class UdpLink {
   private places: readonly HostPort[] = [];
   /** Sockets for previous addresses. Calls stay on their socket, so that the server recognises retransmissions. */
   private readonly retired = new Set<DatagramSocket>();
-  /** Since when the address has been under suspicion: it is new, or a call has timed out. Any reply clears this. */
+  /** The time at which this address came into use or a call to it timed out, or undefined if it has replied since. */
   private silentSinceMs: number | undefined;
   private shouldMove = false;
   private shouldLookUp = false;
@@ -110,7 +110,8 @@ export class UdpLink {
   reviewAddress(): void {
     if (!this.shouldLookUp || !this.isUp) return;
     this.shouldLookUp = false;
-    // With one address, a new socket helps if the server has begun to reply from another address.
+    // Move to the server's next address. Even with only one address, replace a socket that accepts replies only from
+    // it, because the server may have begun to reply from another.
     if (this.shouldMove && (this.places.length > 1 || this.socket!.hasLearnedAddress)) {
       const next = this.places.findIndex((place) => this.isCurrent(place)) + 1;
       this.retireSocket();
@@ -175,7 +176,8 @@ export class UdpLink {
       const rank = ({ host }: HostPort): number => this.places.findIndex((known) => known.host === host);
       this.places = places.toSorted((a, b) => rank(a) - rank(b));
       if (places.some((place) => this.isCurrent(place))) return;
-      // A new port on the same host means that the server has restarted, so the waiting calls follow it.
+      // A new port on the same host means that the server has restarted. Close the old socket, so that pending calls
+      // are resent to the new port.
       if (places[0]!.host === this.place?.host) this.closeSocket();
       else this.retireSocket();
       this.tryInOrder(places);

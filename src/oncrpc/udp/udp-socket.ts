@@ -13,7 +13,7 @@ export const UDP_MESSAGE_MAX = 65_507;
 /** The datagram buffer size of standard C RPC programs: libtirpc's `UDPMSGSIZE`. */
 export const UDP_MESSAGE_STOCK = 8800;
 
-/** Large enough to queue several hundred datagrams while the process is busy. */
+/** The default size of a socket's receive buffer. It holds several hundred datagrams while the process is busy. */
 const DEFAULT_RECEIVE_BUFFER_BYTES = 1 << 20;
 
 /**
@@ -26,7 +26,7 @@ export function createUdpSocket(ip: string, ipv6Only: boolean = false, reuseAddr
     type: isIPv6(ip) ? "udp6" : "udp4",
     // The system rejects this option for IPv4.
     ipv6Only: ipv6Only && isIPv6(ip),
-    // The socket is only given IP addresses. A look-up would delay each datagram by a turn.
+    // Bypass DNS, since the socket is only given IP addresses. Node's lookup would delay each datagram by a tick.
     lookup: (address, family, done) => done(null, address, Number(family)),
   });
 }

@@ -6,7 +6,10 @@ import { describeSystemError } from "../../base/system-error.ts";
 
 const log = logFor("oncrpc:server");
 
-/** An unusual loopback address. Workers share listeners by address, so the program must not use the same one. */
+/**
+ * The address of `KeyServer`. It is an unusual loopback address, because `node:cluster` shares listeners by address,
+ * and it must not collide with one of the application's.
+ */
 const KEY_SERVER_HOST = "127.83.85.78";
 
 /** The workers of one `node:cluster` primary. */
@@ -22,7 +25,7 @@ let joined: Promise<WorkerGroup | undefined> | undefined;
 /** Returns the group of this process, or undefined if it is not a connected worker on Linux. */
 export async function workerGroup(): Promise<WorkerGroup | undefined> {
   const { worker } = loadBuiltin("node:cluster");
-  // A `WorkerLock` is an abstract socket, which only Linux has.
+  // Sharing a UDP port requires Linux, because the workers' lock is an abstract Unix-domain socket.
   if (process.platform !== "linux" || !worker?.isConnected() || worker.exitedAfterDisconnect)
     return undefined;
   joined ??= join();
@@ -32,7 +35,7 @@ export async function workerGroup(): Promise<WorkerGroup | undefined> {
 /** Makes the primary emit `listening` for a UDP port, as it does for the sockets that it binds itself. */
 export function reportListening(address: string, port: number): void {
   const addressType = address.includes(":") ? "udp6" : "udp4";
-  // Node has no public call for this. The callback ignores the error if the primary has gone.
+  // Send the internal message of `node:cluster`, as there is no public API. Ignore the error if the primary has exited.
   process.send?.({ cmd: "NODE_CLUSTER", act: "listening", addressType, address, port, fd: -1 }, () => {});
 }
 
@@ -58,7 +61,7 @@ function join(): Promise<WorkerGroup | undefined> {
   return new Promise((resolve) => {
     const server = new KeyServer();
     const controller = new AbortController();
-    // Each UDP port of the worker adds a listener.
+    // Lift the limit on listeners, because each UDP port of this worker adds one to the signal.
     setMaxListeners(0, controller.signal);
     server.on("keys", () => resolve({ secret: server.getTicketKeys(), disconnecting: controller.signal }));
     server.on("close", () => controller.abort());

@@ -4,10 +4,13 @@ import { connect, createServer, type Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { errnoOf } from "../../base/system-error.ts";
 
-/** How long the holder may take to answer. It can be a worker whose event loop is blocked. */
+/** How long to wait for the lock's holder to respond. It is long, because that worker's event loop may be blocked. */
 const ANSWER_TIMEOUT_MS = 30_000;
 const RETRY_MS = 10;
-/** Any local process can connect to the lock. The limit is far above the number of workers. */
+/**
+ * The maximum number of connections to the lock's socket, which any local process can reach. It is far above the number
+ * of workers.
+ */
 const CONNECTIONS_LIMIT = 1024;
 const CHALLENGE_BYTES = 16;
 
@@ -82,7 +85,7 @@ export class WorkerLock {
       if (errnoOf(error) === "EADDRINUSE") return undefined;
       throw error;
     }
-    // If a connection cannot be accepted, its worker tries again.
+    // Ignore a failure to accept a connection, because the connecting worker tries again.
     server.on("error", () => {});
     const release = (): void => {
       server.close();
@@ -91,7 +94,7 @@ export class WorkerLock {
     return { announce, release };
   }
 
-  /** Returns undefined unless a correctly signed answer arrives. */
+  /** Sends a random challenge to the lock's holder. Returns undefined unless a correctly signed response arrives. */
   private askHolder(deadlineMs: number, signal: AbortSignal): Promise<AwaitedLock | undefined> {
     return new Promise((resolve) => {
       signal.throwIfAborted();

@@ -78,7 +78,7 @@ class WorkerPort implements UdpPort {
     if (!isInherited(this.place)) this.place = { ...this.place, ...this.address };
     if (role !== undefined) void this.standBy(role);
     const { disconnecting } = this.group;
-    // The server must receive this port before the port can close.
+    // If the worker is already disconnecting, defer the close, so that the server has registered this port by then.
     if (disconnecting.aborted) setImmediate(this.disconnect);
     else disconnecting.addEventListener("abort", this.disconnect);
     reportListening(this.address.host, this.address.port);
@@ -99,7 +99,7 @@ class WorkerPort implements UdpPort {
     else this.listener.abandon();
   }
 
-  /** A disconnecting worker must let go of the port, or it would neither exit nor let another worker serve. */
+  /** Closes the port when this cluster worker disconnects, so that it can exit and another worker can take over. */
   private readonly disconnect = (): void => {
     setTimeout(() => this.abandon(), timerDelay(this.owner.closeTimeoutMs)).unref();
     this.close();
@@ -111,7 +111,7 @@ class WorkerPort implements UdpPort {
       throw listenFailed(describePlace(this.place), error);
     });
     if (lock !== undefined && "released" in lock) return lock;
-    // If an unrelated process has taken the lock's name, binding the port still admits only one worker.
+    // `lock` is undefined if an unrelated process has taken its name. Serve anyway: only one worker can bind the port.
     try {
       await this.serve(lock);
     } catch (error) {
@@ -137,14 +137,15 @@ class WorkerPort implements UdpPort {
     let awaited: AwaitedLock | undefined = first;
     while (awaited !== undefined) {
       if (announcedAddress(awaited).port !== this.address.port) {
-        // A new worker acquired the lock for port 0 during a takeover, and got another port. Keep serving the old one.
+        // The lock now belongs to a new worker that asked for port 0 and got a different port. Switch to a lock that is
+        // named after the old port, so that the old port is still served.
         this.lock = new WorkerLock(this.group.secret, `${this.name} ${this.address.port}`);
         awaited.stopWaiting();
       }
       await awaited.released;
       awaited = await this.takeOver();
     }
-    // No socket has adopted the descriptor, so none will close it.
+    // Close the inherited descriptor if this worker never served it, because no socket exists that would close it.
     if (this.listener === undefined && isInherited(this.place)) closeSync(this.place.fd);
   }
 
@@ -193,7 +194,9 @@ function portName(place: Place, programs: readonly number[]): string {
   }
 }
 
-/** The inode identifies a socket, whichever descriptor it has in each worker. */
+/**
+ * Returns the inode number of an inherited socket, which is the same in every worker even if the descriptor differs.
+ */
 function inodeOf(inherited: InheritedSocket): number {
   const description = describePlace(inherited);
   try {
