@@ -161,7 +161,8 @@ export class Binder {
       throw new CallRefusal("other versions", { acceptStat: AcceptStat.PROG_MISMATCH, mismatchInfo });
     }
     const address = addressFor(entry, "", caller);
-    // The caller has already reached rpcbind itself, so rpcbind's own registered address does not matter.
+    // Refuse to forward to a program that the caller could not reach directly. rpcbind itself is exempt, because the
+    // caller has already reached it.
     if (address === undefined && prog !== RPCBPROG)
       throw new CallRefusal("the program listens only on loopback", { acceptStat: AcceptStat.PROG_UNAVAIL });
     return { entry, address: address ?? entry.address, results: await this.passing.pass(entry, call) };

@@ -75,7 +75,8 @@ export class CallerIdentity {
     });
     const tables = await Promise.all(SOCKET_TABLES.map((path) => readFile(path, "utf8").catch(() => "")));
     const uid = userOfConnection(tables, client, this.port);
-    // If the caller has broken off the connection, another program may have its port by now.
+    // Let the event loop report a disconnect. If the caller has gone, its port may now belong to another user's
+    // program.
     await new Promise((resolve) => setImmediate(resolve));
     await new Promise((resolve) => setImmediate(resolve));
     release();

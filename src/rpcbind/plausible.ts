@@ -3,12 +3,12 @@ import { addressMismatch, transportOf } from "../oncrpc/rpcbind/netid.ts";
 
 /* Validates registrations, because other clients will print the registered addresses and connect to them. */
 
-/** Printable ASCII without spaces; the longest names in use have nine characters. */
+/** Matches a valid netid: up to 16 printable ASCII characters without spaces. The longest in use have nine. */
 const NETID = /^[\x21-\x7e]{1,16}$/;
 const ADDRESS = /^[\x21-\x7e]+$/;
-/** A socket path may also have spaces and non-ASCII text, but no control characters or line breaks. */
+/** Matches a valid socket path. It may have spaces and non-ASCII text, but no control characters or line breaks. */
 const PATH = /^\/[^\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}]*$/u;
-/** The longest address is the path of a Unix-domain socket (unix(7)). */
+/** The maximum length of a registered address, which is that of a Unix-domain socket's path (unix(7)). */
 const ADDRESS_BYTES_MAX = 107;
 
 /**

@@ -34,7 +34,8 @@ export class Registry {
     const present = this.findExact(entry);
     if (present !== undefined) {
       if (present.address !== entry.address) return false;
-      // A restarted server takes over the entry, so that its predecessor no longer recognizes it as its own.
+      // Replace an identical entry with the new object, so that a restarted server's predecessor does not unregister
+      // it.
       if (present.owner.name === entry.owner.name && present.owner.isProven === entry.owner.isProven)
         this.entries[this.entries.indexOf(present)] = entry;
       return true;

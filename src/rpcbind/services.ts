@@ -161,7 +161,7 @@ function lookUp(
   const caller = callerOf(context);
   const program = { prog: rProg, vers: rVers, netid: caller.netid };
   const address = binder.lookUp(version, program, rAddr, caller, isExact);
-  // A string is its length, its bytes, and padding (RFC 4506 §4.11).
+  // Compute the XDR size of the address: a four-byte length, the bytes and their padding (RFC 4506 §4.11).
   const resultBytes = 4 + Math.ceil(address.length / 4) * 4;
   if (mayBeAnswered(caller, context.argBytes.length, resultBytes)) return address;
   throw new CallRefusal("the reply would be larger than the call", { authStat: AuthStat.AUTH_TOOWEAK });

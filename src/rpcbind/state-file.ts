@@ -53,7 +53,7 @@ async function writeEntries(path: string, entries: readonly Entry[]): Promise<vo
  */
 export async function loadState(path: string): Promise<Entry[]> {
   const entries = await readEntries(path);
-  // Damage to the second file must not cost any registration.
+  // Treat a damaged `.unverified` file as empty, so that the registrations in the main file are still loaded.
   const listed = await readEntries(path + UNVERIFIED).catch(() => []);
   const unverified = new Set(listed.map((entry) => JSON.stringify(entry)));
   return entries.map((entry) =>
