@@ -1,7 +1,7 @@
 import type { Diagnostic, RelatedPlace } from "./errors.ts";
 import type { Source, Span } from "./source.ts";
 
-/** How many errors are kept: a file may have as many as it has characters. */
+/** The maximum number of errors to keep. An invalid file could otherwise produce one for each character. */
 const ERRORS_MAX = 10_000;
 
 /** Collects the errors in a `.x` file. */
@@ -87,7 +87,7 @@ export class Report {
    */
   beyondRfc(message: string, span: Span): void {
     if (!this.isStrict) return;
-    // One error for each place is enough.
+    // Report at most one error for each source position.
     const places = this.beyond.get(span.source) ?? new Set();
     if (!places.has(span.start)) this.add(message, span);
     this.beyond.set(span.source, places.add(span.start));

@@ -118,7 +118,7 @@ function twoPassListDecoder(
 ): Printable[] {
   const { names } = context;
   const next = names.field(link);
-  // No name from a `.x` file contains a dollar sign, so this local type hides no other.
+  // Put a `$` in the name of this generated helper type, so that it cannot shadow a type from the `.x` file.
   const startType = `${names.type(type)}$Start`;
   const members = before.map((field) => `${names.field(field)}: ${typeText(field.type, context)};`);
   const copied = before.map((field) => `${names.field(field)}: item.${names.field(field)}`);

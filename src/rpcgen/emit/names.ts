@@ -29,7 +29,7 @@ const GLOBALS = "Exclude Map NonNullable Promise ReturnType Uint8Array";
 /** The parameter and variable names in generated functions. */
 const LOCALS = "args context handlers head item items left link next options reader tail value writer";
 
-/** The helpers that a file declares for itself where it needs them. */
+/** The names of the helper types and functions that a generated file declares if it needs them. */
 export const WRITABLE = "Writable";
 export const ROW = "dispatch";
 export const ROW_TYPE = "DispatchRow";
@@ -114,7 +114,7 @@ export class Names {
       }
     }
     if (isExportsOnly) return;
-    // Local declarations take precedence, since an import can be aliased.
+    // Name the imports after the file's own definitions, so that a collision renames the import.
     for (const imported of importedModules(model)) this.nameImported(imported, known);
     for (const type of model.externals) this.nameExternal(type);
     for (const type of namedTypes(model)) this.nameLocals(type);
@@ -269,7 +269,7 @@ export class Names {
     this.procedures.set(procedure, { ...names, parameters });
   }
 
-  /** Imported names keep their exported spelling, unless it collides with a local name. */
+  /** Assigns local names to an imported module's definitions. They keep their exported names unless those collide. */
   private nameImported({ specifier, model }: ImportedModule, known: Map<Model, Names>): void {
     const theirs = known.get(model) ?? new Names(model, known, true);
     known.set(model, theirs);
@@ -332,7 +332,7 @@ function repeated<Item extends { readonly name: string }>(items: readonly Item[]
  */
 export function methodPrefixes(program: ProgramModel): (version: VersionModel) => string {
   const all = program.versions.flatMap((version) => version.procedures.map((procedure) => procedure.name));
-  // With an underscore after it, program CALC shares CALC_ with its procedure CALC_ADD.
+  // Append a suffix to the program's name, so that program CALC and procedure CALC_ADD share the prefix `CALC_`.
   const ofProgram = commonPrefix([...all, `${program.name}_PROGRAM`]);
   return ({ procedures }) =>
     procedures.length > 1 ? commonPrefix(procedures.map((procedure) => procedure.name)) : ofProgram;

@@ -161,14 +161,16 @@ class RpcParser extends XdrParser {
   }
 }
 
-/** The error for types that a procedure cannot take directly (RFC 5531 §12.2). */
+/**
+ * Returns the error message for a type that needs a typedef to be a procedure's argument or result (RFC 5531 §12.2).
+ */
 function withTypedef(what: string, declaration: string): string {
   return `${what} needs a name here: write "typedef ${declaration};" above, and "NAME" here`;
 }
 
 /**
- * Stock rpcgen sends a single argument by value, even if it is declared as a pointer. Several arguments form
- * a struct, in which a pointer is optional data as usual.
+ * Treats an argument that is declared as a pointer as a plain value, as the standard rpcgen does with a single
+ * argument. Several arguments form a struct, in which a pointer is optional data as usual.
  */
 function withoutPointer(argument: ArgumentDeclaration): ArgumentDeclaration {
   return argument.kind === "optional" ? { ...argument, kind: "plain" } : argument;

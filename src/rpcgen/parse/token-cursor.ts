@@ -161,7 +161,7 @@ export class TokenCursor {
     this.report.hide(passed.filter(({ kind }) => kind === "identifier").map(({ text }) => text));
   }
 
-  /** A new definition begins, so open braces of earlier ones no longer count. */
+  /** Marks the start of a definition for error recovery, and resets the count of open braces. */
   beginDefinition(): void {
     this.braces = 0;
     this.definitionStart = this.index;

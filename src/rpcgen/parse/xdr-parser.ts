@@ -50,7 +50,7 @@ export class XdrParser extends DeclarationParser {
           definitions.push(this.definition());
       } catch (error) {
         if (!(error instanceof SyntaxFailure)) throw error;
-        // A stray ";" is an error of its own, and the next definition begins right after it.
+        // After a stray ";", skip only that token, because the next definition begins right after it.
         const isStray = cursor.current === start && cursor.advance().kind === ";";
         if (!isStray) cursor.recover(this.openNamespaces.length > 0);
       }

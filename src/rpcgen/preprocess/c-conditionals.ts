@@ -49,7 +49,10 @@ class HeaderMacros extends Macros {
 interface OpenConditional {
   readonly conditionals: Conditionals;
   readonly outer: CBranch;
-  /** How likely the C compiler is to take a branch that is false here, given the undefined macros in the conditions. */
+  /**
+   * How likely the C compiler is to take a branch of this `%#if` that evaluated to false. It may see macros that are
+   * undefined here.
+   */
   others: CBranch;
 }
 

@@ -34,7 +34,7 @@ export class Directives {
   private readonly host: IncludeHost;
   private readonly report: Report;
   private readonly limits: Limits;
-  /** The comments that belong to a macro. */
+  /** The comments that document a `#define`, and so are not part of the file's header comment. */
   readonly claimed: Set<Comment> = new Set();
   /** The contents of the files with `#pragma once`. As in GNU C, a file is recognised under any path. */
   private readonly readOnce = new Set<string>();

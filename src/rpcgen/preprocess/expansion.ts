@@ -14,10 +14,10 @@ export interface Following {
   readonly next: () => Token | undefined;
 }
 
-/** Knows the macros, and receives errors in their use. */
+/** The callbacks through which macro expansion looks up macros, limits its work and reports errors. */
 export interface ExpansionHost {
   readonly named: (token: Token) => Macro | undefined;
-  /** Charges steps to the budget. @returns whether there are any left */
+  /** Deducts `steps` from the limit on macro expansion work. Returns false once the limit is exhausted. */
   readonly spend: (steps: number) => boolean;
   readonly report: (message: string, macro: Macro) => void;
 }

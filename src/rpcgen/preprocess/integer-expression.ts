@@ -280,12 +280,12 @@ function computed(operator: string, left: bigint, right: bigint): bigint | undef
 /** Evaluates a shift. The type of the right operand does not affect the type of the result. */
 function shifted(operator: "<<" | ">>", { value, type }: Integer, { value: count }: Integer): Result {
   if (count < 0n || count > BITS_MAX) return undefined;
-  // C does not define `1U << 40`. Keep the value that the author meant.
+  // Widen the result to 64 bits for a shift such as `1U << 40`, which C leaves undefined, to keep the intended value.
   const resultType = count >= type.bits ? { ...type, bits: 64 } : type;
   return integer(operator === "<<" ? value << count : value >> count, resultType);
 }
 
-/** The result of a cast to a type narrower than int is promoted to int. */
+/** Evaluates a cast. As in C, a result of a type narrower than int is promoted to int. */
 function cast(operand: Result, type: IntegerType): Result {
   const narrow = type.isUnsigned ? BigInt.asUintN : BigInt.asIntN;
   return map(operand, (value) => narrow(type.bits, value), commonType(type, INT));

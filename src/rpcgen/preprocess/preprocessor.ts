@@ -81,7 +81,7 @@ class Preprocessor {
       defines: [],
     });
     const { macros } = this;
-    // If the value of a macro is missing, further errors in the file would only confuse.
+    // After a failed macro expansion, pass on only the end-of-file token, to avoid confusing follow-up syntax errors.
     const tokens = macros.isSound ? this.tokens : this.tokens.slice(-1);
     const headComments = (this.headComments ?? []).filter((comment) => !this.directives.claimed.has(comment));
     return { tokens, headComments, cHeaders: this.cLines.headers, macros };
@@ -155,7 +155,7 @@ class Preprocessor {
   }
 
   private deliver(token: Token): void {
-    // In C, `const NAME = VALUE;` is a macro, which `%#if` can test.
+    // Make each `const NAME = VALUE;` visible to `%#if`, because rpcgen turns it into a macro in its C output.
     if (this.tokens.at(-3)?.kind === "const")
       this.cLines.conditionals.define(this.tokens.at(-2)!.text, token.text);
     const { comments, defines } = this;

@@ -12,7 +12,7 @@ export interface Substitutes {
   readonly expanded: (index: number) => readonly Token[];
   /** Whether the variadic parameter got an argument, even an empty one. */
   readonly isRestGiven: boolean;
-  /** Charges steps to the budget. @returns whether there are any left */
+  /** Deducts `steps` from the limit on macro expansion work. Returns false once the limit is exhausted. */
   readonly spend: (steps: number) => boolean;
   readonly report: (message: string) => void;
 }

@@ -40,7 +40,7 @@ export class Project implements UnitHost {
   /** Parses, resolves and checks the source files, and returns their units in the original order. */
   analyze(): Unit[] {
     const units = [...this.sources.values()].map((source) => this.open(source));
-    // Both lists grow during iteration: looking up a name may load another file.
+    // `this.order` can grow during both loops, because resolving a name may load another file.
     for (const unit of this.order) unit.complete();
     for (const unit of this.order) {
       unit.complete();
@@ -69,7 +69,7 @@ export class Project implements UnitHost {
       const text = readFile(path);
       if (text !== undefined) return { path, text };
     }
-    // Some compilers include their generated headers; we include the header's source instead.
+    // If `name.h` is missing, try `name.x`. Files written for some other compilers include the generated header.
     const found = name.endsWith(".h") ? this.find({ ...request, name: name.replace(/h$/, "x") }) : [];
     return "text" in found ? found : [...new Set(paths)];
   }
@@ -127,7 +127,7 @@ export class Project implements UnitHost {
   importFor(keys: readonly string[], user: Unit): string | undefined {
     const headers = new Set([user]);
     for (const unit of headers) for (const source of this.headersOf(unit)) headers.add(this.open(source));
-    // The name may be unresolved because several of the other files define it.
+    // Also consider the other files being compiled: a name stays unresolved if several of them define it.
     const owners = ownersOf(keys, this.others(user)).map(({ unit }) => unit);
     const found = [...headers, ...owners].find(({ names }) => keys.some((key) => names.has(key)))?.source
       .name;

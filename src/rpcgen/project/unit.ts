@@ -136,7 +136,7 @@ export class Unit {
   private imported(source: Source, included: Unit[], limits: Limits): Macros | undefined {
     const found = this.host.imported(source);
     if (found === undefined) return undefined;
-    // In an include cycle, the other file's names are looked up after both files have been read.
+    // In an include cycle, import no macros. The other file's names are looked up after both files have been read.
     if (found === "under way") return new Macros(limits, this.report);
     this.used.set(found.unit, found.specifier);
     included.push(found.unit);

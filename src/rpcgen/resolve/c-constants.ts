@@ -7,7 +7,9 @@ const TOKENS_MAX = 1_000;
 
 /** The numeric macros of a C header. C substitutes their tokens: after `#define A 1+2`, `A*4` is 9. */
 export class CConstants {
-  /** A macro's tokens, or an equivalent literal if operator precedence cannot split them. */
+  /**
+   * The replacement of each macro, by name: its tokens, or a single literal if that means the same in any expression.
+   */
   private readonly replacements = new Map<string, readonly Token[] | string>();
 
   defineLiteral(name: string, literal: string): void {

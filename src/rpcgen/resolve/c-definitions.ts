@@ -47,7 +47,10 @@ export function adoptCDefinitions(
   return { ...specification, definitions, onlyForC };
 }
 
-/** Keeps the lines of the most likely `%#if` branch for each name, and marks names for which that would be a guess. */
+/**
+ * If several `%#if` branches define a name, keeps the definition that the C compiler most likely sees. Marks the name
+ * as ambiguous if that cannot be decided.
+ */
 function chooseBranches(definitions: Specification["definitions"]): Specification["definitions"] {
   const branchOf = (line: CDefinition): CBranch => line.branch ?? CBranch.TAKEN;
   const lines = definitions.filter((definition) => definition.kind === "define");
@@ -87,7 +90,8 @@ function textsByName(definitions: Specification["definitions"]): Map<string, Set
 function remember(definition: Definition, values: CConstants): void {
   if (definition.kind === "const" && definition.value.kind === "constant") {
     const { text, value } = definition.value;
-    // The spelling determines the type: 0xffffffff is unsigned, and 4294967295 is long.
+    // Keep the literal as written, because its form determines its C type: 0xffffffff is unsigned, but 4294967295 is
+    // long.
     values.defineLiteral(
       definition.name.text,
       value >= 0n && cNumberValue(text) === value ? text : value.toString(),
@@ -102,7 +106,7 @@ function constantOf(definition: CDefinition, values: CConstants): ConstantDefini
   if (only.kind === "text" && others.length === 0) {
     return { kind: "const", name, value: { kind: "text", value: unquoted(only.text), span: only.span }, doc };
   }
-  // A definition with a cast is not exported. `HeaderLines` evaluates it if the file uses it.
+  // A `%#define` with a cast does not become a constant. `HeaderLines` evaluates it if the `.x` file uses it.
   if (body.some(({ text }) => integerTypeNamed(text) !== undefined)) return undefined;
   const value = values.define(definition, () => undefined);
   if (value === undefined) return undefined;

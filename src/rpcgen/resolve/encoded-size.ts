@@ -27,7 +27,7 @@ export class EncodedSizes {
 
   bytesMin(type: Type): number {
     switch (type.kind) {
-      // Nothing is known of a type that was imported by its name.
+      // The size of a hand-written, imported type is unknown, so its minimum is taken as 0.
       case "external":
       case "void":
         return 0;

@@ -19,11 +19,11 @@ export function reportInfinite(places: ReadonlyMap<NamedType, Identifier>, scope
   const isInfinite = (type: NamedType): boolean => sizes.bytesMin(type) === Number.POSITIVE_INFINITY;
   const infinite = [...places.keys()].filter(isInfinite);
   const next = (type: NamedType): NamedType[] => contentsOf(type).filter(isInfinite);
-  // Without a cycle the type is finite: its size merely overflowed.
+  // Report only cycles. A type outside any cycle can also have the size Infinity, but only through numeric overflow.
   depthFirst(infinite, next, (path, at) => {
     const type = path[at]!;
     const place = places.get(type);
-    // Types of another file were reported with that file.
+    // Skip a type from another file, because it is reported when that file is checked.
     if (place === undefined) return;
     scope.report.mistake(
       `"${type.name}" contains itself and would have infinite size: ${circle(path, at)}`,

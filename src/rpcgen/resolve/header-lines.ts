@@ -9,7 +9,7 @@ import { CConstants } from "./c-constants.ts";
 import type { Entry } from "./scope.ts";
 import { scalar } from "./type-resolver.ts";
 
-/** A type's C encoding routine, which may be defined as that of another type. */
+/** Matches the name of a type's C encoding routine, such as `xdr_count`, and captures the type's name. */
 const ROUTINE = /^xdr_(\w+)$/;
 
 type Look = (name: string) => Entry | undefined;

@@ -122,7 +122,10 @@ export interface UnionModel {
 export interface TypedefModel {
   readonly kind: "typedef";
   readonly name: string;
-  /** The name is synthetic: the codec uses it, but public signatures show the underlying type. */
+  /**
+   * Whether the compiler created this typedef for a procedure's argument or result. Only the codec uses its name;
+   * generated signatures show the underlying type.
+   */
   readonly isGiven: boolean;
   readonly doc: Doc;
   target: Type;

@@ -64,7 +64,8 @@ class Labels {
     const type = withoutTypedefs(discriminant.type);
     const labelOf = this.labelReader(type);
     if (labelOf === undefined) {
-      // An undefined type resolves to void, and is reported separately. Suggest flags for its undefined labels too.
+      // A void discriminant means that its type is undefined, which is reported separately. Only suggest the
+      // command-line flags that would define the undefined case labels.
       if (type.kind === "void") {
         for (const label of node.cases.flatMap(({ labels }) => labels)) this.types.scope.adviseOn(label);
         return;
@@ -199,7 +200,7 @@ class Labels {
     return { value: number, constant: undefined };
   }
 
-  /** C converts a negative label to the unsigned type of the discriminant. RFC 4506 does not. */
+  /** Converts a negative case label to the discriminant's unsigned type, as C does. Strict mode (RFC 4506) does not. */
   private asUnsigned(value: bigint, bits: number): bigint {
     const isConverted = !this.types.scope.report.isStrict && BigInt.asIntN(bits, value) === value;
     return isConverted ? BigInt.asUintN(bits, value) : value;

@@ -39,7 +39,7 @@ export interface Included {
   readonly macroConstants: ReadonlyMap<string, ConstantModel>;
 }
 
-/** The work left for a definition once all names are known; some definitions yield nothing. */
+/** Finishes resolving a definition once all names are declared. Returns undefined if it adds nothing to the model. */
 type Completion = () => DefinitionModel | undefined;
 
 /**
@@ -59,7 +59,7 @@ export class Resolver {
   private readonly programs: ProgramResolver;
   private readonly places = new Map<NamedType, Identifier>();
   private readonly labelChecks: (() => void)[] = [];
-  /** The text of the definitions that may be repeated, by full name. */
+  /** The source text of each typedef and constant, by qualified name. It is used to accept identical redefinitions. */
   private readonly repeatable = new Map<string, string>();
   private readonly completions: readonly Completion[];
   private models: readonly DefinitionModel[] = [];

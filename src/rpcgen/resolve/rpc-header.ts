@@ -48,7 +48,7 @@ export const ERRNO: ReadonlyMap<string, bigint> = new Map(
     .map((name, index) => [name, BigInt(index + 1)]),
 );
 
-/** The usual meanings of names that only C headers define. They are suggested, never assumed. */
+/** The usual definitions of types and constants from C headers. They appear only as suggestions in error messages. */
 export const LIKELY: ReadonlyMap<string, string> = new Map([
   ...["Bool", "BOOL", "boolean", "boolean_t"].map((name): [string, string] => [name, "bool"]),
   ...["dev_t", "size_t", "mode_t", "time_t", "ino_t"].map((name): [string, string] => [name, "u_int"]),

@@ -94,7 +94,9 @@ export class Scope {
   readonly report: Report;
   /** The declarations by qualified name. */
   private readonly entries = new Map<string, Entry>();
-  /** Enum members that share a name, keyed by the first; other compilers accept this. */
+  /**
+   * Members of different enums that have the same name, keyed by the first of them. Other compilers accept this too.
+   */
   private readonly namesakes = new Map<Entry, Entry[]>();
   private readonly outside: OutsideNames;
   private readonly numbers: ReadonlyMap<string, OwnConstant>;
@@ -127,7 +129,7 @@ export class Scope {
       this.entries.set(key, entry);
       return;
     }
-    // A file may be included twice if it is a module of its own.
+    // The same declaration is not a duplicate. It arrives twice if a separately compiled file is included twice.
     if (first.declared === entry.declared) return;
     const one = ownerOf(first.declared);
     const other = ownerOf(entry.declared);

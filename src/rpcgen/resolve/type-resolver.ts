@@ -78,7 +78,8 @@ export class TypeResolver {
       case "external":
         return declared;
       default:
-        // C has no tagged unions, so rpcgen turns a union into a struct.
+        // Check that the keyword in `struct foo` matches the type. `struct` may also name a union, as in rpcgen's C
+        // output.
         if (tag !== undefined && declared.kind !== tag && !(tag === "struct" && declared.kind === "union")) {
           const article = tag === "enum" ? "an" : "a";
           const message = `"${name.text}" is ${describe(declared)}, not ${article} ${tag}`;

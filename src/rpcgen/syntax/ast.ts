@@ -59,7 +59,10 @@ export type IntRange = readonly [low: number, high: number];
 
 export interface BuiltinType {
   readonly kind: "builtin";
-  /** Set for `long int` and `unsigned long`, whose C routines a file may replace. */
+  /**
+   * The C name of `long int` or `unsigned long`. A file may change their encoding by redefining `xdr_long` or
+   * `xdr_u_long`.
+   */
   readonly cName?: "long" | "u_long";
   readonly name: BuiltinName;
   /** The value range for `char` and `short`, which are represented as an `int`. */
@@ -67,7 +70,7 @@ export interface BuiltinType {
   readonly span: Span;
 }
 
-/** `opaque` and `string` are not type-specifiers of the grammar: they only occur with a length. */
+/** The type `opaque` or `string`. The grammar allows them only with a length, so they are not type-specifiers. */
 export interface BytesType {
   readonly kind: "opaque" | "string";
   readonly span: Span;

@@ -11,7 +11,7 @@ const SPLICED = /\\[ \t]*\r?$/;
 const SPLICES = /\\[ \t]*\r?\n/g;
 /** Matches an identifier or keyword, which may contain line continuations. */
 const WORD = /[A-Za-z_][A-Za-z0-9_]*(?:(?:\\[ \t]*\r?\n)+[A-Za-z0-9_]+)*/y;
-/** Takes the letters after a number too, so that `12ab` is one mistake and not two tokens. */
+/** Matches a number together with any letters after it, so that `12ab` is one invalid token instead of two tokens. */
 const NUMBER_LIKE = /-?[0-9][A-Za-z0-9_]*(?:(?:\\[ \t]*\r?\n)+[A-Za-z0-9_]+)*/y;
 /** Matches a preprocessor operator, trying the longest first, or any single character. */
 const OPERATOR = /\.\.\.|##|<<|>>|<=|>=|==|!=|&&|\|\||./suy;

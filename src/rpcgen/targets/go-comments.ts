@@ -7,13 +7,13 @@ import type { Doc } from "../syntax/ast.ts";
 type Paragraph = readonly string[];
 
 const LIST_ITEM = /^\s*([-+*•]|\d+[.)])\s/;
-/** gofmt treats such a line as a heading if it stands alone between two paragraphs. */
+/** Matches a comment line that gofmt turns into a heading if it stands alone between two paragraphs. */
 const HEADING = /^\p{Lu}(?:[^;:!?+*/=[\]{}_^°&§~%#@<">\\.']|\.(?! )|'(?=s\b))*(?<=[\p{L}\p{Nd}])$/u;
 
 /** A comment that precedes a declaration. Indented paragraphs become code blocks. */
 export function docComment(doc: Doc): string[] {
   const paragraphs = paragraphsOf(doc);
-  // gofmt removes indentation that all lines share.
+  // If every paragraph is indented, print them all as text, because gofmt removes indentation that all lines share.
   const allowsCode = !paragraphs.every(isCode);
   return paragraphs.flatMap((paragraph, index) => {
     const isInner = index > 0 && index < paragraphs.length - 1;
@@ -64,7 +64,7 @@ function text(paragraph: Paragraph, isInner: boolean): string[] {
     line
       .trim()
       .replace(/^#\s+/, "# ")
-      // gofmt would move a link definition to the end of the comment.
+      // Drop the colon from `[name]: URL`, or gofmt would move the line to the end of the comment as a link definition.
       .replace(/^(\[.*?\]):(?=\s+\w+:\/\/)/, "$1")
       .replace(/`{3,}/g, "~~~")
       .replaceAll("``", "“")

@@ -146,7 +146,7 @@ class GoEmitter {
 
   private typedef(type: TypedefModel): string[] {
     const { target, name } = type;
-    // An alias cannot contain itself.
+    // Declare a recursive typedef as a new type, because a Go type alias cannot refer to itself.
     const isAlias = target.kind === "typedef" || !this.module.recursion.isRecursive(type);
     return [
       `type ${this.module.name(type)} ${isAlias ? "= " : ""}${this.type(target)}`,
