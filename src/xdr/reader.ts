@@ -20,8 +20,8 @@ export interface XdrReaderOptions {
 }
 
 /**
- * An array of zero-size elements can claim 2^32 − 1 of them in four bytes. This limit therefore applies to
- * the total of all such arrays in a message.
+ * The maximum total number of zero-size array elements in a message. Without it, four bytes of input could claim 2^32 −
+ * 1 of them.
  */
 const ZERO_WIDTH_ELEMENTS_LIMIT = 4096;
 export const DEFAULT_DEPTH_LIMIT = 128;
@@ -160,7 +160,8 @@ export class XdrReader {
     const at = this.advance(8, field);
     const high = this.word(at) >>> 0;
     const low = this.word(at + 4) >>> 0;
-    // The product below is a double to V8 however small it is, and is boxed in every object that holds it.
+    // Return small values directly. V8 treats `high * TWO_32 + low` as a double, and allocates for each field that
+    // holds it.
     if (high === 0) return low;
     if (high > SAFE_HIGH_MAX) throw unsafe(field);
     return high * TWO_32 + low;

@@ -110,7 +110,10 @@ function utf8Length(bytes: Uint8Array, at: number): number {
   return length;
 }
 
-/** Some lead bytes restrict the second byte, to exclude overlong forms and invalid code points. */
+/**
+ * The lowest valid second byte after certain UTF-8 lead bytes. With `HIGHEST`, it excludes overlong forms and invalid
+ * code points.
+ */
 const LOWEST: ReadonlyMap<number, number> = new Map([
   [0xe0, 0xa0],
   [0xf0, 0x90],

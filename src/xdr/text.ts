@@ -1,11 +1,11 @@
-/** In a Unicode-aware regular expression, only lone surrogates match. */
+/** Matches a lone surrogate. With the `u` flag, the halves of a valid pair do not match. */
 const LONE_SURROGATE = /\p{Surrogate}/u;
 
 const ASCII_MAX = 0x7f;
 
 /*
- * Most text in messages is short and ASCII, and Node's text functions have a call overhead of 50 ns. Measured
- * with Node 20: up to these lengths JavaScript is faster.
+ * The longest ASCII strings that are encoded and decoded in JavaScript. Up to these lengths, that is faster than Node's
+ * text functions, which have a call overhead of 50 ns (measured with Node 20).
  */
 export const SHORT_WRITE_MAX = 40;
 export const SHORT_READ_MAX = 24;
@@ -40,7 +40,7 @@ export function readAscii(bytes: Uint8Array, at: number, length: number): string
 
 const char = String.fromCharCode;
 
-/** One call with all characters as arguments builds a string twice as fast as any loop. */
+/** Decodes a few bytes as Latin-1. One `String.fromCharCode` call with all of them is twice as fast as any loop. */
 function latin1(b: Uint8Array, i: number, length: number): string | undefined {
   // biome-ignore format: as few lines as there can be
   switch (length) {

@@ -10,8 +10,8 @@ const TWO_32 = 0x1_0000_0000;
 const INITIAL_BYTES = 1024;
 
 /*
- * V8 inlines these methods into a codec only while their total size is small, and a remaining call costs more
- * than its work. So the methods avoid helpers that would add to that size.
+ * The methods of `XdrWriter` avoid helper functions on purpose. V8 inlines them into a codec only while their total
+ * size is small, and a call that is not inlined costs more than the write itself.
  */
 
 /**
