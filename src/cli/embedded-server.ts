@@ -6,7 +6,9 @@ import { once } from "node:events";
 import { existsSync, rmSync } from "node:fs";
 import { answerSignals } from "./signals.ts";
 
-/** The application's only message. Unlike a command line, it hides passwords from other users. */
+/**
+ * The IPC message with the server's arguments. They are not on the command line, where other users could see passwords.
+ */
 export interface StartMessage {
   readonly args: readonly string[];
   /** The directory of a temporary cluster, which its servers delete if the application ends without closing it. */
@@ -14,14 +16,14 @@ export interface StartMessage {
 }
 
 /**
- * The time for a graceful shutdown after the application has ended. It is shorter than a start, so that a restarted
- * application finds the directory and the port free. Being killed loses no data.
+ * How long the server may take to shut down after the application has ended, before it kills itself (which loses no
+ * data). It is shorter than a server's startup, so a restarted application finds the directory and the port free.
  */
 const ORPHAN_TIMEOUT_MS = 100;
 const REMOVE_ATTEMPTS = 10;
 
 function kill(): void {
-  // Unlike process.exit, this does not wait for pending disk operations.
+  // Exit through SIGKILL, because process.exit would wait for pending disk operations.
   process.kill(process.pid, "SIGKILL");
 }
 
@@ -50,10 +52,10 @@ function removeSharedDirectory(directory: string): void {
 
 answerSignals();
 const [message] = (await once(process, "message")) as [StartMessage];
-// The operating system closes the channel however the application ends, even by SIGKILL.
+// Stop when the IPC channel closes. That happens however the application ends, even by SIGKILL.
 if (process.connected) process.once("disconnect", () => endWithApplication(message));
 else endWithApplication(message);
 const { runServer } = await import("./kv-server/program.ts");
 await runServer([process.execPath, "kv_server", ...message.args]);
-// Sending fails only if the application has ended, which is handled above.
+// Ignore a failure to send. It means that the application has ended, and this process then stops anyway.
 process.send!("started", () => {});

@@ -3,5 +3,5 @@
  * channel. Each server loads this file with `node --import`.
  */
 process.once("disconnect", () => process.kill(process.pid, "SIGTERM"));
-// This channel alone does not keep the process running.
+// Do not let the IPC channel keep the process running.
 process.channel?.unref();

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { errnoOf } from "../base/system-error.ts";
 
 const RETRY_MS = 20;
-/** A lock of this age was left behind by a process that was killed. */
+/** The age at which a lock file is assumed to have been left behind by a killed process. */
 const ABANDONED_MS = 30_000;
 
 /** Runs a short update of a file while `PATH.lock` makes other updates wait. */

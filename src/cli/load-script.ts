@@ -24,7 +24,7 @@ export function loadScript(
   const { readFileSync, statSync }: typeof import("node:fs") = require("node:fs");
   const source = new URL(`${name}.js`, programUrl);
   const code = new URL(codeFile(name), programUrl);
-  // V8 validates a code cache only by the length of the source, so it could miss an edit.
+  // Ignore a code cache that is older than the source. V8 checks only the source's length, so it could miss an edit.
   const isFresh = (statSync(code, { throwIfNoEntry: false })?.mtimeMs ?? -1) >= statSync(source).mtimeMs;
   const cachedData = isFresh ? readFileSync(code) : undefined;
   const script = new Script(readFileSync(source, "utf8"), { filename: source.href, cachedData });

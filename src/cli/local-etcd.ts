@@ -25,7 +25,7 @@ export function startLocalEtcd(): { readonly ended: Promise<void>; stop(): Promi
   ];
   mkdirSync("kv_data", { recursive: true });
   const log = openSync(LOG, "a");
-  // Detached, so that Ctrl-C does not end it before its gateways.
+  // Start etcd detached, so that Ctrl-C does not end it before the gateways that use it.
   const child = spawn("sh", ["-c", UNTIL_INPUT_ENDS, "sh", ...flags], {
     stdio: ["pipe", log, log],
     detached: true,

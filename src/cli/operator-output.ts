@@ -36,7 +36,7 @@ function toTerminal(): TryWrite {
   try {
     terminal = openSync("/dev/stderr", constants.O_WRONLY | constants.O_NONBLOCK | constants.O_NOCTTY);
   } catch {
-    // The terminal belongs to another user (su).
+    // The terminal cannot be reopened if it belongs to another user, as after su. Fall back to Node's own stream.
     return toPipe;
   }
   return (text) => {

@@ -24,7 +24,7 @@ export async function replaceFile<T>(
   mode: number | "keep" = OWNER_ONLY,
 ): Promise<T> {
   const old = await stat(path).catch(() => undefined);
-  // The empty file that the shell creates for `/dev/stdout > file` has nothing to lose.
+  // Refuse to replace a redirected file that already has output. The empty file from `/dev/stdout > file` is allowed.
   const isInUse = old !== undefined && (old.size > 0 || old.nlink === 0);
   if (isInUse && (await descriptorAt(path)) !== undefined)
     throw new CommandFailure(
@@ -79,7 +79,7 @@ async function withTemporaryName<T>(
   try {
     return await use(unfinished);
   } catch (error) {
-    // A path that cannot be written may not be removable either, and the first error explains why.
+    // Ignore a failure to remove the temporary file, so that it does not hide the original error.
     await rm(unfinished, { force: true }).catch(() => {});
     throw isFileError(error) ? unwritable(path, error) : error;
   } finally {
@@ -100,7 +100,7 @@ export async function writeOutputFile<T>(path: string, fill: Fill<T>): Promise<T
 
 /** Returns the file descriptor that a path names, directly or through links, and whether this process owns it. */
 async function descriptorAt(path: string): Promise<{ fd: number; isOwn: boolean } | undefined> {
-  // This also ends a loop of links.
+  // Stop if the path does not resolve. This also prevents endless recursion on a cycle of symbolic links.
   if ((await stat(path).catch(() => undefined)) === undefined) return undefined;
   const directory = await realpath(dirname(path));
   const match = /^\/(?:dev|proc\/(\d+)(?:\/task\/\d+)?)\/fd$/.exec(directory);
@@ -117,7 +117,8 @@ async function copyPermissions({ uid, gid, mode }: Stats, file: FileHandle): Pro
     await file.chown(uid, gid);
     await file.chmod(mode & 0o777);
   } catch {
-    // With another owner or group, the same mode would admit other users. The file therefore stays private.
+    // If the owner cannot be copied, leave the file private. With another owner or group, the old mode would admit
+    // other users.
   }
 }
 

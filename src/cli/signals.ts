@@ -2,7 +2,10 @@ import { isUnderNohup } from "../base/nohup.ts";
 
 /** The signals that stop a server gracefully. A terminal sends SIGHUP when it closes, and SIGQUIT on Ctrl-\. */
 const STOP_SIGNALS = ["SIGTERM", "SIGINT", "SIGHUP", "SIGQUIT"] as const;
-/** By default, SIGUSR1 opens Node's debugger to every local user, and SIGUSR2 ends the process. */
+/**
+ * The signals that a server ignores. By default, SIGUSR1 opens Node's debugger to every local user, and SIGUSR2 ends
+ * the process.
+ */
 const IGNORED_SIGNALS = ["SIGUSR1", "SIGUSR2"] as const;
 
 let stop: ((signal: NodeJS.Signals) => void) | undefined;

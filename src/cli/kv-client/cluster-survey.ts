@@ -36,7 +36,7 @@ export class ClusterSurvey {
       .filter((report) => report.up)
       .filter((report) => !isUnformed(report) && !isGateway(report));
     const cluster = mainCluster(active);
-    // The newest log has the newest member list.
+    // Take the member list from the server with the newest Raft log, because its list is the most recent.
     const [newest] = active.filter(({ header }) => header.cluster === cluster).sort(byNewestLog);
     const list = newest && (await this.clientFor(newest.address).cluster.members({ serializable: true }));
     const members = await viewOf(named, { cluster, seats: list?.members ?? [] }, (address) =>

@@ -172,7 +172,10 @@ export async function runCommand(
   }
 }
 
-/** Reaches the host `relay` through the Unix socket at `place`, and all other hosts over TCP. */
+/**
+ * Returns a transport factory that maps the placeholder host `relay` to the Unix socket `place`, and otherwise uses
+ * TCP.
+ */
 async function relayTransport(place: string): Promise<TransportFactory> {
   const { unixTransport } = await import("../../oncrpc/stream/unix-stream.ts");
   const toRelay = unixTransport(place.replace(UNIX_ADDRESS, ""));

@@ -106,7 +106,10 @@ function standardInput(): AsyncIterable<Uint8Array> {
 
 const INTERRUPTS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
-/** When one `kv_client` runs another, a Ctrl-C arrives twice within this time: from the terminal and from the parent. */
+/**
+ * Two interrupts within this time count as one. When one `kv_client` runs another, the child gets each Ctrl-C twice:
+ * from the terminal and from the parent.
+ */
 const ECHO_MS = 500;
 
 /** Implements `orInterrupted`. The first signal interrupts the wait. A later SIGINT or SIGTERM ends the process. */
@@ -157,7 +160,7 @@ class StreamOutput implements Output {
 
   async write(data: string | Uint8Array): Promise<void> {
     const { fd } = this.stream;
-    // Node's stream for a file ignores a short write, which is the first sign of a full disk.
+    // Write to a file directly, because Node's stream ignores a short write, which is the first sign of a full disk.
     if (!(this.stream instanceof Socket)) return writeFileSync(fd, data);
     const shown = typeof data === "string" && this.isTerminal ? data.replace(LEFT_BY_JSON, jsonEscape) : data;
     return new Promise((resolve, reject) => {
@@ -166,7 +169,7 @@ class StreamOutput implements Output {
   }
 
   private get stream(): StandardStream {
-    // Each error also reaches the callback of its write.
+    // Ignore "error" events, because each error also reaches the callback of the write that failed.
     this.opened ??= this.open().on("error", () => {});
     return this.opened;
   }

@@ -80,7 +80,8 @@ export const EFFECT_FIELDS: {
   leaseRevoke(_, { ended, deleted }, { server, revision }) {
     if (deleted === 0) return { changes: [] };
     if (server !== 0) return deletionFields(revision, deleted);
-    // This server is a gateway. etcd revokes each lease in its own revision, and other writes may lie in between.
+    // On an etcd gateway, the deleted keys can be looked up only for a single lease. etcd revokes each lease in its own
+    // revision, and other writes may lie in between.
     return ended === 1
       ? { revision, unknown: { first: revision, last: revision, count: deleted } }
       : { changes: null };
@@ -98,9 +99,9 @@ function transactionFields(args: KvTxnArgs, { branch, revision, results }: KvTxn
   const fields = { branch, writes: writes.length > 0 ? writes.map(spanText) : undefined };
   const last = new Map<string, Fields>();
   for (const [at, { kind, key, number: operand }] of ran.ops.entries()) {
-    // Adding 0 only reads the key.
+    // Do not log an increment by 0 as a change, because it only reads the key.
     if (kind === KvOpKind.KV_OP_ADD && operand === 0) continue;
-    // A transaction that was sent again may come without results.
+    // The result may be missing, because the response to a retried transaction does not always include results.
     const number = results[at]?.number;
     const isNumbered = kind === KvOpKind.KV_OP_PUT_NUMBERED;
     if ((kind === KvOpKind.KV_OP_DELETE_SPAN && Number(number) !== 0) || (isNumbered && number === undefined))

@@ -2,7 +2,7 @@ import { closeSync, constants, fstatSync, openSync, readSync, statSync, write, w
 import { isatty } from "node:tty";
 import { describeSystemError, errnoOf } from "../../base/system-error.ts";
 
-/** Key names are confidential, so only the owner may read this file. */
+/** The mode of the audit log. Only the owner may read it, because key names are confidential. */
 const MODE = 0o600;
 /** The file is opened non-blocking, because a blocked write to an unread pipe or terminal would prevent exit. */
 const FLAGS =
@@ -133,7 +133,8 @@ export class AuditFile {
         this.writtenBytes = 0;
         closeSync(before);
       } else if (open.isFile() && open.size < this.writtenBytes) {
-        // The file was truncated, for example by logrotate's copytruncate.
+        // The file was truncated, for example by logrotate's copytruncate, so write the unfinished line again from its
+        // start.
         this.writtenBytes = 0;
       }
       this.isReopenFailing = false;
@@ -159,7 +160,7 @@ function endsInPartialLine(path: string): boolean {
     const last = Buffer.alloc(1);
     return readSync(fd, last, 0, 1, file.size - 1) === 1 && last.toString() !== "\n";
   } catch {
-    // The server may have permission to write the file but not to read it.
+    // Assume a complete last line if the file cannot be read. The server may have only write permission.
     return false;
   } finally {
     if (fd !== undefined) closeSync(fd);

@@ -104,7 +104,8 @@ function renewable(read: () => EtcdTls, files: EtcdTls = read()): EtcdTls {
       const current = read();
       return isDeepStrictEqual(current, files) ? undefined : renewable(read, current);
     } catch (error) {
-      // The files are replaced one at a time, so they may not match yet.
+      // Keep the old TLS files if the new ones are unusable. They are replaced one at a time, so they may not match
+      // yet.
       if (error instanceof KvServerError) return undefined;
       throw error;
     }
@@ -119,7 +120,7 @@ function urlsOf(list: string, hasTls: boolean): string[] {
     .map((text) => {
       const [, scheme = hasTls ? "https" : "http", address] =
         /^(?:(https?):\/\/)?([^/@]+)\/?$/i.exec(text) ?? [];
-      // The text is not repeated, since it may hold a password.
+      // The error message does not quote the endpoint, because it may contain a password.
       if (address === undefined)
         throw usage("--etcd: each endpoint must be https://host:port, http://host:port or host:port");
       try {

@@ -70,7 +70,7 @@ export async function serve(options: EngineOptions, run: ServerRun): Promise<voi
     news?.stop();
     site?.leave();
     await Promise.all([api?.leave(), listing.end()]);
-    // A server that is still starting has no leadership to hand over, and can be interrupted as it reads its files.
+    // `server` is undefined during startup. Exiting is then safe, because there is no leadership to hand over yet.
     await server?.stop().catch(fail);
     await audit?.close();
   };
@@ -79,7 +79,7 @@ export async function serve(options: EngineOptions, run: ServerRun): Promise<voi
     await close();
     fail(removedError());
   };
-  // A terminal, npm and a parent process may each pass on the same Ctrl-C.
+  // Only the first signal starts the shutdown, because a terminal, npm and a parent may each forward the same Ctrl-C.
   const stop = async (signal: NodeJS.Signals): Promise<void> => {
     if (isStopping) return;
     say(`stopping on ${signal}`);
@@ -107,7 +107,7 @@ export async function serve(options: EngineOptions, run: ServerRun): Promise<voi
   });
 }
 
-/** Logs an event. Throttling events name a client, so they stay out of the journal, which every user may read. */
+/** Logs an event. Throttling events name a client, so they stay out of the recent events that every user can query. */
 function logEvent(log: ServerLog, event: Parameters<typeof describeEvent>[0]): void {
   const isPrivate = event.kind === "heavyClient";
   log.say({ text: describeEvent(event), severity: severityOf(event), event: event.kind, isPrivate });

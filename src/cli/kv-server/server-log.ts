@@ -28,7 +28,7 @@ export interface LogLine {
   readonly severity?: KvSeverity;
   /** The machine-readable kind of event, such as `elected`. */
   readonly event?: string;
-  /** True if the line may name keys or clients. It is then kept out of the journal, which every user may read. */
+  /** True if the line may name keys or clients. It then stays out of the recent events that every user can query. */
   readonly isPrivate?: boolean;
 }
 

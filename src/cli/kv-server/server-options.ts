@@ -144,7 +144,10 @@ function required<Value>(flag: string, value: Value | undefined): Value {
   throw usage(usageText({ message: `required option '${flag}' not specified` }, "kv_server"));
 }
 
-/** Opens the source of `--restore`. An existing member may no longer need it, so there an error is deferred. */
+/**
+ * Opens the source of `--restore`. If the data directory already belongs to a cluster, the source may not be needed, so
+ * an error is returned instead of thrown.
+ */
 function restoreSource(path: string, dataDir: string): NonNullable<KvServerOptions["restore"]> {
   try {
     return readable(path);

@@ -149,7 +149,7 @@ async function serve({ server: options, user, debug }: RpcbindRun): Promise<void
     server = await module.RpcbindServer.start({ ...options, onWarning: say });
     if (ids !== undefined) {
       withStateDirectory(options, (path) => {
-        // An existing directory may be shared, so it keeps its owner.
+        // Change the directory's owner only if it was just created, because other programs may share an existing one.
         if (makeDirectory(path, 0o755) !== undefined) chownSync(path, ids.uid, ids.gid);
       });
       become(ids);

@@ -86,7 +86,7 @@ async function pingVersion(
 
 function notAvailable(prog: number, vers: number, error: unknown, output: PingOutput): void {
   output.problem(reasonOf(error));
-  // If the call was never sent, it is unknown whether the program is available.
+  // Do not print "is not available" if the call was never sent, because the program's state is then unknown.
   if (error instanceof RpcTransportError && !error.sent) return;
   output.line(`program ${prog} version ${vers} is not available`);
 }

@@ -111,7 +111,7 @@ export async function runRpcinfo(
   }
 }
 
-/** The reader of the output may go away at any time. That ends the program without a message. */
+/** Makes the program exit when its output fails. It prints no message if the reader has merely closed the pipe. */
 function endOnOutputErrors(): void {
   process.stderr.on("error", () => {});
   process.stdout.on("error", (error: NodeJS.ErrnoException) => {

@@ -16,8 +16,8 @@ export function rejectJoinedVersionFlag(program: Command): void {
 }
 
 /**
- * commander takes any word as the value of an option, so `--exclude $UNSET --dry-run` would not be a dry run. This
- * makes it a usage error.
+ * Makes it a usage error if an option's value is itself an option. commander accepts any word as a value, so
+ * `--exclude $UNSET --dry-run` would otherwise not be a dry run.
  */
 export function rejectLostOptions(command: Command): void {
   for (const option of command.options.filter(({ required }) => required)) {

@@ -2,7 +2,7 @@
 import type { Command } from "commander";
 import { typedWords } from "./dashes.ts";
 
-/** Aliases and wrapper scripts set these options as defaults for their callers to override. */
+/** The options that may be repeated without a warning, because aliases and wrapper scripts set defaults for them. */
 const OVERRIDABLE = ["timeout", "output", "write-out"];
 
 /** Adds a warning during parsing for each single-valued option that is given different values. */

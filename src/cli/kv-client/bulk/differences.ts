@@ -116,7 +116,7 @@ async function* changesBetween(
   first: number,
   last: number,
 ): AsyncGenerator<RevisionCheck, void> {
-  // `KvClient.watch` would wait for the next change instead of reporting that there is none.
+  // Call KV_WATCH directly with `waitMs: 0`, because `KvClient.watch` would block if there is no further change.
   const args = { cluster: 0, spans: [boundsOf(span)], flags: KV_WATCH_NO_VALUES, waitMs: 0, gatherMs: 0 };
   for (let from = first; from <= last; ) {
     const delivery = kv.delivery(KV_WATCH, {});

@@ -11,7 +11,9 @@ export type Expiry =
   | "unknown"
   /** The key comes from a file format that has no expiry. */
   | "unrecorded"
-  /** The expiry is unknown or unrecorded, and the key is either a lock key or a numbered key. */
+  /**
+   * The key's expiry is not known, and its name ends with a sequence number, so it may be a lock key or ordinary data.
+   */
   | "possibleLock";
 
 /** An entry as `StoreReader` returns it. */
@@ -21,8 +23,8 @@ export interface BulkEntry extends KvEntry {
 }
 
 /**
- * Classifies a key. A numbered key has the same form as a lock key, so it counts as data only if it is permanent or its
- * lease has an id.
+ * Classifies a key by its expiry. A key that ends with a sequence number looks like a lock key, so it counts as data
+ * only if it is permanent or its lease has an id.
  */
 export function expiryOf({ key, lease, isExpiryUnknown, isEtcdLock }: BulkEntry): Expiry {
   if (isEtcdLock) return "lock";

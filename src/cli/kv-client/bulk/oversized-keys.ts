@@ -1,4 +1,7 @@
-/** Other etcd clients can write keys and values that are too large for a gateway's responses. */
+/**
+ * Deletes keys that are too large, or whose values are too large, for an etcd gateway's responses. Other etcd clients
+ * can write such keys.
+ */
 
 import { keyAfter } from "../../../kv/client/arguments/key-value-bytes.ts";
 import { boundsOf } from "../../../kv/client/arguments/read-arguments.ts";
@@ -30,7 +33,7 @@ export async function* deleteOversized(
       if (!hasCode(error, "TOO_LARGE")) throw error;
     }
     const { gap, revision } = await leadingGap(kv, { start, end });
-    // Another client may have changed the first key since the read above.
+    // Start again if the first key is no longer oversized, because another client has changed it since the read above.
     if (await canReadFirstKey(kv, gap, revision)) continue;
     const deletion = await kv.txn().if(gap).isUnchangedSince(revision).deleteRange(gap).commit();
     yield { keys: deletion.results[0], revision: deletion.revision };
@@ -57,7 +60,8 @@ async function leadingGap(kv: KvClient, span: KeySpan): Promise<{ gap: KeySpan; 
   const { revision } = await count(0, 0);
   for (let limit = 1; limit <= ADJACENT_MAX; limit++) {
     try {
-      // A count's response contains just one key, the first after its limit. It fails if that key is oversized.
+      // Find the next key of normal size. A count returns only the first key after `limit`, and fails if that is
+      // oversized.
       const { next } = await count(limit, revision);
       return { gap: { start: span.start, end: next.length > 0 ? Buffer.from(next) : span.end }, revision };
     } catch (error) {

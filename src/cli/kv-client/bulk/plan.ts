@@ -136,7 +136,7 @@ export class Plan {
       const writes: PlannedWrite[] = [{ key, value, lease }];
       const checks: RevisionCheck[] = [];
       if (deletesSource) writes.push({ key: source.key, value: undefined });
-      // The lease of the source is known only while its value is current.
+      // Require an unchanged source for a move, and also for an expiring key, whose lease may change with its value.
       if (deletesSource || expiry !== "permanent") checks.push(source);
       if (current !== "unread") checks.push({ key, modRevision: target?.modRevision ?? 0 });
       this.steps.push({ writes, checks, onConflict: CHANGED });

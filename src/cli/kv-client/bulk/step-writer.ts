@@ -200,7 +200,7 @@ export class StepWriter {
       this.counts.transactions += 1;
       this.counts.revision = Math.max(this.counts.revision, revision);
     } catch (error) {
-      // If the transaction may have been applied, revoking its leases would delete the keys.
+      // Revoke the new leases only if the transaction certainly failed. If it was applied, that would delete its keys.
       if (!(error instanceof KvUncertainError))
         await Promise.allSettled(Array.from(granted.values(), (id) => kv.leases.revoke(id)));
       throw error;

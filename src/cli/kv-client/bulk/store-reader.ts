@@ -114,7 +114,8 @@ export class StoreReader {
     if (keys.length === 0) return [];
     const range = { ...options, ...spanAround(keys), limit: 2 * keys.length };
     const { entries, more } = await this.firstPage(range).catch((error: unknown) => {
-      // The range can include other keys, which the user may not be able to read.
+      // Fall back to reading the keys one by one, because the range may include other keys that are forbidden or too
+      // large.
       if (hasCode(error, "DENIED", "TOO_LARGE")) return { entries: [] as KvEntry[], more: true };
       throw error;
     });
@@ -153,7 +154,8 @@ export class StoreReader {
       let next = 0;
       return entries.map((entry) => entry ?? (past[next++] === undefined ? undefined : "deleted"));
     } catch (error) {
-      // A large import can exceed the history limits with its own writes, and must still finish.
+      // Continue if the starting revision has been compacted, because a large import can cause that with its own
+      // writes.
       if (!hasCode(error, "COMPACTED")) throw error;
       if (this.isStartCompacted) return entries;
       this.isStartCompacted = true;

@@ -5,7 +5,7 @@ export async function* readAhead<Page>(pages: AsyncIterator<Page>): AsyncGenerat
   for (let page = await pages.next(); page.done !== true; ) {
     const next = pages.next();
     next.catch(() => {});
-    // Requests are sent at the end of a turn of the event loop.
+    // Yield to the event loop, so that the request for the next page is sent before the caller starts on this one.
     await setImmediate();
     yield page.value;
     page = await next;

@@ -116,7 +116,7 @@ async function leaderFirst(context: CommandContext): Promise<string[]> {
 function leaderAddress(reports: readonly KvServerReport[]): string | undefined {
   const up = reports.filter((report) => report.up);
   const leading = up.filter(({ status }) => status.role === KvRole.KV_LEADER);
-  // A leader that was cut off may not know yet that it no longer leads.
+  // Choose the leader with the highest term, because a partitioned former leader may still report itself as leader.
   const latest = leading.sort((a, b) => b.header.term - a.header.term)[0];
   if (latest !== undefined) return latest.address;
   // The leader is not among the servers that the user named, but they know its address.

@@ -35,7 +35,7 @@ export async function certRevoke(
   const replaced = others.filter(
     (one) => !hasExpired(one) && !current.some(({ raw }) => raw.equals(one.raw)),
   );
-  // A certificate may have been replaced because it was stolen, so --undo must name it explicitly.
+  // --undo does not reinstate the directory's replaced certificates, because they may have been replaced after a theft.
   const certificates = options.undo ? current : [...current, ...replaced];
   const given = options.serial ? [which] : certificates.map(({ serialNumber }) => serialNumber);
   const names = [...new Set(given.map(serialName))];

@@ -54,7 +54,7 @@ export async function contextUse(context: CommandContext, name: string): Promise
       `context use cannot change the cluster of a running job; use --context ${name}, or set SUNDIAL_CONTEXT=${name}`,
     );
   await update(context, (configuration) => {
-    // Another command may have removed the context in the meantime.
+    // Check again under the file lock that the context exists, because another command may have removed it.
     contextNamed(configuration, name);
     return { ...configuration, current: name };
   });

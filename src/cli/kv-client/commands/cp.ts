@@ -128,7 +128,8 @@ class Copy {
     for await (const page of readAhead(this.pairings(plan.revision))) {
       if (this.options.ifAbsent && !checksFirst) this.requireAbsent(page);
       for (const { source, key, current } of page) {
-        // A lease holds a limited number of keys, and a large copy must not use up the room of the lease's owner.
+        // Reuse the source's lease only for a move or a single-transaction copy. A lease holds a limited number of
+        // keys, and a large copy must not use up that capacity.
         const sharesLease = (this.isMove || !this.allowsBatches) && source.lease?.id !== undefined;
         plan.copy(source, key, current, { deletesSource: this.isMove, sharesLease });
         this.needsNewLeases ||= expiryOf(source) === "expiring" && !sharesLease;
@@ -138,7 +139,7 @@ class Copy {
   }
 
   private async *pairings(revision: number): AsyncGenerator<Pairing[]> {
-    // The store was empty, and a read at revision 0 would return the latest keys.
+    // Revision 0 is the empty store, so there is nothing to copy. A read at revision 0 would return the latest keys.
     if (revision === 0) return;
     const { reader, allowsBatches } = this;
     // A single transaction overwrites its targets without reading them, so write permission is enough for them.

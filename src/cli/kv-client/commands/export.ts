@@ -39,7 +39,7 @@ export async function exportPairs(
     stdout.requireReader();
     await run.writeLines((text) => stdout.write(text), !stdout.isTerminal);
   } else {
-    // A device or a pipe must not be replaced.
+    // The export replaces its output file, so refuse anything but a regular file, such as a device or a pipe.
     if ((await stat(file).catch(() => undefined))?.isFile() === false)
       throw new CommandFailure(
         ExitCode.USAGE,

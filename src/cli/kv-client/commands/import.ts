@@ -81,7 +81,7 @@ function usage(problem: string): CommandFailure {
 
 function selectionOf(options: ImportOptions, isHex: boolean): Selection {
   const { prefix, addPrefix, stripPrefix, withExpiring } = options;
-  // An unset variable in a script must not select every key.
+  // Reject an empty prefix, so that an unset shell variable cannot make --delete-others apply to the whole store.
   if (options.deleteOthers && !options.wholeStore && (prefix ?? addPrefix) === "")
     throw usage("the prefix is empty; add --whole-store to delete keys anywhere in the store");
   const bytesOf = (text: string = ""): Buffer => Buffer.from(parseData(text, isHex));
@@ -120,8 +120,8 @@ async function checkDirectoryPrefix(
 }
 
 /**
- * Warns if the prefix for `--delete-others` does not end with a separator. A file may be imported under any prefix, so
- * a missing separator is only an error if a rename drops it.
+ * Warns if the prefix for `--delete-others` does not end with a separator. It is an error if `--strip-prefix` ends with
+ * a separator and `--add-prefix` does not.
  */
 async function checkDeletionPrefix(
   { note }: CommandContext,

@@ -12,7 +12,7 @@ export async function leaseGrant({ io, options, connect }: CommandContext, ttlMs
     json: () => ({ id, ttlMs }),
     table: () => ({ titles: ["LEASE", ">TIME"], rows: [[id, secondsText(ttlMs)]] }),
   });
-  // A lease is useless to a caller that does not receive its ID.
+  // Treat a closed output pipe as an error, because a lease is useless to a caller that does not receive its ID.
   io.stdout.requireReader();
   await io.stdout.write(text).catch(async (error: unknown) => {
     await lease.end();

@@ -69,7 +69,7 @@ export async function runHeld(
     SUNDIAL_TICKET: String(held.ticket),
     SUNDIAL_PLACE: formatData(held.place, context.options.hex),
   };
-  // The guard also fails if the lock was deleted after its last renewal.
+  // Run the command inside `guard`, which also detects a lock that was deleted after its last renewal.
   const exitCode = await held.guard(async () => {
     const { code } = await runJob(context, toRun, { env, lock: held });
     const why = (held.signal.reason as Error | undefined)?.message ?? `the lock ${held.renewalProblem}`;

@@ -34,7 +34,7 @@ export async function mount(
   await kv.entries({ prefix, revision, limit: 1 }).next().catch(ifTooLarge);
   const isGateway = await reader.isGateway();
   const position = await currentPosition(kv, prefix, options.timeout);
-  // Different binary prefixes can decode to the same text.
+  // Represent a non-UTF-8 prefix by its byte values, because different binary prefixes can decode to the same text.
   const exactPrefix = isUtf8(prefix) ? prefix : JSON.stringify(prefix);
   const identity = [parsePosition(position).cluster, revision, exactPrefix].join();
   const failures = new MountFailures(revision, note);
@@ -48,7 +48,8 @@ export async function mount(
   const stopped = io.orInterrupted(failures.fatal);
   const mounted = await mountNfs(files, path, {
     port,
-    // Each value has its own inode number, and cp fails if stat and open see different numbers.
+    // Do not cache lookups. Each write gives a key a new inode number, and cp fails if stat and open see different
+    // ones.
     cacheLookups: false,
     onError: (error) => failures.onServerError(error),
   }).catch((error) => {
@@ -89,7 +90,7 @@ async function announce(
   const line =
     failure === undefined ? `mounted on ${directory}` : `serving; to mount, run as root:\n  ${command}`;
   const json = { directory, port: mounted.port, mounted: failure === undefined, command };
-  // The mount works even if this line cannot be printed, and it may already have readers.
+  // A failure to print is only noted and does not end the mount, because programs may already be reading from it.
   await io.stdout
     .write(`${options.output === "json" ? JSON.stringify(json) : line}\n`)
     .catch((error: Error) => note(error.message));

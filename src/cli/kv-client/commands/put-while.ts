@@ -51,7 +51,7 @@ class Registration {
         if (!(error instanceof KvError)) throw error;
         if (error.code === "CONFLICT")
           return note("another client wrote the key, so it is not written again");
-        // The next renewal waits for the servers, and finds the lease gone again.
+        // Ignore temporary failures. The next renewal finds the lease missing again, and the put is then retried.
         if (!["UNAVAILABLE", "UNCERTAIN", "GONE"].includes(error.code)) throw error;
       }
     }

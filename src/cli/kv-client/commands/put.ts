@@ -126,7 +126,7 @@ async function countReplicas(
     return { note: ` (replicated to ${countText(count)})`, count, problem: undefined };
   } catch (error) {
     if (!(error instanceof KvError)) throw error;
-    // The write itself was acknowledged, and that takes a majority.
+    // Counting the replicas failed, but the write was acknowledged, so at least a majority has it.
     return { note: " (replicated to a majority of the nodes)", count: undefined, problem: error.message };
   }
 }

@@ -131,7 +131,7 @@ function spanOf(keyText: string | undefined, options: RollbackOptions, isHex: bo
   const scopes = [keyText, prefix, wholeStore].filter((scope) => scope !== undefined);
   if (scopes.length > 1 || (scopes.length === 0 && undo === undefined))
     throw usage("give exactly one of KEY, --prefix and --whole-store");
-  // An unset variable in a script must not select every key.
+  // Reject an empty key or prefix, so that an unset shell variable cannot roll back the whole store.
   if (scopes[0] === "") throw usage("the key or prefix is empty; use --whole-store to roll back every key");
   return keyText === undefined
     ? { prefix: parseData(prefix ?? "", isHex) }
@@ -155,8 +155,8 @@ async function* restore(plan: Plan, versions: Versions, removesExpiring: boolean
 }
 
 /**
- * Returns the leased values that their original keys no longer hold. A rollback does not restore them, so it must not
- * remove a copy that was moved to another key.
+ * Returns the values that had a lease at the target revision, and that their keys no longer hold. A rollback does not
+ * restore such a value, so it must not delete a copy that was moved to another key.
  */
 async function vanishedExpiringValues(versions: Versions): Promise<KeySet> {
   const values = new KeySet();
@@ -214,7 +214,7 @@ async function versionsToUndo(
     const current = await reader.lookUp(some, { revision: before, values: true });
     return some.map((_, at) => ({ past: past[at], current: current[at] }));
   };
-  // Only the history shows that a key was created and deleted again.
+  // Search the history for later changes of the keys. Their current state would not show a create followed by a delete.
   const unchanged = new Set(keys.map((key) => key.toString("latin1")));
   for await (const { key, modRevision } of changesAround(reader.kv, keys, undo + 1, before)) {
     if (!unchanged.delete(key.toString("latin1"))) continue;

@@ -25,7 +25,7 @@ export async function shell(context: CommandContext, _options: object, command: 
       if (/^\s*(#|$)/.test(line)) continue;
       const { words, name, problem } = parseLine(session.program, line);
       if (words[0] === "exit" || words[0] === "quit") throw new CommandEnd(exitCodeOf(words[1]));
-      // A value may contain an indented `end`, as Lua and Ruby code does.
+      // For `put`, an `end` that is indented more than the command is part of the value, as in Lua or Ruby code.
       const maxIndent = name === "put" ? indentOf(line) : Number.POSITIVE_INFINITY;
       if (problem) await context.note(problem);
       let hasUnreadInput = readsInput(session.program, words);
@@ -36,7 +36,8 @@ export async function shell(context: CommandContext, _options: object, command: 
       const code = problem ? ExitCode.USAGE : await runLine(context, session, words, readInput);
       if (code === ExitCode.DONE) continue;
       if (terminal === undefined) throw new CommandEnd(code);
-      // The body of a rejected block must not run as commands, even if the command's name was mistyped.
+      // Skip a failed command's input lines up to `end`, so that they do not run as commands, even if its name was
+      // mistyped.
       if (hasUnreadInput) await skipInput(context, terminal, maxIndent);
       else if (code === ExitCode.USAGE && terminal.discardWaiting() > 0)
         await context.note("the remaining pasted lines were not run");
@@ -133,7 +134,7 @@ async function runLine(
     },
     orInterrupted: (wait, handleCtrlC) =>
       new Promise((resolve, reject) => {
-        // A second SIGTERM ends the process immediately, as it does outside the shell.
+        // Handle SIGTERM only once, so that a second one ends the process immediately, as it does outside the shell.
         if (!isLasting) process.once("SIGTERM", onStop).on("SIGHUP", onStop);
         isLasting = true;
         ctrlCHandler = handleCtrlC;

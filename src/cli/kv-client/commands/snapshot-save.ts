@@ -41,11 +41,12 @@ export async function snapshotSave(
     return;
   }
   const summary = await replaceFile(file, async (write) => {
-    // Which values were replaced is known only when the whole snapshot has arrived.
+    // To omit the history, download to a temporary file first. Only the whole snapshot shows which values were
+    // replaced.
     const written = await (options.withoutHistory
       ? withScratchFile(file, copyTo, (whole) => copyLatest(whole, write))
       : copyTo(write));
-    // This comes last, so that a failed download leaves the existing file in place.
+    // Set the old backup aside only after the download, so that a failed download leaves it in place.
     const note = await keepBackup(file, snapshot.about);
     if (note !== undefined) await context.note(note);
     return written;
@@ -100,7 +101,7 @@ async function copy(snapshot: KvSnapshot, write: Write, stderr: Output): Promise
       shown.add(piece.length / 1e6, progress.revision / Math.max(1, revision));
     }
   });
-  // The last piece consists of the hash alone.
+  // The last chunk of a snapshot is exactly its hash.
   return { revision, keys: progress.keys, bytes, hash: Buffer.from(last).toString("hex") };
 }
 

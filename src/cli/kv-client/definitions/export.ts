@@ -4,7 +4,7 @@ import type { Runner } from "../command-context.ts";
 import { revisionOption, serializableOption } from "./shared-options.ts";
 
 export function collectPatterns(pattern: string, earlier: readonly string[] = []): readonly string[] {
-  // Taken literally, these shell patterns would not protect the keys that the user meant.
+  // Reject `[abc]` and `{a,b}`. They would be matched literally, and so not exclude the keys that the user meant.
   if (/\[.+\]|\{.*,.*\}/.test(pattern))
     throw new InvalidArgumentError(
       "The only wildcards are * and ?. Repeat --exclude for alternatives, or write ? to match a bracket or a brace.",

@@ -11,11 +11,16 @@ interface RecordedRange {
   hasKeys: boolean;
 }
 
-/** The key ranges that a file covers, according to its markers. A file can consist of several exports. */
+/**
+ * The key ranges that an export file covers, as recorded on each export's first and last line (its markers). A file can
+ * consist of several exports.
+ */
 export class Coverage {
   private readonly ranges = new Map<string, RecordedRange>();
 
-  /** False if there are no markers, or if all keys were renamed to other prefixes. */
+  /**
+   * Whether the file records the key range that it covers. It is false also if all keys were renamed out of that range.
+   */
   get isRecorded(): boolean {
     return [...this.ranges.values()].some(({ hasKeys }) => hasKeys);
   }
@@ -58,7 +63,7 @@ export class Coverage {
     for (const range of this.ranges.values()) range.hasKeys ||= startsWith(key, range.prefix);
   }
 
-  /** Returns true if an export would have included the key. If no range is recorded, the user states the range. */
+  /** Whether the export would have included the key. It is always true if the file records no key range. */
   includes(key: Buffer): boolean {
     for (const { prefix, exclusions, hasKeys } of this.ranges.values())
       if (hasKeys && startsWith(key, prefix) && !exclusions.has(key)) return true;

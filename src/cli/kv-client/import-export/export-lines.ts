@@ -16,18 +16,21 @@ export interface ExportMarker extends ExportRange {
   readonly last: boolean;
 }
 
-/** Characters that editors and terminals would hide or change. U+FFFD would look like a byte that is not UTF-8. */
+/**
+ * The characters to escape in an export, because editors and terminals would hide or change them. U+FFFD is included
+ * because it would look like a byte that is not UTF-8.
+ */
 const ESCAPED = /[\x7f-\x9f\u2028\u2029\ufeff\ufffd\p{Bidi_Control}]/gu;
 
 const JSON_STRING = /"(?:[^"\\]|\\.)*"/g;
 
-/** Formats an export as JSON lines. It holds one entry back, because the last line needs a marker. */
+/** Formats an export as JSON lines. It holds one entry back, because the last line gets a field that marks the end. */
 export class ExportLines {
   private readonly range: ExportRange | undefined;
   private readonly isHex: boolean;
   /**
-   * Whether a key or value contains `true`. The markers on the first and last lines cannot escape that word, so a text
-   * filter for it also matches those lines.
+   * Whether a key or value contains the word `true`. The `export` field of the first and last line contains it too, so
+   * filtering the export with `grep true` would also match those lines.
    */
   sharesWordWithMarks = false;
   private held: KvEntry | undefined;

@@ -102,7 +102,8 @@ export class ImportInput {
       }
       progress.add(pairs.length);
     }
-    // The keys on the marker lines were renamed, so check whether any other key is still in the recorded ranges.
+    // The keys on an export's first and last line lie outside its recorded range, so they were renamed. Read the input
+    // again to check whether any other key is still in that range.
     if (this.coverage.hasRangeWithoutKeys)
       for await (const pairs of this.source.read()) for (const { key } of pairs) this.coverage.addKey(key);
   }

@@ -34,7 +34,7 @@ const EXPIRY_NOT_RECORDED: SkipReason = {
 
 const FORMATS = "import reads the output of kv_client export, etcdctl get -w json and consul kv export";
 const SPLITTING: SplitOptions = {
-  // This is more than the largest value needs, with six characters for each byte.
+  // The limit of 16 Mi characters fits the largest value, even if each byte is escaped as `\u00XX`.
   limit: { length: 16 << 20, message: "a } is missing, or the value is too large" },
   objects: { fields: ["kvs", "prev_kvs", "pairs"], advice: FORMATS },
 };
@@ -193,7 +193,7 @@ function pairOf({ value: object, text, line, isListed }: SplitValue): InputPair 
     isForeign,
     line,
   );
-  // JSON.parse keeps only the last of two fields with the same name.
+  // Look for duplicate fields in the raw text, because JSON.parse silently keeps only the last of them.
   if ((text.match(DATA_FIELD)?.length ?? 0) > 2)
     throw new LineError(line, "the key or the value is given twice; write each pair in its own { }");
   const expiry = expiryIn(fields, key);

@@ -54,7 +54,7 @@ export class TreeReader {
     }
   }
 
-  /** Returns true if the key would have been read, had it been in the directory. */
+  /** Whether the import would have read this key's file if it existed, so that a missing file means a deleted key. */
   provesAbsent(key: Buffer): boolean {
     if (!startsWith(key, this.prefix)) return false;
     const rest = key.subarray(this.prefix.length);

@@ -81,7 +81,7 @@ export class TreeWriter {
     const rest = key.subarray(this.range.prefix.length);
     const isFolder = key.at(-1) === SLASH && value.length === 0;
     if (isFolder && rest.length <= 1) {
-      // The root directory represents this key.
+      // This folder key corresponds to the export's root directory, which already exists.
       this.folders += 1;
       return undefined;
     }

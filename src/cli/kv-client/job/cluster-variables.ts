@@ -21,7 +21,10 @@ export interface PassedCluster {
   readonly certs: string | undefined;
   /** The value that the user gave SUNDIAL_CERTS outside the job. */
   readonly outerCerts: string | undefined;
-  /** The value that the user gave SUNDIAL_CONTEXT outside the job. The other fields already have its options. */
+  /**
+   * The value that the user gave SUNDIAL_CONTEXT outside the job. That context's settings are already in the other
+   * fields.
+   */
   readonly outerContext: string | undefined;
   readonly contextOutput: string | undefined;
   /** The contexts file outside the job. Undefined if the user's own SUNDIAL_SERVERS overrides every such file. */
@@ -65,7 +68,8 @@ function usesOwnContext({ servers }: PassedCluster): boolean {
   const { current } = configuration;
   if (current === undefined) return missingFileError() !== undefined;
   if (process.env["SUNDIAL_CONFIG"] || process.env["XDG_CONFIG_HOME"]) return true;
-  // su and sudo change HOME as a side effect, so HOME alone does not show that another cluster is meant.
+  // Only HOME has changed, which su and sudo do as a side effect. So use its context only if that names the job's
+  // cluster.
   if (contextNamed(configuration, current).server.some((server) => servers.split(",").includes(server)))
     return true;
   throw new CommandFailure(

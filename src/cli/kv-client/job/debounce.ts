@@ -2,7 +2,7 @@ import type { KvBatch } from "../../../kv/client/watches/watch.ts";
 import { processClock } from "../../../kv/platform/liveness/rpc-links.ts";
 import { orTimeout } from "../../../kv/platform/or-timeout.ts";
 
-/** Changes that never pause are still delivered after this many quiet periods. */
+/** The longest time that a continuous stream of changes is held back, as a multiple of the `--debounce` period. */
 const MAX_PERIODS = 10;
 /** A burst is delivered early when it uses about this much memory. */
 const MAX_BURST_BYTES = 32 << 20;
@@ -33,7 +33,7 @@ export async function* debounced(
       pending = source.next();
       const waitMs = Math.min(quietAtMs, latestMs) - performance.now();
       const next = await orTimeout(processClock, waitMs, pending).catch(() => undefined);
-      // After a timeout, an error or the end of the source, the outer loop awaits the same promise again.
+      // End the burst after a timeout, an error or the end of the source. The outer loop then awaits `pending` again.
       if (next?.value === undefined) break;
       pending = undefined;
       if (next.value.kind !== "changes") continue;

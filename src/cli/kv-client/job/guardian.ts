@@ -29,7 +29,7 @@ for await (const line of createInterface({ input: process.stdin })) {
   try {
     guarded = JSON.parse(line) as GuardedJob;
   } catch {
-    // kv_client was killed in the middle of a line.
+    // An incomplete line means that kv_client was killed while writing it. Treat that as the end of the input.
     break;
   }
   clearTimeout(timer);

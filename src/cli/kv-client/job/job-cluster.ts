@@ -26,7 +26,8 @@ export function jobCluster(options: GlobalOptions): JobCluster {
   const other = exportedChoices().find(({ servers }) => !overlap(servers, options.server));
   if (other === undefined) return { variables: passOn(options), warning: warningForOwnCluster(options) };
   return {
-    // Restore the user's own values, because those from an enclosing job belong to yet another cluster.
+    // Give the job the values that the user exported, and drop any that an enclosing `kv_client` set for its own
+    // cluster.
     variables: { SUNDIAL_SERVERS: userServers(), SUNDIAL_CERTS: userCerts(), SUNDIAL_JOB_CLUSTER: undefined },
     warning: `this command uses ${options.server}, but its job uses ${other.source}; to give the job the same servers, unset the variable`,
   };

@@ -68,7 +68,8 @@ export class JobRunner {
   constructor(context: CommandContext, command: readonly string[]) {
     if (command[0] === "")
       throw new CommandFailure(ExitCode.USAGE, "the name of the command to run is empty");
-    // Node has already replaced invalid bytes, and they cannot be told from a real U+FFFD.
+    // Only warn about U+FFFD in the command. Node puts it in place of invalid UTF-8, but the user may also have typed
+    // it.
     if (command.some((word) => word.includes("\ufffd")))
       void context.note(
         "bytes in the command that are not UTF-8 become U+FFFD; a script keeps them unchanged",
@@ -109,7 +110,8 @@ export class JobRunner {
     markFile: MarkFile | undefined,
     { env, input, lock }: JobOptions,
   ): ChildProcess {
-    // A new session cuts the command off from the terminal, and so from the terminal's SIGHUP.
+    // Start the command in a new session only under nohup or without a terminal. A new session detaches it from the
+    // terminal, and so from the terminal's SIGHUP.
     const leadsSession = isUnderNohup() || !hasControllingTerminal();
     const [file, ...args] = this.command;
     this.guard(job, lock);
@@ -137,7 +139,8 @@ export class JobRunner {
       job.terminate();
     };
     let gotCtrlC = false;
-    // The terminal has already sent SIGINT to the command. An interpreter, for example, only cancels its line.
+    // Ignore Ctrl-C while the command runs interactively. The terminal sends SIGINT to the command too, which decides
+    // whether to exit: a REPL, for example, only discards its input line.
     const leaveCtrlCToCommand = (): boolean => {
       const isRunning = child.exitCode === null && child.signalCode === null;
       gotCtrlC = isRunning && input === undefined && isatty(0) && isInForeground();

@@ -90,7 +90,8 @@ export class JobProcesses {
     const needsForwarder = this.list().some(isProtected);
     for (const pid of stopped) {
       if (needsForwarder && SIGNAL_FORWARDERS.includes(entryOf(pid)?.name ?? "")) {
-        // Killing sudo or su would remove the only way to signal the other user's command.
+        // Send sudo and su SIGTERM, which they forward. Killing them would leave no way to signal the other user's
+        // command.
         signal(pid, "SIGTERM");
         signal(pid, "SIGCONT");
       } else signal(pid, "SIGKILL");
@@ -103,7 +104,7 @@ export class JobProcesses {
       return identity.target !== undefined && signal(identity.target, 0) ? [identity.target] : [];
     const entries = this.readEntries(skipped);
     const found = new Set(entries.filter((entry) => this.isMember(entry)));
-    // A set's iterator also visits the elements that are added during the loop.
+    // Add all descendants of the job's processes. The loop also visits the entries that it adds to the set.
     for (const { pid } of found)
       for (const entry of entries) if (entry.parent === pid || entry.session === pid) found.add(entry);
     const members = [...found];
@@ -119,7 +120,7 @@ export class JobProcesses {
     const { members, sinceTicks } = this.identity;
     const entries: ProcessEntry[] = [];
     this.scanned = new Set();
-    // A process may fork and exit between being listed and being read. A second listing contains its child.
+    // List the processes twice. One may fork and exit before it is read, and only the second listing has its child.
     for (let listing = 0; listing < 2; listing++) {
       for (const pid of readdirSync("/proc").map(Number).filter(Number.isInteger)) {
         if (this.scanned.has(pid)) continue;
@@ -134,8 +135,8 @@ export class JobProcesses {
   private isMember({ pid, session, startTicks }: ProcessEntry): boolean {
     const { members, sessions } = this.identity;
     if (members[pid] === startTicks || sessions.includes(session) || this.hasMark(pid)) return true;
-    // The mark can only be read through a running thread. An exiting main thread loses its environment before its
-    // descriptors, and before it is shown as a zombie, so this check must come after the one above.
+    // If the main thread has exited, look for the job's id through the other threads. An exiting main thread loses its
+    // environment before its descriptors, and before it is shown as a zombie, so this check must come last.
     const mayHaveExited = readProcessFile(pid, "environ") === "";
     return mayHaveExited && threadsOf(pid).some((thread) => this.hasMark(thread));
   }
@@ -181,7 +182,7 @@ function entryOf(pid: number): ProcessEntry | undefined {
   const stat = readProcessFile(pid, "stat");
   const nameEnd = stat.lastIndexOf(")");
   const [state, parent, group, session, , foregroundGroup, ...rest] = stat.slice(nameEnd + 2).split(" ");
-  // A process whose main thread has exited is shown as a zombie while its other threads still run.
+  // Read the thread count, because a process whose main thread has exited is shown as a zombie while others still run.
   const threads = Number(rest[11]);
   if (stat === "" || (state === "Z" && threads <= 1) || state === "X") return undefined;
   return {

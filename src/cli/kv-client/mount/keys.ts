@@ -77,7 +77,8 @@ export class Keys {
   async resolve(revision: number): Promise<number> {
     const start = firstKeyWith(this.prefix);
     const pages = this.kv.list({ start, end: keyAfter(start), revision });
-    // The response has 0 for a revision before the first change, but in a request 0 means the latest.
+    // Keep the requested revision if the response has 0 (no change yet), because a read at 0 would return the latest
+    // keys.
     return (await this.withFileErrors(pages.next(), revision)).value!.revision || revision;
   }
 

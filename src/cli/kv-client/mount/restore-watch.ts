@@ -23,7 +23,7 @@ export async function watchForRestore(
       if (error instanceof KvError && error.code === "OTHER_CLUSTER")
         return failures.onClusterError(error, 0);
     }
-    // The mount outlasts other failures, such as a compaction or a revoked permission.
+    // After any other failure, such as a compaction or a revoked permission, keep the mount and restart the watch.
     await sleep(RETRY_MS, undefined, { ref: false });
   }
 }

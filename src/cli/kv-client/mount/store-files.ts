@@ -25,7 +25,7 @@ interface ListingStart {
   readonly revision: number;
   /** The position to continue after, or 0 to start at the beginning. */
   readonly after: bigint;
-  /** The key at that position, if it is known. */
+  /** The key after which the directory listing continues, if it is known. */
   readonly mark?: Mark | undefined;
 }
 
@@ -263,7 +263,8 @@ export class StoreFiles implements FileSystem<StoreFile> {
         if (++position <= after) continue;
         const path = this.keys.pathOf(entry);
         const cookie = cookieAt(position);
-        // A directory `a/` hides the file `a`. The directory may be on a later page.
+        // Skip the file `a` if there is also a directory `a/`. Query the store if that directory would be on a later
+        // page.
         const level = path + SLASH;
         if (
           !entry.isLevel &&
@@ -312,7 +313,8 @@ export class StoreFiles implements FileSystem<StoreFile> {
       size: target.size,
       atimeNs: timeNs,
       mtimeNs: timeNs,
-      // All views share the root's handle, so only its ctime makes Linux drop the listing of an earlier view.
+      // Vary the root's ctime with the mounted cluster, prefix and revision. The root's handle is always the same, so
+      // only a new ctime makes Linux drop a listing that it cached for an earlier `kv_client mount`.
       ctimeNs: isRoot(target) ? timeNs + BigInt(this.tag) : timeNs,
       target,
       revision,

@@ -19,13 +19,13 @@ export async function snapshotProgress(
 ): Promise<SnapshotProgress> {
   const progress = new Map<number, number>();
   const timeoutMs = Math.min(PROGRESS_TIMEOUT_MS, context.options.timeout);
-  // Only the leader knows match indexes. In the answer of any other server they are 0.
+  // Treat a match index of 0 as possibly lagging, because servers other than the leader report 0 for every member.
   const behind = members.filter(
     ({ server, reachable, matchIndex }) =>
       reachable && server !== leader && (matchIndex === 0 || matchIndex < lastIndex),
   );
   await Promise.all(
-    // The members of etcd have URLs, and do not speak ONC RPC.
+    // Skip etcd members, whose addresses are URLs, because they do not speak ONC RPC.
     behind
       .filter(({ address }) => !address.includes("://"))
       .map(async ({ server, address }) => {

@@ -47,7 +47,7 @@ export class RelayedSide implements ByteStreamReceiver {
 
   onClose(): void {
     this.isClosed = true;
-    // A side that has ended properly may have sent bytes that are still on their way to the other side.
+    // Close the other side only after an abrupt close. After an orderly end, it may still have data to deliver.
     if (!this.hasPassedEnd) this.other?.close();
     this.onClosed();
   }

@@ -9,11 +9,11 @@ const POLL_INTERVAL_MS = 1_000;
 /** The number of consecutive failed polls after which a server is avoided. An election can cause a single failure. */
 const BAD_POLLS = 2;
 
-/** Servers are identified by their index in `--server`. */
+/** Receives the results of the relay's health checks. Servers are identified by their index in `--server`. */
 export interface HealthListener {
-  /** These servers cannot serve requests, and at least one other server can. */
+  /** Called with the servers that cannot serve requests, provided that at least one other server can. */
   avoid(servers: ReadonlySet<number>): void;
-  /** The network has silently dropped a connection to this server, and probably the relayed connections too. */
+  /** Called when the network has silently dropped a connection to this server, and probably the relayed ones too. */
   disconnect(server: number): void;
 }
 

@@ -23,7 +23,7 @@ function isAmbiguous(word: string): boolean {
     const before = parts[at - 1];
     const isQuoteAfterPlainText = /^["']/.test(part) && before !== undefined && !/^["'\\]/.test(before);
     if (!isQuoteAfterPlainText) return false;
-    // These are ordinary shell quoting: --ttl="1h", cfg/"a b"/c and user:"Ann B".
+    // Accept quotes within a word if they are ordinary shell quoting, as in --ttl="1h", cfg/"a b"/c and user:"Ann B".
     const protectsSpaces = at === 1 && parts.length === 2 && /\s/.test(part);
     return !(/^--[\w-]+=$|\/$/.test(before) || protectsSpaces);
   });

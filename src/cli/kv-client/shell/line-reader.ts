@@ -29,7 +29,8 @@ export class LineReader {
   /** @returns undefined after Ctrl-D, null after Ctrl-C */
   async read(prompt: string, completer?: Completer): Promise<string | null | undefined> {
     if (this.waiting.length > 0) return this.waiting.shift();
-    // Readline ties a stream to its first reader, and a later one would take a pasted tab for completion.
+    // Give each readline interface a new stream. On a reused stream, readline would treat a pasted tab as the
+    // completion key.
     const input = Object.assign(process.stdin.pipe(new PassThrough()), {
       setRawMode: (isRaw: boolean) => process.stdin.setRawMode(isRaw),
     });
