@@ -52,6 +52,7 @@ export type {
 } from "./client/keys/entries.ts";
 export type { KvKeyEntry, KvKeyList, KvPair, KvRange, KvServerReport } from "./client/keys/results.ts";
 export type {
+  KvDeleteRangeOptions,
   KvSpanOptions,
   KvTransaction,
   KvTransactionOutcome,

@@ -1,7 +1,8 @@
 import type { Procedure } from "../../oncrpc/procedure.ts";
 import { tcpTransport } from "../../oncrpc/stream/tcp-stream.ts";
-import { KV_TXN, type KvBranch, type KvTxnOk } from "../gen/kv.ts";
+import { KV_TXN, type KvBranch, KvStatus, type KvTxnOk } from "../gen/kv.ts";
 import { type KvCall, nameOf, PROCEDURES } from "../protocol/procedures.ts";
+import { sparesLocks } from "../protocol/transaction.ts";
 import type { KvCallOptions } from "./arguments/call-options.ts";
 import { checkedTimeout, signalOf } from "./arguments/read-arguments.ts";
 import { bypassesQueue, CallQueue } from "./calls/call-queue.ts";
@@ -22,6 +23,7 @@ import {
 } from "./calls/session-writes.ts";
 import { checkClientOptions, type KvClientOptions } from "./client-options.ts";
 import { type ClientWorld, realWorld } from "./client-world.ts";
+import { withUpgradeHint } from "./keys/old-servers.ts";
 import { onlyReads } from "./keys/transaction.ts";
 import type { KeepAlive } from "./locks/keep-alive.ts";
 
@@ -105,7 +107,12 @@ export class ClientCore {
   ): Promise<KvTxnOk> {
     const args = { session: NO_SESSION, sequence: 0, branches };
     const delivery = this.delivery(KV_TXN, options, onlyReads(branches) ? { isWrite: false } : undefined);
-    return writeInSession(sessions, delivery, KV_TXN, args, transactionOutcome);
+    return writeInSession(sessions, delivery, KV_TXN, args, (result) => {
+      if (result.status !== KvStatus.KV_INVALID || !branches.some(({ ops }) => ops.some(sparesLocks)))
+        return transactionOutcome(result);
+      // An old server rejects KV_SPARE_LOCKS even if a newer server has applied an earlier attempt.
+      throw delivery.mayBeApplied ? delivery.noAnswer() : delivery.refusal(withUpgradeHint(result));
+    });
   }
 
   private limitsOf(

@@ -86,10 +86,15 @@ import {
   listHistory,
   readEntry,
 } from "./keys/entries.ts";
-import { countKeys, listKeys, pagesBackwards, pagesForwards, pairsOf } from "./keys/lists.ts";
+import { countKeys, listedPages, listKeys, needsListing, pagesForwards, pairsOf } from "./keys/lists.ts";
 import { PairRecipient } from "./keys/pair-recipient.ts";
 import { type KvKeyList, type KvPair, type KvRange, type KvServerReport, ownPair } from "./keys/results.ts";
-import { deleteKeys, type KvKeysDeleted, type KvSpanOptions, KvTransaction } from "./keys/transaction.ts";
+import {
+  deleteKeys,
+  type KvDeleteRangeOptions,
+  type KvKeysDeleted,
+  KvTransaction,
+} from "./keys/transaction.ts";
 import { type HolderParts, holdersOf, type KvHolder } from "./locks/holders.ts";
 import { addExpiring, putWithOptions } from "./locks/leased-put.ts";
 import { KvLeases } from "./locks/leases.ts";
@@ -167,6 +172,7 @@ export class KvClient {
       lines: core.connections.watches,
       timeoutMs: core.timeoutMs,
       range: (rest) => this.range(rest),
+      entries: (rest) => this.entries(rest),
       transact: (branches, rest) => core.transact(branches, rest),
     };
   }
@@ -210,7 +216,7 @@ export class KvClient {
    * Deletes a key range in batches of 1,000 keys. Other clients may see a larger range partly deleted.
    * @returns the number of deleted keys
    */
-  async deleteRange(range: KvSpanOptions, options: KvCallOptions = NO_OPTIONS): Promise<number> {
+  async deleteRange(range: KvDeleteRangeOptions, options: KvCallOptions = NO_OPTIONS): Promise<number> {
     return this.core.lifecycle.run(async () => {
       let sum = 0;
       for await (const { keys } of this.deletions(range, options)) sum += keys;
@@ -219,7 +225,10 @@ export class KvClient {
   }
 
   /** @internal Like `deleteRange`, but yields after each thousand keys. */
-  deletions(range: KvSpanOptions, options: KvCallOptions = NO_OPTIONS): AsyncGenerator<KvKeysDeleted, void> {
+  deletions(
+    range: KvDeleteRangeOptions,
+    options: KvCallOptions = NO_OPTIONS,
+  ): AsyncGenerator<KvKeysDeleted, void> {
     const limits = TRANSACTION_OPTIONS.check(TRANSACTION_OPTIONS.copy(options));
     return deleteKeys((branches) => this.transact(branches, limits), DELETED_SPAN_OPTIONS.copy(range));
   }
@@ -256,7 +265,7 @@ export class KvClient {
    * whole range.
    */
   async range(options: KvRangeOptions = NO_OPTIONS): Promise<KvRange> {
-    if (RANGE_OPTIONS.check(options).reverse === true) return (await this.pages(options).next()).value!;
+    if (needsListing(RANGE_OPTIONS.check(options))) return (await this.pages(options).next()).value!;
     const { start, end } = boundsOf(options);
     const args = {
       start,
@@ -278,8 +287,8 @@ export class KvClient {
   }
 
   private async *readPages(options: KvRangeOptions): AsyncGenerator<KvRange, void> {
-    if (RANGE_OPTIONS.check(options).reverse === true)
-      return yield* pagesBackwards(() => this.delivery(KV_LIST, options), options);
+    if (needsListing(RANGE_OPTIONS.check(options)))
+      return yield* listedPages(() => this.delivery(KV_LIST, options), options);
     yield* pagesForwards((rest) => this.range(rest), options);
   }
 
@@ -325,7 +334,7 @@ export class KvClient {
 
   /**
    * Counts the keys in a range. At the current revision, counting millions of keys is as fast as counting a
-   * few.
+   * few, unless `withoutLocks` is set.
    */
   count(options: KvCountOptions = NO_OPTIONS): Promise<number> {
     return this.core.lifecycle.run(() => countKeys(() => this.delivery(KV_LIST, options), options));

@@ -96,6 +96,7 @@ export class StoreReader {
         ...pair,
         size: pair.value.length,
         isLevel: false,
+        isLock: false,
         lease: undefined,
       }));
       yield { entries, more, revision };

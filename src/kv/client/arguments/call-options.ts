@@ -80,6 +80,8 @@ export interface KvRangeOptions extends KvReadOptions {
   readonly limit?: number | undefined;
   /** If true, keys are returned in descending order. */
   readonly reverse?: boolean | undefined;
+  /** If true, the keys of lock holders and waiters are left out. Requires servers of release 0.5.0 or later. */
+  readonly withoutLocks?: boolean | undefined;
 }
 
 /** Which keys to count. Counting stops at `limit`. */

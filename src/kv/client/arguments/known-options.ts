@@ -11,6 +11,7 @@ import { kindOf } from "./key-value-bytes.ts";
 const CALL_OPTION_NAMES = ["timeoutMs", "signal"];
 const READ_OPTION_NAMES = [...CALL_OPTION_NAMES, "revision", "serializable"];
 const SPAN_OPTION_NAMES = ["prefix", "start", "end"];
+const FILTERED_SPAN_OPTION_NAMES = [...SPAN_OPTION_NAMES, "withoutLocks"];
 const EXTENDED_PUT_OPTION_NAMES = ["ifAbsent", "ifExists", "lease", "ttlMs", "keepLease"];
 const FLAGS: ReadonlySet<string> = new Set([
   "serializable",
@@ -21,6 +22,7 @@ const FLAGS: ReadonlySet<string> = new Set([
   "keepLease",
   "values",
   "withState",
+  "withoutLocks",
   "keepAlive",
   "endsWithKeys",
   "learner",
@@ -58,6 +60,7 @@ const OTHER_NAMES: Readonly<Record<string, readonly string[]>> = {
 
 const CONDITION = "this method does not accept conditions; use txn().if(…)";
 const NO_CONDITIONS = { ifRevision: CONDITION, ifAbsent: CONDITION };
+const NO_LOCK_FILTER = { withoutLocks: "pass it as part of a range, as in { prefix, withoutLocks: true }" };
 const NO_KEY = { key: "specify a range as { prefix } or { start, end }" };
 
 /** Validates and copies the options of one client method. */
@@ -142,14 +145,17 @@ export const PUT_OPTIONS: KnownOptions = new KnownOptions([
 export const DELETE_OPTIONS: KnownOptions = new KnownOptions(["ifRevision", ...CALL_OPTION_NAMES], {
   ifAbsent: "only put accepts this condition",
 });
-export const TRANSACTION_OPTIONS: KnownOptions = new KnownOptions(CALL_OPTION_NAMES, NO_CONDITIONS);
+export const TRANSACTION_OPTIONS: KnownOptions = new KnownOptions(CALL_OPTION_NAMES, {
+  ...NO_CONDITIONS,
+  ...NO_LOCK_FILTER,
+});
 export const ADD_OPTIONS: KnownOptions = new KnownOptions([...CALL_OPTION_NAMES, "ttlMs", "ifExists"], {
   ...NO_CONDITIONS,
   lease: "only put can attach a key to a lease",
 });
 const NOT_IN_TRANSACTION = "not supported in a transaction";
 /** For the operations of a transaction that take no options. */
-export const STEP_OPTIONS: KnownOptions = new KnownOptions([], NO_CONDITIONS);
+export const STEP_OPTIONS: KnownOptions = new KnownOptions([], { ...NO_CONDITIONS, ...NO_LOCK_FILTER });
 export const ADD_IN_TRANSACTION_OPTIONS: KnownOptions = new KnownOptions([], {
   ...NO_CONDITIONS,
   ifExists: CONDITION,
@@ -161,6 +167,7 @@ export const GET_IN_TRANSACTION_OPTIONS: KnownOptions = new KnownOptions([], {
 });
 export const RANGE_IN_TRANSACTION_OPTIONS: KnownOptions = new KnownOptions([...SPAN_OPTION_NAMES, "limit"], {
   ...NO_KEY,
+  withoutLocks: "not supported for a read in a transaction",
   reverse: NOT_IN_TRANSACTION,
   revision: NOT_IN_TRANSACTION,
 });
@@ -171,23 +178,28 @@ export const PUT_IN_TRANSACTION_OPTIONS: KnownOptions = new KnownOptions(["lease
 });
 export const GET_OPTIONS: KnownOptions = new KnownOptions(READ_OPTION_NAMES);
 export const RANGE_OPTIONS: KnownOptions = new KnownOptions(
-  [...SPAN_OPTION_NAMES, "limit", "reverse", "separator", "acrossCompaction", ...READ_OPTION_NAMES],
+  [...FILTERED_SPAN_OPTION_NAMES, "limit", "reverse", "separator", "acrossCompaction", ...READ_OPTION_NAMES],
   NO_KEY,
 );
-export const ENTRY_OPTIONS: KnownOptions = new KnownOptions(["values", ...READ_OPTION_NAMES]);
+export const ENTRY_OPTIONS: KnownOptions = new KnownOptions(["values", ...READ_OPTION_NAMES], {
+  withoutLocks: "not supported for a single key; check isLock instead",
+});
 export const ENTRIES_OPTIONS: KnownOptions = new KnownOptions(
-  [...SPAN_OPTION_NAMES, "limit", "reverse", "separator", "from", "values", ...READ_OPTION_NAMES],
+  [...FILTERED_SPAN_OPTION_NAMES, "limit", "reverse", "separator", "from", "values", ...READ_OPTION_NAMES],
   NO_KEY,
 );
 export const HISTORY_OPTIONS: KnownOptions = new KnownOptions(["limit", ...READ_OPTION_NAMES]);
-export const SPAN_OPTIONS: KnownOptions = new KnownOptions([...SPAN_OPTION_NAMES, "limit"], NO_KEY);
-export const DELETED_SPAN_OPTIONS: KnownOptions = new KnownOptions(SPAN_OPTION_NAMES, {
+export const SPAN_OPTIONS: KnownOptions = new KnownOptions([...SPAN_OPTION_NAMES, "limit"], {
+  ...NO_KEY,
+  withoutLocks: "not supported in a condition",
+});
+export const DELETED_SPAN_OPTIONS: KnownOptions = new KnownOptions(FILTERED_SPAN_OPTION_NAMES, {
   ...NO_KEY,
   ...NO_CONDITIONS,
   limit: "not supported; every key in the range would be deleted",
 });
 export const WATCH_OPTIONS: KnownOptions = new KnownOptions([
-  ...SPAN_OPTION_NAMES,
+  ...FILTERED_SPAN_OPTION_NAMES,
   "key",
   "from",
   "after",

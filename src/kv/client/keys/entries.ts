@@ -3,11 +3,14 @@ import {
   KV_BY_LEVEL,
   KV_ENTRIES,
   KV_HISTORY,
+  KV_LOCK_MARK,
+  KV_MARK_LOCKS,
   KV_MARK_UNKNOWN_TTL,
   KV_TIMES_IN_SECONDS,
   KV_TTL_UNKNOWN,
   KV_WITH_LEASE_NAMES,
   KV_WITH_VALUES,
+  KV_WITHOUT_LOCKS,
   type KvEntriesArgs,
   type KvEntriesOk,
   KvEventKind,
@@ -20,8 +23,8 @@ import { boundBytes, type KvBytes, keyBytes } from "../arguments/key-value-bytes
 import { ENTRIES_OPTIONS, ENTRY_OPTIONS, HISTORY_OPTIONS } from "../arguments/known-options.ts";
 import { boundsOf, consistencyOf, limitOf, revisionOf } from "../arguments/read-arguments.ts";
 import type { Delivery } from "../calls/delivery.ts";
-import { KvRefusedError } from "../errors.ts";
 import { separatorOf } from "./lists.ts";
+import { guessIsLock, isInvalid, withUpgradeHint } from "./old-servers.ts";
 import { type KvPair, ownBytes, ownPair } from "./results.ts";
 
 /** A key with its metadata. For a level (a common prefix, like a directory), all numbers are 0. */
@@ -32,6 +35,11 @@ export interface KvEntry extends KvPair {
   readonly size: number;
   /** True if the entry is a level and not a key. */
   readonly isLevel: boolean;
+  /**
+   * True if the key belongs to a lock's holder or waiter. Servers before release 0.5.0 do not report this, so the client
+   * then infers it from the key's form and lease.
+   */
+  readonly isLock: boolean;
   /**
    * The key's lease, or undefined if it has none. Only administrators receive the `id`, and lock keys have no `id`.
    * If the value has expired or been replaced since the revision that was read, the times may no longer be known.
@@ -118,7 +126,7 @@ async function fetchEntries(
   options: KvEntriesOptions,
   isOneKey: boolean,
 ): Promise<KvEntriesOk> {
-  const { values, separator, reverse, from = "" } = options;
+  const { values, separator, reverse, withoutLocks, from = "" } = options;
   const span = boundsOf(options);
   // On the wire, equal bounds select a single key, so an empty range is sent with reversed bounds.
   const isEmpty = !isOneKey && span.end.length > 0 && Buffer.compare(span.start, span.end) === 0;
@@ -135,7 +143,24 @@ async function fetchEntries(
     consistency: consistencyOf(options),
     from: boundBytes("from", from),
   };
-  const page = await readPage(deliver, args);
+  if (withoutLocks === true) return readPage(deliver, { ...args, flags: args.flags | KV_WITHOUT_LOCKS });
+  try {
+    return await readPage(deliver, { ...args, flags: args.flags | KV_MARK_LOCKS });
+  } catch (error) {
+    if (!isInvalid(error)) throw error;
+    const page = await readPage(deliver, args);
+    return { ...page, entries: page.entries.map(withGuessedMark) };
+  }
+}
+
+/** Emulates KV_MARK_LOCKS for releases up to 0.4.0, which reject the flag. */
+function withGuessedMark(entry: WireEntry): WireEntry {
+  const isLock = entry.ttlMs > KV_TTL_UNKNOWN && guessIsLock(entry.pair.key, leaseId(entry.lease));
+  return isLock ? { ...entry, valueSize: entry.valueSize | KV_LOCK_MARK } : entry;
+}
+
+async function readPage(deliver: Deliver, args: KvEntriesArgs): Promise<KvEntriesOk> {
+  const page = await readWithUnknownTtls(deliver, args);
   return page.entries.some(hasCappedTime) ? withLongLeases(deliver, args, page) : page;
 }
 
@@ -162,17 +187,17 @@ async function withLongLeases(
     return { ...page, entries };
   } catch (error) {
     // Release 0.3.0 rejects the flag.
-    if (error instanceof KvRefusedError && error.code === "INVALID") return capped;
+    if (isInvalid(error)) return capped;
     throw error;
   }
 }
 
-async function readPage(deliver: Deliver, args: KvEntriesArgs): Promise<KvEntriesOk> {
+async function readWithUnknownTtls(deliver: Deliver, args: KvEntriesArgs): Promise<KvEntriesOk> {
   if (args.revision === 0) return send(deliver(), args);
   try {
     return await send(deliver(), { ...args, flags: args.flags | KV_MARK_UNKNOWN_TTL });
   } catch (error) {
-    if (error instanceof KvRefusedError && error.code === "INVALID") return askOlderServer(deliver, args);
+    if (isInvalid(error)) return askOlderServer(deliver, args);
     throw error;
   }
 }
@@ -211,11 +236,12 @@ async function askOlderServer(deliver: Deliver, args: KvEntriesArgs): Promise<Kv
 
 async function send(delivery: Delivery, args: KvEntriesArgs): Promise<KvEntriesOk> {
   const { result } = await delivery.carryOut(KV_ENTRIES, args);
-  if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
+  if (result.status !== KvStatus.KV_OK)
+    throw delivery.refusal(args.flags & KV_WITHOUT_LOCKS ? withUpgradeHint(result) : result);
   return result.ok;
 }
 
-function ownEntry({ pair, valueSize: size, lease: name, ttlMs, leftMs }: WireEntry): KvEntry {
+function ownEntry({ pair, valueSize, lease: name, ttlMs, leftMs }: WireEntry): KvEntry {
   const { key, value, createRevision, modRevision, keyVersion } = ownPair(pair);
   const lease = ttlMs === 0 ? undefined : { id: leaseId(name), ttlMs, leftMs };
   const entry = {
@@ -224,8 +250,9 @@ function ownEntry({ pair, valueSize: size, lease: name, ttlMs, leftMs }: WireEnt
     createRevision,
     modRevision,
     keyVersion,
-    size,
+    size: valueSize & ~KV_LOCK_MARK,
     isLevel: modRevision === 0,
+    isLock: (valueSize & KV_LOCK_MARK) !== 0,
     lease,
   };
   return ttlMs === KV_TTL_UNKNOWN ? { ...entry, lease: undefined, isExpiryUnknown: true } : entry;

@@ -1,4 +1,4 @@
-import { KV_LIST, type KvListOk, KvListWhat, KvStatus } from "../../gen/kv.ts";
+import { KV_LIST, KV_LIST_DATA, type KvListOk, KvListWhat, KvStatus } from "../../gen/kv.ts";
 import { ArgumentError } from "../arguments/argument-error.ts";
 import type { KvCountOptions, KvListOptions, KvRangeOptions } from "../arguments/call-options.ts";
 import { type KvBytes, keyAfter, toBytes } from "../arguments/key-value-bytes.ts";
@@ -49,10 +49,12 @@ export async function* pagesForwards(
   }
 }
 
-export async function* pagesBackwards(
-  deliver: Deliver,
-  options: KvRangeOptions,
-): AsyncGenerator<KvRange, void> {
+/** Whether a range read has options that KV_RANGE lacks, so that `listedPages` must serve it. */
+export function needsListing({ reverse, withoutLocks }: KvRangeOptions): boolean {
+  return reverse === true || withoutLocks === true;
+}
+
+export async function* listedPages(deliver: Deliver, options: KvRangeOptions): AsyncGenerator<KvRange, void> {
   for await (const { pairs, next, revision } of listResponses(deliver, options, KvListWhat.KV_LIST_PAIRS))
     yield { pairs: pairs.map(ownPair), more: next.length > 0, revision };
 }
@@ -87,11 +89,12 @@ async function* listResponses(
   let left = limitOf(options) === 0 ? Number.POSITIVE_INFINITY : options.limit!;
   const consistency = consistencyOf(options);
   const asked = { span: boundsOf(options), what, backwards, separator, consistency };
+  const procedure = options.withoutLocks === true ? KV_LIST_DATA : KV_LIST;
   let at = { revision: revisionOf(options), from: START };
   for (;;) {
     const delivery = deliver();
     const limit = Number.isFinite(left) ? Math.min(left, LIMIT_MAX) : 0;
-    const { result } = await delivery.carryOut(KV_LIST, { ...asked, ...at, limit });
+    const { result } = await delivery.carryOut(procedure, { ...asked, ...at, limit });
     if (result.status === KvStatus.KV_COMPACTED && acrossCompaction && at.from.length > 0) {
       at = { ...at, revision: 0 };
       continue;

@@ -7,6 +7,7 @@ import {
   KV_ITEM_MAX,
   KV_KEY_MAX,
   KV_OPS_MAX,
+  KV_SPARE_LOCKS,
   type KvBranch,
   type KvCheck,
   type KvOp,
@@ -37,6 +38,9 @@ import { type KvPair, ownPair } from "./results.ts";
 
 /** A key range: either all keys with `prefix`, or the keys from `start` (inclusive) to `end` (exclusive). */
 export type KvSpanOptions = Pick<KvRangeOptions, "prefix" | "start" | "end">;
+
+/** A key range to delete. With `withoutLocks`, the entries of all locks remain. */
+export type KvDeleteRangeOptions = Pick<KvRangeOptions, "prefix" | "start" | "end" | "withoutLocks">;
 
 /** The lease options of a put in a transaction. */
 export type Binding = Pick<KvPutOptions, "lease" | "keepLease">;
@@ -180,7 +184,7 @@ export class KvTransaction<
 
   /** Deletes a range of at most 1,000 keys. The result is the number of deleted keys. */
   deleteRange(
-    range: KvSpanOptions,
+    range: KvDeleteRangeOptions,
     ...mistaken: unknown[]
   ): KvTransaction<Outcome, Earlier, [...Results, number]> {
     checkOptions(STEP_OPTIONS, mistaken[0]);
@@ -189,7 +193,7 @@ export class KvTransaction<
 
   /** @internal Deletes the first `limit` keys of a range. In the result, `more` is true if keys remain. */
   deleteBatch(
-    range: KvSpanOptions,
+    range: KvDeleteRangeOptions,
     limit: number,
   ): KvTransaction<Outcome, Earlier, [...Results, { deleted: number; more: boolean }]> {
     if (limit < 1 || limit > KV_OPS_MAX)
@@ -349,13 +353,17 @@ export function putOf(kind: KvOpKind, key: KvBytes, value: KvBytes, options: Bin
  * Returns the operations that delete a range. On the wire, a range deletion needs an exclusive end key, so an unbounded
  * range takes a second operation to delete the greatest possible key.
  */
-function deletionsOf(range: KvSpanOptions): KvOp[] {
+function deletionsOf(range: KvDeleteRangeOptions): KvOp[] {
   // A string is treated as a range without bounds, which is rejected below.
   const { start, end } = boundsOf(typeof range === "string" ? {} : DELETED_SPAN_OPTIONS.check(range));
   // An unset variable in the caller's program must not empty the store.
   if (start.length === 0 && end.length === 0)
     throw new ArgumentError(String.raw`deleteRange: name the keys; { start: "\0" } means all keys`);
-  const op = opOf(KvOpKind.KV_OP_DELETE_SPAN, start);
+  const op = opOf(
+    KvOpKind.KV_OP_DELETE_SPAN,
+    start,
+    range.withoutLocks === true ? Uint8Array.of(KV_SPARE_LOCKS) : EMPTY,
+  );
   if (end.length > 0) return [{ ...op, end }];
   return [{ ...op, end: LAST_KEY }, opOf(KvOpKind.KV_OP_DELETE, LAST_KEY)];
 }
@@ -373,7 +381,7 @@ export interface KvKeysDeleted {
 /** Deletes a range of any size, in as many transactions as it takes. */
 export async function* deleteKeys(
   send: SendTransaction,
-  range: KvSpanOptions,
+  range: KvDeleteRangeOptions,
 ): AsyncGenerator<KvKeysDeleted, void> {
   const [span, ...last] = deletionsOf(range) as [KvOp, ...KvOp[]];
   let isDone = false;

@@ -1,9 +1,12 @@
 import { type KvBranch, KvField, KvRelation, KvStatus, type KvTxnOk } from "../../gen/kv.ts";
-import { lockOf, looksLikePlace, notAPlaceMessage, queueOf } from "../../protocol/lease.ts";
-import type { KvCallOptions } from "../arguments/call-options.ts";
+import { lockOf, notAPlaceMessage, queueOf } from "../../protocol/lease.ts";
+import type { KvCallOptions, KvRangeOptions } from "../arguments/call-options.ts";
 import { type KvBytes, keyBytes } from "../arguments/key-value-bytes.ts";
 import { limitsOf } from "../arguments/read-arguments.ts";
+import { areTooOld } from "../calls/try-failure.ts";
 import { KvRefusedError } from "../errors.ts";
+import type { KvEntriesOptions, KvEntryList } from "../keys/entries.ts";
+import { guessIsLock } from "../keys/old-servers.ts";
 import type { KvPair } from "../keys/results.ts";
 import { leavable } from "../watches/leavable.ts";
 import { type WatchParts, watchChanges } from "../watches/watch.ts";
@@ -17,6 +20,7 @@ export interface KvHolder {
 }
 
 export interface HolderParts extends WatchParts {
+  readonly entries: (options: KvEntriesOptions) => AsyncGenerator<KvEntryList, void>;
   readonly transact: (branches: readonly KvBranch[], options: KvCallOptions) => Promise<KvTxnOk>;
 }
 
@@ -34,19 +38,11 @@ async function* holders(
   name: KvBytes,
   limits: KvCallOptions,
 ): AsyncGenerator<KvHolder | undefined, void> {
-  const { outages, range } = parts;
   const span = { ...limits, ...queueOf(keyBytes(name)) };
   let last: KvHolder | undefined | null = null;
-  // Checks that a key is an entry in this lock's queue. Servers reject `putNumbered` into a queue that has entries, so
-  // the lease check can be skipped for a holder's successor.
-  const isPlace = async (pair: KvPair): Promise<boolean> =>
-    looksLikePlace(pair.key) &&
-    Buffer.compare(lockOf(pair.key), keyBytes(name)) === 0 &&
-    (Boolean(last) || !(await outages.outlast(limits, () => isPermanent(parts, pair, limits))));
   for (;;) {
-    const { pairs, revision } = await outages.outlast(limits, () => range({ ...span, limit: 1 }));
-    const first = pairs[0];
-    if (first !== undefined && !(await isPlace(first)))
+    const { first, revision } = await parts.outages.outlast(limits, () => readHead(parts, span));
+    if (first !== undefined && !(first.isLock && Buffer.compare(lockOf(first.key), keyBytes(name)) === 0))
       throw new KvRefusedError("the client", KvStatus.KV_INVALID, notAPlaceMessage(span.start, first.key));
     const holder = first && { ticket: first.createRevision, value: first.value };
     if (last === null || !isSame(last, holder))
@@ -63,7 +59,28 @@ async function* holders(
   }
 }
 
-/** Whether the key has no lease. Only the lease distinguishes a lock's queue entry from a key of `putNumbered`. */
+/** The first key in a lock's queue, and the revision at which it was read. */
+interface QueueHead {
+  readonly first: (KvPair & { readonly isLock: boolean }) | undefined;
+  readonly revision: number;
+}
+
+async function readHead(parts: HolderParts, queue: KvRangeOptions): Promise<QueueHead> {
+  try {
+    const { entries, revision } = (await parts.entries({ ...queue, limit: 1, values: true }).next()).value!;
+    return { first: entries[0], revision };
+  } catch (error) {
+    if (!areTooOld(error)) throw error;
+  }
+  // Release 0.2.0 has locks, but not KV_ENTRIES.
+  const { pairs, revision } = await parts.range({ ...queue, limit: 1 });
+  const [pair] = pairs;
+  if (pair === undefined) return { first: undefined, revision };
+  const isLock = guessIsLock(pair.key, undefined) && !(await isPermanent(parts, pair, limitsOf(queue)));
+  return { first: { ...pair, isLock }, revision };
+}
+
+/** Whether the key has no lease. */
 async function isPermanent(
   { transact }: HolderParts,
   { key }: KvPair,

@@ -2,7 +2,14 @@
  * The client's watches, which turn KV_WATCH long polls into a resumable stream of changes. Start reading at
  * `Watch.batches`.
  */
-import { KV_WATCH, type KvEvent, KvEventKind, KvStatus, type KvWatchOk } from "../../gen/kv.ts";
+import {
+  KV_WATCH,
+  KV_WATCH_NO_LOCKS,
+  type KvEvent,
+  KvEventKind,
+  KvStatus,
+  type KvWatchOk,
+} from "../../gen/kv.ts";
 import type { KeySpan } from "../../protocol/procedures.ts";
 import { ArgumentError } from "../arguments/argument-error.ts";
 import type { KvCallOptions, KvRangeOptions } from "../arguments/call-options.ts";
@@ -10,6 +17,7 @@ import { type KvBytes, keyAfter, keyBytes } from "../arguments/key-value-bytes.t
 import { boundsOf, checkedInteger, limitsOf } from "../arguments/read-arguments.ts";
 import { Delivery } from "../calls/delivery.ts";
 import type { Outages } from "../calls/outages.ts";
+import { withUpgradeHint } from "../keys/old-servers.ts";
 import { type KvPair, type KvRange, ownBytes } from "../keys/results.ts";
 import { leavable } from "./leavable.ts";
 import { type KvWatched, noteCancelled, type WatchLine, type WatchLines } from "./watch-lines.ts";
@@ -37,6 +45,8 @@ export interface KvWatchOptions extends KvCallOptions {
   readonly after?: string | undefined;
   /** If true, the watch first yields the current pairs in key order, and then the changes. */
   readonly withState?: boolean | undefined;
+  /** If true, the keys of lock holders and waiters are left out. Requires servers of release 0.5.0 or later. */
+  readonly withoutLocks?: boolean | undefined;
 }
 
 /** A change of a key. `modRevision` is the revision at which the change happened. */
@@ -104,7 +114,8 @@ export class Watch {
   private readonly span: KeySpan;
   private readonly after: WatchPosition | undefined;
   private readonly hasState: boolean;
-  /** Identifies the cluster and key range, so that identical watches can share calls. */
+  private readonly withoutLocks: boolean;
+  /** Identifies the cluster and the watched keys, so that identical watches can share calls. */
   private readonly name: string;
   private cluster = 0;
   /** The next revision to request, or 0 to start after the store's current revision. */
@@ -124,7 +135,8 @@ export class Watch {
     this.span = spanOf(options);
     this.after = after === undefined ? undefined : parsePosition(after);
     const bounds = [this.span.start, this.span.end].map((bound) => Buffer.from(bound).toString("hex"));
-    this.name = [this.after?.cluster, ...bounds].join();
+    this.withoutLocks = options.withoutLocks === true;
+    this.name = [this.after?.cluster, this.withoutLocks, ...bounds].join();
     this.hasState = this.after?.isInState ?? withState === true;
     const resumesWithin = this.after?.count !== undefined && !this.hasState;
     this.from = this.after ? this.after.revision + Number(!resumesWithin) : checkedInteger("from", from ?? 0);
@@ -151,13 +163,15 @@ export class Watch {
 
   /** Reads the next page. The watch does not move until `advance`, so a page may be dropped and read again. */
   read(line: WatchLine, waitMs: number = WAIT_MS): Promise<WatchPage> {
-    const { parts, span, limits, state } = this;
+    const { parts, span, limits, state, withoutLocks } = this;
     // The first call does not wait. It fetches the cluster id and current revision, and validates the position.
     if (state === undefined) return this.poll(line, this.hasStarted ? waitMs : 0);
     const { start, revision } = state;
     const end =
       Buffer.compare(span.start, span.end) === 0 && span.end.length > 0 ? keyAfter(span.start) : span.end;
-    return parts.outages.outlast(limits, () => parts.range({ start, end, revision, ...limits }));
+    return parts.outages.outlast(limits, () =>
+      parts.range({ start, end, revision, withoutLocks, ...limits }),
+    );
   }
 
   /** Yields the batches of a page, and moves the watch past it. */
@@ -240,7 +254,7 @@ export class Watch {
 
   /** Makes one KV_WATCH long poll. Watches of the same keys from the same revision share the call. */
   private async poll({ servers, calls }: WatchLine, waitMs: number): Promise<KvWatchOk> {
-    const { parts, limits, after, span, from } = this;
+    const { parts, limits, after, span, from, withoutLocks } = this;
     const { timeoutMs = parts.timeoutMs } = limits;
     const call = async (signal: AbortSignal | undefined): Promise<KvWatched> => {
       const delivery = new Delivery(servers, {
@@ -255,13 +269,14 @@ export class Watch {
         cluster: after?.cluster ?? servers.cluster,
         from,
         spans: [span],
-        flags: 0,
+        flags: withoutLocks ? KV_WATCH_NO_LOCKS : 0,
         get waitMs(): number {
           return delivery.waitMs;
         },
         gatherMs: 0,
       });
-      if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
+      if (result.status !== KvStatus.KV_OK)
+        throw delivery.refusal(withoutLocks ? withUpgradeHint(result) : result);
       return { cluster: header.cluster, ok: result.ok };
     };
     // The first call is not shared, because it must read the current revision after this watch has started. A call with

@@ -45,6 +45,7 @@ test("what export writes is read back byte for byte, however it is cut into chun
         keyVersion: 1,
         size: 0,
         isLevel: false,
+        isLock: false,
         lease: undefined,
       };
       const found = await read(
