@@ -70,7 +70,8 @@ interface Waiter {
  * `anyAddress`. After timeouts, the client looks the server up again and tries its other addresses.
  *
  * Calls fail with the same errors as those of `RpcClient`. They fail with `RpcTransportError` as soon as the
- * operating system reports that the server is unreachable. An idle client does not keep the process running.
+ * operating system reports that the server is unreachable. If the server has replied before, a closed port is first
+ * retried for about half a second. An idle client does not keep the process running.
  * Opaque values in results are views of the received datagram.
  */
 export class RpcUdpClient implements RpcCaller, RpcSender {
@@ -93,6 +94,7 @@ export class RpcUdpClient implements RpcCaller, RpcSender {
     const owner: UdpLinkOwner = {
       onLinkUp: () => this.linkUp(),
       onMessage: (message) => this.receive(message),
+      onPortClosed: (delayMs) => this.resendEarly(delayMs),
       onLinkDown: (error) => this.linkDown(error),
     };
     this.link = new UdpLink("locate" in server ? server : portTarget(server), owner, options);
@@ -150,7 +152,7 @@ export class RpcUdpClient implements RpcCaller, RpcSender {
     const onSent = (error: Error | null): void => {
       if (error !== null) this.sendFailed(call, error);
     };
-    call.datagram = { bytes, onSent, sends: 0, nextMs: 0, via: undefined };
+    call.datagram = { bytes, onSent, sends: 0, refusals: 0, nextMs: 0, via: undefined };
     this.link.reviewAddress();
     if (this.link.isUp) this.transmit(call, call.datagram, nowMs);
     else this.link.open();
@@ -201,10 +203,30 @@ export class RpcUdpClient implements RpcCaller, RpcSender {
   private transmit(call: PendingCall, datagram: CallDatagram, nowMs: number): void {
     datagram.via = this.link.send(datagram.bytes, datagram.onSent, datagram.via);
     datagram.sends += 1;
-    datagram.nextMs = nowMs + retransmissionDelayMs(datagram.sends, Math.random(), this.retransmission);
+    const unanswered = Math.max(datagram.sends - datagram.refusals, 1);
+    datagram.nextMs = nowMs + retransmissionDelayMs(unanswered, Math.random(), this.retransmission);
     if (datagram.sends > 1) this.retransmissions += 1;
     call.isSent = true;
     this.calls.arm(datagram.nextMs, nowMs);
+  }
+
+  /** Brings the next retransmission of the waiting calls forward. Returns false unless every call allows that. */
+  private resendEarly(delayMs: number): boolean {
+    const nowMs = performance.now();
+    const resendMs = nowMs + delayMs;
+    const calls = this.calls.list().filter(({ datagram }) => !this.link.isRetired(datagram?.via));
+    // A program turns retransmission off with a delay that is at least the timeout.
+    const firstDelayMs = retransmissionDelayMs(1, 0, this.retransmission);
+    const mayResend = (call: PendingCall): boolean =>
+      firstDelayMs < call.timeoutMs && resendMs < call.deadlineMs;
+    if (calls.length === 0 || !calls.every(mayResend)) return false;
+    for (const { datagram } of calls) {
+      if (datagram === undefined || datagram.nextMs <= resendMs) continue;
+      datagram.nextMs = resendMs;
+      datagram.refusals += 1;
+    }
+    this.calls.arm(resendMs, nowMs);
+    return true;
   }
 
   /** Retransmits the calls that are due. Returns the time of the next check. */

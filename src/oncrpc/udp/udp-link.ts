@@ -1,6 +1,6 @@
 import { logFor } from "../../base/debug-log.ts";
 import { isLoopbackHost } from "../../base/loopback-host.ts";
-import { describeSystemError } from "../../base/system-error.ts";
+import { describeSystemError, errnoOf } from "../../base/system-error.ts";
 import type { HostPort } from "../address.ts";
 import type { DatagramSocket } from "../client/call-datagram.ts";
 import { RpcTransportError } from "../errors.ts";
@@ -9,12 +9,21 @@ import type { UdpOrigin, UdpTarget } from "./udp-target.ts";
 
 const log = logFor("oncrpc:client");
 
+/** How long the port of a server that has replied may stay closed, as it is while another cluster worker takes over. */
+const CLOSED_PORT_GRACE_MS = 500;
+const CLOSED_PORT_RETRY_MIN_MS = 10;
+
 /** Receives the events of a {@link UdpLink}. */
 export interface UdpLinkOwner {
   /** Called when a socket is ready to send. Any earlier datagrams used a previous socket, and may need to be resent. */
   onLinkUp(): void;
   /** @returns whether the datagram was the reply to a waiting call */
   onMessage(message: Uint8Array): boolean;
+  /**
+   * Called when the server's port is closed, but may open again.
+   * @returns whether the waiting calls will be resent within `delayMs`. If not, the link goes down.
+   */
+  onPortClosed(delayMs: number): boolean;
   /** The server cannot be reached. */
   onLinkDown(error: RpcTransportError): void;
 }
@@ -26,7 +35,7 @@ export interface UdpLinkOwner {
  * |---|---|
  * | idle: there is no socket | `open` → opening |
  * | opening: the server is looked up, or a socket made | success → up; failure → opening with the next address, or else idle |
- * | up | a socket error → opening with the next address if this one has never replied, or else idle. Timeouts → opening, if another address or a new socket could help |
+ * | up | a socket error → opening with the next address if this one has never replied, or else idle, after a grace period if the port is closed. Timeouts → opening, if another address or a new socket could help |
  * | closed | nothing; every state goes there by `close` |
  */
 export class UdpLink {
@@ -49,6 +58,8 @@ export class UdpLink {
   private readonly retired = new Set<DatagramSocket>();
   /** The time at which this address came into use or a call to it timed out, or undefined if it has replied since. */
   private silentSinceMs: number | undefined;
+  /** Since when the server's port has been closed. Any reply clears this. */
+  private portClosedSinceMs: number | undefined;
   private shouldMove = false;
   private shouldLookUp = false;
   private isLookingUp = false;
@@ -152,7 +163,8 @@ export class UdpLink {
 
   /** Handles an error that shows that `socket` cannot reach the server. Errors from previous sockets are ignored. */
   abandon(socket: DatagramSocket | undefined, error: Error): void {
-    if (this.socket !== undefined && this.socket === socket) this.failed(error);
+    if (this.socket === undefined || this.socket !== socket) return;
+    if (!this.retryClosedPort(error)) this.failed(error);
   }
 
   /** Closes the link permanently, without calling `onLinkDown`. */
@@ -186,6 +198,15 @@ export class UdpLink {
     } finally {
       this.isLookingUp = false;
     }
+  }
+
+  /** Schedules a retry if the error may come from a takeover. Returns whether it has done so. */
+  private retryClosedPort(error: Error): boolean {
+    if (!this.hasHeard || errnoOf(error) !== "ECONNREFUSED") return false;
+    this.portClosedSinceMs ??= performance.now();
+    const closedMs = performance.now() - this.portClosedSinceMs;
+    if (closedMs >= CLOSED_PORT_GRACE_MS) return false;
+    return this.owner.onPortClosed(Math.max(closedMs / 2, CLOSED_PORT_RETRY_MIN_MS));
   }
 
   private isCurrent({ host, port }: HostPort): boolean {
@@ -233,6 +254,7 @@ export class UdpLink {
   private heard(socket: ClientSocket): void {
     if (socket !== this.socket) return;
     this.hasHeard = true;
+    this.portClosedSinceMs = undefined;
     this.silentSinceMs = undefined;
     this.shouldMove = false;
   }

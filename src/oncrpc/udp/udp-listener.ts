@@ -1,5 +1,6 @@
 import type { RemoteInfo, Socket } from "node:dgram";
 import { logFor } from "../../base/debug-log.ts";
+import { timerDelay } from "../../base/timer-delay.ts";
 import { XdrWriter } from "../../xdr/index.ts";
 import { formatAddress, type HostPort } from "../address.ts";
 import type { OnConnectionError } from "../contain.ts";
@@ -114,7 +115,8 @@ function adopt(inherited: InheritedSocket): Socket {
  *
  * | state | what happens | transitions |
  * |---|---|---|
- * | open | calls are answered | `close` → finishing; `abandon` → closed |
+ * | open | calls are answered | `closeWhenIdle` → leaving; `close` → finishing; `abandon` → closed |
+ * | leaving | calls are answered | no call in flight → closed; `close` or a timeout → finishing; `abandon` → closed |
  * | finishing | new datagrams are dropped; calls in flight are answered | the last answer → closed; `abandon` → closed |
  * | closed | nothing | |
  *
@@ -135,7 +137,7 @@ export class UdpListener implements UdpPort, UdpCallOwner {
   private isServing = false;
   /** Whether replies were still queued for the operating system after the last send. */
   private isBlocked = false;
-  private state: "open" | "finishing" | "closed" = "open";
+  private state: "open" | "leaving" | "finishing" | "closed" = "open";
 
   constructor(sockets: readonly Socket[], settings: UdpSettings, owner: UdpListenerOwner) {
     const { address, port } = sockets[0]!.address();
@@ -168,8 +170,23 @@ export class UdpListener implements UdpPort, UdpCallOwner {
 
   /** Stops accepting calls, and closes the port once the calls in flight are answered. */
   close(): void {
-    if (this.state !== "open") return;
+    if (this.state === "closed") return;
     this.state = "finishing";
+    this.endIfDone();
+  }
+
+  /**
+   * Keeps serving, and closes the port as soon as no call is in flight. If that does not happen within `timeoutMs`, it
+   * gives up the calls that are in flight now, and stops accepting calls. Later calls get another `timeoutMs` to finish.
+   */
+  closeWhenIdle(timeoutMs: number): void {
+    if (this.state === "open") this.state = "leaving";
+    const earlier = [...this.inFlight];
+    setTimeout(() => {
+      for (const call of earlier) if (this.inFlight.delete(call)) call.notifyGone();
+      this.close();
+      setTimeout(() => this.abandon(), timerDelay(timeoutMs)).unref();
+    }, timerDelay(timeoutMs)).unref();
     this.endIfDone();
   }
 
@@ -210,7 +227,7 @@ export class UdpListener implements UdpPort, UdpCallOwner {
   }
 
   private receive(call: UdpCall): void {
-    if (this.state !== "open") return;
+    if (this.state === "finishing" || this.state === "closed") return;
     this.isServing = true;
     try {
       this.serve(call);
@@ -246,7 +263,7 @@ export class UdpListener implements UdpPort, UdpCallOwner {
   }
 
   private endIfDone(): void {
-    if (this.state === "finishing" && this.inFlight.size === 0 && !this.isServing) this.abandon();
+    if (this.state !== "open" && this.inFlight.size === 0 && !this.isServing) this.abandon();
   }
 
   private answerAgain(call: UdpCall, reply: Uint8Array): void {

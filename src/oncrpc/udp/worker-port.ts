@@ -2,7 +2,6 @@ import { closeSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { descriptorStatus } from "../../base/descriptor-status.ts";
 import { describeSystemError } from "../../base/system-error.ts";
-import { timerDelay } from "../../base/timer-delay.ts";
 import { formatAddress, type HostPort } from "../address.ts";
 import { type InheritedSocket, inheritedName, isInherited } from "../stream/inherited-socket.ts";
 import { type ListenAddress, listenFailed } from "../stream/listener.ts";
@@ -99,10 +98,13 @@ class WorkerPort implements UdpPort {
     else this.listener.abandon();
   }
 
-  /** Closes the port when this cluster worker disconnects, so that it can exit and another worker can take over. */
+  /**
+   * A disconnecting worker must let go of the port, or it would never exit. It needs the port to answer its calls in
+   * flight, and no other worker can serve meanwhile, so it also answers new calls.
+   */
   private readonly disconnect = (): void => {
-    setTimeout(() => this.abandon(), timerDelay(this.owner.closeTimeoutMs)).unref();
-    this.close();
+    if (this.listener === undefined) this.ended();
+    else this.listener.closeWhenIdle(this.owner.closeTimeoutMs);
   };
 
   /** @returns the lock to wait for, or undefined if this worker now serves the port */

@@ -281,6 +281,25 @@ test("localhost with nobody there is refused, by the name that was given", async
   client.close();
 });
 
+test("a call outlasts a moment in which a known server's port is closed, unless retransmission is off", async () => {
+  for (const [timeoutMs, expected] of [
+    [7_200_000, B],
+    [3_600_000, "CONNECT_FAILED"],
+  ] as const)
+    await withSocket({ timeoutMs, retransmission: { minMs: 3_600_000 } }, async (client, server) => {
+      const first = client.call(ECHO, A);
+      await server.receive(1);
+      server.answer(0, echoReply(xidOf(server.messages[0]!), A));
+      await first;
+      const { host, port } = server.address;
+      server.destroy();
+      const result = client.call(ECHO, B).catch(({ code }) => code);
+      const successor = await RawDatagrams.open(undefined, host, port);
+      successor.socket.on("message", (message) => successor.answer(0, echoReply(xidOf(message), B)));
+      assert.equal(await result.finally(() => successor.destroy()), expected);
+    });
+});
+
 test("a host that has no address, or a port that is none, fails the call: it was certainly not sent", async () => {
   for (const [address, problem] of [
     [{ host: NO_HOST, port: 1 }, "no such host (ENOTFOUND)"],

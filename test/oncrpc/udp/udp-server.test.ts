@@ -298,6 +298,28 @@ test("unsentLimitBytes: replies that the system does not take stay as they are; 
   listener.close();
 });
 
+test("closeWhenIdle: at the timeout, a stuck call is given up, new calls are dropped, and a later call finishes", async () => {
+  const socket = new FakeSocket(false);
+  const receive = (xid: number) =>
+    socket.emit("message", echoCall(xid, A), { address: "127.0.0.1", port: 9 });
+  const held: { context: CallContext; answer: (data: Uint8Array) => void }[] = [];
+  const service = echoService((_, context) => new Promise((answer) => held.push({ context, answer })));
+  const dispatcher = new Dispatcher(new DispatchTable([service]), { onError: warn });
+  const owner = { dispatcher, stats: noUdpStats(), onError: warn, onClosed: () => {} };
+  const listener = new UdpListener([socket as unknown as Socket], udpSettings({}), owner);
+  receive(1);
+  listener.closeWhenIdle(1);
+  receive(2);
+  const afterTimeout = new Promise<void>((resolve) => held[0]!.context.onGone(resolve)).then(() => {
+    receive(3);
+    held[1]!.answer(A);
+  });
+  await until(() => !listener.isOpen, "the port is closed");
+  await afterTimeout;
+  assert.is(held.length, 2);
+  assert.equal(socket.sent.map(xidOf), [2]);
+});
+
 test("a result far too large leaves no memory behind", () => {
   const socket = new FakeSocket(false);
   const dispatcher = new Dispatcher(new DispatchTable([echoService(() => new Uint8Array(1 << 20))]), {

@@ -150,20 +150,25 @@ testThatNeeds(
   },
 );
 
-testThatNeeds(LACK, "a disconnected worker finishes its calls, hands the port over and exits", async () => {
-  const [first, second] = await fork(2);
-  await ask(first, "listen", HERE);
-  await ask(second, "listen", HERE);
-  const slow = servingWorker(HERE, HELD);
-  await reports(first, "duplicatesDropped");
-  const exited = once(first!, "exit");
-  first!.disconnect();
-  await once(first!, "disconnect");
-  first!.process.kill("SIGUSR2");
-  assert.is(await slow, first);
-  assert.equal(await exited, [0, null]);
-  assert.is(await nextServingWorker(HERE), second);
-});
+testThatNeeds(
+  LACK,
+  "a disconnected worker serves until it is idle, hands the port over and exits",
+  async () => {
+    const [first, second] = await fork(2);
+    await ask(first, "listen", HERE);
+    await ask(second, "listen", HERE);
+    const slow = servingWorker(HERE, HELD);
+    await reports(first, "duplicatesDropped");
+    const exited = once(first!, "exit");
+    first!.disconnect();
+    await once(first!, "disconnect");
+    assert.is(await servingWorker(HERE), first);
+    first!.process.kill("SIGUSR2");
+    assert.is(await slow, first);
+    assert.equal(await exited, [0, null]);
+    assert.is(await nextServingWorker(HERE), second);
+  },
+);
 
 testThatNeeds(
   LACK,
