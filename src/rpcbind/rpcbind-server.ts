@@ -58,8 +58,9 @@ export class RpcbindServer {
   });
 
   /**
-   * Starts a server.
-   * @throws TypeError if an option is unknown
+   * Starts a server. Unknown options are ignored, and a likely misspelling causes a process warning.
+   * @throws TypeError if `hosts` is not an array
+   * @throws RangeError if a host is not an IP address
    * @throws RpcTransportError `LISTEN_FAILED`
    */
   static async start(options: RpcbindServerOptions = {}): Promise<RpcbindServer> {

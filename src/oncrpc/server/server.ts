@@ -15,7 +15,7 @@ import { DispatchTable } from "../dispatch/dispatch-table.ts";
 import { Dispatcher, type FailedCall } from "../dispatch/dispatcher.ts";
 import type { GssServerOptions } from "../dispatch/gss-gate.ts";
 import { RpcTransportError } from "../errors.ts";
-import { warnOfIgnoredOptions } from "../ignored-options.ts";
+import { warnOfIgnoredOptions, warnOfOption } from "../ignored-options.ts";
 import { encodeCredential } from "../message/credential.ts";
 import type { Credential, RpcService } from "../procedure.ts";
 import type { ByteStream } from "../stream/byte-stream.ts";
@@ -258,6 +258,10 @@ export class RpcServer {
   ): Promise<HostPort> {
     for (const given of [address, options])
       warnOfIgnoredOptions("listenUdp", given, { applied: this.options });
+    if (this.tls?.isRequired)
+      warnOfOption(
+        "listenUdp: every UDP call is denied, because the server requires TLS; to serve plaintext calls, set tls.require to false",
+      );
     const place = isInherited(address) ? address : withDefaults(DEFAULT_ADDRESS, address);
     return this.startListener(async () => {
       const listener = await listenUdpWithWorkers(place, udpSettings(options), this.udpOwner);

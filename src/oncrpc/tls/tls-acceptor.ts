@@ -15,7 +15,7 @@ import {
 import type { ClientPolicy } from "./client-policy.ts";
 import type { Semaphore } from "./semaphore.ts";
 import { certificateProblem, describeTlsError } from "./tls-failure.ts";
-import { type TlsCommonOptions, type TlsIdentity, tlsContextOptions } from "./tls-identity.ts";
+import { isCrlGiven, type TlsCommonOptions, type TlsIdentity, tlsContextOptions } from "./tls-identity.ts";
 
 export interface TlsAcceptorOptions extends TlsCommonOptions {
   readonly policy: ClientPolicy;
@@ -55,7 +55,14 @@ export class TlsAcceptor {
    * @throws RpcTlsOptionsError  if the identity is invalid; the previous identity stays in use
    */
   renew({ cert, key, passphrase, ca, crl }: TlsIdentity): void {
-    const options = { ...this.options, cert, key, passphrase, ca, crl: crl || this.options.crl };
+    const options = {
+      ...this.options,
+      cert,
+      key,
+      passphrase,
+      ca,
+      crl: isCrlGiven(crl) ? crl : this.options.crl,
+    };
     this.server = serverFor(options);
     this.options = options;
   }

@@ -86,7 +86,7 @@ export function tlsContextOptions(given: TlsCommonOptions): SecureContextOptions
       warnOfOption(`tls ignores ${name}: ${given[name]}; RPC always uses TLS 1.3 (RFC 9289)`);
   const options: SecureContextOptions = { minVersion: TLS_VERSION_MIN, maxVersion: "TLSv1.3" };
   if (ca !== undefined) options.ca = authoritiesOf(ca);
-  if (crl) options.crl = revocationListsOf(crl);
+  if (isCrlGiven(crl)) options.crl = revocationListsOf(crl);
   if (ciphers) options.ciphers = checkedCiphers(ciphers);
   if (cert === undefined && key === undefined) return options;
   if (cert === undefined) throw new RpcTlsOptionsError("tls: the key option requires the cert option");
@@ -101,6 +101,11 @@ function authoritiesOf(ca: Pem | readonly Pem[]): string[] {
   const texts = typeof ca === "string" || Buffer.isBuffer(ca) ? [ca] : ca;
   for (const text of texts) certificatesOf(text, "ca");
   return texts.map((text) => text.toString());
+}
+
+/** Untyped callers pass null or false for "no list". But "" is an empty file, which must not turn the check off. */
+export function isCrlGiven(crl: TlsIdentity["crl"]): crl is Pem | readonly Pem[] {
+  return Boolean(crl) || crl === "";
 }
 
 /** Splits PEM text into separate revocation lists, because Node reads only the first list of a text. */

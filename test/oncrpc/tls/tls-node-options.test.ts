@@ -184,6 +184,28 @@ testThatNeeds(LACK, "a new crl applies to a client that has already sent the pro
   }),
 );
 
+testThatNeeds(LACK, "an empty crl file is rejected, as a string and as a Buffer", async () => {
+  for (const crl of ["", Buffer.alloc(0)]) {
+    assert.match(String(await failureOf(serve({ crl }, async () => {}))), /crl has no revocation list/);
+    await serve({}, async (echo) => {
+      assert.throws(() => echo.server.setTls({ ...loopback(), crl }), /crl has no revocation list/);
+      assert.throws(() => echo.client({ crl }), /crl has no revocation list/);
+    });
+  }
+});
+
+testThatNeeds(LACK, "listenUdp warns if the server denies all plaintext calls", async () => {
+  const warningsWith = (require: boolean | undefined) =>
+    optionWarningsOf(() =>
+      serve(
+        { clientCertificates: "required", require },
+        async ({ server }) => void (await server.listenUdp()),
+      ),
+    );
+  assert.equal(await warningsWith(false), []);
+  assert.match((await warningsWith(undefined)).join(), "every UDP call is denied");
+});
+
 testThatNeeds(LACK, "a client rejects a server that its crl lists", () => {
   const shown = trusted().issue({ altNames: "IP:127.0.0.1" });
   return serve(shown, async (echo) => {
