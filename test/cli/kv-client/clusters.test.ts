@@ -133,15 +133,49 @@ test("a nested job replaces what the outer job passed on, and never gets the cer
     assert.equal([job["SUNDIAL_SERVERS"], job["SUNDIAL_CERTS"]], [prod, ""]);
   }));
 
-test("an exported SUNDIAL_CONTEXT does not keep a job from changing its HOME or naming other servers", () =>
+test("an exported SUNDIAL_CONTEXT survives a change of HOME in a job, and must agree with SUNDIAL_SERVERS there", () =>
   withContexts(async (prod, staging) => {
     const exported = { SUNDIAL_CONTEXT: "staging" };
     const passed = await withEnvironment(exported, async () => jobVariables({ server: [staging] }));
     const job = { ...exported, ...passed };
     const otherUser = { SUNDIAL_CONFIG: "", XDG_CONFIG_HOME: "", HOME: scratchDirectory() };
     assert.is((await run("get name", { ...job, ...otherUser })).stdout, "staging\n");
-    assert.is((await run("get name", { ...job, SUNDIAL_SERVERS: prod })).stdout, "prod\n");
+    assert.is((await run("get name", { ...job, SUNDIAL_SERVERS: prod })).exitCode, 2);
+    assert.is((await run("get name", { ...job, SUNDIAL_SERVERS: "" })).stdout, "staging\n");
+    assert.is(
+      (await run("get name", { ...job, SUNDIAL_SERVERS: prod, SUNDIAL_CONTEXT: "" })).stdout,
+      "prod\n",
+    );
   }));
+
+test("SUNDIAL_CONTEXT takes precedence over SUNDIAL_CERTS in a job, as it does outside", () =>
+  withContexts(async (_, staging) => {
+    const exported = { SUNDIAL_CONTEXT: "staging", SUNDIAL_CERTS: "bob" };
+    const jobWith = (options: Partial<GlobalOptions>) =>
+      withEnvironment(exported, async () => ({
+        ...exported,
+        ...jobVariables({ server: [staging], ...options }),
+      }));
+    assert.is((await run("get name", await jobWith({}))).stdout, "staging\n");
+    const job = await jobWith({ certs: "alice" });
+    assert.is(job.SUNDIAL_CERTS, "bob");
+    assert.match((await run("get name", job)).stderr, resolve("alice"));
+    assert.match((await run("get name", { ...job, SUNDIAL_CERTS: "carol" })).stderr, resolve("carol"));
+  }));
+
+test("a job gets the certificates if SUNDIAL_SERVERS spells the same server differently", async () => {
+  for (const [server, certs] of [
+    ["127.0.0.1:1", resolve("alice")],
+    ["[::1]:1", resolve("alice")],
+    ["LocalHost:1", resolve("alice")],
+    ["127.0.0.2:1", ""],
+  ] as const) {
+    const job = await withEnvironment({ SUNDIAL_SERVERS: server }, async () =>
+      jobVariables({ server: ["localhost:1"], certs: "alice" }),
+    );
+    assert.equal([job["SUNDIAL_SERVERS"], job["SUNDIAL_CERTS"]], [server, certs]);
+  }
+});
 
 test("a relative SUNDIAL_CERTS still applies after the job has changed its directory", () =>
   withContexts(async (prod) => {

@@ -56,7 +56,8 @@ export function addGlobalOptions(program: Command): void {
 export async function completeOptions(program: Command, shell: Command | undefined): Promise<void> {
   const { context: typed } = program.opts<Partial<GlobalOptions>>();
   const job = process.env["SUNDIAL_JOB_CLUSTER"] ? await import("../job/cluster-variables.ts") : undefined;
-  const usesContextVariable = shell === undefined && !isTyped(program, "server") && !job?.hasOuterContext();
+  const usesContextVariable =
+    shell === undefined && !isTyped(program, "server") && !job?.hasPassedSelection();
   const named = typed ?? ((usesContextVariable && process.env["SUNDIAL_CONTEXT"]) || undefined);
   if (shell !== undefined) inheritOptions(program, shell);
   else if (named === undefined) job?.applyJobCluster(program);

@@ -17,7 +17,7 @@ import type { GlobalOptions } from "../command-context.ts";
  */
 export interface PassedCluster {
   readonly servers: string;
-  /** The job's certificates, as an absolute path. */
+  /** The certificates of a `kv_client` in the job, as an absolute path. */
   readonly certs: string | undefined;
   /** The value that the user gave SUNDIAL_CERTS outside the job. */
   readonly outerCerts: string | undefined;
@@ -48,9 +48,12 @@ export function userServers(): string | undefined {
   return hasUserServers() ? process.env["SUNDIAL_SERVERS"] : undefined;
 }
 
-/** Whether SUNDIAL_CONTEXT was set outside the job. Its contexts file may be out of reach here, as after `su`. */
-export function hasOuterContext(): boolean {
-  return passedCluster()?.outerContext === process.env["SUNDIAL_CONTEXT"];
+/**
+ * Whether SUNDIAL_SERVERS and SUNDIAL_CONTEXT are as the job received them. The passed cluster then stands for the
+ * context, whose file may be out of reach, as after `su`. Otherwise the variables mean the same as outside a job.
+ */
+export function hasPassedSelection(): boolean {
+  return hasJobServers() && passedCluster()?.outerContext === process.env["SUNDIAL_CONTEXT"];
 }
 
 /** Whether the job has switched to another contexts file, through SUNDIAL_CONFIG, XDG_CONFIG_HOME or HOME. */
@@ -86,9 +89,8 @@ export function applyJobCluster(program: Command): void {
     program.setOptionValueWithSource("server", undefined, "default");
   const { server } = program.opts<Partial<GlobalOptions>>();
   if (program.getOptionValueSource("server") === "env" && hasJobServers()) {
-    const certs = userCerts();
-    if (certs !== undefined && program.getOptionValueSource("certs") === "env")
-      program.setOptionValueWithSource("certs", absoluteCerts(certs), "env");
+    if (userCerts() !== undefined && program.getOptionValueSource("certs") === "env")
+      program.setOptionValueWithSource("certs", selectedCerts(), "env");
     program.setOptionValue("contextOutput", passed.contextOutput);
     if (passed.contextOutput !== undefined && program.getOptionValueSource("output") !== "cli")
       program.setOptionValueWithSource("output", passed.contextOutput, "config");
@@ -105,10 +107,15 @@ export function userCerts(): string | undefined {
   return passed !== undefined && passed.certs === certs ? passed.outerCerts : certs;
 }
 
-/** Resolves the user's SUNDIAL_CERTS. If it was set outside the job, it is relative to the directory there. */
-export function absoluteCerts(path: string): string {
+/**
+ * Returns the absolute path of the certificates that apply if the user has set SUNDIAL_CERTS. While a job's variables
+ * are unchanged, they select what they selected outside the job, even in another directory.
+ */
+export function selectedCerts(): string | undefined {
+  const certs = userCerts();
+  if (certs === undefined) return undefined;
   const passed = passedCluster();
-  return (passed?.outerCerts === path ? passed.certs : undefined) ?? resolve(path);
+  return passed?.outerCerts === certs && hasPassedSelection() ? passed.certs : resolve(certs);
 }
 
 function passedCluster(): PassedCluster | undefined {

@@ -5,14 +5,17 @@ import { absoluteServer, configurationFile, readConfiguration } from "../argumen
 import { parseServersOrRelay } from "../arguments/option-values.ts";
 import type { GlobalOptions } from "../command-context.ts";
 import {
-  absoluteCerts,
   hasJobServers,
-  hasOuterContext,
+  hasPassedSelection,
   hasUserServers,
   type PassedCluster,
+  selectedCerts,
   userCerts,
   userServers,
 } from "./cluster-variables.ts";
+
+/** The addresses that `localhost` stands for, at the start of `host:port`. */
+const LOCALHOST_ADDRESS = /^(127\.0\.0\.1|\[::1\]):/;
 
 export interface JobCluster {
   /** The changes to the job's environment. An undefined value removes the variable. */
@@ -29,7 +32,7 @@ export function jobCluster(options: GlobalOptions): JobCluster {
     // Give the job the values that the user exported, and drop any that an enclosing `kv_client` set for its own
     // cluster.
     variables: { SUNDIAL_SERVERS: userServers(), SUNDIAL_CERTS: userCerts(), SUNDIAL_JOB_CLUSTER: undefined },
-    warning: `this command uses ${options.server}, but its job uses ${other.source}; to give the job the same servers, unset the variable`,
+    warning: `this command uses ${options.server}, but its job uses ${other.source}; to give the job the same servers and certificates, unset the variable`,
   };
 }
 
@@ -38,9 +41,11 @@ export function jobCluster(options: GlobalOptions): JobCluster {
  */
 function passOn({ server, certs, contextOutput }: GlobalOptions): NodeJS.ProcessEnv {
   const outerCerts = userCerts();
+  // SUNDIAL_CONTEXT takes precedence over SUNDIAL_CERTS, as it does outside a job.
+  const exportedCerts = process.env["SUNDIAL_CONTEXT"] ? undefined : selectedCerts();
   const passed: PassedCluster = {
     servers: userServers() ?? server.map(absoluteServer).join(","),
-    certs: outerCerts === undefined ? certs && resolve(certs) : absoluteCerts(outerCerts),
+    certs: exportedCerts ?? (certs && resolve(certs)),
     outerCerts,
     outerContext: process.env["SUNDIAL_CONTEXT"],
     contextOutput,
@@ -55,8 +60,11 @@ function passOn({ server, certs, contextOutput }: GlobalOptions): NodeJS.Process
 
 function warningForOwnCluster({ server, certs }: GlobalOptions): string | undefined {
   const exported = userCerts();
-  if (exported !== undefined && (certs === undefined || resolve(certs) !== absoluteCerts(exported)))
-    return `this command uses ${certs === undefined ? "no certificates" : `the certificates in ${certs}`}, but its job uses SUNDIAL_CERTS=${exported}`;
+  if (exported !== undefined && (certs && resolve(certs)) !== selectedCerts()) {
+    const own = certs === undefined ? "no certificates" : `the certificates in ${certs}`;
+    const user = process.env["SUNDIAL_CONTEXT"] ? "any program in its job except kv_client" : "its job";
+    return `this command uses ${own}, but ${user} uses SUNDIAL_CERTS=${exported}`;
+  }
   if (exportedChoices().length > 0 || hasJobServers()) return undefined;
   const current = serversOfContext(undefined);
   if (current.length === 0 || overlap(current, server)) return undefined;
@@ -69,7 +77,7 @@ function exportedChoices(): { readonly servers: readonly string[]; readonly sour
   const list = userServers();
   if (list !== undefined) choices.push({ servers: serversIn(list), source: `SUNDIAL_SERVERS=${list}` });
   const name = process.env["SUNDIAL_CONTEXT"];
-  if (name && !(list !== undefined && hasOuterContext())) {
+  if (name && !(list !== undefined && hasPassedSelection())) {
     const servers = serversOfContext(name);
     choices.push({ servers, source: `SUNDIAL_CONTEXT=${name} (${servers.join(",") || "unknown"})` });
   }
@@ -100,6 +108,11 @@ function serversOfContext(name: string | undefined): readonly string[] {
 
 /** Whether two lists share a server. That shows that they name the same cluster, as either list may be partial. */
 function overlap(some: readonly string[], others: readonly string[]): boolean {
-  const known = new Set(others.map(absoluteServer));
-  return some.some((server) => known.has(absoluteServer(server)));
+  const known = new Set(others.map(canonicalServer));
+  return some.some((server) => known.has(canonicalServer(server)));
+}
+
+function canonicalServer(server: string): string {
+  if (server.startsWith("unix:")) return absoluteServer(server);
+  return server.toLowerCase().replace(LOCALHOST_ADDRESS, "localhost:");
 }
