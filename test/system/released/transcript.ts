@@ -63,6 +63,13 @@ export function saysTheSame(released: Exchange, today: Exchange): boolean {
   });
 }
 
+/** Removes the two differences from 0.4.0 that docs/upgrading.md lists: the escapes, and the added field `keys`. */
+function comparableExportLine(line: string): string {
+  const pair = JSON.parse(line);
+  delete pair.export?.keys;
+  return JSON.stringify(pair);
+}
+
 function wordsOf(text: string): string[] {
   return text.match(/\w+|[^\w\s]/g) ?? [];
 }
@@ -71,7 +78,7 @@ function wordsOf(text: string): string[] {
 function comparable([command]: readonly string[], text: string): string {
   if (command === "snapshot")
     return text.replace(/\b[0-9a-f]{64}\b/g, "<hash>").replace(/\d+(?= bytes)|(?<="bytes":)\d+/g, "0");
-  if (command === "export") return text.replace(/^\{.*$/gm, (line) => JSON.stringify(JSON.parse(line)));
+  if (command === "export") return text.replace(/^\{.*$/gm, comparableExportLine);
   if (command === "lease") return text.replace(/\b[0-9a-f]{16}\b/g, "<lease>");
   if (!REPORTS.has(command!)) return text;
   return text.replace(/(?<!localhost:|\d)\d+(\.\d+)?/g, "0").replace(/ {2,}/g, " ");

@@ -37,7 +37,7 @@ export async function exportPairs(
     await run.writeTree(dir);
   } else if (file === undefined || file === "-") {
     stdout.requireReader();
-    await run.writeLines((text) => stdout.write(text), !stdout.isTerminal);
+    await run.writeLines((text) => stdout.write(text), stdout.isTerminal);
   } else {
     // The export replaces its output file, so refuse anything but a regular file, such as a device or a pipe.
     if ((await stat(file).catch(() => undefined))?.isFile() === false)
@@ -46,7 +46,7 @@ export async function exportPairs(
         `${file} is not a regular file; use --dir for a directory, or redirect the output with >`,
       );
     await rejectExpandedPattern(file, options.exclude);
-    await writeOutputFile(file, (write) => run.writeLines((text) => write(Buffer.from(text)), true));
+    await writeOutputFile(file, (write) => run.writeLines((text) => write(Buffer.from(text)), false));
   }
   await run.report(file === "-" ? undefined : file);
 }
@@ -90,18 +90,19 @@ class Export {
     this.exclusions = new Exclusions(exclude);
   }
 
-  async writeLines(write: (text: string) => Promise<void>, showsProgress: boolean): Promise<void> {
+  async writeLines(write: (text: string) => Promise<void>, isToTerminal: boolean): Promise<void> {
     const { context } = this;
     const lines = new ExportLines(this.options.plain ? undefined : this.range, context.options.hex);
-    await this.read(showsProgress, (entries) => {
+    await this.read(!isToTerminal, (entries) => {
       this.keys += entries.length;
       this.unknown += entries.filter(({ isExpiryUnknown }) => isExpiryUnknown).length;
       return write(lines.add(entries));
     });
     await write(lines.end());
-    if (lines.sharesWordWithMarks)
+    // `import` cannot detect a filter that keeps every line, and another program may read the result.
+    if (!this.options.plain && !isToTerminal && this.keys > 0)
       await context.note(
-        'a text filter for "true" also matches the first and last lines of this export; use --plain for such a filter',
+        "grep can match the marks on the first and last lines, and drop or keep those keys by mistake; to filter by text, use --plain",
       );
   }
 

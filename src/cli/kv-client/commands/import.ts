@@ -168,6 +168,8 @@ async function importInput(
   if (input.isBlank && !assumeComplete)
     throw new CommandFailure(ExitCode.NO, "the input is empty; add --assume-complete if that is expected");
   const prefixes = deleteOthers ? await prefixesToClean(context, input, selection, options) : [];
+  const filterWarning = assumeComplete ? undefined : input.filterCheck.warning(context.options.hex);
+  if (filterWarning !== undefined) await context.note(`warning: ${filterWarning}`);
   const result = await applyChange(context, reader, {
     dryRun,
     policy: selection.policy,

@@ -29,7 +29,7 @@ export function addExport(program: Command, run: Runner): void {
       "--dir <directory>",
       "write one file per key, named without the prefix, into this empty directory",
     )
-    .option("--plain", "write only the fields that kv_client 0.3.0 can import")
+    .option("--plain", "omit the marks and newer fields, for grep and for kv_client 0.3.0")
     .addOption(revisionOption())
     .addOption(serializableOption())
     .action(run(() => import("../commands/export.ts"), "exportPairs"));

@@ -46,7 +46,7 @@ export class Coverage {
    * @param key  the key of the line that has the marker
    */
   add(marker: ExportMarker, key: Buffer): void {
-    const name = markerText({ ...marker, first: false, last: false });
+    const name = markerText({ ...marker, first: false, last: false, keys: undefined });
     const range = this.ranges.get(name) ?? {
       prefix: marker.prefix,
       exclusions: new Exclusions(marker.exclude),

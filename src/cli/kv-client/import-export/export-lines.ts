@@ -14,6 +14,8 @@ export interface ExportRange {
 export interface ExportMarker extends ExportRange {
   readonly first: boolean;
   readonly last: boolean;
+  /** The number of exported keys. Only the last line has it, and release 0.4.0 did not write it. */
+  readonly keys?: number | undefined;
 }
 
 /**
@@ -28,13 +30,8 @@ const JSON_STRING = /"(?:[^"\\]|\\.)*"/g;
 export class ExportLines {
   private readonly range: ExportRange | undefined;
   private readonly isHex: boolean;
-  /**
-   * Whether a key or value contains the word `true`. The `export` field of the first and last line contains it too, so
-   * filtering the export with `grep true` would also match those lines.
-   */
-  sharesWordWithMarks = false;
   private held: KvEntry | undefined;
-  private isFirst = true;
+  private keys = 0;
 
   /** @param range  the exported keys, or undefined to write the format of release 0.3.0, which rejects newer fields */
   constructor(range: ExportRange | undefined, isHex: boolean) {
@@ -47,8 +44,6 @@ export class ExportLines {
     for (const entry of entries) {
       if (this.held !== undefined) text += this.lineOf(this.held, false);
       this.held = entry;
-      this.sharesWordWithMarks ||=
-        this.range !== undefined && (entry.value.includes("true") || entry.key.includes("true"));
     }
     return text;
   }
@@ -59,9 +54,12 @@ export class ExportLines {
   }
 
   private lineOf(entry: KvEntry, last: boolean): string {
-    const { range, isHex, isFirst: first } = this;
-    this.isFirst = false;
-    const marker = range !== undefined && (first || last) ? `,${markerField({ ...range, first, last })}` : "";
+    const { range, isHex } = this;
+    this.keys += 1;
+    const first = this.keys === 1;
+    const keys = last ? this.keys : undefined;
+    const marker =
+      range !== undefined && (first || last) ? `,${markerField({ ...range, first, last, keys })}` : "";
     return `{${fieldOf("key", entry.key, isHex)},${fieldOf("value", entry.value, isHex)}${this.expiryFields(entry)}${marker}}\n`;
   }
 
@@ -86,10 +84,11 @@ function markerField(marker: ExportMarker): string {
   });
 }
 
-export function markerText({ prefix, exclude, first, last }: ExportMarker): string {
+export function markerText({ prefix, exclude, first, last, keys }: ExportMarker): string {
   const fields = [fieldOf("prefix", prefix, false)];
   if (exclude.length > 0) fields.push(`"exclude":${JSON.stringify(exclude)}`);
   if (first) fields.push('"first":true');
+  if (keys !== undefined) fields.push(`"keys":${keys}`);
   if (last) fields.push('"last":true');
   return `{${fields.join(",")}}`;
 }

@@ -13,6 +13,7 @@ import { quoteData } from "../data-text.ts";
 import type { Progress } from "../output/progress.ts";
 import { Coverage } from "./coverage.ts";
 import { EXCLUDED, type Exclusions } from "./exclusions.ts";
+import { FilterCheck } from "./filter-check.ts";
 import type { ImportSource } from "./import-source.ts";
 import { type InputPair, VALUE_TOO_LARGE } from "./pair-file.ts";
 import { NUMBER_WITH_NEWLINE } from "./tree-reader.ts";
@@ -56,6 +57,7 @@ const BATCH_BYTES = 512 << 10;
 /** The input of an import. It is read once to validate it, and again to write it. */
 export class ImportInput {
   readonly coverage: Coverage = new Coverage();
+  readonly filterCheck: FilterCheck = new FilterCheck();
   readonly skipped: SkippedKeys = new SkippedKeys();
   readonly warnings: SkippedKeys = new SkippedKeys();
   /** The number of pairs to import. */
@@ -88,6 +90,7 @@ export class ImportInput {
         const { line, marker, warning } = pair;
         if (!this.keys.add(pair.key))
           throw new LineError(line, `the key ${quoteData(pair.key, false)} occurs twice`);
+        this.filterCheck.add(pair);
         if (marker !== undefined) this.coverage.add(marker, pair.key);
         const key = withPrefixChanged(pair.key, rename);
         const reason = this.reasonToSkip(pair, key);

@@ -13,6 +13,8 @@ export interface InputPair {
   readonly line: number;
   readonly expiry: Expiry;
   readonly marker?: ExportMarker | undefined;
+  /** Whether the pair has the format that `export` writes. */
+  readonly hasExportFormat?: boolean;
   /** Why the pair cannot be imported. */
   readonly unfit?: SkipReason;
   /** Something that the user should know about a pair that is imported. */
@@ -198,7 +200,8 @@ function pairOf({ value: object, text, line, isListed }: SplitValue): InputPair 
     throw new LineError(line, "the key or the value is given twice; write each pair in its own { }");
   const expiry = expiryIn(fields, key);
   const marker = fields["export"] === undefined ? undefined : markerOf(fields["export"], line);
-  return { key, value, line, expiry, marker, warning: warningFor(fields, expiry) };
+  const hasExportFormat = !isForeign && !("modRevision" in fields);
+  return { key, value, line, expiry, marker, hasExportFormat, warning: warningFor(fields, expiry) };
 }
 
 function expiryIn(fields: Fields, key: Buffer): Expiry {
@@ -220,7 +223,7 @@ function warningFor(fields: Fields, expiry: Expiry): SkipReason | undefined {
  * @throws LineError if the field is invalid
  */
 export function markerOf(marker: unknown, line: number): ExportMarker {
-  const { prefix, prefixHex, exclude = [], first, last } = (marker ?? {}) as Fields;
+  const { prefix, prefixHex, exclude = [], first, last, keys } = (marker ?? {}) as Fields;
   if (!Array.isArray(exclude) || exclude.some((pattern) => typeof pattern !== "string"))
     throw new LineError(line, '"exclude" must be an array of strings');
   return {
@@ -228,6 +231,7 @@ export function markerOf(marker: unknown, line: number): ExportMarker {
     exclude,
     first: first === true,
     last: last === true,
+    keys: typeof keys === "number" ? keys : undefined,
   };
 }
 

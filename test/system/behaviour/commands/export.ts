@@ -10,7 +10,7 @@ export const EXPORT: CommandTests = {
       [
         '{"key":"x1/a","value":"1","export":{"prefix":"x1/","first":true}}',
         '{"key":"x1/b","value":"2"}',
-        '{"key":"x1/c","value":"3","export":{"prefix":"x1/","last":true}}',
+        '{"key":"x1/c","value":"3","export":{"prefix":"x1/","keys":3,"last":true}}',
       ],
     );
     assert.is(await output(site, "export --prefix x1/a --plain"), '{"key":"x1/a","value":"1"}\n');
@@ -32,11 +32,37 @@ export const EXPORT: CommandTests = {
     assert.equal(await contents(site.client(), "a/x3/"), ["db=x", "host=db1", "user=ann"]);
   },
 
-  async "export warns if its data has the only word that the marks cannot hide"(site) {
+  async "export notes that a text filter can match its marks"(site) {
     await fill(site.client(), "x4/", { a: "false", b: "true" });
     assert.match((await exitsWith(0, site, "export --prefix x4/")).stderr, "use --plain");
-    for (const line of ["export --prefix x4/ --plain", "export --prefix x4/a"])
+    for (const line of ["export --prefix x4/ --plain", "export --prefix x4/none"])
       assert.not.match((await exitsWith(0, site, line)).stderr, "--plain");
+  },
+
+  async "import reports each filter that drops or keeps a key because of the marks"(site) {
+    await fill(site.client(), "x5/", { a: "s", debug: "true", host: "db", port: "65", user: "ann" });
+    const raw = (await output(site, "export --prefix x5/")).trimEnd().split("\n");
+    const rewritten = raw.map((line) => JSON.stringify(JSON.parse(line)));
+    const without = (lines: string[], word: string) => lines.filter((line) => !line.includes(word));
+    const only = (lines: string[], word: string) => lines.filter((line) => line.includes(word));
+    const notesOf = async (lines: string[], option = "--dry-run") =>
+      (await exitsWith(0, site, `import ${file(lines.join("\n"))} ${option}`)).stderr;
+    for (const lines of [
+      without(raw, "65"),
+      without(raw, "true"),
+      without(raw, "\\"),
+      without(rewritten, "port"),
+    ])
+      assert.match(await notesOf(lines), "the first and last keys are missing");
+    for (const lines of [only(raw, "65"), only(rewritten, "port")])
+      assert.match(await notesOf(lines), /had 5 keys, but the input has 3.*"x5\/a", "x5\/user"/);
+    for (const lines of [without(rewritten, "first"), only(rewritten, "last")])
+      assert.match(await notesOf(lines), "the first line of the export is missing");
+    const uncounted = rewritten.map((line) => line.replace('"keys":5,', ""));
+    const fromConsul = ['{"key":"x5/a","flags":0,"value":""}'];
+    for (const lines of [raw, rewritten.toReversed(), uncounted, fromConsul])
+      assert.not.match(await notesOf(lines), "warning");
+    assert.not.match(await notesOf(without(raw, "65"), "--assume-complete"), "warning");
   },
 
   async "export of an earlier revision knows which keys had a lease, and locks are never imported"(site) {

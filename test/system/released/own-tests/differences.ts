@@ -21,6 +21,12 @@ export const DIFFERENCES: readonly Difference[] = [
       '(await output(site, "export --prefix x1/")).split("\\n").map((line) => line && JSON.stringify(JSON.parse(line)))',
   },
   {
+    reason: "the field export also records the number of keys",
+    file: "test/behaviour/commands/export.ts",
+    released: '"last":true',
+    today: '"keys":3,"last":true',
+  },
+  {
     reason: "a directory's prefix needs a separator only for --delete-others",
     file: "test/behaviour/commands/directories.ts",
     released: "--prefix d4`",
