@@ -133,14 +133,14 @@ test("a nested job replaces what the outer job passed on, and never gets the cer
     assert.equal([job["SUNDIAL_SERVERS"], job["SUNDIAL_CERTS"]], [prod, ""]);
   }));
 
-test("an exported SUNDIAL_CONTEXT survives a change of HOME in a job, and must agree with SUNDIAL_SERVERS there", () =>
+test("an exported SUNDIAL_CONTEXT does not keep a job from changing its HOME or naming other servers", () =>
   withContexts(async (prod, staging) => {
     const exported = { SUNDIAL_CONTEXT: "staging" };
     const passed = await withEnvironment(exported, async () => jobVariables({ server: [staging] }));
     const job = { ...exported, ...passed };
     const otherUser = { SUNDIAL_CONFIG: "", XDG_CONFIG_HOME: "", HOME: scratchDirectory() };
     assert.is((await run("get name", { ...job, ...otherUser })).stdout, "staging\n");
-    assert.is((await run("get name", { ...job, SUNDIAL_SERVERS: prod })).exitCode, 2);
+    assert.is((await run("get name", { ...job, SUNDIAL_SERVERS: prod })).stdout, "prod\n");
     assert.is((await run("get name", { ...job, SUNDIAL_SERVERS: "" })).stdout, "staging\n");
     assert.is(
       (await run("get name", { ...job, SUNDIAL_SERVERS: prod, SUNDIAL_CONTEXT: "" })).stdout,

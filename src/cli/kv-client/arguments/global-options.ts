@@ -57,7 +57,7 @@ export async function completeOptions(program: Command, shell: Command | undefin
   const { context: typed } = program.opts<Partial<GlobalOptions>>();
   const job = process.env["SUNDIAL_JOB_CLUSTER"] ? await import("../job/cluster-variables.ts") : undefined;
   const usesContextVariable =
-    shell === undefined && !isTyped(program, "server") && !job?.hasPassedSelection();
+    shell === undefined && !isTyped(program, "server") && !job?.ignoresOuterContext();
   const named = typed ?? ((usesContextVariable && process.env["SUNDIAL_CONTEXT"]) || undefined);
   if (shell !== undefined) inheritOptions(program, shell);
   else if (named === undefined) job?.applyJobCluster(program);

@@ -49,11 +49,14 @@ export function userServers(): string | undefined {
 }
 
 /**
- * Whether SUNDIAL_SERVERS and SUNDIAL_CONTEXT are as the job received them. The passed cluster then stands for the
- * context, whose file may be out of reach, as after `su`. Otherwise the variables mean the same as outside a job.
+ * Whether SUNDIAL_CONTEXT was set outside the job, and SUNDIAL_SERVERS takes its place. The context's file may be out
+ * of reach, as after `su`, and the job may have chosen other servers.
  */
-export function hasPassedSelection(): boolean {
-  return hasJobServers() && passedCluster()?.outerContext === process.env["SUNDIAL_CONTEXT"];
+export function ignoresOuterContext(): boolean {
+  return (
+    Boolean(process.env["SUNDIAL_SERVERS"]) &&
+    passedCluster()?.outerContext === process.env["SUNDIAL_CONTEXT"]
+  );
 }
 
 /** Whether the job has switched to another contexts file, through SUNDIAL_CONFIG, XDG_CONFIG_HOME or HOME. */
@@ -115,7 +118,9 @@ export function selectedCerts(): string | undefined {
   const certs = userCerts();
   if (certs === undefined) return undefined;
   const passed = passedCluster();
-  return passed?.outerCerts === certs && hasPassedSelection() ? passed.certs : resolve(certs);
+  return passed?.outerCerts === certs && hasJobServers() && ignoresOuterContext()
+    ? passed.certs
+    : resolve(certs);
 }
 
 function passedCluster(): PassedCluster | undefined {

@@ -6,8 +6,8 @@ import { parseServersOrRelay } from "../arguments/option-values.ts";
 import type { GlobalOptions } from "../command-context.ts";
 import {
   hasJobServers,
-  hasPassedSelection,
   hasUserServers,
+  ignoresOuterContext,
   type PassedCluster,
   selectedCerts,
   userCerts,
@@ -77,7 +77,7 @@ function exportedChoices(): { readonly servers: readonly string[]; readonly sour
   const list = userServers();
   if (list !== undefined) choices.push({ servers: serversIn(list), source: `SUNDIAL_SERVERS=${list}` });
   const name = process.env["SUNDIAL_CONTEXT"];
-  if (name && !(list !== undefined && hasPassedSelection())) {
+  if (name && !(list !== undefined && ignoresOuterContext())) {
     const servers = serversOfContext(name);
     choices.push({ servers, source: `SUNDIAL_CONTEXT=${name} (${servers.join(",") || "unknown"})` });
   }
