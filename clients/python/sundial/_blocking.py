@@ -43,7 +43,8 @@ def raise_if_cancelled(cancel: Cancellation | None) -> None:
         raise CancelledError("the call was cancelled")
 
 
-def run(work: Coroutine[Any, Any, T], cancel: Cancellation | None = None) -> T:
+def run(work: Coroutine[Any, Any, T], cancel: Cancellation | None = None, undo: Callable[[T], None] | None = None) -> T:
+    """If the caller is interrupted but `work` succeeds, `undo` receives the result on the background loop."""
     try:
         raise_if_cancelled(cancel)
         if sys.is_finalizing():
@@ -54,7 +55,7 @@ def run(work: Coroutine[Any, Any, T], cancel: Cancellation | None = None) -> T:
     except BaseException:
         work.close()
         raise
-    return _Job(loop, work).run(cancel)
+    return _Job(loop, work).run(cancel, undo)
 
 
 def run_cleanup(work: Coroutine[Any, Any, None], cancel: Cancellation | None = None) -> None:
@@ -80,7 +81,7 @@ class _Job(Generic[T]):
         self._done = threading.Lock()
         self._done.acquire()
 
-    def run(self, cancel: Cancellation | None) -> T:
+    def run(self, cancel: Cancellation | None, undo: Callable[[T], None] | None = None) -> T:
         try:
             self._loop.call_soon_threadsafe(self._start, context=Context())
             if cancel is not None:
@@ -95,6 +96,8 @@ class _Job(Generic[T]):
         except BaseException:
             # After Ctrl-C, a waiter has to leave its queue before the program exits.
             self._cancel()
+            if undo is not None:
+                self._loop.call_soon_threadsafe(self._undo_when_done, undo)
             if not self._is_done:
                 self._done.acquire(timeout=CLEANUP_WAIT)
             raise
@@ -115,6 +118,10 @@ class _Job(Generic[T]):
     def _cancel_task(self) -> None:
         if self._task is not None:
             self._task.cancel()
+
+    def _undo_when_done(self, undo: Callable[[T], None]) -> None:
+        if self._task is not None:
+            self._task.add_done_callback(lambda _: undo(self._result) if self._error is None else None)
 
     async def _execute(self) -> None:
         try:

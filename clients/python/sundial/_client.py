@@ -11,10 +11,9 @@ from ._blocking import Cancellation, run, run_cleanup
 from ._core.lists import Entry, HistoryPage, Version
 from ._core.watch import Batch, Change
 from ._core.writes import Branch
-from ._handles import thread_locks
 from ._keys import EVERYTHING, Bytes, Span
 from ._lease_ids import LeaseLike
-from ._leases import Lease, Lock
+from ._leases import Lease, Lock, release_unclaimed
 from ._options import ListOptions, ReadOptions
 from ._stream import Stream
 from .gen import kv
@@ -271,7 +270,7 @@ class Client:
 
         The lease expires if it is not renewed for `ttl`, which must be between 2 seconds and 30 days.
         """
-        return Lease(run(self._client.lease(ttl, timeout=timeout), cancel))
+        return Lease(run(self._client.lease(ttl, timeout=timeout), cancel, release_unclaimed))
 
     def keep_lease(
         self, lease: LeaseLike, *, timeout: float | None = None, cancel: Cancellation | None = None
@@ -304,9 +303,8 @@ class Client:
         take three more seconds, or the client's timeout with `wait=0`. `timeout` limits the whole call instead.
         Other clients can read `value` with `holders`.
         """
-        lock = Lock(run(self._client.lock(name, ttl=ttl, wait=wait, value=value, timeout=timeout), cancel))
-        thread_locks().add(lock)
-        return lock
+        acquisition = self._client.lock(name, ttl=ttl, wait=wait, value=value, timeout=timeout)
+        return Lock(run(acquisition, cancel, release_unclaimed))
 
     def holders(
         self, name: Bytes, *, timeout: float | None = None, cancel: Cancellation | None = None

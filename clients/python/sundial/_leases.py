@@ -13,6 +13,11 @@ from .aio._leases import AsyncHandle
 Self = TypeVar("Self", bound="_BlockingHandle")
 
 
+def release_unclaimed(handle: AsyncHandle) -> None:
+    """Releases a lock or lease that its caller never received, because a signal handler raised an exception."""
+    handle._hold.release()
+
+
 class _BlockingHandle(Handle):
     def __init__(self, inner: AsyncHandle) -> None:
         super().__init__(inner._hold)
@@ -20,7 +25,7 @@ class _BlockingHandle(Handle):
 
     def __enter__(self: Self) -> Self:
         """Raises LostError unless the lock or lease is held, and RuntimeError if another thread is using it."""
-        self._enter(threading.current_thread())
+        self._hold.enter(threading.current_thread())
         return self
 
     def __exit__(self, kind: object, *_: object) -> None:

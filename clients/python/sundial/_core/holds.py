@@ -50,7 +50,7 @@ class Hold(ABC):
     def __init__(self, engine: Engine, description: str, since: float, ttl: float) -> None:
         self.engine = engine
         self.description = description
-        #: The application's object. If it is garbage-collected, the hold is released.
+        #: The application's object. If it is garbage-collected, the keeper logs a warning.
         self.handle: weakref.ref[object] | None = None
         #: The thread or task that is inside the `with` block.
         self.entered_by: object = None
@@ -104,7 +104,7 @@ class Hold(ABC):
         self.check()
         # Tasks share their thread, but one task's block is not nested in that of another.
         owner = running_task() or caller
-        if owner is self._block_owner:
+        if self._block_owner in (owner, caller):
             self._nested_blocks += 1
             return
         if not self._first_entry.acquire(blocking=False):
@@ -171,6 +171,15 @@ class Hold(ABC):
         finally:
             self._waiters.discard(operation.wake)
 
+    def warn_if_dropped(self) -> None:
+        if self.handle is not None and self.handle() is None:
+            self.handle = None
+            _logger.warning(
+                "the program has no reference to %s, so it stays held until the client is closed; "
+                "use a with block, or keep the object and call release()",
+                self.description,
+            )
+
     def renew_if_due(self) -> None:
         # A jump in the time of day may be the only sign that a virtual machine was paused.
         age = max(lease_clock() - self._since, time.time() - self._renewed_at)
@@ -227,10 +236,8 @@ class Keeper:
                 self._holds.remove(hold)
             elif hold.has_exited:
                 hold.release()
-            elif hold.handle is not None and hold.handle() is None:
-                _logger.warning("releasing %s, because the program has no reference to it", hold.description)
-                hold.release()
             else:
+                hold.warn_if_dropped()
                 hold.renew_if_due()
         self._timer = call_later(_TICK, self._tick) if self._holds else None
 

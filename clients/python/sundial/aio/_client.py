@@ -20,7 +20,6 @@ from .._core.source import Flattened
 from .._core.watch import Batch, Change, Watch
 from .._core.writes import Branch
 from .._errors import ClosedError, refusal
-from .._handles import AcquiredLocks, task_locks
 from .._keys import EVERYTHING, Bytes, Span, key_bytes, to_bytes
 from .._lease_ids import LeaseLike, lease_id
 from .._options import ListOptions, ReadOptions
@@ -232,7 +231,7 @@ class Client:
         self, name: Bytes, *, ttl: float = 10, wait: float = math.inf, value: Bytes = b"", timeout: float | None = None
     ) -> Acquisition[Lock]:
         """Acquires a lock, waiting if necessary. Use it with `async with` or `await`."""
-        return Acquisition(self._hold_lock(key_bytes(name), to_bytes(value), ttl, wait, timeout, task_locks()))
+        return Acquisition(self._hold_lock(key_bytes(name), to_bytes(value), ttl, wait, timeout))
 
     def holders(self, name: Bytes, *, timeout: float | None = None) -> Stream[kv.KvPair | None]:
         """Yields the current holder of a lock and then each new holder, or None when the lock is free."""
@@ -248,18 +247,11 @@ class Client:
         keeper.add(hold)
         return Lease(hold)
 
-    async def _hold_lock(
-        self, name: bytes, value: bytes, ttl: float, wait: float, timeout: float | None, requester: AcquiredLocks | None
-    ) -> Lock:
+    async def _hold_lock(self, name: bytes, value: bytes, ttl: float, wait: float, timeout: float | None) -> Lock:
         keeper = self._keeper()
         hold = await LockWaiter(keeper.engine, name, value, ttl, wait).acquire(timeout)
         keeper.add(hold)
-        lock = Lock(hold)
-        # With `wait_for` or `gather`, the task that called `lock` is not the one that runs this code.
-        for acquired in (requester, task_locks()):
-            if acquired is not None:
-                acquired.add(lock)
-        return lock
+        return Lock(hold)
 
     def _operation(self, timeout: float | None) -> Operation:
         return Operation(self._engine(), "call", None if timeout is None else checked_timeout(timeout))

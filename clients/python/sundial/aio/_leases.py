@@ -26,7 +26,7 @@ class AsyncHandle(Handle):
     async def __aenter__(self: Held) -> Held:
         """Raises LostError unless the lock or lease is held, and RuntimeError if another task is using it."""
         task = asyncio.current_task()
-        self._enter(task)
+        self._hold.enter(task)
         _entering_task.set(weakref.ref(task))
         return self
 

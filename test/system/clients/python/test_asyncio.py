@@ -5,7 +5,6 @@ import gc
 import itertools
 import threading
 import unittest
-import weakref
 from collections.abc import Coroutine, Generator
 from typing import Any
 from unittest import mock
@@ -92,10 +91,12 @@ class AsyncioClient(unittest.IsolatedAsyncioTestCase):
                     break
 
     async def test_a_lock_from_wait_for_is_kept_without_a_variable(self) -> None:
-        lock = weakref.ref(await asyncio.wait_for(self.kv.lock("unassigned", ttl=LONG), 60))
-        await self.kv.get("k")
-        gc.collect()
-        self.assertIsNotNone(lock())
+        with self.assertLogs("sundial") as logs:
+            await asyncio.wait_for(self.kv.lock("unassigned", ttl=LONG), 60)
+            while not logs.output:
+                gc.collect()
+                await asyncio.sleep(0.05)
+        self.assertEqual(await self.kv.count(Span.prefix("unassigned/")), 1)
 
     async def test_shutdown_does_not_wait_for_the_block_that_awaits_it(self) -> None:
         client = sundial.aio.Client([ADDRESS], timeout=60)

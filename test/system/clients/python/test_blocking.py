@@ -130,14 +130,34 @@ class BlockingClient(unittest.TestCase):
                 self.assertTrue(code == earlier and code == "OUT_OF_LIMITS" and code in {"OUT_OF_LIMITS"})
                 self.assertEqual([code != earlier, code != "NO_SPACE", f"{code}"], [False, True, "OUT_OF_LIMITS"])
 
-    def test_only_what_no_code_can_rely_on_is_released_by_garbage_collection(self) -> None:
-        self.kv.lock("unnamed", ttl=LONG)
-        self.kv.put("unnamed-lease", "", lease=self.kv.lease(LONG))
-        with self.assertLogs("sundial"):
-            asyncio.run(asyncio.to_thread(self.kv.lock, "orphan", ttl=LONG))
+    def test_garbage_collection_warns_and_releases_nothing(self) -> None:
+        with self.assertLogs("sundial") as logs:
+            place = asyncio.run(asyncio.to_thread(self.kv.lock, "orphan", ttl=LONG)).place
+            hold = self.kv.lease(LONG)._hold
             gc.collect()
-            self.wait_for_queue("orphan", 0)
-        self.assertEqual(self.kv.count(Span.prefix("unnamed")), 2)
+            eventually(lambda: len(logs.output) == 2)
+        self.assertIsNotNone(self.kv.get(place))
+        self.assertGreater(hold.time_left(), 0)
+
+    def test_a_lock_that_an_interrupted_caller_never_received_is_released(self) -> None:
+        def interrupt(*_: object) -> None:
+            eventually(self.kv._client._keepers[background_loop()].valid_holds)
+            raise KeyboardInterrupt
+
+        self.kv.get("k")
+        stop = sundial.Cancellation()
+        with mock.patch.object(stop, "_callbacks", mock.Mock(add=interrupt)), self.assertRaises(KeyboardInterrupt):
+            self.kv.lock("unclaimed", ttl=LONG, cancel=stop)
+        self.wait_for_queue("unclaimed", 0)
+
+    def test_a_task_can_nest_a_block_in_that_of_its_thread(self) -> None:
+        async def helper() -> None:
+            with lock:
+                pass
+
+        with self.kv.lock("nested-task", ttl=LONG) as lock:
+            asyncio.run(helper())
+            self.assertTrue(lock.held)
 
     def test_an_interrupted_waiter_leaves_the_queue(self) -> None:
         with self.kv.lock("interrupted", ttl=LONG):
@@ -210,10 +230,6 @@ class BlockingClient(unittest.TestCase):
         lock = self.kv.lock("exiting", ttl=LONG)
         interrupt = mock.Mock(side_effect=KeyboardInterrupt)
         with self.assertRaises(KeyboardInterrupt), mock.patch.object(sundial.aio.Lock, "__aexit__", interrupt), lock:
-            pass
-        self.wait_for_queue("exiting", 0)
-        # A signal handler can also raise before the first statement of `__exit__`.
-        with mock.patch.object(sundial.Lock, "__exit__", return_value=None), self.kv.lock("exiting", ttl=LONG):
             pass
         self.wait_for_queue("exiting", 0)
 

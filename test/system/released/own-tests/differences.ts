@@ -56,4 +56,22 @@ export const DIFFERENCES: readonly Difference[] = [
     released: "await shared.__aenter__()",
     today: "await asyncio.create_task(shared.__aenter__())",
   },
+  {
+    reason: "upgrading.md: garbage collection does not release a lock",
+    file: "test/clients/python/test_blocking.py",
+    released: 'self.wait_for_queue("orphan", 0)',
+    today: 'eventually(lambda: __import__("logging").getLogger("sundial").handlers[0].watcher.output)',
+  },
+  {
+    reason: "upgrading.md: garbage collection does not release a lock",
+    file: "test/clients/python/test_blocking.py",
+    released: 'self.kv.lock("exiting", ttl=LONG):\n            pass',
+    today: 'self.kv.lock("exiting", ttl=LONG) as lock:\n            lock.release()',
+  },
+  {
+    reason: "a lock stays held without its object",
+    file: "test/clients/python/test_asyncio.py",
+    released: "self.assertIsNotNone(lock())",
+    today: 'await self.wait_for_queue("unassigned", 1)',
+  },
 ];
