@@ -61,6 +61,8 @@ type Client struct {
 	preferred          atomic.Int32
 	nearest            nearestServer
 	ordinary, renewals *linkSet
+	locks              *ownLocks
+	writes             pendingWrites
 
 	mu        sync.Mutex
 	longPolls map[traffic][]*linkSet
@@ -97,6 +99,7 @@ func New(config Config) (*Client, error) {
 		nearest:   nearestServer{chosen: make(chan struct{}), samples: map[int][]time.Duration{}},
 		ordinary:  newLinkSet(len(config.Servers)),
 		renewals:  newLinkSet(len(config.Servers)),
+		locks:     newOwnLocks(),
 		longPolls: map[traffic][]*linkSet{},
 		owned:     map[*kept]struct{}{},
 	}
@@ -114,6 +117,9 @@ func (c *Client) Get(ctx context.Context, key string, options ...ReadOption) (Pa
 	var read wire.KvListArgs
 	for _, option := range options {
 		option(&read)
+	}
+	if omitsLocks(read) {
+		return Pair{}, fmt.Errorf("%w: WithoutLocks does not apply to a single key", ErrInvalid)
 	}
 	args := wire.KvGetArgs{Key: []byte(key), Revision: read.Revision, Consistency: read.Consistency}
 	res, err := call(ctx, c, wire.KvV1Client.Get, args, callOptions{})
@@ -166,6 +172,7 @@ func (c *Client) Put(ctx context.Context, key string, value []byte, options ...P
 	if err := checkPair(key, value); err != nil {
 		return 0, err
 	}
+	defer c.writes.end(c.writes.begin())
 	var o putOptions
 	for _, option := range options {
 		option.applyTo(&o)
@@ -266,12 +273,18 @@ func (c *Client) Delete(ctx context.Context, key string, condition ...IfRevision
 	if err := checkPair(key, nil); err != nil {
 		return false, err
 	}
+	defer c.writes.end(c.writes.begin())
 	var o putOptions
 	for _, option := range condition {
 		option.applyTo(&o)
 	}
 	args := wire.KvDeleteArgs{Key: []byte(key), Condition: o.condition}
+	deletion := c.locks.beginKeyDeletion(Op{Key: args.Key})
 	res, err := write(ctx, c, wire.KvV1Client.Delete, &args, &args.Session, &args.Sequence, callOptions{})
+	if err == nil || errors.Is(err, ErrNotFound) {
+		deletion.applied(key, err == nil)
+	}
+	deletion.finish(err)
 	if errors.Is(err, ErrConflict) {
 		return false, &ConflictError{ModRevision: res.Result.ModRevision}
 	} else if errors.Is(err, ErrNotFound) {

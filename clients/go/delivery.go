@@ -46,6 +46,8 @@ type callOptions struct {
 	giveUp <-chan struct{}
 	// mustSettle keeps retrying an uncertain write beyond Config.Timeout.
 	mustSettle bool
+	// withoutLocks means that the call leaves out lock entries, which releases up to 0.4.0 reject.
+	withoutLocks bool
 }
 
 // delivery is the state of one call across its attempts.
@@ -96,7 +98,7 @@ func call[Args, Res any](ctx context.Context, c *Client, m method[Args, Res], ar
 			if d.attempts > 0 {
 				c.preferred.Store(int32(server))
 			}
-			return res, a.err()
+			return res, d.errorOf(a)
 		}
 		if errors.Is(err, ErrInvalid) {
 			return none, err
@@ -113,6 +115,18 @@ func call[Args, Res any](ctx context.Context, c *Client, m method[Args, Res], ar
 		}
 	}
 	return none, d.noAnswer(ctx)
+}
+
+// errorOf returns the error for the final response of a call, or nil if the call succeeded.
+func (d *delivery) errorOf(a answer) error {
+	switch {
+	case !d.withoutLocks || a.status != wire.KV_INVALID:
+		return a.err()
+	case d.isUncertain:
+		// An older server rejects the call without consulting the session, even if a newer server has applied it.
+		return fmt.Errorf("%w: the write may or may not have been applied (a retry failed: %s)", ErrUncertain, a.message)
+	}
+	return fmt.Errorf("%w (%s)", a.err(), withoutLocksHint)
 }
 
 // deadlineOf returns the deadline of a call that starts now, within the operation that ctx belongs to.
@@ -257,10 +271,15 @@ func (d *delivery) noAnswer(ctx context.Context) error {
 		err = fmt.Errorf("%w: the server cannot decode the request; numbers and revisions must be within ±2^53", ErrInvalid)
 	case d.failedBy(ErrOtherCluster) > 0 && d.failedBy(ErrUnavailable) == 0:
 		err = ErrOtherCluster
+	case d.failedBy(oncrpc.ErrProcUnavail) > 0 && d.withoutLocks:
+		err = fmt.Errorf("%w: %s", ErrInvalid, withoutLocksHint)
 	case d.failedBy(lasting...) == len(d.failures):
 		err = errLasting
 	default:
 		err = fmt.Errorf("%w: timed out waiting for a response", ErrUnavailable)
+	}
+	if d.failedBy(oncrpc.ErrProcUnavail) > 0 {
+		err = fmt.Errorf("%w: %w", err, errUnsupported)
 	}
 	if ended != nil {
 		err = fmt.Errorf("%w: %w", err, ended)

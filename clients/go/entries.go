@@ -27,6 +27,8 @@ type Entry struct {
 	// IsExpiryUnknown is true if the value may have had a lease although TTL is 0. This applies to values that
 	// release 0.3.0 or earlier replaced or deleted.
 	IsExpiryUnknown bool
+	// IsLock is true for the key of a lock's holder or waiter.
+	IsLock bool
 }
 
 // Entries is like Keys, but also yields the revisions, size and expiry of each key.
@@ -51,8 +53,11 @@ func entriesArgs(span Span, flags uint32, options []ReadOption) wire.KvEntriesAr
 	if list.Backwards {
 		flags |= wire.KV_BACKWARDS
 	}
+	if omitsLocks(list) {
+		flags |= wire.KV_WITHOUT_LOCKS
+	}
 	return wire.KvEntriesArgs{
-		Span: list.Span, Flags: flags | wire.KV_WITH_LEASE_NAMES, Separator: list.Separator,
+		Span: list.Span, Flags: flags | wire.KV_WITH_LEASE_NAMES, Separator: list.Separator &^ withoutLocksBit,
 		Limit: list.Limit, Revision: list.Revision, Consistency: list.Consistency,
 	}
 }
@@ -65,8 +70,9 @@ func entriesOf(page *wire.KvEntriesOk) []Entry {
 			entry.TtlMs = 0
 		}
 		entries[index] = Entry{
-			Pair: entry.Pair, Size: int(entry.ValueSize), IsLevel: entry.Pair.ModRevision == 0,
+			Pair: entry.Pair, Size: int(entry.ValueSize &^ wire.KV_LOCK_MARK), IsLevel: entry.Pair.ModRevision == 0,
 			TTL: duration(entry.TtlMs), Left: duration(entry.LeftMs), Lease: entry.Lease, IsExpiryUnknown: isUnknown,
+			IsLock: entry.ValueSize&wire.KV_LOCK_MARK != 0,
 		}
 	}
 	return entries
@@ -89,6 +95,31 @@ func (c *Client) entryPages(ctx context.Context, first wire.KvEntriesArgs) iter.
 }
 
 func (c *Client) entryPage(ctx context.Context, args wire.KvEntriesArgs) (*wire.KvEntriesOk, error) {
+	marked := args
+	marked.Flags |= wire.KV_MARK_LOCKS
+	if args.Revision != 0 {
+		marked.Flags |= wire.KV_MARK_UNKNOWN_TTL
+	}
+	page, err := c.readEntries(ctx, marked)
+	if errors.Is(err, ErrInvalid) && args.Flags&wire.KV_WITHOUT_LOCKS == 0 {
+		if page, err = c.entryPageOfOldServer(ctx, args); err == nil {
+			inferLockMarks(page.Entries)
+		}
+	}
+	return page, err
+}
+
+// inferLockMarks marks lock entries by their keys and leases, because releases up to 0.4.0 do not report them.
+func inferLockMarks(entries []wire.KvEntry) {
+	for index, entry := range entries {
+		suffix := entry.Pair.Key[max(0, bytes.LastIndexByte(entry.Pair.Key, '/')):]
+		if entry.TtlMs != 0 && entry.Lease == (wire.KvLease{}) && ticketSuffix.Match(suffix) {
+			entries[index].ValueSize |= wire.KV_LOCK_MARK
+		}
+	}
+}
+
+func (c *Client) entryPageOfOldServer(ctx context.Context, args wire.KvEntriesArgs) (*wire.KvEntriesOk, error) {
 	if args.Revision == 0 {
 		return c.readEntries(ctx, args)
 	}
@@ -140,6 +171,7 @@ func (c *Client) markUnknownTTLs(ctx context.Context, args wire.KvEntriesArgs, e
 }
 
 func (c *Client) readEntries(ctx context.Context, args wire.KvEntriesArgs) (*wire.KvEntriesOk, error) {
-	res, err := call(ctx, c, wire.KvV1Client.Entries, args, callOptions{})
+	options := callOptions{withoutLocks: args.Flags&wire.KV_WITHOUT_LOCKS != 0}
+	res, err := call(ctx, c, wire.KvV1Client.Entries, args, options)
 	return res.Result.Ok, err
 }

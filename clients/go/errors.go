@@ -39,10 +39,13 @@ const (
 var (
 	errStillConnecting = errors.New("still connecting")
 	errNoResponse      = errors.New("no response in time")
+	errUnsupported     = errors.New("a server is too old for this call")
 	errQueueTimeout    = fmt.Errorf("%w: timed out waiting for the client's earlier calls", ErrUnavailable)
 	// errClientClosed is the cause of a context that Close or Shutdown has canceled.
 	errClientClosed = errors.New("the client is closed")
 )
+
+const withoutLocksHint = "leaving out lock entries needs servers of release 0.5.0 or later"
 
 // lostError is the cause of the context of a lock or lease that has ended.
 type lostError struct {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -24,6 +25,10 @@ type kept struct {
 	giveBack func(context.Context) error
 	// isReleased is true once a server has confirmed the release, or the lease was detached.
 	isReleased atomic.Bool
+	// deletions counts the client's requests in flight that may delete the lock's entry by its key.
+	deletions atomic.Int32
+	// isGone is true once a server has reported the lease or the entry as missing.
+	isGone atomic.Bool
 	// workDone is closed when WithLock returns. It is nil for other locks and for leases.
 	workDone <-chan struct{}
 
@@ -89,31 +94,64 @@ func (k *kept) Context() context.Context { return &heldContext{k.ctx, func() { k
 
 // Err returns nil while the lock or lease is certain to be held, and ErrLost afterwards. It reads the clock, so it is
 // correct even immediately after the process resumes from a pause.
+//
+// It also returns ErrLost while the client is deleting the lock's Place, even if the condition of that deletion then
+// fails and the lock stays held.
 func (k *kept) Err() error {
+	if k.deletions.Load() > 0 {
+		return fmt.Errorf("%w: %s may be released: the client is deleting its entry", ErrLost, k.what)
+	}
+	return k.endCause()
+}
+
+// endCause returns why the lock or lease has ended, or nil if it has not.
+func (k *kept) endCause() error {
 	k.left()
 	return context.Cause(k.ctx)
 }
 
 // Release releases the lock or revokes the lease, even if ctx is already canceled. If the request fails, the lock or
-// lease expires after its TTL. Release may be called more than once, and from any goroutine.
+// lease expires after its TTL. Release may be called more than once, and from any goroutine. It first waits for the
+// writes that the client began earlier.
 func (k *kept) Release(ctx context.Context) error {
-	return k.release(ctx, &lostError{what: k.what, why: "it was released", isDeliberate: true})
+	return k.release(ctx, k.releaseCause())
+}
+
+func (k *kept) releaseCause() *lostError {
+	return &lostError{what: k.what, why: "it was released", isDeliberate: true}
+}
+
+// awaitWrites waits for the client's pending writes. The lock or lease is still renewed meanwhile.
+func (k *kept) awaitWrites(ctx context.Context) {
+	if finished := k.client.writes.finished(); finished != nil {
+		select {
+		case <-finished:
+		case <-k.ctx.Done():
+		case <-ctx.Done():
+		}
+	}
 }
 
 func (k *kept) release(ctx context.Context, cause *lostError) error {
 	if k.isReleased.Load() {
 		return nil
 	}
-	wasLost := k.Err() != nil
 	// Admission comes first, because the application may close the client as soon as the context is canceled.
 	ctx, end, err := k.client.beginRelease(ctx)
-	k.end(cause)
 	if err != nil {
+		k.end(cause)
 		return err
 	}
 	defer end()
 	ctx, cancel := withGrace(ctx, cleanupGrace)
 	defer cancel()
+	k.awaitWrites(ctx)
+	wasLost := k.endCause() != nil
+	k.end(cause)
+	// One of those writes may have deleted the lock's entry.
+	if k.isReleased.Load() {
+		return nil
+	}
 	if wasLost {
 		// The servers are probably unreachable, so the caller should not wait for the full timeout.
 		ctx, cancel = context.WithTimeout(ctx, cleanupGrace)
@@ -165,6 +203,8 @@ func (k *kept) left() time.Duration {
 		k.lose("it could not be renewed in time")
 	} else if k.client.open.Err() != nil {
 		k.lose("the client is closed")
+	} else if k.isGone.Load() && k.deletions.Load() == 0 {
+		k.lose("it has expired or was revoked")
 	}
 	if k.ctx.Err() != nil {
 		return 0
@@ -184,7 +224,9 @@ func (k *kept) renew(renew renewal) {
 		// If a server hangs, there must be time to ask another one.
 		ttl, err := renew(withoutAdmission(k.ctx), callOptions{traffic: renewalTraffic, failOverAfter: k.ttl / 5})
 		if errors.Is(err, ErrLost) {
-			k.lose("it has expired or was revoked")
+			k.isGone.Store(true)
+			k.left()
+			return
 		} else if err != nil {
 			sleep(k.ctx, pause)
 		} else if k.left() > 0 {

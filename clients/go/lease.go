@@ -97,6 +97,7 @@ func (c *Client) RenewLease(ctx context.Context, id LeaseID) (time.Duration, err
 
 // RevokeLease revokes a lease and deletes its keys. A lease that does not exist is not an error.
 func (c *Client) RevokeLease(ctx context.Context, id LeaseID) error {
+	defer c.writes.end(c.writes.begin())
 	return c.revoke(ctx, id, callOptions{isWrite: true})
 }
 

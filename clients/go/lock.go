@@ -59,6 +59,8 @@ func (c *Client) acquire(ctx context.Context, name string, options LockOptions, 
 		return nil, err
 	}
 	defer end()
+	finish := c.locks.beginAcquiring(ctx, name)
+	defer finish()
 	ttl := cmp.Or(options.TTL, 10*time.Second)
 	// The request may still be retried after this function has returned.
 	value := slices.Clone(options.Value)
@@ -93,7 +95,7 @@ func (c *Client) acquire(ctx context.Context, name string, options LockOptions, 
 			place = ok.Place
 		// An answer that took long would give a lock that is about to be lost.
 		case ok.Held && now()-since < duration(ok.ValidMs)/2:
-			return c.hold(ok, since, section), nil
+			return c.hold(name, ok, since, section), nil
 		case place == nil:
 			place = ok.Place
 		// A server with too many waiters answers at once.
@@ -124,7 +126,7 @@ func (c *Client) WithLock(
 	guarded, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	check := func() {
-		if lost := lock.Err(); lost != nil {
+		if lost := lock.endCause(); lost != nil {
 			cancel(lost)
 		}
 	}
@@ -132,7 +134,7 @@ func (c *Client) WithLock(
 	defer stop()
 	err = work(&heldContext{guarded, check}, lock)
 	release()
-	if lost, isLost := lock.Err().(*lostError); isLost && !lost.isDeliberate && !errors.Is(err, lost) {
+	if lost, isLost := lock.endCause().(*lostError); isLost && !lost.isDeliberate && !errors.Is(err, lost) {
 		return errors.Join(err, lost)
 	}
 	if section.wasDeleted.Load() && !errors.Is(err, ErrLost) {
@@ -163,7 +165,7 @@ func (c *Client) askTurn(ctx context.Context, place []byte, l callOptions) (wire
 	return call(ctx, c, wire.KvV1Client.LockWait, wire.KvLockWaitArgs{Place: place, WaitMs: milliseconds(l.wait)}, l)
 }
 
-func (c *Client) hold(ok *wire.KvLockOk, since time.Duration, section *criticalSection) *Lock {
+func (c *Client) hold(name string, ok *wire.KvLockOk, since time.Duration, section *criticalSection) *Lock {
 	renew := func(ctx context.Context, l callOptions) (time.Duration, error) {
 		res, err := c.askTurn(ctx, ok.Place, l)
 		if err != nil {
@@ -189,6 +191,7 @@ func (c *Client) hold(ok *wire.KvLockOk, since time.Duration, section *criticalS
 	held = c.keep(what, since, duration(ok.ValidMs), renew, leave)
 	held.workDone = section.done
 	c.releaseOnShutdown(held)
+	c.locks.add(string(ok.Place), heldLock{held, lockQueue{name, ok.Ticket}})
 	return &Lock{held, string(ok.Place), ok.Ticket}
 }
 
@@ -203,7 +206,7 @@ func (c *Client) Holders(ctx context.Context, name string) iter.Seq2[*Pair, erro
 			for page, err = range c.pages(ctx, listArgs(queue, wire.KV_LIST_PAIRS, []ReadOption{Limit(1)}), true) {
 			}
 			if err == nil && len(page.Pairs) > 0 {
-				err = c.requirePlace(ctx, name, string(page.Pairs[0].Key), last != 0 && last != ^uint64(0))
+				err = c.requirePlace(ctx, name, string(page.Pairs[0].Key), page.Revision, last != 0 && last != ^uint64(0))
 			}
 			if err == nil {
 				holder, watched, revision := (*Pair)(nil), queue, uint64(0)
@@ -230,18 +233,31 @@ func (c *Client) Holders(ctx context.Context, name string) iter.Seq2[*Pair, erro
 
 var ticketSuffix = regexp.MustCompile(`^/00[0-9a-f]{14}$`)
 
-// requirePlace checks that key is the lock's name followed by a ticket, and that it has a lease.
-// A numbered key has the same form without the lease, but cannot be added behind a place.
-func (c *Client) requirePlace(ctx context.Context, name, key string, followsPlace bool) error {
+// requirePlace checks that key is the lock's name followed by a ticket, and that it is a lock entry.
+// A numbered key has the same form, but cannot be added behind a place.
+func (c *Client) requirePlace(ctx context.Context, name, key string, revision uint64, followsPlace bool) error {
 	if !ticketSuffix.MatchString(key[len(name):]) {
 		return fmt.Errorf("%w: the key %q does not belong to the lock %q; use another lock name", ErrInvalid, key, name)
 	}
 	if followsPlace {
 		return nil
 	}
-	done, err := outlast(ctx, c, func() (Done, error) { return c.Txn(ctx, If(Exists(key), HasLease(key, nil)), Do()) })
-	if err == nil && done.Branch == 0 {
+	isLock, err := outlast(ctx, c, func() (bool, error) { return c.isLockEntry(ctx, key, revision) })
+	if err == nil && !isLock {
 		return fmt.Errorf("%w: %q is not an entry in a lock's queue", ErrInvalid, key)
 	}
 	return err
+}
+
+func (c *Client) isLockEntry(ctx context.Context, key string, revision uint64) (bool, error) {
+	page, err := c.entryPage(ctx, entriesArgs(Key(key), 0, []ReadOption{AtRevision(revision)}))
+	if err == nil {
+		return slices.ContainsFunc(entriesOf(page), func(entry Entry) bool { return entry.IsLock }), nil
+	}
+	if !errors.Is(err, errUnsupported) {
+		return false, err
+	}
+	// Release 0.2.0 lacks KV_ENTRIES.
+	done, err := c.Txn(ctx, If(Exists(key), HasLease(key, nil)), Do())
+	return done.Branch == 1, err
 }

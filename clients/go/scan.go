@@ -53,8 +53,21 @@ func Limit(keys uint32) ReadOption { return func(args *wire.KvListArgs) { args.L
 
 // Levels makes Keys and Entries group keys by their prefix up to the separator, as ls shows directories.
 func Levels(separator byte) ReadOption {
-	return func(args *wire.KvListArgs) { args.What, args.Separator = wire.KV_LIST_LEVELS, uint32(separator) }
+	return func(args *wire.KvListArgs) {
+		args.What = wire.KV_LIST_LEVELS
+		args.Separator = args.Separator&withoutLocksBit | uint32(separator)
+	}
 }
+
+// A ReadOption can only change KvListArgs, so WithoutLocks sets an unused bit of the separator. It is never sent.
+const withoutLocksBit = 1 << 31
+
+// WithoutLocks leaves the keys of lock holders and waiters out of a range.
+func WithoutLocks() ReadOption {
+	return func(args *wire.KvListArgs) { args.Separator |= withoutLocksBit }
+}
+
+func omitsLocks(args wire.KvListArgs) bool { return args.Separator&withoutLocksBit != 0 }
 
 // Page has up to 1000 Pairs, and the Revision that was read.
 type Page = wire.KvListOk
@@ -104,9 +117,15 @@ func listArgs(span Span, what wire.KvListWhat, options []ReadOption) wire.KvList
 }
 
 func (c *Client) pages(ctx context.Context, first wire.KvListArgs, outlasts bool) iter.Seq2[Page, error] {
+	list := wire.KvV1Client.List
+	options := callOptions{withoutLocks: omitsLocks(first)}
+	if options.withoutLocks {
+		list = wire.KvV1Client.ListData
+		first.Separator &^= withoutLocksBit
+	}
 	return func(yield func(Page, error) bool) {
 		args, left := first, first.Limit
-		ask := func() (wire.KvListRes, error) { return call(ctx, c, wire.KvV1Client.List, args, callOptions{}) }
+		ask := func() (wire.KvListRes, error) { return call(ctx, c, list, args, options) }
 		for {
 			args.Limit = min(left, wire.KV_RANGE_MAX)
 			var res wire.KvListRes

@@ -34,14 +34,53 @@ func Do(ops ...Op) Branch { return Branch{Ops: slices.Clone(ops)} }
 
 // Txn atomically runs the first branch whose checks all hold. It returns a ConflictError if there is no such branch.
 func (c *Client) Txn(ctx context.Context, branches ...Branch) (Done, error) {
-	var args wire.KvTxnArgs
+	defer c.writes.end(c.writes.begin())
+	return c.txn(ctx, branches, false)
+}
+
+// txn runs a transaction. isBatch means that the limits of its range deletions need not be exact.
+func (c *Client) txn(ctx context.Context, branches []Branch, isBatch bool) (Done, error) {
 	for _, branch := range branches {
 		if err := checkBranch(branch); err != nil {
 			return Done{}, err
 		}
+	}
+	ctx, end, err := c.beginCall(ctx)
+	if err != nil {
+		return Done{}, err
+	}
+	defer end()
+	deletion := c.locks.beginKeyDeletion(opsWhere(branches, deletesKey)...)
+	done, err := c.sendSparing(ctx, branches, isBatch)
+	if err == nil {
+		for index, op := range branches[done.Branch].Ops {
+			if deletesKey(op) {
+				deletion.applied(string(op.Key), done.Results[index].Number > 0)
+			}
+		}
+	}
+	deletion.finish(err)
+	return done, err
+}
+
+func opsWhere(branches []Branch, matches func(Op) bool) (ops []Op) {
+	for _, branch := range branches {
+		for _, op := range branch.Ops {
+			if matches(op) {
+				ops = append(ops, op)
+			}
+		}
+	}
+	return ops
+}
+
+func (c *Client) sendTxn(ctx context.Context, branches []Branch) (Done, error) {
+	var args wire.KvTxnArgs
+	for _, branch := range branches {
 		args.Branches = append(args.Branches, wire.KvBranch(branch))
 	}
-	res, err := write(ctx, c, wire.KvV1Client.Txn, &args, &args.Session, &args.Sequence, callOptions{})
+	options := callOptions{withoutLocks: len(opsWhere(branches, sparesLocks)) > 0}
+	res, err := write(ctx, c, wire.KvV1Client.Txn, &args, &args.Session, &args.Sequence, options)
 	if errors.Is(err, ErrConflict) {
 		return Done{}, &ConflictError{Failed: res.Result.Failed}
 	} else if err != nil {
@@ -77,22 +116,50 @@ func sumOf(done Done, err error) (int64, error) {
 }
 
 // DeleteSpan deletes a key range of any size in batches of 1000 keys. It returns the number of deleted keys, even if
-// it also returns an error.
+// it also returns an error. It never deletes the entries of the client's own locks.
 func (c *Client) DeleteSpan(ctx context.Context, span Span) (deleted int64, _ error) {
+	return c.deleteAll(ctx, DeleteSpan(span, wire.KV_OPS_MAX))
+}
+
+// DeleteSpanWithoutLocks is like DeleteSpan, but spares the entries of all locks.
+func (c *Client) DeleteSpanWithoutLocks(ctx context.Context, span Span) (deleted int64, _ error) {
+	return c.deleteAll(ctx, DeleteSpanWithoutLocks(span, wire.KV_OPS_MAX))
+}
+
+func (c *Client) deleteAll(ctx context.Context, op Op) (int64, error) {
+	defer c.writes.end(c.writes.begin())
 	ctx, end, err := c.beginSeries(ctx)
 	if err != nil {
 		return 0, err
 	}
 	defer end()
-	ops := []Op{DeleteSpan(span, wire.KV_OPS_MAX)}
+	span := spanOf(op)
 	// A deletion needs an end, but no key sorts after a prefix that consists of 0xff bytes.
 	lastKey := strings.Repeat("\xff", wire.KV_KEY_MAX)
 	if span.Start != "" && span.End == "" && strings.HasPrefix(lastKey, span.Start) {
-		ops[0].End = []byte(lastKey)
-		ops = append(ops, Delete(lastKey))
+		op.End = []byte(lastKey)
+		return c.deleteInBatches(ctx, op, Delete(lastKey))
 	}
+	return c.deleteInBatches(ctx, op)
+}
+
+func (c *Client) deleteInBatches(ctx context.Context, op Op, others ...Op) (deleted int64, _ error) {
 	for {
-		done, err := c.Txn(ctx, Do(ops...))
+		queues := c.locks.queues()
+		done, err := c.txn(ctx, []Branch{Do(op).Then(others...)}, true)
+		// Together, the parts of a split deletion can exceed the limits of one transaction.
+		if errors.Is(err, ErrTooLarge) {
+			firstHalf := op
+			if firstHalf.End = middleCut(spanOf(op), append(queues, c.locks.queues()...)); firstHalf.End == nil {
+				return deleted, err
+			}
+			count, err := c.deleteInBatches(ctx, firstHalf)
+			if deleted += count; err != nil {
+				return deleted, err
+			}
+			op.Key = firstHalf.End
+			continue
+		}
 		if err != nil {
 			return deleted, err
 		}
@@ -134,9 +201,16 @@ func GetSpan(span Span, limit int64) Op {
 }
 
 // DeleteSpan deletes up to limit keys, or the whole range if limit is 0. The range must have an End, so an empty
-// prefix cannot delete the whole store by accident.
+// prefix cannot delete the whole store by accident. It never deletes the entries of the client's own locks.
 func DeleteSpan(span Span, limit int64) Op {
 	return Op{Kind: wire.KV_OP_DELETE_SPAN, Key: []byte(span.Start), End: []byte(span.End), Number: limit}
+}
+
+// DeleteSpanWithoutLocks is like DeleteSpan, but spares the entries of all locks.
+func DeleteSpanWithoutLocks(span Span, limit int64) Op {
+	op := DeleteSpan(span, limit)
+	op.Value = []byte{wire.KV_SPARE_LOCKS}
+	return op
 }
 
 func check(field wire.KvField, relation wire.KvRelation, span Span, number int64, value []byte) Check {

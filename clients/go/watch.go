@@ -27,6 +27,8 @@ type WatchOptions struct {
 	After string
 	// WithState yields the current pairs first. It is ignored if After is set.
 	WithState bool
+	// WithoutLocks leaves out the keys of lock holders and waiters.
+	WithoutLocks bool
 }
 
 // Kind is the type of a Change or a Batch.
@@ -82,7 +84,7 @@ func (c *Client) WatchBatches(ctx context.Context, span Span, options WatchOptio
 			}
 			return yield(batch, nil)
 		}
-		w := watch{client: c, span: span, yield: deliver}
+		w := watch{client: c, span: span, withoutLocks: options.WithoutLocks, yield: deliver}
 		err := w.begin(options)
 		if err == nil {
 			err = w.run(ctx)
@@ -96,6 +98,7 @@ func (c *Client) WatchBatches(ctx context.Context, span Span, options WatchOptio
 type watch struct {
 	client        *Client
 	span          Span
+	withoutLocks  bool
 	yield         func(Batch) bool
 	cluster, next uint64
 	// Where an earlier watch has stopped.
@@ -159,12 +162,15 @@ func (w *watch) ask(ctx context.Context, wait time.Duration) (*wire.KvWatchOk, e
 		span.End = span.Start
 	}
 	args := wire.KvWatchArgs{Cluster: w.cluster, From: w.next, Spans: []wire.KvSpan{span}, WaitMs: milliseconds(wait)}
+	if w.withoutLocks {
+		args.Flags = wire.KV_WATCH_NO_LOCKS
+	}
 	ctx, end, err := w.client.beginWait(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer end()
-	options := callOptions{wait: wait}
+	options := callOptions{wait: wait, withoutLocks: w.withoutLocks}
 	if wait > 0 {
 		options.traffic = watchTraffic
 	}
@@ -178,6 +184,9 @@ func (w *watch) ask(ctx context.Context, wait time.Duration) (*wire.KvWatchOk, e
 func (w *watch) state(ctx context.Context) (goesOn bool, _ error) {
 	seen := 0
 	args := listArgs(w.span, wire.KV_LIST_PAIRS, []ReadOption{AtRevision(w.revision)})
+	if w.withoutLocks {
+		WithoutLocks()(&args)
+	}
 	for page, err := range w.client.pages(ctx, args, true) {
 		if err != nil {
 			return false, err

@@ -9,8 +9,8 @@ from . import aio, check, oncrpc, op, xdr
 from ._blocking import Cancellation
 from ._client import Client
 from ._core.lists import Entry, HistoryPage, Version
+from ._core.transactions import Branch
 from ._core.watch import Batch, Change
-from ._core.writes import Branch
 from ._errors import (
     CancelledError,
     ClosedError,

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 from . import aio
 from ._blocking import Cancellation, run, run_cleanup
 from ._core.lists import Entry, HistoryPage, Version
+from ._core.transactions import Branch
 from ._core.watch import Batch, Change
-from ._core.writes import Branch
 from ._keys import EVERYTHING, Bytes, Span
 from ._lease_ids import LeaseLike
 from ._leases import Lease, Lock, release_unclaimed
@@ -139,12 +139,20 @@ class Client:
         """
         return run(self._client.add(key, number, if_exists=if_exists, timeout=timeout), cancel)
 
-    def delete_span(self, span: Span, *, timeout: float | None = None, cancel: Cancellation | None = None) -> int:
+    def delete_span(
+        self,
+        span: Span,
+        *,
+        without_locks: bool = False,
+        timeout: float | None = None,
+        cancel: Cancellation | None = None,
+    ) -> int:
         """Deletes a key range of any size and returns the number of deleted keys.
 
         Keys are deleted in batches of 1000, so an error may leave the range partly deleted.
+        The client's own locks are never deleted. `without_locks` spares the entries of all locks.
         """
-        return run(self._client.delete_span(span, timeout=timeout), cancel)
+        return run(self._client.delete_span(span, without_locks=without_locks, timeout=timeout), cancel)
 
     def pages(
         self,
@@ -233,6 +241,7 @@ class Client:
         from_revision: int = 0,
         after: str | None = None,
         with_state: bool = False,
+        without_locks: bool = False,
         timeout: float | None = None,
         cancel: Cancellation | None = None,
     ) -> Stream[Batch]:
@@ -240,12 +249,17 @@ class Client:
 
         By default, the watch starts now. It can instead start at `from_revision`, or resume `after` a position
         from an earlier watch of the same range. `with_state` yields the current pairs first, unless `after` is
-        given.
+        given. `without_locks` leaves out the keys of lock holders and waiters.
 
         With `timeout`, an iteration raises WaitTimeoutError if it has nothing to yield within that time.
         """
         stream = self._client.watch_batches(
-            span, from_revision=from_revision, after=after, with_state=with_state, timeout=timeout
+            span,
+            from_revision=from_revision,
+            after=after,
+            with_state=with_state,
+            without_locks=without_locks,
+            timeout=timeout,
         )
         return Stream(run(stream.__aenter__(), cancel), cancel)
 
@@ -256,12 +270,18 @@ class Client:
         from_revision: int = 0,
         after: str | None = None,
         with_state: bool = False,
+        without_locks: bool = False,
         timeout: float | None = None,
         cancel: Cancellation | None = None,
     ) -> Stream[Change]:
         """Like `watch_batches`, but yields the changes one by one."""
         stream = self._client.watch(
-            span, from_revision=from_revision, after=after, with_state=with_state, timeout=timeout
+            span,
+            from_revision=from_revision,
+            after=after,
+            with_state=with_state,
+            without_locks=without_locks,
+            timeout=timeout,
         )
         return Stream(run(stream.__aenter__(), cancel), cancel)
 

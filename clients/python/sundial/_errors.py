@@ -22,6 +22,8 @@ class UnavailableError(Error):
     code = "UNAVAILABLE"
     #: True if a retry would fail in the same way, as with an untrusted certificate.
     is_lasting = False
+    #: True if a server is too old for the call.
+    is_unsupported = False
 
 
 class UncertainError(Error):
@@ -133,7 +135,12 @@ class Result(Protocol):
     message: str | None
 
 
-def refusal(result: Result) -> RefusedError:
+WITHOUT_LOCKS_HINT = "leaving out lock entries needs servers of release 0.5.0 or later"
+
+
+def refusal(result: Result, *, without_locks: bool = False) -> RefusedError:
+    if without_locks and result.status == KvStatus.KV_INVALID:
+        return refused(result.status, f"{result.message} ({WITHOUT_LOCKS_HINT})")
     return refused(result.status, result.message or "")
 
 

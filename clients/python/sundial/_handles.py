@@ -25,8 +25,11 @@ class Handle:
 
     @property
     def held(self) -> bool:
-        """True while the lock or lease is certain to be held. Once False, it never becomes True again."""
-        return self._hold.time_left() > 0
+        """True while the lock or lease is certain to be held.
+
+        False is final, except during a conditional deletion of `lock.place` whose condition then fails.
+        """
+        return self._hold.is_held
 
     def check(self) -> None:
         """Raises LostError unless the lock or lease is still held."""

@@ -44,7 +44,7 @@ class _BlockingHandle(Handle):
         return run(self._inner.wait_lost(timeout), cancel)
 
     def release(self, *, timeout: float | None = None, cancel: Cancellation | None = None) -> None:
-        """Releases the lock or revokes the lease.
+        """Releases the lock or revokes the lease, once the client's earlier writes have finished.
 
         After `timeout` or a cancellation, the client keeps trying in the background until the TTL has passed.
         """

@@ -17,3 +17,5 @@ class ReadOptions(TypedDict, total=False):
 class ListOptions(ReadOptions, total=False):
     #: Start with the last key.
     reverse: bool
+    #: Leave out the keys of lock holders and waiters.
+    without_locks: bool

@@ -2,7 +2,7 @@
 
 from ._keys import Bytes, Span, bounds, to_bytes
 from ._lease_ids import LeaseLike, lease_id
-from .gen.kv import KvOp, KvOpKind
+from .gen.kv import KV_SPARE_LOCKS, KvOp, KvOpKind
 
 _NO_LEASE = bytes(8)
 
@@ -41,9 +41,11 @@ def get_span(span: Span, *, limit: int = 0) -> KvOp:
     return KvOp(KvOpKind.KV_OP_RANGE, *bounds(span), b"", limit, _NO_LEASE)
 
 
-def delete_span(span: Span, *, limit: int = 0) -> KvOp:
+def delete_span(span: Span, *, limit: int = 0, without_locks: bool = False) -> KvOp:
     """Deletes a key range. The result's `number` is the number of deleted keys.
 
     The range must have an end, so an empty prefix cannot delete the whole store by accident.
+    The client's own locks are never deleted. `without_locks` spares the entries of all locks.
     """
-    return KvOp(KvOpKind.KV_OP_DELETE_SPAN, *bounds(span), b"", limit, _NO_LEASE)
+    value = bytes([KV_SPARE_LOCKS]) if without_locks else b""
+    return KvOp(KvOpKind.KV_OP_DELETE_SPAN, *bounds(span), value, limit, _NO_LEASE)

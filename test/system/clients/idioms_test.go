@@ -242,7 +242,7 @@ func TestWithLockReleasesAfterAPanicAndReportsOnlyAnUnintendedLoss(t *testing.T)
 	}()
 	is(t, run(func(ctx context.Context, lock *kv.Lock) error { return lock.Release(ctx) }), nil)
 	is(t, run(func(ctx context.Context, lock *kv.Lock) error {
-		_, err := client.Delete(ctx, lock.Place)
+		_, err := connect(t, os.Getenv("SUNDIAL_SERVERS")).Delete(ctx, lock.Place)
 		return err
 	}), kv.ErrLost)
 	is(t, run(func(ctx context.Context, _ *kv.Lock) error { return client.Shutdown(ctx) }), kv.ErrLost)
@@ -427,4 +427,51 @@ func TestShutdownLetsDeleteSpanFinish(t *testing.T) {
 	}
 	is(t, client.Shutdown(ctx), nil)
 	is(t, <-result, nil)
+}
+
+func TestADeletionSparesManyLocksOnNewAndOldServers(t *testing.T) {
+	for _, variable := range []string{"SUNDIAL_SERVERS", "SUNDIAL_OLD_SERVER"} {
+		client := connect(t, os.Getenv(variable))
+		for index := range 150 {
+			name := fmt.Sprint("spared/", index)
+			_, err := client.Lock(ctx, name, kv.LockOptions{TTL: time.Hour})
+			is(t, err, nil)
+			var puts []kv.Op
+			for _, suffix := range []string{"", "/0", "/007", "/a", "/b", "/c", "/d", "/e"} {
+				puts = append(puts, kv.Put(name+suffix, nil))
+			}
+			_, err = client.Txn(ctx, kv.Do(puts...))
+			is(t, err, nil)
+		}
+		deleted, err := client.DeleteSpan(ctx, kv.Prefix("spared/"))
+		is(t, err, nil)
+		locks := 0
+		for entry := range client.Entries(ctx, kv.Prefix("spared/")) {
+			if entry.IsLock {
+				locks++
+			}
+		}
+		if deleted != 1200 || locks != 150 {
+			t.Fatalf("%s: deleted %d keys and left %d locks", variable, deleted, locks)
+		}
+	}
+}
+
+func TestWithoutLocksIsNeverIgnored(t *testing.T) {
+	old := connect(t, os.Getenv("SUNDIAL_OLD_SERVER"))
+	_, err := old.Get(ctx, "k", kv.WithoutLocks())
+	is(t, err, kv.ErrInvalid)
+	_, countErr := old.Count(ctx, kv.Prefix("k"), kv.WithoutLocks())
+	_, deleteErr := old.DeleteSpanWithoutLocks(ctx, kv.Prefix("k"))
+	var entriesErr, watchErr error
+	for _, entriesErr = range old.Entries(ctx, kv.Prefix("k"), kv.WithoutLocks()) {
+	}
+	for _, watchErr = range old.WatchBatches(ctx, kv.Prefix("k"), kv.WatchOptions{WithoutLocks: true}) {
+		break
+	}
+	for _, err := range []error{countErr, deleteErr, entriesErr, watchErr} {
+		if !errors.Is(err, kv.ErrInvalid) || !strings.Contains(err.Error(), "release 0.5.0") {
+			t.Error(err)
+		}
+	}
 }

@@ -1,5 +1,5 @@
 // test-limit-ms: 400000
-// test-budget-s: 30
+// test-budget-s: 35
 /** The clients as their users get them: installed elsewhere, they run the programs of their manuals. */
 import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -20,11 +20,22 @@ import { testThatNeeds } from "../../support/needs.ts";
 import { isInstalled } from "../../support/program.ts";
 import { withCluster } from "../../support/real-cluster.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
+import { Release } from "../released/release.ts";
 
 const LACK_OF_GIT = isInstalled("git", ["--version"]) ? undefined : "git is missing";
 
 const withServer = (use: (address: string) => Promise<unknown>): Promise<void> =>
   withCluster({ size: 1 }, async ({ addresses }) => void (await use(addresses[0]!)));
+
+/** The last release that neither reports nor spares lock entries. */
+const OLD_RELEASE = new Release("0.4.0");
+
+async function withNewAndOldServer(use: (env: Record<string, string>) => Promise<unknown>): Promise<void> {
+  const executable = await OLD_RELEASE.program("kv_server");
+  await withCluster({ size: 1, executable }, (old) =>
+    withServer((address) => use({ SUNDIAL_SERVERS: address, SUNDIAL_OLD_SERVER: old.addresses[0]! })),
+  );
+}
 
 /** Runs the programs of a page against a new server, and compares what each prints with its arrows. */
 function runsThePage(
@@ -92,21 +103,21 @@ testThatNeeds(lackOfGo(), "Go: a module elsewhere requires ours, and runs the ma
 );
 
 testThatNeeds(lackOfPython(), "Python: threads, asyncio, signals, fork and garbage collection", () =>
-  withServer((address) =>
+  withNewAndOldServer((env) =>
     succeed(pythonCommand("-m", "unittest"), {
       cwd: join(ROOT, "test/system/clients/python"),
-      env: { SUNDIAL_SERVERS: address },
+      env,
     }),
   ),
 );
 
 testThatNeeds(lackOfGo(), "Go: contexts and errors.Is", () =>
-  withServer((address) =>
+  withNewAndOldServer((env) =>
     succeed(
       ["go", "test", "-count=1", "-vet=off", "-timeout=2m", join(ROOT, "test/system/clients/idioms_test.go")],
       {
         cwd: GO_CLIENT,
-        env: { SUNDIAL_SERVERS: address },
+        env,
       },
     ),
   ),

@@ -4,6 +4,7 @@ This code runs on an asyncio event loop. `sundial.aio.Client` uses the applicati
 wrapper that runs an asyncio client on a background thread. From top to bottom:
 
     writes, lists, watch, holders, leases, locks    what the methods of a client do
+    transactions, sparing, own_locks                transactions, and how deletions treat the client's locks
     holds                                           validity and renewal of leases and locks
     delivery, sessions, procedures                  failover, retries and exactly-once writes
     engine                                          the operations of one client on one loop, and how they end

@@ -158,6 +158,8 @@ class _Delivery(Generic[Args, Res]):
                 self._no_quorum_delay = max(self._no_quorum_delay, time.monotonic() - began)
             if status in _RETRY_STATUSES or (self.is_uncertain and status in _UNSETTLED):
                 raise RpcError(status.name, response.result.message, status == KvStatus.KV_UNCERTAIN)
+            if self.is_uncertain and self._procedure.needs_new_server and status == KvStatus.KV_INVALID:
+                raise _uncertain(f"{endpoint.address} rejected the retry: {response.result.message}")
             endpoint.completed_at = time.monotonic()
             if self._failures:
                 self._engine.servers.preferred = endpoint
@@ -254,4 +256,5 @@ class _Delivery(Generic[Args, Res]):
             return OtherClusterError(reasons)
         error = UnavailableError(f"no server is available ({reasons})")
         error.is_lasting = codes.isdisjoint(_TEMPORARY)
+        error.is_unsupported = "PROC_UNAVAIL" in codes
         return error

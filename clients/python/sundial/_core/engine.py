@@ -14,6 +14,7 @@ from typing import Literal
 from .._errors import ClosedError, Error
 from .cluster import Cluster
 from .nearest import NearestServer
+from .own_locks import OwnLocks
 from .servers import Servers
 from .sessions import SessionPool
 from .tasks import call_later, spawn
@@ -26,14 +27,16 @@ Kind = Literal["call", "wait", "cleanup"]
 
 
 class Engine:
-    def __init__(self, cluster: Cluster) -> None:
+    def __init__(self, cluster: Cluster, own_locks: OwnLocks) -> None:
         self.cluster = cluster
+        self.own_locks = own_locks
         self.loop = asyncio.get_running_loop()
         self.pid = os.getpid()
         self.servers = Servers(cluster)
         self.nearest = NearestServer(self.servers) if cluster.prefer_nearest else None
         self.sessions = SessionPool()
         self.operations: set[Operation] = set()
+        self.writes: set[Write] = set()
         self.stopped_kinds: set[Kind] = set()
         self._tasks: set[asyncio.Task[None]] = set()
         # The event loop refers to the connections, so they would outlive a client that is dropped without `close`.
@@ -160,6 +163,23 @@ class Operation:
         finally:
             if timer is not None:
                 timer.cancel()
+
+
+class Write(Operation):
+    """A call that changes keys. A later release waits for it (rule 6.11)."""
+
+    #: The releases to wake when the call ends.
+    releases: tuple[Operation, ...] = ()
+
+    def __enter__(self) -> Operation:
+        self.engine.writes.add(self)
+        return super().__enter__()
+
+    def __exit__(self, *_: object) -> None:
+        super().__exit__()
+        self.engine.writes.discard(self)
+        for release in self.releases:
+            release.wake()
 
 
 async def wait_until(condition: Callable[[], bool], deadline: float) -> None:

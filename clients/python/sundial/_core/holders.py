@@ -4,17 +4,16 @@ from __future__ import annotations
 
 import contextlib
 import copy
-import re
 
 from .. import check
-from .._errors import CompactedError, UncertainError, refused
+from .._errors import CompactedError, UnavailableError, UncertainError, refused
 from .._keys import Span
 from ..gen import kv
 from .engine import Operation
-from .lists import Listing
+from .lists import TICKET_SUFFIX, Entries, Listing
 from .source import Source
+from .transactions import Branch, transact
 from .watch import Watch
-from .writes import Branch, transact
 
 
 class Holders(Source[kv.KvPair | None]):
@@ -44,7 +43,7 @@ class Holders(Source[kv.KvPair | None]):
         while not listing.is_done:
             [page] = await listing.fetch(operation)
         holder = page.pairs[0] if page.pairs else None
-        if holder is not None and not await self._is_queue_entry(operation, holder.key):
+        if holder is not None and not await self._is_queue_entry(operation, holder.key, page.revision):
             raise refused(kv.KvStatus.KV_INVALID, f"{holder.key!r} is not an entry in a lock's queue")
         is_new = not self._has_reported or holder != self._holder
         self._has_reported = True
@@ -52,12 +51,19 @@ class Holders(Source[kv.KvPair | None]):
         self._watch = Watch(self._queue if holder is None else Span.key(holder.key), page.revision + 1)
         return [holder] if is_new else []
 
-    async def _is_queue_entry(self, operation: Operation, key: bytes) -> bool:
-        if re.fullmatch(rb"/00[0-9a-f]{14}", key[len(self._name) :]) is None:
+    async def _is_queue_entry(self, operation: Operation, key: bytes, revision: int) -> bool:
+        if TICKET_SUFFIX.match(key[len(self._name) :]) is None:
             return False
-        # A numbered key has the same form but no lease. It cannot be added behind an entry of a lock.
+        # A numbered key has the same form, but cannot be added behind an entry of a lock.
         if self._holder is not None:
             return True
+        try:
+            entries = await Entries(Span.key(key), values=False, separator=b"", revision=revision).fetch(operation)
+            return all(entry.is_lock for entry in entries)
+        except UnavailableError as error:
+            if not error.is_unsupported:
+                raise
+        # Release 0.2.0 lacks KV_ENTRIES.
         is_permanent = Branch(when=[check.exists(key), check.has_lease(key, None)])
         while True:
             # This transaction changes nothing, so it is safe to repeat.

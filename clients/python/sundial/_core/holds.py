@@ -59,6 +59,12 @@ class Hold(ABC):
         self.is_detached = False
         #: Whether the `with` block has ended. The keeper then releases the hold, if the block failed to do so.
         self.has_exited = False
+        #: The client's requests in flight that may delete the lock's entry by its key.
+        self.deletions: set[object] = set()
+        #: Whether a renewal has found the lease or the entry missing.
+        self.is_gone = False
+        #: Whether a release is waiting for earlier writes.
+        self._awaits_writes = False
         self._since = since
         self._ttl = ttl
         self._renewed_at = time.time()
@@ -86,6 +92,15 @@ class Hold(ABC):
     def valid_until(self) -> float:
         return self._since + self._ttl * _VALID_SHARE
 
+    @property
+    def is_held(self) -> bool:
+        return not self.deletions and self.time_left() > 0
+
+    @property
+    def is_kept(self) -> bool:
+        """Whether the client still renews the hold."""
+        return self.time_left() > 0 or (self._awaits_writes and lease_clock() < self.valid_until)
+
     def time_left(self) -> float:
         if self.is_inherited or self._end_reason:
             return 0
@@ -97,6 +112,8 @@ class Hold(ABC):
         return 0 if self._end_reason else left
 
     def check(self) -> None:
+        if self.deletions:
+            raise LostError(f"{self.description} may be released: the client is deleting its entry")
         if self.time_left() == 0:
             raise LostError(f"{self.description} is lost: {self._end_reason or 'it belongs to the parent process'}")
 
@@ -134,10 +151,15 @@ class Hold(ABC):
 
     def end(self, reason: str) -> None:
         self._end_reason = self._end_reason or reason
-        if self._renewing is not None:
+        if self._renewing is not None and not self._awaits_writes:
             self._renewing.cancel()
         for wake in self._waiters:
             wake()
+
+    def end_from_any_loop(self, reason: str) -> None:
+        self._end_reason = self._end_reason or reason
+        if not self.engine.loop.is_closed():
+            self.engine.loop.call_soon_threadsafe(self.end, reason)
 
     def note_missing(self, release: Operation) -> None:
         """Records that the release found nothing to delete, so the hold had been lost earlier."""
@@ -148,11 +170,26 @@ class Hold(ABC):
         self._end_reason = "it was deleted or revoked"
 
     def release(self) -> asyncio.Task[None]:
+        self._awaits_writes |= self.time_left() > 0
         self.end("it was released")
         self.entered_by = None
         if self._releasing is None:
-            self._releasing = self.engine.start(cleanup_for(self.engine, self._ttl), self.send_release)
+            self._releasing = self.engine.start(cleanup_for(self.engine, self._ttl), self._release_after_writes)
         return self._releasing
+
+    async def _release_after_writes(self, operation: Operation) -> None:
+        try:
+            # This runs in a new task, so the writes of tasks that were created before the release have begun.
+            for write in list(self.engine.writes):
+                write.releases += (operation,)
+                while write in self.engine.writes and self.is_kept:
+                    self.renew_if_due()
+                    await operation.pause(_TICK)
+                    operation.restart_timeout()
+        finally:
+            self._awaits_writes = False
+            self.end("it was released")
+        await self.send_release(operation)
 
     def release_through(self, engine: Engine) -> None:
         """Releases a hold whose own event loop has stopped, unless a block is still using it."""
@@ -171,6 +208,13 @@ class Hold(ABC):
         finally:
             self._waiters.discard(operation.wake)
 
+    def note_gone(self) -> None:
+        """Ends a hold that the servers no longer have, unless the client's own deletion may be the cause."""
+        self.is_gone = True
+        if not self.deletions:
+            self._awaits_writes = False
+            self.end_from_any_loop("it has expired or was revoked")
+
     def warn_if_dropped(self) -> None:
         if self.handle is not None and self.handle() is None:
             self.handle = None
@@ -184,15 +228,16 @@ class Hold(ABC):
         # A jump in the time of day may be the only sign that a virtual machine was paused.
         age = max(lease_clock() - self._since, time.time() - self._renewed_at)
         if age + _TICK >= self._ttl * _RENEW_SHARE and (self._renewing is None or self._renewing.done()):
-            self._renewing = self.engine.start(Operation(self.engine, "cleanup", self.time_left()), self._renew)
+            operation = Operation(self.engine, "cleanup", self.valid_until - lease_clock())
+            self._renewing = self.engine.start(operation, self._renew)
 
     async def _renew(self, operation: Operation) -> None:
         since = lease_clock()
         renewed_at = time.time()
         ttl = await self.send_renewal(operation, self._ttl * ATTEMPT_SHARE + 2 * self.engine.servers.preferred.rtt)
         if ttl == 0:
-            self.end("it has expired or was revoked")
-        elif self.time_left() > 0:
+            self.note_gone()
+        elif self.is_kept:
             # In this order, `time_left` never combines the new start with the old TTL.
             self._ttl = ttl
             self._since = since

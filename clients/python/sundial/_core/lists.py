@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass, replace
 from typing import Literal, TypeVar
 
-from .._errors import LimitError, refusal
+from .._errors import WITHOUT_LOCKS_HINT, LimitError, UnavailableError, refusal, refused
 from .._keys import Bytes, Span, bounds, key_bytes, to_bytes
 from ..gen import kv
 from . import procedures
@@ -14,6 +15,9 @@ from .engine import Operation
 from .source import Source
 
 T = TypeVar("T")
+
+#: The part of a lock entry's key that follows the name of the lock.
+TICKET_SUFFIX = re.compile(rb"/00[0-9a-f]{14}\Z")
 
 
 @dataclass(slots=True)
@@ -31,6 +35,8 @@ class Entry(kv.KvPair):
     time_left: float | None
     #: The id of the lease. Only administrators receive it.
     lease: bytes | None
+    #: True for the key of a lock's holder or waiter.
+    is_lock: bool = False
 
 
 @dataclass(slots=True)
@@ -90,8 +96,10 @@ class Listing(_Paged[kv.KvListOk]):
         limit: int | None = None,
         revision: int = 0,
         serializable: bool = False,
+        without_locks: bool = False,
     ) -> None:
         super().__init__(limit)
+        self._procedure = procedures.LIST_DATA if without_locks else procedures.LIST
         self._args = kv.KvListArgs(
             kv.KvSpan(*bounds(span)),
             what,
@@ -105,7 +113,12 @@ class Listing(_Paged[kv.KvListOk]):
 
     async def fetch(self, operation: Operation) -> list[kv.KvListOk]:
         self._args.limit = self._page_limit
-        result = (await call(operation, procedures.LIST, self._args)).result
+        try:
+            result = (await call(operation, self._procedure, self._args)).result
+        except UnavailableError as error:
+            if self._procedure is procedures.LIST_DATA and error.is_unsupported:
+                raise refused(kv.KvStatus.KV_INVALID, WITHOUT_LOCKS_HINT) from error
+            raise
         if (page := result.ok) is None:
             raise refusal(result)
         self._args.from_ = page.next
@@ -125,6 +138,7 @@ class Entries(_Paged[Entry]):
         limit: int | None = None,
         revision: int = 0,
         serializable: bool = False,
+        without_locks: bool = False,
     ) -> None:
         start, end = bounds(span)
         # On the wire, equal bounds would select one key instead of none.
@@ -133,12 +147,29 @@ class Entries(_Paged[Entry]):
         flags |= kv.KV_WITH_VALUES if values else 0
         flags |= kv.KV_BY_LEVEL if separator else 0
         flags |= kv.KV_BACKWARDS if reverse else 0
+        flags |= kv.KV_WITHOUT_LOCKS if without_locks else 0
         self._args = kv.KvEntriesArgs(
             kv.KvSpan(start, end), flags, _separator_byte(separator), 0, revision, consistency(serializable), b""
         )
 
     async def fetch(self, operation: Operation) -> list[Entry]:
         self._args.limit = self._page_limit
+        flags = self._args.flags | kv.KV_MARK_LOCKS | (kv.KV_MARK_UNKNOWN_TTL if self._args.revision else 0)
+        without_locks = bool(flags & kv.KV_WITHOUT_LOCKS)
+        result = (await call(operation, procedures.ENTRIES, replace(self._args, flags=flags))).result
+        if result.ok is not None:
+            page = result.ok
+        elif result.status == kv.KvStatus.KV_INVALID and not without_locks:
+            page = await self._fetch_from_old_server(operation)
+        else:
+            raise refusal(result, without_locks=without_locks)
+        self._args.from_ = page.next
+        self._args.revision = page.revision
+        self._count_page(len(page.entries), has_more=bool(page.next))
+        return [_entry(entry) for entry in page.entries]
+
+    async def _fetch_from_old_server(self, operation: Operation) -> kv.KvEntriesOk:
+        """Releases up to 0.4.0 do not mark lock entries, so this infers them from their keys and leases."""
         marking = replace(self._args, flags=self._args.flags | kv.KV_MARK_UNKNOWN_TTL)
         response = await call(operation, procedures.ENTRIES, marking if self._args.revision else self._args)
         knows_leases = True
@@ -150,10 +181,10 @@ class Entries(_Paged[Entry]):
             raise refusal(response.result)
         if not knows_leases:
             await self._mark_unknown_ttls(operation, page.entries)
-        self._args.from_ = page.next
-        self._args.revision = page.revision
-        self._count_page(len(page.entries), has_more=bool(page.next))
-        return [_entry(entry) for entry in page.entries]
+        for entry in page.entries:
+            if entry.ttl_ms and not any(entry.lease) and TICKET_SUFFIX.search(entry.pair.key):
+                entry.value_size |= kv.KV_LOCK_MARK
+        return page
 
     async def _mark_unknown_ttls(self, operation: Operation, entries: list[kv.KvEntry]) -> None:
         """Marks the entries without a TTL whose keys have changed since the revision of the listing."""
@@ -182,7 +213,8 @@ def _entry(entry: kv.KvEntry) -> Entry:
     expires = None if entry.ttl_ms == kv.KV_TTL_UNKNOWN else entry.ttl_ms > 0
     return Entry(
         *pair_fields(entry.pair),
-        size=entry.value_size,
+        size=entry.value_size & ~kv.KV_LOCK_MARK,
+        is_lock=bool(entry.value_size & kv.KV_LOCK_MARK),
         is_level=entry.pair.mod_revision == 0,
         expires=expires,
         ttl=entry.ttl_ms / 1000 if expires else None,

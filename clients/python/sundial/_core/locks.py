@@ -14,27 +14,42 @@ from .cluster import checked_timeout, seconds, ttl_milliseconds
 from .delivery import call
 from .engine import Engine, Operation
 from .holds import ATTEMPT_SHARE, Hold, cleanup_for, is_fresh, lease_clock
+from .sparing import Queue
 
 # Each long poll also renews the queue entry, so it may last only this share of the TTL.
 _POLL_SHARE = 2 / 5
 _POLL_MAX = 20
 _POLL_MIN = 0.2
+# A deletion may run on another event loop, so a waiter checks at this interval whether it has ended.
+_DELETION_POLL = 0.005
 # The time beyond `wait` in which a request can finish. It is enough to get past a hung server.
 _REQUEST_GRACE = 3
 
 
 class LockHold(Hold):
-    def __init__(self, engine: Engine, entry: kv.KvLockOk, since: float) -> None:
+    def __init__(self, engine: Engine, name: bytes, entry: kv.KvLockOk, since: float) -> None:
         super().__init__(engine, f"the lock at {entry.place!r}", since, entry.valid_ms / 1000)
         self.place = entry.place
         self.ticket = entry.ticket
+        self.queue = Queue(name, entry.ticket)
+        self._is_deleted = False
+        engine.own_locks.add(self)
+
+    def note_deleted(self, existed: bool) -> None:
+        """Records that the client has deleted the entry by its key, which releases the lock (rule 6.12)."""
+        if not existed:
+            self.note_gone()
+            return
+        self._is_deleted = True
+        self.is_given_up |= self.time_left() > 0
+        self.end_from_any_loop("it was released")
 
     async def send_renewal(self, operation: Operation, try_timeout: float) -> float:
         entry = await _poll(operation, self.place, 0, try_timeout)
         return 0 if entry is None else entry.valid_ms / 1000
 
     async def send_release(self, operation: Operation) -> None:
-        if await _unlock(operation, self.place) == KvStatus.KV_NOT_FOUND:
+        if not self._is_deleted and await _unlock(operation, self.place) == KvStatus.KV_NOT_FOUND:
             self.note_missing(operation)
 
 
@@ -61,7 +76,11 @@ class LockWaiter:
             timeout = self._engine.cluster.timeout
         else:
             timeout = self._wait + min(_REQUEST_GRACE, self._engine.cluster.timeout)
-        with Operation(self._engine, "wait", timeout) as operation:
+        with (
+            Operation(self._engine, "wait", timeout) as operation,
+            self._engine.own_locks.acquiring(Queue(self._args.name)) as deletions,
+        ):
+            await self._wait_for_deletions(operation, deletions)
             try:
                 return await self._wait_for_turn(operation)
             except (Exception, asyncio.CancelledError):
@@ -70,6 +89,13 @@ class LockWaiter:
                 # The program may exit next. If the servers are slow, leaving continues in the background.
                 await asyncio.wait([leaving], timeout=0.5 + 4 * self._engine.servers.preferred.rtt)
                 raise
+
+    async def _wait_for_deletions(self, operation: Operation, deletions: list[object]) -> None:
+        """Waits for range deletions that were sent without sparing this lock, because they could be applied late."""
+        while any(map(self._engine.own_locks.is_in_flight, deletions)):
+            if operation.time_left <= 0:
+                raise UnavailableError("no server is available (an earlier range deletion did not complete in time)")
+            await operation.pause(_DELETION_POLL)
 
     async def _wait_for_turn(self, operation: Operation) -> LockHold:
         while True:
@@ -83,7 +109,7 @@ class LockWaiter:
             if self._entry is None:
                 continue
             if self._entry.held and is_fresh(since, self._entry.valid_ms / 1000):
-                return LockHold(self._engine, self._entry, since)
+                return LockHold(self._engine, self._args.name, self._entry, since)
             if not self._entry.held and time.monotonic() >= self._wait_ends:
                 raise self._taken()
 

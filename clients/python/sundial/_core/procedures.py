@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Generic, Literal, Protocol, TypeVar
 
 from .. import xdr
@@ -33,6 +33,8 @@ class Procedure(Generic[Args, Res]):
     lane: Lane = "data"
     #: The arguments start with a session and a sequence number, which are filled in when the call is first sent.
     uses_session: bool = False
+    #: Older servers return KV_INVALID without consulting the session, even if a newer server has applied the call.
+    needs_new_server: bool = False
 
     @property
     def is_write(self) -> bool:
@@ -51,6 +53,7 @@ DELETE = Procedure(3, kv.write_kv_delete_args, kv.read_kv_delete_res, uses_sessi
 WATCH = Procedure(17, kv.write_kv_watch_args, kv.read_kv_watch_res, "watches")
 LIST = Procedure(18, kv.write_kv_list_args, kv.read_kv_list_res)
 TXN = Procedure(19, kv.write_kv_txn_args, kv.read_kv_txn_res, uses_session=True)
+SPARING_TXN = replace(TXN, needs_new_server=True)
 LEASE_GRANT = Procedure(20, kv.write_kv_lease_grant_args, kv.read_kv_lease_grant_res)
 LEASE_RENEW = Procedure(21, kv.write_kv_lease_renew_args, kv.read_kv_lease_renew_res, "renewals")
 LEASE_REVOKE = Procedure(22, kv.write_kv_lease_revoke_args, kv.read_kv_lease_revoke_res, "renewals")
@@ -58,5 +61,6 @@ LOCK = Procedure(32, kv.write_kv_lock_args, kv.read_kv_lock_res, uses_session=Tr
 LOCK_WAIT = Procedure(33, kv.write_kv_lock_wait_args, kv.read_kv_lock_res, "renewals")
 ENTRIES = Procedure(34, kv.write_kv_entries_args, kv.read_kv_entries_res)
 HISTORY = Procedure(35, kv.write_kv_history_args, kv.read_kv_history_res)
+LIST_DATA = replace(LIST, number=39)
 #: Deletes an entry of a lock's queue. Such a key is never created again, so a repeated deletion is harmless.
 UNLOCK = Procedure(DELETE.number, DELETE.write_args, DELETE.read_response, "renewals")

@@ -55,7 +55,14 @@ class Watch(Source[Batch]):
     waits = True
 
     def __init__(
-        self, span: Span, from_revision: int, after: str | None = None, with_state: bool = False, wait: int = 5
+        self,
+        span: Span,
+        from_revision: int,
+        after: str | None = None,
+        with_state: bool = False,
+        wait: int = 5,
+        *,
+        without_locks: bool = False,
     ) -> None:
         start, end = bounds(span)
         if end and start >= end:
@@ -64,6 +71,7 @@ class Watch(Source[Batch]):
             raise ValueError("from_revision cannot be combined with after or with_state")
         self._spans = [kv.KvSpan(start, start if start and end == start + b"\0" else end)]
         self._wait = wait
+        self._without_locks = without_locks
         self._next = from_revision
         # The position at which an earlier watch stopped.
         self._cluster = self._revision = self._count = 0
@@ -75,7 +83,8 @@ class Watch(Source[Batch]):
             self._count = int(match[4] or 0)
             self._next = self._revision + (match[3] != "c")
             with_state = match[3] == "s"
-        self._state = Listing(span, kv.KvListWhat.KV_LIST_PAIRS, revision=self._revision) if with_state else None
+        state = Listing(span, kv.KvListWhat.KV_LIST_PAIRS, revision=self._revision, without_locks=without_locks)
+        self._state = state if with_state else None
         self._state_pairs = 0
         self._is_established = False
 
@@ -97,10 +106,11 @@ class Watch(Source[Batch]):
         return [ready, *self._advance(polled)]
 
     async def _poll(self, operation: Operation, wait: int) -> kv.KvWatchOk:
-        args = kv.KvWatchArgs(self._cluster, self._next, self._spans, 0, wait * 1000, 0)
+        flags = kv.KV_WATCH_NO_LOCKS if self._without_locks else 0
+        args = kv.KvWatchArgs(self._cluster, self._next, self._spans, flags, wait * 1000, 0)
         response = await call(operation, procedures.WATCH, args, wait=wait)
         if response.result.ok is None:
-            raise refusal(response.result)
+            raise refusal(response.result, without_locks=self._without_locks)
         self._cluster = response.header.cluster
         return response.result.ok
 

@@ -7,18 +7,19 @@ from collections.abc import Callable, Coroutine, Sequence
 from typing import TYPE_CHECKING, Any
 
 from .. import op
-from .._core import leases, procedures, writes
+from .._core import leases, procedures, transactions, writes
 from .._core.certificates import Certificates
 from .._core.cluster import Cluster, checked_addresses, checked_timeout
 from .._core.delivery import call
-from .._core.engine import Engine, Operation
+from .._core.engine import Engine, Operation, Write
 from .._core.holders import Holders
 from .._core.holds import Keeper
 from .._core.lists import Entries, Entry, History, HistoryPage, Listing, Version, consistency
 from .._core.locks import LockWaiter
+from .._core.own_locks import OwnLocks
 from .._core.source import Flattened
+from .._core.transactions import Branch
 from .._core.watch import Batch, Change, Watch
-from .._core.writes import Branch
 from .._errors import ClosedError, refusal
 from .._keys import EVERYTHING, Bytes, Span, key_bytes, to_bytes
 from .._lease_ids import LeaseLike, lease_id
@@ -58,10 +59,12 @@ class Client:
         )
         # Each event loop has its own connections and sessions. That includes the new loop of a forked child.
         self._keepers: dict[asyncio.AbstractEventLoop, Keeper] = {}
+        # The key is a process id, because a forked child shares neither the locks nor the calls of its parent.
+        self._own_locks: dict[int, OwnLocks] = {}
         self._is_closed = False
 
     def __getstate__(self) -> dict[str, object]:
-        return {**vars(self), "_keepers": {}}
+        return {**vars(self), "_keepers": {}, "_own_locks": {}}
 
     async def __aenter__(self) -> Client:
         return self
@@ -105,7 +108,7 @@ class Client:
         if lease is not None and ttl is not None:
             raise ValueError("lease and ttl cannot be combined")
         key = key_bytes(key)
-        with self._operation(timeout) as operation:
+        with self._write(timeout) as operation:
             if ttl is not None:
                 return await writes.put_expiring(operation, op.put(key, value), ttl, if_revision, if_exists)
             if lease is not None or if_exists:
@@ -115,23 +118,23 @@ class Client:
 
     async def delete(self, key: Bytes, *, if_revision: int | None = None, timeout: float | None = None) -> bool:
         """Deletes a key and returns whether it existed."""
-        with self._operation(timeout) as operation:
+        with self._write(timeout) as operation:
             return await writes.delete(operation, key_bytes(key), if_revision)
 
     async def txn(self, *branches: Branch, timeout: float | None = None) -> kv.KvTxnOk:
         """Atomically runs the first branch whose checks all hold. Raises ConflictError if there is none."""
-        with self._operation(timeout) as operation:
-            return await writes.transact(operation, *branches)
+        with self._write(timeout) as operation:
+            return await transactions.transact(operation, *branches)
 
     async def add(self, key: Bytes, number: int, *, if_exists: bool = False, timeout: float | None = None) -> int:
         """Atomically adds to the key's decimal value and returns the sum."""
-        with self._operation(timeout) as operation:
+        with self._write(timeout) as operation:
             return (await writes.apply(operation, op.add(key_bytes(key), number), if_exists)).results[0].number
 
-    async def delete_span(self, span: Span, *, timeout: float | None = None) -> int:
+    async def delete_span(self, span: Span, *, without_locks: bool = False, timeout: float | None = None) -> int:
         """Deletes a key range in batches of 1000 keys, and returns the number of deleted keys."""
-        with self._operation(timeout) as operation:
-            return await writes.delete_span(operation, span)
+        with self._write(timeout) as operation:
+            return await transactions.delete_span(operation, span, without_locks)
 
     def pages(
         self, span: Span = EVERYTHING, *, timeout: float | None = None, **read: Unpack[ListOptions]
@@ -193,13 +196,15 @@ class Client:
         from_revision: int = 0,
         after: str | None = None,
         with_state: bool = False,
+        without_locks: bool = False,
         timeout: float | None = None,
     ) -> Stream[Batch]:
         """Yields each change exactly once and in order, in one batch per revision.
 
         The watch starts with the first iteration. Await it first if it must include changes that are made earlier.
         """
-        return Stream(self._engine, Watch(span, from_revision, after, with_state, _PROGRESS_INTERVAL), timeout)
+        batches = Watch(span, from_revision, after, with_state, _PROGRESS_INTERVAL, without_locks=without_locks)
+        return Stream(self._engine, batches, timeout)
 
     def watch(
         self,
@@ -208,10 +213,11 @@ class Client:
         from_revision: int = 0,
         after: str | None = None,
         with_state: bool = False,
+        without_locks: bool = False,
         timeout: float | None = None,
     ) -> Stream[Change]:
         """Like `watch_batches`, but yields the changes one by one."""
-        batches = Watch(span, from_revision, after, with_state)
+        batches = Watch(span, from_revision, after, with_state, without_locks=without_locks)
         return Stream(self._engine, Flattened(batches, lambda batch: batch.changes), timeout)
 
     def lease(self, ttl: float = 10, *, timeout: float | None = None) -> Acquisition[Lease]:
@@ -224,7 +230,7 @@ class Client:
 
     async def revoke_lease(self, lease: LeaseLike, *, timeout: float | None = None) -> None:
         """Revokes a lease, given its id, and deletes its keys. A missing lease is not an error."""
-        with self._operation(timeout) as operation:
+        with self._write(timeout) as operation:
             await leases.revoke(operation, lease_id(lease))
 
     def lock(
@@ -256,6 +262,9 @@ class Client:
     def _operation(self, timeout: float | None) -> Operation:
         return Operation(self._engine(), "call", None if timeout is None else checked_timeout(timeout))
 
+    def _write(self, timeout: float | None) -> Write:
+        return Write(self._engine(), "call", None if timeout is None else checked_timeout(timeout))
+
     def _engine(self) -> Engine:
         return self._keeper().engine
 
@@ -267,7 +276,8 @@ class Client:
             for other, keeper in list(self._keepers.items()):
                 if other.is_closed() and not keeper.valid_holds():
                     self._keepers.pop(other, None)
-            self._keepers[loop] = Keeper(Engine(self._cluster))
+            own_locks = self._own_locks.setdefault(os.getpid(), OwnLocks())
+            self._keepers[loop] = Keeper(Engine(self._cluster, own_locks))
         return self._keepers[loop]
 
     async def _shut_down(self, timeout: float | None, callers: list[object]) -> None:

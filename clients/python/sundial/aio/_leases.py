@@ -38,23 +38,24 @@ class AsyncHandle(Handle):
 
     async def wait_lost(self, timeout: float = math.inf) -> bool:
         """Waits up to `timeout` seconds for the lock or lease to be lost. Returns True if it is not held."""
-        if self.held:
+        if self._hold.time_left() > 0:
             self._require_own_loop()
             await self._hold.wait_lost(seconds("timeout", timeout))
-        return not self.held
+        return self._hold.time_left() == 0
 
     async def release(self, *, timeout: float | None = None) -> None:
-        """Releases the lock or revokes the lease.
+        """Releases the lock or revokes the lease, once the client's earlier writes have finished.
 
         After `timeout` or a cancellation, the client keeps trying in the background until the TTL has passed.
         """
         if self._hold.is_inherited or self._hold.is_detached:
             return
         self._require_own_loop()
+        is_valid = self._hold.time_left() > 0
         if timeout is None:
-            timeout = self._hold.engine.cluster.timeout if self.held else CLEANUP_WAIT
+            timeout = self._hold.engine.cluster.timeout if is_valid else CLEANUP_WAIT
         timeout = checked_timeout(timeout)
-        self._hold.is_given_up |= self.held
+        self._hold.is_given_up |= is_valid
         await asyncio.wait([self._hold.release()], timeout=timeout)
 
     def _require_own_loop(self) -> None:

@@ -27,6 +27,8 @@ var (
 	lease      *kv.Lease
 	lock       *kv.Lock
 
+	withoutLocks bool
+
 	cancelWatch func()
 	// These belong to the command that runs in the background.
 	cancelBackground func()
@@ -45,6 +47,13 @@ func ifRevision(text string, options ...kv.PutOption) []kv.PutOption {
 		return options
 	}
 	return append(options, kv.IfRevision(number(text)))
+}
+
+func reading(options ...kv.ReadOption) []kv.ReadOption {
+	if withoutLocks {
+		return append(options, kv.WithoutLocks())
+	}
+	return options
 }
 
 func joined[T any](items iter.Seq2[T, error], text func(T) string) (any, error) {
@@ -111,6 +120,48 @@ func reuse(ctx context.Context, prefix string) (string, error) {
 	return string(slices.Concat(values...)), err
 }
 
+func lockEntries(ctx context.Context, prefix string) (string, error) {
+	var keys []string
+	for entry, err := range client.Entries(ctx, kv.Prefix(prefix)) {
+		if err != nil {
+			return "", err
+		}
+		if entry.IsLock {
+			keys = append(keys, string(entry.Key))
+		}
+	}
+	return strings.Join(keys, " "), nil
+}
+
+func replace(ctx context.Context, prefix string) (string, error) {
+	deleteSpan := kv.DeleteSpan
+	if withoutLocks {
+		deleteSpan = kv.DeleteSpanWithoutLocks
+	}
+	key := prefix + "new"
+	done, err := client.Txn(ctx, kv.Do(deleteSpan(kv.Prefix(prefix), 0), kv.Put(key, []byte("new")), kv.Get(key)))
+	if err != nil {
+		return "", err
+	}
+	return fmt.Sprintf("%d %s", done.Results[0].Number, done.Results[2].Pairs[0].Value), nil
+}
+
+func resign(ctx context.Context, name, how string) (isHeld bool, err error) {
+	err = client.WithLock(ctx, name, kv.LockOptions{}, func(ctx context.Context, own *kv.Lock) (err error) {
+		switch how {
+		case "delete":
+			_, err = client.Delete(ctx, own.Place)
+		case "txn":
+			_, err = client.Txn(ctx, kv.If(kv.Exists(own.Place)).Then(kv.Delete(own.Place)))
+		case "untaken":
+			_, err = client.Txn(ctx, kv.If(kv.Missing(own.Place)).Then(kv.Delete(own.Place)), kv.Do())
+		}
+		isHeld = own.Err() == nil
+		return err
+	})
+	return isHeld, err
+}
+
 func do(ctx context.Context, command, key string, w []string) (_ any, err error) {
 	switch command {
 	case "put":
@@ -137,7 +188,7 @@ func do(ctx context.Context, command, key string, w []string) (_ any, err error)
 	case "race":
 		return race(ctx, key, number(w[0])), nil
 	case "scan":
-		options := []kv.ReadOption{kv.Limit(uint32(number(w[0])))}
+		options := reading(kv.Limit(uint32(number(w[0]))))
 		if w[1] != "" {
 			options = append(options, kv.Reverse())
 		}
@@ -145,10 +196,21 @@ func do(ctx context.Context, command, key string, w []string) (_ any, err error)
 			return fmt.Sprintf("%s=%s", pair.Key, pair.Value)
 		})
 	case "levels":
-		return joined(client.Keys(ctx, kv.Prefix(key), kv.Levels('/')), func(key []byte) string { return string(key) })
+		return joined(client.Keys(ctx, kv.Prefix(key), reading(kv.Levels('/'))...), func(key []byte) string { return string(key) })
 	case "count":
-		return client.Count(ctx, kv.Prefix(key))
+		return client.Count(ctx, kv.Prefix(key), reading()...)
+	case "without-locks":
+		withoutLocks = true
+	case "lock-entries":
+		return lockEntries(ctx, key)
+	case "replace":
+		return replace(ctx, key)
+	case "resign":
+		return resign(ctx, key, w[0])
 	case "clear":
+		if withoutLocks {
+			return client.DeleteSpanWithoutLocks(ctx, kv.Prefix(key))
+		}
 		return client.DeleteSpan(ctx, kv.Prefix(key))
 	case "reserve":
 		done, err := client.Txn(ctx, kv.If(kv.Missing(key)).Then(kv.Put(key, []byte(w[0]))), kv.Do(kv.Get(key)))
@@ -158,7 +220,7 @@ func do(ctx context.Context, command, key string, w []string) (_ any, err error)
 		return string(done.Results[0].Pairs[0].Value), err
 	case "watch":
 		ctx, cancelWatch = context.WithCancel(ctx)
-		nextBatch, _ = iter.Pull2(client.WatchBatches(ctx, kv.Prefix(key), kv.WatchOptions{WithState: true, After: w[0]}))
+		nextBatch, _ = iter.Pull2(client.WatchBatches(ctx, kv.Prefix(key), kv.WatchOptions{WithState: true, After: w[0], WithoutLocks: withoutLocks}))
 	case "next":
 		batch := kv.Batch{Kind: kv.KindProgress}
 		for batch.Kind == kv.KindProgress {
@@ -242,7 +304,7 @@ func do(ctx context.Context, command, key string, w []string) (_ any, err error)
 	case "history":
 		return joined(client.History(ctx, key), func(v kv.Version) string { return fmt.Sprintf("%s,%s", v.Kind, v.Value) })
 	case "entries":
-		return joined(client.Entries(ctx, kv.Prefix(key)), func(e kv.Entry) string { return fmt.Sprintf("%s=%d", e.Key, e.Size) })
+		return joined(client.Entries(ctx, kv.Prefix(key), reading()...), func(e kv.Entry) string { return fmt.Sprintf("%s=%d", e.Key, e.Size) })
 	default:
 		log.Fatal(command)
 	}

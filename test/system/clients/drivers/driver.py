@@ -66,6 +66,7 @@ class Driver:
 
     def __init__(self) -> None:
         self.kv = new_client()
+        self.range_options: dict[str, bool] = {}
 
     async def run(self, words: list[str]) -> object:
         match words:
@@ -137,19 +138,34 @@ class Driver:
         kv = self.kv
         match words:
             case ["scan", prefix, limit, *reverse]:
-                pairs = await all_of(kv.scan(Span.prefix(prefix), limit=int(limit), reverse=bool(reverse)))
+                pairs = await all_of(
+                    kv.scan(Span.prefix(prefix), limit=int(limit), reverse=bool(reverse), **self.range_options)
+                )
                 return " ".join(f"{pair.key.decode()}={value_of(pair)}" for pair in pairs)
             case ["levels", prefix]:
-                return b" ".join(await all_of(kv.keys(Span.prefix(prefix), separator="/"))).decode()
+                return b" ".join(
+                    await all_of(kv.keys(Span.prefix(prefix), separator="/", **self.range_options))
+                ).decode()
             case ["entries", prefix]:
-                entries = await all_of(kv.entries(Span.prefix(prefix)))
+                entries = await all_of(kv.entries(Span.prefix(prefix), **self.range_options))
                 return " ".join(f"{entry.key.decode()}={entry.size}" for entry in entries)
             case ["history", key]:
                 return " ".join(f"{change.kind},{value_of(change)}" for change in await all_of(kv.history(key)))
             case ["count", prefix]:
-                return await call(kv.count, Span.prefix(prefix))
+                return await call(kv.count, Span.prefix(prefix), **self.range_options)
             case ["clear", prefix]:
-                return await call(kv.delete_span, Span.prefix(prefix))
+                return await call(kv.delete_span, Span.prefix(prefix), **self.range_options)
+            case ["replace", prefix]:
+                key = f"{prefix}new"
+                steps = [op.delete_span(Span.prefix(prefix), **self.range_options), op.put(key, "new"), op.get(key)]
+                deleted, _, read = (await call(kv.txn, Branch(then=steps))).results
+                return f"{deleted.number} {value_of(read.pairs[0])}"
+            case ["without-locks"]:
+                self.range_options = {"without_locks": True}
+                return None
+            case ["lock-entries", prefix]:
+                entries = await all_of(kv.entries(Span.prefix(prefix)))
+                return " ".join(entry.key.decode() for entry in entries if entry.is_lock)
             case ["watch", prefix, *after]:
                 self.watched = (Span.prefix(prefix), after[0] if after else None)
                 self.watch_cancellation = sundial.Cancellation()
@@ -182,6 +198,12 @@ class Driver:
             case ["guarded", name, ttl_ms]:
                 async with kv.lock(name, ttl=int(ttl_ms) / 1000) as lock:
                     await lock.wait_lost()
+            case ["resign", name, how] if IS_BLOCKING:
+                with await call(kv.lock, name) as lock:
+                    return await self.resign(lock, how)
+            case ["resign", name, how]:
+                async with kv.lock(name) as lock:
+                    return await self.resign(lock, how)
             case ["fenced", key]:
                 fenced = Branch(when=[check.exists(self.lock.place)], then=[op.put(key, "")])
                 return (await call(kv.txn, fenced)).revision
@@ -194,6 +216,14 @@ class Driver:
             case _:
                 raise ValueError(words)
         return None
+
+    async def resign(self, lock: Dynamic, how: str) -> object:
+        if how == "delete":
+            await call(self.kv.delete, lock.place)
+        else:
+            condition = check.exists if how == "txn" else check.missing
+            await call(self.kv.txn, Branch(when=[condition(lock.place)], then=[op.delete(lock.place)]), Branch())
+        return lock.held
 
     async def reuse_buffer(self, prefix: str) -> str:
         buffer = bytearray(1)
@@ -208,7 +238,9 @@ class Driver:
         if self.batches is None:
             span, after = self.watched
             options = {"cancel": self.watch_cancellation} if IS_BLOCKING else {}
-            self.batches = await call(self.kv.watch_batches, span, with_state=True, after=after, **options)
+            self.batches = await call(
+                self.kv.watch_batches, span, with_state=True, after=after, **options, **self.range_options
+            )
         while (batch := await next_of(self.batches)).kind == "progress":
             pass
         changes = (f" {one.kind},{one.key.decode()},{value_of(one)}@{one.position}" for one in batch.changes)

@@ -29,6 +29,10 @@ class BlockingClient(unittest.TestCase):
         self.kv = sundial.Client([ADDRESS], timeout=60, try_timeout=60)
         self.addCleanup(self.kv.close)
 
+    def delete_as_another_client(self, key: bytes) -> None:
+        with sundial.Client([ADDRESS], timeout=60, try_timeout=60) as other:
+            other.delete(key)
+
     def wait_for_queue(self, name: str, length: int) -> None:
         eventually(lambda: self.kv.count(Span.prefix(f"{name}/")) == length)
 
@@ -83,7 +87,7 @@ class BlockingClient(unittest.TestCase):
 
     def test_a_block_whose_lock_was_lost_fails(self) -> None:
         with self.assertRaises(sundial.LostError), self.kv.lock("lost", ttl=2) as lock:
-            self.kv.delete(lock.place)
+            self.delete_as_another_client(lock.place)
             lock.wait_lost()
 
     def test_closing_ends_the_watch_of_another_thread(self) -> None:
@@ -240,7 +244,7 @@ class BlockingClient(unittest.TestCase):
 
     def test_a_block_fails_if_its_release_finds_the_lock_deleted(self) -> None:
         with self.assertRaises(sundial.LostError), self.kv.lock("deleted", ttl=LONG) as lock:
-            self.kv.delete(lock.place)
+            self.delete_as_another_client(lock.place)
 
     def test_leases_need_no_threads_of_their_own(self) -> None:
         self.kv.get("k")

@@ -74,4 +74,22 @@ export const DIFFERENCES: readonly Difference[] = [
     released: "self.assertIsNotNone(lock())",
     today: 'await self.wait_for_queue("unassigned", 1)',
   },
+  {
+    reason: "a holder that deletes its own entry has released the lock, so only another client causes a loss",
+    file: "test/clients/python/test_blocking.py",
+    released: '"lost", ttl=2) as lock:\n            self.kv.delete',
+    today: '"lost", ttl=2) as lock:\n            sundial.Client([ADDRESS]).delete',
+  },
+  {
+    reason: "a holder that deletes its own entry has released the lock, so only another client causes a loss",
+    file: "test/clients/python/test_blocking.py",
+    released: '"deleted", ttl=LONG) as lock:\n            self.kv.delete',
+    today: '"deleted", ttl=LONG) as lock:\n            sundial.Client([ADDRESS]).delete',
+  },
+  {
+    reason: "a holder that deletes its own entry has released the lock, so only another client causes a loss",
+    file: "test/clients/idioms_test.go",
+    released: "client.Delete(ctx, lock.Place)",
+    today: 'connect(t, os.Getenv("SUNDIAL_SERVERS")).Delete(ctx, lock.Place)',
+  },
 ];

@@ -1,0 +1,73 @@
+package kv
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	wire "sundial.example/kv/gen/kv"
+)
+
+func TestARenewalThatOverlapsADeletionIsALossOnlyIfTheDeletionFails(t *testing.T) {
+	for _, outcome := range []error{nil, ErrConflict, ErrUncertain} {
+		client := &Client{lifecycle: newLifecycle(), locks: newOwnLocks()}
+		lock := &kept{client: client, since: now() - time.Hour/2, ttl: time.Hour}
+		lock.ctx, lock.end = context.WithCancelCause(context.Background())
+		client.locks.add("place", heldLock{kept: lock})
+		deletion := client.locks.beginKeyDeletion(Delete("place"))
+		if lock.Err() == nil {
+			t.Error("the lock counts as held during its deletion")
+		}
+		lock.renew(func(context.Context, callOptions) (time.Duration, error) { return 0, ErrLost })
+		if outcome == nil {
+			deletion.applied("place", true)
+		}
+		deletion.finish(outcome)
+		if cause, hasEnded := lock.Err().(*lostError); !hasEnded || cause.isDeliberate != (outcome == nil) {
+			t.Errorf("after %v: %v", outcome, lock.Err())
+		}
+	}
+}
+
+func TestALockWaitsForEarlierDeletionsAndIsSparedByLaterOnes(t *testing.T) {
+	locks := newOwnLocks()
+	branches := []Branch{Do(DeleteSpan(Prefix("a/"), 0))}
+	locks.beginRangeDeletion(branches)
+	locks.beginAcquiring(context.Background(), "elsewhere")
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Millisecond)
+	defer cancel()
+	if locks.beginAcquiring(ctx, "a"); ctx.Err() == nil {
+		t.Error("the lock did not wait")
+	}
+	if queues, _ := locks.beginRangeDeletion(branches); len(queues) != 1 {
+		t.Errorf("spared %v", queues)
+	}
+}
+
+func TestAReleaseWaitsForEarlierWritesOnly(t *testing.T) {
+	var writes pendingWrites
+	earlier := writes.begin()
+	finished := writes.finished()
+	writes.begin()
+	if writes.end(writes.begin()); isClosed(finished) {
+		t.Error("a later write ended the wait")
+	}
+	if writes.end(earlier); !isClosed(finished) {
+		t.Error("the release waits for a later write")
+	}
+}
+
+func TestADeletionKeepsItsLimit(t *testing.T) {
+	parts := splitter{queues: []lockQueue{{name: "a/b"}}}.split(DeleteSpan(Prefix("a/"), 2))
+	if len(parts) != 1 || parts[0].Number != 2 || !sparesLocks(parts[0]) {
+		t.Error(parts)
+	}
+}
+
+func TestAnOldServersRejectionDoesNotSettleAnUncertainDeletion(t *testing.T) {
+	d := delivery{callOptions: callOptions{withoutLocks: true}, isUncertain: true}
+	if err := d.errorOf(answer{status: wire.KV_INVALID}); !errors.Is(err, ErrUncertain) || errors.Is(err, ErrInvalid) {
+		t.Error(err)
+	}
+}

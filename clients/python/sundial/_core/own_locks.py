@@ -1,0 +1,78 @@
+"""Tracks a client's locks together with the deletions that could remove their entries (rules 6.10 and 6.12)."""
+
+from __future__ import annotations
+
+import asyncio
+import weakref
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from typing import TYPE_CHECKING
+
+from .._errors import UncertainError
+from ..gen import kv
+from .sparing import Queue
+
+if TYPE_CHECKING:
+    from .locks import LockHold
+
+
+class OwnLocks:
+    """All event loops of a client share this object, so its methods copy a collection before they iterate over it."""
+
+    def __init__(self) -> None:
+        self._holds: weakref.WeakValueDictionary[bytes, LockHold] = weakref.WeakValueDictionary()
+        self._acquiring: dict[object, Queue] = {}
+        self._range_deletions: dict[object, Sequence[kv.KvOp]] = {}
+
+    def add(self, hold: LockHold) -> None:
+        self._holds[hold.place] = hold
+
+    def queues(self) -> list[Queue]:
+        # In this order, a lock that another thread acquires meanwhile is in at least one of the lists.
+        acquiring = list(self._acquiring.values())
+        holds = [reference() for reference in self._holds.valuerefs()]
+        return acquiring + [hold.queue for hold in holds if hold is not None and hold.is_kept]
+
+    @contextmanager
+    def acquiring(self, queue: Queue) -> Iterator[list[object]]:
+        """Yields the range deletions in flight that could delete a new entry of the queue."""
+        token = object()
+        self._acquiring[token] = queue
+        try:
+            deletions = self._range_deletions.copy()
+            yield [deletion for deletion, steps in deletions.items() if any(map(queue.is_deleted_by, steps))]
+        finally:
+            del self._acquiring[token]
+
+    def is_in_flight(self, deletion: object) -> bool:
+        return deletion in self._range_deletions
+
+    @contextmanager
+    def deleting_ranges(self, steps: Sequence[kv.KvOp]) -> Iterator[list[Queue]]:
+        """Yields the queues that the deletions must spare."""
+        token = object()
+        self._range_deletions[token] = steps
+        try:
+            yield [queue for queue in self.queues() if any(map(queue.is_deleted_by, steps))]
+        finally:
+            del self._range_deletions[token]
+
+    @contextmanager
+    def deleting_keys(self, keys: Sequence[bytes]) -> Iterator[dict[bytes, LockHold]]:
+        """Yields the locks whose entries are among the keys. They do not count as held until the block ends."""
+        token = object()
+        holds = {key: hold for key in keys if (hold := self._holds.get(key)) is not None and hold.is_kept}
+        for hold in holds.values():
+            hold.deletions.add(token)
+        try:
+            yield holds
+        except (UncertainError, asyncio.CancelledError) as error:
+            if isinstance(error, UncertainError) or isinstance(error.__cause__, UncertainError):
+                for hold in holds.values():
+                    hold.end_from_any_loop("the client may have deleted its entry")
+            raise
+        finally:
+            for hold in holds.values():
+                hold.deletions.discard(token)
+                if hold.is_gone:
+                    hold.note_gone()

@@ -1,0 +1,119 @@
+"""A client's writes and its own locks: races, limits and servers of release 0.4.0."""
+
+import asyncio
+import os
+import unittest
+from typing import Any
+from unittest import mock
+
+from support import ADDRESS, LONG
+
+import sundial
+from sundial import Branch, Span, check, op
+from sundial._core import delivery, transactions
+from sundial._rpc_messages import RpcError, read_result
+
+OLD_ADDRESS = os.environ["SUNDIAL_OLD_SERVER"]
+
+
+class OwnLocks(unittest.IsolatedAsyncioTestCase):
+    async def asyncSetUp(self) -> None:
+        asyncio.get_running_loop().set_debug(False)
+        self.kv = sundial.aio.Client([ADDRESS], timeout=60, try_timeout=60)
+        self.old = sundial.aio.Client([OLD_ADDRESS], timeout=60, try_timeout=60)
+        self.addAsyncCleanup(self.kv.close)
+        self.addAsyncCleanup(self.old.close)
+
+    async def start_txn(self, *steps: Any) -> tuple[asyncio.Task[Any], asyncio.Future[None]]:  # noqa: ANN401
+        """Returns once a transaction is applied. Its response is delayed until the future is done."""
+        applied = asyncio.Event()
+        arrival: asyncio.Future[None] = asyncio.Future()
+
+        async def delayed(*args: Any) -> object:  # noqa: ANN401
+            response = await delivery.call(*args)
+            applied.set()
+            await arrival
+            return response
+
+        with mock.patch.object(transactions, "call", delayed):
+            task = asyncio.create_task(self.kv.txn(Branch(then=steps)))
+            await applied.wait()
+        return task, arrival
+
+    async def test_a_renewal_that_overtakes_the_holders_deletion_is_no_loss(self) -> None:
+        async with self.kv.lock("raced", ttl=LONG) as lock:
+            deletion, arrival = await self.start_txn(op.delete(lock.place))
+            self.assertFalse(lock.held)
+            lock._hold._renewed_at = 0
+            while not lock._hold.is_gone:
+                await asyncio.sleep(0.01)
+            arrival.set_result(None)
+            await deletion
+
+    async def test_an_uncertain_deletion_ends_the_lock_but_a_conflict_does_not(self) -> None:
+        lock = await self.kv.lock("doubt", ttl=LONG)
+        with self.assertRaises(sundial.ConflictError):
+            await self.kv.txn(Branch(when=[check.missing(lock.place)], then=[op.delete(lock.place)]))
+        self.assertTrue(lock.held)
+        deletion, arrival = await self.start_txn(op.delete(lock.place))
+        arrival.set_exception(sundial.UncertainError())
+        with self.assertRaises(sundial.UncertainError):
+            await deletion
+        self.assertFalse(lock.held)
+
+    async def test_a_release_renews_while_it_waits_for_earlier_writes_only(self) -> None:
+        lock = await self.kv.lock("patient", ttl=LONG)
+        _, earlier = await self.start_txn(op.put("patient/a", ""))
+        release = asyncio.create_task(lock.release())
+        await lock.wait_lost()
+        lock._hold._renewed_at = 0
+        while not lock._hold._renewed_at and not release.done():
+            await asyncio.sleep(0.01)
+        _, later = await self.start_txn(op.delete_span(Span.prefix("patient/")))
+        self.assertIsNotNone(await self.kv.get(lock.place))
+        earlier.set_result(None)
+        await release
+        self.assertIsNone(await self.kv.get(lock.place))
+        later.set_result(None)
+
+    async def test_a_lock_waits_for_a_deletion_that_does_not_spare_it(self) -> None:
+        _, arrival = await self.start_txn(op.delete_span(Span.prefix("late/")))
+        acquisition = asyncio.create_task(self.kv.lock("late", ttl=LONG))
+        async with self.kv.lock("elsewhere", ttl=LONG):
+            self.assertEqual(await self.kv.count(Span.prefix("late/")), 0)
+        arrival.set_result(None)
+        await acquisition
+
+    async def test_a_deletion_keeps_its_limit(self) -> None:
+        async with self.kv.lock("limited/b", ttl=LONG):
+            await self.kv.txn(Branch(then=[op.put(f"limited/{key}", "") for key in "acd"]))
+            [result] = (await self.kv.txn(Branch(then=[op.delete_span(Span.prefix("limited/"), limit=2)]))).results
+            self.assertEqual((result.number, result.more), (2, True))
+
+    async def test_a_deletion_spares_hundreds_of_locks_on_new_and_old_servers(self) -> None:
+        span = Span.prefix("hundreds/")
+        for client in (self.kv, self.old):
+            locks = await asyncio.gather(*(client.lock(f"hundreds/{n}", ttl=LONG) for n in range(200)))
+            for suffix in ("", "/007"):
+                for first in range(0, 600, 100):
+                    await client.txn(Branch(then=[op.put(f"hundreds/{first + n}{suffix}", "") for n in range(100)]))
+            self.assertEqual(await client.delete_span(span), 1200)
+            self.assertEqual([entry.is_lock async for entry in client.entries(span)], [True] * len(locks))
+
+    async def test_an_old_server_rejects_the_option(self) -> None:
+        span = Span.prefix("option/")
+        for attempt in (
+            self.old.count(span, without_locks=True),
+            self.old.delete_span(span, without_locks=True),
+            anext(self.old.entries(span, without_locks=True)),
+            anext(self.old.watch(span, without_locks=True)),
+        ):
+            with self.assertRaisesRegex(sundial.RefusedError, "release 0.5.0"):
+                await attempt
+
+    async def test_a_deletion_that_may_have_been_applied_is_not_sent_in_another_form(self) -> None:
+        responses = [RpcError("CONNECTION_LOST", "", True), mock.DEFAULT]
+        async with self.old.lock("resent", ttl=LONG):
+            lose_first = mock.patch.object(delivery, "read_result", wraps=read_result, side_effect=responses)
+            with lose_first, self.assertRaises(sundial.UncertainError):
+                await self.old.delete_span(Span.prefix("resent/"))
