@@ -104,7 +104,12 @@ func New(config Config) (*Client, error) {
 		owned:     map[*kept]struct{}{},
 	}
 	for index, address := range config.Servers {
-		c.servers = append(c.servers, &liveness.Peer{Address: address, Certs: directory, OnHang: func() { c.leave(index) }})
+		c.servers = append(c.servers, &liveness.Peer{
+			Address: address,
+			Certs:   directory,
+			OnHang:  func() { c.leave(index) },
+			Inquire: func(ctx context.Context, id uint32, onLost func()) { c.inquire(ctx, index, id, onLost) },
+		})
 	}
 	return c, nil
 }

@@ -157,6 +157,7 @@ func (c *Client) status(conn *liveness.Conn, timeout time.Duration) (wire.KvServ
 	if res.Header.Cluster == 0 {
 		return res.Status, fmt.Errorf("%w: the server has not joined a cluster yet", ErrUnavailable)
 	}
+	conn.SetServerID(res.Header.Server)
 	return res.Status, c.requireCluster(res.Header.Cluster)
 }
 

@@ -14,8 +14,10 @@ import (
 
 const (
 	// Silence is counted in checks, so that a pause of this process is not blamed on the server.
-	checkInterval = 250 * time.Millisecond
-	// These two timeouts apply to a fast network, and grow with the round-trip time.
+	checkInterval = 125 * time.Millisecond
+	// These times apply to a fast network, and grow with the round-trip time.
+	pingDelay             = 250 * time.Millisecond
+	inquiryDelay          = 75 * time.Millisecond
 	probeTimeout          = time.Second
 	deadConnectionTimeout = 2 * time.Second
 	// A server can stop reading a connection with this many calls until its request timeout ends some of them.
@@ -39,6 +41,7 @@ type Conn struct {
 	socket *socket
 	rpc    *oncrpc.Conn
 
+	serverID      atomic.Uint32
 	callsInFlight atomic.Int32
 	isPinging     atomic.Bool
 	isDraining    atomic.Bool
@@ -50,6 +53,9 @@ type Conn struct {
 func (c *Conn) IsOpen() bool {
 	return !c.isDraining.Load() && c.rpc.IsOpen() && c.socket.open.Err() == nil
 }
+
+// SetServerID records the server's id in its cluster, which is 0 for a gateway.
+func (c *Conn) SetServerID(id uint32) { c.serverID.Store(id) }
 
 // Close closes the connection. Its calls fail.
 func (c *Conn) Close() { c.rpc.Close() }
@@ -136,10 +142,14 @@ func (c *Conn) monitor() {
 			}
 		}
 		if err := c.awaitData(); err != nil {
-			c.peer.host.Avoid(c.socket.RemoteAddr())
-			c.socket.abandon(err)
+			c.abandon(err)
 		}
 	}
+}
+
+func (c *Conn) abandon(reason error) {
+	c.peer.host.Avoid(c.socket.RemoteAddr())
+	c.socket.abandon(reason)
 }
 
 // awaitData follows one period of silence. It returns an error if the server hangs or the connection is dead.
@@ -149,6 +159,7 @@ func (c *Conn) awaitData() error {
 	received := c.socket.receivedBytes.Load()
 	var connectionSilence, serverSilence time.Duration
 	isProbing := false
+	isInquiring := false
 	for {
 		signsOfLife := c.peer.signsOfLife.Load()
 		if !sleep(ctx, checkInterval) || c.socket.receivedBytes.Load() != received || !c.isWaiting() {
@@ -160,7 +171,7 @@ func (c *Conn) awaitData() error {
 			serverSilence = 0
 		}
 		roundTrip := c.peer.RoundTrip()
-		pingAfter := checkInterval + 2*roundTrip
+		pingAfter := pingDelay + 2*roundTrip
 		probeAfter := 2 * pingAfter
 		switch {
 		case hasReached(serverSilence, probeAfter+probeTimeout+8*roundTrip+min(c.uploadTime(), maxQueueDelay)):
@@ -172,8 +183,34 @@ func (c *Conn) awaitData() error {
 			isProbing = true
 			go c.probe(ctx)
 		case hasReached(connectionSilence, pingAfter):
+			if !isInquiring {
+				isInquiring = true
+				go c.inquire(ctx, c.peer.signsOfLife.Load())
+			}
 			c.ping()
 		}
+	}
+}
+
+// inquire closes the connection if a ping gets no response and the cluster continues without the server (rule 2.5).
+// It returns when ctx is done, or when the server responds on any connection.
+func (c *Conn) inquire(ctx context.Context, signsBeforePing uint64) {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	isSilent := func() bool { return ctx.Err() == nil && c.peer.signsOfLife.Load() == signsBeforePing }
+	sleep(ctx, inquiryDelay+2*c.peer.RoundTrip())
+	id := c.serverID.Load()
+	if id == 0 || !isSilent() {
+		return
+	}
+	c.peer.Inquire(ctx, id, func() {
+		if isSilent() {
+			c.peer.OnHang()
+			c.abandon(errServerHangs)
+		}
+	})
+	for isSilent() {
+		sleep(ctx, checkInterval)
 	}
 }
 
@@ -203,14 +240,14 @@ func (c *Conn) probe(ctx context.Context) {
 		if err == nil {
 			for probe.IsOpen() {
 				probe.ping()
-				sleep(ctx, 2*checkInterval)
+				sleep(ctx, 2*pingDelay)
 			}
 		}
 		// A refusal is also a sign of life, because the server may be at its connection limit.
 		if ctx.Err() == nil && !isTimeout(err) {
 			c.peer.signsOfLife.Add(1)
 		}
-		sleep(ctx, checkInterval)
+		sleep(ctx, pingDelay)
 	}
 }
 

@@ -33,6 +33,9 @@ type Peer struct {
 	Certs *certs.Directory
 	// OnHang is called when the server is found to hang, even if no call is waiting for it.
 	OnHang func()
+	// Inquire starts asking the other servers about the server with this id, until ctx is done. It calls onLost if the
+	// cluster continues without that server.
+	Inquire func(ctx context.Context, id uint32, onLost func())
 
 	host tcp.Host
 	// signsOfLife increases whenever any connection receives data from the server.

@@ -61,9 +61,14 @@ class Connection(asyncio.Protocol):
     Attempts wait in a queue until the server's cluster id is confirmed, and while too many calls are in flight.
     """
 
-    def __init__(self, endpoint: Endpoint, on_timeout: Callable[[], None]) -> None:
+    def __init__(
+        self, endpoint: Endpoint, on_timeout: Callable[[], None], on_silence: Callable[[Connection], None]
+    ) -> None:
         self._endpoint = endpoint
         self._on_timeout = on_timeout
+        self._on_silence = on_silence
+        #: The server's id in its cluster. It is 0 for a gateway, and until the connection is ready.
+        self.server_id = 0
         self._loop = asyncio.get_running_loop()
         self._transport: asyncio.Transport | None = None
         #: None until the connection is ready for calls.
@@ -144,6 +149,10 @@ class Connection(asyncio.Protocol):
 
         self._send(Attempt(procedures.NULL, bytes, measure))
 
+    def inquire(self) -> None:
+        if self.server_id != 0:
+            self._on_silence(self)
+
     def close(self, failure: RpcError) -> None:
         if self.is_closed:
             return
@@ -204,11 +213,12 @@ class Connection(asyncio.Protocol):
         attempt = Attempt(procedures.STATUS, bytes, done.set)
         self._send(attempt)
         await done.wait()
-        cluster_id = messages.read_result(attempt.reply(), kv.read_kv_status_res).header.cluster
+        header = messages.read_result(attempt.reply(), kv.read_kv_status_res).header
         self._endpoint.record_rtt(time.monotonic() - began)
-        if cluster_id == 0:
+        if header.cluster == 0:
             raise RpcError("KV_UNAVAILABLE", "the server has not joined a cluster yet")
-        self._endpoint.cluster.require_id(cluster_id)
+        self._endpoint.cluster.require_id(header.cluster)
+        self.server_id = header.server
 
     def _send_queued(self) -> None:
         while (

@@ -1,4 +1,4 @@
-"""Detects a hung server or a dead connection by its silence (rules 2.3 and 2.4)."""
+"""Detects a hung server or a dead connection by its silence (rules 2.3 to 2.5)."""
 
 from __future__ import annotations
 
@@ -15,6 +15,8 @@ from .tasks import call_later, spawn
 _SLOWEST_BYTES_PER_SECOND = 64 << 10
 _UNCONFIRMED_BYTES_MAX = 2 << 20
 _PROBE_INTERVAL = 1
+# How long a ping may take on a fast network before the other servers are asked.
+_INQUIRY_DELAY = 0.075
 # On a narrow link, each round trip of a probe waits in the same network queue as the client's own upload.
 _QUEUE_DELAY_MAX = 3
 # A busy server may stop reading a connection with this many calls, until some of them time out.
@@ -30,6 +32,7 @@ class Monitored(Protocol):
     @property
     def load(self) -> int: ...
     def ping(self) -> None: ...
+    def inquire(self) -> None: ...
     def close(self, failure: RpcError) -> None: ...
 
 
@@ -44,6 +47,7 @@ class Liveness:
         self._awaits_bytes = False
         self._has_pinged = False
         self._timer: asyncio.TimerHandle | None = None
+        self._inquiry_timer: asyncio.TimerHandle | None = None
         #: Runs from the first probe until a byte arrives or the connection is closed.
         self.probing: asyncio.Task[None] | None = None
 
@@ -63,7 +67,7 @@ class Liveness:
             self.probing = None
 
     def stop(self) -> None:
-        for pending in (self._timer, self.probing):
+        for pending in (self._timer, self._inquiry_timer, self.probing):
             if pending is not None:
                 pending.cancel()
 
@@ -92,6 +96,12 @@ class Liveness:
         else:
             self._has_pinged = True
             self._connection.ping()
+            delay = _INQUIRY_DELAY + 2 * self._endpoint.rtt
+            self._inquiry_timer = call_later(delay, self._inquire_if_silent, time.monotonic())
+
+    def _inquire_if_silent(self, pinged_at: float) -> None:
+        if self._endpoint.received_at < pinged_at:
+            self._connection.inquire()
 
     async def _probe_until_dead(self) -> None:
         while not await self._server_hangs():

@@ -9,6 +9,7 @@ from .._rpc_messages import RpcError
 from .cluster import Cluster
 from .connection import Connection
 from .endpoint import Endpoint
+from .inquiry import Inquiry
 from .procedures import Lane
 
 # Long polls and renewals must not queue, so their lanes open another connection at this load.
@@ -50,9 +51,17 @@ class Servers:
                 return connection
         if not self._connections:
             self._resolve_others(endpoint)
-        connection = Connection(endpoint, on_timeout=lambda: self.leave(endpoint))
+        connection = Connection(
+            endpoint, on_timeout=lambda: self.leave(endpoint), on_silence=lambda silent: self._inquire(silent, endpoint)
+        )
         self._connections[endpoint, lane] = [*(other for other in existing if not other.is_closed), connection]
         return connection
+
+    def _inquire(self, silent: Connection, endpoint: Endpoint) -> None:
+        inquiry = Inquiry(silent, endpoint)
+        for other in self.endpoints:
+            if other is not endpoint:
+                inquiry.ask(self.connection(other, "data"))
 
     def _resolve_others(self, first: Endpoint) -> None:
         """Looks up the other servers in advance, so that a failover does not depend on the name servers."""
