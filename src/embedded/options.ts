@@ -20,7 +20,7 @@ export interface CommonOptions {
   readonly onError?: ((error: EmbeddedServerError) => void) | undefined;
   /** The interval between an idle leader's heartbeats. Default: 100. */
   readonly heartbeatMs?: number | undefined;
-  /** The time without contact with the leader before a follower starts an election. Default: 1,000. */
+  /** The time without contact with the leader before a follower starts an election. Default: adaptive, up to 1,000. */
   readonly electionTimeoutMs?: number | undefined;
   /** The maximum time to respond to a request. Default: 3,000. */
   readonly requestTimeoutMs?: number | undefined;

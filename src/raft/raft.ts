@@ -224,8 +224,8 @@ export class Raft {
   }
 
   /**
-   * Reports that the leader is probably down, because reconnecting to it failed. This server then starts an election
-   * early. The pre-vote protects a leader that a majority can still reach.
+   * Reports that the leader is probably down, because it is silent or refuses connections. This server then starts an
+   * election early. The pre-vote protects a leader that a majority can still reach.
    * @param leader  the suspected leader, or 0 at start-up, when no leader is known
    */
   suspectLeader(leader: ServerId): void {

@@ -148,9 +148,8 @@ function addLimits(program: Command): Command {
     )
     .option(
       "--election-timeout-ms <number>",
-      "time without contact with the leader before a follower starts an election",
+      "time without contact with the leader before a follower starts an election (default: adaptive, up to 1000)",
       integerParser(50, 600_000),
-      1_000,
     )
     .option(
       "--request-timeout-ms <number>",

@@ -19,6 +19,8 @@ import type { LogFormat } from "./server-log.ts";
 
 /** The most key and value bytes in one KV_RANGE response. This is well below the size limit of an RPC record. */
 const RANGE_BYTES = 1 << 20;
+/** The election timeout without `--election-timeout-ms`. The failure detector usually acts sooner. */
+const ELECTION_TIMEOUT_MS = 1_000;
 
 /** The parsed flags of `kv_server`. `program.ts` describes each flag. */
 export interface ServerFlags extends EtcdFlags {
@@ -30,7 +32,7 @@ export interface ServerFlags extends EtcdFlags {
   readonly advertise?: string;
   readonly dataDir?: string;
   readonly heartbeatMs: number;
-  readonly electionTimeoutMs: number;
+  readonly electionTimeoutMs?: number;
   readonly requestTimeoutMs: number;
   readonly maxConnections: number;
   readonly maxValueBytes: number;
@@ -58,7 +60,7 @@ export interface ServerFlags extends EtcdFlags {
  * @throws KvServerError `USAGE`
  */
 export function serverOptions(flags: ServerFlags): Omit<KvServerOptions, "onEvent"> {
-  const { host, heartbeatMs, electionTimeoutMs } = flags;
+  const { host, heartbeatMs, electionTimeoutMs = ELECTION_TIMEOUT_MS } = flags;
   const given = required("--id <number>", flags.id);
   const port = required("--port <number>", flags.port);
   if (electionTimeoutMs < 2 * heartbeatMs)
@@ -94,6 +96,7 @@ export function serverOptions(flags: ServerFlags): Omit<KvServerOptions, "onEven
     acceptNetworkDisk: flags.acceptNetworkDisk === true,
     heartbeatMs,
     electionTimeoutMs,
+    suspectsEarly: flags.electionTimeoutMs === undefined,
     logRetainBytes: flags.logRetainMib * 2 ** 20,
     ...(flags.keyMemoryMib !== undefined && { keyMemoryBytes: flags.keyMemoryMib * 2 ** 20 }),
     ...portOptions(flags, advertise),

@@ -67,7 +67,7 @@ export function drawScenario(seed: number, limits: Limits = {}): Scenario {
   const scenario = {
     seed,
     isExtreme: false,
-    cluster: { seed, servers, ...drawCluster(dice, servers), ...drawSessions(new Dice(seed, "sessions")) },
+    cluster: { seed, servers, ...drawCluster(dice, servers, seed), ...drawSessions(new Dice(seed, "sessions")) },
     clients: dice.between(1, 6),
     operations: dice.pick([20, 100, 200]),
     mix: { ...drawMix(dice), ranges: new Dice(seed, "ranges").between(0, 2) },
@@ -138,7 +138,7 @@ function drawFaults(dice: Dice, seed: number): FaultName[] {
     : disturbances;
 }
 
-function drawCluster(dice: Dice, servers: number): SimulatedClusterOptions {
+function drawCluster(dice: Dice, servers: number, seed: number): SimulatedClusterOptions {
   const electionTimeoutMs = dice.pick([150, 300, 300, 600]);
   const segmentBytes = 1 << dice.between(11, 14);
   const isSkewed = dice.oneIn(2);
@@ -146,6 +146,8 @@ function drawCluster(dice: Dice, servers: number): SimulatedClusterOptions {
     times: {
       heartbeatMs: Math.round(electionTimeoutMs / dice.between(3, 8)),
       electionTimeoutMs,
+      // With the shortest timeout, a pause that `LeadershipWatch` cannot see would already cause a suspicion.
+      suspectsEarly: electionTimeoutMs > 150 && !new Dice(seed, "detector").oneIn(3),
       requestTimeoutMs: dice.pick([500, 2_000]),
     },
     // Often the log is cut so soon that whoever was away needs a snapshot.

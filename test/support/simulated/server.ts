@@ -36,6 +36,8 @@ import { SimulatedProcess } from "./process.ts";
 export interface ServerTimes {
   readonly heartbeatMs: number;
   readonly electionTimeoutMs: number;
+  /** Whether a silent member is suspected before the election timeout (ADR 41). Default: false. */
+  readonly suspectsEarly?: boolean;
   readonly requestTimeoutMs: number;
 }
 

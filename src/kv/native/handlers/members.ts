@@ -14,6 +14,7 @@ import type { KvHandlers } from "../../protocol/handlers.ts";
 import { refusal } from "../../protocol/refusal.ts";
 import type { MemberChanges } from "../members/changes.ts";
 import type { Membership } from "../members/membership.ts";
+import type { FailureDetector } from "../node/peers/failure-detector.ts";
 import type { Peers } from "../node/peers/peers.ts";
 import type { ReadBarriers } from "../node/read-barriers.ts";
 import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
@@ -25,6 +26,7 @@ export interface MemberAnswerParts extends AnswerHeaderParts, LeaderQuestionPart
   readonly membership: Membership;
   readonly changes: Pick<MemberChanges, "change" | "moveLeader">;
   readonly reads: Pick<ReadBarriers, "pass">;
+  readonly detector: Pick<FailureDetector, "suspects">;
   readonly peers: Pick<Peers, "isReachable" | "roundTrips">;
 }
 

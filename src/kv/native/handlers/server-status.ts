@@ -22,6 +22,7 @@ import type { SelfChecks } from "../node/background/self-checks.ts";
 import type { FeatureLevels } from "../node/feature-levels.ts";
 import type { KeyMemory } from "../node/key-memory.ts";
 import type { FollowerHealth } from "../node/peers/follower-health.ts";
+import type { FailureDetector } from "../node/peers/failure-detector.ts";
 import type { Peers } from "../node/peers/peers.ts";
 import type { Quota } from "../node/quota.ts";
 import { keepsAllUnasked } from "../state/limits.ts";
@@ -31,6 +32,7 @@ export interface ServerStatusParts {
   readonly raft: Pick<Raft, "status">;
   readonly machine: StateMachine;
   readonly membership: Membership;
+  readonly detector: Pick<FailureDetector, "suspects">;
   readonly peers: Pick<Peers, "isReachable">;
   readonly levels: Pick<FeatureLevels, "isWaiting">;
   readonly memory: Pick<KeyMemory, "isFull">;
@@ -96,13 +98,14 @@ export function seats({
   membership,
   raft,
   peers,
-}: Pick<ServerStatusParts, "membership" | "raft" | "peers">): KvSeat[] {
+  detector,
+}: Pick<ServerStatusParts, "membership" | "raft" | "peers" | "detector">): KvSeat[] {
   const { matchIndex } = raft.status();
   return membership.members.map(({ server, address, standing }) => ({
     server,
     address,
     standing,
-    reachable: server === membership.self.server || peers.isReachable(server),
+    reachable: server === membership.self.server || (peers.isReachable(server) && !detector.suspects(server)),
     matchIndex: matchIndex.get(server) ?? 0,
   }));
 }

@@ -32,6 +32,7 @@ import type { FeatureLevels } from "./feature-levels.ts";
 import type { LogTime } from "./log-time.ts";
 import { Outbox } from "./outbox.ts";
 import { EntrySender } from "./peers/entry-sender.ts";
+import type { FailureDetector } from "./peers/failure-detector.ts";
 import type { Peers } from "./peers/peers.ts";
 import { appendRequestOf } from "./peers/raft-wire.ts";
 import type { ReadBarriers } from "./read-barriers.ts";
@@ -78,6 +79,7 @@ export interface NodeParts {
   readonly levels: Pick<FeatureLevels, "requireKnown">;
   /** Sends requests to other servers. The outcome of each comes back through `Node.receive` or `Node.lost`. */
   readonly peers: Pick<Peers, "send" | "longestRoundTripMs" | "areReceivingBulk">;
+  readonly detector: FailureDetector;
   readonly clock: Clock;
   readonly events: NodeEvents;
 }
@@ -140,7 +142,7 @@ export class Node {
       onFailure: (error) => this.fail(error),
     });
     this.ticker = new Ticker(parts.clock, {
-      tick: () => this.attempt(() => this.tick()),
+      tick: (isLate) => this.attempt(() => this.tick(isLate)),
       quietTicks: () => this.quietTicks(),
     });
     parts.log.onDurable = (batchId) => this.persisted(batchId);
@@ -201,6 +203,7 @@ export class Node {
     this.ticker.catchUp();
     if (this.isStopped) return;
     this.attempt(() => this.parts.raft.receive(message));
+    this.parts.detector.noteMessage(message.from);
     this.wake();
   }
 
@@ -415,12 +418,14 @@ export class Node {
 
   private quietTicks(): number {
     if (this.isDeferring) return 0;
-    return Math.min(this.parts.raft.quietTicks, SWEEP_TICKS - 1 - (this.ticks % SWEEP_TICKS));
+    const { raft, detector } = this.parts;
+    return Math.min(raft.quietTicks, detector.quietTicks, SWEEP_TICKS - 1 - (this.ticks % SWEEP_TICKS));
   }
 
-  private tick(): void {
+  private tick(isLate: boolean): void {
     if (this.isStopped) return;
     this.parts.raft.tick();
+    if (!isLate) this.parts.detector.tick();
     this.ticks += 1;
     if (this.ticks % SWEEP_TICKS === 0) this.sweep();
     this.wake();
@@ -440,9 +445,11 @@ export class Node {
   }
 
   private adaptToNetwork(): void {
-    const { raft, peers, writes } = this.parts;
+    const { raft, peers, writes, detector } = this.parts;
     const { voters } = raft.configuration;
-    raft.setRoundTrip(Math.floor(peers.longestRoundTripMs(voters) / TICK_MS));
+    const roundTripMs = peers.longestRoundTripMs(voters);
+    raft.setRoundTrip(Math.floor(roundTripMs / TICK_MS));
+    detector.sweep(roundTripMs);
     if (raft.role === "leader" && peers.areReceivingBulk(voters)) writes.allowForTransfer();
   }
 

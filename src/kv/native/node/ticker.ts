@@ -6,9 +6,13 @@ export const TICK_MS = 10;
 /** A tolerance for floating-point error, so that a timer that fires exactly on time counts its tick. */
 const ROUNDING = 1e-6;
 
+/** A timer that is overdue by this many ticks shows that the process was stalled. */
+const STALL_TICKS = 2;
+
 /** The receiver of ticks. */
 export interface Ticking {
-  tick(): void;
+  /** @param isLate  whether the timer was overdue, so that the process may have been stalled during this tick */
+  tick(isLate: boolean): void;
   /** Returns how many of the next ticks will only advance counters, and so need no timer. */
   quietTicks(): number;
 }
@@ -56,7 +60,8 @@ export class Ticker {
     const counted = Math.min(passed, this.awaited);
     this.lastMs = passed > counted ? nowMs : this.lastMs + passed * TICK_MS;
     this.awaited -= counted;
-    for (let i = 0; i < counted; i++) this.ticking.tick();
+    const isLate = passed - counted >= STALL_TICKS;
+    for (let i = 0; i < counted; i++) this.ticking.tick(isLate);
   }
 
   /** Sets the timer for the next tick that has an effect. Call after any input that may have brought it forward. */

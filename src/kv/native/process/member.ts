@@ -28,6 +28,7 @@ import { LogTime } from "../node/log-time.ts";
 import { Node, type NodeEvents } from "../node/node.ts";
 import type { RaftHandlers } from "../node/peers/append-call.ts";
 import { BlockedPort } from "../node/peers/blocked-port.ts";
+import { FailureDetector } from "../node/peers/failure-detector.ts";
 import { FollowerHealth } from "../node/peers/follower-health.ts";
 import { LeaderLine } from "../node/peers/leader-line.ts";
 import type { PeerEvents } from "../node/peers/peer.ts";
@@ -54,6 +55,8 @@ export interface MemberNodeOptions {
   readonly random: Random;
   readonly heartbeatMs: number;
   readonly electionTimeoutMs: number;
+  /** Whether a silent member is suspected before the election timeout (ADR 41). Default: false. */
+  readonly suspectsEarly?: boolean;
   readonly requestTimeoutMs: number;
   readonly limits: KvLimits;
   /** Returns the memory limit for the index of keys and their history. Default: unlimited. */
@@ -101,6 +104,7 @@ export class MemberNode implements KnownRights {
   private readonly options: MemberNodeOptions;
   private readonly core: Raft;
   private readonly peers: Peers;
+  private readonly detector: FailureDetector;
   private readonly followers: FollowerHealth;
   private readonly line: LeaderLine;
   private readonly logTime: LogTime;
@@ -140,6 +144,7 @@ export class MemberNode implements KnownRights {
     this.quota = new Quota(machine);
     this.core = raft;
     this.peers = peers;
+    this.detector = new FailureDetector({ ...options, raft, peers });
     this.line = line;
     this.logTime = new LogTime(clock);
     const { level = FEATURE_LEVEL } = options;
@@ -390,6 +395,7 @@ export class MemberNode implements KnownRights {
       logTime: this.logTime,
       levels: this.levels,
       peers: this.peers,
+      detector: this.detector,
       clock: this.options.clock,
       events: this.options.events,
     });
@@ -416,6 +422,7 @@ export class MemberNode implements KnownRights {
       changes: this.changes,
       line: this.line,
       peers: this.peers,
+      detector: this.detector,
       levels: this.levels,
       memory: this.memory,
       quota: this.quota,

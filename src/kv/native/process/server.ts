@@ -44,6 +44,8 @@ import { toServerError } from "./to-server-error.ts";
 export interface KvServerOptions extends DataDirectoryOptions, ApproachOptions, PortOptions {
   readonly heartbeatMs: number;
   readonly electionTimeoutMs: number;
+  /** Whether a silent member is suspected before the election timeout (ADR 41). Default: false. */
+  readonly suspectsEarly?: boolean;
   /** How much of the log is kept for servers that lack it. A server that lacks more gets a snapshot. */
   readonly logRetainBytes: number;
   /** Memory for keys and their history. Default: half of what the machine, or the container, has. */

@@ -1,5 +1,6 @@
 import { CLIENT_BUGS } from "./client-bugs.ts";
 import { CORE_BUGS } from "./core-bugs.ts";
+import { DETECTOR_BUGS } from "./detector-bugs.ts";
 import { EXTREME_BUGS } from "./extreme-bugs.ts";
 import { LOCK_BUGS } from "./lock-bugs.ts";
 import { LOG_BUGS } from "./log-bugs.ts";
@@ -12,6 +13,7 @@ import { WATCH_BUGS } from "./watch-bugs.ts";
 /** All that the simulator must find out (docs/reliability.md). */
 export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...CORE_BUGS,
+  ...DETECTOR_BUGS,
   ...LOG_BUGS,
   ...STORE_BUGS,
   ...CLIENT_BUGS,

@@ -24,6 +24,7 @@ const QUICK: readonly string[] = [
   "checklist 17: a follower takes its own word for what is committed",
   "checklist 22: the id of a server that was removed is given to the next one",
   "checklist 26: a write that comes again is carried out again",
+  "the failure detector keeps counting a silence that a message has ended",
   "a write is answered when it is in the log, not when it is committed",
 ];
 

@@ -139,6 +139,7 @@ export class KvServiceBench {
         pieceBytes: 1000,
         requestTimeoutMs: 100,
       }),
+      detector: { suspects: () => false },
       peers: { roundTrips: [], isReachable: (server) => server === 2 },
       isDiskFull: () => this.diskFull,
       isFetchingSnapshot: () => this.fetching,

@@ -1,0 +1,108 @@
+import { logFor } from "../../../../base/debug-log.ts";
+import type { Raft, ServerId } from "../../../../raft/index.ts";
+import type { Clock } from "../../../platform/ports.ts";
+import { TICK_MS } from "../ticker.ts";
+import type { Peers } from "./peers.ts";
+import { type HeartbeatTimes, SilenceLimit } from "./silence-limit.ts";
+
+const debug = logFor("kv:peer");
+
+export interface FailureDetectorParts extends HeartbeatTimes {
+  readonly raft: Pick<Raft, "role" | "leader" | "suspectLeader">;
+  readonly peers: Pick<Peers, "isReachable">;
+  readonly clock: Pick<Clock, "nowMs">;
+  /** Without this, the detector suspects nobody. */
+  readonly suspectsEarly?: boolean;
+}
+
+/** The time since a member's last Raft message. */
+interface Silence {
+  readonly server: ServerId;
+  sinceMs: number;
+  /** The part of the silence during which this process was running, and could have received a message. */
+  ticks: number;
+  isSuspected: boolean;
+}
+
+/**
+ * Suspects a silent member before the election timeout (ADR 41). A follower watches its leader, and starts a pre-vote.
+ * A leader watches its followers. Both report a suspect as unreachable, which makes its clients move.
+ */
+export class FailureDetector {
+  private readonly parts: FailureDetectorParts;
+  private readonly limit: SilenceLimit;
+  private silences: Silence[] = [];
+
+  constructor(parts: FailureDetectorParts) {
+    this.parts = parts;
+    this.limit = new SilenceLimit(parts);
+  }
+
+  suspects(server: ServerId): boolean {
+    return this.silenceOf(server)?.isSuspected ?? false;
+  }
+
+  /** See `Raft.quietTicks`. */
+  get quietTicks(): number {
+    let longest = 0;
+    for (const silence of this.silences) if (this.isCounting(silence)) longest = Math.max(longest, silence.ticks);
+    return Math.max(0, this.limit.ticks - longest - 1);
+  }
+
+  /** Call this after the consensus core has received a message from `server`. */
+  noteMessage(server: ServerId): void {
+    if (this.parts.suspectsEarly !== true) return;
+    const nowMs = this.parts.clock.nowMs();
+    const silence = this.silenceOf(server);
+    if (silence === undefined) {
+      if (this.expectsMessages(server)) this.silences.push({ server, sinceMs: nowMs, ticks: 0, isSuspected: false });
+      return;
+    }
+    // The gap includes stalls of this process: if one machine is overloaded, the others may be too.
+    this.limit.addGap(nowMs - silence.sinceMs, nowMs);
+    silence.sinceMs = nowMs;
+    silence.ticks = 0;
+    silence.isSuspected = false;
+  }
+
+  /** Counts one tick during which this process was not stalled. */
+  tick(): void {
+    for (const silence of this.silences) {
+      if (!this.isCounting(silence)) continue;
+      silence.ticks += 1;
+      if (silence.ticks < this.limit.ticks) continue;
+      debug("server %d is suspected after %d ms of silence", silence.server, silence.ticks * TICK_MS);
+      silence.isSuspected = true;
+      this.parts.raft.suspectLeader(silence.server);
+    }
+  }
+
+  /**
+   * Updates the limit, and stops watching members whose silence has a known reason.
+   * @param roundTripMs  the round-trip time to the most distant voter
+   */
+  sweep(roundTripMs: number): void {
+    const { clock, peers, electionTimeoutMs } = this.parts;
+    const nowMs = clock.nowMs();
+    this.limit.update(roundTripMs, nowMs);
+    this.silences = this.silences.filter(({ server, sinceMs, isSuspected }) => {
+      // A leader that was replaced can still prove that the suspicion was false.
+      const mayProveFalse = isSuspected && nowMs - sinceMs < electionTimeoutMs;
+      return peers.isReachable(server) && (this.expectsMessages(server) || mayProveFalse);
+    });
+  }
+
+  private silenceOf(server: ServerId): Silence | undefined {
+    return this.silences.find((silence) => silence.server === server);
+  }
+
+  private isCounting({ server, isSuspected }: Silence): boolean {
+    return !isSuspected && this.expectsMessages(server);
+  }
+
+  /** Whether heartbeats, or responses to heartbeats, should arrive from `server`. */
+  private expectsMessages(server: ServerId): boolean {
+    const { role, leader } = this.parts.raft;
+    return role === "leader" || leader === server;
+  }
+}

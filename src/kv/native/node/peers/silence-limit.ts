@@ -1,0 +1,73 @@
+import { TICK_MS } from "../ticker.ts";
+
+/**
+ * The share of the election timeout by which a heartbeat may always be late. By default that is 250 ms, which covers
+ * one TCP retransmission or a long garbage collection.
+ */
+const LATENESS_SHARE = 1 / 4;
+/** The limit is at least this multiple of the longest recent gap between messages. */
+const GAP_FACTOR = 2.5;
+/** A distant network has longer queues, and repairs a loss more slowly. */
+const ROUND_TRIPS = 8;
+
+/** For how many election timeouts each kind of evidence raises the limit. */
+const MEMORY = { firstContact: 5, gap: 60, falseSuspicion: 600 } as const;
+
+export interface HeartbeatTimes {
+  readonly heartbeatMs: number;
+  readonly electionTimeoutMs: number;
+}
+
+/** Derives from the observed gaps and round trips how long a member may be silent before it is suspected (ADR 41). */
+export class SilenceLimit {
+  private readonly electionTimeoutMs: number;
+  private readonly shortestMs: number;
+  /** The time until which each raised limit applies. Limits are whole ticks, which bounds the size of the map. */
+  private readonly raisedUntilMs = new Map<number, number>();
+  private baseMs = Number.POSITIVE_INFINITY;
+  private roundTripMs = 0;
+  private hasObserved = false;
+
+  constructor({ heartbeatMs, electionTimeoutMs }: HeartbeatTimes) {
+    this.electionTimeoutMs = electionTimeoutMs;
+    this.shortestMs = heartbeatMs + LATENESS_SHARE * electionTimeoutMs;
+  }
+
+  /** The limit, or infinity if it has reached the election timeout, which then decides alone. */
+  get ticks(): number {
+    const limitMs = this.baseMs + ROUND_TRIPS * this.roundTripMs;
+    const isUseful = this.hasObserved && limitMs < this.electionTimeoutMs;
+    return isUseful ? Math.round(limitMs / TICK_MS) : Number.POSITIVE_INFINITY;
+  }
+
+  /** Records the time between two messages of a member. */
+  addGap(gapMs: number, nowMs: number): void {
+    if (!this.hasObserved) {
+      this.hasObserved = true;
+      this.raise(this.electionTimeoutMs, MEMORY.firstContact, nowMs);
+    }
+    // Such a gap was a real outage, and must not delay the detection of the next outage.
+    if (gapMs >= this.electionTimeoutMs) return;
+    // A leader that was deposed during its own pause sees the same gap as the followers that suspected it.
+    const causesSuspicion = gapMs >= this.shortestMs;
+    this.raise(GAP_FACTOR * gapMs, causesSuspicion ? MEMORY.falseSuspicion : MEMORY.gap, nowMs);
+  }
+
+  /** Forgets old gaps, and sets the round-trip time to the most distant voter. */
+  update(roundTripMs: number, nowMs: number): void {
+    this.roundTripMs = roundTripMs;
+    this.baseMs = this.shortestMs;
+    for (const [limitMs, untilMs] of this.raisedUntilMs) {
+      if (untilMs <= nowMs) this.raisedUntilMs.delete(limitMs);
+      else this.baseMs = Math.max(this.baseMs, limitMs);
+    }
+  }
+
+  private raise(wantedMs: number, timeouts: number, nowMs: number): void {
+    if (wantedMs <= this.shortestMs) return;
+    const limitMs = Math.ceil(wantedMs / TICK_MS) * TICK_MS;
+    const untilMs = nowMs + timeouts * this.electionTimeoutMs;
+    this.raisedUntilMs.set(limitMs, Math.max(untilMs, this.raisedUntilMs.get(limitMs) ?? untilMs));
+    this.baseMs = Math.max(this.baseMs, limitMs);
+  }
+}

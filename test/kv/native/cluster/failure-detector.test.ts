@@ -1,0 +1,123 @@
+// test-computes
+/** The early suspicion of silent members, with the default settings. All times are simulated. */
+
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { FEATURE_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
+import { SimulatedCluster, type SimulatedClusterOptions } from "../../../support/simulated/cluster.ts";
+import type { SimulatedServer } from "../../../support/simulated/server.ts";
+
+const TIMES = { heartbeatMs: 100, electionTimeoutMs: 1_000, requestTimeoutMs: 3_000, suspectsEarly: true };
+
+async function start(options: SimulatedClusterOptions = {}, warmUpMs = 6_000) {
+  const cluster = await SimulatedCluster.start({ level: FEATURE_LEVEL, times: TIMES, ...options });
+  await cluster.converge();
+  await cluster.advance(warmUpMs);
+  return cluster;
+}
+
+async function pause(cluster: SimulatedCluster, servers: readonly SimulatedServer[], durationMs: number) {
+  for (const server of servers) server.pause();
+  await cluster.advance(durationMs);
+  for (const server of servers) server.resume();
+}
+
+/** Pauses the leader repeatedly, at varying times after a heartbeat. Returns how often it was replaced. */
+async function electionsAfterPauses(cluster: SimulatedCluster, pauses: number, durationMs: number) {
+  let elections = 0;
+  for (let count = 0; count < pauses; count++) {
+    const { term } = cluster.leader!.raft;
+    await pause(cluster, [cluster.leader!], durationMs);
+    await cluster.advance(1_000 + 10 * count);
+    if (cluster.leader!.raft.term !== term) elections += 1;
+  }
+  return elections;
+}
+
+for (const servers of [3, 5]) {
+  test(`${servers} servers replace a frozen or isolated leader within 500 ms, again and again`, async () => {
+    const cluster = await start({ servers });
+    for (let round = 0; round < 4; round++) {
+      const lost = cluster.leader!;
+      if (round % 2 === 0) lost.pause();
+      else cluster.isolate(lost);
+      await cluster.until(() => cluster.leader !== lost, "another server leads", 500);
+      await cluster.advance(2_000);
+      lost.resume();
+      cluster.network.heal();
+      await cluster.advance(4_000);
+    }
+  });
+}
+
+test("an explicit election timeout is never shortened", async () => {
+  const cluster = await start({ times: { ...TIMES, suspectsEarly: false } });
+  assert.is(await electionsAfterPauses(cluster, 1, 850), 0);
+});
+
+test("servers that have just started wait for the election timeout", async () => {
+  assert.is(await electionsAfterPauses(await start({}, 1_000), 1, 850), 0);
+});
+
+test("pauses of 200 ms cause no election, and make the followers tolerate longer pauses for a while", async () => {
+  const cluster = await start();
+  assert.is(await electionsAfterPauses(cluster, 10, 200), 0);
+  assert.is(await electionsAfterPauses(cluster, 1, 500), 0);
+  await cluster.advance(61_000);
+  assert.is(await electionsAfterPauses(cluster, 1, 500), 1);
+});
+
+test("a false suspicion is remembered for longer than an ordinary gap", async () => {
+  const cluster = await start();
+  assert.is(await electionsAfterPauses(cluster, 1, 600), 1);
+  await cluster.advance(90_000);
+  assert.is(await electionsAfterPauses(cluster, 3, 600), 0);
+});
+
+test("distant servers are more patient", async () => {
+  const cluster = await start();
+  cluster.network.shapeOf = () => ({ roundTripMs: 50, megabitsPerSecond: 1_000 });
+  await cluster.advance(20_000);
+  assert.is(await electionsAfterPauses(cluster, 1, 550), 0);
+});
+
+test("a follower's own stalls do not count as the leader's silence", async () => {
+  const cluster = await start();
+  const leader = cluster.leader!;
+  const followers = cluster.followers();
+  leader.pause();
+  for (let stall = 0; stall < 6; stall++) {
+    await pause(cluster, followers, 300);
+    await cluster.advance(1);
+    for (const follower of followers) assert.is(follower.raft.leader, leader.id);
+  }
+});
+
+test("one follower's suspicion does not replace the leader", async () => {
+  const cluster = await start();
+  const leader = cluster.leader!;
+  const follower = cluster.followers()[0]!;
+  const { term } = leader.raft;
+  cluster.network.part([leader.address], [follower.address]);
+  await cluster.until(() => follower.raft.role === "candidate", "the follower asks for pre-votes", 500);
+  await cluster.advance(2_000);
+  assert.equal([leader.raft.role, leader.raft.term], ["leader", term]);
+});
+
+test("the leader reports a silent follower as unreachable until it responds again", async () => {
+  const cluster = await start();
+  const follower = cluster.followers()[0]!;
+  const kv = cluster.kvClient(cluster.random, { servers: [cluster.leader!.address] });
+  const unreachable = async () => {
+    const { members } = await cluster.complete(kv.cluster.members(), "the members are listed");
+    return members.filter(({ reachable }) => !reachable).map(({ server }) => server);
+  };
+  follower.pause();
+  await cluster.advance(450);
+  assert.equal(await unreachable(), [follower.id]);
+  follower.resume();
+  await cluster.advance(50);
+  assert.equal(await unreachable(), []);
+});
+
+test.run();
