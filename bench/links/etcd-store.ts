@@ -15,32 +15,45 @@ import { byRole, CALL_TIMEOUT_MS, type LinkedStore, LOCK_TTL_MS, type Role } fro
 const ENVELOPE = { token: "", needsLeader: false };
 
 /** Runs `body` with an etcd cluster that has one member on each host. */
-export async function withEtcdStore<T>(
+export function withEtcdStore<T>(
   hosts: readonly VirtualHost[],
   body: (store: LinkedStore) => Promise<T>,
+): Promise<T> {
+  return withEtcdMembers(hosts, async (members) => {
+    const leaderIndex = await leaderIndexOf(members);
+    return body(etcdStore(byRole(members, leaderIndex), byRole(hosts, leaderIndex)));
+  });
+}
+
+/** Like `withEtcdStore`, but passes the members themselves, and does not wait for a leader. */
+export async function withEtcdMembers<T>(
+  hosts: readonly VirtualHost[],
+  body: (members: readonly EtcdMember[]) => Promise<T>,
 ): Promise<T> {
   const certs = certificatesFor(hosts);
   const members = hosts.map((host) => new EtcdMember(host, hosts, certs));
   try {
     for (const member of members) member.start();
-    const leaderIndex = await eventually("etcd elects a leader", async () => {
-      const reports = await Promise.all(members.map((member) => member.call(MEMBER_STATUS, {})));
-      const index = reports.findIndex(({ header }) =>
-        reports.every(({ leader }) => leader === header?.memberId),
-      );
-      return index < 0 ? undefined : index;
-    });
-    return await body(etcdStore(byRole(members, leaderIndex), byRole(hosts, leaderIndex)));
+    return await body(members);
   } finally {
     await Promise.all(members.map((member) => member.remove()));
   }
+}
+
+/** Waits until all members agree on a leader. */
+export function leaderIndexOf(members: readonly EtcdMember[]): Promise<number> {
+  return eventually("etcd elects a leader", async () => {
+    const reports = await Promise.all(members.map((member) => member.call(MEMBER_STATUS, {})));
+    const index = reports.findIndex(({ header }) => reports.every(({ leader }) => leader === header?.memberId));
+    return index < 0 ? undefined : index;
+  });
 }
 
 function etcdStore(members: Record<Role, EtcdMember>, hosts: LinkedStore["hosts"]): LinkedStore {
   const { leader, follower, laggard } = members;
   return {
     hosts,
-    put: (at, key, value) => members[at].call(TXN, { success: [{ put: { key: Buffer.from(key), value } }] }),
+    put: (at, key, value) => members[at].put(key, value),
     get: (at, key) => members[at].get(key, { serializable: false }),
     async *watch(prefix, signal) {
       const create = { key: Buffer.from(prefix), rangeEnd: Buffer.from(`${prefix}\xff`), startRevision: 1 };
@@ -120,12 +133,20 @@ class EtcdMember {
     return this.connection.ask(method, request, ENVELOPE, CALL_TIMEOUT_MS);
   }
 
+  put(key: string, value: Buffer): Promise<unknown> {
+    return this.call(TXN, { success: [{ put: { key: Buffer.from(key), value } }] });
+  }
+
   async get(key: string, { serializable }: { serializable: boolean }): Promise<Uint8Array | undefined> {
     const { responses } = await this.call(TXN, {
       success: [{ range: { key: Buffer.from(key), serializable } }],
     });
     const pair = responses[0]?.range?.kvs[0];
     return pair && pairOf(pair).value;
+  }
+
+  signal(signal: NodeJS.Signals): void {
+    for (const program of this.programs) program.process.kill(signal);
   }
 
   async kill(): Promise<void> {

@@ -264,6 +264,10 @@ func do(ctx context.Context, command, key string, w []string) (_ any, err error)
 		err = client.Close()
 	case "shutdown":
 		err = client.Shutdown(ctx)
+	case "servers":
+		client.Close()
+		config.Servers = strings.Split(key, ",")
+		client, err = kv.New(config)
 	case "nearest":
 		client.Close()
 		config.PreferNearest = true

@@ -21,9 +21,9 @@ IS_BLOCKING = style == "blocking"
 cancellation: ContextVar[sundial.Cancellation | None] = ContextVar("cancellation", default=None)
 
 
-def new_client(prefer_nearest: bool = False) -> Dynamic:
+def new_client(prefer_nearest: bool = False, addresses: str = servers) -> Dynamic:
     return (sundial.Client if IS_BLOCKING else sundial.aio.Client)(
-        servers.split(","),
+        addresses.split(","),
         certs=certs or None,
         timeout=int(timeout_ms) / 1000,
         try_timeout=int(try_timeout_ms) / 1000 or None,
@@ -79,6 +79,9 @@ class Driver:
                 (self.cancellation if IS_BLOCKING else self.started).cancel()
             case ["result"]:
                 return await self.started
+            case ["servers", addresses]:
+                await call(self.kv.close)
+                self.kv = new_client(addresses=addresses)
             case ["nearest"]:
                 self.kv = new_client(prefer_nearest=True)
             case ["close"]:

@@ -105,6 +105,11 @@ const COMMANDS: Record<string, (...words: string[]) => Promise<unknown>> = {
   },
   holder: async () => (await holders.next()).value?.value,
   close: async () => kv.close(),
+  /** Replaces the client with a client of these servers. */
+  async servers(addresses) {
+    kv.close();
+    kv = new KvClient({ ...clientOptions, servers: addresses.split(",") });
+  },
   /** Replaces the client with one that prefers the nearest server. */
   async nearest() {
     kv.close();

@@ -1,0 +1,33 @@
+/** Measures the detection of lost servers. See "Lost servers" in bench/README.md. */
+import { Command, Option } from "commander";
+import { integerParser } from "../../src/cli/command-line.ts";
+import { enterNetworkNamespaces } from "../../test/support/network/linked-cluster.ts";
+import { measureFalseElections } from "./false-elections.ts";
+import { measureIdleCpu } from "./idle-cpu.ts";
+import { measureOutages } from "./outages.ts";
+
+const count = integerParser(1, 100_000);
+const program = new Command("node --import tsx bench/lost-server/main.ts");
+program
+  .command("outages")
+  .description("the time without writes after a server is frozen or disconnected")
+  .option("--rounds <count>", "faults for each row", count, 20)
+  .addOption(new Option("--only <store>", "measure only this store").choices(["sundial", "etcd"]))
+  .action(measureOutages);
+program
+  .command("false-elections")
+  .description("elections under packet loss, pauses and CPU throttling")
+  .option("--seconds <count>", "the duration", count, 600)
+  .action(measureFalseElections);
+program
+  .command("idle-cpu")
+  .description("the CPU time of an idle cluster, compared with another build")
+  .argument("<root>", "the directory of the other build")
+  .option("--seconds <count>", "the duration", count, 60)
+  .action(measureIdleCpu);
+
+const lack = enterNetworkNamespaces();
+if (lack !== undefined) program.error(lack);
+process.on("SIGINT", () => process.exit(130));
+await program.parseAsync();
+process.exit();
