@@ -44,7 +44,9 @@ export async function withEtcdMembers<T>(
 export function leaderIndexOf(members: readonly EtcdMember[]): Promise<number> {
   return eventually("etcd elects a leader", async () => {
     const reports = await Promise.all(members.map((member) => member.call(MEMBER_STATUS, {})));
-    const index = reports.findIndex(({ header }) => reports.every(({ leader }) => leader === header?.memberId));
+    const index = reports.findIndex(({ header }) =>
+      reports.every(({ leader }) => leader === header?.memberId),
+    );
     return index < 0 ? undefined : index;
   });
 }

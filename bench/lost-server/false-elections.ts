@@ -26,7 +26,8 @@ const DISTURBANCES: readonly Disturbance[] = [
     name: "each server runs for 20 ms in every 100 ms",
     start(cluster, faults) {
       // The small differences make the servers' periods drift against each other.
-      for (const [index, server] of cluster.servers.entries()) faults.repeat(20, () => freeze(server, 79 + index));
+      for (const [index, server] of cluster.servers.entries())
+        faults.repeat(20, () => freeze(server, 79 + index));
     },
   },
 ];
@@ -38,7 +39,11 @@ export async function measureFalseElections({ seconds }: { seconds: number }): P
   printTable([`for ${seconds} s`, "elections", "completed calls", "failed calls", "lock"], rows);
 }
 
-function endure(network: VirtualNetwork, disturbance: Disturbance, seconds: number): Promise<(string | number)[]> {
+function endure(
+  network: VirtualNetwork,
+  disturbance: Disturbance,
+  seconds: number,
+): Promise<(string | number)[]> {
   const { name, lossPercent = 0, start } = disturbance;
   const hosts = network.addHosts(3);
   return withLinkedCluster(hosts, async (cluster) => {

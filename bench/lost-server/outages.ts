@@ -4,7 +4,15 @@ import { median } from "../harness/median.ts";
 import { sleep } from "../harness/poll.ts";
 import { Background, WARM_UP_MS } from "./background.ts";
 import { printTable } from "./report.ts";
-import { CLIENTS, type ClientName, prepareSundial, type Subject, type WithSubject, withEtcd, type Writer } from "./subjects.ts";
+import {
+  CLIENTS,
+  type ClientName,
+  prepareSundial,
+  type Subject,
+  type WithSubject,
+  type Writer,
+  withEtcd,
+} from "./subjects.ts";
 
 /** A server that returned within the election timeout would prove the suspicion false, and slow down later rounds. */
 const SHORTEST_FAULT_MS = 1_200;
@@ -45,13 +53,20 @@ export async function measureOutages({ rounds, only }: { rounds: number; only?: 
 }
 
 /** Each row gets a new cluster. An idle and a loaded cluster run at the same time. */
-async function measureStore(withSubject: WithSubject, network: VirtualNetwork, rows: readonly Row[], rounds: number): Promise<void> {
+async function measureStore(
+  withSubject: WithSubject,
+  network: VirtualNetwork,
+  rows: readonly Row[],
+  rounds: number,
+): Promise<void> {
   const runs = LOADS.map(async (load) => {
     const hosts = network.addHosts(3);
     for (const row of rows.filter((candidate) => candidate.load === load)) {
       await withSubject(hosts, (subject) => {
         const strike = (victim: number): Undo =>
-          row.fault === "SIGSTOP" ? freeze(subject, victim) : disconnect(hosts[victim]!, [network.clients, ...hosts]);
+          row.fault === "SIGSTOP"
+            ? freeze(subject, victim)
+            : disconnect(hosts[victim]!, [network.clients, ...hosts]);
         return measureRow(subject, row, rounds, strike);
       });
     }
@@ -59,11 +74,17 @@ async function measureStore(withSubject: WithSubject, network: VirtualNetwork, r
   await Promise.all(runs);
 }
 
-async function measureRow(subject: Subject, row: Row, rounds: number, strike: (victim: number) => Undo): Promise<void> {
+async function measureRow(
+  subject: Subject,
+  row: Row,
+  rounds: number,
+  strike: (victim: number) => Undo,
+): Promise<void> {
   const load = new Background();
   await subject.leader();
   if (row.load === "loaded")
-    for (let writer = 0; writer < LOAD_WRITERS; writer++) load.repeat(WRITE_PAUSE_MS, () => subject.put(writer % 3));
+    for (let writer = 0; writer < LOAD_WRITERS; writer++)
+      load.repeat(WRITE_PAUSE_MS, () => subject.put(writer % 3));
   try {
     await sleep(WARM_UP_MS);
     for (let round = 0; round < rounds; round++) {
@@ -82,7 +103,11 @@ async function measureRow(subject: Subject, row: Row, rounds: number, strike: (v
 }
 
 /** Measures the time from the fault until each client has completed a write that it started after the fault. */
-async function measureRound(writers: readonly Writer[], { load }: Row, strike: () => Undo): Promise<Outage[]> {
+async function measureRound(
+  writers: readonly Writer[],
+  { load }: Row,
+  strike: () => Undo,
+): Promise<Outage[]> {
   await Promise.all(writers.map(({ write }) => write()));
   const clients = writers.map((writer) => ({ ...writer, traffic: new Background() }));
   if (load === "loaded") for (const { traffic, write } of clients) traffic.repeat(WRITE_PAUSE_MS, write);
@@ -111,7 +136,9 @@ function freeze(subject: Subject, server: number): Undo {
 }
 
 function disconnect(victim: VirtualHost, hosts: readonly VirtualHost[]): Undo {
-  const cuts = hosts.filter((host) => host !== victim).flatMap((host) => [host.loseFrom(victim), victim.loseFrom(host)]);
+  const cuts = hosts
+    .filter((host) => host !== victim)
+    .flatMap((host) => [host.loseFrom(victim), victim.loseFrom(host)]);
   return () => {
     for (const undo of cuts) undo();
   };

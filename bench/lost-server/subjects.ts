@@ -32,7 +32,10 @@ export interface Subject {
   writersFor(victim: number): Promise<Writer[]>;
 }
 
-export type WithSubject = (hosts: readonly VirtualHost[], body: (subject: Subject) => Promise<void>) => Promise<void>;
+export type WithSubject = (
+  hosts: readonly VirtualHost[],
+  body: (subject: Subject) => Promise<void>,
+) => Promise<void>;
 
 /** Builds the drivers of the three clients. */
 export async function prepareSundial(): Promise<WithSubject> {
@@ -46,7 +49,10 @@ export async function prepareSundial(): Promise<WithSubject> {
     withLinkedCluster(hosts, async (cluster) => {
       const { servers, addresses } = cluster;
       const options = { timeoutMs: CALL_TIMEOUT_MS, certs: servers[0]!.certs! };
-      const drivers = commands.map(([name, command]) => ({ name, driver: new Driver(command, addresses, options) }));
+      const drivers = commands.map(([name, command]) => ({
+        name,
+        driver: new Driver(command, addresses, options),
+      }));
       const clients = servers.map((server) => clientAt(cluster, server, { servers: [server.address] }));
       const put: Subject["put"] = (server) => clients[server]!.put("key", VALUE);
       try {

@@ -109,6 +109,10 @@ export class FakeKvServer implements Omit<KvV1Handlers, "entries" | "history" | 
   /** 0: it belongs to none. */
   cluster = 42;
   alarms = 0;
+  /** The members that KV_STATUS reports as unreachable. */
+  unreachable: readonly number[] = [];
+  /** Called before each response to KV_STATUS. */
+  onStatus: () => void = () => {};
   storeHash = 77;
   /** How many of how many servers have each write, as KV_REPLICAS says. */
   replicaCount = 3;
@@ -370,12 +374,13 @@ export class FakeKvServer implements Omit<KvV1Handlers, "entries" | "history" | 
 
   async status(): Promise<KvStatusRes> {
     this.saw("KV_STATUS");
+    this.onStatus();
     const { role, leader, alarms, storeHash } = this;
     const applied = this.store.revision + 4;
     const members = Array.from({ length: this.memberCount }, (_, index) => ({
       server: index + 1,
       address: `localhost:${9001 + index}`,
-      reachable: true,
+      reachable: !this.unreachable.includes(index + 1),
       matchIndex: 0,
     }));
     return {

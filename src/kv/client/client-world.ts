@@ -5,7 +5,7 @@ import { avoidAddress } from "../../oncrpc/stream/address-race.ts";
 import type { ClientTransport } from "../../oncrpc/stream/byte-stream.ts";
 import { addressesOf, hasSeveralServers, pendingLookup } from "../../oncrpc/stream/look-up.ts";
 import { processClock, RpcLinks } from "../platform/liveness/rpc-links.ts";
-import type { LivenessClock } from "../platform/liveness/watched-link.ts";
+import type { LivenessClock, Silence } from "../platform/liveness/watched-link.ts";
 import type { Clock, Link } from "../platform/ports.ts";
 
 /** Creates the transport for one server. The default transport is TCP. */
@@ -54,8 +54,9 @@ export interface ClientWorld extends Pick<Clock, "nowMs" | "timeOfDayMs" | "afte
   /**
    * Creates a link to `server`, which connects on first use and reconnects as needed.
    * @param onConnect  called for each new connection
+   * @param onSilence  called when a silent connection has been pinged
    */
-  link(server: HostPort, onConnect: () => void): ServerLink;
+  link(server: HostPort, onConnect: () => void, onSilence?: (silence: Silence) => void): ServerLink;
 }
 
 export function realWorld(transport: TransportFactory, clock: LivenessClock = processClock): ClientWorld {
@@ -73,9 +74,10 @@ export function realWorld(transport: TransportFactory, clock: LivenessClock = pr
     bootMs: bootClock(),
     random: () => Math.random(),
     bytes: (count) => crypto.getRandomValues(new Uint8Array(count)),
-    link(server, onConnect) {
+    link(server, onConnect, onSilence) {
       const address = formatAddress(server.host, server.port);
       const events = {
+        onSilence,
         onConnect(): void {
           hasReachedPort ||= /[\d\]]:\d+$/.test(link.peer ?? "");
           onConnect();

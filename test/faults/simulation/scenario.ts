@@ -67,7 +67,12 @@ export function drawScenario(seed: number, limits: Limits = {}): Scenario {
   const scenario = {
     seed,
     isExtreme: false,
-    cluster: { seed, servers, ...drawCluster(dice, servers, seed), ...drawSessions(new Dice(seed, "sessions")) },
+    cluster: {
+      seed,
+      servers,
+      ...drawCluster(dice, servers, seed),
+      ...drawSessions(new Dice(seed, "sessions")),
+    },
     clients: dice.between(1, 6),
     operations: dice.pick([20, 100, 200]),
     mix: { ...drawMix(dice), ranges: new Dice(seed, "ranges").between(0, 2) },

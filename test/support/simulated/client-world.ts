@@ -1,4 +1,5 @@
 import type { ClientWorld, ServerLink } from "../../../src/kv/client/client-world.ts";
+import type { Silence } from "../../../src/kv/platform/liveness/watched-link.ts";
 import { formatAddress, type HostPort } from "../../../src/oncrpc/address.ts";
 import type { SimulatedHost, SimulatedNetwork } from "./network.ts";
 import { SimulatedProcess } from "./process.ts";
@@ -27,7 +28,7 @@ export class SimulatedClientWorld extends SimulatedProcess implements ClientWorl
     return Uint8Array.from({ length: count }, () => Math.floor(this.random() * 256));
   }
 
-  link({ host, port }: HostPort, onConnect: () => void): ServerLink {
-    return this.host.watchedLink(formatAddress(host, port), { onConnect, onDisconnect() {} });
+  link({ host, port }: HostPort, onConnect: () => void, onSilence?: (silence: Silence) => void): ServerLink {
+    return this.host.watchedLink(formatAddress(host, port), { onConnect, onSilence, onDisconnect() {} });
   }
 }

@@ -1,6 +1,10 @@
 import { PeerPath } from "../../../src/kv/platform/liveness/peer-path.ts";
-import { type RawLinkEvents, WatchedLink } from "../../../src/kv/platform/liveness/watched-link.ts";
-import type { LinkEvents, Network } from "../../../src/kv/platform/ports.ts";
+import {
+  type RawLinkEvents,
+  WatchedLink,
+  type WatchedLinkEvents,
+} from "../../../src/kv/platform/liveness/watched-link.ts";
+import type { Network } from "../../../src/kv/platform/ports.ts";
 import { RpcAcceptedError } from "../../../src/oncrpc/errors.ts";
 import { AcceptStat } from "../../../src/oncrpc/gen/rpc.ts";
 import { CallRefusal } from "../../../src/oncrpc/index.ts";
@@ -342,7 +346,7 @@ export class SimulatedHost {
   }
 
   /** A link with the detection of dead peers that real servers and clients use. */
-  watchedLink(address: string, events: LinkEvents): WatchedLink {
+  watchedLink(address: string, events: WatchedLinkEvents): WatchedLink {
     const path = this.paths.get(address) ?? new PeerPath();
     this.paths.set(address, path);
     return new WatchedLink((rawEvents) => this.link(address, rawEvents), path, this, events);

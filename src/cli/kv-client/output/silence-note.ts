@@ -37,8 +37,8 @@ export class SilenceNote {
 
   /** Wraps the connections that `world` creates, so that this object observes the outcome of each call. */
   in(world: ClientWorld): ClientWorld {
-    const link = (server: HostPort, onConnect: () => void): ServerLink => {
-      const real = world.link(server, onConnect);
+    const link: ClientWorld["link"] = (server, onConnect, onSilence) => {
+      const real = world.link(server, onConnect, onSilence);
       return {
         get connected() {
           return real.connected;

@@ -1,7 +1,8 @@
 import { formatAddress, type HostPort, parseAddress } from "../../../oncrpc/address.ts";
 import type { CallOptions } from "../../../oncrpc/procedure.ts";
-import { KV_STATUS } from "../../gen/kv.ts";
+import { KV_STATUS, type KvHeader } from "../../gen/kv.ts";
 import { FIRST_CALL_ROUND_TRIPS } from "../../platform/liveness/timeouts.ts";
+import type { Silence } from "../../platform/liveness/watched-link.ts";
 import { ArgumentError } from "../arguments/argument-error.ts";
 import { kindOf } from "../arguments/key-value-bytes.ts";
 import type { ClientWorld, ServerLink } from "../client-world.ts";
@@ -9,6 +10,9 @@ import type { ClientWorld, ServerLink } from "../client-world.ts";
 /** A server that has completed no call for this long, while callers gave up on it, is stalled. */
 const STALLED_MS = 500;
 const DRAIN_CHECK_MS = 250;
+
+/** The ids of the cluster and the server that sent a response. */
+export type Sender = Pick<KvHeader, "cluster" | "server">;
 
 /** One server of the cluster, and the connection to it. */
 export class Endpoint {
@@ -19,11 +23,15 @@ export class Endpoint {
     sentMs: Number.NEGATIVE_INFINITY,
     answeredMs: Number.NEGATIVE_INFINITY,
   };
+  /** The server's id in the responses on the current connection. It is 0 before the first response, and for a gateway. */
+  serverId = 0;
+  /** Called when the current connection is silent and has been pinged. */
+  onSilence: (silence: Silence) => void = () => {};
   /** The cluster id in the responses on the current connection, or 0 before the first response. */
   private verifiedCluster = 0;
   /** The send time of the first call that was cancelled since the server last completed a call. */
   private stalledSinceMs = Number.NEGATIVE_INFINITY;
-  private clusterIdRequest: Promise<number> | undefined;
+  private identityRequest: Promise<Sender> | undefined;
   private readonly server: HostPort;
   private readonly world: ClientWorld;
   private client: ServerLink | undefined;
@@ -47,9 +55,7 @@ export class Endpoint {
    * the server hangs or the connection is dead.
    */
   get rpc(): ServerLink {
-    this.client ??= this.world.link(this.server, () => {
-      this.verifiedCluster = 0;
-    });
+    this.client ??= this.openLink();
     return this.client;
   }
 
@@ -73,17 +79,19 @@ export class Endpoint {
     return this.verifiedCluster === cluster && this.client?.connected === true;
   }
 
-  /** Records the cluster id of a response on `link`, unless that link has been replaced. */
-  recordCluster(cluster: number, link: ServerLink): void {
-    if (link === this.client) this.verifiedCluster = cluster;
+  /** Records the sender of a response on `link`, unless that link has been replaced. */
+  recordSender({ cluster, server }: Sender, link: ServerLink): void {
+    if (link !== this.client) return;
+    this.verifiedCluster = cluster;
+    this.serverId = server;
   }
 
-  /** Requests the server's cluster id, which is 0 if no cluster has formed yet. Rejects with RpcError. */
-  requestClusterId(options: CallOptions): Promise<number> {
-    this.clusterIdRequest ??= this.fetchClusterId(options).finally(() => {
-      this.clusterIdRequest = undefined;
+  /** Requests the server's ids. The cluster id is 0 if no cluster has formed yet. Rejects with RpcError. */
+  identify(options: CallOptions): Promise<Sender> {
+    this.identityRequest ??= this.fetchIdentity(options).finally(() => {
+      this.identityRequest = undefined;
     });
-    return this.clusterIdRequest;
+    return this.identityRequest;
   }
 
   /** The DNS lookup that connecting is waiting for, if any. */
@@ -105,7 +113,7 @@ export class Endpoint {
     if (this.isClosed || link !== this.client || link.peer === undefined || !this.hasSeveralServers) return;
     this.world.names?.avoidAddress(link.peer);
     this.client = undefined;
-    this.clusterIdRequest = undefined;
+    this.identityRequest = undefined;
     this.draining.add(link);
     const stop = this.world.every(DRAIN_CHECK_MS, () => {
       if (link.callsInFlight > 0) return;
@@ -121,9 +129,20 @@ export class Endpoint {
     this.client?.close();
   }
 
-  private async fetchClusterId(options: CallOptions): Promise<number> {
+  private openLink(): ServerLink {
+    const onConnect = (): void => {
+      this.verifiedCluster = 0;
+      this.serverId = 0;
+    };
+    const link = this.world.link(this.server, onConnect, (silence) => {
+      if (link === this.client) this.onSilence(silence);
+    });
+    return link;
+  }
+
+  private async fetchIdentity(options: CallOptions): Promise<Sender> {
     const { header } = await this.rpc.call(KV_STATUS, undefined, options);
-    return header.cluster;
+    return header;
   }
 }
 

@@ -2,6 +2,7 @@ import type { ClientWorld } from "../client-world.ts";
 import type { CallPolicy } from "./call-policy.ts";
 import { CallQueue } from "./call-queue.ts";
 import type { Endpoint } from "./endpoint.ts";
+import { inquire } from "./inquiry.ts";
 import { chooseNearest, DistanceSurvey, type Distances } from "./nearest-server.ts";
 import { Pauses } from "./pauses.ts";
 
@@ -33,6 +34,7 @@ export class ServerList {
     this.endpoints = endpoints;
     this.home = home;
     this.preferredEndpoint = endpoints[0]!;
+    for (const endpoint of endpoints) endpoint.onSilence = (silence) => void inquire(this, endpoint, silence);
   }
 
   /**
@@ -84,6 +86,11 @@ export class ServerList {
   prefer(endpoint: Endpoint): void {
     if (endpoint !== this.preferred) this.survey?.noteFailover();
     this.preferredEndpoint = endpoint;
+  }
+
+  /** Makes new calls start with the next server, unless they have already moved away from `endpoint`. */
+  leave(endpoint: Endpoint): void {
+    if (endpoint === this.preferred) this.prefer(this.after(endpoint));
   }
 
   /** Starts with the server that another list of the same client prefers. This does not count as a failover. */

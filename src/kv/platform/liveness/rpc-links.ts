@@ -1,8 +1,13 @@
 import { RpcClient, type RpcClientOptions } from "../../../oncrpc/client/client.ts";
 import type { ClientTransport } from "../../../oncrpc/stream/byte-stream.ts";
-import type { Clock, LinkEvents } from "../ports.ts";
+import type { Clock } from "../ports.ts";
 import { PeerPath } from "./peer-path.ts";
-import { type LivenessClock, type RawLinkEvents, WatchedLink } from "./watched-link.ts";
+import {
+  type LivenessClock,
+  type RawLinkEvents,
+  WatchedLink,
+  type WatchedLinkEvents,
+} from "./watched-link.ts";
 
 /** The timeout for each round trip of connecting. It allows for one lost SYN, which TCP repeats after a second. */
 export const CONNECT_STEP_TIMEOUT_MS = 2_000;
@@ -31,7 +36,7 @@ export class RpcLinks {
   link(
     address: string,
     transport: ClientTransport,
-    events: LinkEvents,
+    events: WatchedLinkEvents,
     clock: LivenessClock = processClock,
   ): WatchedLink {
     const path = this.paths.get(address) ?? new PeerPath();

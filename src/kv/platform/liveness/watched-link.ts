@@ -15,6 +15,10 @@ import { BULK_BYTES, FIRST_CALL_ROUND_TRIPS, transferMs } from "./timeouts.ts";
  * The interval between checks. Silence is counted in checks, so a pause of this process is not blamed on the server.
  */
 const CHECK_MS = 250;
+/** The interval for a link that reports silences, because a late report would delay a failover. */
+const REPORTING_CHECK_MS = 125;
+/** How long a connection on a fast network may be silent before a ping. */
+const PING_AFTER_MS = 250;
 /** How long a probe may take on a fast network. */
 const PROBE_MS = 1_000;
 /** How long a connection to a live server may be silent on a fast network. */
@@ -24,8 +28,8 @@ const LARGEST_CALL_BYTES = 2 << 20;
 /** A server can stop reading a connection with this many calls until its request timeout ends some of them. */
 const BACKLOG_CALLS = 64;
 const BACKLOG_MS = 3_000;
-/** Fewer bytes than this between two checks are only responses to pings or other small calls, and no download. */
-const DATA_MIN_BYTES = 1_024;
+/** A lower rate between two checks comes from responses to pings or other small calls, and is no download. */
+const DATA_MIN_BYTES_PER_MS = 4;
 
 const NO_TIMEOUT: CallOptions = { timeoutMs: Number.POSITIVE_INFINITY };
 
@@ -40,6 +44,19 @@ export interface RawLink extends RpcCaller {
 export interface RawLinkEvents extends LinkEvents {
   /** One round trip of connecting has finished. Step 0 is the TCP handshake. */
   onConnectStep(step: number, elapsedMs: number): void;
+}
+
+/** The time from a ping until the server's next sign of life. */
+export interface Silence {
+  /** Whether the connection is still open, and nothing has arrived from the server on any connection. */
+  lasts(): boolean;
+  /** Closes the connection because the server hangs. */
+  abandon(): void;
+}
+
+export interface WatchedLinkEvents extends LinkEvents {
+  /** Called when a silent connection has been pinged. */
+  readonly onSilence?: ((silence: Silence) => void) | undefined;
 }
 
 export interface LivenessClock {
@@ -68,6 +85,8 @@ export class WatchedLink implements Link {
   private readonly open: (events: RawLinkEvents) => RawLink;
   private readonly path: PeerPath;
   private readonly clock: LivenessClock;
+  private readonly onSilence: WatchedLinkEvents["onSilence"];
+  private readonly checkMs: number;
   private readonly raw: RawLink;
   private latestTraffic: ConnectionTraffic | undefined;
   private earlierReceivedBytes = 0;
@@ -89,10 +108,12 @@ export class WatchedLink implements Link {
   private readonly seen = { receivedBytes: 0, signsOfLife: 0 };
 
   /** @param open  creates a client for the server */
-  constructor(open: WatchedLink["open"], path: PeerPath, clock: LivenessClock, events: LinkEvents) {
+  constructor(open: WatchedLink["open"], path: PeerPath, clock: LivenessClock, events: WatchedLinkEvents) {
     this.open = open;
     this.path = path;
     this.clock = clock;
+    this.onSilence = events.onSilence;
+    this.checkMs = events.onSilence === undefined ? CHECK_MS : REPORTING_CHECK_MS;
     this.raw = this.openWith({
       onConnect: () => {
         this.earlierReceivedBytes = this.receivedBytes;
@@ -129,7 +150,7 @@ export class WatchedLink implements Link {
 
   get lastDataMs(): number {
     const newBytes = (this.raw.traffic?.receivedBytes ?? 0) - this.seen.receivedBytes;
-    return newBytes >= DATA_MIN_BYTES ? this.clock.nowMs() : this.dataSeenMs;
+    return newBytes >= DATA_MIN_BYTES_PER_MS * this.checkMs ? this.clock.nowMs() : this.dataSeenMs;
   }
 
   get unconfirmedBytes(): number {
@@ -143,7 +164,7 @@ export class WatchedLink implements Link {
     const response = this.raw.call(procedure, args, options);
     if (this.stopChecks === undefined) {
       this.endSilence();
-      this.stopChecks = this.clock.every(CHECK_MS, () => this.check());
+      this.stopChecks = this.clock.every(this.checkMs, () => this.check());
     }
     const isPing = procedure.proc === KV_NULL.proc;
     if (traffic !== undefined && (isPing || !this.isMeasuring)) this.measure(response, traffic, isPing);
@@ -198,9 +219,9 @@ export class WatchedLink implements Link {
       this.stopChecks = undefined;
       this.endSilence();
     } else if (traffic !== undefined) {
-      this.connectionSilentMs += CHECK_MS;
+      this.connectionSilentMs += this.checkMs;
       this.serverSilentMs =
-        this.path.signsOfLife === this.seen.signsOfLife ? this.serverSilentMs + CHECK_MS : 0;
+        this.path.signsOfLife === this.seen.signsOfLife ? this.serverSilentMs + this.checkMs : 0;
       this.seen.signsOfLife = this.path.signsOfLife;
       this.judgeSilence(traffic);
     }
@@ -208,22 +229,43 @@ export class WatchedLink implements Link {
 
   private judgeSilence(traffic: ConnectionTraffic): void {
     const { connectionSilentMs, serverSilentMs, roundTripMs } = this;
-    const pingAfterMs = CHECK_MS + 2 * roundTripMs;
+    const pingAfterMs = PING_AFTER_MS + 2 * roundTripMs;
     const probeAfterMs = 2 * pingAfterMs;
     const hangsAfterMs = probeAfterMs + PROBE_MS + FIRST_CALL_ROUND_TRIPS * roundTripMs;
     const wasHeardElsewhere = serverSilentMs < connectionSilentMs;
-    if (hasReached(serverSilentMs, hangsAfterMs)) {
-      traffic.abandon(new ServerHangsError());
-      this.endSilence();
-    } else if (wasHeardElsewhere && hasReached(connectionSilentMs, this.deadAfterMs())) {
-      traffic.abandon(new DeadConnectionError(`nothing arrived for ${connectionSilentMs} ms`));
-      this.endSilence();
-    } else if (!this.hasPinged && hasReached(connectionSilentMs, pingAfterMs)) {
+    if (this.hasReached(serverSilentMs, hangsAfterMs)) {
+      this.abandon(traffic, new ServerHangsError());
+    } else if (wasHeardElsewhere && this.hasReached(connectionSilentMs, this.deadAfterMs())) {
+      this.abandon(traffic, new DeadConnectionError(`nothing arrived for ${connectionSilentMs} ms`));
+    } else if (!this.hasPinged && this.hasReached(connectionSilentMs, pingAfterMs)) {
       this.hasPinged = true;
       this.call(KV_NULL, undefined).catch(ignore);
-    } else if (!this.isProbing && hasReached(serverSilentMs, probeAfterMs)) {
+      this.onSilence?.(this.silenceOf(traffic));
+    } else if (!this.isProbing && this.hasReached(serverSilentMs, probeAfterMs)) {
       void this.sendProbe();
     }
+  }
+
+  /** Compares with a limit that is rounded to the nearest check. */
+  private hasReached(silentMs: number, limitMs: number): boolean {
+    return silentMs >= limitMs - this.checkMs / 2;
+  }
+
+  private silenceOf(traffic: ConnectionTraffic): Silence {
+    const { receivedBytes } = traffic;
+    const { signsOfLife } = this.path;
+    return {
+      lasts: () =>
+        this.raw.traffic === traffic &&
+        traffic.receivedBytes === receivedBytes &&
+        this.path.signsOfLife === signsOfLife,
+      abandon: () => this.abandon(traffic, new ServerHangsError()),
+    };
+  }
+
+  private abandon(traffic: ConnectionTraffic, cause: Error): void {
+    traffic.abandon(cause);
+    this.endSilence();
   }
 
   /**
@@ -266,11 +308,6 @@ export class WatchedLink implements Link {
 /** Call this before a call of `bytes`. A ping ahead of a long upload shows quickly if the connection is already dead. */
 export function pingBeforeUpload(link: Link, bytes: number): void {
   if (transferMs(bytes) > DEAD_CONNECTION_MS && link.connected) link.call(KV_NULL, undefined).catch(ignore);
-}
-
-/** Compares with a limit that is rounded to the nearest check. */
-function hasReached(silentMs: number, limitMs: number): boolean {
-  return silentMs >= limitMs - CHECK_MS / 2;
 }
 
 function ignore(): void {}

@@ -13,7 +13,12 @@ import { SimulatedCluster, type SimulatedClusterOptions } from "../../../support
 import type { SimulatedLink } from "../../../support/simulated/link.ts";
 import type { SimulatedServer } from "../../../support/simulated/server.ts";
 
-const DEFAULT_TIMES = { heartbeatMs: 100, electionTimeoutMs: 1_000, suspectsEarly: true, requestTimeoutMs: 3_000 };
+const DEFAULT_TIMES = {
+  heartbeatMs: 100,
+  electionTimeoutMs: 1_000,
+  suspectsEarly: true,
+  requestTimeoutMs: 3_000,
+};
 const MEGABYTE = new Uint8Array(1_000_000);
 
 /** Clients are close to every server. */

@@ -55,14 +55,33 @@ test("an explicit election timeout is never shortened", async () => {
   assert.is(await electionsAfterPauses(cluster, 1, 850), 0);
 });
 
+test("a follower without the detector, as in a released version, delays an election but does not prevent it", async () => {
+  const cluster = await start();
+  const released = cluster.followers()[0]!;
+  released.crash("process");
+  Object.assign(released["options"].times, { suspectsEarly: false });
+  await cluster.startServer(released);
+  await cluster.advance(6_000);
+  const lost = cluster.leader!;
+  lost.pause();
+  await cluster.advance(850);
+  assert.ok(cluster.leader === lost);
+  await cluster.until(() => cluster.leader !== lost, "another server leads", 1_200);
+});
+
 test("servers that have just started wait for the election timeout", async () => {
   assert.is(await electionsAfterPauses(await start({}, 1_000), 1, 850), 0);
 });
 
-test("pauses of 200 ms cause no election, and make the followers tolerate longer pauses for a while", async () => {
+test("pauses of 200 ms cause no election, and make the followers tolerate longer pauses", async () => {
   const cluster = await start();
   assert.is(await electionsAfterPauses(cluster, 10, 200), 0);
   assert.is(await electionsAfterPauses(cluster, 1, 500), 0);
+});
+
+test("late heartbeats are forgotten after a minute", async () => {
+  const cluster = await start();
+  await electionsAfterPauses(cluster, 10, 200);
   await cluster.advance(61_000);
   assert.is(await electionsAfterPauses(cluster, 1, 500), 1);
 });
@@ -119,5 +138,17 @@ test("the leader reports a silent follower as unreachable until it responds agai
   await cluster.advance(50);
   assert.equal(await unreachable(), []);
 });
+
+for (const role of ["leader", "follower"]) {
+  test(`a client of a frozen ${role} writes again within 500 ms`, async () => {
+    const cluster = await start();
+    const lost = role === "leader" ? cluster.leader! : cluster.followers()[0]!;
+    const servers = [...new Set([lost, ...cluster.servers])].map(({ address }) => address);
+    const kv = cluster.kvClient(cluster.random, { servers });
+    await cluster.complete(kv.put("key", "before"), "the first put");
+    lost.pause();
+    await cluster.complete(kv.put("key", "after"), "the second put", 500);
+  });
+}
 
 test.run();

@@ -149,4 +149,32 @@ export const SERVER_SCENARIOS: Scenarios = {
     proxy.dropSilently();
     await client.says("add dropped → 2");
   },
+
+  async "2.5: a silent server is left when the cluster continues without it, and no sooner"({ drive }) {
+    const reports = [
+      { leader: 1, unreachable: [] },
+      { leader: 2, unreachable: [3] },
+      { leader: 1, unreachable: [1] },
+      { leader: 0, unreachable: [1] },
+      { leader: 0, unreachable: [1] },
+      { leader: 2, unreachable: [1] },
+    ];
+    // On a slow machine, rule 2.3 can end the connection first.
+    await eventually("the client moves after the last report", async () => {
+      const silent = new FakeKvServer(1);
+      const other = new FakeKvServer(2);
+      const client = drive(NO_TIMEOUTS, [await silent.listen(), await other.listen()]);
+      let requests = 0;
+      try {
+        await client.says("get k → -");
+        other.onStatus = () => Object.assign(other, reports[requests++]);
+        silent.isHung = true;
+        await client.says("get k → -");
+        return requests === reports.length || undefined;
+      } finally {
+        client.signal("SIGKILL");
+        await Promise.all([silent.close(), other.close()]);
+      }
+    });
+  },
 };

@@ -45,7 +45,8 @@ export class FailureDetector {
   /** See `Raft.quietTicks`. */
   get quietTicks(): number {
     let longest = 0;
-    for (const silence of this.silences) if (this.isCounting(silence)) longest = Math.max(longest, silence.ticks);
+    for (const silence of this.silences)
+      if (this.isCounting(silence)) longest = Math.max(longest, silence.ticks);
     return Math.max(0, this.limit.ticks - longest - 1);
   }
 
@@ -55,7 +56,8 @@ export class FailureDetector {
     const nowMs = this.parts.clock.nowMs();
     const silence = this.silenceOf(server);
     if (silence === undefined) {
-      if (this.expectsMessages(server)) this.silences.push({ server, sinceMs: nowMs, ticks: 0, isSuspected: false });
+      if (this.expectsMessages(server))
+        this.silences.push({ server, sinceMs: nowMs, ticks: 0, isSuspected: false });
       return;
     }
     // The gap includes stalls of this process: if one machine is overloaded, the others may be too.

@@ -1,0 +1,56 @@
+import { KV_STATUS, type KvServerStatus } from "../../gen/kv.ts";
+import type { Silence } from "../../platform/liveness/watched-link.ts";
+import type { ClientWorld } from "../client-world.ts";
+import type { Endpoint } from "./endpoint.ts";
+
+/** How long a ping may take on a fast network before the other servers are asked. */
+const DELAY_MS = 75;
+const INTERVAL_MS = 50;
+const STATUS_TIMEOUT_MS = 2_000;
+
+interface InquiredServers {
+  readonly endpoints: readonly Endpoint[];
+  readonly world: ClientWorld;
+  readonly cluster: number;
+  leave(endpoint: Endpoint): void;
+}
+
+/**
+ * Polls the other servers while a server does not respond to a ping, and leaves that server if the cluster continues
+ * without it (rule 2.5 of docs/client-specification.md).
+ */
+export async function inquire(servers: InquiredServers, silent: Endpoint, silence: Silence): Promise<void> {
+  const { world, endpoints } = servers;
+  const { serverId } = silent;
+  if (serverId === 0 || endpoints.length === 1) return;
+  const poll = async (other: Endpoint): Promise<void> => {
+    while (silence.lasts()) {
+      const { header, status } = await other.rpc.call(KV_STATUS, undefined, { timeoutMs: STATUS_TIMEOUT_MS });
+      if (header.cluster !== servers.cluster || !silence.lasts()) return;
+      if (continuesWithout(status, serverId)) {
+        servers.leave(silent);
+        silence.abandon();
+        return;
+      }
+      await pause(world, INTERVAL_MS);
+    }
+  };
+  await pause(world, DELAY_MS + 2 * silent.roundTripMs);
+  // A server that fails is not asked again.
+  await Promise.allSettled(endpoints.filter((other) => other !== silent).map(poll));
+}
+
+function continuesWithout({ leader, members }: KvServerStatus, serverId: number): boolean {
+  const isUnreachable = members.some(({ server, reachable }) => server === serverId && !reachable);
+  return isUnreachable && leader !== 0 && leader !== serverId;
+}
+
+/** Waits without keeping the process alive. */
+function pause(world: ClientWorld, durationMs: number): Promise<void> {
+  return new Promise((resolve) => {
+    const stop = world.every(durationMs, () => {
+      stop();
+      resolve();
+    });
+  });
+}
