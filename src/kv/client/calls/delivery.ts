@@ -26,7 +26,7 @@ import { CallFailures } from "./call-failures.ts";
 import { payloadBytes } from "./call-payload.ts";
 import { QUEUE_SHARE } from "./call-queue.ts";
 import type { DeliveryLimits } from "./delivery-limits.ts";
-import type { Endpoint, Sender } from "./endpoint.ts";
+import type { Endpoint } from "./endpoint.ts";
 import { missingRight } from "./missing-right.ts";
 import { AGAIN, PASS_THROUGH, type Recipient } from "./recipient.ts";
 import type { ServerList } from "./server-list.ts";
@@ -43,7 +43,7 @@ import {
 
 /** The fields that all responses with a status have in common. */
 export interface StatusResult {
-  readonly header: Sender;
+  readonly header: { readonly cluster: number; readonly server: number };
   readonly result: { readonly status: KvStatus };
 }
 
@@ -140,7 +140,7 @@ export class Delivery implements TimeoutExtender {
           isCalled = true;
           this.attempt = new Attempt(this, this.idleLimitMs(), bytes);
           res = await rpc.call(procedure, args, this.attempt);
-          this.requireCluster(endpoint, rpc, res.header);
+          this.requireCluster(endpoint, rpc, res.header.cluster);
         } catch (error) {
           await this.moveOn(rpc, this.failureOf(error, isCalled, procedure, args));
           continue;
@@ -150,6 +150,8 @@ export class Delivery implements TimeoutExtender {
           continue;
         }
         if (this.tries > 0) this.servers.prefer(endpoint);
+        if (endpoint.serverId === undefined && this.servers.endpoints.length > 1)
+          endpoint.recordServerId(res.header.server, procedure.proc, rpc);
         if (queue !== undefined) {
           endpoint.lastCompleted.sentMs = this.attemptStartedMs;
           endpoint.lastCompleted.answeredMs = this.servers.world.nowMs();
@@ -230,24 +232,23 @@ export class Delivery implements TimeoutExtender {
 
   private async verifyCluster(endpoint: Endpoint, link: ServerLink): Promise<void> {
     // Other calls may wait for the same answer, so it cannot be cancelled.
-    const response = endpoint.identify({ timeoutMs: VERIFY_TIMEOUT_MS });
+    const response = endpoint.requestClusterId({ timeoutMs: VERIFY_TIMEOUT_MS });
     const { signal } = this.limits;
     const timeoutMs = this.idleLimitMs();
-    const sender = await orTimeout(this.servers.world, timeoutMs, response, signal);
-    if (sender === undefined) {
+    const cluster = await orTimeout(this.servers.world, timeoutMs, response, signal);
+    if (cluster === undefined) {
       if (signal?.aborted) throw abortedError("KV_STATUS", signal, false);
       throw new RpcTimeoutError(`KV_STATUS: no reply from ${endpoint.address}`, timeoutMs, false);
     }
     this.attemptStartedMs = this.servers.world.nowMs();
-    this.requireCluster(endpoint, link, sender);
+    this.requireCluster(endpoint, link, cluster);
   }
 
   /** Records the cluster id of a response. @throws OtherClusterError if it is not the client's cluster */
-  private requireCluster(endpoint: Endpoint, link: ServerLink, sender: Sender): void {
-    const { cluster } = sender;
+  private requireCluster(endpoint: Endpoint, link: ServerLink, cluster: number): void {
     if (cluster === 0) return;
     if (this.servers.cluster === 0) this.servers.cluster = cluster;
-    endpoint.recordSender(sender, link);
+    endpoint.recordCluster(cluster, link);
     if (cluster !== this.servers.cluster) throw new OtherClusterError();
   }
 

@@ -1,8 +1,9 @@
 import { formatAddress, type HostPort, parseAddress } from "../../../oncrpc/address.ts";
 import type { CallOptions } from "../../../oncrpc/procedure.ts";
-import { KV_STATUS, type KvHeader } from "../../gen/kv.ts";
+import { KV_STATUS } from "../../gen/kv.ts";
 import { FIRST_CALL_ROUND_TRIPS } from "../../platform/liveness/timeouts.ts";
 import type { Silence } from "../../platform/liveness/watched-link.ts";
+import { isForwarded } from "../../protocol/procedures.ts";
 import { ArgumentError } from "../arguments/argument-error.ts";
 import { kindOf } from "../arguments/key-value-bytes.ts";
 import type { ClientWorld, ServerLink } from "../client-world.ts";
@@ -10,9 +11,7 @@ import type { ClientWorld, ServerLink } from "../client-world.ts";
 /** A server that has completed no call for this long, while callers gave up on it, is stalled. */
 const STALLED_MS = 500;
 const DRAIN_CHECK_MS = 250;
-
-/** The ids of the cluster and the server that sent a response. */
-export type Sender = Pick<KvHeader, "cluster" | "server">;
+const SERVER_ID_TIMEOUT_MS = 60_000;
 
 /** One server of the cluster, and the connection to it. */
 export class Endpoint {
@@ -23,15 +22,15 @@ export class Endpoint {
     sentMs: Number.NEGATIVE_INFINITY,
     answeredMs: Number.NEGATIVE_INFINITY,
   };
-  /** The server's id in the responses on the current connection. It is 0 before the first response, and for a gateway. */
-  serverId = 0;
+  /** The id of the server on the current connection, once it is known. A gateway's id is 0. */
+  serverId: number | undefined;
   /** Called when the current connection is silent and has been pinged. */
   onSilence: (silence: Silence) => void = () => {};
   /** The cluster id in the responses on the current connection, or 0 before the first response. */
   private verifiedCluster = 0;
   /** The send time of the first call that was cancelled since the server last completed a call. */
   private stalledSinceMs = Number.NEGATIVE_INFINITY;
-  private identityRequest: Promise<Sender> | undefined;
+  private clusterIdRequest: Promise<number> | undefined;
   private readonly server: HostPort;
   private readonly world: ClientWorld;
   private client: ServerLink | undefined;
@@ -79,19 +78,25 @@ export class Endpoint {
     return this.verifiedCluster === cluster && this.client?.connected === true;
   }
 
-  /** Records the sender of a response on `link`, unless that link has been replaced. */
-  recordSender({ cluster, server }: Sender, link: ServerLink): void {
-    if (link !== this.client) return;
-    this.verifiedCluster = cluster;
-    this.serverId = server;
+  /** Records the cluster id of a response on `link`, unless that link has been replaced. */
+  recordCluster(cluster: number, link: ServerLink): void {
+    if (link === this.client) this.verifiedCluster = cluster;
   }
 
-  /** Requests the server's ids. The cluster id is 0 if no cluster has formed yet. Rejects with RpcError. */
-  identify(options: CallOptions): Promise<Sender> {
-    this.identityRequest ??= this.fetchIdentity(options).finally(() => {
-      this.identityRequest = undefined;
+  /** Records the server id in a response on `link`. A forwarded call returns the leader's id, so KV_STATUS corrects it. */
+  recordServerId(serverId: number, proc: number, link: ServerLink): void {
+    if (link !== this.client) return;
+    this.serverId = serverId;
+    if (serverId !== 0 && isForwarded(proc))
+      this.requestClusterId({ timeoutMs: SERVER_ID_TIMEOUT_MS }).catch(() => {});
+  }
+
+  /** Requests the server's cluster id, which is 0 if no cluster has formed yet. Rejects with RpcError. */
+  requestClusterId(options: CallOptions): Promise<number> {
+    this.clusterIdRequest ??= this.fetchClusterId(options).finally(() => {
+      this.clusterIdRequest = undefined;
     });
-    return this.identityRequest;
+    return this.clusterIdRequest;
   }
 
   /** The DNS lookup that connecting is waiting for, if any. */
@@ -113,7 +118,7 @@ export class Endpoint {
     if (this.isClosed || link !== this.client || link.peer === undefined || !this.hasSeveralServers) return;
     this.world.names?.avoidAddress(link.peer);
     this.client = undefined;
-    this.identityRequest = undefined;
+    this.clusterIdRequest = undefined;
     this.draining.add(link);
     const stop = this.world.every(DRAIN_CHECK_MS, () => {
       if (link.callsInFlight > 0) return;
@@ -132,7 +137,7 @@ export class Endpoint {
   private openLink(): ServerLink {
     const onConnect = (): void => {
       this.verifiedCluster = 0;
-      this.serverId = 0;
+      this.serverId = undefined;
     };
     const link = this.world.link(this.server, onConnect, (silence) => {
       if (link === this.client) this.onSilence(silence);
@@ -140,9 +145,11 @@ export class Endpoint {
     return link;
   }
 
-  private async fetchIdentity(options: CallOptions): Promise<Sender> {
-    const { header } = await this.rpc.call(KV_STATUS, undefined, options);
-    return header;
+  private async fetchClusterId(options: CallOptions): Promise<number> {
+    const { rpc } = this;
+    const { header } = await rpc.call(KV_STATUS, undefined, options);
+    this.recordServerId(header.server, KV_STATUS.proc, rpc);
+    return header.cluster;
   }
 }
 

@@ -21,7 +21,7 @@ interface InquiredServers {
  */
 export async function inquire(servers: InquiredServers, silent: Endpoint, silence: Silence): Promise<void> {
   const { world, endpoints } = servers;
-  const { serverId } = silent;
+  const { serverId = 0 } = silent;
   if (serverId === 0 || endpoints.length === 1) return;
   const poll = async (other: Endpoint): Promise<void> => {
     while (silence.lasts()) {

@@ -146,6 +146,7 @@ for (const role of ["leader", "follower"]) {
     const servers = [...new Set([lost, ...cluster.servers])].map(({ address }) => address);
     const kv = cluster.kvClient(cluster.random, { servers });
     await cluster.complete(kv.put("key", "before"), "the first put");
+    await cluster.advance(50);
     lost.pause();
     await cluster.complete(kv.put("key", "after"), "the second put", 500);
   });
