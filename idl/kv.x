@@ -27,7 +27,7 @@
  *                        KV_STORAGE (the data directory), KV_ROUND_TRIPS, KV_MEMBERS, KV_CHANGE_MEMBERS, KV_MOVE_LEADER
  *     Limits             KV_COMPACT, KV_SETTINGS, KV_CHANGE_SETTINGS
  *     Snapshots          KV_SNAPSHOT_OPEN, KV_SNAPSHOT_READ, KV_SNAPSHOT_HISTORY
- *     Permissions        KV_ACCESS, KV_CHANGE_ACCESS, KV_WHOAMI
+ *     Permissions        KV_ACCESS, KV_CHANGE_ACCESS, KV_WHOAMI, KV_CREATE_SECRET (only for servers)
  */
 
 const KV_KEY_MAX = 4096;            /* bytes in a key; a key has at least 1 */
@@ -1329,6 +1329,29 @@ struct kv_whoami_res {
     kv_whoami_result result;
 };
 
+/*
+ * KV_CREATE_SECRET stores the cluster's secret, unless it has one. Servers derive the session and lease of an HTTP
+ * request from this secret and the request's Idempotency-Key. Only servers make this call: a cluster with permissions
+ * denies it to every client, and a cluster without permissions returns KV_INVALID.
+ */
+const KV_SECRET_SIZE = 32;
+
+struct kv_create_secret_args {
+    opaque secret[KV_SECRET_SIZE];
+};
+
+union kv_create_secret_result switch (kv_status status) {
+case KV_OK:
+    void;
+default:
+    string message<KV_TEXT_MAX>;
+};
+
+struct kv_create_secret_res {
+    kv_header header;
+    kv_create_secret_result result;
+};
+
 /* --- The program -------------------------------------------------------------------------------------------------- */
 
 /* Program 536890198, version 1, over TCP. KV_NULL does nothing; use it to check that a server responds. */
@@ -1369,5 +1392,6 @@ program KV_PROGRAM {
         kv_storage_res KV_STORAGE(void) = 37;
         kv_round_trips_res KV_ROUND_TRIPS(void) = 38;
         kv_list_res KV_LIST_DATA(kv_list_args) = 39;
+        kv_create_secret_res KV_CREATE_SECRET(kv_create_secret_args) = 40;
     } = 1;
 } = 0x20004B56;

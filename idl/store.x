@@ -75,7 +75,8 @@ struct store_txn {
 
 /*
  * The cluster's limits, and the ages of its revisions. Stored as the state of the session "upkeep" (the ids of client
- * sessions have eight bytes). Likewise, the session "access" holds the rights, as a kv_access_ok of kv.x.
+ * sessions have eight bytes). Likewise, the session "access" holds the rights, as a kv_access_ok of kv.x, and the
+ * session "secret" holds the bytes of KV_CREATE_SECRET.
  */
 const STORE_LIMITS_MAX = 64;
 const STORE_MARKS_MAX = 4096;

@@ -125,6 +125,7 @@ export class FakeKvServer implements Omit<KvV1Handlers, "entries" | "history" | 
   readonly calls: string[] = [];
   /** Who gives snapshots. Default: nobody. */
   snapshots: Pick<KvHandlers, "snapshotOpen" | "snapshotRead" | "snapshotHistory"> = UNFORMED;
+  readonly createSecret: KvV1Handlers["createSecret"] = (args) => callHandler(UNFORMED, "createSecret", args);
   /** Leases and locks are tried with real servers. */
   readonly leaseGrant: KvV1Handlers["leaseGrant"] = (args) => callHandler(UNFORMED, "leaseGrant", args);
   readonly leaseRenew: KvV1Handlers["leaseRenew"] = (args) => callHandler(UNFORMED, "leaseRenew", args);

@@ -24,7 +24,7 @@ export class LogOfWrites {
 
   apply(name: WriteName, args: object): AnyResult {
     const { call } = PROCEDURES[name as KvName];
-    const data = encodeCommand(call, encodeXdr(call.args as never, args));
+    const data = encodeCommand(call, encodeXdr(call.args as never, args), this.machine.access.version);
     stampCommand(data, this.nowMs);
     const index = this.machine.appliedIndex + 1;
     return applyEntry(this.machine, { index, term: 1, kind: EntryKind.COMMAND, data });

@@ -101,10 +101,14 @@ export class RealEtcd {
   }
 
   /** Starts a gateway, and waits until it listens or has ended. Later flags win over its own. */
-  async gateway(flags: readonly string[] = [], env: Record<string, string> = {}): Promise<Gateway> {
+  async gateway(
+    flags: readonly string[] = [],
+    env: Record<string, string> = {},
+    executable: string = KV_SERVER,
+  ): Promise<Gateway> {
     const port = (await freePorts(1))[0]!;
     const own = ["--engine=etcd", `--etcd=${this.urls.join()}`, `--port=${port}`];
-    const program = start([process.execPath, KV_SERVER, ...own, ...flags], { env });
+    const program = start([process.execPath, executable, ...own, ...flags], { env });
     const address = `localhost:${port}`;
     const rpc = new RpcClient(tcpTransport({ host: "127.0.0.1", port }), { timeoutMs: 90_000 });
     const kv = new KvClient({ servers: [address], timeoutMs: 60_000 });

@@ -30,6 +30,7 @@ import { OwnLeases } from "./own-leases.ts";
 import { pairWriteAnswers } from "./pair-writes.ts";
 import { partsFor } from "./reader.ts";
 import { readAnswers } from "./reads.ts";
+import { GatewaySecrets } from "./secrets.ts";
 import { transactionAnswers } from "./transactions.ts";
 import { Waits } from "./waits.ts";
 import { EtcdWatchers } from "./watchers.ts";
@@ -54,6 +55,7 @@ const IN_FLIGHT_MAX = { calls: 2_048, bytes: 64 << 20 };
 export class EtcdEngine implements KnownRights {
   readonly kv: KvHandlers;
   readonly health: EtcdHealth;
+  readonly secrets: GatewaySecrets;
   private readonly parts: ClusterParts & WriterParts;
   private readonly limits: KvLimits;
   private readonly inFlight = { calls: 0, bytes: 0 };
@@ -78,6 +80,7 @@ export class EtcdEngine implements KnownRights {
     this.parts = parts;
     this.limits = limits;
     this.health = new EtcdHealth(parts, options.onEvent);
+    this.secrets = new GatewaySecrets(parts);
     const answers: EtcdAnswers<RefusableName> = {
       ...readAnswers(parts, limits),
       ...pairWriteAnswers(parts),
@@ -88,6 +91,7 @@ export class EtcdEngine implements KnownRights {
       ...etcdAccessAnswers(parts),
       ...clusterAnswers(parts),
       ...LEFT_TO_ETCD,
+      createSecret: async () => refusal(KvStatus.KV_INVALID, "a gateway creates its secret itself"),
       watch: (args, call, context) => watchers.watch(args, call, context),
     };
     this.kv = {

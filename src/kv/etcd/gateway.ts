@@ -39,7 +39,7 @@ export class EtcdGateway {
       certificateAlarms: () => port.certificateAlarms,
     });
     const gateway = { address: options.advertise, read: async () => (await engine.health.read())?.message };
-    port.serve({ kv: engine.kv, rights: engine, gateway });
+    port.serve({ kv: engine.kv, rights: engine, secrets: engine.secrets, gateway });
     this.port = port;
     this.engine = engine;
   }

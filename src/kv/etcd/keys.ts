@@ -19,6 +19,7 @@ const ZERO = Buffer.of(0);
 export const NO_KEY: Uint8Array = new Uint8Array(0);
 export const ACCESS_KEY: Buffer = Buffer.from(`${PREFIX}access`);
 export const PROGRESS_KEY: Buffer = Buffer.from(`${PREFIX}progress`);
+export const SECRET_KEY: Buffer = Buffer.from(`${PREFIX}secret`);
 
 /** A key range in etcd's format. */
 export interface EtcdRange {
@@ -32,6 +33,11 @@ export interface EtcdRange {
  */
 export function uniqueRangeOfAllKeys(random: Random): EtcdRange {
   return { key: ZERO, rangeEnd: Buffer.concat([Buffer.alloc(KV_KEY_MAX, 0xff), random.bytes(16)]) };
+}
+
+/** Returns the key that records that a gateway granted a lease. See `recordGrant`. */
+export function grantKey(leaseId: string): Buffer {
+  return Buffer.from(`${PREFIX}lease/${BigInt(leaseId).toString(16).padStart(16, "0")}`);
 }
 
 export function sessionKey(session: Uint8Array): Buffer {

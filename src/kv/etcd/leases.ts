@@ -6,6 +6,9 @@ import { type EtcdAnswers, okWith } from "./answer.ts";
 import type { EtcdClient } from "./client.ts";
 import { Refused, timedOut, unless } from "./errors.ts";
 import { type EtcdCall, withTimeoutSignal } from "./etcd-call.ts";
+import { recordGrant } from "./grant-records.ts";
+import { isReserved } from "./keys.ts";
+import { LeasePermissions } from "./lease-permissions.ts";
 import { isOwnLease, ttlSeconds } from "./own-leases.ts";
 import { LEASE_GRANT, LEASE_KEEP_ALIVE, LEASE_LEASES, LEASE_REVOKE, LEASE_TIME_TO_LIVE } from "./protocol.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";
@@ -58,14 +61,19 @@ export function keepAlive(etcd: EtcdClient, call: EtcdCall, ids: readonly string
 export function etcdLeaseAnswers(
   parts: EtcdParts,
 ): EtcdAnswers<"leaseGrant" | "leaseRenew" | "leaseRevoke" | "leases"> {
-  const { etcd } = parts;
+  const { etcd, rights } = parts;
+  const permissions = new LeasePermissions(parts);
   return {
-    async leaseGrant({ lease, ttlMs }, call) {
+    async leaseGrant({ lease, ttlMs }, call, context) {
       const id = leaseIdOf(lease);
       await confirmRights(parts, call);
       for (;;) {
         const granting = etcd.ask(call, "repeatable", LEASE_GRANT, { id, ttl: ttlSeconds(ttlMs) });
-        if ((await granting.catch(unless("LEASE_EXISTS"))) !== undefined) return { status: KvStatus.KV_OK };
+        if ((await granting.catch(unless("LEASE_EXISTS"))) !== undefined) {
+          if (!rights.access.isOpen) await recordGrant(etcd, call, id);
+          return { status: KvStatus.KV_OK };
+        }
+        if (permissions.isRestricted(context)) await permissions.require("renew", [id], call, context);
         const [hasMs = 0] = await keepAlive(etcd, call, [id]);
         if (hasMs >= ttlMs) return { status: KvStatus.KV_OK };
         if (hasMs > 0)
@@ -75,11 +83,12 @@ export function etcdLeaseAnswers(
           );
       }
     },
-    async leaseRenew({ leases }, call) {
-      await confirmRights(parts, call);
-      return okWith({ ttlMs: await keepAlive(etcd, call, leases.map(leaseIdOf)) });
+    async leaseRenew({ leases }, call, context) {
+      const ids = leases.map(leaseIdOf);
+      await permissions.require("renew", ids, call, context);
+      return okWith({ ttlMs: await keepAlive(etcd, call, ids) });
     },
-    async leaseRevoke({ leases, onlyLate }, call) {
+    async leaseRevoke({ leases, onlyLate }, call, context) {
       await confirmRights(parts, call);
       const ok = { ended: 0, deleted: 0 };
       // etcd revokes expired leases automatically, so `onlyLate` leaves nothing to do.
@@ -87,6 +96,7 @@ export function etcdLeaseAnswers(
       // A large call may time out. Skip leases that no longer exist, so that its retry makes progress.
       const existing = ids.size <= AT_ONCE ? undefined : await allIds(etcd, call).catch(unless("DENIED"));
       const left = existing?.filter((id) => ids.has(id)) ?? [...ids];
+      if (permissions.isRestricted(context)) await permissions.require("change", left, call, context);
       await mapInBatches(left, async (id) => {
         const { keys } = await stateOf(etcd, call, id);
         if (
@@ -155,6 +165,6 @@ export async function stateOf(
     lease: leaseNameOf(BigInt(id)),
     ttlMs: millisecondsOf(grantedTtl),
     leftMs: millisecondsOf(ttl),
-    keys: keys.length,
+    keys: keys.filter((key) => !isReserved(key)).length,
   };
 }

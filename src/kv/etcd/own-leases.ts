@@ -3,6 +3,7 @@ import type { Random } from "../platform/ports.ts";
 import type { EtcdClient } from "./client.ts";
 import { unless } from "./errors.ts";
 import type { EtcdCall } from "./etcd-call.ts";
+import { recordGrant } from "./grant-records.ts";
 import { LEASE_GRANT, LEASE_REVOKE, LEASE_TIME_TO_LIVE } from "./protocol.ts";
 
 /**
@@ -40,6 +41,7 @@ export class OwnLeases {
         readonly id: Promise<string>;
         readonly sinceMs: number;
         readonly sinceDayMs: number;
+        readonly isRecorded: boolean;
         readonly sessions: Set<string>;
       }
     | undefined;
@@ -62,8 +64,11 @@ export class OwnLeases {
     this.etcd.ask(this.etcd.newCall(), "repeatable", LEASE_REVOKE, { id }).catch(() => {});
   }
 
-  /** Returns a shared lease for a session record. The lease lasts well beyond KV_SESSION_MIN_MS from now. */
-  forSession(recordKey: Buffer): Promise<string> {
+  /**
+   * Returns a shared lease for a session record. The lease lasts well beyond KV_SESSION_MIN_MS from now.
+   * @param isRecorded whether the lease's grant must be recorded, which `GatewaySecrets` needs in a store with permissions
+   */
+  forSession(recordKey: Buffer, isRecorded: boolean = false): Promise<string> {
     const { clock } = this.etcd;
     const sinceMs = clock.nowMs();
     const sinceDayMs = clock.timeOfDayMs();
@@ -71,12 +76,13 @@ export class OwnLeases {
     // Check both clocks: the monotonic clock stops while the machine sleeps, and the wall clock can be set back.
     if (
       current === undefined ||
+      current.isRecorded !== isRecorded ||
       Math.max(sinceMs - current.sinceMs, sinceDayMs - current.sinceDayMs) > USE_MS ||
       current.sessions.size >= SESSIONS_MAX
     ) {
-      const id = this.grant(this.etcd.newCall(), "sessions", 2 * KV_SESSION_MIN_MS);
+      const id = this.grantForSessions(isRecorded);
       id.catch(() => this.forget(id));
-      current = { id, sinceMs, sinceDayMs, sessions: new Set() };
+      current = { id, sinceMs, sinceDayMs, isRecorded, sessions: new Set() };
       this.current = current;
     }
     current.sessions.add(recordKey.toString());
@@ -88,6 +94,13 @@ export class OwnLeases {
     const { grantedTtl } = await this.etcd.ask(call, "repeatable", LEASE_TIME_TO_LIVE, { id: await lease });
     if (grantedTtl === "0") this.forget(lease);
     return grantedTtl === "0";
+  }
+
+  private async grantForSessions(isRecorded: boolean): Promise<string> {
+    const call = this.etcd.newCall();
+    const id = await this.grant(call, "sessions", 2 * KV_SESSION_MIN_MS);
+    if (isRecorded) await recordGrant(this.etcd, call, id);
+    return id;
   }
 
   private forget(lease: Promise<string>): void {

@@ -19,13 +19,14 @@ import { Draft, type Drafted, SAME_LEASE, TransactionRefusal } from "../protocol
 import { toLatin1 } from "../protocol/model/latin1.ts";
 import { runOperations, withRevision } from "../protocol/model/operations.ts";
 import { refusal } from "../protocol/refusal.ts";
-import { numberedKey, sparesLocks } from "../protocol/transaction.ts";
+import { leasesAttachedBy, numberedKey, sparesLocks } from "../protocol/transaction.ts";
 import { type EtcdAnswers, okWith } from "./answer.ts";
 import { BulkDeletions, spanToEmpty } from "./bulk-deletion.ts";
 import { Counters } from "./counters.ts";
 import { hasCode, Refused } from "./errors.ts";
 import { FetchedStore } from "./fetched-store.ts";
 import { counterKey, rangesOf, requireOrdinary } from "./keys.ts";
+import { LeasePermissions } from "./lease-permissions.ts";
 import { leaseIdOf } from "./leases.ts";
 import { dataPage, holderOfAny } from "./lock-entries.ts";
 import { isOwnLease } from "./own-leases.ts";
@@ -47,9 +48,15 @@ import { type EtcdWrite, type WriteNotes, WriteOnce, type WritePlan, type Writer
  */
 export function transactionAnswers(parts: WriterParts): EtcdAnswers<"txn"> {
   const deletions = new BulkDeletions(parts.etcd.clock);
+  const permissions = new LeasePermissions(parts);
   return {
-    txn: (args, call, context) =>
-      new WriteOnce(parts, args, call, context, transactionOf(args.branches, deletions)).run(),
+    async txn(args, call, context) {
+      const write = new WriteOnce(parts, args, call, context, transactionOf(args.branches, deletions));
+      const leases = leasesAttachedBy(args);
+      if (leases.length > 0 && permissions.isRestricted(context))
+        await permissions.require("change", leases.map(leaseIdOf), call, context);
+      return write.run();
+    },
   };
 }
 

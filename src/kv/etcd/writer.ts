@@ -170,7 +170,7 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
     const success = [...plan.ops];
     const { epoch } = rights;
     const failure = rights.questions.map((range) => ({ range }));
-    const lease = key && leases.forSession(key);
+    const lease = key && leases.forSession(key, !rights.access.isOpen);
     if (key !== undefined) {
       const value = encodeXdr(gatewayWriteCodec, {
         sequence,

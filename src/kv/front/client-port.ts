@@ -22,6 +22,7 @@ import type { Network } from "../platform/ports.ts";
 import type { KvLimits } from "../protocol/arguments.ts";
 import { callHandler, handlersFrom, kvService } from "../protocol/handlers.ts";
 import { nameOf } from "../protocol/procedures.ts";
+import { statusText } from "../protocol/refusal.ts";
 import type { PortEvent } from "./events.ts";
 import { Fairness } from "./fairness/fairness.ts";
 import { following, type Guard, guarded, observed, withHandlers } from "./guard.ts";
@@ -34,6 +35,7 @@ import { TimeSpent } from "./monitor/time-spent.ts";
 import { connectionsWithin, openFilesLimit } from "./open-files.ts";
 import { busyMs, realClock } from "./real-ports.ts";
 import { type KnownRights, withRights } from "./rights-guard.ts";
+import type { SecretOutcome, SecretSource } from "./secret-source.ts";
 import { type CertificateOptions, ServerCertificates } from "./server-certificates.ts";
 import { tcpNetwork } from "./tcp-network.ts";
 
@@ -44,6 +46,8 @@ const IDLE_TIMEOUT_MS = 600_000;
 export interface KvEngine extends MonitoredEngine {
   /** The cluster's permissions, or null before the server joins a cluster. It then serves no call that needs them. */
   readonly rights: KnownRights | null;
+  /** Undefined before the server joins a cluster. */
+  readonly secrets?: SecretSource | undefined;
 }
 
 /** A server's measurements and recent log lines. Collection starts before the server opens its data. */
@@ -240,6 +244,15 @@ export class ClientPort {
       from = result.ok.next;
     }
     return found;
+  }
+
+  /** See `SecretSource`. Only a cluster with permissions needs a secret, because others do not keep users apart. */
+  async secretFor(publicSession: Uint8Array): Promise<SecretOutcome> {
+    const { rights, secrets } = this.engine;
+    // This server may not have received the first grant yet.
+    if (rights === null || secrets === undefined || (rights.access.isOpen && !(await rights.catchUp())))
+      return { kind: "unavailable", message: statusText(KvStatus.KV_UNAVAILABLE) };
+    return rights.access.isOpen ? { kind: "none" } : secrets.secretFor(publicSession);
   }
 
   /** Stops accepting calls, and finishes the calls in flight. */

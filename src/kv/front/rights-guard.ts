@@ -15,7 +15,7 @@ import {
 } from "../gen/kv.ts";
 import { holderOf } from "../platform/certs/certificate.ts";
 import { conditionOf, withoutCondition } from "../protocol/access-condition.ts";
-import type { AnyHandler } from "../protocol/handlers.ts";
+import type { AnyHandler, KvContext } from "../protocol/handlers.ts";
 import { type Access, type Names, RIGHTS_CHANGED } from "../protocol/model/access.ts";
 import { type KvProcedure, nameOf, PROCEDURES, type Touched } from "../protocol/procedures.ts";
 import { refusal, statusOfAnswer } from "../protocol/refusal.ts";
@@ -203,7 +203,8 @@ async function lockOut(
   return { header: member.header, result: refusal(KvStatus.KV_INVALID, message) };
 }
 
-function namesOf({ tls }: CallContext): Names {
+/** Returns the user and groups in the caller's certificate. */
+export function namesOf({ tls }: Pick<KvContext, "tls">): Names {
   const certificate = tls?.peerCertificate;
   if (certificate === undefined) return NOBODY;
   const found = NAMES.get(certificate) ?? namesIn(certificate);

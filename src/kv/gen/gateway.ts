@@ -6,6 +6,9 @@
  *     number/XX       in decimal, the last number given to a numbered key or lock whose name has this hash
  *     priority/HEX    empty, bound to a short lease; a starved write has claimed the keys with this CRC-32
  *     access          the rights, a kv_access_ok of kv.x; its version is the key's mod_revision
+ *     lease/HEX       empty, bound to the lease with this id; a gateway granted it while the store had
+ *     permissions
+ *     secret          random bytes, from which the session and lease for an Idempotency-Key are derived
  *     progress        empty; written so that a watch passes the revisions that a gRPC proxy's namespace hides
  */
 

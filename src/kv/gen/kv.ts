@@ -33,7 +33,7 @@
  *                        KV_MOVE_LEADER
  *     Limits             KV_COMPACT, KV_SETTINGS, KV_CHANGE_SETTINGS
  *     Snapshots          KV_SNAPSHOT_OPEN, KV_SNAPSHOT_READ, KV_SNAPSHOT_HISTORY
- *     Permissions        KV_ACCESS, KV_CHANGE_ACCESS, KV_WHOAMI
+ *     Permissions        KV_ACCESS, KV_CHANGE_ACCESS, KV_WHOAMI, KV_CREATE_SECRET (only for servers)
  */
 
 import type {
@@ -4094,6 +4094,68 @@ export const kvWhoamiResCodec: Codec<KvWhoamiRes> = {
   },
 };
 
+/**
+ * KV_CREATE_SECRET stores the cluster's secret, unless it has one. Servers derive the session and lease of an
+ * HTTP
+ * request from this secret and the request's Idempotency-Key. Only servers make this call: a cluster with
+ * permissions
+ * denies it to every client, and a cluster without permissions returns KV_INVALID.
+ */
+export const KV_SECRET_SIZE = 32;
+
+/** struct kv_create_secret_args */
+export interface KvCreateSecretArgs {
+  readonly secret: Uint8Array;
+}
+export const kvCreateSecretArgsCodec: Codec<KvCreateSecretArgs> = {
+  encode(writer, value) {
+    writer.fixedOpaque(value.secret, KV_SECRET_SIZE, "kv_create_secret_args.secret");
+  },
+  decode(reader) {
+    return { secret: reader.fixedOpaque(KV_SECRET_SIZE, "kv_create_secret_args.secret") };
+  },
+};
+
+/** union kv_create_secret_result */
+export type KvCreateSecretResult =
+  | { readonly status: typeof KvStatus.KV_OK }
+  | { readonly status: Exclude<KvStatus, typeof KvStatus.KV_OK>; readonly message: string };
+export const kvCreateSecretResultCodec: Codec<KvCreateSecretResult> = {
+  encode(writer, value) {
+    kvStatusCodec.encode(writer, value.status);
+    switch (value.status) {
+      case KvStatus.KV_OK:
+        break;
+      default:
+        writer.string(value.message, KV_TEXT_MAX, "kv_create_secret_result.message");
+    }
+  },
+  decode(reader) {
+    const status = kvStatusCodec.decode(reader);
+    switch (status) {
+      case KvStatus.KV_OK:
+        return { status };
+      default:
+        return { status, message: reader.string(KV_TEXT_MAX, "kv_create_secret_result.message") };
+    }
+  },
+};
+
+/** struct kv_create_secret_res */
+export interface KvCreateSecretRes {
+  readonly header: KvHeader;
+  readonly result: KvCreateSecretResult;
+}
+export const kvCreateSecretResCodec: Codec<KvCreateSecretRes> = {
+  encode(writer, value) {
+    kvHeaderCodec.encode(writer, value.header);
+    kvCreateSecretResultCodec.encode(writer, value.result);
+  },
+  decode(reader) {
+    return { header: kvHeaderCodec.decode(reader), result: kvCreateSecretResultCodec.decode(reader) };
+  },
+};
+
 /** Program 536890198, version 1, over TCP. KV_NULL does nothing; use it to check that a server responds. */
 export const KV_PROGRAM = 0x20004b56;
 export const KV_V1 = 1;
@@ -4413,6 +4475,15 @@ export const KV_LIST_DATA: Procedure<KvListArgs, KvListRes> = {
   result: kvListResCodec,
 };
 
+export const KV_CREATE_SECRET: Procedure<KvCreateSecretArgs, KvCreateSecretRes> = {
+  name: "KV_CREATE_SECRET",
+  prog: KV_PROGRAM,
+  vers: KV_V1,
+  proc: 40,
+  args: kvCreateSecretArgsCodec,
+  result: kvCreateSecretResCodec,
+};
+
 /** Calls version KV_V1 of KV_PROGRAM. */
 export class KvV1Client {
   readonly #caller: RpcCaller;
@@ -4560,6 +4631,10 @@ export class KvV1Client {
   listData(args: KvListArgs, options?: CallOptions): Promise<KvListRes> {
     return this.#caller.call(KV_LIST_DATA, args, options);
   }
+
+  createSecret(args: KvCreateSecretArgs, options?: CallOptions): Promise<KvCreateSecretRes> {
+    return this.#caller.call(KV_CREATE_SECRET, args, options);
+  }
 }
 
 /** What a server of version KV_V1 of KV_PROGRAM answers. */
@@ -4617,6 +4692,10 @@ export interface KvV1Handlers {
   storage(context: CallContext): KvStorageRes | Promise<KvStorageRes>;
   roundTrips(context: CallContext): KvRoundTripsRes | Promise<KvRoundTripsRes>;
   listData(args: KvListArgs, context: CallContext): KvListRes | Promise<KvListRes>;
+  createSecret(
+    args: KvCreateSecretArgs,
+    context: CallContext,
+  ): KvCreateSecretRes | Promise<KvCreateSecretRes>;
 }
 
 /**
@@ -4669,6 +4748,7 @@ export function kvV1Service(handlers: Partial<KvV1Handlers>): RpcService {
       dispatch(KV_STORAGE, "storage", (_args, context) => handlers.storage!(context)),
       dispatch(KV_ROUND_TRIPS, "roundTrips", (_args, context) => handlers.roundTrips!(context)),
       dispatch(KV_LIST_DATA, "listData", (args, context) => handlers.listData!(args, context)),
+      dispatch(KV_CREATE_SECRET, "createSecret", (args, context) => handlers.createSecret!(args, context)),
     ]),
   };
 }

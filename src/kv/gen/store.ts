@@ -184,7 +184,9 @@ export const storeTxnCodec: Codec<StoreTxn> = {
 /**
  * The cluster's limits, and the ages of its revisions. Stored as the state of the session "upkeep" (the ids
  * of client
- * sessions have eight bytes). Likewise, the session "access" holds the rights, as a kv_access_ok of kv.x.
+ * sessions have eight bytes). Likewise, the session "access" holds the rights, as a kv_access_ok of kv.x, and
+ * the
+ * session "secret" holds the bytes of KV_CREATE_SECRET.
  */
 export const STORE_LIMITS_MAX = 64;
 export const STORE_MARKS_MAX = 4096;

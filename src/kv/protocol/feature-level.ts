@@ -15,7 +15,7 @@ import { KvStatus } from "../gen/kv.ts";
  *     8   certificate revocation, stored as denials that do not turn on access control (`model/access.ts`)
  *     9   a put keeps the lease of its key (KV_OP_PUT_KEEP_LEASE)
  *    10   preferred leaders (KV_PREFERRED_LEADER), and RAFT_READ_INDEX_IN_TERM
- *    11   a range deletion spares lock entries (KV_SPARE_LOCKS)
+ *    11   a range deletion spares lock entries (KV_SPARE_LOCKS); the cluster has a secret (KV_CREATE_SECRET)
  *
  * To add a feature, raise `FEATURE_LEVEL`, add a line here, and set `since` on the procedures that need it. A cluster
  * moves to a level when one of its features is first requested, provided that every member supports the level
@@ -34,10 +34,12 @@ export const REVOCATION_LEVEL = 8;
 export const KEEP_LEASE_LEVEL = 9;
 export const SITES_LEVEL = 10;
 export const SPARE_LOCKS_LEVEL = 11;
+export const SECRET_LEVEL = 11;
 
 /**
  * Returns the status of a write that needs a level which some member does not support. Clients have a fallback for
  * KV_SPARE_LOCKS, so they get the same status as from an older server, instead of a status that makes them retry.
+ * Servers rely on that status for KV_CREATE_SECRET, which has the same level.
  */
 export function statusBelowLevel(level: number): typeof KvStatus.KV_INVALID | typeof KvStatus.KV_UNAVAILABLE {
   return level === SPARE_LOCKS_LEVEL ? KvStatus.KV_INVALID : KvStatus.KV_UNAVAILABLE;

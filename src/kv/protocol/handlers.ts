@@ -8,6 +8,8 @@ import { type ArgsOf, type KvName, NAMES, PROCEDURES, type ResOf } from "./proce
  * The call context that an engine's handler receives. A write appends `argBytes`, its encoded arguments, to the log.
  */
 export interface KvContext extends Pick<CallContext, "peer" | "onGone" | "argBytes"> {
+  /** The caller's TLS session. It is omitted for a forwarded call, and for a server's own call. */
+  readonly tls?: CallContext["tls"];
   /**
    * The version of the permissions against which a forwarding server authorized the call (see `Command`). It is omitted
    * if this server received and authorized the call itself.

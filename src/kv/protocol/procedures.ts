@@ -14,6 +14,7 @@ import {
   KV_CHANGE_MEMBERS,
   KV_CHANGE_SETTINGS,
   KV_COMPACT,
+  KV_CREATE_SECRET,
   KV_DELETE,
   KV_ENTRIES,
   KV_GET,
@@ -66,6 +67,7 @@ import {
   COMPACTION_LEVEL,
   LEASE_LEVEL,
   REVOCATION_LEVEL,
+  SECRET_LEVEL,
   SITES_LEVEL,
   TRANSACTION_LEVEL,
 } from "./feature-level.ts";
@@ -98,6 +100,7 @@ export type WriteName =
   | "compact"
   | "changeSettings"
   | "changeAccess"
+  | "createSecret"
   | "leaseGrant"
   | "leaseRenew"
   | "leaseRevoke"
@@ -204,6 +207,7 @@ const readsAll = (): Touched => ({ reads: [{ start: EMPTY, end: EMPTY }] });
 const writesKey = (args: Keyed): Touched => ({ writes: [oneKey(args)] });
 const forWriters = (): Touched => ({ forWriters: true });
 const cluster = (): Touched => ({ cluster: true });
+const deniedToClients = (): Touched => ({});
 
 const ifEager = (_args: unknown, isEager: boolean): boolean => isEager;
 const waitMs = ({ waitMs }: { readonly waitMs: number }): number => Math.min(waitMs, KV_WAIT_MAX_MS);
@@ -379,7 +383,8 @@ export const PROCEDURES: {
     adds: addsToStore,
     problem: unfitTransaction,
   },
-  // A lease has no recorded owner: any writer who knows its id can renew or revoke it.
+  // A lease has no recorded owner: any writer who knows its id can renew or revoke it. A gateway also checks the
+  // keys of a lease that Sundial did not grant (`etcd/lease-permissions.ts`).
   leaseGrant: { call: KV_LEASE_GRANT, ...LEASE_DEFAULTS, cost: costs.none, problem: unfitGrant },
   leaseRenew: {
     call: KV_LEASE_RENEW,
@@ -423,6 +428,14 @@ export const PROCEDURES: {
     sinceWith: ({ granted, revoked }) =>
       [...granted, ...revoked].some(isRevocation) ? REVOCATION_LEVEL : undefined,
     problem: unfitRights,
+  },
+  createSecret: {
+    call: KV_CREATE_SECRET,
+    route: "log",
+    touches: deniedToClients,
+    again: "sameEnd",
+    cost: costs.none,
+    since: SECRET_LEVEL,
   },
   whoami: {
     call: KV_WHOAMI,

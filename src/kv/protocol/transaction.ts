@@ -201,3 +201,11 @@ export function levelOfTransaction({ branches }: KvTxnArgs): number | undefined 
   }
   return level;
 }
+
+/** Returns the leases to which any branch attaches a key. */
+export function leasesAttachedBy({ branches }: KvTxnArgs): Uint8Array[] {
+  const leases: Uint8Array[] = [];
+  for (const { ops } of branches)
+    for (const { lease } of ops) if (lease.some((byte) => byte !== 0)) leases.push(lease);
+  return leases;
+}

@@ -69,6 +69,7 @@ const CALLS: { readonly [N in KvName]: ArgsOf<N> } = {
   lockWait: { place: KEY, waitMs: 0 },
   access: { consistency },
   changeAccess: { granted: [], revoked: [] },
+  createSecret: { secret: new Uint8Array(32) },
   metrics: undefined,
   journal: undefined,
   storage: undefined,
@@ -77,7 +78,9 @@ const CALLS: { readonly [N in KvName]: ArgsOf<N> } = {
   history: { key: KEY, limit: 0, revision: 0, consistency },
   whoami: { consistency },
 };
-const ANSWERED_AS_THEY_ARE = (Object.keys(PROCEDURES) as KvName[]).filter((name) => name !== "whoami");
+const ANSWERED_AS_THEY_ARE = (Object.keys(PROCEDURES) as KvName[]).filter(
+  (name) => name !== "whoami" && name !== "createSecret",
+);
 /** These reveal no keys and change nothing. */
 const OPEN: readonly KvName[] = [
   "null",
@@ -161,6 +164,11 @@ test("an administrator may call every procedure, and without any rights everybod
     for (const name of ANSWERED_AS_THEY_ARE) assert.is(await bench.call(name, ANN), "answered", name);
   assert.is(await new Bench().call("put", NOBODY), "answered");
   assert.is(await new Bench().call("changeAccess", NOBODY), undefined);
+});
+
+test("not even an administrator may choose the cluster's secret", async () => {
+  const bench = new Bench(granted("user:ann", KV_MAY_ADMINISTER));
+  for (const context of [ANN, NOBODY]) assert.is(await bench.call("createSecret", context), undefined);
 });
 
 test("a conditional change reaches the engine only at its version, even if the server was behind", async () => {

@@ -89,6 +89,7 @@ export const STARTED: Readonly<Record<string, readonly string[]>> = {
     TOOLKIT,
   ],
   "test/system/released/replacement.test.ts": [KV_SERVER],
+  "test/system/released/secret.test.ts": [KV_SERVER],
   "test/system/released/types.test.ts": [
     "src/kv/index.ts",
     "src/xdr/index.ts",
@@ -112,6 +113,7 @@ export const STARTED: Readonly<Record<string, readonly string[]>> = {
   "test/support/real-server.ts": [KV_SERVER],
   "test/support/rpcbind-programs.ts": [RPCBIND, RPCINFO],
   "test/support/shell.ts": [KV_SERVER, KV_CLIENT],
+  "test/support/tenants.ts": [KV_CLIENT],
   "test/system/tools/libraries.test.ts": [KV_SERVER, KV_CLIENT, "src/kv/index.ts", TOOLKIT],
   "test/system/tools/toolkit-package.test.ts": ["src/cli/rpcgen-ts/program.ts", "src/xdr/index.ts", TOOLKIT],
 };

@@ -28,7 +28,7 @@
 //                        KV_STORAGE (the data directory), KV_ROUND_TRIPS, KV_MEMBERS, KV_CHANGE_MEMBERS, KV_MOVE_LEADER
 //     Limits             KV_COMPACT, KV_SETTINGS, KV_CHANGE_SETTINGS
 //     Snapshots          KV_SNAPSHOT_OPEN, KV_SNAPSHOT_READ, KV_SNAPSHOT_HISTORY
-//     Permissions        KV_ACCESS, KV_CHANGE_ACCESS, KV_WHOAMI
+//     Permissions        KV_ACCESS, KV_CHANGE_ACCESS, KV_WHOAMI, KV_CREATE_SECRET (only for servers)
 
 package kv
 
@@ -4034,6 +4034,64 @@ func WriteKvWhoamiRes(w *xdr.Writer, v KvWhoamiRes) {
 	WriteKvWhoamiResult(w, v.Result)
 }
 
+// KV_CREATE_SECRET stores the cluster's secret, unless it has one. Servers derive the session and lease of an HTTP
+// request from this secret and the request's Idempotency-Key. Only servers make this call: a cluster with permissions
+// denies it to every client, and a cluster without permissions returns KV_INVALID.
+const KV_SECRET_SIZE = 32
+
+type KvCreateSecretArgs struct {
+	Secret [KV_SECRET_SIZE]byte
+}
+
+func ReadKvCreateSecretArgs(r *xdr.Reader) (v KvCreateSecretArgs) {
+	r.FixedOpaque(v.Secret[:], "kv_create_secret_args.secret")
+	return v
+}
+
+func WriteKvCreateSecretArgs(w *xdr.Writer, v KvCreateSecretArgs) {
+	w.FixedOpaque(v.Secret[:])
+}
+
+type KvCreateSecretResult struct {
+	Status  KvStatus
+	Message string
+}
+
+func ReadKvCreateSecretResult(r *xdr.Reader) (v KvCreateSecretResult) {
+	v.Status = ReadKvStatus(r)
+	switch v.Status {
+	case KV_OK:
+	default:
+		v.Message = r.Text(KV_TEXT_MAX, "kv_create_secret_result.message")
+	}
+	return v
+}
+
+func WriteKvCreateSecretResult(w *xdr.Writer, v KvCreateSecretResult) {
+	WriteKvStatus(w, v.Status)
+	switch v.Status {
+	case KV_OK:
+	default:
+		w.Text(v.Message, KV_TEXT_MAX, "kv_create_secret_result.message")
+	}
+}
+
+type KvCreateSecretRes struct {
+	Header KvHeader
+	Result KvCreateSecretResult
+}
+
+func ReadKvCreateSecretRes(r *xdr.Reader) (v KvCreateSecretRes) {
+	v.Header = ReadKvHeader(r)
+	v.Result = ReadKvCreateSecretResult(r)
+	return v
+}
+
+func WriteKvCreateSecretRes(w *xdr.Writer, v KvCreateSecretRes) {
+	WriteKvHeader(w, v.Header)
+	WriteKvCreateSecretResult(w, v.Result)
+}
+
 // Program 536890198, version 1, over TCP. KV_NULL does nothing; use it to check that a server responds.
 const KV_PROGRAM = 536890198
 const KV_V1 = 1
@@ -4246,4 +4304,10 @@ func (c KvV1Client) ListData(ctx context.Context, args KvListArgs) (KvListRes, e
 	return oncrpc.Call(ctx, c.RPC, KV_PROGRAM, KV_V1, 39, func(w *xdr.Writer) {
 		WriteKvListArgs(w, args)
 	}, ReadKvListRes)
+}
+
+func (c KvV1Client) CreateSecret(ctx context.Context, args KvCreateSecretArgs) (KvCreateSecretRes, error) {
+	return oncrpc.Call(ctx, c.RPC, KV_PROGRAM, KV_V1, 40, func(w *xdr.Writer) {
+		WriteKvCreateSecretArgs(w, args)
+	}, ReadKvCreateSecretRes)
 }

@@ -27,7 +27,7 @@ PROC_UNAVAIL for a procedure that it does not support (docs/upgrading.md).
                        KV_STORAGE (the data directory), KV_ROUND_TRIPS, KV_MEMBERS, KV_CHANGE_MEMBERS, KV_MOVE_LEADER
     Limits             KV_COMPACT, KV_SETTINGS, KV_CHANGE_SETTINGS
     Snapshots          KV_SNAPSHOT_OPEN, KV_SNAPSHOT_READ, KV_SNAPSHOT_HISTORY
-    Permissions        KV_ACCESS, KV_CHANGE_ACCESS, KV_WHOAMI
+    Permissions        KV_ACCESS, KV_CHANGE_ACCESS, KV_WHOAMI, KV_CREATE_SECRET (only for servers)
 """
 
 from __future__ import annotations
@@ -3550,6 +3550,61 @@ def write_kv_whoami_res(w: xdr.Writer, v: KvWhoamiRes) -> None:
     write_kv_whoami_result(w, v.result)
 
 
+# KV_CREATE_SECRET stores the cluster's secret, unless it has one. Servers derive the session and lease of an HTTP
+# request from this secret and the request's Idempotency-Key. Only servers make this call: a cluster with permissions
+# denies it to every client, and a cluster without permissions returns KV_INVALID.
+KV_SECRET_SIZE: Final = 32
+
+
+@dataclass(slots=True)
+class KvCreateSecretArgs:
+    secret: bytes
+
+
+def read_kv_create_secret_args(r: xdr.Reader) -> KvCreateSecretArgs:
+    return KvCreateSecretArgs(r.fixed_opaque(KV_SECRET_SIZE, "kv_create_secret_args.secret"))
+
+
+def write_kv_create_secret_args(w: xdr.Writer, v: KvCreateSecretArgs) -> None:
+    w.fixed_opaque(v.secret, KV_SECRET_SIZE, "kv_create_secret_args.secret")
+
+
+@dataclass(slots=True)
+class KvCreateSecretResult:
+    status: KvStatus
+    message: str | None = None
+
+
+def read_kv_create_secret_result(r: xdr.Reader) -> KvCreateSecretResult:
+    tag = read_kv_status(r)
+    if tag == 0:  # KV_OK
+        return KvCreateSecretResult(tag)
+    return KvCreateSecretResult(tag, message=r.string(KV_TEXT_MAX, "kv_create_secret_result.message"))
+
+
+def write_kv_create_secret_result(w: xdr.Writer, v: KvCreateSecretResult) -> None:
+    tag = v.status
+    write_kv_status(w, tag)
+    if tag == 0:  # KV_OK
+        return
+    w.string(xdr.chosen(v.message, "kv_create_secret_result.message"), KV_TEXT_MAX, "kv_create_secret_result.message")
+
+
+@dataclass(slots=True)
+class KvCreateSecretRes:
+    header: KvHeader
+    result: KvCreateSecretResult
+
+
+def read_kv_create_secret_res(r: xdr.Reader) -> KvCreateSecretRes:
+    return KvCreateSecretRes(read_kv_header(r), read_kv_create_secret_result(r))
+
+
+def write_kv_create_secret_res(w: xdr.Writer, v: KvCreateSecretRes) -> None:
+    write_kv_header(w, v.header)
+    write_kv_create_secret_result(w, v.result)
+
+
 # Program 536890198, version 1, over TCP. KV_NULL does nothing; use it to check that a server responds.
 KV_PROGRAM: Final = 536890198
 KV_V1: Final = 1
@@ -3729,3 +3784,8 @@ class KvV1Client:
         w = xdr.Writer()
         write_kv_list_args(w, args)
         return self._rpc.call(KV_PROGRAM, KV_V1, 39, w, read_kv_list_res, timeout)
+
+    def create_secret(self, args: KvCreateSecretArgs, timeout: float | None = None) -> KvCreateSecretRes:
+        w = xdr.Writer()
+        write_kv_create_secret_args(w, args)
+        return self._rpc.call(KV_PROGRAM, KV_V1, 40, w, read_kv_create_secret_res, timeout)

@@ -1,8 +1,12 @@
 import type { Procedure } from "../../../oncrpc/procedure.ts";
+import { KV_TXN, type KvTxnArgs } from "../../gen/kv.ts";
 import { nameOf, PROCEDURES, type Touched } from "../../protocol/procedures.ts";
 import { spanText } from "../../protocol/span-text.ts";
+import { leasesAttachedBy } from "../../protocol/transaction.ts";
 
 const SPANS_SHOWN = 3;
+const FOREIGN_LEASE =
+  "; on etcd, a lease that Sundial did not grant also requires permission to write its keys";
 
 /** Describes the rights that a call needs, since the server's denial carries no text. */
 export function missingRight<Args>({ proc }: Procedure<Args, unknown>, args: Args): string {
@@ -16,7 +20,9 @@ export function missingRight<Args>({ proc }: Procedure<Args, unknown>, args: Arg
   ];
   if (rights.length === 0) return "the server requires a client certificate";
   const lack = rights.length > 1 ? ", and you lack at least one of these" : "";
-  return `this requires permission to ${rights.join(" and to ")}${lack}; kv_client whoami shows your permissions, and kv_client access grants them`;
+  const usesLease =
+    forWriters === true || (proc === KV_TXN.proc && leasesAttachedBy(args as KvTxnArgs).length > 0);
+  return `this requires permission to ${rights.join(" and to ")}${lack}; kv_client whoami shows your permissions, and kv_client access grants them${usesLease ? FOREIGN_LEASE : ""}`;
 }
 
 function spansText(spans: NonNullable<Touched["reads"]>): string {

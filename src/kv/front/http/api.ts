@@ -2,7 +2,7 @@ import type { ClientPort } from "../client-port.ts";
 import { realClock } from "../real-ports.ts";
 import { type Caller, Callers } from "./callers.ts";
 import type { HttpConnection } from "./connection.ts";
-import { Idempotency } from "./idempotency.ts";
+import { answerOnce, type Idempotency, idempotencyKeyOf } from "./idempotency.ts";
 import { exceededJsonLimitAtStart } from "./json-limits.ts";
 import { MemoryBudget } from "./memory-budget.ts";
 import { RESERVED_SHARE, TOO_MANY_CONNECTIONS } from "./newest-connections.ts";
@@ -87,7 +87,7 @@ export class HttpApi implements HttpService {
       if (!route.isConditional) rejectPreconditions(headers, request.isSafe);
       const caller = callers.of(connection, route.lane ?? "keys");
       request.onEnd(caller.retain());
-      const idempotency = Idempotency.of(headers, caller);
+      const idempotencyKey = idempotencyKeyOf(headers);
       const onAccepted = request.expectsContinue ? () => request.response.writeContinue() : undefined;
       const reading = this.budget.readBody(connection.caller, request.message, route.bodyBytes ?? 0, {
         onAccepted,
@@ -96,22 +96,25 @@ export class HttpApi implements HttpService {
       const body = reading instanceof Promise ? await reading : reading;
       if (body.length > 0) request.onEnd(() => this.budget.release(connection.caller, body.length));
       releaseConnection = keepConnection(connection);
-      return await answerInLane(caller, route, {
-        kv: caller.kv,
-        idempotency,
-        name,
-        query,
-        headers,
-        body,
-        timeoutMs: callers.timeoutMs,
-        beginWait: () => {
-          endAnswering();
-          return this.beginWait(request, caller);
-        },
-        watchPages: caller.watchPages,
-        compute: caller.compute,
-        retain: caller.retain,
-      });
+      const answer = (idempotency?: Idempotency): Promise<Reply> =>
+        answerInLane(caller, route, {
+          kv: caller.kv,
+          idempotency,
+          name,
+          query,
+          headers,
+          body,
+          timeoutMs: callers.timeoutMs,
+          beginWait: () => {
+            endAnswering();
+            return this.beginWait(request, caller);
+          },
+          watchPages: caller.watchPages,
+          compute: caller.compute,
+          retain: caller.retain,
+        });
+      if (idempotencyKey === undefined || request.isSafe || route.isRepeatable) return await answer();
+      return await answerOnce(idempotencyKey, caller, callers.port, answer);
     } catch (error) {
       // The store reports its own refusals, which arrive here as a KvError.
       if (error instanceof Problem && error.code === "BUSY") callers.reportRefusal(connection);

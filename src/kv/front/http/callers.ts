@@ -47,7 +47,7 @@ function logNameOf({ address, tls }: HttpConnection): string {
 
 export class Callers {
   readonly timeoutMs: number;
-  private readonly port: ClientPort;
+  readonly port: ClientPort;
   private readonly known = new Map<string, Caller>();
   private readonly byConnection = new WeakMap<HttpConnection, Map<Lane, Caller>>();
 

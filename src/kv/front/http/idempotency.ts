@@ -1,22 +1,58 @@
-import { createHash } from "node:crypto";
+import { createHash, createHmac } from "node:crypto";
 import type { IncomingHttpHeaders } from "node:http";
 import { SessionPool } from "../../client/calls/session-pool.ts";
 import { KvError } from "../../client/errors.ts";
 import { KvField, KvRelation } from "../../gen/kv.ts";
+import type { SecretSource } from "../secret-source.ts";
 import type { Caller } from "./callers.ts";
-import { invalid } from "./problem.ts";
+import { invalid, Problem, problemOf } from "./problem.ts";
+import type { Reply } from "./reply.ts";
 import type { Store } from "./store.ts";
 
 const KEY_LENGTH_MAX = 256;
 const COUNT_BITS = Array.from({ length: 24 }, (_, bit) => 2 ** bit);
 const EMPTY_RANGE = { key: Uint8Array.of(0), end: Uint8Array.of(0) };
 
+/** Parses the Idempotency-Key header. Returns undefined if it is absent, and throws `Problem` if it is invalid. */
+export function idempotencyKeyOf(headers: IncomingHttpHeaders): string | undefined {
+  const key = headers["idempotency-key"]?.toString().replace(/^"(.*)"$/, "$1");
+  if (key !== undefined && (key === "" || key.length > KEY_LENGTH_MAX))
+    throw invalid(`Idempotency-Key must have 1 to ${KEY_LENGTH_MAX} characters`);
+  return key;
+}
+
+/** Answers a request with the ids that its earlier attempts used, and otherwise with secret ids if possible (ADR 42). */
+export async function answerOnce(
+  key: string,
+  { kv, user }: Pick<Caller, "kv" | "user">,
+  secrets: SecretSource,
+  answer: (idempotency: Idempotency) => Promise<Reply>,
+): Promise<Reply> {
+  // Include the user, so that two users who choose the same key do not collide.
+  const seed = JSON.stringify([user, key]);
+  const withPublicIds = new Idempotency(kv, seed, undefined);
+  // A caller without a name can write only if the cluster has no permissions.
+  if (user === "") return answer(withPublicIds);
+  const outcome = await secrets.secretFor(withPublicIds.sessionId);
+  if (outcome.kind === "unavailable") throw new Problem("UNAVAILABLE", outcome.message);
+  if (outcome.kind === "none") return answer(withPublicIds);
+  if (outcome.isPublicSessionUsed) {
+    try {
+      return await answer(withPublicIds);
+    } catch (error) {
+      // After a 422, the session holds a different write. Any user can have put it there, so it must not count.
+      if (problemOf(error)?.status !== 422) throw error;
+    }
+  }
+  return answer(new Idempotency(kv, seed, outcome.secret));
+}
+
 /**
  * What the cluster remembers about one Idempotency-Key.
  *
- * The session of the request's write and the id of its lease are derived from the key. Every server therefore sends
- * the same calls, and the store applies them once. These calls must stay as they are in release 0.3.0, because a retry
- * can reach such a server.
+ * The session of the request's write and the id of its lease are derived from the key, the user and the cluster's
+ * secret. Every server therefore sends the same calls, and the store applies them once. Without a secret, these calls
+ * must stay as they are in release 0.3.0, because a retry can reach such a server.
  *
  * A fact that this session does not record is kept as a *mark*: a further derived session, which exists only if the
  * fact is true. Like any session, a mark is replicated, needs no permission, and expires by itself on both engines.
@@ -24,28 +60,21 @@ const EMPTY_RANGE = { key: Uint8Array.of(0), end: Uint8Array.of(0) };
 export class Idempotency {
   private readonly kv: Store;
   private readonly seed: string;
+  private readonly secret: Uint8Array | undefined;
 
-  /** Parses the Idempotency-Key header. Returns undefined if it is absent, and throws `Problem` if it is invalid. */
-  static of(
-    headers: IncomingHttpHeaders,
-    { kv, user }: Pick<Caller, "kv" | "user">,
-  ): Idempotency | undefined {
-    const key = headers["idempotency-key"]?.toString().replace(/^"(.*)"$/, "$1");
-    if (key === undefined) return undefined;
-    if (key === "" || key.length > KEY_LENGTH_MAX)
-      throw invalid(`Idempotency-Key must have 1 to ${KEY_LENGTH_MAX} characters`);
-    // Include the user, so that two users who choose the same key do not collide.
-    return new Idempotency(kv, JSON.stringify([user, key]));
-  }
-
-  private constructor(kv: Store, seed: string) {
+  constructor(kv: Store, seed: string, secret: Uint8Array | undefined) {
     this.kv = kv;
     this.seed = seed;
+    this.secret = secret;
+  }
+
+  get sessionId(): Buffer {
+    return this.derive("session");
   }
 
   /** The session for KV_TXN or KV_LOCK. Unlike KV_PUT, they reject a session that was used with other arguments. */
   get session(): SessionPool {
-    return new SessionPool({ bytes: () => this.derive("session") });
+    return new SessionPool({ bytes: () => this.sessionId });
   }
 
   leaseId(ttlMs: number, endsWithKeys: boolean): Buffer {
@@ -100,6 +129,7 @@ export class Idempotency {
   }
 
   private derive(purpose: string): Buffer {
-    return createHash("sha256").update(`${purpose} ${this.seed}`).digest().subarray(0, 8);
+    const hash = this.secret === undefined ? createHash("sha256") : createHmac("sha256", this.secret);
+    return hash.update(`${purpose} ${this.seed}`).digest().subarray(0, 8);
   }
 }

@@ -8,7 +8,14 @@ import type { ApiRequest, Route } from "./route.ts";
 export const LEASE_ROUTES: readonly Route[] = [
   { method: "GET", path: "leases", parameters: ["cursor"], lane: "listings", answer: list },
   { method: "POST", path: "leases", parameters: [], bodyBytes: 1_024, answer: grant },
-  { method: "POST", path: "leases/{id}", parameters: [], lane: "renewals", answer: renew },
+  {
+    method: "POST",
+    path: "leases/{id}",
+    parameters: [],
+    lane: "renewals",
+    isRepeatable: true,
+    answer: renew,
+  },
   { method: "DELETE", path: "leases/{id}", parameters: [], lane: "renewals", answer: revoke },
 ];
 

@@ -36,6 +36,7 @@ export const LOCK_ROUTES: readonly Route[] = [
     path: "places/{place}",
     parameters: [],
     lane: "renewals",
+    isRepeatable: true,
     answer: renew,
   },
   { method: "DELETE", path: "places/{place}", parameters: [], lane: "renewals", answer: release },

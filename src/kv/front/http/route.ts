@@ -43,6 +43,8 @@ export interface Route {
   readonly bodyBytes?: number;
   /** The route evaluates If-Match and If-None-Match. Default: it rejects them. */
   readonly isConditional?: boolean;
+  /** The route is a write that is always safe to repeat, so it ignores an Idempotency-Key. */
+  readonly isRepeatable?: boolean;
   /** The class of requests whose connection and budgets this route shares. Default: `keys`. */
   readonly lane?: Lane;
   readonly answer: (request: ApiRequest) => Promise<Reply>;

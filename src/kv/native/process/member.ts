@@ -13,6 +13,7 @@ import { kvHandlers } from "../handlers/kv-service.ts";
 import { raftHandlers } from "../handlers/raft-service.ts";
 import { answerByReplay } from "../handlers/replays.ts";
 import { Searches, type SearchPace } from "../handlers/searches.ts";
+import { MemberSecrets } from "../handlers/secrets.ts";
 import type { Log } from "../log/log.ts";
 import { MemberChanges } from "../members/changes.ts";
 import { votersOf } from "../members/cluster.ts";
@@ -204,6 +205,11 @@ export class MemberNode implements KnownRights {
   /** The permissions, as of the last entry that this server has applied. */
   get access(): Access {
     return this.options.machine.access;
+  }
+
+  get secrets(): MemberSecrets {
+    const { machine, random } = this.options;
+    return new MemberSecrets({ kv: this.kv, machine, reads: this.reads, random });
   }
 
   get peerAddresses(): string[] {

@@ -162,7 +162,7 @@ export class KvServer {
       this.watchdog,
     );
     const storage = (): KvStorage => storageReport(this.identity, this.opened.log, this.obstacle);
-    this.port.serve({ kv, rights: this.member, holdings, storage });
+    this.port.serve({ kv, rights: this.member, secrets: this.member?.secrets, holdings, storage });
   }
 
   /** Responds to RAFT_HELLO with this server's identity, while the server is not an active member of a cluster. */

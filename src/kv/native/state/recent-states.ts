@@ -11,6 +11,7 @@ interface State {
   readonly store: Pick<MvccStore, "keyCount" | "liveHash" | "oldestRevision">;
   readonly leases: Hashed;
   readonly access: Hashed;
+  readonly secret: Hashed;
   readonly settings: Hashed;
 }
 
@@ -30,11 +31,15 @@ export class RecentStates {
     return this.keys.latest;
   }
 
-  note({ appliedIndex: index, store, leases, access, settings }: State): void {
+  note({ appliedIndex: index, store, leases, access, secret, settings }: State): void {
     this.keys.note(index, store.keyCount);
     this.pairs.note(index, store.liveHash);
     this.leases.note(index, leases.hash);
-    this.rules.note(index, mixed(mixed(access.hash, settings.hash), store.oldestRevision) >>> 0);
+    // Without a secret, the hash must equal that of older releases.
+    this.rules.note(
+      index,
+      (mixed(mixed(access.hash, settings.hash), store.oldestRevision) ^ secret.hash) >>> 0,
+    );
   }
 
   forget(): void {

@@ -3,6 +3,7 @@ import { Access } from "../../protocol/model/access.ts";
 import { fromLatin1 } from "../../protocol/model/latin1.ts";
 import type { SessionChange } from "../store/checkpoint-writer.ts";
 import { ClusterLevel } from "./cluster-level.ts";
+import { ClusterSecret } from "./cluster-secret.ts";
 import { ClusterSettings } from "./cluster-settings.ts";
 import { LeaseHistory } from "./lease-history.ts";
 import { LeaseTable } from "./leases.ts";
@@ -14,6 +15,7 @@ export class Sections {
   readonly featureLevel: ClusterLevel = new ClusterLevel();
   readonly settings: ClusterSettings = new ClusterSettings();
   readonly access: Access = new Access();
+  readonly secret: ClusterSecret = new ClusterSecret();
   readonly leaseHistory: LeaseHistory = new LeaseHistory(this.featureLevel);
   readonly lockHistory: LeaseHistory = new LeaseHistory(this.featureLevel, "lock history");
   readonly leases: LeaseTable = new LeaseTable(this.leaseHistory, this.lockHistory);
@@ -30,6 +32,7 @@ export class Sections {
       this.featureLevel,
       inOneItem("upkeep", this.settings),
       inOneItem("access", this.access),
+      this.secret,
       this.leases,
       this.leaseHistory,
       this.lockHistory,

@@ -14,6 +14,7 @@ import type { WriteName } from "../../protocol/procedures.ts";
 import { refusal } from "../../protocol/refusal.ts";
 import { StoreDamagedError } from "../store/format/errors.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
+import type { ClusterSecret } from "./cluster-secret.ts";
 import type { ClusterSettings } from "./cluster-settings.ts";
 import { type Command, CommandDecoder, commandArgs } from "./command.ts";
 import type { LeaseTable } from "./leases.ts";
@@ -90,6 +91,10 @@ export class StateMachine {
 
   get leases(): LeaseTable {
     return this.parts.leases;
+  }
+
+  get secret(): ClusterSecret {
+    return this.parts.secret;
   }
 
   get access(): Access {

@@ -9,6 +9,7 @@ import {
   kvChangeAccessResultCodec,
   kvChangeSettingsResultCodec,
   kvCompactResultCodec,
+  kvCreateSecretResultCodec,
   kvLeaseGrantResultCodec,
   kvLeaseRenewResultCodec,
   kvLeaseRevokeResultCodec,
@@ -20,6 +21,7 @@ import type { Access } from "../../protocol/model/access.ts";
 import { type Decision, Effect } from "../../protocol/model/decision.ts";
 import type { ArgsOf, ResOf, WriteName } from "../../protocol/procedures.ts";
 import { OTHER_CALL, refusal } from "../../protocol/refusal.ts";
+import type { ClusterSecret } from "./cluster-secret.ts";
 import type { ClusterSettings } from "./cluster-settings.ts";
 import { grantLease, renewLeases, revokeLeases } from "./lease-writes.ts";
 import type { LeasedState } from "./leases.ts";
@@ -47,6 +49,7 @@ export interface DoneWrite {
 export interface WrittenState extends LeasedState {
   readonly settings: ClusterSettings;
   readonly access: Access;
+  readonly secret: ClusterSecret;
   readonly featureLevel: number;
 }
 
@@ -164,6 +167,14 @@ const WRITES: { readonly [N in WriteName]: Write<N> } = {
   changeAccess: {
     decide: ({ access }, args) => access.decide(args),
     remembered: kvChangeAccessResultCodec,
+  },
+  createSecret: {
+    // Without permissions, the call can come from a client, which would then know the secret.
+    decide: ({ access, secret, logTimeMs }, args) =>
+      access.isOpen
+        ? refusal(KvStatus.KV_INVALID, "a cluster without permissions has no secret")
+        : new Effect({ status: KvStatus.KV_OK }, () => secret.create(args.secret, logTimeMs)),
+    remembered: kvCreateSecretResultCodec,
   },
 };
 

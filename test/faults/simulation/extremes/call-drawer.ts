@@ -112,7 +112,8 @@ export class CallDrawer {
 
   /** Most are writes, which give the reads something to find. */
   name(): KvName {
-    const all = Object.keys(PROCEDURES) as KvName[];
+    // Only servers create the secret.
+    const all = (Object.keys(PROCEDURES) as KvName[]).filter((name) => name !== "createSecret");
     const writes = all.filter((name) => PROCEDURES[name].route === "log");
     const kind = this.dice.weigh({ any: 1, read: 2, write: 4, basic: 4 });
     if (kind === "any") return this.dice.pick(all);

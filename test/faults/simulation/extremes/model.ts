@@ -134,6 +134,10 @@ export class Model {
       return { status: KV_OK };
     },
     changeAccess: ({ granted, revoked }) => this.changeRights(granted, revoked),
+    createSecret: () =>
+      this.state.rights.every(({ who }) => who.startsWith("cert:"))
+        ? refused(KvStatus.KV_INVALID)
+        : { status: KV_OK },
     leaseGrant: ({ lease, ttlMs, endsWithKeys }) => {
       const { leases } = this.state;
       const kind = leases.get(leaseName(lease))?.kind ?? (Number(endsWithKeys) as StoreLeaseKind);
