@@ -3,7 +3,7 @@
  *
  *     rpcgen -C kv.x
  *     cc $(pkg-config --cflags libtirpc) lock.c kv_clnt.c kv_xdr.c $(pkg-config --libs libtirpc) -o lock
- *     ./lock localhost 9001 jobs report "written by one at a time"
+ *     ./lock localhost 9001 locks/jobs report "written by one at a time"
  *
  * The write says which place it counts on. Had this program stood still, and another one got the lock meanwhile, the place would
  * be gone, and the servers would refuse the write.

@@ -112,6 +112,9 @@ export async function workUnderLock(parts: LockingProgramParts, isOver: () => bo
       const waitMs = random() < 0.2 ? 0 : 5_000;
       const lock = await client.lock(witness.name, { ttlMs: TTL_MS, waitMs });
       witness.took(lock);
+      // The range contains the lock's own queue, which must survive.
+      if (lock.isHeld) await client.deleteRange({ prefix: `${witness.name}/` });
+      witness.look();
       await pause(random() * random() * 3 * TTL_MS);
       witness.look();
       if (random() < 0.8 || lock.isHeld) {

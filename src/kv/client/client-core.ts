@@ -12,6 +12,7 @@ import type { DeliveryLimits } from "./calls/delivery-limits.ts";
 import { endpointsOf } from "./calls/endpoint.ts";
 import { Lifecycle } from "./calls/lifecycle.ts";
 import { Outages } from "./calls/outages.ts";
+import { PendingWrites } from "./calls/pending-writes.ts";
 import { ServerList } from "./calls/server-list.ts";
 import { SessionPool } from "./calls/session-pool.ts";
 import {
@@ -26,6 +27,7 @@ import { type ClientWorld, realWorld } from "./client-world.ts";
 import { withUpgradeHint } from "./keys/old-servers.ts";
 import { onlyReads } from "./keys/transaction.ts";
 import type { KeepAlive } from "./locks/keep-alive.ts";
+import { hasDeletions, OwnLocks } from "./locks/own-locks.ts";
 
 const DEFAULT_TIMEOUT_MS = 10_000;
 const DEFAULT_TRY_TIMEOUT_MS = 3_500;
@@ -39,6 +41,9 @@ export class ClientCore {
   readonly sessions: SessionPool;
   readonly outages: Outages;
   readonly lifecycle: Lifecycle;
+  /** The writes that a release waits for. They exclude the calls that acquire, renew and release locks. */
+  readonly writes: PendingWrites = new PendingWrites();
+  readonly locks: OwnLocks = new OwnLocks();
   /** Limits the writes with a TTL. Otherwise, a burst's leases would expire while its puts are still queued. */
   readonly expiringWrites: CallQueue;
   private hasResolvedServers = false;
@@ -77,7 +82,7 @@ export class ClientCore {
   /** Prepares a call on the connection for reads and writes. */
   delivery(call: KvCall, options: KvCallOptions, overrides?: Partial<DeliveryLimits>): Delivery {
     this.lifecycle.requireOpen();
-    return new Delivery(this.connections.data, this.limitsOf(call, options, overrides));
+    return new Delivery(this.connections.data, this.limitsOf(call, options, overrides, this.writes));
   }
 
   /** Prepares a call on the control connection. This also works during a shutdown. */
@@ -99,34 +104,52 @@ export class ClientCore {
     }
   }
 
+  /** Runs a write that makes several calls. A shutdown and the release of a lock wait for all of them. */
+  runWrite<Result>(write: () => Promise<Result>): Promise<Result> {
+    return this.writes.track(this.lifecycle.run(write));
+  }
+
   /** A transaction that only reads is delivered as a read, so its outcome is never uncertain. */
   async transact(
     branches: readonly KvBranch[],
     options: KvCallOptions,
     sessions: SessionPool = this.sessions,
   ): Promise<KvTxnOk> {
-    const args = { session: NO_SESSION, sequence: 0, branches };
     const delivery = this.delivery(KV_TXN, options, onlyReads(branches) ? { isWrite: false } : undefined);
-    return writeInSession(sessions, delivery, KV_TXN, args, (result) => {
-      if (result.status !== KvStatus.KV_INVALID || !branches.some(({ ops }) => ops.some(sparesLocks)))
-        return transactionOutcome(result);
-      // An old server rejects KV_SPARE_LOCKS even if a newer server has applied an earlier attempt.
-      throw delivery.mayBeApplied ? delivery.noAnswer() : delivery.refusal(withUpgradeHint(result));
-    });
+    if (!branches.some(hasDeletions)) return sendTransaction(sessions, delivery, branches);
+    return this.writes.track(
+      this.locks.transact(branches, (sent) => sendTransaction(sessions, delivery, sent)),
+    );
   }
 
   private limitsOf(
     { proc }: KvCall,
     options: KvCallOptions,
     overrides?: Partial<DeliveryLimits>,
+    writes?: PendingWrites,
   ): DeliveryLimits {
     const limits = {
       timeoutMs: this.timeoutOf(options),
       tryTimeoutMs: this.tryTimeoutMs,
       signal: signalOf(options),
       isWrite: PROCEDURES[nameOf(proc)!].again !== "nothing",
+      writes,
       usesQueue: !bypassesQueue(proc),
     };
     return overrides === undefined ? limits : { ...limits, ...overrides };
   }
+}
+
+function sendTransaction(
+  sessions: SessionPool,
+  delivery: Delivery,
+  branches: readonly KvBranch[],
+): Promise<KvTxnOk> {
+  const args = { session: NO_SESSION, sequence: 0, branches };
+  return writeInSession(sessions, delivery, KV_TXN, args, (result) => {
+    if (result.status !== KvStatus.KV_INVALID || !branches.some(({ ops }) => ops.some(sparesLocks)))
+      return transactionOutcome(result);
+    // An old server rejects KV_SPARE_LOCKS even if a newer server has applied an earlier attempt.
+    throw delivery.mayBeApplied ? delivery.noAnswer() : delivery.refusal(withUpgradeHint(result));
+  });
 }

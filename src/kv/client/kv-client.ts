@@ -75,6 +75,7 @@ import type { SessionPool } from "./calls/session-pool.ts";
 import { conditionOf, deleteOutcome, emptyOutcome, NO_SESSION, putOutcome } from "./calls/session-writes.ts";
 import { ClientCore } from "./client-core.ts";
 import type { KvClientOptions } from "./client-options.ts";
+import { deleteKeys } from "./keys/delete-keys.ts";
 import {
   type KvEntriesOptions,
   type KvEntry,
@@ -89,12 +90,7 @@ import {
 import { countKeys, listedPages, listKeys, needsListing, pagesForwards, pairsOf } from "./keys/lists.ts";
 import { PairRecipient } from "./keys/pair-recipient.ts";
 import { type KvKeyList, type KvPair, type KvRange, type KvServerReport, ownPair } from "./keys/results.ts";
-import {
-  deleteKeys,
-  type KvDeleteRangeOptions,
-  type KvKeysDeleted,
-  KvTransaction,
-} from "./keys/transaction.ts";
+import { type KvDeleteRangeOptions, type KvKeysDeleted, KvTransaction } from "./keys/transaction.ts";
 import { type HolderParts, holdersOf, type KvHolder } from "./locks/holders.ts";
 import { addExpiring, putWithOptions } from "./locks/leased-put.ts";
 import { KvLeases } from "./locks/leases.ts";
@@ -180,7 +176,7 @@ export class KvClient {
   /** Sets `key` to `value`. Resolves when a majority of the servers has it on disk. */
   put(key: KvBytes, value: KvBytes, options: KvPutOptions = NO_OPTIONS): Promise<KvPutOk> {
     if (options !== NO_OPTIONS && !isPlainPut(options))
-      return this.core.lifecycle.run(() => putWithOptions(this, key, value, options));
+      return this.core.runWrite(() => putWithOptions(this, key, value, options));
     return this.core.write(options, KV_PUT, putOutcome, () => ({
       session: NO_SESSION,
       sequence: 0,
@@ -191,13 +187,18 @@ export class KvClient {
   }
 
   /** Deletes `key`. Returns undefined, and changes nothing, if the key does not exist. */
-  delete(key: KvBytes, options: KvWriteOptions = NO_OPTIONS): Promise<KvDeleteOk | undefined> {
-    return this.core.write(options, KV_DELETE, deleteOutcome, () => ({
+  async delete(key: KvBytes, options: KvWriteOptions = NO_OPTIONS): Promise<KvDeleteOk | undefined> {
+    const bytes = keyBytes(key);
+    const deletion = this.core.write(options, KV_DELETE, deleteOutcome, () => ({
       session: NO_SESSION,
       sequence: 0,
-      key: keyBytes(key),
+      key: bytes,
       condition: conditionOf(DELETE_OPTIONS.check(options)),
     }));
+    this.core.locks
+      .entryAt(bytes)
+      ?.followDeletion(deletion, (ok) => (ok === undefined ? "missing" : "deleted"));
+    return deletion;
   }
 
   /**
@@ -206,7 +207,7 @@ export class KvClient {
    * @returns the new value
    */
   async add(key: KvBytes, number: number = 1, options: KvAddOptions = NO_OPTIONS): Promise<number> {
-    const { results } = await this.core.lifecycle.run(() =>
+    const { results } = await this.core.runWrite(() =>
       addExpiring(this, key, number, ADD_OPTIONS.check(options)),
     );
     return results[0];
@@ -214,10 +215,11 @@ export class KvClient {
 
   /**
    * Deletes a key range in batches of 1,000 keys. Other clients may see a larger range partly deleted.
+   * Locks that this client holds or is acquiring are spared, together with their waiters.
    * @returns the number of deleted keys
    */
   async deleteRange(range: KvDeleteRangeOptions, options: KvCallOptions = NO_OPTIONS): Promise<number> {
-    return this.core.lifecycle.run(async () => {
+    return this.core.runWrite(async () => {
       let sum = 0;
       for await (const { keys } of this.deletions(range, options)) sum += keys;
       return sum;
@@ -371,7 +373,7 @@ export class KvClient {
    * See {@link KvLock} for why the protected resource should check the fencing token.
    *
    * ```ts
-   * await using lock = await kv.lock("jobs"); // a KvTakenError when `waitMs` has passed
+   * await using lock = await kv.lock("locks/jobs"); // a KvTakenError when `waitMs` has passed
    * ```
    */
   async lock(name: KvBytes, options: KvLockOptions = NO_OPTIONS): Promise<KvLock> {

@@ -31,6 +31,27 @@ function textOf({ kind, changes }: KvBatch): string {
 }
 
 onBothEngines({
+  async "range deletions of any size spare the client's locks, however many it holds"(site) {
+    const kv = site.client();
+    const range = { prefix: "own/" };
+    const fill = async (count: number): Promise<void> => {
+      for (let first = 0; first < count; first += 100) {
+        const txn = kv.txn();
+        for (let at = first; at < first + 100; at++) txn.put(`own/${at}`, "");
+        await txn.commit();
+      }
+    };
+    await kv.lock("own/9", { ttlMs: 600_000 });
+    await fill(1_200);
+    assert.is(await kv.deleteRange(range), 1_200);
+    await fill(200);
+    assert.equal((await kv.txn().deleteRange(range).commit()).results, [200]);
+    for (let at = 10; at < 150; at++) await kv.lock(`own/${at}`, { ttlMs: 600_000 });
+    await fill(200);
+    assert.is(await kv.deleteRange(range), 200);
+    assert.is(await site.client().deleteRange(range), 141);
+  },
+
   async "a watch says when it stands and where a revision ends, and resumes after any change"(site) {
     const kv = site.client();
     await kv.txn().put("w/a", "").put("w/b", "").commit();

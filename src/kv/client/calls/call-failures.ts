@@ -1,6 +1,7 @@
 import { KvStatus } from "../../gen/kv.ts";
 import { isDenial, isRevokedError, REVOKED } from "../../platform/liveness/failure-reason.ts";
 import {
+  KvCancelledError,
   KvDeniedError,
   KvRefusedError,
   KvUnavailableError,
@@ -16,6 +17,11 @@ import {
   wasDenied,
   wasRevoked,
 } from "./try-failure.ts";
+
+/** Whether a write that failed with this error may nevertheless be applied. */
+export function mayBeApplied(error: unknown): boolean {
+  return error instanceof KvUncertainError || (error instanceof KvCancelledError && error.uncertain);
+}
 
 /** The latest failure of one call on each server, and the error that they amount to. */
 export class CallFailures {

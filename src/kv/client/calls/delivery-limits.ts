@@ -1,3 +1,5 @@
+import type { PendingWrites } from "./pending-writes.ts";
+
 /** The time limits and the kind of one call. */
 export interface DeliveryLimits {
   /** The timeout for the whole call, including all attempts. */
@@ -13,6 +15,8 @@ export interface DeliveryLimits {
   readonly signal: AbortSignal | undefined;
   /** The call is a write: a try without an answer may have changed the store. */
   readonly isWrite: boolean;
+  /** Counts the call while it is in progress, if it is a write. */
+  readonly writes?: PendingWrites | undefined;
   /** The call counts towards the limits of the `CallQueue`, and may have to wait there. Default: false. */
   readonly usesQueue?: boolean;
 }

@@ -123,7 +123,13 @@ export class Delivery implements TimeoutExtender {
   ): Promise<Outcome> {
     const queue = this.limits.usesQueue === true ? this.servers.queue : undefined;
     const bytes = queue === undefined ? 0 : payloadBytes(args);
-    if (queue?.tryAdmit(bytes) === false) await this.waitInQueue(bytes);
+    const endWrite = this.limits.isWrite ? this.limits.writes?.begin() : undefined;
+    try {
+      if (queue?.tryAdmit(bytes) === false) await this.waitInQueue(bytes);
+    } catch (error) {
+      endWrite?.();
+      throw error;
+    }
     try {
       recipient.begin(args);
       const survey = this.servers.survey?.refresh();
@@ -162,6 +168,7 @@ export class Delivery implements TimeoutExtender {
     } finally {
       queue?.release(bytes);
       recipient.end();
+      endWrite?.();
     }
   }
 

@@ -308,7 +308,7 @@ function requireLimits(branches: readonly KvBranch[]): void {
  * Sends a transaction. In addition to the errors of `send`, it rejects with `KvUncertainError` if a resent transaction
  * was applied but its results are no longer available.
  */
-async function sendForResults(
+export async function sendForResults(
   send: SendTransaction,
   branches: readonly KvBranch[],
   limits?: KvCallOptions,
@@ -353,7 +353,7 @@ export function putOf(kind: KvOpKind, key: KvBytes, value: KvBytes, options: Bin
  * Returns the operations that delete a range. On the wire, a range deletion needs an exclusive end key, so an unbounded
  * range takes a second operation to delete the greatest possible key.
  */
-function deletionsOf(range: KvDeleteRangeOptions): KvOp[] {
+export function deletionsOf(range: KvDeleteRangeOptions): KvOp[] {
   // A string is treated as a range without bounds, which is rejected below.
   const { start, end } = boundsOf(typeof range === "string" ? {} : DELETED_SPAN_OPTIONS.check(range));
   // An unset variable in the caller's program must not empty the store.
@@ -368,7 +368,7 @@ function deletionsOf(range: KvDeleteRangeOptions): KvOp[] {
   return [{ ...op, end: LAST_KEY }, opOf(KvOpKind.KV_OP_DELETE, LAST_KEY)];
 }
 
-function countDeleted(results: readonly KvOpResult[]): number {
+export function countDeleted(results: readonly KvOpResult[]): number {
   return results.reduce((sum, { number }) => sum + number, 0);
 }
 
@@ -376,25 +376,6 @@ function countDeleted(results: readonly KvOpResult[]): number {
 export interface KvKeysDeleted {
   readonly keys: number;
   readonly revision: number;
-}
-
-/** Deletes a range of any size, in as many transactions as it takes. */
-export async function* deleteKeys(
-  send: SendTransaction,
-  range: KvDeleteRangeOptions,
-): AsyncGenerator<KvKeysDeleted, void> {
-  const [span, ...last] = deletionsOf(range) as [KvOp, ...KvOp[]];
-  let isDone = false;
-  while (!isDone) {
-    const { revision, results } = await sendForResults(send, [
-      { checks: [], ops: [{ ...span, number: KV_OPS_MAX }] },
-    ]);
-    isDone = !results[0]!.more;
-    yield { keys: countDeleted(results), revision };
-  }
-  if (last.length === 0) return;
-  const { revision, results } = await sendForResults(send, [{ checks: [], ops: last }]);
-  if (countDeleted(results) > 0) yield { keys: countDeleted(results), revision };
 }
 
 /** Whether a transaction changes nothing, whichever branch runs. */

@@ -45,6 +45,8 @@ export interface Keeping {
 export class KeepAlive {
   /** Releases the lease or lock, if this client created it. */
   releaseAtShutdown: (() => void) | undefined;
+  /** Called when the lease or lock is lost, before its signal is aborted. */
+  onLost: (() => void) | undefined;
   private readonly world: ClientWorld;
   private readonly kept: Set<KeepAlive>;
   private readonly what: string;
@@ -160,8 +162,10 @@ export class KeepAlive {
     }
   }
 
-  private lose(why: string): void {
+  /** Stops renewing, and signals the loss. */
+  lose(why: string): void {
     this.end();
+    this.onLost?.();
     this.warned.abort();
     this.lost.abort(new KvLostError(`${this.what} is lost: ${why}`));
   }

@@ -6,6 +6,7 @@ import type { KvAddOptions, KvCallOptions, KvPutOptions, KvWriteOptions } from "
 import { type KvBytes, keyBytes, valueBytes } from "../arguments/key-value-bytes.ts";
 import { PUT_OPTIONS } from "../arguments/known-options.ts";
 import { limitsOf, millisecondsOf, throwIfAborted } from "../arguments/read-arguments.ts";
+import { mayBeApplied } from "../calls/call-failures.ts";
 import { QUEUE_SHARE } from "../calls/call-queue.ts";
 import { Deadline } from "../calls/deadline.ts";
 import { failuresText } from "../calls/try-failure.ts";
@@ -164,10 +165,6 @@ async function expiringWrite<Result>(
 /** Revokes an unused lease. After the deadline, this continues in the background. */
 async function discard({ world }: ClientCore, lease: KvLease, { leftMs, signal }: Deadline): Promise<void> {
   await orTimeout(world, leftMs, lease.end(), signal).catch(() => {});
-}
-
-function mayBeApplied(error: unknown): boolean {
-  return error instanceof KvUncertainError || (error instanceof KvCancelledError && error.uncertain);
 }
 
 /** Rethrows a failed lease grant as a definite failure. Even if the grant is uncertain, the write was never sent. */

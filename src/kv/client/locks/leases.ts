@@ -202,7 +202,8 @@ export class KvLeases {
     );
     const revoke = (): Promise<void> => {
       const waitMs = alive.signal.aborted ? CLEANUP_WAIT_MS : core.timeoutMs;
-      return core.lifecycle.cleanUp(revokeLease(core.controlDelivery(KV_LEASE_REVOKE, {}), id), waitMs);
+      const delivery = core.controlDelivery(KV_LEASE_REVOKE, {}, { writes: core.writes });
+      return core.lifecycle.cleanUp(revokeLease(delivery, id), waitMs);
     };
     if (isOwn) alive.releaseAtShutdown = () => void revoke();
     return new KvLease(id, held.validMs, alive, revoke);

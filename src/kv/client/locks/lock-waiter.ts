@@ -51,7 +51,7 @@ export class LockWaiter {
   /** Waits for the lock. Rejects with `KvTakenError` if it is still held after `waitMs`, or with any call's errors. */
   acquire(): Promise<KvLock> {
     const { signal, stop, waitMs } = this;
-    const { lifecycle, world } = this.core;
+    const { lifecycle, locks, world } = this.core;
     const aborted = (): KvError => new KvCancelledError("ABORTED", false, signal?.reason);
     const closed = (): KvError => new KvCancelledError("CLOSED", false);
     if (signal?.aborted) return Promise.reject(aborted());
@@ -67,7 +67,7 @@ export class LockWaiter {
       if (waitMs > 0 && limitMs <= TIMER_MAX_MS)
         disposers.push(world.after(limitMs, () => giveUp(this.timeoutError(), 0)));
       void lifecycle.cleanups
-        .track(this.queueUntilHeld())
+        .track(locks.whileAcquiring(this.request.name, () => this.queueUntilHeld()))
         .then(resolve, (error: unknown) => reject(stop.signal.reason ?? error))
         .then(() => {
           for (const dispose of disposers) dispose();

@@ -10,6 +10,7 @@ import type { ClientCore } from "../client-core.ts";
 import { KvLostError } from "../errors.ts";
 import { type Held, KeepAlive } from "./keep-alive.ts";
 import { leaveQueue, renewPlace } from "./lock-queue.ts";
+import { OwnEntry } from "./own-entry.ts";
 
 export interface KvLockOptions extends KvCallOptions {
   /**
@@ -40,8 +41,7 @@ export class KvLock {
   readonly ticket: number;
   /** The key of this holder's entry in the lock's queue. It exists as long as the lock is held. */
   readonly place: Buffer;
-  /** A copy of `place` that the caller cannot modify. */
-  private readonly ownPlace: Buffer;
+  private readonly entry: OwnEntry;
   private readonly core: ClientCore;
   private readonly alive: KeepAlive;
   private released: Promise<void> | undefined;
@@ -52,13 +52,20 @@ export class KvLock {
     this.core = core;
     this.name = Buffer.from(name);
     this.place = Buffer.from(place);
-    this.ownPlace = Buffer.from(place);
+    // The caller may modify `this.place`.
+    const ownPlace = Buffer.from(place);
     this.ticket = ticket;
-    const renewal = { place: this.ownPlace, waitMs: 0, ttlMs: held.validMs };
+    const renewal = { place: ownPlace, waitMs: 0, ttlMs: held.validMs };
     this.alive = new KeepAlive(core, `the lock ${this.name}`, held, async (timeoutMs, signal) => {
       const ok = await renewPlace(core, core.connections.control, renewal, { timeoutMs, signal });
+      // A missing entry is no loss if this client has deleted it, and the response is still on its way.
+      if (ok === undefined) await this.entry.deletions.idle();
       return ok?.validMs;
     });
+    const forget = (): void => core.locks.remove(this.entry);
+    this.entry = new OwnEntry(ownPlace, this.alive, forget);
+    core.locks.add(this.entry);
+    this.alive.onLost = forget;
     this.alive.releaseAtShutdown = () => void this.release();
   }
 
@@ -84,10 +91,13 @@ export class KvLock {
 
   /** True while no other client can hold the lock. */
   get isHeld(): boolean {
-    return this.alive.isHeld;
+    return this.alive.isHeld && this.released === undefined && this.entry.deletions.isIdle;
   }
 
-  /** Releases the lock. If no server responds, the lock expires after its TTL. */
+  /**
+   * Releases the lock, after the writes that this client has already started. If no server responds, the lock expires
+   * after its TTL.
+   */
   release(): Promise<void> {
     this.released ??= this.leave();
     return this.released;
@@ -116,14 +126,28 @@ export class KvLock {
     }
   }
 
-  private leave(): Promise<void> {
-    const { core } = this;
-    const waitMs = this.isHeld ? core.timeoutMs : CLEANUP_WAIT_MS;
+  private async leave(): Promise<void> {
+    const { lifecycle, writes, timeoutMs } = this.core;
+    const { isHeld } = this.alive;
+    const waitMs = isHeld ? timeoutMs : CLEANUP_WAIT_MS;
+    const earlier = writes.earlier();
+    if (earlier === undefined) return lifecycle.cleanUp(this.deleteEntry(), waitMs);
+    const leaving = lifecycle.cleanups.track(earlier.then(() => this.deleteEntry()));
+    // If the lock is already lost, the caller waits only briefly, and the release continues in the background.
+    if (isHeld) await earlier;
+    await lifecycle.cleanUp(leaving, waitMs);
+  }
+
+  private async deleteEntry(): Promise<void> {
+    const { core, entry } = this;
     this.alive.end();
-    const leaving = leaveQueue(core, this.ownPlace).then((deleted) => {
+    try {
+      if (entry.isDeleted || (await leaveQueue(core, entry.place)) !== undefined) return;
+      await entry.deletions.idle();
       // After a slow release, the entry may have expired when the work had already finished.
-      this.wasDeleted = deleted === undefined && this.leftMs > 0;
-    });
-    return core.lifecycle.cleanUp(leaving, waitMs);
+      this.wasDeleted = !entry.isDeleted && this.leftMs > 0;
+    } finally {
+      core.locks.remove(entry);
+    }
   }
 }

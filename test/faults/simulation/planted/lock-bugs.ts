@@ -15,6 +15,18 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
     replace: "this.holdOrLeave(entry, now(core.world))",
   },
   {
+    name: "lock: a holder's range deletion includes its own queue",
+    file: "src/kv/client/locks/locks.ts",
+    find: "    core.locks.add(this.entry);\n",
+    replace: "",
+  },
+  {
+    name: "lock: the server ignores KV_SPARE_LOCKS",
+    file: "src/kv/protocol/model/operations.ts",
+    find: "limit, sparesLocks(op))",
+    replace: "limit, false)",
+  },
+  {
     name: "lock: a ticket is used again",
     file: "src/kv/native/state/locks.ts",
     find: "const ticket = store.revision + 1;",

@@ -1,0 +1,128 @@
+import { KV_OPS_MAX, type KvBranch, type KvOp, KvOpKind, KvStatus, type KvTxnOk } from "../../gen/kv.ts";
+import type { KeySpan } from "../../protocol/arguments.ts";
+import { lockOf, placeOf, queueOf } from "../../protocol/lease.ts";
+import { KvRefusedError } from "../errors.ts";
+import { isInvalid } from "../keys/old-servers.ts";
+import type { SendTransaction } from "../keys/transaction.ts";
+import type { EntryOutcome, OwnEntry } from "./own-entry.ts";
+import { deletesLocks, overlaps, SplitTransaction, skipping, sparing } from "./split-deletions.ts";
+
+/** Every ticket is a revision, and so is less than this number. */
+const TICKET_END = 2 ** 53;
+
+/** A transaction is too large after its range deletions were split. Its `parts` may still fit one by one. */
+export class SplitTooLargeError extends KvRefusedError {
+  readonly parts: readonly KvOp[];
+
+  constructor(parts: readonly KvOp[], cause?: KvRefusedError) {
+    super(
+      "the client",
+      KvStatus.KV_TOO_LARGE,
+      `the transaction needs ${parts.length} operations to spare this client's locks, but the limit is ${KV_OPS_MAX}`,
+    );
+    if (cause !== undefined) this.message = cause.message;
+    this.parts = parts;
+  }
+}
+
+/** The locks that a client holds or is acquiring. Its range deletions spare them, and its deletions by key release them. */
+export class OwnLocks {
+  private readonly held = new Map<string, OwnEntry>();
+  private readonly acquiring = new Set<{ readonly name: Uint8Array }>();
+  /** The transactions in flight that have range deletions, and those deletions. */
+  private readonly deleting = new Map<Promise<unknown>, readonly KvOp[]>();
+
+  add(entry: OwnEntry): void {
+    this.held.set(mapKeyOf(entry.place), entry);
+  }
+
+  remove(entry: OwnEntry): void {
+    this.held.delete(mapKeyOf(entry.place));
+  }
+
+  entryAt(key: Uint8Array): OwnEntry | undefined {
+    return this.held.size === 0 ? undefined : this.held.get(mapKeyOf(key));
+  }
+
+  /** Spares the lock `name` while `acquire` runs. It first waits for deletions that were sent too early to spare it. */
+  async whileAcquiring<Lock>(name: Uint8Array, acquire: () => Promise<Lock>): Promise<Lock> {
+    const claim = { name };
+    this.acquiring.add(claim);
+    try {
+      for (const [sent, deletions] of [...this.deleting])
+        if (deletions.some((op) => overlaps(op, queueOf(name)))) await sent.catch(() => {});
+      return await acquire();
+    } finally {
+      this.acquiring.delete(claim);
+    }
+  }
+
+  /** Sends a transaction that has deletions. */
+  async transact(branches: readonly KvBranch[], send: SendTransaction): Promise<KvTxnOk> {
+    const ops = branches.flatMap((branch) => branch.ops);
+    const deletions = ops.filter(deletesLocks);
+    const sent = deletions.length === 0 ? send(branches) : this.sendSparing(branches, deletions, send);
+    for (const { kind, key } of ops)
+      if (kind === KvOpKind.KV_OP_DELETE)
+        this.entryAt(key)?.followDeletion(sent, (ok) => outcomeFor(key, branches[ok.branch]!, ok));
+    if (deletions.length > 0) this.deleting.set(sent, deletions);
+    try {
+      return await sent;
+    } finally {
+      this.deleting.delete(sent);
+    }
+  }
+
+  private async sendSparing(
+    branches: readonly KvBranch[],
+    deletions: readonly KvOp[],
+    send: SendTransaction,
+  ): Promise<KvTxnOk> {
+    const places = [
+      ...[...this.held.values()].map(({ place }) => place),
+      ...[...this.acquiring].map(({ name }) => placeOf(name, 0)),
+    ];
+    const queues = places.map((place) => queueOf(lockOf(place)));
+    if (!queues.some((queue) => deletions.some((op) => overlaps(op, queue)))) return send(branches);
+    try {
+      return await sendSplit(new SplitTransaction(branches, (op) => sparing(op, queues)), send);
+    } catch (error) {
+      // If an attempt may have been applied, `send` reports that instead of KV_INVALID.
+      if (!isInvalid(error)) throw error;
+      const gaps = places.map(entriesFrom);
+      return sendSplit(new SplitTransaction(branches, (op) => skipping(op, gaps)), send);
+    }
+  }
+}
+
+export function hasDeletions({ ops }: KvBranch): boolean {
+  return ops.some((op) => op.kind === KvOpKind.KV_OP_DELETE || deletesLocks(op));
+}
+
+async function sendSplit(split: SplitTransaction, send: SendTransaction): Promise<KvTxnOk> {
+  const parts = split.branches.flatMap(({ ops }) => ops);
+  if (parts.length > KV_OPS_MAX) throw new SplitTooLargeError(parts);
+  try {
+    return split.merge(await send(split.branches));
+  } catch (error) {
+    const isTooLarge = error instanceof KvRefusedError && error.code === "TOO_LARGE";
+    throw isTooLarge && parts.length > 1 ? new SplitTooLargeError(parts, error) : error;
+  }
+}
+
+/** The narrowest key range that contains a lock entry and all possible entries behind it. */
+function entriesFrom(place: Uint8Array): KeySpan {
+  return { start: place, end: placeOf(lockOf(place), TICKET_END) };
+}
+
+function outcomeFor(place: Uint8Array, executed: KvBranch, { results }: KvTxnOk): EntryOutcome {
+  const at = executed.ops.findIndex(
+    ({ kind, key }) => kind === KvOpKind.KV_OP_DELETE && Buffer.compare(key, place) === 0,
+  );
+  if (at === -1) return "kept";
+  return results[at]?.number === 0 ? "missing" : "deleted";
+}
+
+function mapKeyOf(key: Uint8Array): string {
+  return Buffer.from(key).toString("latin1");
+}
