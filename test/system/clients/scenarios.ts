@@ -10,6 +10,7 @@ import { CANCELLATION_SCENARIOS } from "./scenarios/cancellation.ts";
 import { CERTIFICATE_SCENARIOS } from "./scenarios/certificates.ts";
 import { DEADLINE_SCENARIOS } from "./scenarios/deadlines.ts";
 import { LEASE_SCENARIOS } from "./scenarios/leases.ts";
+import { LOCK_ENTRY_SCENARIOS } from "./scenarios/lock-entries.ts";
 import { RESULT_SCENARIOS } from "./scenarios/results.ts";
 import { RETRY_SCENARIOS } from "./scenarios/retries.ts";
 import { type SecureServer, startSecureServer } from "./scenarios/secure-server.ts";
@@ -22,6 +23,7 @@ export const SCENARIOS: Scenarios = {
   ...DEADLINE_SCENARIOS,
   ...RETRY_SCENARIOS,
   ...LEASE_SCENARIOS,
+  ...LOCK_ENTRY_SCENARIOS,
   ...WATCH_SCENARIOS,
   ...CANCELLATION_SCENARIOS,
   ...CERTIFICATE_SCENARIOS,

@@ -24,6 +24,7 @@ let lease: Awaited<ReturnType<KvClient["leases"]["grant"]>>;
 let lock: KvLock;
 /** The limits for the command that is starting. */
 let limits: KvCallOptions = {};
+let withoutLocks = false;
 let watchController: AbortController;
 let background: { readonly answer: Promise<string>; readonly controller: AbortController };
 
@@ -50,6 +51,7 @@ const COMMANDS: Record<string, (...words: string[]) => Promise<unknown>> = {
     const pairs = [];
     for await (const { key, value } of kv.scan({
       prefix,
+      withoutLocks,
       limit: Number(limit),
       reverse: reverse !== undefined,
     }))
@@ -58,19 +60,46 @@ const COMMANDS: Record<string, (...words: string[]) => Promise<unknown>> = {
   },
   async levels(prefix) {
     const keys = [];
-    for await (const { entries } of kv.list({ prefix, separator: "/" }))
+    for await (const { entries } of kv.list({ prefix, separator: "/", withoutLocks }))
       keys.push(...entries.map(({ key }) => key));
     return keys.join(" ");
   },
-  count: (prefix) => kv.count({ prefix }),
-  clear: (prefix) => kv.deleteRange({ prefix }),
+  count: (prefix) => kv.count({ prefix, withoutLocks }),
+  clear: (prefix) => kv.deleteRange({ prefix, withoutLocks }),
+  /** In one transaction, deletes a prefix, and then puts and reads the key `new` under it. */
+  async replace(prefix) {
+    const key = `${prefix}new`;
+    const { results } = await kv
+      .txn()
+      .deleteRange({ prefix, withoutLocks })
+      .put(key, "new")
+      .get(key)
+      .commit();
+    return `${results[0]} ${results[1]?.value}`;
+  },
+  /** Sets the option for all later `scan`, `levels`, `entries`, `count`, `watch`, `clear` and `replace` commands. */
+  async "without-locks"() {
+    withoutLocks = true;
+  },
+  async "lock-entries"(prefix) {
+    const keys = [];
+    for await (const { entries } of kv.entries({ prefix }))
+      keys.push(...entries.filter(({ isLock }) => isLock).map(({ key }) => key));
+    return keys.join(" ");
+  },
   async reserve(key, value) {
     const done = await kv.txn().if(key).isMissing().put(key, value).else().get(key).commit();
     return done.branch === 0 ? "reserved" : done.results[0]?.value;
   },
   async watch(prefix, after) {
     watchController = new AbortController();
-    batches = kv.watchBatches({ prefix, withState: true, after, signal: watchController.signal });
+    batches = kv.watchBatches({
+      prefix,
+      withState: true,
+      withoutLocks,
+      after,
+      signal: watchController.signal,
+    });
   },
   /** The next batch that is not progress: its kind and position, and those of each change. */
   async next() {
@@ -150,6 +179,14 @@ const COMMANDS: Record<string, (...words: string[]) => Promise<unknown>> = {
   },
   /** Runs a block under a lock. The block ends normally once the lock is lost. */
   guarded: (name, ttlMs) => kv.withLock(name, lost, { ttlMs: Number(ttlMs) }),
+  /** Runs a block that deletes its own lock entry, and returns whether the lock was still held after that. */
+  resign: (name, how) =>
+    kv.withLock(name, async (own) => {
+      if (how === "delete") await kv.delete(own.place);
+      if (how === "txn") await kv.txn().if(own.place).exists().delete(own.place).commit();
+      if (how === "untaken") await kv.txn().if(own.place).isMissing().delete(own.place).else().commit();
+      return own.isHeld;
+    }),
   async history(key) {
     const words = [];
     for await (const { changes } of kv.history(key))
@@ -158,7 +195,7 @@ const COMMANDS: Record<string, (...words: string[]) => Promise<unknown>> = {
   },
   async entries(prefix) {
     const words = [];
-    for await (const { entries } of kv.entries({ prefix }))
+    for await (const { entries } of kv.entries({ prefix, withoutLocks }))
       words.push(...entries.map(({ key, size }) => `${key}=${size}`));
     return words.join(" ");
   },

@@ -1,0 +1,90 @@
+import * as assert from "uvu/assert";
+import type { KvClient } from "../../../../src/kv/index.ts";
+import { eventually } from "../../../support/eventually.ts";
+import { LONG, next, queueLength, type Scenarios, timesSent } from "./stage.ts";
+
+/** Creates data that looks just like a lock entry: a numbered key with a lease. */
+async function putJob(kv: KvClient, prefix: string): Promise<Buffer> {
+  const lease = await kv.leases.grant(LONG);
+  const { results } = await kv.txn().putNumbered(prefix, "job", { lease }).commit();
+  return results[0];
+}
+
+export const LOCK_ENTRY_SCENARIOS: Scenarios = {
+  async "6.7, 6.8: a job with a lease is neither a lock entry nor a holder"({ drive, kv }) {
+    const job = await putJob(kv, "marked/jobs/");
+    const { place } = await kv.lock("marked/lock", { ttlMs: LONG, value: "me" });
+    await drive().says(
+      `lock-entries marked/ → ${place}`,
+      `entries marked/ → ${job}=3 ${place}=2`,
+      "observe marked/jobs → -",
+      "holder → error INVALID",
+    );
+  },
+
+  async "6.9: reads, watches and range deletions can leave out lock entries"({ drive, kv }) {
+    const client = drive();
+    const job = await putJob(kv, "mixed/jobs/");
+    await kv.lock("mixed/lock", { ttlMs: LONG });
+    await client.says(
+      "without-locks → -",
+      `scan mixed/ 9 → ${job}=job`,
+      `scan mixed/ 1 reverse → ${job}=job`,
+      "levels mixed/ → mixed/jobs/",
+      `entries mixed/ → ${job}=3`,
+      "count mixed/ → 1",
+      "watch mixed/ → -",
+    );
+    assert.equal([await next(client), await next(client)], [`state state,${job},job`, "ready"]);
+    await kv.lock("mixed/other", { ttlMs: LONG });
+    await client.says("clear mixed/ → 1", "put mixed/k v → #", "replace mixed/ → 1 new");
+    assert.is(await next(client), `changes delete,${job},`);
+    assert.is(await kv.count({ prefix: "mixed/" }), 3);
+  },
+
+  async "6.10: a range deletion spares the client's own lock and its waiters, but nothing else"({
+    drive,
+    kv,
+  }) {
+    const client = drive();
+    await client.says(`lock cache ${LONG} me → #`);
+    const waiter = kv.lock("cache", { ttlMs: LONG });
+    await queueLength(kv, "cache", 2);
+    const queue = (await kv.range({ prefix: "cache/" })).pairs;
+    for (const deletion of ["clear cache/ → 4", "replace cache/ → 4 new"]) {
+      await kv.txn().put("cache/0", "").put("cache/007", "").put("cache/a", "").commit();
+      await kv.lock("cache/stuck", { ttlMs: LONG });
+      await client.says(deletion, "held → true");
+      assert.equal((await kv.range({ start: "cache/", end: "cache/new" })).pairs, queue);
+    }
+    await client.says("release → -");
+    assert.equal((await waiter).place, queue[1]!.key);
+    await client.says("clear cache/ → 2");
+  },
+
+  async "6.10: a range deletion spares many locks, and deletes more keys than one batch has"({ drive, kv }) {
+    const client = drive();
+    await Promise.all(Array.from({ length: 1_100 }, (_, at) => kv.put(`many/${at}`, "")));
+    await client.says(`lock many/5 ${LONG} me → #`, "clear many/ → 1100");
+    for (let at = 10; at < 30; at++)
+      await client.says(`lock many/${at} ${LONG} me → #`, `put many/${at} v → #`);
+    await client.says("clear many/ → 20", "count many/ → 21");
+  },
+
+  async "6.11: a release does not overtake an earlier write"({ drive, proxy, kv }) {
+    const client = drive();
+    const ticket = await client.ask(`lock overtaken ${LONG} me`);
+    proxy.bytesPerSecond = 500_000;
+    await client.says("start bulk overtaken-part 1 300000 → -");
+    await eventually("the write has started", () => timesSent(proxy, "overtaken-part") > 0 || undefined);
+    await client.says("release → -", "result → 1");
+    for await (const { kind } of kv.watch({ prefix: "overtaken", from: Number(ticket) + 1 })) {
+      assert.is(kind, "put");
+      break;
+    }
+  },
+
+  async "6.12: a holder that deletes its own entry has released the lock"({ drive }) {
+    await drive().says("resign own delete → false", "resign own txn → false", "resign own untaken → true");
+  },
+};
