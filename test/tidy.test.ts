@@ -37,7 +37,7 @@ const PLATFORM = ["platform", "platform/certs", "platform/liveness"];
 const SHARED = [...PROTOCOL, ...PLATFORM];
 const CLIENT = [
   "client",
-  ...["arguments", "calls", "keys", "locks", "watches", "admin"].map((job) => `client/${job}`),
+  ...["arguments", "calls", "keys", "locks", "watches", "recipes", "admin"].map((job) => `client/${job}`),
 ];
 const STORE = ["native/store", "native/store/format", "native/store/index", "native/store/lmdb"];
 const NODE = ["native/node", "native/node/peers", "native/node/background"];

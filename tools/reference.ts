@@ -12,6 +12,10 @@ const CHAPTERS = [
     manual: "client.md",
     classes: [
       "KvClient",
+      "KvCache",
+      "KvRegistration",
+      "KvUpdate",
+      "KvNamespace",
       "KvTransaction",
       "KvKeyCondition",
       "KvRangeCondition",

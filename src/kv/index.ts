@@ -40,6 +40,7 @@ export type { KvBytes } from "./client/arguments/key-value-bytes.ts";
 export type { OnOutage } from "./client/calls/outages.ts";
 export type { TransportFactory } from "./client/client-world.ts";
 export * from "./client/errors.ts";
+export { json, type KvCodec, type KvInput, type KvSchema, text } from "./client/keys/codecs.ts";
 export type { KvKeyCondition, KvRangeCondition } from "./client/keys/conditions.ts";
 export type {
   KvEntriesOptions,
@@ -51,6 +52,7 @@ export type {
   KvVersion,
 } from "./client/keys/entries.ts";
 export type { KvKeyEntry, KvKeyList, KvPair, KvRange, KvServerReport } from "./client/keys/results.ts";
+export type { KvTypedChange } from "./client/keys/scope.ts";
 export type {
   KvDeleteRangeOptions,
   KvSpanOptions,
@@ -62,6 +64,16 @@ export { KvClient, type KvClientOptions } from "./client/kv-client.ts";
 export type { KvHolder } from "./client/locks/holders.ts";
 export type { KvLease, KvLeaseOptions, KvLeaseState, KvLeases } from "./client/locks/leases.ts";
 export type { KvLock, KvLockOptions } from "./client/locks/locks.ts";
+export type { KvCache, KvCacheChanges, KvCacheOptions } from "./client/recipes/cache.ts";
+export type { KvLeadOptions } from "./client/recipes/lead.ts";
+export type {
+  KvNamespace,
+  KvNamespaceOptions,
+  KvTypedBatch,
+  KvTypedHistoryPage,
+} from "./client/recipes/namespace.ts";
+export type { KvRegisterOptions, KvRegistration } from "./client/recipes/registration.ts";
+export type { KvUpdate } from "./client/recipes/update-attempt.ts";
 export type { KvBatch, KvChange, KvWatchOptions } from "./client/watches/watch.ts";
 export {
   KV_KEY_MAX,

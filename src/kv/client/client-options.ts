@@ -33,7 +33,8 @@ export interface KvClientOptions {
   readonly transport?: TransportFactory | undefined;
   /**
    * Called with the error when no server responds, and with undefined when a server responds again. Watches,
-   * `holders` and calls that wait for a lock keep retrying during such an outage.
+   * `holders` and calls that wait for a lock keep retrying during such an outage. Default: one process warning
+   * per outage that lasts 10 seconds.
    */
   readonly onOutage?: OnOutage | undefined;
   /** @internal Set by the command line and the HTTP front end. */

@@ -47,6 +47,8 @@ export interface ClientWorld extends Pick<Clock, "nowMs" | "timeOfDayMs" | "afte
   bootMs(): number;
   /** Absent if the world has no DNS. */
   readonly names?: HostNames;
+  /** Logs a problem for which the application has set no callback. */
+  warn?(message: string, code: string): void;
   /** Returns a random number from 0 up to, but not including, 1. */
   random(): number;
   /** Returns `count` cryptographically random bytes. */
@@ -72,6 +74,7 @@ export function realWorld(transport: TransportFactory, clock: LivenessClock = pr
     names: { pendingLookup, hasSeveralServers, avoidAddress, resolveAhead },
     timeOfDayMs: () => Date.now(),
     bootMs: bootClock(),
+    warn: (message, code) => process.emitWarning(message, { code }),
     random: () => Math.random(),
     bytes: (count) => crypto.getRandomValues(new Uint8Array(count)),
     link(server, onConnect, onSilence) {

@@ -21,6 +21,8 @@ export type KvErrorCode =
   | KvCancelledErrorCode
   /** The snapshot that the servers sent is damaged. */
   | "SNAPSHOT_DAMAGED"
+  /** The codec of a namespace rejected a stored value. */
+  | "UNDECODABLE"
   /** The user does not have permission for this call. */
   | "DENIED"
   /** A key or value is outside the limits of `idl/kv.x`; nothing was sent. */
@@ -141,7 +143,10 @@ export class KvDeniedError extends KvError {
   }
 }
 
-/** A key or value is longer or shorter than `idl/kv.x` allows. Nothing was sent. */
+/**
+ * A key or value is longer or shorter than `idl/kv.x` allows. Nothing was sent.
+ * A cache that outgrows `maxBytes` also fails with this error.
+ */
 export class KvLimitError extends KvError {
   override readonly name: string = "KvLimitError";
   override readonly code = "OUT_OF_LIMITS";
@@ -161,7 +166,7 @@ export class KvSnapshotError extends KvError {
   }
 }
 
-/** The lock did not become free within `waitMs`. */
+/** The lock did not become free within `waitMs`, or a key to register has another owner. */
 export class KvTakenError extends KvError {
   override readonly name: string = "KvTakenError";
   override readonly code = "CONFLICT";
@@ -180,5 +185,19 @@ export class KvLostError extends KvError {
 
   constructor(message: string) {
     super(message, undefined);
+  }
+}
+
+/** The codec of a namespace rejected a stored value. `cause` is the codec's error. */
+export class KvDecodeError extends KvError {
+  override readonly name: string = "KvDecodeError";
+  override readonly code = "UNDECODABLE";
+
+  constructor(key: Buffer, cause: unknown) {
+    super(
+      `the value of ${key} cannot be decoded: ${cause instanceof Error ? cause.message : cause}`,
+      undefined,
+      cause,
+    );
   }
 }

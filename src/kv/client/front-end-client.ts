@@ -1,9 +1,7 @@
-import { KV_GET, KV_TXN, type KvLockOk, KvStatus } from "../gen/kv.ts";
+import { KV_TXN, type KvLockOk, KvStatus } from "../gen/kv.ts";
 import type { KvReadOptions } from "./arguments/call-options.ts";
-import { keyBytes } from "./arguments/key-value-bytes.ts";
-import { consistencyOf, revisionOf } from "./arguments/read-arguments.ts";
 import type { SessionPool } from "./calls/session-pool.ts";
-import { type KvPair, ownPair } from "./keys/results.ts";
+import { type RevisionedRead, readPair } from "./keys/get-many.ts";
 import { KvClient } from "./kv-client.ts";
 import { type Held, isFresh, now } from "./locks/keep-alive.ts";
 import {
@@ -18,25 +16,13 @@ import {
 /** An entry in a lock's queue. Its `validMs` counts from `since`. */
 export type QueueEntry = Pick<KvLockOk, "place" | "ticket" | "held"> & Held;
 
-/** A pair, and the store's revision at which it was read. */
-export interface RevisionedRead {
-  readonly pair: KvPair | undefined;
-  readonly revision: number;
-}
-
 /**
  * A client for a front end that keeps no state between requests. Its own callers renew their locks and repeat their
  * writes, so it exposes the single steps that `KvClient` combines.
  */
 export class FrontEndClient extends KvClient {
-  async read(key: Uint8Array, options: KvReadOptions): Promise<RevisionedRead> {
-    const args = { key: keyBytes(key), revision: revisionOf(options), consistency: consistencyOf(options) };
-    const delivery = this.core.delivery(KV_GET, options);
-    const { header, result } = await delivery.carryOut(KV_GET, args);
-    const revision = args.revision || header.revision;
-    if (result.status === KvStatus.KV_OK) return { pair: ownPair(result.pair), revision };
-    if (result.status === KvStatus.KV_NOT_FOUND) return { pair: undefined, revision };
-    throw delivery.refusal(result);
+  read(key: Uint8Array, options: KvReadOptions): Promise<RevisionedRead> {
+    return readPair(this.core, key, options);
   }
 
   randomLeaseId(): Buffer {

@@ -1,7 +1,7 @@
 /**
  * The client library. Start reading at `KvClient.put`, which passes through `client-core.ts` to `calls/`, where retries
  * and failover happen. `arguments/` validates input, and `keys/`, `locks/`, `watches/` and `admin/` implement the
- * methods.
+ * methods. `recipes/` builds whole jobs from them.
  */
 import {
   KV_CHANGE_SETTINGS,
@@ -53,7 +53,6 @@ import {
   GET_OPTIONS,
   HISTORY_OPTIONS,
   isPlainPut,
-  LOCK_OPTIONS,
   RANGE_OPTIONS,
   REPLICAS_OPTIONS,
   TRANSACTION_OPTIONS,
@@ -90,12 +89,17 @@ import {
 import { countKeys, listedPages, listKeys, needsListing, pagesForwards, pairsOf } from "./keys/lists.ts";
 import { PairRecipient } from "./keys/pair-recipient.ts";
 import { type KvKeyList, type KvPair, type KvRange, type KvServerReport, ownPair } from "./keys/results.ts";
+import { WHOLE_STORE } from "./keys/scope.ts";
 import { type KvDeleteRangeOptions, type KvKeysDeleted, KvTransaction } from "./keys/transaction.ts";
 import { type HolderParts, holdersOf, type KvHolder } from "./locks/holders.ts";
 import { addExpiring, putWithOptions } from "./locks/leased-put.ts";
 import { KvLeases } from "./locks/leases.ts";
-import { LockWaiter } from "./locks/lock-waiter.ts";
 import type { KvLock, KvLockOptions } from "./locks/locks.ts";
+import type { KvCache, KvCacheOptions } from "./recipes/cache.ts";
+import type { KvLeadOptions } from "./recipes/lead.ts";
+import { KvNamespace, type KvNamespaceOptions } from "./recipes/namespace.ts";
+import type { KvRegisterOptions, KvRegistration } from "./recipes/registration.ts";
+import type { KvUpdate } from "./recipes/update-attempt.ts";
 import {
   type KvBatch,
   type KvChange,
@@ -152,6 +156,7 @@ export class KvClient {
   /** @internal */
   readonly core: ClientCore;
   private readonly parts: HolderParts;
+  private readonly rootNamespace: KvNamespace = new KvNamespace(this, WHOLE_STORE);
 
   /**
    * Creates a client. It does not connect until the first call.
@@ -260,6 +265,11 @@ export class KvClient {
     } catch (error) {
       return Promise.reject(error);
     }
+  }
+
+  /** Reads several keys at one revision. The result has a pair or undefined for each key, in the same order. */
+  getMany(keys: readonly KvBytes[], options: KvReadOptions = NO_OPTIONS): Promise<(KvPair | undefined)[]> {
+    return this.rootNamespace.getMany(keys, options);
   }
 
   /**
@@ -376,8 +386,8 @@ export class KvClient {
    * await using lock = await kv.lock("locks/jobs"); // a KvTakenError when `waitMs` has passed
    * ```
    */
-  async lock(name: KvBytes, options: KvLockOptions = NO_OPTIONS): Promise<KvLock> {
-    return new LockWaiter(this.core, name, LOCK_OPTIONS.check(options)).acquire();
+  lock(name: KvBytes, options: KvLockOptions = NO_OPTIONS): Promise<KvLock> {
+    return this.rootNamespace.lock(name, options);
   }
 
   /**
@@ -399,6 +409,52 @@ export class KvClient {
    */
   holders(name: KvBytes, options: KvCallOptions = NO_OPTIONS): AsyncGenerator<KvHolder | undefined, void> {
     return holdersOf(this.parts, copyKey(name), CALL_OPTIONS.check(options));
+  }
+
+  /** Loads a key range into a local copy that follows all changes. See {@link KvCache}. */
+  cache(options: KvCacheOptions = NO_OPTIONS): Promise<KvCache> {
+    return this.rootNamespace.cache(options);
+  }
+
+  /**
+   * Keeps `key` in the store while the program runs, and resolves once it exists. See {@link KvRegistration}.
+   * @throws KvTakenError if the key still has another owner after the TTL and 3 more seconds
+   */
+  register(key: KvBytes, value: KvBytes, options: KvRegisterOptions = NO_OPTIONS): Promise<KvRegistration> {
+    return this.rootNamespace.register(key, value, options);
+  }
+
+  /**
+   * Runs `work` whenever this client holds the lock `name`. `work` must stop when `lock.signal` is aborted. After a
+   * loss or an outage, the client campaigns again.
+   * @returns the result of `work`, or undefined if a cancellation or shutdown left no result
+   */
+  lead<Result>(
+    name: KvBytes,
+    work: (lock: KvLock) => Promise<Result>,
+    options: KvLeadOptions = NO_OPTIONS,
+  ): Promise<Result | undefined> {
+    return this.rootNamespace.lead(name, work, options);
+  }
+
+  /**
+   * Runs `work`, and commits its writes atomically if nothing that it read has changed. Otherwise, `work` runs again,
+   * so it must have no other effects. Conflicts are retried without limit unless you set `timeoutMs` or `signal`.
+   * @returns the result of `work`
+   */
+  update<Result>(
+    work: (tx: KvUpdate) => Result | Promise<Result>,
+    options: KvCallOptions = NO_OPTIONS,
+  ): Promise<Result> {
+    return this.rootNamespace.update(work, options);
+  }
+
+  /** Returns a view of the keys under `prefix`, whose values go through a codec. See {@link KvNamespace}. */
+  namespace<Value = Buffer>(
+    prefix: KvBytes,
+    options: KvNamespaceOptions<Value> = NO_OPTIONS,
+  ): KvNamespace<Value> {
+    return this.rootNamespace.namespace(prefix, options);
   }
 
   /** Returns how many servers have `revision` on disk. An acknowledged write is always on a majority. */

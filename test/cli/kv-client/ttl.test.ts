@@ -1,6 +1,6 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { KvLeases } from "../../../src/kv/client/locks/leases.ts";
+import { LeasedKey } from "../../../src/kv/client/recipes/leased-key.ts";
 import { withLocalServer } from "../../support/local-server.ts";
 import { runKvClient } from "../../support/run-kv-client.ts";
 
@@ -26,11 +26,11 @@ test("put rejects an empty command, and warns about an argument that may not hav
 for (const other of [undefined, "theirs"])
   test(`after its lease ends, put with a command ${other ? "keeps another client's value" : "writes the key again"}`, () =>
     withLocalServer(async (server) => {
-      const { renewUntilGone } = KvLeases.prototype;
-      KvLeases.prototype.renewUntilGone = async (id) => {
-        KvLeases.prototype.renewUntilGone = renewUntilGone;
+      const { renewUntilGone } = LeasedKey.prototype;
+      LeasedKey.prototype.renewUntilGone = async function () {
+        LeasedKey.prototype.renewUntilGone = renewUntilGone;
         if (other) await server.kv.put("k", other);
-        await server.kv.leases.revoke(id);
+        await server.kv.leases.revoke(this.lease!);
       };
       let stop = (): void => {};
       const interrupt = new Promise<void>((resolve) => {

@@ -52,6 +52,47 @@ onBothEngines({
     assert.is(await site.client().deleteRange(range), 141);
   },
 
+  async "recipes: a cache follows registrations and updates, and leaves out locks"(site) {
+    const kv = site.client();
+    const space = kv.namespace("recipes/");
+    await space.lock("locks/early", { ttlMs: 600_000 });
+    const cache = await space.cache({ withoutLocks: true });
+    const registration = await space.register("web", "me", { ttlMs: 600_000, onLoss: () => {} });
+    await space.delete("web");
+    await eventually("the key is back", () => space.get("web"));
+    await space.lock("locks/late", { ttlMs: 600_000 });
+    const append = (): Promise<void> =>
+      space.update(async (tx) => {
+        const [count, items] = await Promise.all([tx.get("count"), tx.range({ prefix: "item/" })]);
+        tx.put(`item/${items.length}`, "");
+        tx.put("count", String(Number(count?.value ?? 0) + 1));
+      });
+    await Promise.all([append(), append(), append()]);
+    await cache.waitFor((await kv.put("uncached", "")).revision);
+    assert.is(
+      cache
+        .entries()
+        .map(({ key, value }) => `${key}=${value}`)
+        .join(),
+      "count=3,item/0=,item/1=,item/2=,web=me",
+    );
+    await registration.close();
+    assert.equal(await space.getMany(["web", "count"]), [undefined, cache.get("count")]);
+    cache.close();
+  },
+
+  async "recipes: an update runs again if its keys are too large to be fetched with the commit"(site) {
+    const space = site.client().namespace("large-update/");
+    for (const key of "ab") await space.put(key, Buffer.alloc(600_000));
+    let runs = 0;
+    await space.update(async (tx) => {
+      for (const key of "abc") await tx.get(key);
+      if (++runs === 1) await space.put("c", "");
+      for (const key of "abc") tx.delete(key);
+    });
+    assert.equal([runs, await space.count()], [2, 0]);
+  },
+
   async "a watch says when it stands and where a revision ends, and resumes after any change"(site) {
     const kv = site.client();
     await kv.txn().put("w/a", "").put("w/b", "").commit();

@@ -1,7 +1,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
+import { isHopeless } from "../../../kv/client/calls/try-failure.ts";
 import { KvError } from "../../../kv/client/errors.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
-import type { KvLease } from "../../../kv/client/locks/leases.ts";
+import { LeasedKey } from "../../../kv/client/recipes/leased-key.ts";
 import { CommandEnd, CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { runJob } from "../job/job-runner.ts";
@@ -10,38 +11,36 @@ import { runJob } from "../job/job-runner.ts";
 export interface RegisteredKey {
   readonly key: Buffer;
   readonly ttlMs: number;
-  put(lease: KvLease): Promise<unknown>;
+  put(lease: string): Promise<unknown>;
   /** Writes the key after its lease has ended. Rejects with a `KvConflictError` if it belongs to another client. */
-  putAgain(lease: KvLease): Promise<unknown>;
+  putAgain(lease: string): Promise<unknown>;
 }
 
 const CHECK_EVERY_MAX_MS = 60_000;
 
+/** Unlike `KvRegistration`, this needs no read permission, and gives up a key that another client deletes or writes. */
 class Registration {
   private readonly kv: KvClient;
   private readonly target: RegisteredKey;
-  /** The newest lease, whose put may have failed. */
-  private granted: KvLease | undefined;
+  private readonly leased: LeasedKey;
   /** The lease of the last successful put. */
-  private held: KvLease | undefined;
+  private held: string | undefined;
   private wasDeleted = false;
 
   constructor(kv: KvClient, target: RegisteredKey) {
     this.kv = kv;
     this.target = target;
+    this.leased = new LeasedKey(kv, target.ttlMs);
   }
 
   async register(put: RegisteredKey["put"]): Promise<void> {
-    // Revoke the lease of a failed put. If that put was applied after all, its key would look like another client's.
-    if (this.granted !== this.held) await this.kv.leases.revoke(this.granted!.id);
-    this.granted = await this.kv.leases.grant(this.target.ttlMs, { keepAlive: false });
-    await put(this.granted);
-    this.held = this.granted;
+    await this.leased.put(put);
+    this.held = this.leased.lease;
   }
 
   async keep({ note }: CommandContext, signal: AbortSignal): Promise<void> {
     for (;;) {
-      await this.kv.leases.renewUntilGone(this.held!.id, { signal });
+      if (this.held === this.leased.lease) await this.leased.renewUntilGone(signal);
       if (signal.aborted) return;
       if (this.wasDeleted) return note("another client deleted the key, so it is not written again");
       try {
@@ -51,8 +50,8 @@ class Registration {
         if (!(error instanceof KvError)) throw error;
         if (error.code === "CONFLICT")
           return note("another client wrote the key, so it is not written again");
-        // Ignore temporary failures. The next renewal finds the lease missing again, and the put is then retried.
-        if (!["UNAVAILABLE", "UNCERTAIN", "GONE"].includes(error.code)) throw error;
+        // The put is retried after a temporary failure.
+        if (!["UNAVAILABLE", "UNCERTAIN", "GONE"].includes(error.code) || isHopeless(error)) throw error;
       }
     }
   }
@@ -65,7 +64,7 @@ class Registration {
     const { kv, target } = this;
     while (!this.wasDeleted) {
       await sleep(Math.min(target.ttlMs / 3, CHECK_EVERY_MAX_MS), undefined, { signal });
-      const { id } = this.held!;
+      const id = this.held!;
       try {
         if ((await kv.get(target.key)) === undefined)
           this.wasDeleted = (await kv.leases.renew(id)) !== undefined;
@@ -77,7 +76,7 @@ class Registration {
   }
 
   async end(): Promise<void> {
-    await this.granted?.end();
+    await this.leased.end();
   }
 }
 

@@ -6,7 +6,6 @@ import type { Command } from "commander";
 import type { KvPutOptions } from "../../../kv/client/arguments/call-options.ts";
 import { KvError } from "../../../kv/client/errors.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
-import type { KvLease } from "../../../kv/client/locks/leases.ts";
 import { KV_VALUE_MAX, type KvPutOk, type KvReplicasOk } from "../../../kv/gen/kv.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { commandAfterDashes } from "../arguments/dashes.ts";
@@ -61,8 +60,8 @@ export async function put(
     );
   if (toRun.length > 0) {
     const { runRegistered } = await import("./put-while.ts");
-    const putFirst = (own: KvLease): Promise<KvPutOk> => putWith({ lease: own });
-    const putAgain = async (own: KvLease): Promise<KvPutOk> => {
+    const putFirst = (own: string): Promise<KvPutOk> => putWith({ lease: own });
+    const putAgain = async (own: string): Promise<KvPutOk> => {
       if (ifExists) throw new CommandFailure(ExitCode.NO, CANNOT_CREATE);
       return ifRevision === undefined ? kv.put(key, value, { lease: own, ifRevision: 0 }) : putFirst(own);
     };

@@ -212,6 +212,27 @@ export const LOCK_OPTIONS: KnownOptions = new KnownOptions([
   "value",
   ...CALL_OPTION_NAMES,
 ]);
+export const LEAD_OPTIONS: KnownOptions = new KnownOptions(["ttlMs", "value", "signal"], {
+  waitMs: "not supported; use signal to end the campaign",
+  timeoutMs: "not supported; use signal to end the campaign",
+});
+export const CACHE_OPTIONS: KnownOptions = new KnownOptions(
+  [...FILTERED_SPAN_OPTION_NAMES, "maxBytes", ...CALL_OPTION_NAMES],
+  NO_KEY,
+);
+export const REGISTER_OPTIONS: KnownOptions = new KnownOptions(["ttlMs", "onLoss", ...CALL_OPTION_NAMES]);
+export const NAMESPACE_OPTIONS: KnownOptions = new KnownOptions(["codec"], {
+  fromBytes: "pass the codec as { codec }",
+  decode: "pass the codec as { codec }",
+});
+const NOT_IN_UPDATE = "not supported in an update";
+export const RANGE_IN_UPDATE_OPTIONS: KnownOptions = new KnownOptions(SPAN_OPTION_NAMES, {
+  ...NO_KEY,
+  withoutLocks: NOT_IN_UPDATE,
+  limit: NOT_IN_UPDATE,
+  reverse: NOT_IN_UPDATE,
+  revision: NOT_IN_UPDATE,
+});
 export const LEASE_OPTIONS: KnownOptions = new KnownOptions([
   "keepAlive",
   "endsWithKeys",

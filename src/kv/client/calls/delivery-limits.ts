@@ -12,6 +12,8 @@ export interface DeliveryLimits {
   readonly waitedLimitMs?: number;
   /** Only the first attempt is a long poll, because a server that is slow to fail looks like one that is waiting. */
   readonly waitsOnce?: boolean;
+  /** Called after each failed attempt. */
+  readonly onFailure?: (reason: string) => void;
   readonly signal: AbortSignal | undefined;
   /** The call is a write: a try without an answer may have changed the store. */
   readonly isWrite: boolean;

@@ -31,6 +31,7 @@ import { missingRight } from "./missing-right.ts";
 import { AGAIN, PASS_THROUGH, type Recipient } from "./recipient.ts";
 import type { ServerList } from "./server-list.ts";
 import {
+  AFTER_UNCERTAIN_ATTEMPT,
   failureOfAnswer,
   failureOfError,
   failureOfTimeout,
@@ -273,7 +274,13 @@ export class Delivery implements TimeoutExtender {
     if (status === KvStatus.KV_OK) throw new TypeError("KV_OK is not a refusal");
     // KV_GET and KV_RANGE are older than the status.
     const isCompacted = status === KvStatus.KV_INVALID && message.startsWith(HISTORY_COMPACTED);
-    return new KvRefusedError(this.endpoint.address, isCompacted ? KvStatus.KV_COMPACTED : status, message);
+    const error = new KvRefusedError(
+      this.endpoint.address,
+      isCompacted ? KvStatus.KV_COMPACTED : status,
+      message,
+    );
+    if (this.mayBeApplied) AFTER_UNCERTAIN_ATTEMPT.add(error);
+    return error;
   }
 
   /** Returns the error for giving up now, which lists the latest failure on each server. */
@@ -307,6 +314,7 @@ export class Delivery implements TimeoutExtender {
 
   private failed(failure: TryFailure): void {
     this.failures.add(this.endpoint, failure);
+    this.limits.onFailure?.(`${this.endpoint.address}: ${failure.reason}`);
     this.waitedMs += Math.min(this.waitMs, this.servers.world.nowMs() - this.attemptStartedMs);
     this.tries += 1;
     this.extendedMs = undefined;

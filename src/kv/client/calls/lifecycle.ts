@@ -1,3 +1,4 @@
+import { onAbort } from "../../../oncrpc/client/abort-watch.ts";
 import { orTimeout } from "../../platform/or-timeout.ts";
 import type { ClientWorld } from "../client-world.ts";
 import { KvCancelledError } from "../errors.ts";
@@ -12,7 +13,7 @@ export const CLEANUP_WAIT_MS = 2_000;
 export class Lifecycle {
   /** The locks and leases that are being renewed. */
   readonly kept: Set<KeepAlive> = new Set();
-  /** The callbacks of `withLock` that are running. */
+  /** The callbacks of `withLock` and `lead` that are running. */
   readonly criticalSections: Tasks = new Tasks();
   /** Lock waits and releases. They need the control connection to finish, even after `close`. */
   readonly cleanups: Tasks = new Tasks();
@@ -32,6 +33,22 @@ export class Lifecycle {
   /** Aborted when the client starts to close or shut down. */
   get signal(): AbortSignal {
     return this.stopping.signal;
+  }
+
+  /**
+   * Returns a controller that is aborted with a `KvCancelledError` when `signal` is aborted, or when the client starts
+   * to close or shut down. The caller must abort it after use, which removes its listeners.
+   */
+  controller(signal?: AbortSignal): AbortController {
+    const controller = new AbortController();
+    const follow = (source: AbortSignal, code: KvCancelledError["code"]): void => {
+      const abort = (): void => controller.abort(new KvCancelledError(code, false, signal?.reason));
+      if (source.aborted) abort();
+      if (!controller.signal.aborted) onAbort(controller.signal, onAbort(source, abort));
+    };
+    follow(this.signal, "CLOSED");
+    if (signal !== undefined) follow(signal, "ABORTED");
+    return controller;
   }
 
   /** @throws KvCancelledError if the client does not accept calls */

@@ -15,7 +15,7 @@ import {
   isRevokedError,
   timeoutReason,
 } from "../../platform/liveness/failure-reason.ts";
-import { KvUnavailableError, type ServerFailure } from "../errors.ts";
+import { KvError, type KvErrorCode, KvUnavailableError, type ServerFailure } from "../errors.ts";
 
 /** Whether a call failed because the servers do not know the procedure. */
 export function areTooOld(error: unknown): boolean {
@@ -155,4 +155,11 @@ export function wasRevoked({ error }: TryFailure): boolean {
 
 export function wasDenied({ error }: TryFailure): boolean {
   return isDenial(error);
+}
+
+/** The rejections of writes that followed an attempt with an unknown outcome. */
+export const AFTER_UNCERTAIN_ATTEMPT: WeakSet<Error> = new WeakSet();
+
+export function hasCode(error: unknown, ...codes: readonly KvErrorCode[]): boolean {
+  return error instanceof KvError && codes.includes(error.code);
 }

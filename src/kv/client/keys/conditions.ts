@@ -1,9 +1,11 @@
 import { type KvCheck, KvField, KvRelation } from "../../gen/kv.ts";
 import { ArgumentError } from "../arguments/argument-error.ts";
 import type { KvLeaseId } from "../arguments/call-options.ts";
-import { type KvBytes, valueBytes } from "../arguments/key-value-bytes.ts";
+import { valueBytes } from "../arguments/key-value-bytes.ts";
 import { checkedInteger } from "../arguments/read-arguments.ts";
 import { leaseBytes } from "../locks/lease-id.ts";
+import type { KvInput } from "./codecs.ts";
+import type { Scope } from "./scope.ts";
 
 /** Adds a check and returns the transaction, so that calls can be chained. */
 type Add<Transaction> = (check: Omit<KvCheck, "key" | "end">) => Transaction;
@@ -11,20 +13,22 @@ type Add<Transaction> = (check: Omit<KvCheck, "key" | "end">) => Transaction;
 const NO_VALUE = new Uint8Array(0);
 
 /** The conditions that a transaction can place on one key. */
-export class KvKeyCondition<Transaction> {
+export class KvKeyCondition<Transaction, Value = Buffer> {
+  private readonly scope: Scope<Value>;
   private readonly add: Add<Transaction>;
 
-  constructor(add: Add<Transaction>) {
+  constructor(add: Add<Transaction>, scope: Scope<Value>) {
+    this.scope = scope;
     this.add = add;
   }
 
   /** Requires that the key has this value. */
-  is(value: KvBytes): Transaction {
+  is(value: KvInput<Value>): Transaction {
     return this.ofValue(KvRelation.KV_EQUAL, value);
   }
 
   /** Requires that the key has a different value or does not exist. */
-  isNot(value: KvBytes): Transaction {
+  isNot(value: KvInput<Value>): Transaction {
     return this.ofValue(KvRelation.KV_NOT_EQUAL, value);
   }
 
@@ -67,8 +71,13 @@ export class KvKeyCondition<Transaction> {
     return this.add({ field: KvField.KV_KEY_LEASE, relation: KvRelation.KV_EQUAL, number: 0, value });
   }
 
-  private ofValue(relation: KvRelation, value: KvBytes): Transaction {
-    return this.add({ field: KvField.KV_VALUE, relation, number: 0, value: valueBytes(value) });
+  private ofValue(relation: KvRelation, value: KvInput<Value>): Transaction {
+    return this.add({
+      field: KvField.KV_VALUE,
+      relation,
+      number: 0,
+      value: valueBytes(this.scope.encode(value)),
+    });
   }
 
   private ofRevision(relation: KvRelation, number: number): Transaction {

@@ -28,9 +28,9 @@ import { guessIsLock, isInvalid, withUpgradeHint } from "./old-servers.ts";
 import { type KvPair, ownBytes, ownPair } from "./results.ts";
 
 /** A key with its metadata. For a level (a common prefix, like a directory), all numbers are 0. */
-export interface KvEntry extends KvPair {
+export interface KvEntry<Value = Buffer> extends KvPair<Value> {
   /** The value. It is empty unless the option `values` is set. */
-  readonly value: Buffer;
+  readonly value: Value;
   /** The size of the value, in bytes. */
   readonly size: number;
   /** True if the entry is a level and not a key. */
@@ -63,8 +63,8 @@ export interface KvEntriesOptions extends KvEntryOptions, Omit<KvListOptions, "a
 }
 
 /** One page of entries. */
-export interface KvEntryList {
-  readonly entries: readonly KvEntry[];
+export interface KvEntryList<Value = Buffer> {
+  readonly entries: readonly KvEntry<Value>[];
   /** The key at which the list continues, or undefined if the list is complete. */
   readonly next: Buffer | undefined;
   /** The revision at which the store was read. */

@@ -5,14 +5,14 @@ import type { KvHeader, KvServerStatus, KvPair as WirePair } from "../../gen/kv.
 import type { KvError } from "../errors.ts";
 
 /** A key with its value and revisions. The buffers are copies that the caller may keep or modify. */
-export interface KvPair extends WirePair {
+export interface KvPair<Value = Buffer> extends Omit<WirePair, "value"> {
   readonly key: Buffer;
-  readonly value: Buffer;
+  readonly value: Value;
 }
 
 /** One page of pairs, sorted by the bytes of their keys. */
-export interface KvRange {
-  readonly pairs: readonly KvPair[];
+export interface KvRange<Value = Buffer> {
+  readonly pairs: readonly KvPair<Value>[];
   /** True if the range has more pairs than were returned. */
   readonly more: boolean;
   /** The revision at which the store was read. */

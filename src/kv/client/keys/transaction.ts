@@ -33,8 +33,10 @@ import {
 import { boundsOf, limitOf, limitsOf } from "../arguments/read-arguments.ts";
 import { KvLimitError, KvUncertainError } from "../errors.ts";
 import { leaseBytes } from "../locks/lease-id.ts";
+import type { KvInput } from "./codecs.ts";
 import { KvKeyCondition, KvRangeCondition, wholeNumber } from "./conditions.ts";
 import { type KvPair, ownPair } from "./results.ts";
+import { type Scope, WHOLE_STORE } from "./scope.ts";
 
 /** A key range: either all keys with `prefix`, or the keys from `start` (inclusive) to `end` (exclusive). */
 export type KvSpanOptions = Pick<KvRangeOptions, "prefix" | "start" | "end">;
@@ -58,8 +60,8 @@ export interface KvTransactionOutcome<Branch extends number, Results extends rea
 }
 
 /** The pairs that a transaction has read. */
-export interface KvTransactionRange {
-  readonly pairs: readonly KvPair[];
+export interface KvTransactionRange<Value = Buffer> {
+  readonly pairs: readonly KvPair<Value>[];
   /** True if the range has more pairs than were returned. */
   readonly more: boolean;
 }
@@ -102,43 +104,51 @@ export class KvTransaction<
   Outcome = never,
   Earlier extends readonly unknown[] = [],
   Results extends readonly unknown[] = [],
+  Value = Buffer,
 > {
+  private readonly scope: Scope<Value>;
   private readonly send: SendTransaction;
   private readonly branches: Branch[] = [{ checks: [], ops: [], steps: [] }];
   /** `if` was called, but its condition has not been completed. */
   private hasIncompleteCondition = false;
 
-  constructor(send: SendTransaction) {
+  constructor(send: SendTransaction, scope: Scope<Value> = WHOLE_STORE as never) {
     this.send = send;
+    this.scope = scope;
+  }
+
+  /** @internal Returns an empty transaction with the same options, for a namespace. */
+  within<Inner>(scope: Scope<Inner>): KvTransaction<never, [], [], Inner> {
+    return new KvTransaction(this.send, scope);
   }
 
   /** Adds a condition on a key. The branch's operations run only if all of its conditions hold. */
-  if(key: KvBytes): KvKeyCondition<this>;
+  if(key: KvBytes): KvKeyCondition<this, Value>;
   /** Adds a condition on a key range. */
   if(range: KvSpanOptions): KvRangeCondition<this>;
-  if(what: KvBytes | KvSpanOptions): KvKeyCondition<this> | KvRangeCondition<this> {
+  if(what: KvBytes | KvSpanOptions): KvKeyCondition<this, Value> | KvRangeCondition<this> {
     this.requireCompleteCondition();
     const { checks, steps } = this.branch;
     if (steps.length > 0)
       throw new ArgumentError("if: conditions must come before operations; start another branch with else()");
     const isKey = typeof what === "string" || ArrayBuffer.isView(what);
     const { start: key, end } = isKey
-      ? { start: keyBytes(what), end: EMPTY }
-      : boundsOf(SPAN_OPTIONS.check(what));
+      ? { start: keyBytes(this.scope.key(what)), end: EMPTY }
+      : boundsOf(this.scope.range(SPAN_OPTIONS, what));
     const add = ({ field, relation, number, value }: Omit<KvCheck, "key" | "end">): this => {
       checks.push({ field, relation, key, end, number, value });
       this.hasIncompleteCondition = false;
       return this;
     };
     this.hasIncompleteCondition = true;
-    return isKey ? new KvKeyCondition(add) : new KvRangeCondition(add);
+    return isKey ? new KvKeyCondition(add, this.scope) : new KvRangeCondition(add);
   }
 
   /** Adds another condition on a key. This is an alias of `if`. */
-  and(key: KvBytes): KvKeyCondition<this>;
+  and(key: KvBytes): KvKeyCondition<this, Value>;
   /** Adds another condition on a key range. This is an alias of `if`. */
   and(range: KvSpanOptions): KvRangeCondition<this>;
-  and(what: KvBytes | KvSpanOptions): KvKeyCondition<this> | KvRangeCondition<this> {
+  and(what: KvBytes | KvSpanOptions): KvKeyCondition<this, Value> | KvRangeCondition<this> {
     return this.if(what as KvBytes);
   }
 
@@ -149,7 +159,8 @@ export class KvTransaction<
   else(): KvTransaction<
     Outcome | KvTransactionOutcome<Earlier["length"], Results>,
     [...Earlier, unknown],
-    []
+    [],
+    Value
   > {
     this.requireCompleteCondition();
     if (this.branch.checks.length === 0)
@@ -159,8 +170,11 @@ export class KvTransaction<
   }
 
   /** Sets `key` to `value`. This operation adds no entry to `results`. */
-  put(key: KvBytes, value: KvBytes, options: Binding = {}): this {
-    return this.step([putOf(KvOpKind.KV_OP_PUT, key, value, options)], undefined);
+  put(key: KvBytes, value: KvInput<Value>, options: Binding = {}): this {
+    return this.step(
+      [putOf(KvOpKind.KV_OP_PUT, this.scope.key(key), this.scope.encode(value), options)],
+      undefined,
+    );
   }
 
   /**
@@ -169,36 +183,44 @@ export class KvTransaction<
    */
   putNumbered(
     key: KvBytes,
-    value: KvBytes,
+    value: KvInput<Value>,
     options: Pick<KvPutOptions, "lease"> = {},
-  ): KvTransaction<Outcome, Earlier, [...Results, Buffer]> {
-    const op = putOf(KvOpKind.KV_OP_PUT_NUMBERED, key, value, options);
-    return this.step([op], ([result]) => numberedKey(op.key, result!.number));
+  ): KvTransaction<Outcome, Earlier, [...Results, Buffer], Value> {
+    const op = putOf(
+      KvOpKind.KV_OP_PUT_NUMBERED,
+      this.scope.prefixed("key", key),
+      this.scope.encode(value),
+      options,
+    );
+    return this.step([op], ([result]) => this.scope.relative(numberedKey(op.key, result!.number)));
   }
 
   /** Deletes `key`. The result is true if the key existed. */
-  delete(key: KvBytes, ...mistaken: never[]): KvTransaction<Outcome, Earlier, [...Results, boolean]> {
+  delete(key: KvBytes, ...mistaken: never[]): KvTransaction<Outcome, Earlier, [...Results, boolean], Value> {
     checkOptions(STEP_OPTIONS, mistaken[0]);
-    return this.step([opOf(KvOpKind.KV_OP_DELETE, keyBytes(key))], ([result]) => result!.number === 1);
+    return this.step(
+      [opOf(KvOpKind.KV_OP_DELETE, keyBytes(this.scope.key(key)))],
+      ([result]) => result!.number === 1,
+    );
   }
 
   /** Deletes a range of at most 1,000 keys. The result is the number of deleted keys. */
   deleteRange(
     range: KvDeleteRangeOptions,
     ...mistaken: unknown[]
-  ): KvTransaction<Outcome, Earlier, [...Results, number]> {
+  ): KvTransaction<Outcome, Earlier, [...Results, number], Value> {
     checkOptions(STEP_OPTIONS, mistaken[0]);
-    return this.step(deletionsOf(range), countDeleted);
+    return this.step(deletionsOf(deletedRangeIn(this.scope, range)), countDeleted);
   }
 
   /** @internal Deletes the first `limit` keys of a range. In the result, `more` is true if keys remain. */
   deleteBatch(
     range: KvDeleteRangeOptions,
     limit: number,
-  ): KvTransaction<Outcome, Earlier, [...Results, { deleted: number; more: boolean }]> {
+  ): KvTransaction<Outcome, Earlier, [...Results, { deleted: number; more: boolean }], Value> {
     if (limit < 1 || limit > KV_OPS_MAX)
       throw new ArgumentError(`limit must be between 1 and ${KV_OPS_MAX}; got ${limit}`);
-    const [span, ...last] = deletionsOf(range);
+    const [span, ...last] = deletionsOf(deletedRangeIn(this.scope, range));
     return this.step([{ ...span!, number: limit }, ...last], (results) => ({
       deleted: countDeleted(results),
       more: results[0]!.more,
@@ -213,9 +235,9 @@ export class KvTransaction<
     key: KvBytes,
     number: number = 1,
     ...mistaken: never[]
-  ): KvTransaction<Outcome, Earlier, [...Results, number]> {
+  ): KvTransaction<Outcome, Earlier, [...Results, number], Value> {
     checkOptions(ADD_IN_TRANSACTION_OPTIONS, mistaken[0]);
-    const op = { ...opOf(KvOpKind.KV_OP_ADD, keyBytes(key)), number: wholeNumber(number) };
+    const op = { ...opOf(KvOpKind.KV_OP_ADD, keyBytes(this.scope.key(key))), number: wholeNumber(number) };
     return this.step([op], ([result]) => result!.number);
   }
 
@@ -226,21 +248,24 @@ export class KvTransaction<
   get(
     key: KvBytes,
     ...mistaken: unknown[]
-  ): KvTransaction<Outcome, Earlier, [...Results, KvPair | undefined]> {
+  ): KvTransaction<Outcome, Earlier, [...Results, KvPair<Value> | undefined], Value> {
     checkOptions(GET_IN_TRANSACTION_OPTIONS, mistaken[0]);
-    return this.step([opOf(KvOpKind.KV_OP_GET, keyBytes(key))], ([result]) => {
+    return this.step([opOf(KvOpKind.KV_OP_GET, keyBytes(this.scope.key(key)))], ([result]) => {
       const pair = result!.pairs[0];
-      return pair === undefined ? undefined : ownPair(pair);
+      return pair === undefined ? undefined : this.scope.pair(ownPair(pair));
     });
   }
 
   /** Reads a key range. The result has at most `limit` pairs. */
   range(
     range: KvSpanOptions & Pick<KvRangeOptions, "limit">,
-  ): KvTransaction<Outcome, Earlier, [...Results, KvTransactionRange]> {
-    const { start, end } = boundsOf(RANGE_IN_TRANSACTION_OPTIONS.check(range));
+  ): KvTransaction<Outcome, Earlier, [...Results, KvTransactionRange<Value>], Value> {
+    const { start, end } = boundsOf(this.scope.range(RANGE_IN_TRANSACTION_OPTIONS, range));
     const op = { ...opOf(KvOpKind.KV_OP_RANGE, start), end, number: limitOf(range) };
-    return this.step([op], ([result]) => ({ pairs: result!.pairs.map(ownPair), more: result!.more }));
+    return this.step([op], ([result]) => ({
+      pairs: result!.pairs.map((pair) => this.scope.pair(ownPair(pair))),
+      more: result!.more,
+    }));
   }
 
   /**
@@ -286,7 +311,7 @@ export class KvTransaction<
 }
 
 /** Throws a `KvLimitError` if the transaction has too many branches, conditions, operations or bytes. */
-function requireLimits(branches: readonly KvBranch[]): void {
+export function requireLimits(branches: readonly KvBranch[]): void {
   const limits: readonly (readonly [what: string, count: number, most: number])[] = [
     ["branches", branches.length, KV_BRANCHES_MAX],
     ["conditions", branches.reduce((sum, { checks }) => sum + checks.length, 0), KV_OPS_MAX],
@@ -366,6 +391,15 @@ export function deletionsOf(range: KvDeleteRangeOptions): KvOp[] {
   );
   if (end.length > 0) return [{ ...op, end }];
   return [{ ...op, end: LAST_KEY }, opOf(KvOpKind.KV_OP_DELETE, LAST_KEY)];
+}
+
+/** Translates a range to delete. It is validated first, because the namespace's bounds would hide an empty prefix. */
+export function deletedRangeIn<Value>(
+  scope: Scope<Value>,
+  range: KvDeleteRangeOptions,
+): KvDeleteRangeOptions {
+  deletionsOf(range);
+  return scope.range(DELETED_SPAN_OPTIONS, range);
 }
 
 export function countDeleted(results: readonly KvOpResult[]): number {

@@ -162,6 +162,11 @@ export class KeepAlive {
     }
   }
 
+  /** Aborts the signal, but keeps renewing. */
+  interrupt(reason: unknown): void {
+    this.lost.abort(reason);
+  }
+
   /** Stops renewing, and signals the loss. */
   lose(why: string): void {
     this.end();

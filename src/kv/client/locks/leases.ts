@@ -6,6 +6,7 @@ import { Deadline } from "../calls/deadline.ts";
 import type { Delivery } from "../calls/delivery.ts";
 import { CLEANUP_WAIT_MS } from "../calls/lifecycle.ts";
 import type { ClientCore } from "../client-core.ts";
+import type { ClientWorld } from "../client-world.ts";
 import { KvUnavailableError } from "../errors.ts";
 import { type Held, isFresh, KeepAlive, now, renewalTryMs } from "./keep-alive.ts";
 import { leaseBytes } from "./lease-id.ts";
@@ -34,15 +35,15 @@ export interface KvLeaseOptions extends KvCallOptions {
 const ID_BYTES = 8;
 const NONE = new Uint8Array(ID_BYTES);
 /** The longest pause between renewals. It is limited because timers stop while the machine sleeps. */
-const RENEW_EVERY_MAX_MS = 60_000;
+export const RENEW_EVERY_MAX_MS = 60_000;
 
 /**
  * Manages leases. A key that is attached to a lease is deleted when the owner stops renewing the lease. A
- * typical use is to register the address of a service.
+ * lease does not survive a long outage, so use `KvClient.register` for the address of a service.
  *
  * ```ts
  * await using lease = await kv.leases.grant(10_000);
- * await kv.put("services/web/1", "10.0.0.7:80", { lease });
+ * await kv.put("uploads/7", "in progress", { lease });
  * ```
  */
 export class KvLeases {
@@ -63,7 +64,7 @@ export class KvLeases {
     const { core } = this;
     const { keepAlive = true, endsWithKeys = false } = LEASE_OPTIONS.check(options);
     const validMs = checkedTtl(ttlMs);
-    const lease = core.world.bytes(ID_BYTES);
+    const lease = newLeaseId(core.world);
     if (!keepAlive) {
       const id = await this.create(lease, validMs, endsWithKeys, core.delivery(KV_LEASE_GRANT, options));
       return new KvLease(id, validMs, undefined, () => this.revoke(id));
@@ -189,16 +190,18 @@ export class KvLeases {
     return { leases, next: next.equals(NONE) ? undefined : next.toString("hex") };
   }
 
+  /** @internal Like `renew`, but moves to the next server early enough for a lease with this TTL. */
+  renewInTime(id: string, ttlMs: number, timeoutMs: number): Promise<number | undefined> {
+    const tryTimeoutMs = Math.min(this.core.tryTimeoutMs, renewalTryMs(ttlMs));
+    return this.renewals.add({ lease: leaseBytes(id), timeoutMs, tryTimeoutMs });
+  }
+
   /** @param isOwn  true if this client created the lease, and therefore revokes it at shutdown */
   private startRenewing(id: string, held: Held, isOwn: boolean): KvLease {
     const { core } = this;
     core.lifecycle.requireOpen();
-    const renewal = {
-      lease: leaseBytes(id),
-      tryTimeoutMs: Math.min(core.tryTimeoutMs, renewalTryMs(held.validMs)),
-    };
     const alive = new KeepAlive(core, `the lease ${id}`, held, (timeoutMs) =>
-      this.renewals.add({ ...renewal, timeoutMs }),
+      this.renewInTime(id, held.validMs, timeoutMs),
     );
     const revoke = (): Promise<void> => {
       const waitMs = alive.signal.aborted ? CLEANUP_WAIT_MS : core.timeoutMs;
@@ -210,7 +213,14 @@ export class KvLeases {
   }
 }
 
-async function revokeLease(delivery: Delivery, id: string): Promise<number | undefined> {
+/** Returns a random lease id that `KvLeases.create` does not change. */
+export function newLeaseId(world: ClientWorld): Buffer {
+  const lease = Buffer.from(world.bytes(ID_BYTES));
+  lease[0]! &= 0x7f;
+  return lease;
+}
+
+export async function revokeLease(delivery: Delivery, id: string): Promise<number | undefined> {
   const args = { leases: [leaseBytes(id)], onlyLate: false };
   const { result } = await delivery.carryOut(KV_LEASE_REVOKE, args);
   if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);

@@ -6,6 +6,7 @@ import { checkedTtl, millisecondsOf, signalOf } from "../arguments/read-argument
 import { ReservedSession } from "../calls/session-pool.ts";
 import type { ClientCore } from "../client-core.ts";
 import { KvCancelledError, type KvError, KvUnavailableError } from "../errors.ts";
+import type { KeyScope } from "../keys/scope.ts";
 import { type Held, isFresh, now } from "./keep-alive.ts";
 import {
   joinQueue,
@@ -18,17 +19,18 @@ import {
 } from "./lock-queue.ts";
 import { KvLock, type KvLockOptions } from "./locks.ts";
 
-const DEFAULT_TTL_MS = 10_000;
+export const DEFAULT_TTL_MS = 10_000;
 /** How long a cancelled caller waits until it has left the queue. After that, it leaves in the background. */
 const CANCEL_GRACE_MS = 500;
 /** How long a caller waits for a response after `waitMs`. This leaves time to get past a hung server. */
 const RESPONSE_GRACE_MS = 2_500;
 /** Node.js runs a timer immediately if its delay is longer than this. */
-const TIMER_MAX_MS = 2 ** 31 - 1;
+export const TIMER_MAX_MS: number = 2 ** 31 - 1;
 
 /** One call of `KvClient.lock`. However it ends, it either returns the lock or leaves the queue. */
 export class LockWaiter {
   private readonly core: ClientCore;
+  private readonly scope: KeyScope;
   private readonly request: LockRequest;
   private readonly wait: LockWait;
   private readonly waitMs: number;
@@ -37,14 +39,20 @@ export class LockWaiter {
   private readonly stop = new AbortController();
   private isBehindHolder = false;
 
-  constructor(core: ClientCore, name: KvBytes, options: KvLockOptions) {
+  constructor(core: ClientCore, name: KvBytes, options: KvLockOptions, scope: KeyScope) {
     const { waitMs = Number.POSITIVE_INFINITY, value = "", timeoutMs } = options;
     const ttlMs = checkedTtl(options.ttlMs ?? DEFAULT_TTL_MS);
     this.core = core;
+    this.scope = scope;
     this.signal = signalOf(options);
     this.waitMs = millisecondsOf("waitMs", waitMs);
     if (this.waitMs < 0) throw new ArgumentError(`waitMs must not be negative; got ${waitMs}`);
-    this.request = { name: keyBytes(name), value: valueBytes(value), ttlMs, onlyIfFree: this.waitMs === 0 };
+    this.request = {
+      name: keyBytes(scope.key(name)),
+      value: valueBytes(value),
+      ttlMs,
+      onlyIfFree: this.waitMs === 0,
+    };
     this.wait = { timeoutMs, signal: this.stop.signal, ttlMs, endMs: core.world.nowMs() + this.waitMs };
   }
 
@@ -112,7 +120,7 @@ export class LockWaiter {
       const held =
         entry.held && isFresh(core.world, granted) ? granted : await waitForTurn(core, entry, this.wait);
       this.stop.signal.throwIfAborted();
-      return held && new KvLock(core, this.request.name, entry, held);
+      return held && new KvLock(core, this.request.name, entry, held, this.scope);
     } catch (error) {
       await core.lifecycle.cleanUp(leaveQueue(core, entry.place));
       throw error;

@@ -8,6 +8,7 @@ import type { KvBytes } from "../arguments/key-value-bytes.ts";
 import { CLEANUP_WAIT_MS } from "../calls/lifecycle.ts";
 import type { ClientCore } from "../client-core.ts";
 import { KvLostError } from "../errors.ts";
+import type { KeyScope } from "../keys/scope.ts";
 import { type Held, KeepAlive } from "./keep-alive.ts";
 import { leaveQueue, renewPlace } from "./lock-queue.ts";
 import { OwnEntry } from "./own-entry.ts";
@@ -45,13 +46,14 @@ export class KvLock {
   private readonly core: ClientCore;
   private readonly alive: KeepAlive;
   private released: Promise<void> | undefined;
-  private wasDeleted = false;
+  /** @internal True if the release found that another client had deleted the entry. */
+  wasDeleted = false;
 
   /** @internal See `KvClient.lock`. */
-  constructor(core: ClientCore, name: Uint8Array, { place, ticket }: KvLockOk, held: Held) {
+  constructor(core: ClientCore, name: Uint8Array, { place, ticket }: KvLockOk, held: Held, scope: KeyScope) {
     this.core = core;
-    this.name = Buffer.from(name);
-    this.place = Buffer.from(place);
+    this.name = scope.relative(Buffer.from(name));
+    this.place = scope.relative(Buffer.from(place));
     // The caller may modify `this.place`.
     const ownPlace = Buffer.from(place);
     this.ticket = ticket;
@@ -69,7 +71,10 @@ export class KvLock {
     this.alive.releaseAtShutdown = () => void this.release();
   }
 
-  /** Aborted with a `KvLostError` if renewal fails, before any other client can get the lock. */
+  /**
+   * Aborted with a `KvLostError` if renewal fails, before any other client can get the lock. In `lead`, cancellation
+   * and shutdown abort it too.
+   */
   get signal(): AbortSignal {
     return this.alive.signal;
   }
@@ -106,6 +111,11 @@ export class KvLock {
   /** Calls `release()` at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.release();
+  }
+
+  /** @internal See `KeepAlive.interrupt`. */
+  interrupt(reason: unknown): void {
+    this.alive.interrupt(reason);
   }
 
   /** @internal See `KvClient.withLock`. */

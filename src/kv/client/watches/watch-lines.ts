@@ -9,6 +9,8 @@ const CANCELLED_MAX = 500;
 
 export interface KvWatched {
   readonly cluster: number;
+  /** The revision that the responding server had reached. */
+  readonly revision: number;
   readonly ok: KvWatchOk;
 }
 

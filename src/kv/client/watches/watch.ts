@@ -165,7 +165,8 @@ export class Watch {
   read(line: WatchLine, waitMs: number = WAIT_MS): Promise<WatchPage> {
     const { parts, span, limits, state, withoutLocks } = this;
     // The first call does not wait. It fetches the cluster id and current revision, and validates the position.
-    if (state === undefined) return this.poll(line, this.hasStarted ? waitMs : 0);
+    if (state === undefined)
+      return this.poll(line, this.from, this.hasStarted ? waitMs : 0).then(({ ok }) => ok);
     const { start, revision } = state;
     const end =
       Buffer.compare(span.start, span.end) === 0 && span.end.length > 0 ? keyAfter(span.start) : span.end;
@@ -252,16 +253,34 @@ export class Watch {
     return positionText({ cluster: this.cluster, revision, isInState, count });
   }
 
-  /** Makes one KV_WATCH long poll. Watches of the same keys from the same revision share the call. */
-  private async poll({ servers, calls }: WatchLine, waitMs: number): Promise<KvWatchOk> {
-    const { parts, limits, after, span, from, withoutLocks } = this;
+  /**
+   * Makes one KV_WATCH long poll. Watches of the same keys from the same revision share the call.
+   * @param onFailure  called after each failed attempt
+   */
+  async poll(
+    { servers, calls }: WatchLine,
+    from: number,
+    waitMs: number,
+    onFailure?: () => void,
+  ): Promise<KvWatched> {
+    const { parts, limits, after, span, withoutLocks } = this;
     const { timeoutMs = parts.timeoutMs } = limits;
-    const call = async (signal: AbortSignal | undefined): Promise<KvWatched> => {
+    let hasFailed = false;
+    const call = async (
+      signal: AbortSignal | undefined,
+      report: (reason: string) => void,
+    ): Promise<KvWatched> => {
       const delivery = new Delivery(servers, {
         timeoutMs,
         tryTimeoutMs: ANSWER_MS,
-        waitMs,
+        // A poll that waited would delay the report that an outage has ended.
+        waitMs: hasFailed ? 0 : waitMs,
         waitsOnce: true,
+        onFailure: (reason) => {
+          hasFailed = true;
+          onFailure?.();
+          report(reason);
+        },
         signal,
         isWrite: false,
       });
@@ -277,16 +296,18 @@ export class Watch {
       });
       if (result.status !== KvStatus.KV_OK)
         throw delivery.refusal(withoutLocks ? withUpgradeHint(result) : result);
-      return { cluster: header.cluster, ok: result.ok };
+      return { cluster: header.cluster, revision: header.revision, ok: result.ok };
     };
     // The first call is not shared, because it must read the current revision after this watch has started. A call with
-    // its own timeout is not shared either.
-    const isShared = waitMs > 0 && limits.timeoutMs === undefined;
-    const { cluster, ok } = await parts.outages.outlast(limits, () =>
-      isShared ? calls.join(`${from} ${waitMs} ${this.name}`, limits.signal, call) : call(limits.signal),
+    // its own timeout or listener is not shared either.
+    const isShared = waitMs > 0 && limits.timeoutMs === undefined && onFailure === undefined;
+    const watched = await parts.outages.outlast(limits, (report) =>
+      isShared
+        ? calls.join(`${from} ${waitMs} ${this.name}`, limits.signal, (signal) => call(signal, report))
+        : call(limits.signal, report),
     );
-    this.cluster = cluster;
-    return ok;
+    this.cluster = watched.cluster;
+    return watched;
   }
 }
 

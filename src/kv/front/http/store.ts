@@ -1,6 +1,7 @@
 import type { KvReadOptions } from "../../client/arguments/call-options.ts";
 import type { SessionPool } from "../../client/calls/session-pool.ts";
-import type { QueueEntry, RevisionedRead } from "../../client/front-end-client.ts";
+import type { QueueEntry } from "../../client/front-end-client.ts";
+import type { RevisionedRead } from "../../client/keys/get-many.ts";
 import type { KvClient } from "../../client/kv-client.ts";
 import type { LockRequest, LockWait } from "../../client/locks/lock-queue.ts";
 

@@ -1,0 +1,68 @@
+import { type Codec, decodeXdr, encodeXdr } from "../../../xdr/codec.ts";
+import { type KvBytes, kindOf } from "../arguments/key-value-bytes.ts";
+
+/** Converts the values of a namespace to and from bytes. Both functions throw if their argument is invalid. */
+export interface KvCodec<Value> {
+  toBytes(value: Value): KvBytes;
+  fromBytes(bytes: Buffer): Value;
+}
+
+/** The type that a write accepts: `KvBytes` without a codec, and otherwise the codec's type. */
+export type KvInput<Value> = unknown extends Value ? Value : [Value] extends [Buffer] ? KvBytes : Value;
+
+/** A synchronous validator that implements Standard Schema, such as a schema of Zod, Valibot or ArkType. */
+export interface KvSchema<Value> {
+  readonly "~standard": {
+    readonly validate: (value: unknown) => Validation<Value> | Promise<Validation<Value>>;
+  };
+}
+
+type Validation<Value> =
+  | { readonly value: Value; readonly issues?: undefined }
+  | { readonly issues: readonly { readonly message: string }[] };
+
+/** Returns a codec for UTF-8 text. */
+export function text(): KvCodec<string> {
+  const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+  return { toBytes: (value) => value, fromBytes: (bytes) => decoder.decode(bytes) };
+}
+
+/** Returns a codec for JSON. With a `schema`, it validates each value that is read or written. */
+export function json<Value = unknown>(schema?: KvSchema<Value>): KvCodec<Value> {
+  const utf8 = text();
+  return {
+    toBytes(value) {
+      const encoded = JSON.stringify(value);
+      if (encoded === undefined) throw new TypeError(`JSON cannot represent ${kindOf(value)}`);
+      // Validate the stored form, because that is what readers will get.
+      if (schema !== undefined) validate(schema, JSON.parse(encoded));
+      return encoded;
+    },
+    fromBytes(bytes) {
+      const value = JSON.parse(utf8.fromBytes(bytes));
+      return schema === undefined ? value : validate(schema, value);
+    },
+  };
+}
+
+function validate<Value>(schema: KvSchema<Value>, value: unknown): Value {
+  const result = schema["~standard"].validate(value);
+  if ("then" in result) {
+    result.catch(() => {});
+    throw new TypeError("the schema is asynchronous; use a synchronous schema");
+  }
+  if (result.issues === undefined) return result.value;
+  throw new TypeError(
+    `the value does not match the schema: ${result.issues.map(({ message }) => message).join("; ")}`,
+  );
+}
+
+/** Validates the option `codec`, and adapts an XDR codec. */
+export function codecOf<Value>(codec: KvCodec<Value> | Codec<Value>): KvCodec<Value> {
+  if (typeof codec === "object" && codec !== null) {
+    if ("fromBytes" in codec) return codec;
+    if ("decode" in codec)
+      return { toBytes: (value) => encodeXdr(codec, value), fromBytes: (bytes) => decodeXdr(codec, bytes) };
+  }
+  throw new TypeError(`codec must be text(), json(), an XDR codec or a KvCodec; got ${kindOf(codec)}`);
+}

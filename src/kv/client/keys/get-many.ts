@@ -1,0 +1,51 @@
+import { KV_GET, KvStatus } from "../../gen/kv.ts";
+import type { KvReadOptions } from "../arguments/call-options.ts";
+import { keyBytes } from "../arguments/key-value-bytes.ts";
+import { consistencyOf, revisionOf } from "../arguments/read-arguments.ts";
+import { Deadline } from "../calls/deadline.ts";
+import { hasCode } from "../calls/try-failure.ts";
+import type { ClientCore } from "../client-core.ts";
+import { type KvPair, ownPair } from "./results.ts";
+
+/** A pair, and the store's revision at which it was read. */
+export interface RevisionedRead {
+  readonly pair: KvPair | undefined;
+  readonly revision: number;
+}
+
+export async function readPair(
+  core: ClientCore,
+  key: Uint8Array,
+  options: KvReadOptions,
+): Promise<RevisionedRead> {
+  const args = { key: keyBytes(key), revision: revisionOf(options), consistency: consistencyOf(options) };
+  const delivery = core.delivery(KV_GET, options);
+  const { header, result } = await delivery.carryOut(KV_GET, args);
+  const revision = args.revision || header.revision;
+  if (result.status === KvStatus.KV_OK) return { pair: ownPair(result.pair), revision };
+  if (result.status === KvStatus.KV_NOT_FOUND) return { pair: undefined, revision };
+  throw delivery.refusal(result);
+}
+
+/** Reads the first key, and then all other keys at the revision of that response. */
+export async function getMany(
+  core: ClientCore,
+  keys: readonly Uint8Array[],
+  options: KvReadOptions,
+): Promise<(KvPair | undefined)[]> {
+  const [first, ...others] = keys;
+  if (first === undefined) return [];
+  for (const deadline = new Deadline(core, options); ; ) {
+    const { pair, revision } = await readPair(core, first, { ...options, ...deadline.limits });
+    // At revision 0 the store is empty. It is not read, because 0 in a request means the latest revision.
+    if (revision === 0) return keys.map(() => undefined);
+    const pinned = { ...options, ...deadline.limits, revision };
+    try {
+      const reads = await Promise.all(others.map((key) => readPair(core, key, pinned)));
+      return [pair, ...reads.map((read) => read.pair)];
+    } catch (error) {
+      const canRetry = revisionOf(options) === 0 && deadline.leftMs > 0;
+      if (!canRetry || !hasCode(error, "COMPACTED", "FUTURE_REVISION")) throw error;
+    }
+  }
+}

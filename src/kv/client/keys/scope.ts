@@ -1,0 +1,103 @@
+import { Buffer } from "node:buffer";
+import type { KvRangeOptions } from "../arguments/call-options.ts";
+import { boundBytes, endOfPrefix, type KvBytes, keyBytes } from "../arguments/key-value-bytes.ts";
+import type { KnownOptions } from "../arguments/known-options.ts";
+import { boundsOf } from "../arguments/read-arguments.ts";
+import { KvDecodeError } from "../errors.ts";
+import type { KvCodec, KvInput } from "./codecs.ts";
+import type { KvPair } from "./results.ts";
+
+/** A change of a key in a namespace or a cache. A deletion has no value. */
+export type KvTypedChange<Value = Buffer> =
+  | (KvPair<Value> & { readonly kind: "state" | "put" })
+  | (KvPair<undefined> & { readonly kind: "delete" });
+
+type WithValue<Item, Value> = Omit<Item, "value"> & { readonly value: Value };
+
+/** Translates between the keys and values of a namespace and those of the store. */
+export class Scope<Value> {
+  private readonly prefix: Uint8Array;
+  private readonly codec: KvCodec<Value> | undefined;
+
+  constructor(prefix: Uint8Array, codec: KvCodec<Value> | undefined) {
+    this.prefix = prefix;
+    this.codec = codec;
+  }
+
+  /** Without a codec of its own, the nested scope inherits this scope's codec. */
+  nested<Inner>(prefix: KvBytes, codec: KvCodec<Inner> | undefined): Scope<Inner> {
+    return new Scope(
+      boundBytes("prefix", this.prefixed("prefix", prefix)),
+      codec ?? (this.codec as KvCodec<Inner> | undefined),
+    );
+  }
+
+  /** Returns the store's key for a key of the namespace. */
+  key(key: KvBytes): KvBytes {
+    return this.prefix.length === 0 ? key : Buffer.concat([this.prefix, keyBytes(key)]);
+  }
+
+  /** Like `key`, but for an argument that may be empty. */
+  prefixed(name: string, part: KvBytes): KvBytes {
+    return this.prefix.length === 0 ? part : Buffer.concat([this.prefix, boundBytes(name, part)]);
+  }
+
+  /** Checks the options, and replaces their key range with the store's range. */
+  range<Options extends KvRangeOptions>(known: KnownOptions, options: Options): Options {
+    known.check(options);
+    if (this.prefix.length === 0) return options;
+    const { start, end } = boundsOf(options);
+    return {
+      ...known.copy(options),
+      prefix: undefined,
+      // The key that equals the prefix is left out, because its relative key would be empty.
+      start: this.key(start.length === 0 ? "\0" : start),
+      end: end.length === 0 ? endOfPrefix(this.prefix) : this.key(end),
+    };
+  }
+
+  encode(value: KvInput<Value>): KvBytes {
+    return this.codec === undefined ? (value as KvBytes) : this.codec.toBytes(value as Value);
+  }
+
+  /** Returns the namespace's key for a key of the store. */
+  relative(key: Buffer): Buffer {
+    return key.subarray(this.prefix.length);
+  }
+
+  /** Translates a result. Its value is decoded on first access, so that an invalid value affects no other key. */
+  pair<Item extends Pick<KvPair, "key" | "value">>(item: Item): WithValue<Item, Value> {
+    const { codec } = this;
+    const relative = this.prefix.length === 0 ? item : { ...item, key: this.relative(item.key) };
+    if (codec === undefined) return relative as WithValue<Item, Buffer> as WithValue<Item, Value>;
+    let decoded: { readonly value: Value } | undefined;
+    return {
+      ...relative,
+      get value(): Value {
+        try {
+          decoded ??= { value: codec.fromBytes(item.value) };
+          return decoded.value;
+        } catch (error) {
+          throw new KvDecodeError(item.key, error);
+        }
+      },
+    };
+  }
+
+  /** Translates a result that has no value. */
+  withoutValue<Item extends KvPair>(item: Item): WithValue<Item, undefined> {
+    return { ...item, key: this.relative(item.key), value: undefined };
+  }
+
+  change<Item extends KvPair & Pick<KvTypedChange, "kind">>(
+    item: Item,
+  ): Omit<Item, "value"> & KvTypedChange<Value> {
+    return (item.kind === "delete" ? this.withoutValue(item) : this.pair(item)) as never;
+  }
+}
+
+/** The scope of `KvClient` itself, which changes nothing. */
+export const WHOLE_STORE: Scope<Buffer> = new Scope(new Uint8Array(0), undefined);
+
+/** The part of a scope that does not depend on its codec. */
+export type KeyScope = Pick<Scope<unknown>, "key" | "relative">;

@@ -1,0 +1,113 @@
+import { KvEventKind, type KvWatchOk } from "../../gen/kv.ts";
+import type { KvCallOptions } from "../arguments/call-options.ts";
+import { hasCode } from "../calls/try-failure.ts";
+import type { KvDeleteRangeOptions } from "../keys/transaction.ts";
+import { WAIT_MS, type Watch } from "../watches/watch.ts";
+import { noteCancelled, type WatchLine } from "../watches/watch-lines.ts";
+import { type CachedChange, CachedPairs } from "./cached-pairs.ts";
+import type { Store } from "./store.ts";
+
+interface FeedOptions {
+  readonly range: KvDeleteRangeOptions;
+  readonly maxBytes: number;
+  /** Ends the feed. */
+  readonly signal: AbortSignal;
+  /** Called after the pairs have reached a revision. */
+  readonly onRevision: (revision: number, changes: readonly CachedChange[]) => void;
+}
+
+const UNKNOWN = Number.POSITIVE_INFINITY;
+
+/** Loads the pairs of a cache, and keeps them up to date. */
+export class CacheFeed {
+  pairs: CachedPairs = new CachedPairs();
+  private readonly store: Store;
+  private readonly options: FeedOptions;
+  private readonly watch: Watch;
+  private line: WatchLine | undefined;
+  /** The revision at which the feed has caught up. After a failure, it is unknown until a server responds. */
+  private targetRevision = UNKNOWN;
+  private reloading: Promise<void> | undefined;
+
+  constructor(store: Store, options: FeedOptions) {
+    this.store = store;
+    this.options = options;
+    this.watch = store.pagedWatch({ ...options.range, signal: options.signal });
+  }
+
+  get isCurrent(): boolean {
+    return this.reloading === undefined && this.pairs.revision >= this.targetRevision;
+  }
+
+  /** Reads a new copy beside the old copy, and then switches to it. */
+  async load(limits: KvCallOptions): Promise<void> {
+    let loaded: CachedPairs | undefined;
+    while (loaded === undefined) loaded = await this.readAll(limits);
+    const older = this.pairs;
+    this.targetRevision = loaded.revision;
+    if (loaded.revision <= older.revision) return;
+    this.pairs = loaded;
+    this.options.onRevision(loaded.revision, loaded.changesSince(older));
+  }
+
+  /** Applies changes until the feed ends, and then rejects with the reason. */
+  async follow(): Promise<never> {
+    const { watches } = this.store.core.connections;
+    this.line = watches.take();
+    try {
+      for (;;) await this.poll(WAIT_MS);
+    } finally {
+      noteCancelled(this.line, WAIT_MS);
+      watches.giveBack(this.line);
+    }
+  }
+
+  /** Applies the next changes. Polls may overlap, so that a caller need not wait for the end of a long poll. */
+  async poll(waitMs: number): Promise<void> {
+    const { signal } = this.options;
+    try {
+      const { ok, revision } = await this.watch.poll(this.line!, this.pairs.revision + 1, waitMs, () => {
+        this.targetRevision = UNKNOWN;
+      });
+      this.targetRevision = Math.min(this.targetRevision, revision);
+      this.apply(ok);
+    } catch (error) {
+      // A gateway returns TOO_LARGE for a revision whose changes do not fit in one response.
+      if (!hasCode(error, "COMPACTED", "TOO_LARGE")) throw error;
+      this.reloading ??= this.store.core.outages.outlast({ signal }, () => this.load({ signal }));
+      await this.reloading;
+      this.reloading = undefined;
+    }
+  }
+
+  /** Returns undefined if a compaction interrupts the read. */
+  private async readAll(limits: KvCallOptions): Promise<CachedPairs | undefined> {
+    const loaded = new CachedPairs();
+    try {
+      for await (const { pairs, revision } of this.store.pages({ ...this.options.range, ...limits })) {
+        for (const pair of pairs) loaded.apply({ kind: KvEventKind.KV_EVENT_PUT, pair });
+        loaded.requireAtMost(this.options.maxBytes);
+        loaded.revision = revision;
+      }
+      return loaded;
+    } catch (error) {
+      if (hasCode(error, "COMPACTED")) return undefined;
+      throw error;
+    }
+  }
+
+  private apply({ events, next }: KvWatchOk): void {
+    const { pairs, options } = this;
+    const revisions = new Map<number, CachedChange[]>();
+    for (const event of events) {
+      const revision = event.pair.modRevision;
+      if (revision <= pairs.revision) continue;
+      if (!revisions.has(revision)) revisions.set(revision, []);
+      revisions.get(revision)!.push(pairs.apply(event));
+    }
+    pairs.revision = Math.max(pairs.revision, next - 1);
+    pairs.requireAtMost(options.maxBytes);
+    if (revisions.size === 0) options.onRevision(pairs.revision, []);
+    for (const [revision, changes] of revisions) options.onRevision(revision, changes);
+  }
+}

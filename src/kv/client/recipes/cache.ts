@@ -1,0 +1,178 @@
+import { onAbort } from "../../../oncrpc/client/abort-watch.ts";
+import type { KvCallOptions, KvRangeOptions } from "../arguments/call-options.ts";
+import { type KvBytes, keyBytes } from "../arguments/key-value-bytes.ts";
+import { CALL_OPTIONS } from "../arguments/known-options.ts";
+import { boundsOf, checkedInteger, limitsOf, throwIfAborted } from "../arguments/read-arguments.ts";
+import { Pauses } from "../calls/pauses.ts";
+import { KvCancelledError, KvUnavailableError } from "../errors.ts";
+import type { KvPair } from "../keys/results.ts";
+import type { KvTypedChange, Scope } from "../keys/scope.ts";
+import { leavable } from "../watches/leavable.ts";
+import { WAIT_MS } from "../watches/watch.ts";
+import { CacheFeed } from "./cache-feed.ts";
+import { type CachedChange, fromCached } from "./cached-pairs.ts";
+import { ChangeBacklog } from "./change-backlog.ts";
+import type { Store } from "./store.ts";
+
+/** Selects the keys to cache. `timeoutMs` and `signal` apply only to the first load. */
+export interface KvCacheOptions
+  extends KvCallOptions,
+    Pick<KvRangeOptions, "prefix" | "start" | "end" | "withoutLocks"> {
+  /** The cache fails with `KvLimitError` if its keys and values exceed this size. Default: 64 MiB. */
+  readonly maxBytes?: number | undefined;
+}
+
+/** The changes that have brought a cache to `revision`. */
+export interface KvCacheChanges<Value = Buffer> {
+  readonly revision: number;
+  readonly changes: readonly KvTypedChange<Value>[];
+}
+
+const DEFAULT_MAX_BYTES = 64 << 20;
+/** The pause between polls for a revision that the store has not reached. */
+const POLL_PAUSE_MS = 100;
+
+/**
+ * A local copy of a key range, which always shows one revision and keeps serving during an outage. After it is closed
+ * or has failed permanently, its methods throw the reason.
+ */
+export class KvCache<Value = Buffer> {
+  private readonly store: Store;
+  private readonly scope: Scope<Value>;
+  private readonly feed: CacheFeed;
+  private readonly stop = new AbortController();
+  private readonly backlogs = new Set<ChangeBacklog>();
+  /** The waits of `changes` and `waitFor`, which end whenever the cache's state changes. */
+  private readonly waits: Pauses;
+  private isHurrying = false;
+
+  /** @internal See `KvClient.cache`. */
+  static async open<Value>(
+    store: Store,
+    scope: Scope<Value>,
+    options: KvCacheOptions,
+  ): Promise<KvCache<Value>> {
+    const cache = new KvCache(store, scope, options);
+    await cache.feed.load(limitsOf(options));
+    cache.feed.follow().catch((error: unknown) => cache.end(error));
+    return cache;
+  }
+
+  private constructor(store: Store, scope: Scope<Value>, options: KvCacheOptions) {
+    this.store = store;
+    this.scope = scope;
+    this.waits = new Pauses(store.core.world);
+    this.feed = new CacheFeed(store, {
+      range: { ...boundsOf(options), withoutLocks: options.withoutLocks },
+      maxBytes: checkedInteger("maxBytes", options.maxBytes ?? DEFAULT_MAX_BYTES),
+      signal: this.stop.signal,
+      onRevision: (revision, changes) => this.publish(revision, changes),
+    });
+  }
+
+  /** The store's revision that the cache shows. It never decreases. */
+  get revision(): number {
+    return this.feed.pairs.revision;
+  }
+
+  /** False from the first failed request until the cache has caught up again, and after the cache has ended. */
+  get isCurrent(): boolean {
+    return this.feed.isCurrent && !this.stop.signal.aborted;
+  }
+
+  /** Returns a copy of the pair, or undefined if the cached range has no such key. It makes no request. */
+  get(key: KvBytes): KvPair<Value> | undefined {
+    this.stop.signal.throwIfAborted();
+    const pair = this.feed.pairs.get(keyBytes(this.scope.key(key)));
+    return pair && this.scope.pair(fromCached(pair));
+  }
+
+  /** Returns copies of all pairs, in key order. It makes no request. */
+  entries(): KvPair<Value>[] {
+    this.stop.signal.throwIfAborted();
+    return this.feed.pairs.sorted().map((pair) => this.scope.pair(fromCached(pair)));
+  }
+
+  /**
+   * Yields the changes of each revision that the cache applies after this call. Revisions are merged after a
+   * compaction, and if the consumer falls far behind. The loop ends when the cache or its client is closed.
+   */
+  changes(options: Pick<KvCallOptions, "signal"> = {}): AsyncGenerator<KvCacheChanges<Value>, void> {
+    return leavable(CALL_OPTIONS.check(options), (signal) => {
+      const backlog = new ChangeBacklog();
+      this.backlogs.add(backlog);
+      onAbort(signal, () => this.backlogs.delete(backlog));
+      return this.deliver(backlog, signal);
+    });
+  }
+
+  /** Waits until the cache shows `revision` or a later revision. It has no timeout unless you set `timeoutMs`. */
+  async waitFor(revision: number, options: KvCallOptions = {}): Promise<void> {
+    const { world } = this.store.core;
+    const { signal, timeoutMs = Number.POSITIVE_INFINITY } = limitsOf(CALL_OPTIONS.check(options));
+    const endMs = world.nowMs() + timeoutMs;
+    checkedInteger("revision", revision);
+    for (;;) {
+      this.stop.signal.throwIfAborted();
+      if (this.revision >= revision) return;
+      throwIfAborted({ signal });
+      const leftMs = endMs - world.nowMs();
+      if (leftMs <= 0)
+        throw new KvUnavailableError(
+          `the cache did not reach revision ${revision} within ${timeoutMs} ms`,
+          [],
+        );
+      if (!this.isHurrying) this.hurry().catch((error: unknown) => this.end(error));
+      await this.waits.wait(Math.min(leftMs, WAIT_MS), signal);
+    }
+  }
+
+  /** Stops following the store. */
+  close(): void {
+    this.end(new KvCancelledError("ABORTED", false));
+  }
+
+  /** Calls `close()` at the end of an `await using` block. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.close();
+  }
+
+  /** Polls without waiting, because a long poll does not return for a revision that changes only other keys. */
+  private async hurry(): Promise<void> {
+    const { revision } = this;
+    this.isHurrying = true;
+    await this.feed.poll(0);
+    if (this.revision === revision) await this.store.core.outages.pause(POLL_PAUSE_MS, this.stop.signal);
+    this.isHurrying = false;
+    this.waits.endAll();
+  }
+
+  private publish(revision: number, changes: readonly CachedChange[]): void {
+    if (changes.length > 0) for (const backlog of this.backlogs) backlog.add(revision, changes);
+    this.waits.endAll();
+  }
+
+  private async *deliver(
+    backlog: ChangeBacklog,
+    signal: AbortSignal,
+  ): AsyncGenerator<KvCacheChanges<Value>, void> {
+    while (!(this.stop.signal.reason instanceof KvCancelledError)) {
+      this.stop.signal.throwIfAborted();
+      throwIfAborted({ signal });
+      const batch = backlog.take();
+      if (batch === undefined) {
+        await this.waits.wait(WAIT_MS, signal);
+        continue;
+      }
+      const changes = [...batch.changes.values()].map(({ kind, pair }) =>
+        this.scope.change({ kind, ...fromCached(pair) }),
+      );
+      if (changes.length > 0) yield { revision: batch.revision, changes };
+    }
+  }
+
+  private end(reason: unknown): void {
+    this.stop.abort(reason);
+    this.waits.endAll();
+  }
+}

@@ -1,0 +1,69 @@
+import { onAbort } from "../../../oncrpc/client/abort-watch.ts";
+import { LEAD_OPTIONS } from "../arguments/known-options.ts";
+import { signalOf } from "../arguments/read-arguments.ts";
+import { isOutage } from "../calls/outages.ts";
+import type { ClientCore } from "../client-core.ts";
+import { KvCancelledError } from "../errors.ts";
+import type { KvLock, KvLockOptions } from "../locks/locks.ts";
+
+export interface KvLeadOptions extends Pick<KvLockOptions, "ttlMs" | "value"> {
+  /** Ends the campaign. A leader's `lock.signal` is aborted, and the lock is released when the callback has ended. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** The pause before another campaign, so that a callback that keeps failing does not cause a busy loop. */
+const PAUSE_MS = 200;
+
+/** Implements `KvClient.lead`. */
+export async function lead<Result>(
+  core: ClientCore,
+  acquire: (options: KvLockOptions) => Promise<KvLock>,
+  work: (lock: KvLock) => Promise<Result>,
+  options: KvLeadOptions,
+): Promise<Result | undefined> {
+  const { lifecycle, outages } = core;
+  const { ttlMs, value } = LEAD_OPTIONS.check(LEAD_OPTIONS.copy(options));
+  lifecycle.requireOpen();
+  const stop = lifecycle.controller(signalOf(options));
+  const { signal } = stop;
+  try {
+    while (!signal.aborted) {
+      const lock = await outages.outlast({ signal, beforeFirstContact: true }, () =>
+        acquire({ ttlMs, value, signal }),
+      );
+      const outcome = await lifecycle.criticalSections.track(serveTerm(lock, work, signal));
+      if (outcome?.status === "fulfilled") return outcome.value;
+      if (outcome !== undefined && !isOutage(outcome.reason)) throw outcome.reason;
+      await outages.pause(PAUSE_MS, signal);
+    }
+  } catch (error) {
+    if (!signal.aborted || !isCancellation(error)) throw error;
+  } finally {
+    stop.abort();
+  }
+  return undefined;
+}
+
+/** Runs `work`, and then releases the lock. Returns undefined if the lock was lost, because the outcome is then void. */
+async function serveTerm<Result>(
+  lock: KvLock,
+  work: (lock: KvLock) => Promise<Result>,
+  stop: AbortSignal,
+): Promise<PromiseSettledResult<Result> | undefined> {
+  const stopListening = onAbort(stop, () => lock.interrupt(stop.reason));
+  const run = async (): Promise<Result> => {
+    // Let the caller count this critical section first, in case `work` starts a shutdown.
+    await Promise.resolve();
+    stop.throwIfAborted();
+    return work(lock);
+  };
+  const [outcome] = await Promise.allSettled([run()]);
+  stopListening();
+  const wasLost = lock.signal.aborted && lock.signal.reason !== stop.reason;
+  await lock.release();
+  return wasLost || lock.wasDeleted ? undefined : outcome;
+}
+
+function isCancellation(error: unknown): boolean {
+  return error instanceof KvCancelledError || (error as Error | undefined)?.name === "AbortError";
+}

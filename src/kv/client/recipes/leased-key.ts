@@ -1,0 +1,85 @@
+import { KV_LEASE_GRANT, KV_LEASE_REVOKE } from "../../gen/kv.ts";
+import { orTimeout } from "../../platform/or-timeout.ts";
+import type { KvCallOptions } from "../arguments/call-options.ts";
+import { checkedTtl, throwIfAborted } from "../arguments/read-arguments.ts";
+import { CLEANUP_WAIT_MS } from "../calls/lifecycle.ts";
+import { newLeaseId, RENEW_EVERY_MAX_MS, revokeLease } from "../locks/leases.ts";
+import { TIMER_MAX_MS } from "../locks/lock-waiter.ts";
+import type { Store } from "./store.ts";
+
+/**
+ * The successive leases of a registered key. `KvRegistration` and `kv_client put --ttl -- COMMAND` each decide when
+ * the key is put again.
+ */
+export class LeasedKey {
+  readonly ttlMs: number;
+  /** The id of the latest lease, as long as that lease may exist. */
+  lease: string | undefined;
+  private readonly store: Store;
+  private granting: Promise<string> | undefined;
+  /** The time just before the latest successful grant or renewal was sent. */
+  private renewedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(store: Store, ttlMs: number) {
+    this.store = store;
+    this.ttlMs = checkedTtl(ttlMs);
+  }
+
+  /** True if the lease cannot have expired yet. */
+  get isRenewed(): boolean {
+    return this.store.core.world.bootMs() - this.renewedMs < this.ttlMs;
+  }
+
+  /** Creates a new lease, and calls `write` to put the key with it. */
+  async put<Result>(write: (lease: string) => Promise<Result>, limits: KvCallOptions = {}): Promise<Result> {
+    const { core, leases } = this.store;
+    // If an earlier put was applied despite its error, its key would look like another client's.
+    await this.revoke(limits);
+    throwIfAborted(limits);
+    const id = newLeaseId(core.world);
+    const sentMs = core.world.bootMs();
+    this.lease = id.toString("hex");
+    // The call itself is not cancelled, because a revocation could then overtake it.
+    const delivery = core.controlDelivery(KV_LEASE_GRANT, { timeoutMs: limits.timeoutMs });
+    this.granting = leases.create(id, this.ttlMs, false, delivery);
+    const lease = await orTimeout(core.world, TIMER_MAX_MS, this.granting, limits.signal);
+    throwIfAborted(limits);
+    this.renewedMs = sentMs;
+    core.prepareFailover();
+    return write(lease!);
+  }
+
+  /** Renews the lease through outages of any length. Resolves when the lease has ended or `signal` is aborted. */
+  async renewUntilGone(signal: AbortSignal): Promise<void> {
+    const { lease, ttlMs } = this;
+    const { core, leases } = this.store;
+    const renew = async (): Promise<boolean> => {
+      const sentMs = core.world.bootMs();
+      const exists =
+        !signal.aborted && (await leases.renewInTime(lease!, ttlMs, core.timeoutMs)) !== undefined;
+      if (exists && this.lease === lease) this.renewedMs = sentMs;
+      return exists;
+    };
+    do {
+      const dueMs = this.renewedMs + Math.min(ttlMs / 3, RENEW_EVERY_MAX_MS);
+      await core.outages.pause(Math.max(0, dueMs - core.world.bootMs()), signal);
+    } while (!signal.aborted && (await core.outages.outlast({ signal }, renew)));
+  }
+
+  async revoke(limits: KvCallOptions = {}): Promise<void> {
+    const { lease } = this;
+    if (lease === undefined) return;
+    await this.granting?.catch(() => {});
+    await revokeLease(this.store.core.controlDelivery(KV_LEASE_REVOKE, limits), lease);
+    this.lease = undefined;
+  }
+
+  /** Revokes the lease. If no server responds, the lease expires after its TTL. */
+  async end(): Promise<void> {
+    const { lifecycle, timeoutMs, connections } = this.store.core;
+    // A client that has never reached a server should fail without a further delay.
+    if (connections.data.cluster === 0) return;
+    const limits = { timeoutMs: this.isRenewed ? timeoutMs : Math.min(timeoutMs, CLEANUP_WAIT_MS) };
+    await lifecycle.cleanUp(this.revoke(limits), limits.timeoutMs);
+  }
+}

@@ -1,0 +1,292 @@
+/**
+ * The client's recipes, which each do a whole job on top of its basic calls: caches, registrations, leaders, updates and
+ * namespaces. Start reading at `KvNamespace`, through which `KvClient` reaches the other recipes too. The larger
+ * recipes are loaded on first use, so that one-shot commands start quickly.
+ */
+import type { Codec } from "../../../xdr/codec.ts";
+import type { KvDeleteOk, KvPutOk } from "../../gen/kv.ts";
+import type {
+  KvAddOptions,
+  KvCallOptions,
+  KvCountOptions,
+  KvListOptions,
+  KvPutOptions,
+  KvRangeOptions,
+  KvReadOptions,
+  KvWriteOptions,
+} from "../arguments/call-options.ts";
+import { type KvBytes, keyBytes, kindOf, valueBytes } from "../arguments/key-value-bytes.ts";
+import {
+  CACHE_OPTIONS,
+  ENTRIES_OPTIONS,
+  GET_OPTIONS,
+  LOCK_OPTIONS,
+  NAMESPACE_OPTIONS,
+  RANGE_OPTIONS,
+  REGISTER_OPTIONS,
+  TRANSACTION_OPTIONS,
+  WATCH_OPTIONS,
+} from "../arguments/known-options.ts";
+import { limitsOf } from "../arguments/read-arguments.ts";
+import { codecOf, type KvCodec, type KvInput } from "../keys/codecs.ts";
+import type {
+  KvEntriesOptions,
+  KvEntry,
+  KvEntryList,
+  KvEntryOptions,
+  KvHistoryOptions,
+  KvHistoryPage,
+} from "../keys/entries.ts";
+import { getMany } from "../keys/get-many.ts";
+import type { KvKeyList, KvPair, KvRange } from "../keys/results.ts";
+import type { KvTypedChange, Scope } from "../keys/scope.ts";
+import { deletedRangeIn, type KvDeleteRangeOptions, type KvTransaction } from "../keys/transaction.ts";
+import type { KvHolder } from "../locks/holders.ts";
+import { LockWaiter } from "../locks/lock-waiter.ts";
+import type { KvLock, KvLockOptions } from "../locks/locks.ts";
+import { leavable } from "../watches/leavable.ts";
+import type { KvBatch, KvWatchOptions } from "../watches/watch.ts";
+import type { KvCache, KvCacheOptions } from "./cache.ts";
+import { type KvLeadOptions, lead } from "./lead.ts";
+import type { KvRegisterOptions, KvRegistration } from "./registration.ts";
+import type { Store } from "./store.ts";
+import type { KvUpdate } from "./update-attempt.ts";
+
+export interface KvNamespaceOptions<Value> {
+  /** `text()`, `json()`, a generated XDR codec or your own codec. Default: the enclosing namespace's codec, or bytes. */
+  readonly codec?: KvCodec<Value> | Codec<Value> | undefined;
+}
+
+/** A batch of changes in a namespace. See {@link KvBatch}. */
+export interface KvTypedBatch<Value = Buffer> extends Omit<KvBatch, "changes"> {
+  readonly changes: readonly (KvTypedChange<Value> & { readonly position: string })[];
+}
+
+/** One page of a key's changes in a namespace. See {@link KvHistoryPage}. */
+export interface KvTypedHistoryPage<Value = Buffer> extends Omit<KvHistoryPage, "changes"> {
+  readonly changes: readonly KvTypedChange<Value>[];
+}
+
+/** The loaded module. A repeated `import()` would slow down every update. */
+let updates: typeof import("./update.ts") | undefined;
+
+/**
+ * The keys under a prefix, with typed values. Its methods work like those of {@link KvClient}, but all keys and lock
+ * names are relative to the prefix. Reading a `value` that the codec rejects throws a `KvDecodeError`.
+ */
+export class KvNamespace<Value = Buffer> {
+  private readonly store: Store;
+  private readonly scope: Scope<Value>;
+
+  /** @internal See `KvClient.namespace`. */
+  constructor(store: Store, scope: Scope<Value>) {
+    this.store = store;
+    this.scope = scope;
+  }
+
+  /** Returns a namespace within this namespace. */
+  namespace<Inner = Value>(prefix: KvBytes, options: KvNamespaceOptions<Inner> = {}): KvNamespace<Inner> {
+    const { codec } = NAMESPACE_OPTIONS.check(options);
+    return new KvNamespace(
+      this.store,
+      this.scope.nested(prefix, codec === undefined ? undefined : codecOf(codec)),
+    );
+  }
+
+  /** Sets `key` to `value`. */
+  async put(key: KvBytes, value: KvInput<Value>, options?: KvPutOptions): Promise<KvPutOk> {
+    return this.store.put(this.scope.key(key), this.scope.encode(value), options);
+  }
+
+  /** Deletes `key`. */
+  async delete(key: KvBytes, options?: KvWriteOptions): Promise<KvDeleteOk | undefined> {
+    return this.store.delete(this.scope.key(key), options);
+  }
+
+  /** Adds to a decimal integer, without using the codec. */
+  async add(key: KvBytes, number?: number, options?: KvAddOptions): Promise<number> {
+    return this.store.add(this.scope.key(key), number, options);
+  }
+
+  /** Deletes a key range. An empty prefix is rejected. */
+  async deleteRange(range: KvDeleteRangeOptions, options?: KvCallOptions): Promise<number> {
+    return this.store.deleteRange(deletedRangeIn(this.scope, range), options);
+  }
+
+  /** Starts a transaction. */
+  txn(options?: KvCallOptions): KvTransaction<never, [], [], Value> {
+    return this.store.txn(options).within(this.scope);
+  }
+
+  /** Reads `key`. */
+  async get(key: KvBytes, options?: KvReadOptions): Promise<KvPair<Value> | undefined> {
+    const pair = await this.store.get(this.scope.key(key), options);
+    return pair && this.scope.pair(pair);
+  }
+
+  /** Reads several keys at one revision. */
+  async getMany(
+    keys: readonly KvBytes[],
+    options: KvReadOptions = {},
+  ): Promise<(KvPair<Value> | undefined)[]> {
+    if (!Array.isArray(keys)) throw new TypeError(`keys must be an array; got ${kindOf(keys)}`);
+    const { core } = this.store;
+    const stored = keys.map((key) => keyBytes(this.scope.key(key)));
+    const pairs = await core.lifecycle.run(() =>
+      getMany(core, stored, GET_OPTIONS.check(GET_OPTIONS.copy(options))),
+    );
+    return pairs.map((pair) => pair && this.scope.pair(pair));
+  }
+
+  /** Reads one page of a key range. */
+  async range(options: KvRangeOptions = {}): Promise<KvRange<Value>> {
+    return this.pageOf(await this.store.range(this.scope.range(RANGE_OPTIONS, options)));
+  }
+
+  /** Reads a key range page by page. */
+  pages(options: KvRangeOptions = {}): AsyncGenerator<KvRange<Value>, void> {
+    return mapped(this.store.pages(this.scope.range(RANGE_OPTIONS, options)), (page) => this.pageOf(page));
+  }
+
+  /** Reads pairs one by one. */
+  scan(options: KvRangeOptions = {}): AsyncGenerator<KvPair<Value>, void> {
+    return mapped(this.store.scan(this.scope.range(RANGE_OPTIONS, options)), (pair) => this.scope.pair(pair));
+  }
+
+  /** Lists keys without their values. */
+  list(options: KvListOptions = {}): AsyncGenerator<KvKeyList, void> {
+    return mapped(this.store.list(this.scope.range(RANGE_OPTIONS, options)), (page) => ({
+      ...page,
+      entries: page.entries.map((entry) => ({ ...entry, key: this.scope.relative(entry.key) })),
+    }));
+  }
+
+  /** Reads the metadata of `key`. The value is undefined unless `values` is set. */
+  async entry(key: KvBytes, options: KvEntryOptions = {}): Promise<KvEntry<Value | undefined> | undefined> {
+    const entry = await this.store.entry(this.scope.key(key), options);
+    return entry && this.entryOf(entry, options.values);
+  }
+
+  /** Lists keys with their metadata. */
+  entries(options: KvEntriesOptions = {}): AsyncGenerator<KvEntryList<Value | undefined>, void> {
+    const range = this.scope.range(ENTRIES_OPTIONS, ENTRIES_OPTIONS.copy(options));
+    const from = range.from?.length ? this.scope.key(range.from) : range.from;
+    return mapped(this.store.entries({ ...range, from }), ({ entries, next, revision }) => ({
+      entries: entries.map((entry) => this.entryOf(entry, range.values)),
+      next: next && this.scope.relative(next),
+      revision,
+    }));
+  }
+
+  /** Reads the changes of `key`, newest first. */
+  history(key: KvBytes, options?: KvHistoryOptions): AsyncGenerator<KvTypedHistoryPage<Value>, void> {
+    return mapped(this.store.history(this.scope.key(key), options), (page) => ({
+      ...page,
+      changes: page.changes.map((change) => this.scope.change(change)),
+    }));
+  }
+
+  /** Counts the keys in a range. */
+  async count(options: KvCountOptions = {}): Promise<number> {
+    return this.store.count(this.scope.range(RANGE_OPTIONS, options));
+  }
+
+  /** Yields each change once and in order. */
+  watch(options: KvWatchOptions = {}): AsyncGenerator<KvTypedChange<Value>, void> {
+    return leavable(options, (signal) =>
+      mapped(this.store.watch({ ...this.watched(options), signal }), (change) => this.scope.change(change)),
+    );
+  }
+
+  /** Yields one batch of changes per revision. */
+  watchBatches(options: KvWatchOptions = {}): AsyncGenerator<KvTypedBatch<Value>, void> {
+    return leavable(options, (signal) =>
+      mapped(this.store.watchBatches({ ...this.watched(options), signal }), (batch) => ({
+        ...batch,
+        changes: batch.changes.map((change) => this.scope.change(change)),
+      })),
+    );
+  }
+
+  /** Acquires a lock. Its `value` does not use the codec. */
+  async lock(name: KvBytes, options: KvLockOptions = {}): Promise<KvLock> {
+    return new LockWaiter(this.store.core, name, LOCK_OPTIONS.check(options), this.scope).acquire();
+  }
+
+  /** Runs `work` while holding a lock. */
+  async withLock<Result>(
+    name: KvBytes,
+    work: (lock: KvLock) => Promise<Result>,
+    options?: KvLockOptions,
+  ): Promise<Result> {
+    return (await this.lock(name, options)).guard(work);
+  }
+
+  /** Yields the current holder of a lock, and then each new holder. */
+  holders(name: KvBytes, options?: KvCallOptions): AsyncGenerator<KvHolder | undefined, void> {
+    return this.store.holders(this.scope.key(name), options);
+  }
+
+  /** Runs `work` whenever this client is the leader. */
+  async lead<Result>(
+    name: KvBytes,
+    work: (lock: KvLock) => Promise<Result>,
+    options: KvLeadOptions = {},
+  ): Promise<Result | undefined> {
+    const ownName = keyBytes(name);
+    return lead(this.store.core, (rest) => this.lock(ownName, rest), work, options);
+  }
+
+  /** Keeps a local copy of a key range. */
+  async cache(options: KvCacheOptions = {}): Promise<KvCache<Value>> {
+    const range = this.scope.range(CACHE_OPTIONS, CACHE_OPTIONS.copy(options));
+    const { KvCache } = await import("./cache.ts");
+    return KvCache.open(this.store, this.scope, range);
+  }
+
+  /** Keeps `key` in the store while the program runs. */
+  async register(
+    key: KvBytes,
+    value: KvInput<Value>,
+    options: KvRegisterOptions = {},
+  ): Promise<KvRegistration> {
+    const pair = { key: keyBytes(this.scope.key(key)), value: valueBytes(this.scope.encode(value)) };
+    const copy = REGISTER_OPTIONS.check(REGISTER_OPTIONS.copy(options));
+    const { KvRegistration } = await import("./registration.ts");
+    return KvRegistration.open(this.store, pair, copy);
+  }
+
+  /** Reads and writes several keys atomically, and runs `work` again after a conflict. */
+  update<Result>(
+    work: (tx: KvUpdate<Value>) => Result | Promise<Result>,
+    options: KvCallOptions = {},
+  ): Promise<Result> {
+    return this.store.core.lifecycle.run(async () => {
+      const limits = limitsOf(TRANSACTION_OPTIONS.check(options));
+      updates ??= await import("./update.ts");
+      return updates.update(this.store, this.scope, work, limits);
+    });
+  }
+
+  private pageOf(page: KvRange): KvRange<Value> {
+    return { ...page, pairs: page.pairs.map((pair) => this.scope.pair(pair)) };
+  }
+
+  private entryOf(entry: KvEntry, hasValue: boolean | undefined): KvEntry<Value | undefined> {
+    return hasValue && !entry.isLevel ? this.scope.pair(entry) : this.scope.withoutValue(entry);
+  }
+
+  private watched(options: KvWatchOptions): KvWatchOptions {
+    const copy = WATCH_OPTIONS.copy(options);
+    return copy.key === undefined
+      ? this.scope.range(WATCH_OPTIONS, copy)
+      : { ...copy, key: this.scope.key(copy.key) };
+  }
+}
+
+async function* mapped<Item, Result>(
+  items: AsyncIterable<Item>,
+  convert: (item: Item) => Result,
+): AsyncGenerator<Result, void> {
+  for await (const item of items) yield convert(item);
+}

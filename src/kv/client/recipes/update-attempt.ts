@@ -1,0 +1,146 @@
+import { toLatin1 } from "../../protocol/model/latin1.ts";
+import type { KvCallOptions, KvReadOptions } from "../arguments/call-options.ts";
+import { type KvBytes, keyBytes, valueBytes } from "../arguments/key-value-bytes.ts";
+import { RANGE_IN_UPDATE_OPTIONS } from "../arguments/known-options.ts";
+import { boundsOf } from "../arguments/read-arguments.ts";
+import { hasCode } from "../calls/try-failure.ts";
+import type { KvInput } from "../keys/codecs.ts";
+import { readPair } from "../keys/get-many.ts";
+import { type KvPair, ownBytes } from "../keys/results.ts";
+import type { Scope } from "../keys/scope.ts";
+import type { KvSpanOptions } from "../keys/transaction.ts";
+import type { Store } from "./store.ts";
+import { bytesOf, type Footprint, isInRange, type Snapshot } from "./update-commit.ts";
+
+/** The argument of an update's callback. Its reads see one revision of the store, and its own writes. */
+export interface KvUpdate<Value = Buffer> {
+  /** Reads `key`. Returns undefined if the key does not exist. */
+  get(key: KvBytes): Promise<Pick<KvPair<Value>, "key" | "value"> | undefined>;
+  /** Reads a whole key range, in key order. */
+  range(range?: KvSpanOptions): Promise<Pick<KvPair<Value>, "key" | "value">[]>;
+  /** Sets `key` to `value` when the update commits. The key keeps its expiry. */
+  put(key: KvBytes, value: KvInput<Value>): void;
+  /** Deletes `key` when the update commits. */
+  delete(key: KvBytes): void;
+}
+
+type Pair<Value> = Pick<KvPair<Value>, "key" | "value">;
+
+/** One run of an update's callback, which records what the callback reads and writes. */
+export class UpdateAttempt<Value> implements KvUpdate<Value> {
+  readonly footprint: Footprint = { reads: new Map(), ranges: [], writes: new Map() };
+  /** The revision of all reads, or undefined before the first response. */
+  revision: number | undefined;
+  private readonly store: Store;
+  private readonly scope: Scope<Value>;
+  private readonly limits: () => KvCallOptions;
+  private readonly known: Snapshot["keys"] | undefined;
+  private firstRead: Promise<unknown> | undefined;
+  private isRevisionUnreadable = false;
+  private hasEnded = false;
+
+  /** @param snapshot  keys that need not be read again */
+  constructor(
+    store: Store,
+    scope: Scope<Value>,
+    limits: () => KvCallOptions,
+    snapshot: Snapshot | undefined,
+  ) {
+    this.store = store;
+    this.scope = scope;
+    this.limits = limits;
+    this.revision = snapshot?.revision;
+    this.known = snapshot?.keys;
+  }
+
+  /** Returns undefined if the attempt must be repeated at a newer revision, even if `work` has caught the error. */
+  async run<Result>(
+    work: (tx: KvUpdate<Value>) => Result | Promise<Result>,
+  ): Promise<{ result: Result } | undefined> {
+    try {
+      const result = await work(this);
+      return this.isRevisionUnreadable ? undefined : { result };
+    } catch (error) {
+      if (this.isRevisionUnreadable) return undefined;
+      throw error;
+    } finally {
+      this.hasEnded = true;
+    }
+  }
+
+  async get(key: KvBytes): Promise<Pair<Value> | undefined> {
+    const { reads, writes } = this.footprint;
+    const name = this.nameOf(key);
+    if (writes.has(name)) return this.pairOf(name, writes.get(name));
+    const source = reads.has(name) ? reads : this.known;
+    const version = source?.has(name)
+      ? source.get(name)
+      : (await this.read((options) => readPair(this.store.core, bytesOf(name), options)))?.pair;
+    if (!this.hasEnded) reads.set(name, version);
+    return this.pairOf(name, version?.value);
+  }
+
+  async range(options: KvSpanOptions = {}): Promise<Pair<Value>[]> {
+    this.requireRunning();
+    const bounds = boundsOf(this.scope.range(RANGE_IN_UPDATE_OPTIONS, options));
+    const range = { start: toLatin1(bounds.start), end: toLatin1(bounds.end) };
+    const ownWrites = [...this.footprint.writes].filter(([name]) => isInRange(range, name));
+    const values = new Map<string, Uint8Array | undefined>();
+    await this.read(async (reading) => {
+      let revision = 0;
+      for await (const page of this.store.pages({ ...bounds, ...reading })) {
+        for (const { key, value } of page.pairs) values.set(toLatin1(key), value);
+        revision = page.revision;
+      }
+      return { revision };
+    });
+    if (!this.hasEnded) this.footprint.ranges.push(range);
+    for (const [name, value] of ownWrites) values.set(name, value);
+    return [...values.keys()].sort().flatMap((name) => this.pairOf(name, values.get(name)) ?? []);
+  }
+
+  put(key: KvBytes, value: KvInput<Value>, options?: unknown): void {
+    if (options !== undefined)
+      throw new TypeError("a put in an update has no options; use txn() to set a lease");
+    this.footprint.writes.set(this.nameOf(key), valueBytes(this.scope.encode(value)));
+  }
+
+  delete(key: KvBytes): void {
+    this.footprint.writes.set(this.nameOf(key), undefined);
+  }
+
+  /** Reads at the attempt's revision, which the first read selects. Returns undefined if the store was empty. */
+  private async read<Result extends { revision: number }>(
+    call: (options: KvReadOptions) => Promise<Result>,
+  ): Promise<Result | undefined> {
+    while (this.firstRead !== undefined) await this.firstRead.catch(() => {});
+    // Revision 0 cannot be requested, because 0 in a request means the latest revision.
+    if (this.revision === 0) return undefined;
+    const response = call({ ...this.limits(), revision: this.revision });
+    if (this.revision === undefined) this.firstRead = response;
+    try {
+      const result = await response;
+      this.revision ??= result.revision;
+      return result;
+    } catch (error) {
+      this.isRevisionUnreadable ||= hasCode(error, "COMPACTED", "FUTURE_REVISION");
+      throw error;
+    } finally {
+      this.firstRead = undefined;
+    }
+  }
+
+  private nameOf(key: KvBytes): string {
+    this.requireRunning();
+    return toLatin1(keyBytes(this.scope.key(key)));
+  }
+
+  private pairOf(name: string, value: Uint8Array | undefined): Pair<Value> | undefined {
+    return value && this.scope.pair({ key: bytesOf(name), value: ownBytes(value) });
+  }
+
+  private requireRunning(): void {
+    if (this.hasEnded)
+      throw new TypeError("the update's callback has already ended; await all work that uses tx");
+  }
+}

@@ -1,0 +1,60 @@
+import { once } from "node:events";
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { codeOf, simulated } from "./stage.ts";
+
+simulated(
+  "a candidate outlasts outages before its first contact and during its callback",
+  async ({ cluster, kv, sleep, cutOff }) => {
+    const outage = (): void => {
+      cutOff();
+      void sleep(25_000).then(() => cluster.network.heal());
+    };
+    let runs = 0;
+    const work = async (): Promise<number> => {
+      if (++runs === 1) outage();
+      await kv.get("k", { timeoutMs: runs === 1 ? 500 : 10_000 });
+      return runs;
+    };
+    outage();
+    assert.is(await kv.lead("locks/cron", work), 2);
+  },
+);
+
+simulated(
+  "a fenced write that reveals a loss leads to a new term with a new fencing token",
+  async ({ kv, other }) => {
+    const tickets: number[] = [];
+    const leading = kv.lead("locks/cron", async (lock) => {
+      if (tickets.push(lock.ticket) === 1) await other.delete(lock.place);
+      await kv.txn().if(lock.place).exists().put("k", "text").commit();
+      await kv.add("k");
+    });
+    assert.is(await codeOf(leading), "INVALID");
+    assert.ok(tickets.length === 2 && tickets[1]! > tickets[0]!);
+  },
+);
+
+simulated(
+  "at shutdown, a leader keeps its lock until its callback ends, and then hands over",
+  async ({ cluster, kv, other, sleep }) => {
+    const work = async ({ signal }: { signal: AbortSignal }): Promise<void> => {
+      await once(signal, "abort");
+      await sleep(4_000);
+      await kv.add("done");
+      signal.throwIfAborted();
+    };
+    const leading = kv.lead("locks/cron", work, { ttlMs: 2_000 });
+    await sleep(500);
+    const startMs = cluster.clock.nowMs;
+    const results = await Promise.all([
+      other.lead("locks/cron", () => other.count({ prefix: "done" })),
+      leading,
+      kv.shutdown(),
+    ]);
+    assert.equal(results, [1, undefined, undefined]);
+    assert.ok(cluster.clock.nowMs - startMs < 5_000);
+  },
+);
+
+test.run();

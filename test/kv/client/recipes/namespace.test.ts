@@ -1,0 +1,88 @@
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { json, type KvSchema, text } from "../../../../src/kv/index.ts";
+import { int32Codec } from "../../../../src/xdr/index.ts";
+import { failureOfClass } from "../../../support/failure.ts";
+import { codeOf, simulated } from "./stage.ts";
+
+const keysOf = (items: readonly { key: Buffer }[]): string => items.map(({ key }) => key).join(" ");
+
+simulated("ranges cover the namespace, cannot leave it, and return relative keys", async ({ kv }) => {
+  for (const key of ["n", "n/", "n/a", "n/d/1", "n/d/2", "n0"]) await kv.put(key, "v");
+  const space = kv.namespace("n/", { codec: text() });
+  for (const range of [{}, { prefix: "" }, { start: "" }, { start: "\0" }, { end: "zzz" }])
+    assert.is(keysOf((await space.range(range)).pairs), "a d/1 d/2");
+  assert.is(keysOf((await space.list({ separator: "/" }).next()).value!.entries), "a d/");
+  for (const reverse of [false, true]) {
+    const { next: from } = (await space.entries({ limit: 1, reverse }).next()).value!;
+    assert.is(
+      keysOf((await space.entries({ from, reverse }).next()).value!.entries),
+      reverse ? "d/1 a" : "d/1 d/2",
+    );
+  }
+  assert.is(keysOf((await space.history("a").next()).value!.changes), "a");
+  assert.is(keysOf(await space.update((tx) => tx.range())), "a d/1 d/2");
+  assert.is((await space.namespace("d/").entry("1", { values: true }))?.value, "v");
+  assert.is(await codeOf(space.get("")), "OUT_OF_LIMITS");
+  await failureOfClass(TypeError, space.range({ prefx: "d/" } as never));
+  await failureOfClass(RangeError, space.deleteRange({ prefix: "" }));
+  assert.throws(() => space.txn().deleteRange({ prefix: "" }), /name the keys/);
+  assert.is(await space.deleteRange({ start: "\0" }), 3);
+  assert.is(keysOf((await kv.range()).pairs), "n n/ n0");
+});
+
+simulated("conditions, numbered keys, locks and registrations are inside the namespace", async ({ kv }) => {
+  await kv.put("q/outside", "");
+  const space = kv.namespace("n/", { codec: int32Codec });
+  await space.register("me", 7);
+  await space.lead("locks/job", async (lock) => {
+    const { results } = await space
+      .txn()
+      .if(lock.place)
+      .exists()
+      .and("me")
+      .is(7)
+      .and({ prefix: "q/" })
+      .isEmpty()
+      .putNumbered("q/", 8)
+      .range({ prefix: "q/" })
+      .commit();
+    assert.equal([(await space.get(results[0]))?.value, results[1].pairs[0]?.value], [8, 8]);
+    assert.is((await space.holders(lock.name).next()).value?.ticket, lock.ticket);
+    assert.equal([await kv.count({ prefix: "n/" }), await space.count({ withoutLocks: true })], [3, 2]);
+  });
+});
+
+simulated("concurrent watches strip their own prefixes, and survive an undecodable value", async ({ kv }) => {
+  const outer = kv.namespace("n/", { codec: json<number>() });
+  const { revision: from } = await kv.put("n/in/k", "{");
+  await outer.put("in/k", 1);
+  await outer.delete("in/k");
+  const watches = { "in/k": outer.watch({ from }), k: outer.namespace("in/").watch({ key: "k", from }) };
+  await Promise.all(
+    Object.entries(watches).map(async ([key, watch]) => {
+      const invalid = (await watch.next()).value!;
+      assert.is(String(invalid.key), key);
+      assert.throws(() => invalid.value, /n\/in\/k cannot be decoded/);
+      for (const value of [1, undefined]) assert.is((await watch.next()).value!.value, value);
+      const [waiting] = await Promise.all([watch.next(), watch.return()]);
+      assert.ok(waiting.done);
+    }),
+  );
+});
+
+test("codecs reject invalid values in both directions", () => {
+  const schema: KvSchema<number> = {
+    "~standard": {
+      validate: (value) =>
+        typeof value === "number" ? { value } : { issues: [{ message: "not a number" }] },
+    },
+  };
+  assert.is(json(schema).fromBytes(Buffer.from("1")), 1);
+  assert.throws(() => json(schema).fromBytes(Buffer.from("[]")), /not a number/);
+  assert.throws(() => json(schema).toBytes(Number.NaN), /not a number/);
+  assert.throws(() => json().toBytes(undefined), /cannot represent/);
+  assert.throws(() => text().fromBytes(Buffer.of(0xff)));
+});
+
+test.run();
