@@ -11,6 +11,7 @@ import { Delivery, type StatusResult } from "./calls/delivery.ts";
 import type { DeliveryLimits } from "./calls/delivery-limits.ts";
 import { endpointsOf } from "./calls/endpoint.ts";
 import { Lifecycle } from "./calls/lifecycle.ts";
+import { discoverMembers } from "./calls/member-discovery.ts";
 import { Outages } from "./calls/outages.ts";
 import { PendingWrites } from "./calls/pending-writes.ts";
 import { ServerList } from "./calls/server-list.ts";
@@ -61,6 +62,7 @@ export class ClientCore {
     this.outages = new Outages(this.connections.data, options.onOutage || undefined);
     this.lifecycle = new Lifecycle(world, this.connections);
     this.expiringWrites = new CallQueue(world);
+    if (options.discoverMembers === true) discoverMembers(this.connections.data, this.lifecycle.signal);
   }
 
   /** The locks and leases that are being renewed. */

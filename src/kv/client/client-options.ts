@@ -16,6 +16,11 @@ export interface KvClientOptions {
    * Default: false, which uses the first working server in `servers` until it fails.
    */
   readonly preferNearest?: boolean | undefined;
+  /**
+   * If true, the client also uses the addresses of the cluster's current members, so it keeps working when all servers
+   * are replaced. It must be able to reach those addresses. This has no effect with gateways to etcd. Default: false.
+   */
+  readonly discoverMembers?: boolean | undefined;
   /** The timeout for a call, including all retries, in milliseconds. Default: 10,000. Maximum: 240,000. */
   readonly timeoutMs?: number | undefined;
   /**

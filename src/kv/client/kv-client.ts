@@ -551,7 +551,8 @@ export class KvClient {
   /**
    * Closes the client gracefully. It cancels watches and lock waits, and waits for `withLock` callbacks and pending
    * calls. It then releases its locks, and revokes the leases that it created and still renews. After `timeoutMs`, or
-   * when `signal` is aborted, the remaining work is cancelled as by {@link close}.
+   * when `signal` is aborted, the remaining work is cancelled as by {@link close}. If a callback is still running
+   * then, the leases are revoked nevertheless, which can take 2 more seconds. Callbacks can observe `lock.stopping`.
    */
   async shutdown(options: KvCallOptions = NO_OPTIONS): Promise<void> {
     CALL_OPTIONS.check(options);

@@ -53,7 +53,7 @@ onBothEngines({
   },
 
   async "recipes: a cache follows registrations and updates, and leaves out locks"(site) {
-    const kv = site.client();
+    const kv = site.client({ discoverMembers: true });
     const space = kv.namespace("recipes/");
     await space.lock("locks/early", { ttlMs: 600_000 });
     const cache = await space.cache({ withoutLocks: true });
@@ -79,6 +79,8 @@ onBothEngines({
     await registration.close();
     assert.equal(await space.getMany(["web", "count"]), [undefined, cache.get("count")]);
     cache.close();
+    // Discovery must not add the members of etcd, which would not respond.
+    assert.ok((await kv.status({ timeoutMs: 60_000 })).every(({ up }) => up));
   },
 
   async "recipes: an update runs again if its keys are too large to be fetched with the commit"(site) {

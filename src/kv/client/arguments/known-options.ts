@@ -26,6 +26,7 @@ const FLAGS: ReadonlySet<string> = new Set([
   "keepAlive",
   "endsWithKeys",
   "learner",
+  "discoverMembers",
 ]);
 
 /** The lower-case names that other stores or methods use for each option, for "did you mean" errors. */
@@ -131,6 +132,7 @@ function isMeant(known: string, given: string): boolean {
 export const CLIENT_OPTIONS: KnownOptions = new KnownOptions([
   "servers",
   "preferNearest",
+  "discoverMembers",
   "timeoutMs",
   "tryTimeoutMs",
   "transport",

@@ -75,7 +75,7 @@ export class CallFailures {
    * Whether retrying is pointless: every server was tried, and either all failed permanently or one denied the caller.
    */
   isHopeless(): boolean {
-    if (this.failures.size !== this.serverCount) return false;
+    if (this.failures.size < this.serverCount) return false;
     const all = [...this.failures.values()];
     if (all.some(wasRevoked)) return true;
     return all.every((failure) => failure.isLasting) || (this.missing !== undefined && all.some(wasDenied));

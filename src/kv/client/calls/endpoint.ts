@@ -142,6 +142,8 @@ export class Endpoint {
     const link = this.world.link(this.server, onConnect, (silence) => {
       if (link === this.client) this.onSilence(silence);
     });
+    // A call can still refer to a server that member discovery has dropped.
+    if (this.isClosed) link.close();
     return link;
   }
 

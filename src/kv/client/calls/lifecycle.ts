@@ -86,12 +86,17 @@ export class Lifecycle {
   async shutdown(timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
     this.drained ??= this.drain();
     await orTimeout(this.world, timeoutMs, this.drained, signal).catch(() => {});
+    // A callback that is still running keeps its locks until they expire, but need not keep the client's leases.
+    const leases = this.criticalSections.isIdle ? [] : [...this.kept].filter(({ isLease }) => isLease);
+    release(leases);
     this.close();
-    this.connections.closeControl();
+    if (leases.length === 0) this.connections.closeControl();
+    else await orTimeout(this.world, CLEANUP_WAIT_MS, this.cleanups.idle(), signal);
   }
 
   private stopWaits(): void {
     this.stopping.abort();
+    for (const alive of this.kept) alive.requestStop(new KvCancelledError("CLOSED", false));
     this.connections.closeLongPolls();
   }
 
@@ -106,10 +111,14 @@ export class Lifecycle {
     if (!this.operations.isIdle) await this.operations.idle();
     this.acceptsCalls = false;
     await this.connections.data.queue.admitted.idle();
-    for (const alive of this.kept) {
-      alive.close();
-      alive.releaseAtShutdown?.();
-    }
+    release(this.kept);
     await this.cleanups.idle();
+  }
+}
+
+function release(kept: Iterable<KeepAlive>): void {
+  for (const alive of kept) {
+    alive.close();
+    alive.releaseAtShutdown?.();
   }
 }

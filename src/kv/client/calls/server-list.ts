@@ -6,35 +6,45 @@ import { inquire } from "./inquiry.ts";
 import { chooseNearest, DistanceSurvey, type Distances } from "./nearest-server.ts";
 import { Pauses } from "./pauses.ts";
 
+/** The state that all server lists of one client share. */
+interface SharedState {
+  cluster: number;
+  /** The lists that are open. */
+  readonly lists: Set<ServerList>;
+  /** Called after the client's first response, and after each failover. */
+  onContact?: () => void;
+}
+
 /** The servers that a client knows, in the order it was given them, and which of them calls go to first. */
 export class ServerList {
-  readonly endpoints: readonly Endpoint[];
+  endpoints: readonly Endpoint[] = [];
   readonly world: ClientWorld;
   readonly policy: CallPolicy;
   readonly pauses: Pauses;
   readonly queue: CallQueue;
   /** Set if the client prefers the nearest server. All lists of a client share it. */
   survey: DistanceSurvey | undefined;
-  private readonly home: { cluster: number };
+  readonly shared: SharedState;
   private preferredEndpoint: Endpoint;
   /** The survey result that `preferredEndpoint` already takes into account. */
   private appliedDistances: Distances | undefined;
+  private prefersNearest = false;
   private closed = false;
 
   constructor(
     endpoints: readonly Endpoint[],
     world: ClientWorld,
     policy: CallPolicy,
-    home: { cluster: number } = { cluster: 0 },
+    shared: SharedState = { cluster: 0, lists: new Set() },
   ) {
     this.world = world;
     this.policy = policy;
     this.pauses = new Pauses(world);
     this.queue = new CallQueue(world);
-    this.endpoints = endpoints;
-    this.home = home;
+    this.shared = shared;
+    shared.lists.add(this);
     this.preferredEndpoint = endpoints[0]!;
-    for (const endpoint of endpoints) endpoint.onSilence = (silence) => void inquire(this, endpoint, silence);
+    this.setEndpoints(endpoints);
   }
 
   /**
@@ -42,11 +52,12 @@ export class ServerList {
    * be reassigned to another cluster.
    */
   get cluster(): number {
-    return this.home.cluster;
+    return this.shared.cluster;
   }
 
   set cluster(cluster: number) {
-    this.home.cluster = cluster;
+    this.shared.cluster = cluster;
+    this.shared.onContact?.();
   }
 
   /**
@@ -55,7 +66,7 @@ export class ServerList {
    */
   separateConnections(): ServerList {
     const endpoints = this.endpoints.map((endpoint) => endpoint.separateConnections());
-    const list = new ServerList(endpoints, this.world, this.policy, this.home);
+    const list = new ServerList(endpoints, this.world, this.policy, this.shared);
     const first =
       this.survey === undefined
         ? Math.floor(this.world.random() * endpoints.length)
@@ -84,8 +95,10 @@ export class ServerList {
 
   /** Calls go to `endpoint` first from now on. */
   prefer(endpoint: Endpoint): void {
-    if (endpoint !== this.preferred) this.survey?.noteFailover();
+    if (endpoint === this.preferred || !this.endpoints.includes(endpoint)) return;
+    this.survey?.noteFailover();
     this.preferredEndpoint = endpoint;
+    this.shared.onContact?.();
   }
 
   /** Makes new calls start with the next server, unless they have already moved away from `endpoint`. */
@@ -95,13 +108,32 @@ export class ServerList {
 
   /** Starts with the server that another list of the same client prefers. This does not count as a failover. */
   preferSameAs(other: ServerList): void {
-    this.preferredEndpoint = this.endpoints[other.endpoints.indexOf(other.preferred)]!;
+    this.preferredEndpoint = this.endpointAt(other.preferred.address) ?? this.preferredEndpoint;
     this.appliedDistances = other.appliedDistances;
   }
 
   /** Makes calls go to the nearest healthy server. */
   preferNearest(): void {
-    if (this.endpoints.length > 1) this.survey = new DistanceSurvey(this);
+    this.prefersNearest = true;
+    this.survey = this.endpoints.length > 1 ? new DistanceSurvey(this) : undefined;
+  }
+
+  /** Changes the servers of all lists of the client. Servers that remain keep their connections. */
+  replaceServers(servers: readonly Endpoint[]): void {
+    const distinct = [...new Map(servers.map((server) => [server.address, server])).values()];
+    if (
+      distinct.length === this.endpoints.length &&
+      distinct.every(({ address }) => this.endpointAt(address))
+    )
+      return;
+    const { lists } = this.shared;
+    for (const list of lists)
+      list.setEndpoints(
+        distinct.map((server) => list.endpointAt(server.address) ?? server.separateConnections()),
+      );
+    // A survey identifies servers by their position, so it must start again.
+    if (this.prefersNearest) this.preferNearest();
+    for (const list of lists) list.survey = this.survey;
   }
 
   after(endpoint: Endpoint): Endpoint {
@@ -111,8 +143,22 @@ export class ServerList {
 
   close(): void {
     this.closed = true;
+    this.shared.lists.delete(this);
     for (const endpoint of this.endpoints) endpoint.close();
     this.pauses.endAll();
     this.queue.rejectAll();
+  }
+
+  private endpointAt(address: string): Endpoint | undefined {
+    return this.endpoints.find((endpoint) => endpoint.address === address);
+  }
+
+  private setEndpoints(endpoints: readonly Endpoint[]): void {
+    const dropped = this.endpoints.filter((endpoint) => !endpoints.includes(endpoint));
+    this.endpoints = endpoints;
+    // The configured servers come first, and are the most likely to be gone.
+    if (dropped.includes(this.preferredEndpoint)) this.preferredEndpoint = endpoints.at(-1)!;
+    for (const endpoint of dropped) endpoint.close();
+    for (const endpoint of endpoints) endpoint.onSilence = (silence) => void inquire(this, endpoint, silence);
   }
 }

@@ -47,6 +47,9 @@ export class KeepAlive {
   releaseAtShutdown: (() => void) | undefined;
   /** Called when the lease or lock is lost, before its signal is aborted. */
   onLost: (() => void) | undefined;
+  /** True for a lease, and false for a lock. */
+  isLease = false;
+  private readonly stopped = new AbortController();
   private readonly world: ClientWorld;
   private readonly kept: Set<KeepAlive>;
   private readonly what: string;
@@ -84,6 +87,12 @@ export class KeepAlive {
   get signal(): AbortSignal {
     this.checkClock();
     return this.lost.signal;
+  }
+
+  /** Aborted like `signal`, and also when the client starts to shut down. */
+  get stopping(): AbortSignal {
+    checkBeforeReads(this.stopped.signal, () => this.checkClock());
+    return this.stopped.signal;
   }
 
   /** Aborted when the loss is imminent unless a renewal succeeds. */
@@ -162,9 +171,14 @@ export class KeepAlive {
     }
   }
 
-  /** Aborts the signal, but keeps renewing. */
+  requestStop(reason: unknown): void {
+    this.stopped.abort(reason);
+  }
+
+  /** Aborts the signals, but keeps renewing. */
   interrupt(reason: unknown): void {
     this.lost.abort(reason);
+    this.requestStop(reason);
   }
 
   /** Stops renewing, and signals the loss. */
@@ -172,7 +186,7 @@ export class KeepAlive {
     this.end();
     this.onLost?.();
     this.warned.abort();
-    this.lost.abort(new KvLostError(`${this.what} is lost: ${why}`));
+    this.interrupt(new KvLostError(`${this.what} is lost: ${why}`));
   }
 }
 

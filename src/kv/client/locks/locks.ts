@@ -79,6 +79,11 @@ export class KvLock {
     return this.alive.signal;
   }
 
+  /** Aborted like `signal`, and also when the client starts to shut down. A long `withLock` callback should then return. */
+  get stopping(): AbortSignal {
+    return this.alive.stopping;
+  }
+
   /** @internal Aborted when the lock will be lost soon, if no server answers. */
   get warning(): AbortSignal {
     return this.alive.warning;

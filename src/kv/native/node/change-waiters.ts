@@ -36,7 +36,7 @@ export type Waited =
   | { readonly kind: "found"; readonly found: Found }
   /** The caller has to search the stored changes itself, starting at its current position. */
   | { readonly kind: "look" }
-  /** The wait timed out, and there is no matching change before revision `next`. */
+  /** The wait timed out or its position was compacted, and there is no matching change before revision `next`. */
   | { readonly kind: "timeIsUp"; readonly next: number }
   /** There has been no leader for an election time-out. */
   | { readonly kind: "noLeader" }
@@ -49,6 +49,8 @@ interface Waiter {
 
 /** Watchers with the same interest and the same position. */
 interface Group {
+  /** The revision from which the earliest watcher would resume after a failure. */
+  readonly from: number;
   readonly interest: Interest;
   readonly waiters: Set<Waiter>;
   readonly revisions: number[];
@@ -155,8 +157,7 @@ export class ChangeWaiters {
     this.seen = revision;
     for (const group of this.matched) this.endWithFound(group);
     this.matched = [];
-    // Report the gathered changes now, before compaction removes them.
-    if (oldestRevision !== this.oldest) for (const group of [...this.groups]) this.endWithFound(group);
+    if (oldestRevision !== this.oldest) this.endCompacted(oldestRevision);
     this.oldest = oldestRevision;
     for (const waiter of this.ahead) if (waiter.from <= revision + 1) this.endAhead(waiter, { kind: "look" });
   }
@@ -179,6 +180,7 @@ export class ChangeWaiters {
     const known = this.open.get(interest.name);
     if (known !== undefined) return known;
     const group: Group = {
+      from: this.seen + 1,
       interest,
       waiters: new Set<Waiter>(),
       revisions: [],
@@ -248,6 +250,15 @@ export class ChangeWaiters {
   private endWithFound(group: Group): void {
     const { revisions } = group;
     if (revisions.length > 0) this.end(group, { kind: "found", found: { revisions, next: this.seen + 1 } });
+  }
+
+  private endCompacted(oldestRevision: number): void {
+    for (const group of [...this.groups]) {
+      // Report the gathered changes now, before compaction removes them.
+      this.endWithFound(group);
+      // Give idle watchers a new position, because they could no longer resume from their old one.
+      if (group.from <= oldestRevision) this.end(group, { kind: "timeIsUp", next: this.seen + 1 });
+    }
   }
 
   private endAll(waited: Waited): void {

@@ -7,30 +7,8 @@ import {
   KvLostError,
   KvUnavailableError,
 } from "../../../../src/kv/index.ts";
-import { FEATURE_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import { failureOfClass } from "../../../support/failure.ts";
-import { SimulatedCluster } from "../../../support/simulated/cluster.ts";
-
-interface Stage {
-  readonly cluster: SimulatedCluster;
-  readonly kv: KvClient;
-  readonly other: KvClient;
-  readonly sleep: (ms: number) => Promise<void>;
-}
-
-function simulated(title: string, body: (stage: Stage) => Promise<void>): void {
-  test(title, async () => {
-    const cluster = await SimulatedCluster.start({ seed: 1, level: FEATURE_LEVEL });
-    await cluster.converge();
-    const servers = cluster.servers.map(({ address }) => address);
-    const kv = cluster.kvClient(cluster.random, { servers });
-    const other = cluster.kvClient(cluster.random, { servers });
-    const sleep = (ms: number): Promise<void> => new Promise((resolve) => cluster.clock.after(ms, resolve));
-    await cluster.complete(body({ cluster, kv, other, sleep }), title, 60_000);
-    kv.close();
-    other.close();
-  });
-}
+import { simulated } from "../stage.ts";
 
 simulated("shutdown finishes queued calls and calls with several steps", async ({ kv, other }) => {
   const puts = Array.from({ length: 1_100 }, (_, at) => kv.put(`k${at}`, "v"));
@@ -118,6 +96,28 @@ simulated(
   },
 );
 
+simulated(
+  "shutdown asks a callback to stop, which keeps its lock meanwhile",
+  async ({ kv, other, sleep }) => {
+    const working = kv.withLock("jobs", async (lock) => {
+      while (!lock.stopping.aborted) await sleep(100);
+      return lock.isHeld && !lock.signal.aborted;
+    });
+    await sleep(500);
+    await kv.shutdown();
+    assert.equal([await working, await other.count()], [true, 0]);
+  },
+);
+
+simulated("shutdown revokes leases even if a callback never returns", async ({ kv, other, sleep }) => {
+  await kv.put("web/1", "", { lease: await kv.leases.grant(60_000) });
+  await kv.register("web/2", "");
+  void kv.withLock("jobs", () => new Promise(() => {}));
+  await sleep(500);
+  await kv.shutdown({ timeoutMs: 500 });
+  assert.equal([await other.count({ prefix: "web/" }), await other.count({ prefix: "jobs/" })], [0, 1]);
+});
+
 simulated("withLock fails if its release finds the lock deleted", async ({ kv, other }) => {
   const working = kv.withLock("jobs", (lock) => other.delete(lock.place));
   await failureOfClass(KvLostError, working);
@@ -200,7 +200,7 @@ simulated(
   "a lock whose response was lost does not queue behind its own entry",
   async ({ cluster, kv, other, sleep }) => {
     await (await kv.lock("jobs")).release();
-    for (const { address } of cluster.servers) cluster.network.cut(address, "program1");
+    for (const { address } of cluster.servers) cluster.network.cut(address, "kv");
     const locking = kv.lock("jobs", { ttlMs: 120_000, waitMs: 30_000 });
     await sleep(13_000);
     assert.is(await other.count(), 1);

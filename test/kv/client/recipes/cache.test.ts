@@ -2,7 +2,7 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { ChangeBacklog } from "../../../../src/kv/client/recipes/change-backlog.ts";
 import { json } from "../../../../src/kv/index.ts";
-import { codeOf, simulated } from "./stage.ts";
+import { codeOf, simulated } from "../stage.ts";
 
 simulated("changing a result does not change the cache", async ({ kv }) => {
   await kv.put("c/k", "[1]");

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { codeOf, simulated } from "./stage.ts";
+import { codeOf, simulated } from "../stage.ts";
 
 simulated(
   "a candidate outlasts outages before its first contact and during its callback",

@@ -3,7 +3,7 @@ import * as assert from "uvu/assert";
 import { json, type KvSchema, text } from "../../../../src/kv/index.ts";
 import { int32Codec } from "../../../../src/xdr/index.ts";
 import { failureOfClass } from "../../../support/failure.ts";
-import { codeOf, simulated } from "./stage.ts";
+import { codeOf, simulated } from "../stage.ts";
 
 const keysOf = (items: readonly { key: Buffer }[]): string => items.map(({ key }) => key).join(" ");
 

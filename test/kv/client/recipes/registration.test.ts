@@ -1,6 +1,6 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { codeOf, simulated } from "./stage.ts";
+import { codeOf, simulated } from "../stage.ts";
 
 simulated(
   "a registration keeps its key through an outage of all servers",

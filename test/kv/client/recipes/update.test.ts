@@ -1,7 +1,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import type { KvUpdate } from "../../../../src/kv/index.ts";
-import { codeOf, simulated } from "./stage.ts";
+import { codeOf, simulated } from "../stage.ts";
 
 async function increment(tx: KvUpdate): Promise<number> {
   const sum = Number((await tx.get("n"))?.value ?? 0) + 1;

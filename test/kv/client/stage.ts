@@ -1,9 +1,9 @@
 import { test } from "uvu";
-import { KvClient, type KvClientOptions, type KvError } from "../../../../src/kv/index.ts";
-import { FEATURE_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
-import { failureOf } from "../../../support/failure.ts";
-import { SimulatedClientWorld } from "../../../support/simulated/client-world.ts";
-import { SimulatedCluster } from "../../../support/simulated/cluster.ts";
+import { KvClient, type KvClientOptions, type KvError } from "../../../src/kv/index.ts";
+import { FEATURE_LEVEL } from "../../../src/kv/protocol/feature-level.ts";
+import { failureOf } from "../../support/failure.ts";
+import { SimulatedClientWorld } from "../../support/simulated/client-world.ts";
+import { SimulatedCluster } from "../../support/simulated/cluster.ts";
 
 interface Stage {
   readonly cluster: SimulatedCluster;

@@ -1,0 +1,40 @@
+import { parseAddress } from "../../../oncrpc/address.ts";
+import { onAbort } from "../../../oncrpc/client/abort-watch.ts";
+import { KV_MEMBERS, KvConsistency, KvStatus } from "../../gen/kv.ts";
+import { Delivery } from "./delivery.ts";
+import { Endpoint } from "./endpoint.ts";
+import type { ServerList } from "./server-list.ts";
+
+const INTERVAL_MS = 2_000;
+const LIMITS = { timeoutMs: 10_000, tryTimeoutMs: 3_500, isWrite: false };
+
+/** Keeps a client's servers equal to the configured addresses plus the cluster's members, until `signal` is aborted. */
+export function discoverMembers(servers: ServerList, signal: AbortSignal): void {
+  const { world, endpoints: configured } = servers;
+  let isRunning = false;
+  let isGateway = false;
+  const refresh = async (): Promise<void> => {
+    if (isRunning || isGateway || servers.cluster === 0 || signal.aborted) return;
+    isRunning = true;
+    try {
+      // A serializable read could return an outdated list, which would drop the new members.
+      const args = { consistency: KvConsistency.KV_LINEARIZABLE };
+      const { header, result } = await new Delivery(servers, { ...LIMITS, signal }).carryOut(
+        KV_MEMBERS,
+        args,
+      );
+      if (result.status !== KvStatus.KV_OK) return;
+      // A gateway lists the members of etcd, which do not speak this protocol.
+      isGateway = header.server === 0;
+      if (isGateway) return;
+      const members = result.ok.members.map(({ address }) => new Endpoint(parseAddress(address), world));
+      servers.replaceServers([...configured, ...members]);
+    } catch {
+      // The next refresh tries again. The application's own calls report why no server works.
+    } finally {
+      isRunning = false;
+    }
+  };
+  servers.shared.onContact = refresh;
+  onAbort(signal, world.every(INTERVAL_MS, refresh));
+}
