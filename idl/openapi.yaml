@@ -104,6 +104,7 @@ paths:
       summary: List keys, a page at a time
       parameters:
         - $ref: "#/components/parameters/prefix"
+        - $ref: "#/components/parameters/withoutLocks"
         - {
             name: separator,
             in: query,
@@ -155,6 +156,7 @@ paths:
           description: The text to find, in any letter case. If it is not UTF-8, its bytes must match exactly.
           schema: { type: string }
         - $ref: "#/components/parameters/prefix"
+        - $ref: "#/components/parameters/withoutLocks"
         - name: separator
           in: query
           description: A single byte that groups keys into levels. The search then examines a level's name instead of its keys.
@@ -249,6 +251,7 @@ paths:
       parameters:
         - $ref: "#/components/parameters/watchedKey"
         - $ref: "#/components/parameters/prefix"
+        - $ref: "#/components/parameters/withoutLocks"
         - $ref: "#/components/parameters/from"
         - $ref: "#/components/parameters/after"
         - $ref: "#/components/parameters/watchedValues"
@@ -272,6 +275,7 @@ paths:
       parameters:
         - $ref: "#/components/parameters/watchedKey"
         - $ref: "#/components/parameters/prefix"
+        - $ref: "#/components/parameters/withoutLocks"
         - $ref: "#/components/parameters/from"
         - $ref: "#/components/parameters/after"
         - $ref: "#/components/parameters/watchedValues"
@@ -379,7 +383,9 @@ paths:
     post:
       operationId: lock
       summary: Acquire a lock
-      description: If another client still holds the lock after waitMs, the status is 409.
+      description: >-
+        If another client still holds the lock after waitMs, the status is 409. To keep the lock while
+        you delete a prefix that contains its entry, set `withoutLocks` in that operation.
       parameters:
         - $ref: "#/components/parameters/idempotencyKey"
       requestBody:
@@ -456,6 +462,11 @@ components:
     watchedValues: { name: values, in: query, schema: { type: boolean, default: true } }
     prefix:
       { name: prefix, in: query, description: Selects the keys with this prefix., schema: { type: string } }
+    withoutLocks:
+      name: withoutLocks
+      in: query
+      description: Leaves out the entries of locks, and levels that contain nothing else.
+      schema: { type: boolean }
     limit: { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 1000, default: 1000 } }
     cursor:
       {
@@ -608,6 +619,9 @@ components:
         keyVersion: { type: integer }
         size: { type: integer, description: The size of the value in bytes. Present in lists and metadata. }
         lease: { $ref: "#/components/schemas/Lease" }
+        isLock:
+          type: boolean
+          description: In lists and metadata, true if the key is the entry of a lock's holder or waiter. Otherwise absent.
         isExpiryUnknown:
           type: boolean
           description: Set if an earlier value may have had a lease, which release 0.3.0 and earlier did not record.
@@ -672,6 +686,11 @@ components:
         valueHex: { $ref: "#/components/schemas/Hex" }
         lease: { $ref: "#/components/schemas/LeaseId" }
         keepTtl: { type: boolean }
+        withoutLocks:
+          type: boolean
+          description: >-
+            Only for delete with a prefix. Keeps the entries of all locks. Set it if you hold a lock under the prefix,
+            because the deletion would otherwise end your lock. All servers must run release 0.5.0 or later.
         number: { type: integer, description: The amount for an add operation. The default is 1. }
         limit:
           type: integer

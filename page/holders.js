@@ -1,7 +1,6 @@
 import { ask, unless } from "./api.js";
 import { field, shown } from "./bytes.js";
 import { element, show } from "./elements.js";
-import { lockNameOf } from "./lock-keys.js";
 import { count, span } from "./words.js";
 
 /* Leases, and locks with their queues. */
@@ -79,7 +78,8 @@ async function readableLocks(signal) {
   for (let searches = 0; searches < SEARCHES_MAX; searches++) {
     const page = await ask("search", { contains: "/00", cursor }, { signal });
     for (const entry of page.entries) {
-      const name = lockNameOf(field(entry, "key"));
+      // This only finds candidates. The server reports which of them are locks.
+      const name = /^(.*)\/00[0-9a-f]{14}$/s.exec(field(entry, "key"))?.[1];
       if (name) names.add(name);
     }
     cursor = page.cursor;

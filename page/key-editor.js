@@ -2,7 +2,6 @@ import { ask, newIdempotencyKey, Refusal, sentenceOf, unless } from "./api.js";
 import { arrayOf, field, shown, typed } from "./bytes.js";
 import { parseTtl, valueField } from "./editor-fields.js";
 import { button, element } from "./elements.js";
-import { isLockKey } from "./lock-keys.js";
 import { breaksJson, differences } from "./values.js";
 
 /** @typedef {{ key: string, value: string | undefined, modRevision: number, expires: boolean, isLock: boolean }} KeyState */
@@ -16,7 +15,7 @@ export function stateOf(key, entry = undefined) {
     value,
     modRevision: entry?.modRevision ?? 0,
     expires: entry?.lease !== undefined,
-    isLock: isLockKey(key, entry?.lease),
+    isLock: entry?.isLock === true,
   };
 }
 

@@ -55,6 +55,15 @@ export class KeyHistory {
     if (change !== undefined && current.value !== undefined) this.values.set(change, current.value);
   }
 
+  /** Whether the latest change deleted a lock key. @param {AbortSignal} signal */
+  async isDeletedLock(signal) {
+    const [latest] = this.changes;
+    if (latest?.kind !== "delete") return false;
+    const query = { key: this.key, metadata: true, values: false, revision: latest.modRevision - 1 };
+    const entry = await ask("keys/", query, { signal }).catch(unless("COMPACTED"));
+    return entry?.isLock === true;
+  }
+
   /** @param {number | undefined} revision @param {number} limit @param {AbortSignal} signal @returns {Promise<Page>} */
   fetchPage(revision, limit, signal) {
     return ask("history/", { key: this.key, revision, limit, values: false }, { signal });

@@ -3,7 +3,6 @@ import { arrayOf, shown } from "./bytes.js";
 import { button, byId, element, forget, show } from "./elements.js";
 import { KeyEditor, stateOf } from "./key-editor.js";
 import { KeyHistory } from "./key-history.js";
-import { lockNameOf } from "./lock-keys.js";
 import { formsOf, inForm } from "./values.js";
 import { count, size, span } from "./words.js";
 
@@ -49,16 +48,16 @@ export class KeyView {
     this.history ??= new KeyHistory(key, this.redraw);
     const { history } = this;
     await history.update(state, signal);
+    // A restored lock key would block the lock's queue.
+    const isLock = entry === undefined ? await history.isDeletedLock(signal) : state.isLock;
     signal.throwIfAborted();
     if (this.isEditing) return;
     const mayWrite = this.rights.mayWrite(key);
-    // A restored lock key would block the lock's queue.
-    const mayBeLock = entry === undefined ? lockNameOf(key) !== undefined : state.isLock;
     const restore = (/** @type {OldVersion} */ version) => this.edit(state, version);
     show("key", [state.modRevision, history.changes, history.wanted, this.form, mayWrite], () => [
       ...this.value(state, entry),
       element("h3", {}, "History"),
-      ...history.nodes(mayWrite && !mayBeLock ? restore : undefined),
+      ...history.nodes(mayWrite && !isLock ? restore : undefined),
     ]);
     const left = document.getElementById("left");
     if (left !== null) left.textContent = expiryText(entry?.lease);

@@ -1,6 +1,5 @@
 import { ask, atCurrentRevision, Refusal } from "./api.js";
 import { field, hexOf } from "./bytes.js";
-import { isLockKey } from "./lock-keys.js";
 
 /** @typedef {{ key: string, revision: number }} ListedKey */
 
@@ -34,7 +33,7 @@ export class PrefixDeletion {
       const keys = [];
       for (const entry of page.entries) {
         const key = field(entry, "key");
-        if (isLockKey(key, entry.lease)) this.skipped.locks += 1;
+        if (entry.isLock) this.skipped.locks += 1;
         else if (!this.rights.mayWrite(key)) this.skipped.readOnly += 1;
         else if (entry.modRevision > this.revision) this.skipped.changed += 1;
         else keys.push({ key, revision: entry.modRevision });

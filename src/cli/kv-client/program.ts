@@ -191,7 +191,7 @@ Examples:
   kv_client import cfg.jsonl              also reads exports of etcd and Consul
   kv_client watch --prefix user/          print a line for each change
   kv_client watch mykey -- ./changed.sh   run a command for each change
-  kv_client lock jobs -- ./work.sh        run on one machine at a time
+  kv_client lock locks/jobs -- ./work.sh  run on one machine at a time
   kv_client put web/1 10.0.0.7:80 --ttl 30s -- ./serve.sh
   kv_client snapshot save backup.sundial
   kv_client --server=db1:9001,db2:9001 status

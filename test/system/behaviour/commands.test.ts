@@ -9,6 +9,7 @@ import { DIRECTORIES } from "./commands/directories.ts";
 import { EDIT } from "./commands/edit.ts";
 import { EXPORT } from "./commands/export.ts";
 import { IMPORT } from "./commands/import.ts";
+import { LOCK_KEYS } from "./commands/lock-keys.ts";
 import { READING } from "./commands/reading.ts";
 import { ROLLBACK } from "./commands/rollback.ts";
 import { TTL } from "./commands/ttl.ts";
@@ -24,6 +25,7 @@ onBothEngines({
   ...IMPORT,
   ...DIRECTORIES,
   ...ROLLBACK,
+  ...LOCK_KEYS,
   ...BULK_MODEL,
 });
 

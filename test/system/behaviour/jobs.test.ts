@@ -64,14 +64,37 @@ onBothEngines({
 
   async "lock exits with 5 if its lock was deleted after the last renewal"(site) {
     const deletion = [
+      "sh",
+      "-c",
+      '"$@" del "$SUNDIAL_PLACE" --timeout=60s',
+      "sh",
+      process.execPath,
+      KV_CLIENT,
+    ];
+    assert.is((await site.command("lock", "deleted", "--ttl=10m", "--", ...deletion).ended).code, 5);
+  },
+
+  async "a job's range deletion keeps every lock that the job runs under"(site) {
+    await site.client().put("nested/data", "");
+    const inner = [process.execPath, KV_CLIENT, "elect", "nested/in\tner", "me", "--ttl=10m"];
+    const deletion = [
       process.execPath,
       KV_CLIENT,
       "del",
-      "--prefix=deleted/",
+      "--prefix=nested/",
       "--with-locks",
       "--timeout=60s",
     ];
-    assert.is((await site.command("lock", "deleted", "--ttl=10m", "--", ...deletion).ended).code, 5);
+    const { code, stdout } = await site.command(
+      "lock",
+      "nested",
+      "--ttl=10m",
+      "--",
+      ...inner,
+      "--",
+      ...deletion,
+    ).ended;
+    assert.equal([code, stdout], [0, "OK 1 key is gone\n"]);
   },
 
   async "one Ctrl-C lets a job under two locks clean up"(site) {

@@ -248,6 +248,14 @@ const MOUSE_TASKS: typeof TASKS = {
     await user.sees("would block the lock");
     await user.press("Cancel");
     assert.is(await kv.get(lock.place), undefined);
+    const restore = page.getByRole("button", { name: "Restore revision", includeHidden: true });
+    await page.locator("summary", { hasText: "deleted" }).waitFor();
+    assert.is(await restore.count(), 0);
+    const numbered = "edited/0000000000000001";
+    await kv.put(numbered, "data");
+    await openKey(user, page, numbered);
+    await kv.delete(numbered);
+    await restore.waitFor({ state: "attached" });
   },
 
   async "a change loses neither a click in progress nor the scroll position"(user, page, kv) {

@@ -3,7 +3,7 @@ import type { KvKeysDeleted, KvSpanOptions } from "../../../kv/client/keys/trans
 import type { KvClient } from "../../../kv/client/kv-client.ts";
 import { KV_OPS_MAX } from "../../../kv/gen/kv.ts";
 import type { AnyTransaction } from "../txn/statements.ts";
-import { expiryOf, mayBeLock } from "./expiry.ts";
+import { hasLockForm } from "./lock-names.ts";
 import { LOCK_KEY, type SkippedKeys } from "./skipped-keys.ts";
 import { isTooLarge } from "./step-writer.ts";
 import { hasCode, type StoreReader, spanAround } from "./store-reader.ts";
@@ -27,11 +27,10 @@ export async function* dataKeys(
   let revision = 0;
   for await (const page of readAhead(reader.kv.list({ ...span, acrossCompaction: true }))) {
     const keys = page.entries.map(({ key }) => key);
-    const candidates = keys.filter(mayBeLock);
+    // A listing is much cheaper than entries, so only the keys that can be lock keys are looked up.
+    const candidates = keys.filter(hasLockForm);
     const entries = await reader.lookUp(candidates);
-    const locks = new Set(
-      candidates.filter((_, at) => entries[at] !== undefined && expiryOf(entries[at]) === "lock"),
-    );
+    const locks = new Set(candidates.filter((_, at) => entries[at]?.isLock));
     if (count === 0) revision = page.revision;
     for (const key of keys) {
       if (locks.has(key)) {
@@ -68,6 +67,24 @@ export async function* deleteListed(
       yield* deleteEach(kv, page.runs.flat());
     }
   }
+}
+
+/** Deletes every key of several ranges. The deletion is atomic if it fits in one transaction. */
+export async function* deleteSpans(
+  kv: KvClient,
+  spans: readonly KvSpanOptions[],
+): AsyncGenerator<KvKeysDeleted, void> {
+  if (spans.length > 1) {
+    const txn: AnyTransaction = kv.txn();
+    for (const span of spans) txn.deleteRange(span);
+    try {
+      yield await commit(txn);
+      return;
+    } catch (error) {
+      if (!isTooLarge(error)) throw error;
+    }
+  }
+  for (const span of spans) yield* kv.deletions(span);
 }
 
 /** Deletes each run of adjacent keys with one range deletion, so that 1,000 keys fit in a transaction on etcd too. */

@@ -7,7 +7,8 @@ import type { KvSpanOptions } from "../../../kv/client/keys/transaction.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
 import { KV_WHOAMI, KvConsistency, type KvHeader } from "../../../kv/gen/kv.ts";
 import type { CommandContext } from "../command-context.ts";
-import { type BulkEntry, leaseIdInName } from "./expiry.ts";
+import { heldPlaces } from "../job/held-locks.ts";
+import { leaseIdInName } from "./lock-names.ts";
 
 export interface EntryPage {
   readonly entries: readonly KvEntry[];
@@ -91,12 +92,13 @@ export class StoreReader {
         "these servers are too old to report expiry, so all keys are treated as permanent",
       );
     }
+    const held = heldPlaces();
     for await (const { pairs, more, revision } of this.kv.pages(range)) {
       const entries = pairs.map((pair) => ({
         ...pair,
         size: pair.value.length,
         isLevel: false,
-        isLock: false,
+        isLock: held.some((place) => place.equals(pair.key)),
         lease: undefined,
       }));
       yield { entries, more, revision };
@@ -182,11 +184,12 @@ export class StoreReader {
     }
   }
 
-  private async markEtcdLocks(entries: readonly KvEntry[]): Promise<readonly BulkEntry[]> {
-    const isNamedAfterLease = ({ key, lease }: KvEntry): boolean =>
-      lease?.id !== undefined && lease.id === leaseIdInName(key);
+  /** Marks the lock keys of etcd's own clients, which a gateway before release 0.5.0 does not report. */
+  private async markEtcdLocks(entries: readonly KvEntry[]): Promise<readonly KvEntry[]> {
+    const isNamedAfterLease = ({ key, lease, isLock }: KvEntry): boolean =>
+      !isLock && lease?.id !== undefined && lease.id === leaseIdInName(key);
     if (!entries.some(isNamedAfterLease) || !(await this.isGateway())) return entries;
-    return entries.map((entry) => (isNamedAfterLease(entry) ? { ...entry, isEtcdLock: true } : entry));
+    return entries.map((entry) => (isNamedAfterLease(entry) ? { ...entry, isLock: true } : entry));
   }
 
   private async entry(key: Buffer, options: LookUpOptions): Promise<KvEntry | undefined> {

@@ -4,6 +4,7 @@ import { render } from "../output/output-format.ts";
 
 export interface CountOptions {
   readonly prefix?: string;
+  readonly withoutLocks?: boolean;
   readonly revision?: number;
   readonly serializable?: boolean;
 }

@@ -1,9 +1,11 @@
+import type { KvListOptions } from "../../../kv/client/arguments/call-options.ts";
 import type { KvKeyEntry } from "../../../kv/client/keys/results.ts";
 import type { KvKeysDeleted, KvSpanOptions } from "../../../kv/client/keys/transaction.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { deleteOversized } from "../bulk/oversized-keys.ts";
+import { aroundOwnLocks } from "../bulk/own-locks.ts";
 import { adviceToFinish } from "../bulk/planner.ts";
-import { dataKeys, deleteListed } from "../bulk/range-deletion.ts";
+import { dataKeys, deleteListed, deleteSpans } from "../bulk/range-deletion.ts";
 import { SkippedKeys } from "../bulk/skipped-keys.ts";
 import { hasCode, StoreReader } from "../bulk/store-reader.ts";
 import type { CommandContext } from "../command-context.ts";
@@ -11,40 +13,68 @@ import { printList } from "../output/listing.ts";
 import { render } from "../output/output-format.ts";
 import type { Page } from "../output/page-json.ts";
 import { Progress } from "../output/progress.ts";
-import { keyFormat, printKeys } from "./ls.ts";
+import { keyFormat, keyPages, printKeys } from "./ls.ts";
 
 interface RangeOptions {
   readonly withLocks?: true;
+  readonly withoutLocks?: true;
+}
+
+/** Prints the keys of a listing as the result of a dry run. */
+export async function showKeys(context: CommandContext, request: KvListOptions): Promise<void> {
+  const count = await printKeys(context, context.connect(), request);
+  await requireKeys(context, count, new SkippedKeys());
+  await context.note(`dry run: ${count} would be deleted`);
 }
 
 export async function showSpan(
   context: CommandContext,
   span: KvSpanOptions,
-  { withLocks }: RangeOptions,
+  { withLocks, withoutLocks }: RangeOptions,
 ): Promise<void> {
+  if (withoutLocks) return showKeys(context, { ...span, withoutLocks });
   const reader = new StoreReader(context, true);
   const skipped = new SkippedKeys();
   async function* pages(): AsyncGenerator<Page<KvKeyEntry>> {
+    if (withLocks) {
+      const parts = await aroundOwnLocks(reader, span, skipped);
+      if (parts.length === 0) yield { items: [], more: false, revision: await reader.revision(span) };
+      for (const part of parts) yield* keyPages(context, reader.kv, part);
+      return;
+    }
     for await (const { runs, revision } of dataKeys(reader, span, skipped))
       yield { items: runs.flat().map((key) => ({ key, isLevel: false })), more: false, revision };
   }
-  const count = withLocks
-    ? await printKeys(context, reader.kv, span)
-    : await printList(context, pages(), keyFormat(context.options.hex));
-  await requireKeys(context, count, skipped);
+  const count = await printList(context, pages(), keyFormat(context.options.hex));
+  await requireKeys(context, count, skipped, withLocks);
   await context.note(`dry run: ${count} would be deleted`);
 }
 
 /** Lists the skipped lock keys, and fails if the range had no other keys. */
-async function requireKeys(context: CommandContext, count: number, skipped: SkippedKeys): Promise<void> {
+async function requireKeys(
+  context: CommandContext,
+  count: number,
+  skipped: SkippedKeys,
+  withLocks: boolean = false,
+): Promise<void> {
   await skipped.print(context);
   if (count > 0) return;
+  if (skipped.count === 0) throw new CommandFailure(ExitCode.NO, "there are no such keys");
   throw new CommandFailure(
     ExitCode.NO,
-    skipped.count > 0
-      ? "there are only lock keys; add --with-locks to delete them"
-      : "there are no such keys",
+    withLocks
+      ? "there are only the keys of locks that this job runs under"
+      : "there are only lock keys; add --with-locks to delete them",
   );
+}
+
+/** Deletes a range with its lock keys, except for those of the job's own locks. */
+async function* deleteAll(
+  reader: StoreReader,
+  span: KvSpanOptions,
+  skipped: SkippedKeys,
+): AsyncGenerator<KvKeysDeleted, void> {
+  yield* deleteSpans(reader.kv, await aroundOwnLocks(reader, span, skipped));
 }
 
 /** Deletes a range, except for its lock keys. */
@@ -56,12 +86,14 @@ async function* deleteData(
   const reader = new StoreReader(context, true);
   if (!(await mayRead(reader, span))) {
     let deleted = 0;
-    for await (const step of reader.kv.deletions(span)) {
+    for await (const step of deleteAll(reader, span, skipped)) {
       deleted += step.keys;
       yield step;
     }
     if (deleted > 0)
-      await context.note("you may not read this range, so any lock keys in it were deleted too");
+      await context.note(
+        "you may not read this range, so any lock keys of other clients in it were deleted too; --without-locks keeps them",
+      );
     return;
   }
   try {
@@ -84,14 +116,25 @@ async function mayRead({ kv }: StoreReader, span: KvSpanOptions): Promise<boolea
   return true;
 }
 
+function deletionsOf(
+  context: CommandContext,
+  span: KvSpanOptions,
+  { withLocks, withoutLocks }: RangeOptions,
+  skipped: SkippedKeys,
+): AsyncGenerator<KvKeysDeleted, void> {
+  if (withoutLocks) return context.connect().deletions({ ...span, withoutLocks });
+  if (withLocks) return deleteAll(new StoreReader(context, true), span, skipped);
+  return deleteData(context, span, skipped);
+}
+
 export async function delSpan(
   context: CommandContext,
   span: KvSpanOptions,
-  { withLocks }: RangeOptions,
+  locks: RangeOptions,
 ): Promise<void> {
   const { io, options } = context;
   const skipped = new SkippedKeys();
-  const deletions = withLocks ? context.connect().deletions(span) : deleteData(context, span, skipped);
+  const deletions = deletionsOf(context, span, locks, skipped);
   let deleted = 0;
   let transactions = 0;
   let revision = 0;
@@ -112,7 +155,7 @@ export async function delSpan(
     if (deleted > 0) await context.note(`${deleted} deleted before the failure; ${adviceToFinish(error)}`);
     throw error;
   }
-  await requireKeys(context, deleted, skipped);
+  await requireKeys(context, deleted, skipped, locks.withLocks);
   io.stdout.reportWrite();
   const steps = transactions > 1 ? `, in ${transactions} transactions` : "";
   const text = await render(options.output, {

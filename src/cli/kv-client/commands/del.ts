@@ -10,6 +10,7 @@ export interface DelOptions {
   readonly prefix?: string;
   readonly range?: true;
   readonly withLocks?: true;
+  readonly withoutLocks?: true;
   readonly dryRun?: true;
   readonly ifRevision?: number;
 }
@@ -29,6 +30,8 @@ export async function del(
     );
     return;
   }
+  if (options.withoutLocks)
+    throw new CommandFailure(ExitCode.USAGE, "--without-locks needs --prefix or --range");
   const [keyText, ...others] = words;
   if (keyText === undefined) throw new CommandFailure(ExitCode.USAGE, "name the key to remove");
   if (others.length > 0)
@@ -39,8 +42,8 @@ export async function del(
   if (options.dryRun !== true) return delKey(context, keyText, options);
   const start = parseData(keyText, context.options.hex);
   if (start.length === 0) throw new CommandFailure(ExitCode.USAGE, "name the key to remove");
-  const { showSpan } = await import("./del-range.ts");
-  await showSpan(context, { start, end: keyAfter(start) }, { withLocks: true });
+  const { showKeys } = await import("./del-range.ts");
+  await showKeys(context, { start, end: keyAfter(start) });
 }
 
 async function delKey(context: CommandContext, keyText: string, options: DelOptions): Promise<void> {

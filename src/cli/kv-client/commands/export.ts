@@ -19,6 +19,7 @@ export interface ExportOptions {
   readonly exclude?: readonly string[];
   readonly dir?: string;
   readonly plain?: boolean;
+  readonly withoutLocks?: boolean;
   readonly revision?: number;
   readonly serializable?: boolean;
 }
@@ -151,9 +152,15 @@ class Export {
   }
 
   private read(showsProgress: boolean, take: (entries: readonly KvEntry[]) => Promise<void>): Promise<void> {
-    const { revision = 0, serializable = false } = this.options;
+    const { revision = 0, serializable = false, withoutLocks = false } = this.options;
     const reader = new StoreReader(this.context, true);
-    const pages = reader.pages({ prefix: this.range.prefix, revision, serializable, values: true });
+    const pages = reader.pages({
+      prefix: this.range.prefix,
+      revision,
+      serializable,
+      withoutLocks,
+      values: true,
+    });
     return Progress.of(this.context.io.stderr, "keys exported", async (progress) => {
       for await (const page of readAhead(pages)) {
         const included: KvEntry[] = [];

@@ -11,6 +11,7 @@ import { render } from "../output/output-format.ts";
 
 export interface GetOptions {
   readonly revision?: number;
+  readonly withoutLocks?: boolean;
   readonly serializable?: boolean;
   readonly metadata?: boolean;
   readonly raw?: boolean;
@@ -25,6 +26,8 @@ export async function get(
 ): Promise<void> {
   const { io } = context;
   const { hex, output } = context.options;
+  if (reading.withoutLocks && !prefix)
+    throw new CommandFailure(ExitCode.USAGE, "--without-locks needs --prefix");
   if (prefix || others.length > 0) {
     if (raw || metadata)
       throw new CommandFailure(
@@ -41,7 +44,7 @@ export async function get(
   if (raw) return io.stdout.write(pair.value);
   if (output === "simple" && !metadata && !hex) return writeValue(context, pair.value);
   const { pairTable, metadataText } = await import("../output/pair-views.ts");
-  const { lease, isExpiryUnknown } = pair as Partial<KvEntry>;
+  const { lease, isExpiryUnknown, isLock } = pair as Partial<KvEntry>;
   const text = await render(output, {
     simple: () =>
       metadata ? metadataText(pair, hex, io.stdout.isTerminal) : `${formatData(pair.value, hex)}\n`,
@@ -49,6 +52,7 @@ export async function get(
       ...pairJson(pair, { hex }),
       ...(metadata && { size: pair.value.length, isExpiryUnknown }),
       lease,
+      ...(isLock && { isLock }),
     }),
     table: () => pairTable([pair], hex),
   });

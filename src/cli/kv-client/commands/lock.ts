@@ -1,10 +1,12 @@
 import type { Command } from "commander";
 import { KvTakenError } from "../../../kv/client/errors.ts";
+import type { KvClient } from "../../../kv/client/kv-client.ts";
 import type { KvLock, KvLockOptions } from "../../../kv/client/locks/locks.ts";
 import { CommandEnd, CommandFailure, EXIT_INTERRUPTED, ExitCode } from "../../exit-codes.ts";
 import { atDashes, typedWords } from "../arguments/dashes.ts";
 import type { CommandContext } from "../command-context.ts";
-import { formatData, parseData } from "../data-text.ts";
+import { formatData, parseData, quoteData } from "../data-text.ts";
+import { heldLocksVariable } from "../job/held-locks.ts";
 import { runJob } from "../job/job-runner.ts";
 
 export interface LockCommandOptions {
@@ -28,7 +30,7 @@ export async function lock(
   if (name === undefined || more.length > 0 || toRun.length === 0)
     throw new CommandFailure(
       ExitCode.USAGE,
-      "write the command after --, as in: kv_client lock jobs -- ./work.sh",
+      "write the command after --, as in: kv_client lock locks/jobs -- ./work.sh",
     );
   const held = await acquireLock(context, name, { ttlMs, ...(waitMs !== undefined && { waitMs }) }).catch(
     (error: unknown) => {
@@ -42,21 +44,40 @@ export async function lock(
 
 /** Acquires a lock. Resolves with undefined if the user interrupts the wait. */
 export async function acquireLock(
-  { io, options, connect }: CommandContext,
-  name: string,
+  context: CommandContext,
+  nameText: string,
   wanted: KvLockOptions,
 ): Promise<KvLock | undefined> {
+  const { io, options } = context;
+  const kv = context.connect();
+  const name = parseData(nameText, options.hex);
   const cancellation = new AbortController();
-  const acquiring = connect().lock(parseData(name, options.hex), {
+  const acquiring = kv.lock(name, {
     ...wanted,
     ...options.limit,
     signal: cancellation.signal,
   });
+  // The lock never waits for this check, which fails on older servers and without read permission.
+  warnIfPrefixHasData(context, kv, name).catch(() => {});
   const held = await io.orInterrupted(acquiring);
   if (held !== undefined) return held;
   cancellation.abort();
   await acquiring.then((late) => late.release()).catch(() => {});
   return undefined;
+}
+
+async function warnIfPrefixHasData(
+  { note, options }: CommandContext,
+  kv: KvClient,
+  name: Uint8Array,
+): Promise<void> {
+  const prefix = Buffer.concat([name, Buffer.from("/")]);
+  const { value: page } = await kv.list({ prefix, withoutLocks: true, limit: 1 }).next();
+  const key = page?.entries[0]?.key;
+  if (key === undefined) return;
+  await note(
+    `warning: the lock's prefix ${quoteData(prefix, options.hex)} holds ordinary keys such as ${quoteData(key, options.hex)}, so their readers and watchers also see the lock's keys; give locks a prefix of their own, such as locks/`,
+  );
 }
 
 /** Runs a command under an acquired lock, and releases the lock when all the command's processes have exited. */
@@ -68,6 +89,7 @@ export async function runHeld(
   const env = {
     SUNDIAL_TICKET: String(held.ticket),
     SUNDIAL_PLACE: formatData(held.place, context.options.hex),
+    ...heldLocksVariable(held.place),
   };
   // Run the command inside `guard`, which also detects a lock that was deleted after its last renewal.
   const exitCode = await held.guard(async () => {

@@ -14,6 +14,7 @@ import { matches } from "../wildcard.ts";
 
 export interface LsOptions {
   readonly separator?: string;
+  readonly withoutLocks?: boolean;
   readonly long?: boolean;
   readonly recursive?: boolean;
   readonly reverse?: boolean;
@@ -79,7 +80,10 @@ function longFormat(isHex: boolean): ListFormat<KvEntry> {
       const facts = [size, modRevision, createRevision, keyVersion, leftText(entry)];
       return [...facts.map((fact) => (isLevel ? "-" : String(fact))), ...short.cells(entry)];
     },
-    json: (entry) => entryJson(entry, { values: false, hex: isHex }),
+    json: (entry) => ({
+      ...entryJson(entry, { values: false, hex: isHex }),
+      ...(entry.isLock && { isLock: true }),
+    }),
   };
 }
 
@@ -110,7 +114,7 @@ async function* matching(
  * Yields pages of keys from one revision. If it is compacted meanwhile, and the user did not ask for that revision,
  * prints a note and continues at a newer one.
  */
-async function* keyPages(
+export async function* keyPages(
   context: CommandContext,
   kv: KvClient,
   request: KvListOptions,

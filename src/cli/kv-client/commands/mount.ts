@@ -14,6 +14,7 @@ import { StoreFiles } from "../mount/store-files.ts";
 
 export interface MountOptions {
   readonly prefix?: string;
+  readonly withoutLocks?: boolean;
   readonly revision?: number;
   readonly port?: number;
   /** The permission bits of the mounted files, in octal. */
@@ -24,21 +25,21 @@ export interface MountOptions {
 export async function mount(
   context: CommandContext,
   path: string,
-  { prefix: text = "", revision = 0, port, mode }: MountOptions,
+  { prefix: text = "", revision = 0, port, mode, withoutLocks = false }: MountOptions,
 ): Promise<void> {
   const { io, options, note } = context;
   const reader = new StoreReader(context, false);
   const { kv } = reader;
   const prefix = parseData(text, options.hex);
   // Try one read first, so that an error such as a missing permission fails the command instead of every file access.
-  await kv.entries({ prefix, revision, limit: 1 }).next().catch(ifTooLarge);
+  await kv.entries({ prefix, revision, withoutLocks, limit: 1 }).next().catch(ifTooLarge);
   const isGateway = await reader.isGateway();
   const position = await currentPosition(kv, prefix, options.timeout);
   // Represent a non-UTF-8 prefix by its byte values, because different binary prefixes can decode to the same text.
   const exactPrefix = isUtf8(prefix) ? prefix : JSON.stringify(prefix);
   const identity = [parsePosition(position).cluster, revision, exactPrefix].join();
   const failures = new MountFailures(revision, note);
-  const keys = new Keys(kv, prefix, (error, at) => failures.onClusterError(error, at));
+  const keys = new Keys(kv, prefix, (error, at) => failures.onClusterError(error, at), { withoutLocks });
   const owner = {
     uid: process.getuid?.() ?? 0,
     gid: process.getgid?.() ?? 0,

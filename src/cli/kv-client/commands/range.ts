@@ -11,6 +11,7 @@ import { pairFormat } from "../output/pair-views.ts";
 
 export interface RangeOptions {
   readonly prefix?: string;
+  readonly withoutLocks?: boolean;
   readonly limit?: number;
   readonly keysOnly?: boolean;
   readonly reverse?: boolean;

@@ -13,6 +13,7 @@ import { type JobOptions, JobRunner } from "../job/job-runner.ts";
 
 export interface WatchOptions {
   readonly prefix?: string;
+  readonly withoutLocks?: boolean;
   readonly from?: number;
   readonly withState?: boolean;
   readonly after?: string;

@@ -17,7 +17,16 @@ export function addDel(program: Command, run: Runner): void {
         "ifRevision",
       ]),
     )
-    .option("--with-locks", "also delete lock keys in the prefix or range; their holders lose the locks")
+    .option(
+      "--with-locks",
+      "also delete lock keys in the prefix or range; their holders lose the locks, but a job keeps the locks that it runs under",
+    )
+    .addOption(
+      new Option(
+        "--without-locks",
+        "let the servers skip the lock keys, which needs no read permission",
+      ).conflicts("withLocks"),
+    )
     .addOption(ifRevisionOption())
     .addOption(new Option("--dry-run", "print the keys instead of deleting them").conflicts("ifRevision"))
     .action(run(() => import("../commands/del.ts"), "del"));

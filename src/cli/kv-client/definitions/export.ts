@@ -1,7 +1,7 @@
 import { InvalidArgumentError } from "commander";
 import type { Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
-import { revisionOption, serializableOption } from "./shared-options.ts";
+import { revisionOption, serializableOption, withoutLocksOption } from "./shared-options.ts";
 
 export function collectPatterns(pattern: string, earlier: readonly string[] = []): readonly string[] {
   // Reject `[abc]` and `{a,b}`. They would be matched literally, and so not exclude the keys that the user meant.
@@ -30,6 +30,7 @@ export function addExport(program: Command, run: Runner): void {
       "write one file per key, named without the prefix, into this empty directory",
     )
     .option("--plain", "omit the marks and newer fields, for grep and for kv_client 0.3.0")
+    .addOption(withoutLocksOption())
     .addOption(revisionOption())
     .addOption(serializableOption())
     .action(run(() => import("../commands/export.ts"), "exportPairs"));

@@ -15,6 +15,10 @@ export function serializableOption(): Option<"--serializable"> {
   );
 }
 
+export function withoutLocksOption(): Option<"--without-locks"> {
+  return new Option("--without-locks", "leave out the keys of locks and elections");
+}
+
 export function ifRevisionOption(): Option<"--if-revision <revision>", number> {
   const text =
     "compare-and-swap: write only if the key was last changed at this revision; 0 means that the key must not exist";

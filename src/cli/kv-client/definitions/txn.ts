@@ -27,6 +27,7 @@ Commands:
   put KEY VALUE        get KEY       del KEY             add KEY [NUMBER]
   range --prefix PREFIX              del --prefix PREFIX
   range --range START END            del --range START END
+  del ... --without-locks            keeps the keys of all locks in the prefix or range
   put --numbered KEY VALUE           creates KEY followed by an increasing 16-digit hex number
   put KEY VALUE --ttl TIME           also --lease ID
   put KEY VALUE --keep-ttl           use after "if KEY exists", or an expired key returns without a TTL

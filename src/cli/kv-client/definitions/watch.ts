@@ -1,6 +1,7 @@
 import { durationParser, integerParser } from "../arguments/option-values.ts";
 import type { Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
+import { withoutLocksOption } from "./shared-options.ts";
 
 const DEBOUNCE_MAX_MS = 3_600_000;
 
@@ -19,6 +20,7 @@ With a command after --, run the command for each change instead. It receives th
   SUNDIAL_POSITION                          pass it to --after to resume after this run`,
     )
     .option("--prefix <prefix>", "watch the keys with this prefix")
+    .addOption(withoutLocksOption())
     .option("--from <revision>", "start at this revision instead of at the next change", integerParser(1))
     .option("--with-state", "first print the existing keys, as lines of the kind state")
     .option("--after <position>", "resume after this position from an earlier watch of the same keys")

@@ -2,7 +2,6 @@ import { isUtf8 } from "node:buffer";
 import type { KvEntry } from "../../../kv/client/keys/entries.ts";
 import { KV_LEASE_MIN_MS } from "../../../kv/gen/kv.ts";
 import { looksLikePlace } from "../../../kv/protocol/lease.ts";
-import { expiryOf } from "../bulk/expiry.ts";
 
 /** The keys that an export covers. */
 export interface ExportRange {
@@ -67,7 +66,7 @@ export class ExportLines {
     const isPlain = this.range === undefined;
     if (entry.isExpiryUnknown) return isPlain ? `,"ttlMs":${KV_LEASE_MIN_MS}` : ',"isExpiryUnknown":true';
     if (entry.lease === undefined) return "";
-    const isLock = expiryOf(entry) === "lock";
+    const { isLock } = entry;
     const lock = !isPlain && (isLock || looksLikePlace(entry.key)) ? `,"isLock":${isLock}` : "";
     return `,"ttlMs":${entry.lease.ttlMs}${lock}`;
   }

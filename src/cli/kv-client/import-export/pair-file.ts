@@ -1,8 +1,10 @@
 /* Reads the JSON that export, range, etcdctl and consul print. The fields of each object identify its format. */
 import { encodingOf } from "../../../base/text-encoding.ts";
 import { KV_VALUE_MAX } from "../../../kv/gen/kv.ts";
+import { looksLikePlace } from "../../../kv/protocol/lease.ts";
 import { JsonSplitter, LineError, type SplitOptions, type SplitValue } from "../../json-splitter.ts";
-import { type Expiry, leaseIdInName, unlessLock } from "../bulk/expiry.ts";
+import { type Expiry, unlessLock } from "../bulk/expiry.ts";
+import { leaseIdInName } from "../bulk/lock-names.ts";
 import type { SkipReason } from "../bulk/skipped-keys.ts";
 import type { ExportMarker } from "./export-lines.ts";
 
@@ -31,6 +33,11 @@ export const CONSUL_FLAGS: SkipReason = { message: "imported without their Consu
 const EXPIRY_NOT_RECORDED: SkipReason = {
   message:
     "imported as permanent keys, because their expiry is unknown (export records it, but range and get do not)",
+  isFailure: false,
+};
+const LOCK_NOT_RECORDED: SkipReason = {
+  message:
+    "imported keys that are either numbered keys or lock keys (delete any lock keys, because they block their locks)",
   isFailure: false,
 };
 
@@ -201,20 +208,21 @@ function pairOf({ value: object, text, line, isListed }: SplitValue): InputPair 
   const expiry = expiryIn(fields, key);
   const marker = fields["export"] === undefined ? undefined : markerOf(fields["export"], line);
   const hasExportFormat = !isForeign && !("modRevision" in fields);
-  return { key, value, line, expiry, marker, hasExportFormat, warning: warningFor(fields, expiry) };
+  return { key, value, line, expiry, marker, hasExportFormat, warning: warningFor(fields, key, expiry) };
 }
 
 function expiryIn(fields: Fields, key: Buffer): Expiry {
   const isEtcdLock = Boolean(fields["lease"]) && fields["lease"] === Number(`0x${leaseIdInName(key)}`);
   if (fields["isLock"] === true || isEtcdLock) return "lock";
-  if (fields["ttlMs"] ?? fields["lease"])
-    return fields["isLock"] === false ? "expiring" : unlessLock(key, "expiring");
+  if (fields["ttlMs"] ?? fields["lease"]) return "expiring";
   if (fields["isExpiryUnknown"] === true) return unlessLock(key, "unknown");
   return "modRevision" in fields ? unlessLock(key, "unrecorded") : "permanent";
 }
 
-function warningFor(fields: Fields, expiry: Expiry): SkipReason | undefined {
+function warningFor(fields: Fields, key: Buffer, expiry: Expiry): SkipReason | undefined {
   if (fields["flags"]) return CONSUL_FLAGS;
+  if (expiry === "expiring" && fields["isLock"] === undefined && looksLikePlace(key))
+    return LOCK_NOT_RECORDED;
   return expiry === "unrecorded" ? EXPIRY_NOT_RECORDED : undefined;
 }
 

@@ -25,6 +25,8 @@ const FILE_ERRORS: Partial<Record<KvErrorCode, string>> = {
 /** Receives each error from the cluster, with the revision that was being read. */
 export type FailureListener = (error: KvError, revision: number) => void;
 
+type KeyFilter = Pick<KvEntriesOptions, "withoutLocks">;
+
 /**
  * Reads the keys below the mount's prefix, and converts errors to file system errors. A path is a key without the
  * prefix, as a Latin-1 string. Revision 0 means the latest revision.
@@ -33,12 +35,14 @@ export class Keys {
   private readonly kv: KvClient;
   private readonly prefix: Buffer;
   private readonly onFailure: FailureListener;
+  private readonly filter: KeyFilter;
   private readonly byHash = new LruCache<string, string>(16 * MIB, ({ length }) => length + ENTRY_BYTES);
 
-  constructor(kv: KvClient, prefix: Uint8Array, onFailure: FailureListener) {
+  constructor(kv: KvClient, prefix: Uint8Array, onFailure: FailureListener, filter: KeyFilter = {}) {
     this.kv = kv;
     this.prefix = Buffer.from(prefix);
     this.onFailure = onFailure;
+    this.filter = filter;
   }
 
   pathOf({ key }: KvEntry): string {
@@ -47,16 +51,16 @@ export class Keys {
 
   async entry(path: string, revision: number, values: boolean = false): Promise<KvEntry | undefined> {
     const key = this.keyOf(path);
-    return key.length === 0 || key.length > KV_KEY_MAX
-      ? undefined
-      : this.withFileErrors(this.kv.entry(key, { revision, values }), revision);
+    if (key.length === 0 || key.length > KV_KEY_MAX) return undefined;
+    const entry = await this.withFileErrors(this.kv.entry(key, { revision, values }), revision);
+    return this.filter.withoutLocks && entry?.isLock ? undefined : entry;
   }
 
   /** Reads one page of the keys that begin with `path`. */
   async page(path: string, options: KvEntriesOptions): Promise<KvEntryList> {
     const prefix = this.keyOf(path);
     if (prefix.length > KV_KEY_MAX) return { entries: [], next: undefined, revision: options.revision ?? 0 };
-    const pages = this.kv.entries({ ...options, prefix });
+    const pages = this.kv.entries({ ...options, ...this.filter, prefix });
     return (await this.withFileErrors(pages.next(), options.revision ?? 0)).value!;
   }
 
@@ -69,7 +73,7 @@ export class Keys {
   async pageOfKey(path: string, revision: number): Promise<KvEntryList> {
     const start = this.keyOf(path);
     if (start.length === 0 || start.length > KV_KEY_MAX) return { entries: [], next: undefined, revision };
-    const pages = this.kv.entries({ start, end: keyAfter(start), revision });
+    const pages = this.kv.entries({ ...this.filter, start, end: keyAfter(start), revision });
     return (await this.withFileErrors(pages.next(), revision)).value!;
   }
 

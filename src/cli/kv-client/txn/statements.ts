@@ -21,6 +21,8 @@ export interface Operation {
   readonly kind: "put" | "putNumbered" | "del" | "delSpan" | "add" | "get" | "range";
   /** The operation's key, or the start of its key range. */
   readonly key: Uint8Array;
+  /** The key range of a deletion that also deletes lock keys. */
+  readonly spanWithLocks?: KvSpanOptions;
   /** The `--ttl` of a put, which needs a new lease. */
   readonly ttlMs?: number | undefined;
   /** Adds the operation to a transaction. `granted` is the id of the lease that was created for `ttlMs`. */
@@ -94,13 +96,7 @@ export class TransactionText {
       case "del":
       case "delete":
       case "rm":
-        if (isOption(words[0])) {
-          const [span, key] = this.span(command, words, "del");
-          return { kind: "delSpan", key, addTo: (txn) => txn.deleteRange(span) };
-        } else {
-          const [key] = this.take(command, words, "del KEY, del --prefix PREFIX or del --range START END", 1);
-          return { kind: "del", key, addTo: (txn) => txn.delete(key) };
-        }
+        return this.del(command, words);
       case "range":
       case "scan": {
         const [span, key] = this.span(command, words, "range");
@@ -112,6 +108,24 @@ export class TransactionText {
           `unknown command ${JSON.stringify(command.text)}; the commands are ${COMMANDS}`,
         );
     }
+  }
+
+  /** Parses a deletion. `--without-locks` can come before or after a key range. */
+  private del(command: Word, words: readonly Word[]): Operation {
+    if (!isOption(words[0])) {
+      const [key] = this.take(command, words, "del KEY, del --prefix PREFIX or del --range START END", 1);
+      return { kind: "del", key, addTo: (txn) => txn.delete(key) };
+    }
+    const afterSpan = words[words[0]!.text === "--range" ? 3 : 2];
+    const option = [words[0], afterSpan].find((word) => isOption(word) && word!.text === "--without-locks");
+    const [span, key] = this.span(
+      command,
+      words.filter((word) => word !== option),
+      "del",
+    );
+    if (option === undefined)
+      return { kind: "delSpan", key, spanWithLocks: span, addTo: (txn) => txn.deleteRange(span) };
+    return { kind: "delSpan", key, addTo: (txn) => txn.deleteRange({ ...span, withoutLocks: true }) };
   }
 
   /** Parses a put. Its options can come before the key or after the value. */

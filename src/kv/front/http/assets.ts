@@ -36,7 +36,6 @@ const SCRIPTS = [
   "editor-fields",
   "prefix-deletion",
   "deletion-dialog",
-  "lock-keys",
   "address",
   "values",
   "holders",

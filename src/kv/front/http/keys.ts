@@ -1,6 +1,7 @@
 import type { KvReadOptions } from "../../client/arguments/call-options.ts";
 import { keyAfter, keyBytes } from "../../client/arguments/key-value-bytes.ts";
 import { KvConditionsError, KvDeniedError } from "../../client/errors.ts";
+import type { KvEntry } from "../../client/keys/entries.ts";
 import { changeJson, entryJson } from "../../client/keys/json-views.ts";
 import { type Binding, opOf, putOf } from "../../client/keys/transaction.ts";
 import {
@@ -44,7 +45,7 @@ export const KEY_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "keys",
-    parameters: ["prefix", "separator", "values", "reverse", "limit", "cursor", ...READING],
+    parameters: ["prefix", "separator", "values", "reverse", "limit", "cursor", "withoutLocks", ...READING],
     lane: "listings",
     answer: list,
   },
@@ -59,6 +60,11 @@ export const KEY_ROUTES: readonly Route[] = [
 
 function readingOf(query: Query): KvReadOptions {
   return { revision: query.integer("revision", 1) ?? 0, serializable: query.flag("serializable") };
+}
+
+function markedEntryJson(entry: KvEntry, values: boolean): object {
+  const json = entryJson(entry, { values });
+  return entry.isLock ? { ...json, isLock: true } : json;
 }
 
 function notFound(headers: Headers = {}): Problem {
@@ -89,7 +95,7 @@ async function getMetadata({ kv, name, query }: ApiRequest, preconditions: Preco
   if (entry === undefined) throw notFound({ [REVISION]: String(revision) });
   const headers = { etag: etagOf(entry.modRevision), [REVISION]: String(revision) };
   if (preconditions.isNotModified(entry.modRevision)) return { status: 304, headers };
-  return { headers, buildJson: () => entryJson(entry, { values }) };
+  return { headers, buildJson: () => markedEntryJson(entry, values) };
 }
 
 async function put(request: ApiRequest): Promise<Reply> {
@@ -207,6 +213,7 @@ async function list({ kv, query }: ApiRequest): Promise<Reply> {
     ...cursorOf(query),
     ...(separator !== undefined && { separator }),
     prefix: query.bytes("prefix") ?? "",
+    withoutLocks: query.flag("withoutLocks"),
     reverse: query.flag("reverse"),
     limit: query.integer("limit", 1, KV_RANGE_MAX) ?? KV_RANGE_MAX,
     values,
@@ -215,7 +222,7 @@ async function list({ kv, query }: ApiRequest): Promise<Reply> {
   return {
     buildJson: () => ({
       revision,
-      entries: entries.map((entry) => entryJson(entry, { values })),
+      entries: entries.map((entry) => markedEntryJson(entry, values)),
       cursor: cursorText(revision, next),
     }),
   };

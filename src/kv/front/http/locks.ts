@@ -2,7 +2,6 @@ import { jsonData } from "../../../base/json-data.ts";
 import { keyAfter, keyBytes, valueBytes } from "../../client/arguments/key-value-bytes.ts";
 import { KvTakenError } from "../../client/errors.ts";
 import type { QueueEntry } from "../../client/front-end-client.ts";
-import type { KvEntry } from "../../client/keys/entries.ts";
 import type { LockWait } from "../../client/locks/lock-queue.ts";
 import { KV_WAIT_MAX_MS } from "../../gen/kv.ts";
 import { endOfPrefix } from "../../protocol/key-prefix.ts";
@@ -159,18 +158,11 @@ async function release(request: ApiRequest): Promise<Reply> {
 async function isDataKey({ kv, name }: ApiRequest): Promise<boolean> {
   try {
     const entry = await kv.entry(name);
-    return entry !== undefined && !isPlace(entry);
+    return entry !== undefined && !entry.isLock;
   } catch (error) {
     if (problemOf(error)?.code === "DENIED") return false;
     throw error;
   }
-}
-
-/**
- * Whether a key is in a lock's queue. Numbered keys look the same, but only a queue entry has a lease without an id.
- */
-function isPlace({ key, lease }: KvEntry): boolean {
-  return looksLikePlace(key) && lease !== undefined && lease.id === undefined;
 }
 
 function requirePlace(name: Buffer): void {
@@ -206,7 +198,7 @@ async function queueJson(
 ): Promise<{ queue: object[]; more: boolean }> {
   const range = { start: startOfPlaces(name), end: queueOf(name).end };
   const { entries, next } = (await kv.entries({ ...range, values: true, limit: PLACES_SHOWN }).next()).value!;
-  const places = entries.filter((entry) => isPlace(entry) && name.equals(lockOf(entry.key)));
+  const places = entries.filter((entry) => entry.isLock && name.equals(lockOf(entry.key)));
   const queue = places.map(({ createRevision: ticket, value, lease }) => ({
     ticket,
     ...(value.length <= shownBytes && jsonData("value", value)),

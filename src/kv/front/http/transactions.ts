@@ -125,18 +125,8 @@ function addOperation(txn: Transaction, fields: JsonFields): View {
       case "add":
         txn.add(bytes("key"), fields.integer("number"));
         return VIEWS.add;
-      case "delete": {
-        const prefix = fields.bytes("prefix");
-        if (prefix?.length === 0) throw invalid("the prefix is empty, and that would delete every key");
-        const limit = prefix && fields.integer("limit");
-        if (prefix !== undefined && limit !== undefined) {
-          txn.deleteBatch({ prefix }, limit);
-          return VIEWS.deleteBatch;
-        }
-        if (prefix === undefined) txn.delete(bytes("key"));
-        else txn.deleteRange({ prefix });
-        return VIEWS.delete;
-      }
+      case "delete":
+        return addDeletion(txn, fields);
       default:
         throw invalid("op must be put, putNumbered, get, range, add or delete");
     }
@@ -144,4 +134,21 @@ function addOperation(txn: Transaction, fields: JsonFields): View {
   const view = add();
   fields.end();
   return view;
+}
+
+function addDeletion(txn: Transaction, fields: JsonFields): View {
+  const prefix = fields.bytes("prefix");
+  if (prefix === undefined) {
+    txn.delete(fields.required("key", fields.bytes("key")));
+    return VIEWS.delete;
+  }
+  if (prefix.length === 0) throw invalid("the prefix is empty, and that would delete every key");
+  const range = { prefix, withoutLocks: fields.flag("withoutLocks") === true };
+  const limit = fields.integer("limit");
+  if (limit === undefined) {
+    txn.deleteRange(range);
+    return VIEWS.delete;
+  }
+  txn.deleteBatch(range, limit);
+  return VIEWS.deleteBatch;
 }

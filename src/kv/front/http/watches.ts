@@ -9,7 +9,7 @@ import { encodedReply, type Reply } from "./reply.ts";
 import type { ApiRequest, Route } from "./route.ts";
 import { WatchReader } from "./watch-reader.ts";
 
-const WATCHED = ["key", "prefix", "from", "after", "values"];
+const WATCHED = ["key", "prefix", "from", "after", "values", "withoutLocks"];
 
 export const WATCH_ROUTES: readonly Route[] = [
   { method: "GET", path: "watch", parameters: [...WATCHED, "waitMs"], lane: "watches", answer: poll },
@@ -30,6 +30,7 @@ function watchOptions({ query, headers }: ApiRequest): KvWatchOptions {
     ...(key !== undefined && { key }),
     ...(prefix !== undefined && { prefix }),
     ...(from !== undefined && resumed === undefined && { from }),
+    withoutLocks: query.flag("withoutLocks"),
     after: resumed ?? (query.text("after") || undefined),
   };
 }

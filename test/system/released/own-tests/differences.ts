@@ -39,6 +39,12 @@ export const DIFFERENCES: readonly Difference[] = [
     today: "flags: 1 << 20,",
   },
   {
+    reason: "a job's range deletion keeps the job's own lock (docs/upgrading.md)",
+    file: "test/behaviour/jobs.test.ts",
+    released: "...deletion).ended).code, 5);",
+    today: "...deletion).ended).code, 1);",
+  },
+  {
     reason: "a repeated grant returns a lease that exists",
     file: "test/behaviour/http-edge-cases.ts",
     released: '{lease.id}`), "410 GONE");',

@@ -1,0 +1,17 @@
+/** Passes the locks that a job runs under to each `kv_client` in that job. */
+
+import { looksLikePlace } from "../../../kv/protocol/lease.ts";
+
+/** The keys of the locks, in hex and separated by commas. SUNDIAL_PLACE has only the innermost lock, as display text. */
+const VARIABLE = "SUNDIAL_JOB_LOCKS";
+
+/** Returns the holder's key (its place) for each lock that this process runs under. */
+export function heldPlaces(): Buffer[] {
+  const words = process.env[VARIABLE]?.split(",") ?? [];
+  return words.map((word) => Buffer.from(word, "hex")).filter(looksLikePlace);
+}
+
+/** Returns the variable for a job that runs under one more lock. */
+export function heldLocksVariable(place: Buffer): Record<string, string> {
+  return { [VARIABLE]: [...heldPlaces(), place].map((key) => key.toString("hex")).join(",") };
+}
