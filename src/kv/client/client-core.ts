@@ -42,10 +42,15 @@ export class ClientCore {
   readonly sessions: SessionPool;
   readonly outages: Outages;
   readonly lifecycle: Lifecycle;
-  /** The writes that a release waits for. They exclude the calls that acquire, renew and release locks. */
+  /**
+   * The writes in progress, which the release of a lock waits for. Calls that acquire, renew or release locks are
+   * excluded.
+   */
   readonly writes: PendingWrites = new PendingWrites();
   readonly locks: OwnLocks = new OwnLocks();
-  /** Limits the writes with a TTL. Otherwise, a burst's leases would expire while its puts are still queued. */
+  /**
+   * Limits the concurrent writes with a TTL. Otherwise, a burst's leases would expire while its puts are still queued.
+   */
   readonly expiringWrites: CallQueue;
   private hasResolvedServers = false;
 
@@ -70,7 +75,10 @@ export class ClientCore {
     return this.lifecycle.kept;
   }
 
-  /** Looks up all servers. Only holders of locks and leases do this, because a stuck lookup delays the process's exit. */
+  /**
+   * Resolves all servers' host names ahead of a failover. Only holders of locks and leases do this, because a stuck DNS
+   * lookup delays the process's exit.
+   */
   readonly prepareFailover = (): void => {
     if (this.hasResolvedServers) return;
     this.hasResolvedServers = true;
@@ -111,7 +119,7 @@ export class ClientCore {
     return this.writes.track(this.lifecycle.run(write));
   }
 
-  /** A transaction that only reads is delivered as a read, so its outcome is never uncertain. */
+  /** Sends a transaction. A transaction that only reads is delivered as a read, so its outcome is never uncertain. */
   async transact(
     branches: readonly KvBranch[],
     options: KvCallOptions,
@@ -151,7 +159,8 @@ function sendTransaction(
   return writeInSession(sessions, delivery, KV_TXN, args, (result) => {
     if (result.status !== KvStatus.KV_INVALID || !branches.some(({ ops }) => ops.some(sparesLocks)))
       return transactionOutcome(result);
-    // An old server rejects KV_SPARE_LOCKS even if a newer server has applied an earlier attempt.
+    // Report an uncertain outcome if an earlier attempt may have been applied. An old server rejects KV_SPARE_LOCKS
+    // even if a newer server has applied an earlier attempt.
     throw delivery.mayBeApplied ? delivery.noAnswer() : delivery.refusal(withUpgradeHint(result));
   });
 }

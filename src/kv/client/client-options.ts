@@ -53,7 +53,8 @@ export function checkClientOptions(options: KvClientOptions): void {
   if (typeof options !== "object" || options === null || Array.isArray(options))
     throw new TypeError('options: expected an object, such as { servers: ["localhost:9001"] }');
   CLIENT_OPTIONS.check(options);
-  // A program may keep the settings from which it has made its transport in the same object.
+  // Warn about unused options. `certs` and `tls` are tolerated next to `transport`, which may have been built from
+  // them.
   warnOfIgnoredOptions("KvClient", options, {
     reads: options.transport ? ["certs", "tls"] : [],
     advice: "for TLS, set transport: certificates(directory)",

@@ -63,7 +63,8 @@ export interface ClientWorld extends Pick<Clock, "nowMs" | "timeOfDayMs" | "afte
 
 export function realWorld(transport: TransportFactory, clock: LivenessClock = processClock): ClientWorld {
   const links = new RpcLinks({ backoff: RECONNECT_BACKOFF });
-  // With a custom transport, the host names may have nothing to do with DNS.
+  // Host names are resolved in advance only after a connection has reached a network port, because a custom transport
+  // may not use DNS.
   let hasReachedPort = false;
   const resolveAhead = (host: string): void => {
     if (hasReachedPort && host !== "localhost" && isIP(host) === 0) addressesOf(host).catch(() => {});

@@ -53,7 +53,8 @@ export class FrontEndClient extends KvClient {
   async renewPlace(place: Uint8Array): Promise<QueueEntry | undefined> {
     const { core } = this;
     const since = now(core.world);
-    // The TTL only shortens the attempts, to leave time for other servers. A front end has just one server.
+    // Pass an infinite TTL. A finite TTL would shorten each attempt to leave time for a failover, but this client has
+    // only one server.
     const renewal = { place, waitMs: 0, ttlMs: Number.POSITIVE_INFINITY };
     const entry = await renewPlace(core, core.connections.control, renewal, {});
     return entry && { ...entry, since };

@@ -75,7 +75,8 @@ export class BulkDeletions {
       bytes += key.length;
       return at === 0 || bytes <= KV_ITEM_MAX;
     });
-    // Without the comparison, a lock entry could appear between any two keys, so each key is deleted separately.
+    // Group the keys into ranges that contain no lock entries. A retry is unconditional, so a lock entry could appear
+    // between any two keys, and each key gets its own range.
     const runs = data && runsOf(pairs, (pair) => !isFirst || data.afterLocks.has(pair)).slice(0, RUNS_MAX);
     const reached = runs?.at(-1)?.end ?? keyAfter(pairs.at(-1)!.key);
     const more = page.more || Buffer.compare(reached, page.pairs.at(-1)!.key) <= 0;

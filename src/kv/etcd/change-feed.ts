@@ -87,7 +87,8 @@ export class ChangeFeed {
     else if (lag?.through !== through)
       this.lag = { through, sinceMs: nowMs, patienceMs: STALLED_MS + 8 * this.parts.etcd.roundTripMs };
     else if (nowMs - lag.sinceMs >= lag.patienceMs) {
-      // Double the timeout, because the cause may be a very large message that needs more time to arrive.
+      // Restart the stalled watch with twice the timeout, because a very large message may just need more time to
+      // arrive.
       this.lag = { through, sinceMs: nowMs, patienceMs: 2 * lag.patienceMs };
       this.stream.abort();
     }

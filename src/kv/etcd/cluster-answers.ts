@@ -66,7 +66,7 @@ async function countReplicas(
       throw new Refused(KvStatus.KV_UNAVAILABLE, "etcd did not return its member list");
     const having = voters.filter(({ status }) => Number(status?.header?.revision ?? 0) >= revision).length;
     const mayGrow = having < voters.filter(({ seat }) => seat.reachable).length;
-    // A readable revision is on a majority of the disks, even if fewer members respond now.
+    // Report at least a majority: a readable revision is on that many disks, even if fewer members respond now.
     if (!mayGrow || signal.aborted)
       return { replicas: Math.max(having, Math.floor(voters.length / 2) + 1), members: voters.length };
     await sleep(etcd.clock, pauseMs);

@@ -37,12 +37,14 @@ export function firstCluster(
   if (ofMajority !== undefined) {
     const withData = reports.filter(({ isEmpty }) => !isEmpty);
     if (supportFor(ofMajority, withData) > 0) return ofMajority;
-    // The empty members may have belonged to the cluster that has data, if that cluster is large enough.
+    // Most endpoints report an empty cluster. Choose nothing if a cluster with data is large enough to have included
+    // them, because they may be members that lost their data.
     return withData.some(({ voters = [] }) => 2 * voters.length > endpoints) ? undefined : ofMajority;
   }
   const plausible = reports.filter(({ voters, isEmpty }) => {
     if (voters === undefined) return true;
-    // One member at one of two endpoints may just have two addresses. If it is empty, it may have lost its data.
+    // Ignore clusters with too few voters for the number of endpoints. Exactly half is enough for a cluster with data,
+    // since a member may have two addresses. An empty cluster needs more, since it may have lost its data.
     return isEmpty ? 2 * voters.length > endpoints : 2 * voters.length >= endpoints;
   });
   return plausible.find((report) => supportFor(report, plausible) === plausible.length);

@@ -105,9 +105,11 @@ export class ClusterPin {
 
   private admit(connection: EtcdConnection, { cluster, status, generation }: MemberReport): boolean {
     if (this.cluster === undefined) return false;
-    // Members that restart with the same flags but without their data get the same ids again.
+    // Detect a wiped cluster by its emptiness, because ids do not reveal it. Members that restart with the same flags
+    // but without their data get the same ids again.
     const hasLostData = this.hasData && cluster.isEmpty;
-    // A member cannot leave its cluster without a restart. While its connection lasts, any membership is genuine.
+    // On a verified connection, only the cluster id is compared. The voters may have changed, but a member cannot move
+    // to another cluster without a restart, which breaks the connection.
     const isOwn = connection.isVerified
       ? cluster.id === this.cluster.id
       : belongsTo(this.cluster, cluster) && !hasLostData;

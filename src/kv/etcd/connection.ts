@@ -33,11 +33,11 @@ const CHANNEL = {
   "grpc.keepalive_time_ms": 10_000,
   // On a slow link, a ping can queue behind a whole flow control window.
   "grpc.keepalive_timeout_ms": 20_000,
-  // Channels with equal options would otherwise share a TCP connection.
+  // Give each channel its own TCP connection. By default, channels with equal options share one.
   "grpc.use_local_subchannel_pool": 1,
   "grpc.initial_reconnect_backoff_ms": 100,
   "grpc.max_reconnect_backoff_ms": 1_000,
-  // Only `EtcdClient` knows whether a request is safe to retry.
+  // Disable gRPC's own retries, because only `EtcdClient` knows whether a request is safe to retry.
   "grpc.enable_retries": 0,
   "grpc.enable_channelz": 0,
   "grpc.enable_http_proxy": 0,
@@ -158,10 +158,11 @@ export class EtcdConnection {
       responseDeserialize,
       metadataOf(envelope),
     );
-    // grpc-js has no option for this. By default, it reads 16 messages of any size ahead of a paused consumer.
+    // Limit the stream's read-ahead through a private field, because grpc-js has no option for it. By default, it reads
+    // 16 messages of any size ahead of a paused consumer.
     (stream as unknown as { _readableState: { highWaterMark: number } })._readableState.highWaterMark = 1;
     const cancel = (): void => stream.cancel();
-    // Cancelling the stream emits an error after the loop below has stopped listening.
+    // Ignore the error that cancelling the stream emits after the loop below has stopped listening.
     stream.on("error", () => {});
     signal.addEventListener("abort", cancel);
     let details = "the stream has ended";
@@ -189,7 +190,8 @@ export class EtcdConnection {
 
   private noteFailure(details: string, { cluster }: Envelope): EtcdError {
     const error = etcdErrorOf(this.url, details);
-    // A probe must finish on the connection on which it started.
+    // Reconnect to find a better member, except during a status probe, which must finish on the connection where it
+    // started.
     const isProbe = cluster === undefined;
     if (!isProbe && (error.code === "NO_LEADER" || isFromLearner(error))) this.seekOtherMember();
     return error;

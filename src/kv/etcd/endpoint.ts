@@ -150,7 +150,8 @@ export class EtcdEndpoint {
   private async renewDoubtfulToken(): Promise<void> {
     if (!this.hasToken) return;
     const isBorrowed = this.options.user === undefined;
-    // Logging in needs a leader. Until there is one, the old token still allows serializable reads.
+    // Ignore a login that fails with NO_LEADER. Logging in needs a leader. Until there is one, the old token still
+    // allows serializable reads.
     if (isBorrowed || this.disruptions !== this.disruptionsAtLogin)
       await this.renewToken().catch(unless("NO_LEADER"));
   }

@@ -83,7 +83,7 @@ export class GatheredReads {
         resolve({ responses: responses.splice(0, ranges.length), revision });
       }
     } catch (error) {
-      // One key that is denied, or one call whose time is over, must not fail the others.
+      // Retry the reads of a failed batch separately, so that one denied key or expired call does not fail the others.
       const isTransient = error instanceof EtcdError && error.isTransient;
       for (const { call, ranges, resolve } of waiting) {
         const isOwn = waiting.length === 1 || (isTransient && call.leftMs < LAST_MS);

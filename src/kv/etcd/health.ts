@@ -129,7 +129,7 @@ export class EtcdHealth {
       0,
       KvConsistency.KV_SERIALIZABLE,
     );
-    // The gateway's user may not have the right to all keys.
+    // Keep the previous count if counting fails, for example because the gateway's etcd user may not read all keys.
     const keys = await reader.count({ start: NO_KEY, end: NO_KEY }).catch(() => this.counted.keys);
     this.counted = { keys, againMs: beganMs + (etcd.clock.nowMs() - beganMs) / COUNTING_SHARE };
   }

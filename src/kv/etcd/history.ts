@@ -31,7 +31,7 @@ interface Pass {
   after: number;
   through: number;
   usedMs: number;
-  /** When the pass started to wait for its next message. */
+  /** When this catch-up watch started to wait for its next message from etcd. */
   waitingSinceMs: number;
   resume: () => void;
 }
@@ -68,7 +68,7 @@ export class EtcdHistory {
         continue;
       }
       const failure = await this.subscribe(pass, answer, feed, signal);
-      // The pass may have been at an older revision than this call needs.
+      // Ignore a compaction error if the shared catch-up watch was at an older revision than this call needs.
       const affectsOnlyOthers = hasCode(failure, "COMPACTED") && answer.next > pass.through + 1;
       if (failure !== undefined && !affectsOnlyOthers) throw failure;
     }
@@ -104,7 +104,8 @@ export class EtcdHistory {
         pass.usedMs = this.parts.etcd.clock.nowMs();
         const waitedMs = pass.usedMs - pass.waitingSinceMs;
         if (pass.subscribers.size > 0 || waitedMs < this.patienceMs) return;
-        // The member may hang, so the next call gets a new stream. That stream gets longer, in case the link is slow.
+        // Drop the silent watch stream, because the etcd member may hang. The next stream gets twice the time, in case
+        // the link is slow.
         this.patienceMs = 2 * waitedMs;
         this.drop(pass);
       };

@@ -11,7 +11,7 @@ import type { EtcdReader } from "./reader.ts";
 const SEARCHED_REVISIONS = 10_000;
 /** The search starts with a few revisions, and grows to this many per round trip. */
 const ROUND_REVISIONS_MAX = 10 * READS_AT_ONCE;
-/** Nothing is written at etcd's revision 1. */
+/** The first revision that can contain a change. An empty etcd starts at revision 1. */
 const FIRST_REVISION = 2;
 
 /** The outcome of looking for an earlier change. "unknown" means that the search could not go back far enough. */

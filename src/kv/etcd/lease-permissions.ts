@@ -72,7 +72,10 @@ export class LeasePermissions {
     } while (unchecked.length > 0);
   }
 
-  /** An empty lease is open to every writer, because an older gateway may just have granted it to the caller. */
+  /**
+   * Decides from the caller's permissions on a lease's keys whether it may use the lease. A lease without keys is open
+   * to every writer, because an older gateway may just have granted it to the caller.
+   */
   private async verdictByKeys(
     use: LeaseUse,
     id: string,
@@ -85,12 +88,14 @@ export class LeasePermissions {
       keys: true,
     });
     if (keys.length === 0) return "empty";
-    // A concurrent duplicate of the grant may have written the record in the meantime.
+    // Look again for the key that marks the lease as granted by Sundial. A concurrent retry of the grant may have just
+    // written it.
     const record = grantKey(id);
     if (keys.some((key) => record.equals(key))) return "allowed";
     const mayWrite = (key: Uint8Array): boolean =>
       rights.access.gapIn({ start: key, end: keyAfter(key) }, KV_MAY_WRITE, names) === undefined;
-    // Users may share a lease from an older gateway. If none of them could renew it, an upgrade would delete their keys.
+    // Renewing needs write permission on only one of the lease's keys. Users may share a lease from an older gateway.
+    // If none of them could renew it, an upgrade would delete their keys.
     const isAllowed = use === "renew" ? keys.some(mayWrite) : keys.every(mayWrite);
     return isAllowed ? "allowed" : "denied";
   }

@@ -45,7 +45,7 @@ export function keepAlive(etcd: EtcdClient, call: EtcdCall, ids: readonly string
   const left = new Set(ids);
   return etcd.withFailover(call, "renewal", (connection, envelope, timeoutMs) =>
     withTimeoutSignal(etcd.clock, timeoutMs, async (signal) => {
-      // An abandoned attempt may have received the last response in the meantime.
+      // Nothing may be left to renew, if an earlier, abandoned attempt has received the remaining responses meanwhile.
       if (left.size === 0) return ids.map((one) => times.get(one)!);
       const requests = [...left].map((id) => ({ id }));
       for await (const { id, ttl } of connection.stream(LEASE_KEEP_ALIVE, requests, envelope, signal)) {
@@ -135,7 +135,7 @@ export async function mapInBatches<Item, Result>(
   const results: Result[] = [];
   for (let at = 0; at < items.length; at += AT_ONCE) {
     const some = items.slice(at, at + AT_ONCE).map(work);
-    // No request may still be in flight when a failure is reported.
+    // Wait for all requests of the batch, so that none is still in flight when a failure is reported.
     await Promise.allSettled(some);
     results.push(...(await Promise.all(some)));
   }

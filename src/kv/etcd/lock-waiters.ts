@@ -13,10 +13,10 @@ import { type EtcdParts, EtcdReader } from "./reader.ts";
 export interface LockWaiter {
   readonly standing: KvLockOk;
   readonly lease: string;
-  /** Aborted when the place or its predecessor may have been deleted. */
+  /** Aborted when the waiter's key in the lock's queue, or the key ahead of it, may have been deleted. */
   readonly outdated: AbortController;
   expiresMs: number;
-  /** When the lease of a new place was requested. It is undefined after the first wait. */
+  /** When the lease of a new queue entry was requested. It is undefined after the first wait. */
   grantedMs?: number | undefined;
 }
 
@@ -27,7 +27,7 @@ interface WatchedQueue {
   readonly end: AbortController;
   /** Resolves when etcd has created the watch. */
   readonly created: Promise<true>;
-  /** All deletions after this revision are still to come from the watch. */
+  /** The revision that the watch has reached. It has yet to deliver any later deletions. */
   revision: number;
 }
 
@@ -56,14 +56,16 @@ export class LockWaiters {
     this.parts = parts;
   }
 
-  /** Returns the waiter for a place, unless its position may have changed since its last call. */
+  /**
+   * Returns the cached waiter for a key in a lock's queue, unless its position may have changed since its last call.
+   */
   find(place: Uint8Array): LockWaiter | undefined {
     return this.queues.get(toLatin1(lockOf(place)))?.byPlace.get(toLatin1(place));
   }
 
   add({ place, behind, ...rest }: KvLockOk, lease: string): LockWaiter {
     const { etcd } = this.parts;
-    // The keys are views into larger messages, which must not be retained.
+    // Copy the keys, because they are views that would keep larger messages in memory.
     const standing = { ...rest, place: Buffer.from(place), behind: Buffer.from(behind) };
     const name = lockOf(standing.place);
     const queue = this.queues.get(toLatin1(name)) ?? this.watch(name);
@@ -104,7 +106,9 @@ export class LockWaiters {
     return (await times)[index]!;
   }
 
-  /** Extends a long wait slightly, so that it ends together with others. */
+  /**
+   * Extends a long wait for a lock slightly, so that many waits end together and their etcd requests can be batched.
+   */
   align(waitMs: number): number {
     if (this.count < MANY_WAITERS || waitMs < 2 * ALIGNMENT_MS) return waitMs;
     const nowMs = this.parts.etcd.clock.nowMs();
@@ -186,7 +190,8 @@ export class LockWaiters {
         try {
           for await (const response of connection.stream(WATCH, [{ create }], envelope, end.signal)) {
             if (response.canceled) return;
-            // A gRPC proxy may leave the revision out.
+            // Record the revision that the watch has reached. A gRPC proxy may omit it, and infinity then stands for
+            // unknown.
             queue.revision = Number(response.header?.revision) || Number.POSITIVE_INFINITY;
             if (response.created) onCreated();
             for (const { kv } of response.events) {
@@ -209,7 +214,7 @@ export class LockWaiters {
     queue.byPlace.delete(toLatin1(waiter.standing.place));
     queue.byPredecessor.delete(toLatin1(waiter.standing.behind));
     this.count -= 1;
-    // Without a reason, Node.js creates an exception with a stack trace.
+    // Pass an abort reason, because Node.js would otherwise spend time creating an exception with a stack trace.
     waiter.outdated.abort("outdated");
   }
 }

@@ -35,7 +35,7 @@ import { type EtcdParts, EtcdReader } from "./reader.ts";
 import type { Waits } from "./waits.ts";
 import { type EtcdWrite, WriteOnce, type WriterParts } from "./writer.ts";
 
-/** In a busy queue, the number of a place is at most this much greater than that of its predecessor. */
+/** In a busy lock queue, the number in an entry's key exceeds that of the previous entry by at most this much. */
 const NEARBY = 32;
 
 /** Returns the handler for KV_LOCK. As in the native engine, a lock is a queue of keys, each with its own lease. */
@@ -77,7 +77,8 @@ export function lockWaitAnswers(
         : await unchangedStanding(new EtcdReader(parts, call), waiter, validMs);
       if (result === undefined) {
         ({ result } = await standing(new EtcdReader(parts, call), args.place, validMs));
-        // The watch has missed a deletion, so its member or its connection hangs.
+        // If the queue has changed but its watch did not report that, restart the watch: its member or connection
+        // hangs.
         if (!outdated.aborted) waiters.reset(lockOf(args.place));
       }
       requireRights(parts, checked);
@@ -118,7 +119,8 @@ function placeFor(
       lease ??= await parts.leases.grant(call, "place", ttlMs);
       const place = placeOf(name, counters.last + 1);
       return {
-        // Each new place moves the counter, so places are created in the order of their keys.
+        // Require that the lock's counter is unchanged. Each new queue entry advances it, so entries are created in key
+        // order.
         compares: counters.compares,
         ops: [
           ...predecessorReads(place).map((range) => ({ range })),
@@ -175,7 +177,7 @@ function predecessorReads(place: Uint8Array): RangeRequest[] {
   ];
 }
 
-/** Finds the place before `place`, from the responses to `predecessorReads`. */
+/** Finds the key ahead of `place` in a lock's queue, from the responses to `predecessorReads`. */
 async function predecessorIn(
   [near, far]: readonly ResponseOp__Output[],
   reader: EtcdReader,

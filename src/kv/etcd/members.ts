@@ -64,7 +64,8 @@ export class EtcdMembers {
     const { reports, strays } = await this.etcd.pin.survey(unlisted);
     const named = [...reports].filter(([endpoint]) => !unlisted.includes(endpoint));
     for (const [endpoint, { status }] of named) this.memberIds.set(endpoint, status.header!.memberId);
-    // A deposed leader may not have noticed the election yet.
+    // Among the members that claim to lead, take the highest term. A deposed leader may not have noticed the election
+    // yet.
     const [leading] = named
       .filter(([, { status }]) => status.leader === status.header!.memberId)
       .sort(([, a], [, b]) => Number(b.status.header!.raftTerm) - Number(a.status.header!.raftTerm));
@@ -110,7 +111,8 @@ export class EtcdMembers {
 
   private unnamed(): EtcdEndpoint[] {
     const { endpoints } = this.etcd;
-    // The token must not go out in plain text where TLS was asked for.
+    // Use only member URLs with the configured scheme, so that the auth token is never sent in plain text if TLS is
+    // configured.
     const scheme = endpoints[0]!.url.replace(/\/\/.*/, "//");
     const urls = this.known
       .filter(({ id }) => ![...this.memberIds.values()].includes(id))

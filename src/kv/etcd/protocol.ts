@@ -4,7 +4,8 @@ import type * as Loader from "@grpc/proto-loader";
 import type * as pb from "../gen/etcd.ts";
 import { packageFile } from "../platform/package-files.ts";
 
-// kv_server is bundled into one file, where an import would be hoisted and would load gRPC even without etcd.
+// gRPC is loaded with `require`. In the kv_server bundle, an import would be hoisted and would load it even without
+// etcd.
 const load = createRequire(import.meta.url);
 export const grpc: typeof Grpc = load("@grpc/grpc-js");
 const loader: typeof Loader = load("@grpc/proto-loader");

@@ -88,7 +88,7 @@ export class EtcdReader {
       answer = await parts.reads.read(call, ranges, serializable);
     } catch (error) {
       if (!hasCode(error, "REQUEST_TOO_LARGE") || batch.length <= 1) throw error;
-      // etcd's limits can be lower than their defaults.
+      // Retry with half the batch size, because etcd may be configured with lower request limits than its defaults.
       return this.read(requests, Math.ceil(batch.length / 2));
     }
     const { responses, revision: present } = answer;
@@ -121,7 +121,7 @@ export class EtcdReader {
     for (;;) {
       if (isBackwards) await this.splitEnd(remaining, windows);
       const { window, rest } = this.parts.splitPoints.take(remaining, windows, isBackwards);
-      // Even a full page needs to know whether another key follows.
+      // Ask for at least one pair even if the page is full, to learn whether more keys follow.
       const found = await this.readWindow(window, { ...query, limit: Math.max(1, limit - pairs.length) });
       if (!isBackwards && found.more && found.count > WINDOW_KEYS_MAX)
         await this.split(window, found.pairs[0]!);
@@ -129,7 +129,7 @@ export class EtcdReader {
       const more = found.more || pairs.length > limit;
       if (more || rest === undefined) return { pairs: pairs.slice(0, limit), more };
       remaining = rest;
-      // The keys between the split points may have been deleted.
+      // Read a key range twice as wide next time if this one was sparse, as it is after many deletions.
       if (found.count < limit / 2) windows *= 2;
     }
   }

@@ -53,7 +53,7 @@ export function readAnswers(
         const reader = new Reader(parts, call, args.revision, args.consistency);
         const result = await read(reader, args, call).catch(unless("COMPACTED"));
         if (result !== undefined) return result;
-        // A read of the current revision is retried: a compaction happened between two of its requests.
+        // A compaction fails a read of an explicit revision. A read of the current revision is retried instead.
         if (args.revision !== 0)
           throw new Refused(gone, compactedAt(await reader.oldest(args.revision)).message);
       }

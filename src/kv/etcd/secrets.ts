@@ -46,7 +46,8 @@ export class GatewaySecrets implements SecretSource {
   private async find(call: EtcdCall, recordKey: Buffer): Promise<SecretOutcome> {
     const responses = await new EtcdReader(this.parts, call).read([{ key: SECRET_KEY }, { key: recordKey }]);
     let [secret, record] = responses.map((response) => pairsIn(response)[0]);
-    // A full etcd accepts no write in any session, but the request may revoke a lease or fetch an earlier result.
+    // Continue without a secret if etcd is too full to store one. No write can be applied then, but the request may
+    // still revoke a lease or fetch an earlier result.
     secret ??= await this.createSecret(call).catch(unless("NO_SPACE"));
     if (secret === undefined) return { kind: "none" };
     record ??= await this.occupy(call, recordKey).catch(unless("NO_SPACE"));
@@ -55,8 +56,9 @@ export class GatewaySecrets implements SecretSource {
   }
 
   /**
-   * Whether a session record can stem from an attempt with public ids. A gateway that records the leases of its sessions
-   * makes no such attempts, so any write that it has made in this session came from a client that chose the id itself.
+   * Whether a session record may come from an earlier attempt of the HTTP request that derived its session id without
+   * the secret. Gateways that record their session leases make no such attempts, so a record of theirs came from a
+   * client that chose the id itself.
    */
   private async mayBeAttempt(call: EtcdCall, { value, lease }: EtcdPair): Promise<boolean> {
     if (Buffer.compare(value, OCCUPIED) === 0) return false;

@@ -4,10 +4,12 @@ import { toLatin1 } from "../protocol/model/latin1.ts";
 
 /** A key range with more keys than this is worth splitting into smaller windows. */
 export const WINDOW_KEYS_MAX = 4_000;
-/** A split joins neighbouring parts until they have this many keys. */
+/** When a key range is split, neighbouring sub-ranges are merged until they have this many keys. */
 const WINDOW_KEYS_MIN = 1_000;
 const POINTS_MAX = 10_000;
-/** The points are forgotten this long after the last split, because the keys may have changed. */
+/**
+ * The cached split points of key ranges are dropped this long after the last split, because the keys may have changed.
+ */
 const LIFETIME_MS = 60_000;
 
 /**
@@ -71,7 +73,8 @@ export class SplitPoints {
     let keys = 0;
     for (const [at, count] of counts.entries()) {
       keys += count;
-      // A large part must begin a window, so that the next split starts from one of its own keys.
+      // Put a split point just before a sub-range with many keys, so that splitting it further starts from one of its
+      // own keys.
       const precedesLargePart = (counts[at + 1] ?? Number.POSITIVE_INFINITY) > WINDOW_KEYS_MIN;
       if (keys < (precedesLargePart ? 1 : WINDOW_KEYS_MIN)) continue;
       keys = 0;

@@ -69,7 +69,8 @@ export class EtcdTimeline {
     const { header } = await connection.ask(RANGE, SMALLEST_READ, envelope, timeoutMs);
     this.checkRevision(before, Number(header!.revision));
     const status = await connection.ask(MEMBER_STATUS, {}, envelope, timeoutMs).catch(unless("DENIED"));
-    // A proxy can send the two requests to different members.
+    // A lower Raft index proves a restore only if the same member served the read and the status. A proxy can send them
+    // to different members.
     if (status?.header?.memberId === header!.memberId && Number(status.raftIndex) < before.raftIndex)
       this.restart(`its Raft index has gone from ${before.raftIndex} to ${status.raftIndex}`, before);
     if (generation === connection.generation) this.suspects.delete(connection);

@@ -95,7 +95,8 @@ export function comparesOf(
 
 export function comparesOfChanges(store: FetchedStore, changes: readonly Drafted[]): Compare[] {
   const put = changes.filter(({ value }) => value !== null).map(({ at }) => at.key);
-  // If other clients had deleted all the keys, etcd would change nothing, and return another write's revision.
+  // If the transaction only deletes, require that one of its keys still exists. Otherwise etcd might change nothing,
+  // and return another write's revision.
   if (put.length === 0) return [isPresent(changes.at(-1)!.at.key)];
   // A key in a lock's queue is rewritten with the lease that was read, so it must not have changed.
   return put

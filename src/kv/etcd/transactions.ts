@@ -118,7 +118,8 @@ async function planOf(
   if (changes.length === 0)
     return { compares: [], ops: [], notes, result: () => done(branch, reader.revision, results) };
   const deciding = [...failed.map((at, earlier) => branches[earlier]!.checks[at]!), ...checks];
-  // After a conflict, deletions stop depending on the absence of new keys, or a steady writer could starve them.
+  // On a retry after a conflict, delete whole ranges without checking for new keys. Otherwise a steady writer could
+  // starve the deletion.
   const sweeps = isFirst ? [] : ops.filter((op, at) => !results[at]!.more && isSweep(store, op));
   return {
     compares: [
@@ -128,7 +129,8 @@ async function planOf(
     ],
     ops: [...requestsFor(store, ops, changes, sweeps), ...counters.advance(numbered.length)],
     notes,
-    // The pairs in ranges are not compared, so recompute the results if another write came in between.
+    // Range reads are not protected by etcd comparisons, so recompute the results if another write came between the
+    // read and the commit.
     result: (revision) =>
       revision === reader.revision + 1 || !ops.some(targetsSpan)
         ? done(branch, revision, results)

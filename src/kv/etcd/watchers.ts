@@ -23,7 +23,10 @@ import { WatchAnswer } from "./watch-answer.ts";
 
 /** A change feed ends after being unused for this long. No call waits that long. */
 const IDLE_MS = 2 * KV_WAIT_MAX_MS;
-/** How long a call waits for an existing revision before it suspects that a proxy hides it. */
+/**
+ * How long a watch waits for a revision that etcd has reached, before it suspects that a namespacing gRPC proxy has
+ * filtered it out.
+ */
 const HIDDEN_AFTER_MS = 500;
 const RESTORED = "etcd was restored or replaced; read the keys again";
 const BEHIND = "timed out waiting for changes from etcd; retry, or try another gateway";
@@ -40,7 +43,9 @@ export class EtcdWatchers {
 
   /** etcd's highest revision before a restore, or -1 if there was no restore or etcd has since passed that revision. */
   private lostUntil = -1;
-  /** The revision that the pending or completed write of `PROGRESS_KEY` is known to follow. */
+  /**
+   * The latest revision after which `PROGRESS_KEY` is or was written to advance the watch. It avoids duplicate writes.
+   */
   private markedAfter = 0;
 
   constructor(parts: WatchParts, waits: Waits, limitBytes: number) {
@@ -80,7 +85,7 @@ export class EtcdWatchers {
     const endMs = clock.nowMs() + PROCEDURES.watch.waitMs!(args);
     const answer = new WatchAnswer(args, this.limitBytes);
     await this.waits.run(context, async (signal) => {
-      // Nothing is written at etcd's revision 1.
+      // Skip revision 1, which is etcd's empty initial state and has no events.
       answer.skipThrough(1);
       if (answer.next <= feed.after) {
         const { next: first } = answer;
@@ -183,8 +188,9 @@ export class EtcdWatchers {
   }
 
   /**
-   * A gRPC proxy with a namespace hides the revisions of other namespaces, and does not report progress on request.
-   * If the wait for `revision` is slow, this writes a reserved key, so that the watch receives a later revision.
+   * Waits for a watch to reach `revision`. A gRPC proxy with a namespace hides the revisions of other namespaces, and
+   * does not report progress on request. If the wait for `revision` is slow, this writes a reserved key, so that the
+   * watch receives a later revision.
    */
   private ensureProgress(revision: number, waiting: Promise<void>): Promise<void> {
     const { etcd } = this.parts;
@@ -193,7 +199,7 @@ export class EtcdWatchers {
       if (revision <= this.markedAfter) return;
       this.markedAfter = revision;
       etcd.ask(etcd.newCall(), "repeatable", TXN, { success: [{ put: { key: PROGRESS_KEY } }] }).catch(() => {
-        // The waiting call times out, and its retry writes the key again.
+        // Forget the failed write of the progress key, so that the watch's retry writes it again.
         this.markedAfter = 0;
       });
     });
@@ -204,7 +210,8 @@ export class EtcdWatchers {
   private async confirmSilence(call: EtcdCall, feed: ChangeFeed): Promise<void> {
     const present = feed.failure === undefined ? await this.present(call) : 0;
     await this.ensureProgress(present, feed.reach(present, call.leftMs));
-    // A compaction has overtaken the feed, but not necessarily this client, which will call again.
+    // Do not fail the call if the shared watch hit a compaction. This client's revision may still exist, as its next
+    // call will show.
     if (hasCode(feed.failure, "COMPACTED")) return;
     if (feed.failure !== undefined) throw feed.failure;
     if (feed.through < present) throw new Refused(KvStatus.KV_UNAVAILABLE, BEHIND);

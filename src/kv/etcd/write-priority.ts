@@ -12,7 +12,7 @@ import { TXN } from "./protocol.ts";
 const CONFLICTS = 2;
 /** A write claims priority only after this share of its timeout, because a quick retry is cheaper than a claim. */
 const PATIENCE_SHARE = 0.05;
-/** How long the claim of a crashed gateway delays other writes. */
+/** The TTL of a write's priority marker in etcd. It bounds how long a crashed gateway delays other writes. */
 const CLAIM_TTL_MS = 2_000;
 /**
  * The limit on comparisons for claims. It is far below --max-txn-ops, so priority never makes a transaction too large.
@@ -70,7 +70,7 @@ export class WritePriority {
       .map(({ key }) => priorityKey(key as Uint8Array));
     const keys = [...new Map(wanted.map((key) => [toLatin1(key), key])).values()];
     if (keys.length === 0) return;
-    // Gateways of every version hide this kind of lease from their clients.
+    // Attach the priority markers to a lease of the "sessions" kind, which gateways of every version hide from clients.
     this.lease ??= await this.leases.grant(this.call, "sessions", CLAIM_TTL_MS);
     const { lease } = this;
     const request = {

@@ -157,7 +157,8 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
       checksum,
     } = this;
     if (key === undefined && plan.ops.length === 0) {
-      // There is nothing to write, and read-only transactions are not safe on every version.
+      // With nothing to write, use a plain read to refresh the revision and permissions. Some etcd versions mishandle
+      // read-only transactions.
       await this.reader().read();
       requireRights(this.parts, this.checkedRights);
       return plan.result(call.revision, []);
@@ -197,7 +198,7 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
       const isCausedByPlan =
         plan.ops.length > 0 && (hasCode(error, "NO_LEASE") || hasCode(error, "REQUEST_TOO_LARGE"));
       if (!isCausedByPlan) throw error;
-      // A retry can fail although the original call succeeded. Recording the refusal checks the session for that case.
+      // Store the refusal in the session instead of throwing. That also detects a retry whose original call succeeded.
       return this.refuse(refusal(error.status, error.message) as unknown as Result);
     }
     const { succeeded, responses } = response;

@@ -46,7 +46,7 @@ const IDLE_TIMEOUT_MS = 600_000;
 export interface KvEngine extends MonitoredEngine {
   /** The cluster's permissions, or null before the server joins a cluster. It then serves no call that needs them. */
   readonly rights: KnownRights | null;
-  /** Undefined before the server joins a cluster. */
+  /** The source of the cluster's secret, or undefined before the server joins a cluster. */
   readonly secrets?: SecretSource | undefined;
 }
 
@@ -249,7 +249,8 @@ export class ClientPort {
   /** See `SecretSource`. Only a cluster with permissions needs a secret, because others do not keep users apart. */
   async secretFor(publicSession: Uint8Array): Promise<SecretOutcome> {
     const { rights, secrets } = this.engine;
-    // This server may not have received the first grant yet.
+    // Catch up before concluding that the cluster has no permissions, because this server may not have applied the
+    // first grant yet.
     if (rights === null || secrets === undefined || (rights.access.isOpen && !(await rights.catchUp())))
       return { kind: "unavailable", message: statusText(KvStatus.KV_UNAVAILABLE) };
     return rights.access.isOpen ? { kind: "none" } : secrets.secretFor(publicSession);

@@ -135,7 +135,8 @@ function mustCatchUp(
   { access }: KnownRights,
 ): boolean {
   if (accessControl === "changes") return (conditionOf(args as KvChangeAccessArgs) ?? 0) > access.version;
-  // The leader does not check forwarded calls again.
+  // An administrative call that is forwarded needs the latest permissions here, because the leader does not check it
+  // again.
   const isDoneElsewhere = route === "leader" && touches(args).cluster === true;
   return isDoneElsewhere && (!access.isOpen || context.tls !== undefined);
 }

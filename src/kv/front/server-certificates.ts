@@ -262,7 +262,7 @@ export class ServerCertificates implements CertificateChecks {
       this.use(this.read());
     } catch (error) {
       if (!(error instanceof CertificateError)) throw error;
-      // The files may be being replaced one at a time.
+      // Keep the previous certificates and retry later, because the files may be only partly replaced.
       this.retryAtMs = this.clock.nowMs() + RETRY_MS;
       this.logUnlessRepeated({ kind: "certificatesUnfit", message: error.message });
       return this.identity;

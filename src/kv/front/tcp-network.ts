@@ -14,7 +14,10 @@ export function tcpNetwork(
   return { link: (address, events) => links.link(address, transportTo(address, certificates), events) };
 }
 
-/** An earlier release may have stored a malformed address. Such a member is unreachable, and can be updated or removed. */
+/**
+ * Returns the transport for a member's address. An earlier release may have stored a malformed address. Such a member
+ * is unreachable, and can be updated or removed.
+ */
 function transportTo(address: string, certificates: ServerCertificates | undefined): ClientTransport {
   try {
     const server = parseAddress(address);

@@ -18,17 +18,20 @@ import {
 
 /** The memory for the objects of one call, or of one operation in a transaction. */
 const ITEM_BYTES = 2 * 1024;
-/** The arguments are kept as they arrived, and once more in the log or in a request to etcd. */
+/** How many copies of a call's arguments are in memory: as received, and in the log or in a request to etcd. */
 const ARGUMENT_COPIES = 2;
 /** The memory for the timers, closures and search state of a long poll. */
 const POLL_BYTES = 4 * 1024;
-/** A watched range has a node in the index, which also copies its keys. */
+/** The memory for one watched range: its node in the index, with a copy of its bounds. */
 const WATCHED_RANGE_BYTES = 768;
-/** Joining the queue of a lock searches the queue twice, and creates a key and a lease. */
+/**
+ * The estimated cost of a lock request. Joining the queue of a lock searches the queue twice, and creates a key and a
+ * lease.
+ */
 const LOCK_BYTES = 3 * ITEM_BYTES;
 /** The number of keys assumed for a range whose size is not known in advance. */
 const ASSUMED_KEYS = 256;
-/** A member finds the positions of the keys first, and reads the pairs only when it writes the reply. */
+/** The memory per key of a range read in the native engine, which holds only references until it writes the reply. */
 const POSITION_BYTES = 128;
 
 /** Returns the cost that every call has, whatever its procedure. */
@@ -52,7 +55,10 @@ function keysOf({ kind, number }: KvOp): number {
   return kind === KvOpKind.KV_OP_RANGE || kind === KvOpKind.KV_OP_DELETE_SPAN ? keysUpTo(number) : 1;
 }
 
-/** A transaction reads or changes a bounded number of keys, however many ranges it names. */
+/**
+ * The cap on a transaction's estimated cost. A transaction reads or changes a bounded number of keys, however many
+ * ranges it names.
+ */
 const TRANSACTION_BYTES_MAX = 4 * KV_VALUE_MAX;
 
 export function transaction({ branches }: KvTxnArgs): number {

@@ -4,7 +4,7 @@ import type { KeySpan } from "./arguments.ts";
 export function endOfPrefix(prefix: Uint8Array): Uint8Array {
   let length = prefix.length;
   while (length > 0 && prefix[length - 1] === 0xff) length -= 1;
-  // A copy: `slice` of a Buffer would be a view.
+  // Copy with `Uint8Array.from`, because `slice` of a Buffer would return a view.
   const end = Uint8Array.from(prefix.subarray(0, length));
   if (length > 0) end[length - 1]! += 1;
   return end;

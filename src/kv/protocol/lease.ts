@@ -71,12 +71,12 @@ export function placeOf(name: Uint8Array, ticket: number): Buffer {
   return Buffer.concat([name, Buffer.from(`/${ticket.toString(16).padStart(TICKET_DIGITS, "0")}`)]);
 }
 
-/** The name of the lock that a place belongs to. */
+/** Returns the lock's name from the key of one of its queue entries (`NAME/TICKET`). */
 export function lockOf(place: Uint8Array): Uint8Array {
   return place.subarray(0, -1 - TICKET_DIGITS);
 }
 
-/** Whether the key has the form of a place in the queue of a lock. */
+/** Whether the key has the form of an entry in a lock's queue: `NAME/TICKET`. */
 export function looksLikePlace(key: Uint8Array): boolean {
   return (
     key.at(-17) === SLASH && /^\/00[0-9a-f]{14}$/.test(Buffer.from(key.subarray(-17)).toString("latin1"))

@@ -126,7 +126,7 @@ function unfitMembers(item: Members, members: readonly Member[]): string | undef
 
 function isEmpty(item: Members, member: Member): boolean {
   if (member === "number") return item.number === 0;
-  // A lease always has eight bytes, even when unset.
+  // A lease id always has eight bytes, so all zeros means that it is unset.
   if (member === "lease") return item.lease === undefined || item.lease.every((byte) => byte === 0);
   return item[member].length === 0;
 }

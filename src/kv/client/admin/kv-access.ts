@@ -75,7 +75,8 @@ export class KvAccess {
         args !== change &&
         result.message.includes(`"${CONDITION_PREFIX}`)
       ) {
-        // This server is too old for conditions.
+        // This server is too old to make a change conditional on the permissions' version, so resend it
+        // unconditionally.
         args = change;
       } else if (result.status !== KvStatus.KV_CONFLICT) {
         throw delivery.refusal(result);
@@ -96,7 +97,8 @@ export class KvAccess {
     try {
       return (await this.list(options)).rightsVersion;
     } catch (error) {
-      // The change is sent anyway, so that the audit log shows what was attempted.
+      // The caller may not list permissions. Use version 0 and send the change anyway, so that the audit log shows the
+      // attempt.
       if (error instanceof KvDeniedError) return 0;
       throw error;
     }

@@ -166,7 +166,7 @@ export class KvSnapshot implements AsyncIterable<Uint8Array> {
         if (needsHistoryCall(error)) return undefined;
         throw error;
       });
-      // A server that took over may have a later snapshot.
+      // Drop records beyond this backup's revision. After a failover, the new server may have a later snapshot.
       if (piece !== undefined && piece.records.length > 0)
         return piece.records.filter((record) => revisionOf(record) <= this.revision);
       this.source = (await this.calls.open(this.revision)).ok;
@@ -183,7 +183,8 @@ export class KvSnapshot implements AsyncIterable<Uint8Array> {
     const { missing } = this.beginning;
     const { gapsUntil } = missing;
     const now = await this.calls.missing(this.source.id).catch((error: unknown) => {
-      // Release 0.1.0 lacks this procedure, but never compacts, so it has all records.
+      // Ignore the failure if the backup has no compacted history. Release 0.1.0 lacks KV_SNAPSHOT_HISTORY, but has all
+      // records.
       if (gapsUntil === 0) return NOTHING_MISSING;
       throw error;
     });

@@ -9,7 +9,10 @@ import type { KvServerReport } from "../keys/results.ts";
 
 /** The report of a server that responds. */
 export type UpReport = Extract<KvServerReport, { up: true }> & {
-  /** Undefined if it is not known, as with servers of release 0.3.0 and earlier. */
+  /**
+   * The state of the server's data directory. Undefined if it is not known, as with servers of release 0.3.0 and
+   * earlier.
+   */
   readonly storage?: KvStorage | undefined;
   readonly roundTrips?: readonly KvRoundTrip[] | undefined;
 };
@@ -26,7 +29,10 @@ export function isGateway({ header, status }: UpReport): boolean {
 
 const CLOSE_CHECK_MS = 100;
 
-/** Only the first report on a server gets extra time for DNS, so that a stalled name does not delay every refresh. */
+/**
+ * The servers whose status has been requested before. Only the first report on a server gets extra time for DNS, so
+ * that a stalled name does not delay every refresh.
+ */
 const reported = new WeakSet<Endpoint>();
 
 /**

@@ -156,7 +156,7 @@ export const ADD_OPTIONS: KnownOptions = new KnownOptions([...CALL_OPTION_NAMES,
   lease: "only put can attach a key to a lease",
 });
 const NOT_IN_TRANSACTION = "not supported in a transaction";
-/** For the operations of a transaction that take no options. */
+/** The option validator for those operations of a transaction that accept no options. */
 export const STEP_OPTIONS: KnownOptions = new KnownOptions([], { ...NO_CONDITIONS, ...NO_LOCK_FILTER });
 export const ADD_IN_TRANSACTION_OPTIONS: KnownOptions = new KnownOptions([], {
   ...NO_CONDITIONS,
@@ -253,6 +253,6 @@ export const SETTINGS_OPTIONS: KnownOptions = new KnownOptions([
 export function isPlainPut(options: object): boolean {
   for (const name in options)
     if (name !== "ifRevision" && name !== "timeoutMs" && name !== "signal") return false;
-  // The loop does not see the getters of a class.
+  // Also test each option by name, because `for…in` skips the getters of a class.
   return isOptionsObject(options) && !EXTENDED_PUT_OPTION_NAMES.some((name) => name in options);
 }

@@ -54,7 +54,8 @@ export class Attempt implements ExtendableCallOptions {
   private get lastProgressMs(): number {
     const { endpoint, limits, servers } = this.extender;
     const { isOvertaken } = this;
-    // Renewals and long polls upload almost nothing, and do not wait behind other calls.
+    // Only reads and writes get extra time for uploading and for the calls ahead of them. Renewals and long polls are
+    // small, and do not wait behind other calls.
     const isDataCall = limits.usesQueue === true;
     const backlogMs = isDataCall && !isOvertaken ? endpoint.lastCompleted.answeredMs : NEVER;
     if (servers.policy.isInProcess === true) return backlogMs;

@@ -46,7 +46,7 @@ export class CallFailures {
     for (const [{ address }, { reason }] of this.failures) failures.push({ server: address, reason });
     const all = [...this.failures.values()];
     const status = all.find((failure) => failure.status !== undefined)?.status;
-    // A denial explains most, followed by any other error that every try would repeat.
+    // Choose the most informative error as the cause. Prefer a denial, and then an error that every retry would repeat.
     const withError = all.filter((failure) => failure.error !== undefined);
     const cause = (
       withError.find(wasRevoked) ??

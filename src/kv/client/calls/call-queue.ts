@@ -3,14 +3,23 @@ import { isLongPoll, renewsLease } from "../../protocol/procedures.ts";
 import type { ClientWorld } from "../client-world.ts";
 import { Tasks } from "./tasks.ts";
 
-/** A server reads 1,024 calls per connection at a time. The rest are left for calls that bypass the queue. */
+/**
+ * The most calls that the queue admits at a time. A server reads 1,024 per connection, which leaves room for calls that
+ * bypass the queue.
+ */
 export const CALLS_IN_FLIGHT_MAX = 1_000;
-/** The last admitted call may exceed this limit, so that a call of any size can be sent. */
+/**
+ * The limit on the payload bytes of the calls in flight. The last admitted call may exceed this limit, so that a call
+ * of any size can be sent.
+ */
 export const BYTES_IN_FLIGHT_MAX: number = 8 << 20;
 /** The share of its timeout that a call may spend queued. A write sent any later would probably end as uncertain. */
 export const QUEUE_SHARE = 0.9;
 
-/** Renewals must not be late, and long polls would occupy their slots for too long. */
+/**
+ * Whether a procedure's calls skip the client's call queue. Renewals must not be late, and long polls would occupy
+ * their slots for too long.
+ */
 export function bypassesQueue(proc: number): boolean {
   return renewsLease(proc) || isLongPoll(proc);
 }
@@ -27,7 +36,10 @@ export class CallQueue {
   readonly admitted: Tasks = new Tasks();
   private readonly clock: Pick<ClientWorld, "nowMs" | "after">;
   private readonly queued = new Set<QueuedCall>();
-  /** A new iterator would have to skip all deleted entries each time, which takes quadratic time. */
+  /**
+   * An iterator that yields the oldest queued call. It is reused, because each new iterator would have to skip all
+   * deleted entries, which takes quadratic time.
+   */
   private readonly oldest = this.queued.values();
   private readonly callsLimit: number;
   private bytes = 0;

@@ -3,11 +3,13 @@ import type { ServerList } from "./server-list.ts";
 
 /** A client's connections, separated by the kind of traffic so that no kind delays another. */
 export class Connections {
-  /** For reads and writes. */
+  /** The connections for reads and writes. */
   readonly data: ServerList;
-  /** For the long polls of watches, whose responses can be large. */
+  /** The connections for the long polls of watches, whose responses can be large. */
   readonly watches: WatchLines;
-  /** For the long polls that wait for a lock. They also renew the waiter's entry in the queue. */
+  /**
+   * The connections for the long polls that wait for a lock. These calls also renew the waiter's entry in the queue.
+   */
   readonly lockWaits: WatchLines;
   private controlServers: ServerList | undefined;
 
@@ -17,7 +19,7 @@ export class Connections {
     this.lockWaits = new WatchLines(data, () => this.control);
   }
 
-  /** For the small calls that acquire, renew and release locks and leases. */
+  /** The connections for the small calls that acquire, renew and release locks and leases. */
   get control(): ServerList {
     if (this.controlServers === undefined) {
       this.controlServers =

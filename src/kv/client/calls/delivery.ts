@@ -84,7 +84,7 @@ export class Delivery implements TimeoutExtender {
   private downloadedBytes = 0;
   private lookupMs = 0;
   private wasMayBeApplied = false;
-  /** Created on first use, because most calls succeed immediately. */
+  /** The failures of this call's attempts. Created on first use, because most calls succeed immediately. */
   private recordedFailures: CallFailures | undefined;
 
   constructor(servers: ServerList, limits: DeliveryLimits) {
@@ -116,7 +116,10 @@ export class Delivery implements TimeoutExtender {
     return this.send(PASS_THROUGH as Recipient<Args, Res, Res>, procedure, args);
   }
 
-  /** Like `carryOut`, but `recipient` converts the response. This saves the caller an async function of its own. */
+  /**
+   * Sends the call until a server returns a final status, and lets `recipient` convert the response into the result.
+   * That needs one promise fewer than awaiting `carryOut` and converting afterwards.
+   */
   async send<Args, Res extends StatusResult, Outcome>(
     recipient: Recipient<Args, Res, Outcome>,
     procedure: Procedure<Args, Res>,
@@ -173,7 +176,10 @@ export class Delivery implements TimeoutExtender {
     }
   }
 
-  /** Called by the RPC client when the attempt's timer expires. Returns the time that progress has gained for it. */
+  /**
+   * Returns how much longer the attempt may run because it has made progress. The RPC client calls this when the
+   * attempt's timer expires.
+   */
   extensionMs(): number {
     const { world, policy } = this.servers;
     const { endMs, receivedBytes } = this.attempt!;
@@ -185,7 +191,10 @@ export class Delivery implements TimeoutExtender {
     return extensionMs;
   }
 
-  /** Lets a client's first calls start at the nearest server. Half of the time is kept for the call itself. */
+  /**
+   * Waits for the first measurement of the servers' latencies, so that the call can start at the nearest server. Half
+   * of the timeout is kept for the call itself.
+   */
   private async waitForSurvey(survey: Promise<void>): Promise<void> {
     const { world } = this.servers;
     await orTimeout(world, this.remainingMs() / 2, survey, this.limits.signal);
@@ -239,7 +248,7 @@ export class Delivery implements TimeoutExtender {
   }
 
   private async verifyCluster(endpoint: Endpoint, link: ServerLink): Promise<void> {
-    // Other calls may wait for the same answer, so it cannot be cancelled.
+    // The request for the cluster id gets no abort signal, because other calls may share it.
     const response = endpoint.requestClusterId({ timeoutMs: VERIFY_TIMEOUT_MS });
     const { signal } = this.limits;
     const timeoutMs = this.idleLimitMs();
@@ -358,7 +367,7 @@ export class Delivery implements TimeoutExtender {
    * and turn a write that was certainly not applied into an uncertain write.
    */
   private wouldEndUncertain(remainingMs: number): boolean {
-    // Another server of the same host name may have a majority.
+    // Allow a second attempt if the host name has several servers, because another of them may have a quorum.
     if (this.tries === 1 && this.endpoint.hasSeveralServers) return false;
     return this.limits.isWrite && !this.mayBeApplied && remainingMs < this.noMajorityMs;
   }

@@ -36,7 +36,7 @@ export async function inquire(servers: InquiredServers, silent: Endpoint, silenc
     }
   };
   await pause(world, DELAY_MS + 2 * silent.roundTripMs);
-  // A server that fails is not asked again.
+  // Poll all other servers concurrently. An error ends the polling of that server only.
   await Promise.allSettled(endpoints.filter((other) => other !== silent).map(poll));
 }
 

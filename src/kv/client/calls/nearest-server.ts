@@ -3,12 +3,14 @@ import type { ClientWorld } from "../client-world.ts";
 import { canServe } from "./can-serve.ts";
 import type { Endpoint } from "./endpoint.ts";
 
-/** The minimum time between a survey or a failover and the next survey. */
+/** The minimum time from a survey (a measurement of all servers' latencies) or a failover until the next survey. */
 const SURVEY_INTERVAL_MS = 5_000;
 const SURVEY_TIMEOUT_MS = 5_000;
-/** A distance is the shortest of this many samples, because handshakes and queues only add time. */
+/** The number of round trips measured per server. The shortest counts, because handshakes and queues only add time. */
 const SAMPLES = 3;
-/** A client leaves a healthy server only for a clearly nearer one, so that it does not flap. */
+/**
+ * A client switches from a healthy server only if another's latency is below this fraction of it, to avoid flapping.
+ */
 const NEARER_FACTOR = 0.8;
 const NEARER_MARGIN_MS = 2;
 const UNHEALTHY = Number.POSITIVE_INFINITY;
@@ -60,7 +62,9 @@ export class DistanceSurvey {
     return this.distances === undefined && this.failovers === 0 ? this.firstResult : undefined;
   }
 
-  /** Postpones the return to the server that a call has left. */
+  /**
+   * Records a failover. It postpones the next latency measurement, which could send calls back to the failed server.
+   */
   noteFailover(): void {
     this.failovers += 1;
     this.dueMs = this.servers.world.nowMs() + SURVEY_INTERVAL_MS;
@@ -70,7 +74,8 @@ export class DistanceSurvey {
     const { servers, failovers } = this;
     const distances = servers.endpoints.map(() => UNHEALTHY);
     const publish = (): void => {
-      // A failover during the survey is more recent than the responses.
+      // Discard the measurements if a call has failed over meanwhile, because they may show the failed server as
+      // healthy.
       if (this.failovers === failovers) this.distances = [...distances];
       onResult();
     };
@@ -78,7 +83,8 @@ export class DistanceSurvey {
     await Promise.all(
       servers.endpoints.map(async (endpoint, index) => {
         distances[index] = await this.measure(endpoint, this.samplesMs[index]!);
-        // The first calls need not wait for the more distant servers.
+        // Publish a result as soon as one server is healthy, so that the client's first calls do not wait for distant
+        // servers.
         if (this.distances === undefined && distances[index] !== UNHEALTHY) publish();
       }),
     );
@@ -101,7 +107,7 @@ export class DistanceSurvey {
         ? Math.min(...samplesMs)
         : UNHEALTHY;
     } catch {
-      // If no server works, the caller's own call reports the reason.
+      // The error itself can be dropped: if no server works, the application's call fails and reports the reason.
       return UNHEALTHY;
     }
   }

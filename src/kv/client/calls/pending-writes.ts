@@ -2,7 +2,9 @@ import { Tasks } from "./tasks.ts";
 
 /** Counts writes in progress, so that the release of a lock can wait for the writes that were started before it. */
 export class PendingWrites {
-  /** The writes since the last call of `earlier`. All writes before that call count as one further task. */
+  /**
+   * Counts the writes that began since `earlier()` was last called. All older writes together count as one more task.
+   */
   private latest = new Tasks();
 
   /** Counts a write until the returned function is called. */

@@ -46,7 +46,8 @@ export class SessionPool {
     const session = this.free.pop();
     if (session === undefined) return this.draw();
     if (nowMs - session.lastUsedMs < KV_SESSION_MIN_MS) return session;
-    // The servers may have forgotten this session, and all below it, which have been idle for even longer.
+    // The newest idle session may have expired on the servers. The others have been idle even longer, so discard them
+    // all.
     this.free = [];
     return this.draw();
   }

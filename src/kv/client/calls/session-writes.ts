@@ -73,7 +73,8 @@ class SessionWrite<Res extends StatusResult, Outcome> implements Recipient<Sessi
   take({ result }: Res): Outcome | typeof AGAIN {
     const { delivery } = this;
     const isLost = isSessionLost(result.status);
-    // Where an earlier try may have been applied, a new session could apply the write again.
+    // Give up if the servers have lost the session and an earlier attempt may have been applied. A retry in a new
+    // session could apply the write twice.
     if (isLost && delivery.mayBeApplied) throw delivery.noAnswer();
     if (isLost && this.args.sequence !== 1) {
       this.session = this.enter(this.sessions.draw());

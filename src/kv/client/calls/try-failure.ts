@@ -117,7 +117,7 @@ export function isFinal(status: KvStatus, isUncertain: boolean, failsWhenBusy: b
       return false;
     case KvStatus.KV_BUSY:
       return failsWhenBusy && !isUncertain;
-    // If one server refuses a write, another one may nevertheless have applied it before.
+    // These rejections end the call, unless an earlier attempt on another server may have applied the write.
     case KvStatus.KV_TOO_LARGE:
     case KvStatus.KV_NO_SPACE:
       return !isUncertain;

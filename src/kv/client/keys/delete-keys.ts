@@ -31,7 +31,8 @@ async function* deleteBatches(send: SendTransaction, batch: KvOp): AsyncGenerato
     }
   } catch (error) {
     if (!(error instanceof SplitTooLargeError)) throw error;
-    // The batch was split around the client's locks. Its limit applies to each part, so together they can exceed it.
+    // Delete the sub-ranges one by one. The range was split to spare this client's locks, and the key limit applies to
+    // each part, so together they were too large for one transaction.
     for (const { key, end } of error.parts) yield* deleteBatches(send, { ...batch, key, end });
   }
 }

@@ -33,7 +33,9 @@ export interface KvEntry<Value = Buffer> extends KvPair<Value> {
   readonly value: Value;
   /** The size of the value, in bytes. */
   readonly size: number;
-  /** True if the entry is a level and not a key. */
+  /**
+   * True if the entry is not a key but a level: a directory-like prefix that stands for all keys that begin with it.
+   */
   readonly isLevel: boolean;
   /**
    * True if the key belongs to a lock's holder or waiter. Servers before release 0.5.0 do not report this, so the client
@@ -186,7 +188,7 @@ async function withLongLeases(
     }));
     return { ...page, entries };
   } catch (error) {
-    // Release 0.3.0 rejects the flag.
+    // Release 0.3.0 cannot report lease times in seconds, so keep the page with the capped times.
     if (isInvalid(error)) return capped;
     throw error;
   }

@@ -3,7 +3,9 @@ import type { Delivery } from "../calls/delivery.ts";
 import type { Recipient } from "../calls/recipient.ts";
 import { type KvPair, ownPair } from "./results.ts";
 
-/** Turns the response to a get into its result. This is cheaper than a second async function for each call. */
+/**
+ * Converts a KV_GET response into the result of `KvClient.get`. It runs as a callback, which saves a promise per call.
+ */
 export class PairRecipient implements Recipient<KvGetArgs, KvGetRes, KvPair | undefined> {
   private readonly delivery: Delivery;
 

@@ -1,4 +1,4 @@
-// The global `Buffer` is a getter, which is slow enough to matter for each pair of a range.
+// `Buffer` is imported because the global is a getter, which is too slow to call for each pair of a range.
 import { Buffer } from "node:buffer";
 import { copyInto } from "../../../xdr/typed-array.ts";
 import type { KvHeader, KvServerStatus, KvPair as WirePair } from "../../gen/kv.ts";

@@ -340,7 +340,7 @@ export async function sendForResults(
 ): Promise<KvTxnOk> {
   const ok = await send(branches, limits);
   const { ops } = branches[ok.branch]!;
-  // A put has no result.
+  // Missing results do not matter if the branch has only puts, because a put returns nothing.
   const isPut = ({ kind }: KvOp): boolean =>
     kind === KvOpKind.KV_OP_PUT || kind === KvOpKind.KV_OP_PUT_KEEP_LEASE;
   if (ok.results.length === ops.length || ops.every(isPut)) return ok;
@@ -381,7 +381,7 @@ export function putOf(kind: KvOpKind, key: KvBytes, value: KvBytes, options: Bin
 export function deletionsOf(range: KvDeleteRangeOptions): KvOp[] {
   // A string is treated as a range without bounds, which is rejected below.
   const { start, end } = boundsOf(typeof range === "string" ? {} : DELETED_SPAN_OPTIONS.check(range));
-  // An unset variable in the caller's program must not empty the store.
+  // Reject a range without bounds, so that an unset variable in the caller's program cannot delete every key.
   if (start.length === 0 && end.length === 0)
     throw new ArgumentError(String.raw`deleteRange: name the keys; { start: "\0" } means all keys`);
   const op = opOf(

@@ -72,7 +72,7 @@ async function readHead(parts: HolderParts, queue: KvRangeOptions): Promise<Queu
   } catch (error) {
     if (!areTooOld(error)) throw error;
   }
-  // Release 0.2.0 has locks, but not KV_ENTRIES.
+  // Fall back to a range read for release 0.2.0, which has locks but not KV_ENTRIES.
   const { pairs, revision } = await parts.range({ ...queue, limit: 1 });
   const [pair] = pairs;
   if (pair === undefined) return { first: undefined, revision };

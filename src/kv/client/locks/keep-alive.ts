@@ -135,7 +135,10 @@ export class KeepAlive {
     if (!this.isClosed || this.leftMs <= 0) this.signal.throwIfAborted();
   }
 
-  /** Timers do not run during synchronous work, so every check of the state also reads the clock. */
+  /**
+   * Checks whether the lease or lock has expired by now. Timers do not run during synchronous work, so every check of
+   * the state also reads the clock.
+   */
   private checkClock(): void {
     if (!this.ended.signal.aborted && this.leftMs <= 0) this.lose(`it ${this.renewalProblem}`);
   }
@@ -165,7 +168,8 @@ export class KeepAlive {
       this.denial = undefined;
     } catch (error) {
       if (error instanceof KvDeniedError) this.denial = error;
-      // There may be time for another try; otherwise the loss is signalled soon.
+      // A failed renewal is not reported here. It is retried if time remains, and otherwise the expiry check signals
+      // the loss.
     } finally {
       this.isRenewing = false;
     }

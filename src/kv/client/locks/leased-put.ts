@@ -40,7 +40,7 @@ interface LeasedPut {
   readonly condition: number | "exists" | undefined;
 }
 
-/** No key ever has this revision. */
+/** A revision that no key ever has, for a condition that must fail. */
 const IMPOSSIBLE_REVISION = Number.MAX_SAFE_INTEGER;
 
 /** Performs a put whose options may require a transaction or a new lease. */
@@ -111,7 +111,7 @@ async function putWithoutReading(kv: Writer, put: LeasedPut, limits: KvCallOptio
   } catch (error) {
     if (!(error instanceof KvConditionsError)) throw error;
     if (condition === "exists") throw new KvConflictError(0);
-    // This always fails, with a KvConflictError that has the key's revision.
+    // Send a put whose condition can never hold, to get a KvConflictError that contains the key's current revision.
     return kv.put(key, "", { ...limits, ifRevision: IMPOSSIBLE_REVISION });
   }
 }

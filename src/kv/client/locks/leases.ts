@@ -93,7 +93,7 @@ export class KvLeases {
     endsWithKeys: boolean,
     delivery: Delivery = this.core.delivery(KV_LEASE_GRANT, {}),
   ): Promise<string> {
-    // A gateway to etcd ignores the first bit, and would list the lease under another name.
+    // Clear the id's top bit. An etcd gateway drops that bit, and would list the lease under a different id.
     lease[0]! &= 0x7f;
     const { result } = await delivery.carryOut(KV_LEASE_GRANT, { lease, ttlMs, endsWithKeys });
     if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);

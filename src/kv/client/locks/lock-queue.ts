@@ -66,14 +66,17 @@ function lockOutcome(result: KvLockRes["result"]): Placing | typeof REFUSED {
   return result.status === KvStatus.KV_CONFLICT ? "taken" : REFUSED;
 }
 
-/** Deletes a place. The call bypasses the `CallQueue`, because other clients are waiting for the lock. */
+/**
+ * Deletes an entry from a lock's queue. The call bypasses the `CallQueue`, because other clients are waiting for the
+ * lock.
+ */
 export function leaveQueue(core: ClientCore, place: Uint8Array): Promise<unknown> {
   const args = { session: NO_SESSION, sequence: 0, key: place, condition: conditionOf({}) };
   const delivery = core.controlDelivery(KV_DELETE, {}, { usesQueue: false });
   return writeInSession(core.sessions, delivery, KV_DELETE, args, deleteOutcome);
 }
 
-/** Repeats a call through an outage, until the wait ends. */
+/** Retries a call while no server responds, until the wait for the lock ends. */
 export function outlast<Result>(
   { outages, world }: ClientCore,
   wait: LockWait,
@@ -108,7 +111,7 @@ export async function waitForTurn(
       try {
         return await renewPlace(core, line.servers, { place, waitMs, ttlMs }, wait);
       } catch (error) {
-        // Whatever its timeout, a waiter tries for as long as the place may still exist.
+        // Retry through an outage, regardless of the call's timeout, until the queue entry's TTL has passed.
         if (!(error instanceof KvUnavailableError) || world.nowMs() - renewedMs > ttlMs) throw error;
         if (world.nowMs() >= endMs) throw taken(lockOf(place));
         await line.servers.pauses.wait(PAUSE_MS, signal);
@@ -133,7 +136,10 @@ export async function waitForTurn(
   }
 }
 
-/** Renews a place, and waits up to `waitMs` for it to be first. Returns undefined if it has expired. */
+/**
+ * Renews an entry in a lock's queue, and waits up to `waitMs` for it to get the lock. Returns undefined if it has
+ * expired.
+ */
 export async function renewPlace(
   core: ClientCore,
   servers: ServerList,
@@ -144,7 +150,8 @@ export async function renewPlace(
     timeoutMs: core.timeoutOf(options),
     tryTimeoutMs: renewalTryMs(ttlMs),
     waitMs,
-    // A server without a quorum is slow to respond, which looks like waiting for the lock.
+    // Exempt at most `waitMs` from the timeout. Otherwise, the slow responses of a server without a quorum would count
+    // as waiting for the lock.
     waitedLimitMs: waitMs,
     signal: options.signal,
     isWrite: false,

@@ -96,7 +96,7 @@ export class LockWaiter {
   private async queueUntilHeld(): Promise<KvLock> {
     const { core, request, wait } = this;
     for (;;) {
-      // A retry may get the response to the first request, so the TTL counts from here.
+      // Count the lock's TTL from before the first attempt, because a retry may return that attempt's result.
       const since = now(core.world);
       // Retries reuse one session. As a new write, a retry would queue behind its own entry if a response was lost.
       const session = new ReservedSession(core.sessions);

@@ -60,7 +60,8 @@ export class KvLock {
     const renewal = { place: ownPlace, waitMs: 0, ttlMs: held.validMs };
     this.alive = new KeepAlive(core, `the lock ${this.name}`, held, async (timeoutMs, signal) => {
       const ok = await renewPlace(core, core.connections.control, renewal, { timeoutMs, signal });
-      // A missing entry is no loss if this client has deleted it, and the response is still on its way.
+      // The lock's key is gone. Wait for this client's pending deletions: if one of them removed it, the lock was
+      // released and not lost.
       if (ok === undefined) await this.entry.deletions.idle();
       return ok?.validMs;
     });
@@ -159,7 +160,8 @@ export class KvLock {
     try {
       if (entry.isDeleted || (await leaveQueue(core, entry.place)) !== undefined) return;
       await entry.deletions.idle();
-      // After a slow release, the entry may have expired when the work had already finished.
+      // The lock's key was already gone. Blame another client only if the TTL has not run out, because the key may
+      // simply have expired during a slow release.
       this.wasDeleted = !entry.isDeleted && this.leftMs > 0;
     } finally {
       core.locks.remove(entry);

@@ -7,7 +7,7 @@ import type { SendTransaction } from "../keys/transaction.ts";
 import type { EntryOutcome, OwnEntry } from "./own-entry.ts";
 import { deletesLocks, overlaps, SplitTransaction, skipping, sparing } from "./split-deletions.ts";
 
-/** Every ticket is a revision, and so is less than this number. */
+/** An upper bound for fencing tokens (tickets), which have at most 53 bits. */
 const TICKET_END = 2 ** 53;
 
 /** A transaction is too large after its range deletions were split. Its `parts` may still fit one by one. */
@@ -87,7 +87,8 @@ export class OwnLocks {
     try {
       return await sendSplit(new SplitTransaction(branches, (op) => sparing(op, queues)), send);
     } catch (error) {
-      // If an attempt may have been applied, `send` reports that instead of KV_INVALID.
+      // An old server rejects KV_SPARE_LOCKS with KV_INVALID, so resend with ranges that omit the locks' keys. That is
+      // safe, because `send` throws a different error if an attempt may have been applied.
       if (!isInvalid(error)) throw error;
       const gaps = places.map(entriesFrom);
       return sendSplit(new SplitTransaction(branches, (op) => skipping(op, gaps)), send);

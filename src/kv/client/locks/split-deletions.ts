@@ -3,7 +3,10 @@ import { KV_SPARE_LOCKS, type KvBranch, type KvOp, KvOpKind, type KvTxnOk } from
 import type { KeySpan } from "../../protocol/arguments.ts";
 import { sparesLocks } from "../../protocol/transaction.ts";
 
-/** The most queues that get an operation of their own. By default, etcd accepts 128 operations in a transaction. */
+/**
+ * The most lock queues that a range deletion handles with separate operations. By default, etcd accepts 128 operations
+ * in a transaction.
+ */
 const QUEUES_MAX = 16;
 const SPARE_LOCKS = Uint8Array.of(KV_SPARE_LOCKS);
 

@@ -57,7 +57,8 @@ export class WatchLines {
 
   take(): WatchLine {
     const line = [...this.lines].find(hasRoom) ?? this.open();
-    // Additional lines keep their random server, which spreads the load.
+    // Choose the server list whose preferred server this connection should try first. By default, additional
+    // connections keep their random server, which spreads the load.
     const leading = this.leading?.() ?? (this.lines.size === 1 ? this.lastUsed : undefined);
     if (line.watches === 0 && leading !== undefined) line.servers.preferSameAs(leading);
     line.watches += 1;

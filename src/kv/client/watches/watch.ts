@@ -146,7 +146,7 @@ export class Watch {
     const line = this.parts.lines.take();
     try {
       for (;;) {
-        // `yield*` would cost extra microtasks for each batch.
+        // The batches are yielded in a loop, because `yield*` would cost extra microtasks for each batch.
         for (const batch of this.advance(await this.read(line))) yield batch;
       }
     } catch (error) {
@@ -207,7 +207,8 @@ export class Watch {
     const last = pairs.at(-1);
     this.from = revision + 1;
     const start = more && last !== undefined ? keyAfter(last.key) : undefined;
-    // After the greatest possible key, `start` is empty.
+    // The initial state is complete if no page follows. An empty `start` means that the greatest possible key was
+    // reached.
     this.state = start?.length ? { start, revision, count: count + pairs.length } : undefined;
     if (changes.length > 0) yield { kind: "state", revision, changes, position: changes.at(-1)!.position };
     if (this.state === undefined) yield this.batch("ready", revision);

@@ -102,7 +102,7 @@ function withoutLeader(
   const active = seatedAmong(voters, members);
   const needed = Math.floor(voters.length / 2) + 1;
   if (active.length >= needed) {
-    // The hung disk is the cause, and its alarm is reported separately.
+    // Do not report the missing leader if a hung disk explains it. That alarm is reported separately.
     if (active.some(({ status }) => status.alarms & KV_ALARM_DISK_HUNG)) return [];
     const text = "no server leads, though enough of them run";
     return [

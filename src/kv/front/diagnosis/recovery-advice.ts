@@ -4,7 +4,10 @@ import { byNewestLog } from "./cluster-view.ts";
 const STEPS =
   'Run "kv_server --data-dir=DIRECTORY --salvage=FILE" there, stop all servers, and start each with an empty data directory and --restore=FILE (see docs/backup.md)';
 
-/** A minority can never prove that it has every write: the lost servers were a quorum, or may have become one. */
+/**
+ * The warning that ends the recovery advice. A minority can never prove that it has every write: the lost servers were
+ * a quorum, or may have become one.
+ */
 const WARNING =
   "The survivors may lack acknowledged writes that only the lost servers had, so first check whether a stopped server (kv_server --inspect) or a backup (kv_client snapshot status --log-position) has a newer log";
 

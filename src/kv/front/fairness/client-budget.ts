@@ -10,11 +10,14 @@ import { WINDOW_BYTES, type WindowUser } from "./work-window.ts";
 /** The offsets of two fields in a call message (RFC 5531 §9). */
 const PROGRAM_AT = 12;
 const PROCEDURE_AT = 20;
-/** Only small calls are urgent, so that urgent work stays cheap. */
+/** The size limit for a call that may bypass the CPU budget, so that such calls stay cheap. */
 const URGENT_BYTES_MAX = 1024;
-/** A new connection starts carefully, because the size of its results is not known yet. */
+/** The result size assumed for a new connection, until real results are seen. It is deliberately high. */
 const FIRST_RESULT_BYTES = 128 << 10;
-/** The expected size follows a larger result at once, and shrinks by this factor with each smaller one. */
+/**
+ * The factor by which a connection's estimated result size shrinks after each smaller result. A larger result raises it
+ * at once.
+ */
 const RESULT_DECAY = 7 / 8;
 
 /** Whether a message is a small call that renews leases or a lock, and does not wait. */
@@ -43,7 +46,7 @@ export interface SharedBudgets {
 /** The CPU time and memory that one connection uses. */
 export class ClientBudget implements ConnectionBudget, WindowUser {
   engineBytes = 0;
-  /** The renewals in flight that skipped the queue for the window. */
+  /** The number of lease renewals in flight that skipped the `WorkWindow`'s queue. */
   overtakingCalls = 0;
   /** The cost of the calls in flight, apart from long polls. */
   readonly active: MemoryAccount = { bytes: 0 };
@@ -75,7 +78,10 @@ export class ClientBudget implements ConnectionBudget, WindowUser {
     this.shared.turns.endSteps();
   }
 
-  /** Long polls do not count here, because the calls behind them would wait for up to a minute. */
+  /**
+   * Whether the connection has memory left for another call. Long polls do not count here, because the calls behind
+   * them would wait for up to a minute.
+   */
   hasMemory(): boolean {
     const isOutOfMemory = this.active.bytes >= WINDOW_BYTES;
     if (isOutOfMemory && !this.isOutOfMemory) this.report("memory");
@@ -91,7 +97,7 @@ export class ClientBudget implements ConnectionBudget, WindowUser {
     return isRenewal(call) && this.shared.turns.takeUrgentStep();
   }
 
-  /** Runs work of this connection as a step, ahead of the calls that have not started yet. */
+  /** Runs synchronous work within this connection's share of CPU time, ahead of its calls that have not started yet. */
   run<Result>(work: () => Result): Promise<Result> {
     return this.share.run(work);
   }
@@ -103,7 +109,7 @@ export class ClientBudget implements ConnectionBudget, WindowUser {
   }
 }
 
-/** The port is left out of the name, so that all connections of a client count together. */
+/** Names a client for throttling reports. The port number is left out, so that all its connections count together. */
 export function clientName(peer: string, user: string | undefined): string {
   const host = peer.replace(/:\d+$/, "");
   return user === undefined ? host : `user ${JSON.stringify(user)} at ${host}`;

@@ -89,7 +89,7 @@ export class Fairness {
       const holdsData = procedure.holdsData?.(args, isEager) ?? false;
       const call = new Reservation(this.window, client, { pool, account, bytes, holdsData });
       context.reservation = call;
-      // A long poll that only reads causes no work while it waits, so it stays out of the window.
+      // A read-only long poll causes no work while it waits, so it does not count towards the engine's work limit.
       if (isPoll && !isWrite) return handler(args, context);
       if (priority === "ping") return handler(args, context);
       if (this.window.admits(client, bytes)) {
@@ -105,7 +105,7 @@ export class Fairness {
     };
   }
 
-  /** Resolves with false if the call has waited too long. */
+  /** Waits until the engine has capacity for the call. Resolves with false on a timeout. */
   private waitForWindow(client: ClientBudget, call: Reservation): Promise<boolean> {
     const { clock, queueTimeoutMs } = this.options;
     client.report("queue");

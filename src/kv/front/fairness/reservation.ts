@@ -41,7 +41,8 @@ export class Reservation implements CallReservation {
     this.isInWindow = true;
     this.window.enter(client, this.bytes);
     if (!this.claim.holdsData) return;
-    // Only this connection is charged, so a client that stops reading its results cannot fill the window.
+    // Charge the expected result to this connection only, so that a client that stops reading cannot use up the
+    // engine's shared capacity.
     this.expectedResultBytes = client.expectedResultBytes;
     client.engineBytes += this.expectedResultBytes;
   }

@@ -4,7 +4,7 @@ import type { ThrottleReason } from "../monitor/meters.ts";
 const INTERVAL_MS = 60_000;
 /** A client is logged after this many delays within an interval, because a short burst is normal. */
 const DELAYS_BEFORE_LOGGING = 200;
-/** Bounds the log's rate, and the memory for counting. */
+/** The most throttled clients that are logged per interval. */
 const LINES_PER_INTERVAL = 5;
 const CLIENTS_MAX = 10_000;
 

@@ -4,7 +4,10 @@ import type { Clock } from "../../platform/ports.ts";
 export const TURN_MS = 10;
 /** The time that one client may use in one turn of the event loop. */
 export const SLICE_MS = 2;
-/** Throttled clients resume only in this first part of a turn. The rest is kept for newly arriving work. */
+/**
+ * Throttled clients resume only until this much of an event loop turn is used. The rest is kept for newly arriving
+ * work.
+ */
 const RESUME_MS = TURN_MS / 2;
 /** The number of steps in one turn that may run regardless of the budget. */
 const URGENT_STEPS = 128;
@@ -24,7 +27,7 @@ export class TurnBudget {
   private isTurnOpen = false;
   private usedMs = 0;
   private urgentSteps = 0;
-  /** The share whose step is running, and when that step began. */
+  /** The budget of the client whose work is being timed, and when that work began. */
   private running: TurnShare | undefined;
   private runningSinceMs = 0;
 

@@ -48,7 +48,8 @@ export class WorkWindow {
       this.sharedUntilMs = this.clock.nowMs() + ALONE_AFTER_MS;
     this.lastCaller = connection;
     if (this.queue.has(connection)) return false;
-    // Room that has just become free goes to the queued calls first.
+    // Beyond its connection's guaranteed allowance, a new call may not take capacity that queued calls are about to
+    // get.
     return isGuaranteed(connection, bytes) || (!this.isStartScheduled && this.hasRoomFor(connection));
   }
 
@@ -66,7 +67,7 @@ export class WorkWindow {
   /** Schedules the start of queued calls. Call it whenever capacity has become free. */
   scheduleStart(): void {
     if (this.queue.isEmpty || this.isStartScheduled) return;
-    // At most one window of queued calls starts in each turn, even if they complete at once.
+    // Start queued calls only once per event loop turn, so that calls that complete immediately cannot monopolize it.
     this.isStartScheduled = true;
     this.clock.endOfTurn(() => this.startQueued());
   }

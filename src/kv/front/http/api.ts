@@ -116,7 +116,8 @@ export class HttpApi implements HttpService {
       if (idempotencyKey === undefined || request.isSafe || route.isRepeatable) return await answer();
       return await answerOnce(idempotencyKey, caller, callers.port, answer);
     } catch (error) {
-      // The store reports its own refusals, which arrive here as a KvError.
+      // Count only the HTTP layer's own BUSY rejections. The store has already counted its own, which arrive as a
+      // KvError.
       if (error instanceof Problem && error.code === "BUSY") callers.reportRefusal(connection);
       throw error;
     } finally {
@@ -145,7 +146,7 @@ export class HttpApi implements HttpService {
     waits.add(wait);
     // A client that exits closes all its connections at once, so the cleanup needs a share of CPU time too.
     const onClose = (): void => void compute(leave);
-    // A client that has exited looks the same as a client that has closed only its sending side.
+    // End the wait on a half-close too, because it cannot be distinguished from a client that has exited.
     socket.on("end", onClose).on("close", onClose);
     if (socket.destroyed || socket.readableEnded) leave();
     request.onEnd(() => {

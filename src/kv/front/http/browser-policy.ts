@@ -49,7 +49,10 @@ export class BrowserPolicy {
     };
   }
 
-  /** A page can point its own name at this server's address (DNS rebinding). Only the Host header reveals that. */
+  /**
+   * Rejects a request for a host name that is not this server's. A page can point its own name at this server's address
+   * (DNS rebinding). Only the Host header reveals that.
+   */
   private checkHost(host: string): void {
     if (host === "" || LOCALHOST_OR_ADDRESS.test(host)) return;
     if (this.options.names.includes(host.replace(/\.?(:\d+)?$/, "").toLowerCase())) return;
@@ -68,7 +71,8 @@ export class BrowserPolicy {
     if (origin !== undefined) {
       this.requireOwnPage("Origin", origin, host);
     } else if (site === undefined && BROWSER_ENGINE.test(agent)) {
-      // Over plain HTTP, a browser's GET has neither header. A page can hide its Referer, but cannot forge it.
+      // Fall back to Referer, because over plain HTTP a browser's GET has neither Origin nor Sec-Fetch-Site. A page can
+      // hide its Referer, but cannot forge it.
       if (referer === undefined) throw unknownPage();
       this.requireOwnPage("Referer", referer, host);
     }

@@ -15,7 +15,7 @@ import type { Store } from "./store.ts";
  */
 export type Lane = "keys" | "renewals" | "watches" | "transactions" | "listings";
 
-/** Results wait in memory until they are encoded, so lanes with large results run only this many requests at a time. */
+/** The concurrency limits for the request classes with large results, which wait in memory until they are encoded. */
 const CONCURRENCY: Partial<Record<Lane, number>> = { transactions: 256, listings: 32 };
 
 /** The requests of one lane, address and certificate. They share a client, and so its sessions and batches. */
@@ -58,7 +58,8 @@ export class Callers {
 
   /** Returns the caller for an open connection. It stays open for the connection's later requests. */
   of(connection: HttpConnection, lane: Lane): Caller {
-    // A client is bound to its cluster, whose id changes if etcd is restored under a gateway.
+    // Reuse the cached client only if etcd's cluster id is unchanged. A client is bound to that id, and a restore can
+    // change it.
     const { etcdCluster } = this.port;
     const lanes = this.byConnection.get(connection) ?? new Map<Lane, Caller>();
     const previous = lanes.get(lane);

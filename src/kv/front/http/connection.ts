@@ -28,7 +28,7 @@ export class HttpConnection {
   readonly keep: () => (() => void) | undefined;
 
   constructor(socket: Socket, keep: (peer: string, caller: string) => (() => void) | undefined) {
-    // Each pipelined request listens for the end of the connection.
+    // Lift the limit on listeners, because each pipelined request listens for the end of the connection.
     this.socket = socket.setMaxListeners(0);
     this.address = socket.remoteAddress ?? "unknown";
     this.peer = peerOf(socket);

@@ -21,7 +21,10 @@ export function idempotencyKeyOf(headers: IncomingHttpHeaders): string | undefin
   return key;
 }
 
-/** Answers a request with the ids that its earlier attempts used, and otherwise with secret ids if possible (ADR 42). */
+/**
+ * Runs a request with an Idempotency-Key at most once. It reuses the session and lease ids of earlier attempts, and
+ * otherwise derives them from the cluster's secret if there is one (ADR 42).
+ */
 export async function answerOnce(
   key: string,
   { kv, user }: Pick<Caller, "kv" | "user">,
@@ -31,7 +34,7 @@ export async function answerOnce(
   // Include the user, so that two users who choose the same key do not collide.
   const seed = JSON.stringify([user, key]);
   const withPublicIds = new Idempotency(kv, seed, undefined);
-  // A caller without a name can write only if the cluster has no permissions.
+  // An anonymous caller needs no secret session id, because it can write only if the cluster has no permissions.
   if (user === "") return answer(withPublicIds);
   const outcome = await secrets.secretFor(withPublicIds.sessionId);
   if (outcome.kind === "unavailable") throw new Problem("UNAVAILABLE", outcome.message);
@@ -40,7 +43,8 @@ export async function answerOnce(
     try {
       return await answer(withPublicIds);
     } catch (error) {
-      // After a 422, the session holds a different write. Any user can have put it there, so it must not count.
+      // A 422 means that the guessable session holds a different write. Any user could have put it there, so continue
+      // with the secret session.
       if (problemOf(error)?.status !== 422) throw error;
     }
   }
@@ -83,7 +87,8 @@ export class Idempotency {
 
   /** Binds the key to a request whose own call has no session. Fails if the key was used for another request. */
   async claim(description: string): Promise<void> {
-    // The second branch never runs. It only makes the session's checksum depend on the description.
+    // Embed the request's description in a check of a branch that never runs, so that the session's checksum depends on
+    // it.
     const check = {
       ...EMPTY_RANGE,
       field: KvField.KV_SPAN_COUNT,

@@ -3,7 +3,7 @@ import { invalid, type Problem } from "./problem.ts";
 
 /** The limit on JSON nesting. A valid body has three levels. */
 const DEPTH_MAX = 16;
-/** The largest valid transaction has about 10,000 items. */
+/** The limit on the items in a JSON body. The largest valid transaction has about 10,000 items. */
 const ITEMS_MAX = 20_000;
 
 const [QUOTE, BACKSLASH, COLON, COMMA, OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] =
@@ -20,7 +20,8 @@ export function exceededJsonLimit(utf8: Buffer): Problem | undefined {
   for (let at = 0; at < utf8.length; at++) {
     const code = utf8[at];
     if (code === QUOTE) {
-      // A field has at most two strings. More is a syntax error, at which the parser stops.
+      // Stop scanning if there are more than two strings per item. That is a syntax error, at which `JSON.parse` stops
+      // too.
       strings += 1;
       if (strings > 2 * items + 1) return undefined;
       at = closingQuote(utf8, at);

@@ -48,7 +48,8 @@ export async function withOwnLease(
   const id = newLeaseId(request, ttlMs, true);
   const fact = `put with ${id}`;
   if (await idempotency?.isMarked(fact)) {
-    // The put comes first, so that a different request with this Idempotency-Key renews nothing.
+    // This is a retry. Repeat the put before renewing the lease, so that a different request with the same
+    // Idempotency-Key fails without renewing it.
     const repeated = await put(id);
     await kv.leases.renew(id, { timeoutMs });
     return repeated;
@@ -88,7 +89,7 @@ async function grantAndPut(
 
 function newLeaseId({ kv, idempotency }: ApiRequest, ttlMs: number, endsWithKeys: boolean): string {
   const id = idempotency?.leaseId(ttlMs, endsWithKeys) ?? kv.randomLeaseId();
-  // `KvLeases.create` clears this bit, and the id must be known before that call.
+  // Clear the id's top bit now, as `KvLeases.create` will, because the final id is needed before that call.
   id[0]! &= 0x7f;
   return id.toString("hex");
 }

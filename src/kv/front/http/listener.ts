@@ -12,9 +12,9 @@ const SITE_OPTIONS: ServerOptions = {
   requestTimeout: REQUEST_TIMEOUT_MS,
   headersTimeout: REQUEST_TIMEOUT_MS,
   connectionsCheckingInterval: REQUEST_TIMEOUT_MS,
-  // Longer than the idle timeouts of nginx (60 s) and Go (90 s), so they never reuse a connection that is closing.
+  // The idle timeout exceeds those of nginx (60 s) and Go (90 s), so they never reuse a connection that is closing.
   keepAliveTimeout: 120_000,
-  // Node.js would reject the request without an explanation.
+  // Disable Node's check for a missing Host header, which rejects the request without an explanation.
   requireHostHeader: false,
 };
 /** The API needs higher limits, because its requests have bodies and its URLs contain keys. */
@@ -56,7 +56,7 @@ export function parserProblem({ code, message }: NodeJS.ErrnoException): Problem
   }
 }
 
-/** Clients without a certificate may connect too, since liveness probes rarely have one. */
+/** Creates the HTTPS server. Clients without a certificate may connect too, since liveness probes rarely have one. */
 function secureServer(limits: ServerOptions, certificates: IdentitySource, report: Report): SecureServer {
   let served = certificates.read();
   const asking = { requestCert: true, rejectUnauthorized: false, handshakeTimeout: REQUEST_TIMEOUT_MS };

@@ -75,7 +75,7 @@ async function take(request: ApiRequest): Promise<Reply> {
     );
   });
   if (entry === "taken") throw taken(request);
-  // With a timeout of its own, a wait that fails does not end the caller's other waits.
+  // Give the wait an explicit timeout, so that its failure does not end the caller's other long polls.
   const wait = { ttlMs, signal, timeoutMs, endMs: startMs + waitMs };
   const held = entry === "lost" ? undefined : await holdOrLeave(request, entry, wait);
   if (held === undefined) throw (await idempotency?.isMarked(TIMED_OUT)) ? taken(request) : lost();
@@ -126,7 +126,7 @@ async function leaveUnlessFirst(kv: Store, place: Uint8Array): Promise<boolean> 
 }
 
 function taken({ idempotency }: ApiRequest): Problem {
-  // A retry with the same Idempotency-Key would only get this response again.
+  // Omit Retry-After if the request has an Idempotency-Key, because a retry with that key would get the same response.
   const headers = idempotency === undefined ? { "retry-after": "1" } : {};
   return new Problem("CONFLICT", "somebody else holds the lock", { headers });
 }

@@ -8,7 +8,7 @@ const POOL_BYTES = 128 << 20;
 const FREE_BYTES = 16 << 10;
 /** The read limit per request and turn of the event loop. Node.js would otherwise read up to 2 MiB per connection. */
 const BYTES_PER_TURN = 32 << 10;
-/** Reading a rejected body is useless work, so it gets a lower rate: about 10 MB per second. */
+/** The pause between reads of a rejected request body. It limits this useless work to about 10 MB per second. */
 const REJECTED_PAUSE_MS = 5;
 const NO_BODY = Buffer.alloc(0);
 

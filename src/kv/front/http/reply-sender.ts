@@ -59,7 +59,8 @@ export class ReplySender {
       cancel = realClock.after(KEEP_ALIVE_MS, keepAlive);
     };
     let cancel = realClock.after(KEEP_ALIVE_MS, keepAlive);
-    // A separate function, so that an idle stream does not keep its last events in memory.
+    // Sends the next events. It is a function of its own so that they can be garbage-collected while the stream is
+    // idle.
     const sendNext = async (): Promise<boolean> => {
       const bytes = await events();
       if (bytes === undefined || !this.reserve(connection, bytes.length)) return false;

@@ -1,7 +1,7 @@
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
 import type { HttpConnection } from "./connection.ts";
 
-/** A target can also be a whole URL (RFC 9112 §3.2.2). */
+/** Matches the scheme and host of a request target that is an absolute URL (RFC 9112 §3.2.2). */
 const SCHEME_AND_HOST = /^https?:\/\/[^/?]*/i;
 
 /** A request for any path, from its headers until its response has been sent. */

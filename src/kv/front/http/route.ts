@@ -10,7 +10,7 @@ import type { Store } from "./store.ts";
 export interface ApiRequest {
   /** A client of the store that acts with the identity of the request's sender. */
   readonly kv: Store;
-  /** Undefined if the request has no Idempotency-Key. */
+  /** The state for deduplicating retries, or undefined if the request has no Idempotency-Key. */
   readonly idempotency: Idempotency | undefined;
   /** The key or name in the path, or in the parameter `key`. */
   readonly name: Buffer;

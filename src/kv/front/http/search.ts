@@ -29,7 +29,7 @@ const DURATION_MAX_MS = 200;
 async function search({ kv, query, compute }: ApiRequest): Promise<Reply> {
   const scan = new NameScan(query);
   const { unrestricted, rights } = await kv.access.whoami();
-  // This only selects the ranges to list. The store still checks the permissions for each listing.
+  // Search only the key ranges that the caller may read. The store still checks the permissions for each listing.
   const spans = unrestricted
     ? [scan.span]
     : await compute(() => new Allowance(rights).readableParts(scan.span));
@@ -117,7 +117,8 @@ class NameScan {
 /** Text matches in any letter case. Other bytes must match exactly. */
 function nameMatcher(part: Buffer): (name: Buffer) => boolean {
   if (!isUtf8(part)) return (name) => name.includes(part);
-  // Unlike lower case, upper case does not depend on a letter's position in its word.
+  // Compare in upper case, because a letter's lower case can depend on its position in the word, as with the Greek
+  // sigma.
   const text = part.toString().toUpperCase();
   return (name) => name.toString().toUpperCase().includes(text);
 }

@@ -29,7 +29,7 @@ export interface HttpService {
   send(request: HttpRequest, reply: Reply): Promise<void> | undefined;
 }
 
-/** The site has the monitor, which knows whether a certificate is still valid. */
+/** The service for paths outside the API. Its `lapseOf` reports whether a client certificate has become invalid. */
 export type HttpSite = HttpService & Pick<Monitor, "lapseOf">;
 
 /** A request with a verified certificate that was denied before it reached the store. */
@@ -163,7 +163,7 @@ export class HttpServer {
     const cors = isForApi ? this.policy.corsHeaders(headers) : undefined;
     if (cors !== undefined) {
       for (const [name, value] of Object.entries(cors)) request.response.setHeader(name, value);
-      // A preflight request carries no credentials.
+      // Respond to a CORS preflight before the certificate check, because it carries no credentials.
       if (request.method === "OPTIONS") return preflightReply(headers);
     }
     if (isForApi || !PROBE_PATHS.includes(request.path)) requireTrusted(connection.tls, this.site);
@@ -184,7 +184,8 @@ export class HttpServer {
   private closeBroken(error: Error, socket: Socket): void {
     const problem = parserProblem(error);
     const [oldest] = this.connections.get(socket)?.unsent ?? [];
-    // The client would take the rejection as the response to its oldest request, which may have been applied.
+    // Send no error response while an earlier request is unanswered. The client would take it as the response to that
+    // request, which may have been applied.
     const isMisleading = oldest !== undefined && (oldest.req.complete || oldest.headersSent);
     if (problem !== undefined && socket.writable && !isMisleading) socket.write(closingResponse(problem));
     socket.destroy();

@@ -41,7 +41,7 @@ export class Site implements HttpSite {
   static async open(options: HttpOptions, clock: Clock): Promise<Site> {
     const site = new Site(clock);
     site.http = await HttpServer.listen(options, site);
-    // The first call loads the formatter, so make it before a request has to wait for that.
+    // Format an empty list of metrics now, so that the first scrape does not wait for `prom-client` to load.
     expose([], false).catch(() => {});
     return site;
   }
@@ -93,7 +93,7 @@ export class Site implements HttpSite {
       throw new Problem("INVALID", detail, { status: 405, headers: { allow: "GET, HEAD" } });
     }
     if (isForApi) return plain(404, NO_API);
-    // Any answer shows that the server is alive. A restart would not fix any other problem.
+    // The liveness probe always succeeds, because a restart helps only a server that does not respond at all.
     if (path === "/livez") return plain(200, "ok");
     if (path === "/readyz") return this.readiness();
     if (path === "/metrics") return this.metrics(accept.includes(OPEN_METRICS));

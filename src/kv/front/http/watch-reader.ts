@@ -29,7 +29,7 @@ export class WatchReader<Encoded extends object> {
   private readonly compute: ApiRequest["compute"];
   private readonly encode: Encode<Encoded>;
 
-  /** The watch ends with the request. */
+  /** Starts a watch that lasts until the HTTP request ends. */
   constructor(
     request: Pick<ApiRequest, "beginWait" | "compute" | "watchPages"> & { readonly kv: WatchStore },
     options: KvWatchOptions,

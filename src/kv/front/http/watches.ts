@@ -41,7 +41,7 @@ async function firstPage<Encoded extends object>(
   timeoutMs: number,
 ): Promise<Encoded> {
   const first = reader.next();
-  // If the watch is established, the delay comes only from queueing for CPU time or memory.
+  // Time out only if the watch is not established. An established watch is merely queued for CPU time or memory.
   if ((await orTimeout(realClock, timeoutMs, first)) === undefined && !reader.isEstablished)
     throw new Problem("UNAVAILABLE", "this server cannot serve watches at the moment; try another server");
   return first;
@@ -101,9 +101,13 @@ async function stream(request: ApiRequest): Promise<Reply> {
   return { events: async () => (hasEnded ? undefined : (unsent.pop() ?? reader.next().catch(lastEvent))) };
 }
 
-/** An `EventSource` gives up after any status but 200, so a temporary problem is sent as a stream that ends. */
+/**
+ * Builds a reply that makes a browser reconnect its event stream. An `EventSource` gives up after any status but 200,
+ * so a temporary problem is sent as a stream that ends.
+ */
 export function reconnectReply(headers: IncomingHttpHeaders, problem: Problem): Reply {
-  // By the HTML standard, an event without an id at the start of a stream clears the client's position.
+  // Echo the client's Last-Event-ID. By the HTML standard, an event without an id at the start of a stream clears the
+  // client's position.
   const position = headers["last-event-id"];
   const id = position === undefined ? "" : `id: ${position}\n`;
   return {

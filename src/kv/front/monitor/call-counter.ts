@@ -30,7 +30,10 @@ export class CallCounter implements CallObserver, TurnEnder {
   private readonly turns: TurnClock;
   private readonly onSlow: SlowListener;
   private readonly isTimed: boolean;
-  /** Calls that ended in this turn, grouped by start time: calls that start together usually end together. */
+  /**
+   * The start time and number of the calls that ended in this event loop turn. Calls that start together are timed as a
+   * group.
+   */
   private beganMs = 0;
   private ending = 0;
   private earlier: { readonly beganMs: number; readonly count: number }[] = [];

@@ -58,7 +58,7 @@ function growthOf(before: Metrics, after: Metrics): Metrics {
   if (started(before) !== started(after)) return after;
   return after.map(({ name, labels, value }, at) => {
     const isSame = (other: KvMetric | undefined): boolean => other?.labels === labels && other.name === name;
-    // Metrics keep their positions, unless a new one has appeared.
+    // Try the same index in the earlier poll first, because the order changes only when a new metric appears.
     const earlier = isSame(before[at]) ? before[at] : before.find(isSame);
     return { name, labels, value: value - (earlier?.value ?? 0) };
   });

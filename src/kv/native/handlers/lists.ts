@@ -93,7 +93,7 @@ function searched<Ok>(
       },
     );
   const { what, revision } = args;
-  // At the current revision, listing keys costs in proportion to the answer, unless keys are left out.
+  // Run a plain listing of the current revision in one step, because its cost is proportional to the response.
   if (
     revision === 0 &&
     !args.withoutLocks &&

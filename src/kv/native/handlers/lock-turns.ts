@@ -52,7 +52,8 @@ export function waitForTurn(
     // The wait timed out, so the lock has not changed. Checking it again would cost a write.
     if (waitedMs >= patienceMs * TIMED_OUT_FRACTION) return before;
     if (machine.access.version === version && isFirst(machine, place)) {
-      // The client measures `validMs` from the start of its call, so the value in the first response still applies.
+      // The caller now holds the lock. Reuse `validMs` from the result before the wait, because the client counts it
+      // from the start of its call.
       const { revision } = machine.store;
       const ok = { ...before.result.ok, held: true, behind: new Uint8Array(0), revision };
       return { header: { ...before.header, revision }, result: { ...before.result, ok } };

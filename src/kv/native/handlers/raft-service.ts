@@ -80,7 +80,8 @@ export function raftHandlers(parts: RaftServiceParts): RaftHandlers {
      */
     hello: ({ self, cluster }) => {
       membership.hear(cluster);
-      // A new server relies on the member list in this response, which is the last one known to be committed.
+      // Respond at once to a server that has a cluster or is in the member list. Any other server will rely on the
+      // returned list, so confirm it with a quorum first.
       const isKnown = cluster.id !== 0 || memberOf(membership.cluster, self.server)?.address === self.address;
       if (isKnown) return membership.hello(self);
       return reads.pass().then((isCurrent) => {

@@ -13,7 +13,10 @@ export interface MemberSecretsParts {
   readonly random: Pick<Random, "bytes">;
 }
 
-/** For this long after the secret's creation, a request may be the retry of an attempt with public ids. */
+/**
+ * For this long after the cluster's secret is created, an HTTP request may be a retry whose first attempt derived its
+ * session id without the secret.
+ */
 const TRANSITION_MS = 2 * KV_SESSION_MIN_MS;
 
 const UNAVAILABLE: SecretOutcome = { kind: "unavailable", message: statusText(KvStatus.KV_UNAVAILABLE) };
@@ -30,7 +33,8 @@ export class MemberSecrets implements SecretSource {
     const { kv, machine, reads, random } = this.parts;
     if (machine.secret.value !== undefined) return this.storedSecretFor(publicSession);
     const { result } = await callHandler(kv, "createSecret", { secret: random.bytes(KV_SECRET_SIZE) });
-    // KV_INVALID means that a member may be too old. A full cluster must still serve the requests that free space.
+    // Two refusals let the request continue without a secret: KV_INVALID, as a member may be too old to store one, and
+    // KV_NO_SPACE, as a full cluster must still serve requests that free space.
     const isDecided = [KvStatus.KV_OK, KvStatus.KV_INVALID, KvStatus.KV_NO_SPACE].some(
       (status) => status === result.status,
     );
@@ -44,7 +48,8 @@ export class MemberSecrets implements SecretSource {
     const { bytes: secret, createdMs } = machine.secret.value;
     if (machine.logTimeMs - createdMs > TRANSITION_MS)
       return { kind: "found", secret, isPublicSessionUsed: false };
-    // An empty transaction occupies the session. A mere read would miss an attempt that is still on its way to the log.
+    // Write an empty transaction in the session whose id was derived without the secret, so that no other attempt can
+    // use it. A read would miss an attempt that is still on its way to the log.
     const { result } = await callHandler(kv, "txn", {
       session: publicSession,
       sequence: 1,

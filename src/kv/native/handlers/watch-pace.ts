@@ -8,9 +8,9 @@ const ANSWERS_PER_TURN = 10;
 const PAUSE_FACTOR = 9;
 
 /**
- * Clients that watch busy keys call again as soon as they get an answer. Many such clients would starve all
- * other work, so watchers get only a share of the time. The busier the server, the more changes each answer
- * holds.
+ * Limits the rate of watch responses. Clients that watch busy keys call again as soon as they get an answer. Many such
+ * clients would starve all other work, so watchers get only a share of the time. The busier the server, the more
+ * changes each answer holds.
  */
 export class WatchPace {
   private readonly clock: Clock;
@@ -25,7 +25,7 @@ export class WatchPace {
 
   /** Resolves when a watch response may be sent, which is usually at once. Waiting callers are served round-robin. */
   turn(caller: string): Promise<void> {
-    // The audit log looks up the keys of writes, and must keep up with them.
+    // The server's own watches are not throttled. The audit log uses them to find the keys of writes, and must keep up.
     if (caller === THIS_SERVER) return Promise.resolve();
     return new Promise((resolve) => {
       this.waiting.add(caller, resolve);

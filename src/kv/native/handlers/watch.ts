@@ -189,7 +189,7 @@ function obstacleTo({ oldestRevision, isBetweenHistories }: MvccStore, from: num
   return oldestRevision > 0 && from <= oldestRevision ? compacted(oldestRevision) : undefined;
 }
 
-/** An answer that many watchers share is encoded only once. */
+/** Caches encoded watch results, so that a result that many watchers share is encoded only once. */
 const encoded = new WeakMap<Found, Uint8Array>();
 
 function encodedOnce(parts: WatchAnswerParts, flags: number, found: Found): Uint8Array {

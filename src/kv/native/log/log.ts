@@ -26,7 +26,10 @@ import { SPARE_NAME, SpareSegment } from "./spare-segment.ts";
 import type { TermRuns } from "./term-runs.ts";
 
 const DEFAULT_SEGMENT_BYTES = 16 << 20;
-/** The entry cache holds twice what may be in flight to a follower. More would only burden the garbage collector. */
+/**
+ * The default size of the entry cache: twice what may be in flight to a follower. More would only burden the garbage
+ * collector.
+ */
 const DEFAULT_TAIL_LIMIT_BYTES = 16 << 20;
 /** On a full disk, `hasRoomFor` reserves 1/64 of a segment for votes and other small records. */
 const RESERVE_PART = 64;
@@ -382,7 +385,8 @@ export class Log {
 
   private fail(error: unknown): void {
     if (this.failure !== null) return;
-    // A record that waits for the next segment would keep the log from closing.
+    // During shutdown, stop preparing the next segment, because a record that waits for it would keep the log from
+    // closing.
     if (this.closing) void this.spare.close();
     // Closing the log ended a write that waited for space; it was never reported durable.
     if (this.closing && shortageOf(error) !== undefined) return;

@@ -292,7 +292,7 @@ class Recovery {
       entries.push({ index, term, kind, data });
       this.terms.append(index, term);
       this.table.append(data.length);
-      // A copy, since the data are a view of the whole segment.
+      // Copy a configuration entry's data, because a view would keep the whole segment in memory.
       if (kind === EntryKind.CONFIGURATION) this.configurations.push({ index, data: data.slice() });
     }
     this.tail.push(EntryRun.of(entries));
@@ -314,8 +314,8 @@ class Recovery {
   }
 
   /**
-   * The server may have been killed after writing the last segment's first record, but before marking the
-   * previous segment as continued.
+   * Marks the second-to-last segment as having a successor. The server may have been killed after writing the last
+   * segment's first record, but before marking the previous segment as continued.
    */
   private async markSecondLast(): Promise<void> {
     const before = this.segments[this.segments.length - 2];
@@ -325,9 +325,9 @@ class Recovery {
   }
 
   /**
-   * What was read may have been in the kernel's memory only: the process can have ended between a write and
-   * its sync, or because a sync failed, after which the kernel calls pages clean that never reached the disk.
-   * Only the last record can be in that state, since each is written after the one before it was durable. So
+   * Makes the last record durable. What was read may have been in the kernel's memory only: the process can have ended
+   * between a write and its sync, or because a sync failed, after which the kernel calls pages clean that never reached
+   * the disk. Only the last record can be in that state, since each is written after the one before it was durable. So
    * the last record is written again, and synced, before anything is built on it.
    */
   private async confirmLastRecord(segment: Segment): Promise<void> {

@@ -4,7 +4,10 @@ import type { Disk, DiskFile } from "../../platform/ports.ts";
 /** The file name of the next segment until it is used. */
 export const SPARE_NAME = "next.tmp";
 
-/** Linux caches a file in units as large as the writes that made it, and each later sync walks a whole unit. */
+/**
+ * The zeros with which segments are preallocated. The buffer is small, because Linux caches a file in units as large as
+ * the writes that made it, and each later sync walks a whole unit.
+ */
 const ZEROS = new Uint8Array(1 << 17);
 const PIECE_BYTES = 1 << 20;
 
@@ -90,7 +93,8 @@ export class SpareSegment {
   /** Starts preparing a spare in the background, unless one is ready or being prepared. */
   prepare(): void {
     this.tryAgain?.();
-    // The waiting write may belong to a new segment that still has the name of the spare.
+    // Create no spare file while a write waits for space. That write may go to a new segment that still has the spare's
+    // file name.
     if (this.blocked) return;
     if (this.file !== undefined || this.preparing !== undefined || this.closed) return;
     this.preparing = this.make().then(

@@ -18,7 +18,9 @@ export class TermRuns {
     return this.terms[this.terms.length - 1]!;
   }
 
-  /** `index` must lie between the first known position and the last entry; the caller checks. */
+  /**
+   * Returns the term at `index`, which the caller must ensure lies between the first known position and the last entry.
+   */
   termAt(index: LogIndex): Term {
     let low = 0;
     let high = this.starts.length - 1;

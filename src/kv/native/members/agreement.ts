@@ -90,7 +90,7 @@ function clusterIdOf(unsorted: readonly RaftMember[]): number {
   const members = [...unsorted].sort((a, b) => a.server - b.server);
   const text = members.map((member) => `${member.server} ${member.incarnation} ${member.address}\n`).join("");
   const digest = createHash("sha256").update(text).digest();
-  // 52 bits, so that it is exact as a number; never 0, which means "none".
+  // The id has 52 bits, so that it is a safe integer. It is never 0, which means "no cluster".
   return digest.readUIntBE(0, 6) * 16 + (digest[6]! & 15) || 1;
 }
 

@@ -141,7 +141,7 @@ export class MemberChanges {
         const isVoter = seat!.standing === RaftStanding.RAFT_VOTER;
         const standing = isVoter ? RaftStanding.RAFT_JOINING : seat!.standing;
         const changes = { incarnation: args.incarnation, standing };
-        // The configuration may have changed during the wait.
+        // Propose the change only if the configuration on which it is based is still current.
         if (placed === raft.configuration)
           this.propose(withChangedMember(configuration, args.server, changes));
       }
@@ -327,7 +327,7 @@ function outOfTime(plan: Plan): ChangeOutcome {
     return { status: KvStatus.KV_BUSY, message: "another membership change is in progress" };
   if (plan.kind === "refuse")
     return { status: KvStatus.KV_BUSY, message: "too little time was left to check the other servers" };
-  // The entry is in the log, and may still be committed.
+  // The outcome is uncertain, because the configuration entry is in the log and may still be committed.
   return { status: KvStatus.KV_UNCERTAIN, message: "a quorum has not confirmed the change yet" };
 }
 

@@ -32,7 +32,7 @@ export type OnWaiting = (awaited: readonly Awaited[]) => void;
 
 const REMINDER_MS = 10_000;
 const EXCLUDED_RETRY_MS = 500;
-/** Servers are usually started together, so the first rounds follow each other quickly. */
+/** The number of initial RAFT_HELLO rounds with a short retry delay, since servers are usually started together. */
 const QUICK_ROUNDS = 10;
 const QUICK_RETRY_MS = 10;
 
@@ -135,7 +135,10 @@ export class Formation {
   }
 }
 
-/** A member returns SYSTEM_ERR to an unknown server when it cannot confirm the member list with a quorum. */
+/**
+ * Describes why a RAFT_HELLO call failed. A member returns SYSTEM_ERR to an unknown server when it cannot confirm the
+ * member list with a quorum.
+ */
 function reasonOf(error: RpcError): string {
   return error.code === "SYSTEM_ERR"
     ? "its cluster has no quorum; run kv_client status for advice"

@@ -273,7 +273,8 @@ export class Membership {
       this.committed = withIncarnations(this.committed, learned);
       if (isLatest) this.current = this.committed;
     } catch (error) {
-      // A member that was met for the first time stays unknown until its next call; `retry` writes the rest.
+      // A failed save is not fatal. A new member's incarnation is saved at its next call, and `retry` saves the
+      // configuration.
       debug("cannot save the members: %s", error);
       this.hasFailed = this.committed.index > this.savedIndex;
     }

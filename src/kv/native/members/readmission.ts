@@ -96,7 +96,8 @@ export class Readmission {
         throw removedError();
       case RaftStatus.RAFT_WRONG_INCARNATION:
         throw new KvServerError("DISAGREEMENT", res.refusal.message);
-      // Another cluster may have the address of a member that left.
+      // Keep trying after these refusals. Even a wrong cluster is not fatal, since it may have reused a former member's
+      // address.
       case RaftStatus.RAFT_WRONG_CLUSTER:
       case RaftStatus.RAFT_NOT_NOW:
         this.reportObstacle(res.refusal.message);

@@ -123,7 +123,8 @@ export class ChangeWaiters {
     if (this.isStopped) return Promise.resolve({ kind: "stopping" });
     if (from <= revision) return Promise.resolve({ kind: "look" });
     return new Promise((resolve) => {
-      // While a snapshot is being installed, the store is ahead of `seen`.
+      // Share a wait with identical watches only if this watch starts at the next revision and all changes so far have
+      // been matched. During a snapshot installation, the store is ahead of `seen`.
       const group = from === this.seen + 1 && this.seen === revision ? this.join(interest) : undefined;
       const giveUp = (): void => {
         if (group === undefined) {
@@ -238,7 +239,7 @@ export class ChangeWaiters {
     this.full = [];
   }
 
-  /** Closes a group at its first change, since any later watcher starts from a later position. */
+  /** Stops new watchers from joining a group once it has found a change, since they start from a later revision. */
   private begin(group: Group): void {
     const { name, gatherMs } = group.interest;
     this.open.delete(name);

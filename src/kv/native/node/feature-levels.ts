@@ -66,7 +66,8 @@ export class FeatureLevels {
     const older: string[] = [];
     const unknown: string[] = [];
     for (const { server, address, standing } of asked) {
-      // A server that was added but has never started is like one that joins after the level has risen.
+      // Ignore the version of a server that was added but never started. It is treated as joining after the level has
+      // risen.
       if (standing !== RaftStanding.RAFT_VOTER && membership.incarnationOf(server) === 0) continue;
       const isSelf = server === membership.self.server;
       const version = isSelf ? { software: SOFTWARE, level: own } : membership.versionOf(server);

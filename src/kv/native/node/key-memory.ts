@@ -8,7 +8,10 @@ const LOGGING_SHARE = 1.45;
 /** Start-up allows the highest multiple of the limit, because everything that was written must load again. */
 const OPENING_SHARE = 3 / 2;
 
-/** Near the largest limit these shares would exceed what the index can address, so each has a ceiling. */
+/**
+ * Absolute caps on the multiples of the memory limit above, which could otherwise exceed what the key index can
+ * address.
+ */
 const DELETING_BYTES_MAX = 1.2 * ARENA_LIMIT_BYTES;
 const LOGGING_BYTES_MAX = 1.3 * ARENA_LIMIT_BYTES;
 

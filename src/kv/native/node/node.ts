@@ -89,7 +89,10 @@ const SWEEP_TICKS = 10;
 
 /** How many bytes of log are applied before yielding to other work. A few thousand small writes take 10 ms. */
 const APPLY_SLICE_BYTES = 1 << 19;
-/** An entry of a few bytes can take a thousand times as long as a put, so a slice also ends after this time. */
+/**
+ * The time limit for applying entries in one turn of the event loop. A size limit is not enough, because a small entry
+ * can take a thousand times as long as a put.
+ */
 const APPLY_SLICE_MS = 20;
 /** After this long without a commit, the commit index is saved by itself instead of with the next log record. */
 const IDLE_MS = 100;
@@ -316,7 +319,8 @@ export class Node {
     this.parts.raft.persisted(batchId);
     this.outbox.persisted(batchId);
     this.requestCommitIndex();
-    // The acknowledgements are sent. A follower that defers applying can leave the rest until the next tick.
+    // A follower that applies entries only once per tick need not wake the main loop, since its acknowledgements are
+    // already sent.
     if (!this.isDeferring) this.wake();
   }
 

@@ -62,12 +62,12 @@ export function isDefiniteOutcome(write: PendingWrite, status: KvStatus): boolea
     case KvStatus.KV_CONFLICT:
     case KvStatus.KV_INVALID:
     case KvStatus.KV_SEQUENCE_OLD:
-      // These statuses come after the session check, which detects an applied earlier attempt unless the client has
-      // since moved on to a later write.
+      // The outcome is definite. These statuses come after the session check, which detects an applied earlier attempt
+      // unless the client has since moved on to a later write.
       return true;
     default:
-      // This includes KV_SESSION_EXPIRED: the earlier attempt may still arrive, after a delayed write that opens the
-      // session.
+      // Any other status is definite only if no earlier attempt may have been applied. That includes
+      // KV_SESSION_EXPIRED: the earlier attempt may still arrive, after a delayed write that opens the session.
       return !write.uncertain;
   }
 }

@@ -2,7 +2,10 @@ import type { LogIndex } from "../../../raft/index.ts";
 import type { Clock } from "../../platform/ports.ts";
 
 const MIN_WINDOW_BYTES = 512 << 10;
-/** The window equals the bytes applied in the current period and the previous one. */
+/**
+ * The period for measuring throughput. The limit on unapplied bytes is what was applied in this period and the previous
+ * one.
+ */
 const PERIOD_MS = 500;
 
 /**

@@ -40,7 +40,8 @@ export function approachOf(options: ApproachOptions, identity: Identity): Approa
     .filter((other) => other !== address && other !== advertise);
   if (address === advertise) {
     if (join.length === 0 || join.some((member) => others.includes(member))) return null;
-    // Either all members were replaced while this server was away, or --join is left over from its first start.
+    // --join names no known member. Either all members were replaced while this server was away, or the flag is left
+    // over from its first start. Try those addresses, and fall back to the stored members.
     return { kind: "join", members: join, clusterId: cluster.id, fallback: cluster };
   }
   const members = [...new Set([...join, ...others])];

@@ -45,7 +45,7 @@ export function dataHoldings(
   snapshotPercent: () => number | undefined,
   watchdog: Pick<DiskWatchdog, "pendingMs">,
 ): () => Promise<DataHoldings> {
-  // Waiting for the thread pool would cost each scrape extra turns of a busy event loop.
+  // Cache the disk usage, because measuring it in the thread pool would delay each metrics scrape on a busy server.
   const usage = recent(
     () => disk.usage(STORE_FILE),
     { takenBytes: Number.NaN, freeBytes: Number.NaN },

@@ -106,7 +106,7 @@ export class DirectoryLock {
     try {
       writeSync(this.fd, `process ${process.pid} on ${hostname()}\n`);
     } catch {
-      // The disk is full. The content of the file is only for people.
+      // Ignore a failed write, as on a full disk. The owner file's content is only informational.
     }
     renameSync(made, join(this.directory, OWNER_FILE));
     this.watching = setInterval(() => this.look(onLost), WATCH_MS);
@@ -221,9 +221,9 @@ function ask(path: string): Promise<Rival | null> {
     });
     socket.on("error", (error: NodeJS.ErrnoException) => {
       if (error.code === "ECONNREFUSED" || error.code === "ENOENT") resolve(null);
-      // The queue of the socket is full.
+      // EAGAIN means that the socket's listen backlog is full: its process exists, but does not respond.
       else if (error.code === "EAGAIN") silent();
-      // The other process gave up before it answered. Its socket may be gone by now.
+      // A reset means that the other process stopped competing for the directory lock before it responded.
       else if (error.code === "ECONNRESET") resolve({ processId: "unknown", isOwner: false });
       else reject(error);
     });

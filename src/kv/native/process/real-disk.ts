@@ -21,7 +21,9 @@ export type RequireHeld = (withinMs?: number) => void;
 /** The unit of `st_blocks` in stat(2), regardless of the file system's block size. */
 const STAT_BLOCK_BYTES = 512;
 
-/** Only the server's own user may read the data. LMDB by itself leaves its files open to all. */
+/**
+ * The mode of the data directory, which only the server's user may read. By default, LMDB's files are readable by all.
+ */
 const OWNER_ONLY = 0o700;
 
 /** A directory of the file system. */

@@ -111,7 +111,8 @@ export async function salvage(
     return await salvageCopy(directory, scratch, save, acceptLoss);
   } catch (error) {
     if (!(error instanceof StoreDamagedError)) throw error;
-    // The first attempt may have changed its copy of the log.
+    // The store is damaged, so rebuild it from the log. Copy the directory again, because the first attempt may have
+    // changed the copied log.
     await copyDataDirectory(directory, scratch);
     await rm(join(scratch, STORE_FILE), { force: true });
     const summary = await salvageCopy(directory, scratch, save, acceptLoss).catch((retryError: unknown) => {
@@ -124,7 +125,10 @@ export async function salvage(
   }
 }
 
-/** A missing store is rebuilt from the log. `openState` checks that the log is complete. */
+/**
+ * Writes a snapshot from the copy of a data directory. A missing store is rebuilt from the log. `openState` checks that
+ * the log is complete.
+ */
 async function salvageCopy(
   directory: string,
   scratch: string,

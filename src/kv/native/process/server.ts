@@ -293,7 +293,8 @@ export class KvServer {
     onEvent({ kind: isForming ? "waiting" : "asking", awaited });
     const hasMoved = this.identity.cluster !== null && this.identity.address !== advertise;
     this.obstacle = hasMoved ? wrongAddressText(this.identity, advertise) : "";
-    // Without a reason, the other servers have not been asked yet, and may well know the new address.
+    // Warn about the changed address only after a call to a member has failed. Until then, the cluster may well know
+    // the new address.
     if (hasMoved && awaited.some(({ reason }) => reason !== undefined))
       onEvent({ kind: "finding", message: this.obstacle });
   }

@@ -79,7 +79,7 @@ function decoded<T>(codec: Codec<T>, bytes: Uint8Array): T {
   try {
     return decodeXdr(codec, bytes);
   } catch (error) {
-    // A number that is too large can only be damage.
+    // Report a decoding error as a checksum failure, because only damage can put an out-of-range number in the header.
     if (error instanceof XdrError) throw new SnapshotPartError("the header fails its checksum");
     throw error;
   }

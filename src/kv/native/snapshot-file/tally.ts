@@ -80,8 +80,8 @@ export class SnapshotTally {
       );
     if (isLeap({ key })) return;
     const isPut = kind === StoreRecordKind.STORE_PUT;
-    // In the compacted part there is one record for each key. Elsewhere, version 1 creates a key, and only an
-    // existing key can be deleted.
+    // Count the keys that exist. In the compacted part there is one record for each key. Elsewhere, version 1 creates a
+    // key, and only an existing key can be deleted.
     if (revision <= this.about.missing.gapsUntil) this.keyCount += isPut ? 1 : 0;
     else if (!isPut) this.keyCount -= 1;
     else if (keyVersion === 1) this.keyCount += 1;

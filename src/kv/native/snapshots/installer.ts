@@ -68,7 +68,7 @@ export class SnapshotInstaller {
     try {
       isInstalled = await this.switchTo(snapshot);
     } catch (error) {
-      // After any other failure the state in memory may be neither the old one nor the new one.
+      // Resume only after a CheckpointError. After any other failure, the state in memory may be partly replaced.
       if (error instanceof CheckpointError) this.resume();
       throw error;
     }

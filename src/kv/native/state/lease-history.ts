@@ -76,7 +76,8 @@ export class LeaseHistory implements Section {
   }
 
   takeChanged(): string[] {
-    // There are no leases below this level, and release 0.1.0 would reject the items.
+    // Save nothing until the cluster's feature level allows leases, because release 0.1.0 would reject these checkpoint
+    // items.
     if (this.level.value < LEASE_LEVEL) return [];
     for (const [number, page] of this.pages) {
       if (!this.isCompacted(page)) continue;

@@ -60,7 +60,8 @@ export function revokeLeases(
     else if (lease !== undefined) ending.add(lease);
   }
   for (const lease of ending) keys += lease.keys.length;
-  // The limit is waived if the request cannot be split. One id can name both a lease and a place in a lock's queue.
+  // The limit on deleted keys is waived if the request cannot be split. A single id can name two leases: a client's and
+  // a lock entry's.
   const isIndivisible = ending.size === 1 || (ids.length === 1 && featureLevel >= LATE_TWINS_LEVEL);
   if (keys > KV_OPS_MAX && !isIndivisible)
     return refusal(

@@ -34,7 +34,7 @@ export interface LeasedState {
  */
 export class LeaseTable implements Section {
   private readonly leases = new Map<string, Lease>();
-  /** Places in the queues of locks. Their ids are guessable, so they are kept out of reach of lease calls. */
+  /** The leases of lock holders and waiters. Their ids are guessable, so they are kept out of reach of lease calls. */
   private readonly places = new Map<string, Lease>();
   private readonly owners = new Map<number, Lease>();
   private readonly pages = new LeasePages();
@@ -74,12 +74,12 @@ export class LeaseTable implements Section {
     yield* this.places.values();
   }
 
-  /** Finds a granted lease, never the place of a lock. */
+  /** Finds a lease that was granted to a client. The leases of lock holders and waiters are not searched. */
   get(id: string): Lease | undefined {
     return this.leases.get(id);
   }
 
-  /** The overdue leases and places with this id. */
+  /** Returns the overdue leases with this id. There can be two: a client's lease and a lock entry's. */
   late(id: string, nowMs: number): Lease[] {
     const found = [this.leases.get(id), this.places.get(id)];
     return found.filter((lease) => lease !== undefined && nowMs >= lease.deadlineMs) as Lease[];

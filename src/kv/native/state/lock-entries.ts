@@ -18,7 +18,8 @@ export function lockEntriesAt(state: LockedState, revision: number): RecordFilte
     const { leases, leaseHistory, lockHistory } = state.sections;
     if (leases.isLockEntry(record) || lockHistory.has(record)) return true;
     if (revision >= lockHistory.completeFrom) return false;
-    // When release 0.4.0 replaced a value, it recorded only that the value had a lease.
+    // For history from release 0.4.0, which recorded only that a replaced value had a lease, infer a lock entry from
+    // the lease and the key's form.
     const { store } = state;
     return (
       leaseHistory.has(record) &&
@@ -30,7 +31,7 @@ export function lockEntriesAt(state: LockedState, revision: number): RecordFilte
 
 /** Whether a change creates, updates or deletes a lock entry. The revision before it must still be readable. */
 export function changesLockEntry(state: LockedState, { kind, key, revision }: Change): boolean {
-  // This only saves the lookups: every lock entry has this form.
+  // Skip the lookups for a key that does not have the form `NAME/TICKET`, as every lock entry does.
   if (!looksLikePlace(key)) return false;
   const { store } = state;
   const visibleAt = kind === StoreRecordKind.STORE_PUT ? revision : revision - 1;

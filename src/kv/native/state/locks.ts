@@ -33,7 +33,7 @@ type Result = KvLockRes["result"];
 
 const FIRST = new Uint8Array(0);
 
-/** Adds a place at the end of the queue. If the queue was empty, that place holds the lock. */
+/** Adds an entry at the end of a lock's queue. If the queue was empty, that entry holds the lock. */
 export function takePlace(state: LeasedState, args: KvLockArgs): Decision<Result> {
   const { store, leases, logTimeMs } = state;
   const { start, end } = queueOf(args.name);
@@ -51,14 +51,13 @@ export function takePlace(state: LeasedState, args: KvLockArgs): Decision<Result
 }
 
 /**
- * Whether this place holds the lock. If so, it does for as long as it exists, since new places join at the
- * end.
+ * Whether this queue entry holds its lock. If so, it does for as long as it exists, since new entries join at the end.
  */
 export function isFirst(state: Pick<LeasedState, "store" | "leases">, place: Uint8Array): boolean {
   return placeAt(state, place) !== undefined && placeBefore(state.store, place) === undefined;
 }
 
-/** Renews the caller's place, and reports whether it holds the lock. */
+/** Renews the caller's entry in a lock's queue, and reports whether it holds the lock. */
 export function keepPlace(state: LeasedState, { place }: KvLockWaitArgs): Decision<Result> {
   const lease = placeAt(state, place);
   if (lease === undefined) return refusal(KvStatus.KV_GONE, PLACE_LOST);
@@ -68,7 +67,10 @@ export function keepPlace(state: LeasedState, { place }: KvLockWaitArgs): Decisi
   return new Effect({ status: KvStatus.KV_OK, ok }, () => leases.renew(lease, logTimeMs));
 }
 
-/** A session remembers only the ticket from `takePlace`, since a resent call should get the current state. */
+/**
+ * Encodes what a session saves of a KV_LOCK result: only the fencing token, since a retry should get the lock's current
+ * state.
+ */
 export function rememberedPlace(argBytes: Uint8Array, before: number, result: Result): Uint8Array {
   return encodeXdr(storeTxnCodec, {
     status: result.status,
@@ -81,7 +83,7 @@ export function rememberedPlace(argBytes: Uint8Array, before: number, result: Re
   });
 }
 
-/** The answer to a resent request for a place. */
+/** Builds the response to a retried KV_LOCK request. */
 export function retriedLockResult(
   state: LeasedState,
   { name }: KvLockArgs,

@@ -34,7 +34,7 @@ export class NewBindings {
     const first = this.store.revision + 1;
     this.leases.keeping(this.bound, change);
     this.owners.forEach((lease, at) => {
-      // The key of a place in a lock's queue remains bound to that place.
+      // Do not attach a key that still has a lease: a lock's queue entry keeps its own lease when it is overwritten.
       if (lease !== undefined && this.leases.ownerOf(first + at) === undefined)
         this.leases.bind(lease, first + at);
     });

@@ -35,7 +35,7 @@ export class RecentStates {
     this.keys.note(index, store.keyCount);
     this.pairs.note(index, store.liveHash);
     this.leases.note(index, leases.hash);
-    // Without a secret, the hash must equal that of older releases.
+    // The secret's hash is 0 if there is no secret, so XOR keeps the result equal to that of older releases.
     this.rules.note(
       index,
       (mixed(mixed(access.hash, settings.hash), store.oldestRevision) ^ secret.hash) >>> 0,

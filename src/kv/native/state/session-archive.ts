@@ -136,7 +136,7 @@ export class SessionArchive implements IdsByRef<string> {
     const page = this.pages[number - (this.pages[0]?.number ?? 0)];
     if (page === undefined) return undefined;
     const { bytes, usedBytes, lastUsedMs, lastUsedIndex } = page;
-    // XDR pads to multiples of four bytes.
+    // Round the content's length up to a multiple of four bytes, as XDR requires.
     return { number, lastUsedMs, lastUsedIndex, content: bytes.subarray(0, Math.ceil(usedBytes / 4) * 4) };
   }
 

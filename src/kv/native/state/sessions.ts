@@ -218,7 +218,10 @@ export class SessionTable implements Section {
     return this.sessions.get(id)?.session;
   }
 
-  /** Clients choose the ids of sessions, so no other item has an id of their length. */
+  /**
+   * Whether a checkpoint item is a session or an archive page. Clients choose the ids of sessions, so no other item has
+   * an id of their length.
+   */
   owns(id: string): boolean {
     return id.length === KV_SESSION_SIZE || id.startsWith(PAGE_ID);
   }

@@ -169,7 +169,8 @@ const WRITES: { readonly [N in WriteName]: Write<N> } = {
     remembered: kvChangeAccessResultCodec,
   },
   createSecret: {
-    // Without permissions, the call can come from a client, which would then know the secret.
+    // Refuse to store a secret in a cluster without permissions, where any client could make this call and so know the
+    // secret.
     decide: ({ access, secret, logTimeMs }, args) =>
       access.isOpen
         ? refusal(KvStatus.KV_INVALID, "a cluster without permissions has no secret")

@@ -40,7 +40,8 @@ export class AdmissionFilter {
     this.clock = (this.clock + recordBytes) | 0;
     const isExpired = (this.clock - slots[slot + READ_AT]!) >>> 0 > this.windowBytes;
     const earlierReads = isExpired ? 0 : slots[slot + READS]!;
-    // Records that share a slot take turns. If they replaced each other, neither would be admitted.
+    // On a collision, the record that already has the slot keeps it. If two records evicted each other, neither would
+    // ever be cached.
     if (earlierReads > 0 && slots[slot + REVISION] !== lowBits) return false;
     const isAdmitted = earlierReads + 1 === READS_TO_ADMIT;
     slots[slot + REVISION] = lowBits;

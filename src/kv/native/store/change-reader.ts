@@ -13,9 +13,9 @@ import type { RecentRecords } from "./recent-records.ts";
 import type { RecordCache } from "./record-cache.ts";
 import { recordOrDamaged } from "./recover-store.ts";
 
-/** A record up to this size shares its page with its metadata, so verifying its checksum reads nothing more. */
+/** Metadata reads verify the checksum of records up to this size, which fit in the page that is read anyway. */
 const CHECKED_BYTES_MAX = 4096;
-/** From this size on, fetching a record costs much more than the rest of a listing's work for it. */
+/** The record size from which its metadata is cached, because fetching the record would dominate a listing's cost. */
 const LARGE_RECORD_BYTES = 32 << 10;
 const LARGE_RECORDS_REMEMBERED = 8_192;
 /** A placeholder for values whose length is needed, but whose content is not. */
@@ -32,7 +32,7 @@ export class ChangeReader {
   readonly path: string;
   private readonly records: RecordStore;
   private readonly cache: RecordCache;
-  /** The LMDB binding can only copy whole records, so the metadata of large ones is fetched once. */
+  /** Caches the metadata of large records, because the LMDB binding can only copy whole records. */
   private readonly largeMetadata = new LruCache<number, Omit<Pair, "key">>(LARGE_RECORDS_REMEMBERED);
   private readonly recent: () => RecentRecords;
   private readonly oldest: () => number;

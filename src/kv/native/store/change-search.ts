@@ -27,7 +27,10 @@ export class ChangeSearch {
   private readonly sought: SoughtChanges;
   private nextRevision: number;
   private bytes = 0;
-  /** A step can end inside a transaction, whose changes count only when all of them have been scanned. */
+  /**
+   * The next revision to scan. A step can end inside a transaction, whose changes count only when all of them have been
+   * scanned.
+   */
   private unscannedRevision: number;
   private foundInTransaction: number[] = [];
 

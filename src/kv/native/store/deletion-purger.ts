@@ -27,7 +27,7 @@ export class DeletionPurger {
     this.keysMin = keysMin;
   }
 
-  /** Enough keys were deleted to make a pass worthwhile. */
+  /** Whether enough keys were deleted to make purging their tombstones worthwhile. */
   get hasEnough(): boolean {
     return this.index.deletedCount >= this.keysMin;
   }
@@ -39,7 +39,8 @@ export class DeletionPurger {
   isDue(known: number): boolean {
     if (this.checkpoints.isForeign) return false;
     const { purgedUntil } = this.checkpoints.history;
-    // The last pass before a restart may have been cut short.
+    // The first purge after a restart needs no minimum of new revisions, because the restart may have interrupted a
+    // purge.
     const mayBeUnfinished = this.end === 0 && purgedUntil > 0;
     return this.next !== null || this.endFor(known) >= purgedUntil + (mayBeUnfinished ? 0 : this.keysMin);
   }

@@ -43,7 +43,8 @@ export class FileShrinker {
       }
       const isDone = await checkpoints.exclusively(async () => {
         if (checkpoints.otherWrites !== otherWrites) return false;
-        // Records of a snapshot may have been on their way to disk when the copy started.
+        // Abandon the copy if a snapshot is being received. Its records may have been on their way to disk when the
+        // copy started.
         if (this.isReceiving) return false;
         while (copied < checkpoints.saved.revision)
           copied = await this.copySlice(copy, copied, checkpoints.saved.revision);

@@ -61,8 +61,8 @@ export class IncomingSnapshot {
     const { missing, chain } = this;
     const hasDeletions = knowsDeletions(missing, chain.revision, other);
     const hasRecords = gapsUntil === missing.gapsUntil || !(chain.isInGaps || gapsUntil > chain.revision);
-    // A transaction's outcome can depend on how far history was compacted, so that must be as of the end of
-    // the snapshot.
+    // Do not resume from a snapshot that is less compacted. A transaction's outcome can depend on the compacted
+    // revision, so that must match the snapshot that is installed.
     const isEarlier = compacted < this.compacted;
     if (!hasDeletions || !hasRecords || isEarlier) return false;
     this.compacted = compacted;
@@ -79,9 +79,12 @@ export class IncomingSnapshot {
     return this.checkpoints.saved.revision > this.chain.revision;
   }
 
-  /** Adopts some records left by an earlier attempt. Returns false when no usable ones remain. */
+  /**
+   * Reuses a batch of the records that an interrupted transfer left on disk. Returns false when no usable ones remain.
+   */
   takeLeftovers(lastRevision: number): boolean {
-    // Where gaps are allowed, leftovers cannot be checked for completeness.
+    // Do not reuse an interrupted transfer's records within compacted history. Revisions may be absent there, so a lost
+    // record would go unnoticed.
     if (!this.trustsLeftovers || this.chain.isInGaps) return false;
     const before = this.chain.revision;
     const last = Math.min(lastRevision, before + SLICE_RECORDS);
@@ -112,7 +115,8 @@ export class IncomingSnapshot {
           `expected the record of revision ${expected}, but received revision ${revisionOf(item)}`,
         );
     }
-    // Otherwise leftovers of an earlier attempt, even from a lost history, would fill the gaps.
+    // Before writing compacted history, delete the records of earlier transfers. They might come from a different
+    // history, and would fill in revisions that must be absent.
     if (this.chain.isInGaps && !this.hasRoomForGaps) await this.checkpoints.unstage();
     this.hasRoomForGaps = true;
     await this.checkpoints.stage(items);
@@ -189,7 +193,7 @@ export class IncomingSnapshot {
     const compacted = Math.max(own.compacted, this.compacted);
     const { compacted: _, ...gaps } = this.missing;
     const missing = gaps.gapsUntil > own.gapsUntil ? gaps : {};
-    // This server may have purged more deletions than the sender has.
+    // Keep the higher purge revision, because this server may have purged more tombstones than the snapshot's sender.
     const purgedUntil = Math.max(own.purgedUntil, this.purgedUntil);
     const history = { ...own, ...missing, compacted, purgedUntil, records: 0, recordsXor: 0 };
     return this.checkpoints.switchTo(

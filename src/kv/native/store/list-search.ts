@@ -46,7 +46,7 @@ export class ListSearch {
     const { start, end, from } = query;
     this.index = index;
     this.changes = changes;
-    // Copied, since the search may take many turns. `slice` of a Buffer would be a view.
+    // Copy the bounds, because the search may outlive the request's buffer. `slice` of a Buffer would be a view.
     this.query = {
       ...query,
       start: new Uint8Array(start),

@@ -106,7 +106,7 @@ export class RecentRecords {
   at(revision: number): Change | undefined {
     if (revision < this.first) return undefined;
     const chunk = this.chunkOf(revision);
-    // It never left memory, so its checksum is not looked at.
+    // Skip the checksum, because the record has never left memory.
     const body = chunk.at(revision, CHECKSUM_BYTES);
     if (body.length <= COPIED_BYTES_MAX) return decodeBody(changeCodec, copyOf(body));
     chunk.isLent = true;

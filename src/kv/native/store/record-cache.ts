@@ -39,7 +39,7 @@ export class RecordCache {
     this.ring = new XdrWriter(ringBytes);
     this.buffer = this.ring.view().buffer;
     this.lengths = new DataView(this.buffer);
-    // An odd count also spreads revisions that are a power of two apart.
+    // Subtract 1 to make the bucket count odd, so that revisions that are a power of two apart get different buckets.
     this.bucketCount = (sizeBytes * TABLE_SHARE) / (BUCKET_NUMBERS * Float64Array.BYTES_PER_ELEMENT) - 1;
     this.table = new Float64Array(this.bucketCount * BUCKET_NUMBERS);
     this.filter = new AdmissionFilter(sizeBytes * FILTER_SHARE, ringBytes);
@@ -70,7 +70,8 @@ export class RecordCache {
 
   private add(revision: number, item: Uint8Array): void {
     const { table, ring } = this;
-    // A pair with its length is smaller than its sealed record, so the writer never grows.
+    // Wrap around if the record might not fit. Its cached form is smaller than `item`, so the ring buffer never has to
+    // grow.
     if (ring.roomBytes < item.length) {
       ring.truncate(0);
       this.lapStart += ring.capacityBytes;

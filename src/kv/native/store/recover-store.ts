@@ -114,8 +114,8 @@ function* indexFrom(
   limitBytes: number,
 ): Steps<Indexed | undefined> {
   if (image === undefined || image.until > meta.revision) return undefined;
-  // The size of a newly installed snapshot's records has not been counted, and keys may have been deleted
-  // without trace.
+  // The saved index is unusable after a snapshot, whose record sizes have not been counted. It is also unusable if
+  // later deletions were purged, since it would still contain those keys.
   if (meta.origin !== null || image.revision < meta.history.purgedUntil) return undefined;
   const { index, revision, recordBytes } = image;
   yield* forgetRemoved(index, records, meta.history);

@@ -62,7 +62,7 @@ export class SpaceReclaimer {
     this.straysRemoved += strays.length;
   }
 
-  /** Enough keys were deleted to make a pass worthwhile. */
+  /** Whether enough keys were deleted to make purging their tombstones worthwhile. */
   get hasDeleted(): boolean {
     return this.purger.hasEnough;
   }

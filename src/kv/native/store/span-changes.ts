@@ -47,7 +47,7 @@ export class SpanChanges {
       isChanged = index.entries.shownRevision(ref) > asked;
       return !isChanged;
     });
-    // Servers differ in which deletions before the oldest revision they have purged.
+    // Ignore deletions before the oldest readable revision, because servers differ in which of those they have purged.
     isChanged ||= index.hasDeleted(span.start, end, Math.max(asked, oldestRevision));
     return isChanged || (isPastKnown ? false : "gone");
   }
@@ -56,7 +56,8 @@ export class SpanChanges {
   private countSince(asked: number): number {
     const { changes, now } = this.parts;
     const { revision, oldestRevision } = now();
-    // The oldest revision is the end of a transaction, and its record may be gone.
+    // Do not read the record of the oldest readable revision, which may be gone. That revision always ends a
+    // transaction.
     return revision - (asked === oldestRevision ? asked : lastRevisionUpTo(changes.glance(asked)));
   }
 }

@@ -11,7 +11,7 @@ export function signersOf(
   authorities: readonly X509Certificate[],
 ): X509Certificate[] | undefined {
   const hasSigned = (issuer: X509Certificate): boolean => isIssuedBy(certificate, issuer);
-  // An issuer that was renewed with the same key may be listed twice.
+  // Prefer the issuer that expires last, because a CA that was renewed with the same key may be listed twice.
   const issuersIn = (all: readonly X509Certificate[]): X509Certificate[] =>
     all.filter(hasSigned).sort((a, b) => endMs(b) - endMs(a));
   const [authority] = issuersIn(authorities);

@@ -193,7 +193,7 @@ function versionOf(file: string): string {
     const { dev, ino, size, mtimeNs } = statSync(file, { bigint: true });
     return [dev, ino, size, mtimeNs].join(":");
   } catch {
-    // Reading the file fails too, and reports why.
+    // Ignore the error here. Loading the certificate file fails too, and reports the reason.
     return "none";
   }
 }

@@ -46,7 +46,8 @@ export async function adviceOfClient(
       likelyRefusal(own, error.session.peerCertificate!)
     );
   const { code, cause } = error;
-  // With a cause, the probe was not answered at all: the server may just be restarting.
+  // Give this advice only if the server declined the STARTTLS probe. An error with a `cause` means that it did not
+  // respond, and may just be restarting.
   if (code === "TLS_UNAVAILABLE" && cause === undefined)
     return "the server does not offer TLS: start it with --certs, or connect without --certs";
   const reason = errnoOf(cause);
@@ -73,7 +74,8 @@ function problemOf(code: string | undefined, { whose, file }: OtherSide, own: Ow
   if (UNTRUSTED.has(code))
     return `${whose} certificate is not signed by ${own.directory.authorityFile}: it is from another cluster, or one side has the wrong ca.crt; check the address, or copy both sides' files from the same CA`;
   const clock = `according to the local clock (${clockText()})`;
-  // OpenSSL gives the same two codes when it is our own ca.crt that is out of date.
+  // Check the local certificates first, because OpenSSL gives the same validity errors if our own ca.crt is out of
+  // date.
   switch (code) {
     case "CERT_HAS_EXPIRED":
       return (

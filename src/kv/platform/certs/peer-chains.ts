@@ -20,7 +20,10 @@ export interface PeerChain {
 export class PeerChains {
   private readonly authorities: readonly X509Certificate[];
   private readonly byConnection = new WeakMap<X509Certificate, PeerChain>();
-  /** Signature checks are slow, and many connections present the same certificates. */
+  /**
+   * Caches the verified chains by certificate fingerprints. Signature checks are slow, and many connections present the
+   * same certificates.
+   */
   private readonly byFingerprints = new Map<string, PeerChain>();
 
   constructor(authorities: readonly X509Certificate[]) {

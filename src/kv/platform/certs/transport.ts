@@ -68,6 +68,6 @@ export function certificates(directory: string): (server: HostPort) => ClientTra
     return lastLoaded;
   };
   const { prog, vers } = KV_NULL;
-  // Every release with TLS accepts a handshake without the probe, which saves a round trip.
+  // Skip the STARTTLS probe to save a round trip. Every release with TLS accepts a direct handshake.
   return (server) => directoryTransport(opened, server, { prog, vers, probe: "fallback" }, current);
 }

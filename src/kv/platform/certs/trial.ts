@@ -43,7 +43,7 @@ export async function refusalInTrial(
   for (const stream of [near, far]) stream.destroy();
   if (refusal === undefined || refusal === null) return undefined;
   const code = refusal instanceof Error ? refusal.message.trim() : String(refusal);
-  // `chainProblem` has already checked the validity periods.
+  // Ignore errors about validity periods, which `chainProblem` has already checked.
   if (code === "CERT_HAS_EXPIRED" || code === "CERT_NOT_YET_VALID") return undefined;
   return `${file} is refused by OpenSSL (${code})${code in CAUSES ? `: ${CAUSES[code]}` : ""}; for details, run openssl verify -CAfile ca.crt -untrusted ${file} ${file}`;
 }

@@ -23,12 +23,18 @@ const PING_AFTER_MS = 250;
 const PROBE_MS = 1_000;
 /** How long a connection to a live server may be silent on a fast network. */
 const DEAD_CONNECTION_MS = 2_000;
-/** The largest request. A server responds after receiving it, however much follows. */
+/**
+ * The size of the largest request. It caps the upload time to allow for, because a server can respond once one request
+ * has arrived.
+ */
 const LARGEST_CALL_BYTES = 2 << 20;
-/** A server can stop reading a connection with this many calls until its request timeout ends some of them. */
+/**
+ * With this many calls in flight, a connection may be silent for longer. A server can stop reading a connection with
+ * this many calls until its request timeout ends some of them.
+ */
 const BACKLOG_CALLS = 64;
 const BACKLOG_MS = 3_000;
-/** A lower rate between two checks comes from responses to pings or other small calls, and is no download. */
+/** The lowest receive rate that counts as a download. Anything less is just responses to pings or other small calls. */
 const DATA_MIN_BYTES_PER_MS = 4;
 
 const NO_TIMEOUT: CallOptions = { timeoutMs: Number.POSITIVE_INFINITY };
@@ -96,7 +102,7 @@ export class WatchedLink implements Link {
   private probe: RawLink | undefined;
   private isProbing = false;
   private hasPinged = false;
-  /** One call at a time is measured, which is cheaper than measuring all of them. */
+  /** Whether a call's round trip is being timed. Only one call is timed at a time, to keep the overhead low. */
   private isMeasuring = false;
   /** The server has read this many bytes of the current connection. */
   private confirmedBytes = 0;
@@ -184,13 +190,15 @@ export class WatchedLink implements Link {
   private openWith(events: LinkEvents): RawLink {
     const onConnectStep = (step: number, elapsedMs: number): void => {
       this.path.addRoundTrip(elapsedMs);
-      // The kernel completes the TCP handshake even if the server hangs.
+      // The TCP handshake (step 0) is no sign of life, because the kernel completes it even if the server hangs.
       if (step > 0) this.path.signsOfLife += 1;
     };
     return this.open({ ...events, onConnectStep });
   }
 
-  /** A response shows how long a round trip takes, and that the server has read everything up to the call. */
+  /**
+   * Times a call. A response shows how long a round trip takes, and that the server has read everything up to the call.
+   */
   private measure(response: Promise<unknown>, traffic: ConnectionTraffic, isPing: boolean): void {
     const { writtenBytes } = traffic;
     const isRoundTrip = isPing && this.unconfirmedBytes < BULK_BYTES;
@@ -246,7 +254,7 @@ export class WatchedLink implements Link {
     }
   }
 
-  /** Compares with a limit that is rounded to the nearest check. */
+  /** Whether a silence has reached `limitMs`, rounded to the nearest multiple of the check interval. */
   private hasReached(silentMs: number, limitMs: number): boolean {
     return silentMs >= limitMs - this.checkMs / 2;
   }

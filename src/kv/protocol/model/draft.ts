@@ -99,7 +99,7 @@ export class Draft {
   putNumbered(key: Uint8Array, value: Uint8Array, lease?: Drafted["lease"]): number {
     const number = this.base.lastNumber + ++this.numbered;
     const numbered = numberedKey(key, number);
-    // Such a key may have been imported from another store or put by hand. It must not be overwritten.
+    // Do not overwrite an existing key with this number, which may have been imported or put by hand.
     if (this.has(numbered))
       throw new TransactionRefusal(
         KvStatus.KV_INVALID,

@@ -3,7 +3,7 @@ const SESSION_ID_BYTES = 8;
 
 /** Converts bytes to a string with one character per byte. It can be a Map key, and sorts like the bytes. */
 export function toLatin1(bytes: Uint8Array): string {
-  // This is five times as fast as the call into native code below.
+  // Session ids take a fast path in JavaScript, which is five times as fast as the native `latin1Slice`.
   if (bytes.length === SESSION_ID_BYTES) return ofSessionId(bytes);
   // `latin1Slice` also works on a plain Uint8Array, which saves creating a Buffer.
   return Buffer.prototype.latin1Slice.call(bytes, 0, bytes.length);

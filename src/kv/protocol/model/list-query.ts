@@ -38,7 +38,7 @@ export function keysLeft({ start, end, from, isBackwards }: Omit<ListQuery, "lim
   const bound = end.length === 0 ? undefined : end;
   if (from === undefined || from.length === 0) return { start, end: bound };
   if (!isBackwards) return { start: Buffer.compare(from, start) > 0 ? from : start, end: bound };
-  // Up to and including `from`.
+  // A backward listing includes `from`, so its exclusive end is the key just after `from`.
   const behind = Buffer.concat([from, Buffer.alloc(1)]);
   return { start, end: bound === undefined || Buffer.compare(behind, bound) < 0 ? behind : bound };
 }

@@ -7,7 +7,7 @@ import { refusal } from "../refusal.ts";
 export const PLACE_LOST =
   "the place in the queue is lost: it was not renewed in time, or its key was deleted";
 
-/** A wait lasts at most this fraction of the place's time to live, so that the caller can renew in time. */
+/** A wait for a lock lasts at most this fraction of the queue entry's TTL, so that the caller can renew in time. */
 const WAIT_PART = 1 / 2;
 
 /**

@@ -127,7 +127,8 @@ function deleteSpan(draft: Draft, op: KvOp): KvOpResult {
   let bytes = 0;
   for (const [deleted, one] of keys.entries()) {
     bytes += one.length;
-    // A caller that sets a limit asks again for the rest.
+    // If the deletion has a limit, stop early when its keys get too large for one revision. The caller asks again for
+    // the rest.
     if (number !== 0 && bytes > KV_ITEM_MAX) return { pairs: [], more: true, number: deleted };
     draft.delete(one);
   }

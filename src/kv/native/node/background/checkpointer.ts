@@ -23,8 +23,8 @@ const DUE_BESIDE_CLEANING_BYTES = 128 << 20;
 /** A checkpoint is due this long after the last one, if anything has been written. */
 const DUE_MS = 10_000;
 /**
- * A steady load gets small, frequent checkpoints. One with thousands of records would delay calls by tens of
- * milliseconds.
+ * The bytes of changes that trigger a checkpoint once `STEADY_MS` has passed. Checkpoints are kept small, because one
+ * with thousands of records would delay calls by tens of milliseconds.
  */
 const STEADY_BYTES = 64 << 10;
 const STEADY_MS = 1_000;
@@ -161,7 +161,7 @@ export class Checkpointer {
     this.isFromSnapshot = true;
   }
 
-  /** A last checkpoint, so that the next start has nothing to apply. */
+  /** Writes a final checkpoint at shutdown, so that the next start has no entries to apply. */
   async finish(): Promise<void> {
     this.isEnding = true;
     this.logWait.end();

@@ -6,12 +6,12 @@ import { advanceByChanges, countChangesAfter } from "../../store/change-counts.t
 
 /** When a budget of bytes was exceeded, history is compacted until this share of it is used. */
 const KEPT_SHARE = 3 / 4;
-/** The share that remains for other history even if deleted keys alone exceed the budget. */
+/** The share of the history size limit that old values may use even if tombstones alone exceed that limit. */
 const SPARED_SHARE = 1 / 4;
 /** The fraction by which the number of changes may exceed its limit, so that history is compacted in few steps. */
 const SURPLUS_SHARE = 1 / 16;
 
-/** While memory is full, each step gives up this share of history, and at least a whole transaction. */
+/** The share of the history that each compaction removes while memory is full. */
 const MEMORY_STEP_SHARE = 3 / 4;
 const MEMORY_STEP_MIN = 1024;
 

@@ -8,7 +8,7 @@ import type { KeyMemory } from "../key-memory.ts";
 const debug = logFor("kv:images");
 
 const FILE = "store.keys";
-/** The image's name until it is complete and a checkpoint covers its contents. */
+/** The temporary file name of a saved key index, until it is complete and a checkpoint covers its contents. */
 const UNFINISHED = "store.keys.new";
 export const IMAGE_FILES: readonly string[] = [FILE, UNFINISHED];
 
@@ -18,9 +18,9 @@ const CHANGES_MIN = 300_000;
 const CHANGES_SHARE = 1 / 8;
 /** The pause between slices, which leaves most of the time to other work. */
 const PAUSE_MS = 5;
-/** No image is written unless this much disk space would remain. */
+/** The key index is saved to disk only if this much space would remain free. */
 const SPARE_BYTES = 1 << 30;
-/** How long to wait after failing to write an image. */
+/** How long to wait after a failure to save the key index. */
 const RETRY_MS = 600_000;
 
 export interface ImageKeeperParts {
@@ -78,7 +78,7 @@ export class ImageKeeper {
     const { clock, store } = this.parts;
     if (!this.hasLooked) {
       this.hasLooked = true;
-      // Remove an unusable image, which might later be mistaken for a valid one.
+      // Remove any saved key index that start-up could not use, because it might later be mistaken for a valid one.
       if (store.imageRevision === 0) this.run(() => this.drop());
     } else if (this.waitsFor !== 0) {
       if (this.hasCheckpoint) this.run(() => this.finish());
@@ -93,7 +93,7 @@ export class ImageKeeper {
     await this.work;
   }
 
-  /** The checkpoint that an image was waiting for has been written. */
+  /** Whether a checkpoint now covers all changes in the newly saved key index. */
   private get hasCheckpoint(): boolean {
     return this.waitsFor !== 0 && this.parts.store.savedRevision >= this.waitsFor;
   }
@@ -112,7 +112,7 @@ export class ImageKeeper {
         debug("no image of the index: %s", error.message);
         this.waitsFor = 0;
         this.notBeforeMs = this.parts.clock.nowMs() + RETRY_MS;
-        // An outdated image would prevent deleted keys from being purged.
+        // Remove the outdated saved key index, which would prevent deleted keys from being purged.
         if (!this.isStopped) await this.drop().catch(() => {});
       })
       .finally(() => {

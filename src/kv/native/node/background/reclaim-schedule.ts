@@ -95,8 +95,8 @@ export class ReclaimSchedule {
   }
 
   /**
-   * Every member has all changes up to here in a checkpoint, and so has the image from which this server
-   * would start.
+   * The revision up to which tombstones may be purged. Every member's checkpoint has reached it, and so has this
+   * server's saved key index.
    */
   private get knownRevision(): number {
     const { savedElsewhere = () => 0, images } = this.parts;

@@ -55,14 +55,15 @@ export class Scrubber {
     return this.first <= this.last ? this.first : undefined;
   }
 
-  /** Begins a pass over all that is on the disk now. */
+  /** Starts verifying all records that are now on disk. */
   start(): void {
     if (this.isStopped) return;
     this.pass += 1;
     this.cancel();
     this.first = 1;
     this.restMs = REST_MS;
-    // While a snapshot is being installed, the disk is ahead of the key index.
+    // Check only revisions that are both on disk and indexed. While a snapshot is being installed, the disk is ahead of
+    // the key index.
     this.last = Math.min(this.parts.store.savedRevision, this.parts.store.revision);
     this.continueAfter(IDLE_PAUSE_MS);
   }

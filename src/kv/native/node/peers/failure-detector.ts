@@ -11,7 +11,7 @@ export interface FailureDetectorParts extends HeartbeatTimes {
   readonly raft: Pick<Raft, "role" | "leader" | "suspectLeader">;
   readonly peers: Pick<Peers, "isReachable">;
   readonly clock: Pick<Clock, "nowMs">;
-  /** Without this, the detector suspects nobody. */
+  /** Whether a silent member is suspected before the election timeout. If not, the detector suspects nobody. */
   readonly suspectsEarly?: boolean;
 }
 
@@ -88,7 +88,8 @@ export class FailureDetector {
     const nowMs = clock.nowMs();
     this.limit.update(roundTripMs, nowMs);
     this.silences = this.silences.filter(({ server, sinceMs, isSuspected }) => {
-      // A leader that was replaced can still prove that the suspicion was false.
+      // Keep watching a suspected member for an election timeout, even if it no longer leads. A late message would show
+      // that the suspicion was false.
       const mayProveFalse = isSuspected && nowMs - sinceMs < electionTimeoutMs;
       return peers.isReachable(server) && (this.expectsMessages(server) || mayProveFalse);
     });

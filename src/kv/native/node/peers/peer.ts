@@ -39,12 +39,17 @@ const debug = logFor("kv:peer");
 
 /** The timeout for identity and hash queries. It is short, because other work waits for them. */
 const QUERY_TIMEOUT_MS = 1_000;
-/** Allows for a checkpoint before a snapshot, and for a piece of 1 MiB on the slowest link. */
+/** The timeout for snapshot calls. It allows for writing a checkpoint first, and for 1 MiB on the slowest link. */
 const SNAPSHOT_OPTIONS: CallOptions = { timeoutMs: 20_000 };
-/** Far fewer than a server accepts on one connection, so that renewals cannot block votes. */
+/**
+ * The most forwarded lease renewals in flight on the connection that carries votes. It is far below a server's limit on
+ * calls per connection, so that renewals cannot block votes.
+ */
 const CONTROL_RENEWALS_MAX = 256;
 
-/** A member that makes no call during this many runs of `keepConnected` has missed two pings. */
+/**
+ * After this many runs of `keepConnected` without a call from a member (two missed pings), its link counts as one-way.
+ */
 const ONE_WAY_CHECKS = 10;
 
 /** The version assumed for a server that lacks the RAFT_VERSION procedure. */
@@ -248,7 +253,8 @@ export class Peer {
           this.appendsInFlight -= count;
           if (entries.length > 0 && error.cause instanceof DeadConnectionError)
             this.stalledInTerm = request.term;
-          // Reporting a lost heartbeat would make the leader resend entries that are still on their way.
+          // Do not report a lost heartbeat while entries are in flight on the other connection, because the leader
+          // would resend them.
           if (via === this.replication || this.appendsInFlight === 0) this.events.onLost(server);
         },
       );

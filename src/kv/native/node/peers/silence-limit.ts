@@ -7,7 +7,10 @@ import { TICK_MS } from "../ticker.ts";
 const LATENESS_SHARE = 1 / 4;
 /** The limit is at least this multiple of the longest recent gap between messages. */
 const GAP_FACTOR = 2.5;
-/** A distant network has longer queues, and repairs a loss more slowly. */
+/**
+ * The round trips that are added to the time for which a member may be silent. A distant network has longer queues, and
+ * repairs a loss more slowly.
+ */
 const ROUND_TRIPS = 8;
 
 /** For how many election timeouts each kind of evidence raises the limit. */
@@ -46,9 +49,11 @@ export class SilenceLimit {
       this.hasObserved = true;
       this.raise(this.electionTimeoutMs, MEMORY.firstContact, nowMs);
     }
-    // Such a gap was a real outage, and must not delay the detection of the next outage.
+    // Ignore a gap of an election timeout or more. It was a real outage, and must not delay the detection of the next
+    // one.
     if (gapMs >= this.electionTimeoutMs) return;
-    // A leader that was deposed during its own pause sees the same gap as the followers that suspected it.
+    // Treat any gap that is long enough to cause a suspicion as a false suspicion. A leader that was deposed during its
+    // own pause then raises its limit just as its followers do.
     const causesSuspicion = gapMs >= this.shortestMs;
     this.raise(GAP_FACTOR * gapMs, causesSuspicion ? MEMORY.falseSuspicion : MEMORY.gap, nowMs);
   }

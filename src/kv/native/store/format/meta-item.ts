@@ -19,7 +19,10 @@ export class StoreFormatError extends Error {
   override readonly name: string = "StoreFormatError";
 }
 
-/** Until the first compaction the item keeps the format of release 0.1.0, which can still read it. */
+/**
+ * The codec for a checkpoint's metadata. Until the first compaction the item keeps the format of release 0.1.0, which
+ * can still read it.
+ */
 export const metaItemCodec: Codec<MetaItem> = {
   encode(writer, { history, ...about }) {
     const isWhole = history.compacted === 0 && history.gapsUntil === 0;

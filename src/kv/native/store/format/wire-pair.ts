@@ -16,7 +16,8 @@ export function writePair(writer: XdrWriter, item: Uint8Array): number {
   const valueAt = KEY_AT + 4 + ((keyBytes + 3) & ~3);
   const valueBytes = wordAt(item, valueAt);
   const end = valueAt + 4 + ((valueBytes + 3) & ~3);
-  // A store_together may follow, whose second field is `behind`.
+  // A record of a multi-key transaction ends with a store_together. Its `behind` counts the transaction's later
+  // changes.
   const behind = item.length > end ? wordAt(item, end + 4) : 0;
   writer.encoded(viewOfPart(item, KEY_AT, end));
   writer.uhyperNumber(hyperAt(item, CREATE_REVISION_AT));

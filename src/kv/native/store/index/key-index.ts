@@ -27,7 +27,7 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
   readonly chains: ChangeChains;
   private readonly living: KeyOrder;
   private readonly deleted: KeyOrder;
-  /** For single-key lookups, which take a third of the time of an ordered search. */
+  /** A hash table for single-key lookups, which take a third of the time of an ordered search. */
   private readonly refs = new RefTable<Uint8Array>(this);
   private readonly hashKey: HashKey;
   /** A ring that maps each recent revision to the ref of the key that it changed, unless the key has changed again. */
@@ -116,7 +116,7 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
     entries.setChain(known, chains.push(entries.chain(known), lived ? before : -before));
     entries.change(known, state);
     if (lived !== lives) (lives ? this.living : this.deleted).add(known, key);
-    // A snapshot may lack the put between two deletions.
+    // A deleted key can be deleted again, because a compacted snapshot may lack the put in between.
     else if (!lives) this.deleted.updateNewest(key);
     this.count(known);
     if (lived) this.onReplaced(before, lives ? state.modRevision : 0);

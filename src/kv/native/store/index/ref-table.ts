@@ -85,7 +85,7 @@ export class RefTable<Id> {
   /** Adds the ref of an id, which must not be in the table yet. */
   add(hash: number, ref: number): void {
     const number = hash & (PARTS - 1);
-    // A quarter of the slots stay empty.
+    // Rebuild the partition if the new entry would make it more than three quarters full.
     while ((this.parts[number]!.used + 1) * 4 > this.parts[number]!.slots.length * 3) this.rebuild(number);
     insert(this.parts[number]!, hash, ref);
     this.count += 1;
@@ -168,7 +168,8 @@ function insert(part: Part, hash: number, ref: number): void {
 
 function fill(part: Part, slot: number, hash: number, ref: number): void {
   const { slots } = part;
-  // A larger ref takes bits away from the tags, beginning with the lowest.
+  // A slot holds a ref in its low bits and hash bits (the tag) above. If this ref needs more bits, shorten the tags of
+  // all slots.
   while ((ref & part.tagMask) !== 0) {
     const lowestBit = part.tagMask & ~(part.tagMask << 1);
     for (let other = 0; other < slots.length; other++) slots[other]! &= ~lowestBit;
@@ -181,7 +182,7 @@ function refIn({ tagMask }: Part, word: number): number {
   return (word & ~tagMask) >>> 0;
 }
 
-/** Uses the bits of the hash that do not select the part. */
+/** Returns the position at which probing starts, from the bits of the hash that do not select the partition. */
 function firstSlot(hash: number): number {
   return hash >>> 10;
 }

@@ -30,7 +30,7 @@ function readRevision(source: Uint8Array, start: number): number {
   return revision;
 }
 
-/** Records come back as views of the library's own buffer, valid until the next read: most are not kept. */
+/** An LMDB encoder that returns records without copying them, as views that are valid until the next read. */
 const recordViews = {
   encode: (record: Uint8Array): Uint8Array => record,
   decode: (buffer: Uint8Array, size: number): Uint8Array =>

@@ -17,7 +17,10 @@ const MAGIC = 0xbeef_c0de;
 const FORMAT = 2;
 const PAGE_BYTES_MIN = 256;
 const PAGE_BYTES_MAX = 65_536;
-/** The last page may lie after the end of the file, since pages that were freed at once are never written. */
+/**
+ * How far the last page number may exceed the file's size, in pages. The last page may lie after the end of the file,
+ * since pages that were freed at once are never written.
+ */
 const UNWRITTEN_PAGES_MAX = 65_536;
 const META = 0x08;
 
@@ -33,8 +36,8 @@ interface MetaPage {
 }
 
 /**
- * LMDB trusts its file, and crashes the process on a bad reference. So all reachable pages are checked before
- * the file is opened; a gigabyte takes about two seconds.
+ * Validates the structure of an LMDB file. LMDB trusts its file, and crashes the process on a bad reference. So all
+ * reachable pages are checked before the file is opened; a gigabyte takes about two seconds.
  *
  * @throws StoreDamagedError; a missing or empty file is not an error
  */
@@ -87,7 +90,7 @@ class LmdbFile {
     const second = await this.readMeta(first.pageBytes);
     if (first.pageBytes !== second.pageBytes || first.flags !== second.flags)
       throw this.damaged(second.at, "contradicts the first meta page");
-    // The pages of the older meta page may have been reused.
+    // Check only the trees of the newer meta page, because LMDB may have reused the pages of the older one.
     const { at, trees, pageBytes, transaction } = second.transaction > first.transaction ? second : first;
     const pages = new LmdbTrees({ pageBytes, sizeBytes: this.sizeBytes, transaction }, (target, at) =>
       readSync(this.file.fd, target, 0, target.length, at),

@@ -187,7 +187,7 @@ export class LmdbRecordStore implements RecordStore {
   async commit(writes: CheckpointWrites): Promise<void> {
     let sessionBytes = 0;
     for (const state of writes.sessions.values()) sessionBytes += state?.length ?? 0;
-    // A commit that only removes records frees more space than it needs.
+    // Check for free disk space, except when removing records, which frees more space than it needs.
     if (writes.removed === undefined) await this.requireRoomFor(writes.recordBytes + 2 * sessionBytes);
     try {
       if (this.hasStagedSessions()) await this.applyStagedSessions();
@@ -227,7 +227,8 @@ export class LmdbRecordStore implements RecordStore {
         try {
           await this.replaceBy(copy);
         } catch (error) {
-          // After the rename, it is unknown which file a restart would find.
+          // A failure after the rename is fatal, because it is unknown whether a restart would find the old file or the
+          // copy.
           const isHalfDone = copy.file === this.file;
           if (isHalfDone) throw new CheckpointError("EIO", `${this.path}: it could not be replaced`, error);
           throw await this.explain(error);

@@ -60,7 +60,10 @@ export class LmdbTrees {
   private readonly pages: number;
   private readonly transaction: number;
   private readonly seen: Uint8Array;
-  /** Databases that were found in a leaf. They wait, since reading them would overwrite that leaf. */
+  /**
+   * The named databases found in a leaf page. They are checked later, because reading them would overwrite that page's
+   * buffer.
+   */
   private readonly databases: (readonly [tree: LmdbTree, name: string])[] = [];
   private readonly window = Buffer.allocUnsafeSlow(READ_AHEAD_BYTES);
   private windowBytes = 0;

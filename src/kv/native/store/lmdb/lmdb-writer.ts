@@ -50,7 +50,8 @@ export class LmdbWriter {
       await committed;
     } catch (error) {
       const failure = await explainWriteFailure(error, path, freeBytes).catch(() => error);
-      // Reopening takes only microtasks. In a turn of its own, no reader can find the file closed.
+      // Wait for a new turn of the event loop. Reopening the file takes only microtasks, so no reader can then find it
+      // closed.
       await setImmediate();
       unpinReads(file);
       if (shortageOf(failure) !== undefined && !isUsable(file)) await this.reopen(file, lastCommit);
@@ -79,7 +80,7 @@ export class LmdbWriter {
  */
 function pinReads(file: LmdbEnvironment): void {
   const sizes = sizesOf(file);
-  // The library starts its read transaction only at the first read.
+  // Read any key, because the lmdb package starts its read transaction only at the first read.
   file.meta.getBinary(ANY_KEY);
   file.pinned = { transaction: file.root.useReadTransaction(), sizes };
 }

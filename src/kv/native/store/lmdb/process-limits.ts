@@ -5,9 +5,12 @@ import { CheckpointError } from "../format/errors.ts";
 /** The address space reserved for writes that pile up in memory when checkpoints fail. Small stores are exempt. */
 const RESERVED_BYTES = 384 << 20;
 const SMALL_STORE_BYTES = 32 << 20;
-/** Records can take twice their size in partly filled pages. */
+/** The factor by which records can exceed their own size on disk, because pages are only partly filled. */
 const PAGE_OVERHEAD = 2;
-/** LMDB grows by mapping twice its size, and keeps its earlier maps. It crashes if that fails. */
+/**
+ * The address space needed for growth, as a multiple of the file's size. LMDB grows by mapping twice its size, and
+ * keeps its earlier maps. It crashes if that fails.
+ */
 const MAP_GROWTH = 2;
 
 /**

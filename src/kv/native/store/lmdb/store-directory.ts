@@ -35,7 +35,7 @@ export async function exceedsQuota(path: string, bytes: number): Promise<boolean
     const file = await open(probe, "w", 0o600);
     try {
       await rm(probe, { force: true });
-      // Zeros would take no space on a file system with compression.
+      // Write random bytes, because zeros would take no space on a file system with compression.
       const piece = randomBytes(PROBE_PIECE_BYTES);
       for (let written = 0; written < bytes; written += piece.length) await file.appendFile(piece);
     } finally {
