@@ -56,7 +56,8 @@ export class FollowerLog {
       Math.min(request.discardIndex, durability.durableIndex),
     );
     this.learnCommit(request.term, request.commitIndex);
-    // Committed entries are in the leader's log, too. After a snapshot they need not be sent again.
+    // If the leader thinks that a snapshot is needed, report a match up to the commit index. Committed entries match
+    // the leader's, so those from an installed snapshot need not be sent again.
     const lastEqual = request.needsSnapshot ? Math.max(lastNew, this.state.commitIndex) : lastNew;
     // A heartbeat is answered at once with the durable index; entries are acknowledged once durable.
     const matchIndex = request.entries.length === 0 ? Math.min(lastEqual, durability.durableIndex) : lastNew;
@@ -72,7 +73,7 @@ export class FollowerLog {
   private requireAgreement({ from, prevIndex, prevTerm, entries }: AppendRequest): void {
     const { log, commitIndex } = this.state;
     const check = (index: LogIndex, term: Term): void => {
-      // Term 0: the leader has discarded the entry, and no longer knows its term.
+      // Skip the check for term 0, which means that the leader has discarded the entry and no longer knows its term.
       if (term === 0) return;
       // For an entry discarded here, compare with the start of the log: terms never decrease along a log.
       const nearest = Math.max(index, log.firstIndex - 1);

@@ -69,7 +69,8 @@ export class Leadership {
     state.writeEntries(entries);
     if (kind === EntryKind.CONFIGURATION) {
       this.followConfiguration(firstIndex);
-      // With fewer voters, the answers so far may already be a majority, and no further answer may come.
+      // Check the pending reads again. With fewer voters, the heartbeat responses so far may be a majority, and no more
+      // may come.
       this.reads.collectConfirmed();
     }
     return firstIndex;
@@ -250,9 +251,9 @@ export class Leadership {
   }
 
   /**
-   * A heartbeat checks the log at `matchIndex`, which cannot fail, or not at all if that entry is discarded;
-   * finding where logs diverge is left to probes. For a stranded follower it checks the start of this log: on
-   * a match replication can resume, and otherwise the follower learns that it needs a snapshot.
+   * Sends a heartbeat to one follower. A heartbeat checks the log at `matchIndex`, which cannot fail, or not at all if
+   * that entry is discarded; finding where logs diverge is left to probes. For a stranded follower it checks the start
+   * of this log: on a match replication can resume, and otherwise the follower learns that it needs a snapshot.
    */
   private sendHeartbeat(to: ServerId, progress: Progress): void {
     const beforeFirst = this.state.log.firstIndex - 1;
@@ -286,10 +287,11 @@ export class Leadership {
   }
 
   /**
-   * A learner receives only committed entries, so its log is never ahead of a majority of the voters.
+   * Returns the last log index that may be sent to a follower. A learner receives only committed entries, so its log is
+   * never ahead of a majority of the voters.
    *
-   * A candidate whose log holds an uncommitted promotion may need the learner's vote. A learner with a newer log
-   * would refuse that vote, and since a learner cannot stand for election itself, no leader would be elected.
+   * A candidate whose log holds an uncommitted promotion may need the learner's vote. A learner with a newer log would
+   * refuse that vote, and since a learner cannot stand for election itself, no leader would be elected.
    */
   private lastSendableIndex(progress: Progress): LogIndex {
     return progress.votes ? this.state.log.lastIndex : this.state.commitIndex;
@@ -309,7 +311,8 @@ export class Leadership {
   private sendAppend(to: ServerId, progress: Progress, prevIndex: LogIndex, lastIndex: LogIndex): void {
     const { state } = this;
     progress.sentCommitIndex = state.commitIndex;
-    // The term is on disk since the votes were asked for; the entries need not be (dissertation §10.2.1).
+    // Send without waiting for the disk. The term has been durable since the election, and a leader may replicate
+    // entries while it writes them (dissertation §10.2.1).
     state.send(
       {
         kind: "appendRequest",

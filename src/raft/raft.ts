@@ -152,7 +152,8 @@ export class Raft {
       message.to === this.state.config.id,
       `a message to server ${message.to} reached ${this.state.config.id}`,
     );
-    // Pre-votes and their grants name a term that has not begun; vote handling enters new terms itself.
+    // Do not adopt the higher term of a vote request or a granted pre-vote here. A pre-vote's term has not begun, and
+    // the vote handler enters a real vote's term itself.
     const isAboutFuture =
       message.kind === "voteRequest" || (message.kind === "voteResponse" && isGrantedPreVote(message));
     if (message.term > this.state.currentTerm && !isAboutFuture) {
@@ -264,8 +265,8 @@ export class Raft {
     invariant(position.term <= term, `an entry of term ${position.term} was applied in term ${term}`);
     if (position.index <= state.commitIndex) return;
     if (term > state.currentTerm) this.stepDown(term, 0);
-    // A leader that lacks a committed entry was deposed without knowing it; votes for the old log are
-    // invalid.
+    // Step down if the snapshot replaces the log. A leader that lacks a committed entry was deposed without knowing it,
+    // and a candidate's votes were for the old log.
     const isLogVoid = !state.log.matches(position.index, position.term);
     if (isLogVoid && state.role !== "follower") this.stepDown(state.currentTerm, 0);
     state.restore(position, configuration);

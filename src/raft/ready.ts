@@ -24,7 +24,7 @@ export interface Ready {
 export interface PersistBatch {
   /** Increases by one per batch. */
   readonly id: number;
-  /** Always included: repeating the state is cheaper than tracking whether it changed. */
+  /** The term, vote and commit index. Every batch includes them, whether or not they have changed. */
   readonly hardState: HardState;
   /** If set, the whole log is discarded and restarts after this position, before `entries` are appended. */
   readonly restart: LogPosition | null;

@@ -78,8 +78,8 @@ export class ServerState {
   }
 
   /**
-   * A server being removed may still be needed until its removal is committed: it may be the only one whose
-   * log is long enough to be elected (dissertation §4.2.2).
+   * Whether this server may become a candidate. A server being removed may still be needed until its removal is
+   * committed: it may be the only one whose log is long enough to be elected (dissertation §4.2.2).
    */
   get mayStandForElection(): boolean {
     const { id } = this.config;
@@ -135,7 +135,8 @@ export class ServerState {
 
   /** Whether a leader has been in contact within the minimum election timeout. Votes are refused meanwhile. */
   get hasLiveLeader(): boolean {
-    // A leader's timer runs until its next quorum check, which can exceed `electionTicks` on a slow network.
+    // A leader always counts itself as live. Its timer runs until the next quorum check, which can exceed
+    // `electionTicks` on a slow network.
     if (this.role === "leader") return true;
     return this.leader !== 0 && this.electionElapsed < this.config.electionTicks;
   }
@@ -154,7 +155,7 @@ export class ServerState {
     this.log.appendAll(entries);
     for (let index = firstIndex; index <= lastIndex; index++) {
       if (entries.kindAt(index) !== EntryKind.CONFIGURATION) continue;
-      // A copy, which does not keep the whole run in memory.
+      // Copy the configuration's data, because a view would keep the whole batch of entries in memory.
       this.configurations.append({ index, data: entries.dataAt(index).slice() }, this.commitIndex);
     }
     this.durability.changedEntries(entries);
