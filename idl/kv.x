@@ -822,6 +822,13 @@ const KV_ALARM_FAULT = 2048;        /* an internal error made a write fail withi
 const KV_ALARM_DISK_HUNG = 4096;    /* a write or sync has been pending for seconds; KV_ALARM_STALLED is set too */
 const KV_ALARM_VOTER_LAGS = 8192;   /* on the leader: a voter responds, but lacks entries committed 10 s ago */
 const KV_ALARM_TLS_OFF = 16384;     /* the cluster has permissions, but this server has no certificates */
+const KV_ALARM_DISK_LOW = 32768;    /* little disk space is left; writes still work */
+const KV_ALARM_DISK_SLOW = 65536;   /* entries that were committed an election timeout ago are not on this disk yet */
+const KV_ALARM_BACKLOG = 131072;    /* checkpoints do not keep up, so writes are slowed down */
+const KV_ALARM_BEHIND = 262144;     /* entries that were committed an election timeout ago are not applied here yet */
+const KV_ALARM_OUT_OF_FILES = 524288;   /* the server lacks file descriptors; KV_ALARM_DISK_FULL is set too */
+const KV_ALARM_UNREACHABLE = 1048576;   /* a majority responds to this server, but cannot connect to it */
+const KV_ALARM_BLOCKED = 2097152;   /* the server refuses entries; another alarm names the resource that it lacks */
 
 struct kv_server_status {
     string software<KV_TEXT_MAX>;   /* name and version */

@@ -69,7 +69,7 @@ enum raft_status {
     RAFT_WRONG_SERVER = 3,      /* the receiver is not the server that the call is for */
     RAFT_NOT_MEMBER = 4,
     RAFT_WRONG_INCARNATION = 5, /* the sender's id belongs to another data directory */
-    RAFT_NO_SPACE = 6,          /* the receiver's disk is full */
+    RAFT_NO_SPACE = 6,          /* the receiver lacks disk space, file descriptors or memory */
     RAFT_NO_SNAPSHOT = 7,       /* the snapshot is not, or no longer, open: open another */
     RAFT_REMOVED = 8,           /* the sender was a member, and is not any more */
     RAFT_LEAVING = 9,           /* the receiver is shutting down, and will not become leader */
@@ -411,6 +411,21 @@ default:
     raft_refusal refusal;
 };
 
+/*
+ * RAFT_HEALTH: the leader asks each voter for its health, in order to choose a successor. Releases up to 0.4.0 do not
+ * have this procedure.
+ */
+struct raft_health_args {
+    raft_header header;
+};
+
+union raft_health_res switch (raft_status status) {
+case RAFT_OK:
+    unsigned int alarms;                /* the KV_ALARM_ flags (kv.x) that encode the receiver's health */
+default:
+    raft_refusal refusal;
+};
+
 program RAFT_PROGRAM {
     version RAFT_V1 {
         void RAFT_NULL(void) = 0;
@@ -430,5 +445,6 @@ program RAFT_PROGRAM {
         raft_hashes_res RAFT_STATE_HASH(raft_state_hash_args) = 14;
         raft_hashes_res RAFT_RECORDS_HASH(raft_records_hash_args) = 15;
         raft_read_index_res RAFT_READ_INDEX_IN_TERM(raft_read_index_in_term_args) = 16;
+        raft_health_res RAFT_HEALTH(raft_health_args) = 17;
     } = 1;
 } = 0x20005246;

@@ -56,7 +56,7 @@ groups:
           summary: "Calls of {{ $labels.procedure }} fail with an internal error on {{ $labels.instance }}"
           action: "Find the error in the server log and report it as a bug."
       - alert: SundialAlarm
-        expr: sundial_alarm{alarm=~"disk_full|memory_full|quota_full|sessions_full|tls_off"} == 1
+        expr: sundial_alarm{alarm=~"disk_full|out_of_files|memory_full|quota_full|sessions_full|tls_off"} == 1
         for: 1m
         labels: { severity: page }
         annotations:
@@ -108,6 +108,13 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} will be full within a day"
           action: "Free some disk space; kv_client settings shows how much history is kept."
+      - alert: SundialHealthWarning
+        expr: sundial_alarm{alarm=~"disk_low|disk_slow|backlog|behind|unreachable"} == 1
+        for: 2m
+        labels: { severity: look }
+        annotations:
+          summary: "{{ $labels.instance }} needs attention: {{ $labels.alarm }}"
+          action: "Run kv_client status for instructions."
       - alert: SundialSlowDisk
         expr: histogram_quantile(0.99, rate(sundial_log_sync_seconds_bucket[5m])) > 0.5
         for: 10m

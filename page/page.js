@@ -93,6 +93,13 @@ function cardKey(server) {
   ];
 }
 
+/** @param {ServerData} server */
+function healthRows({ role, health }) {
+  if (role === "gateway" || health === undefined) return [];
+  const { state, cause } = health;
+  return [row("Health", cause === "none" ? state : `${state} (${cause.replaceAll("_", " ")})`)];
+}
+
 /** @param {ServerData} server @param {PageData} data */
 function card(server, { timeMs }) {
   const { role, address, reason, values, behind = 0, startedMs, version } = server;
@@ -112,6 +119,7 @@ function card(server, { timeMs }) {
     ...(role === "gateway"
       ? []
       : [row("Log", behind === 0 ? "up to date" : `${count(behind)} entries behind`)]),
+    ...healthRows(server),
     row("Memory", memory(values["memory_bytes"] ?? 0)),
     ...(disk === 0
       ? []

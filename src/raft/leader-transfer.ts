@@ -1,4 +1,5 @@
 import type { Leadership } from "./leadership.ts";
+import type { Progress } from "./progress.ts";
 import type { ServerState } from "./server-state.ts";
 import type { ServerId } from "./types.ts";
 
@@ -20,21 +21,12 @@ export class LeaderTransfer {
     this.target = target;
   }
 
-  /**
-   * Returns the reachable voter with the highest match index, or 0 if there is none. A new leader may not know the
-   * match indexes yet.
-   */
-  static bestTarget(state: ServerState, leadership: Leadership): ServerId {
-    let best = 0;
-    let bestMatch = -1;
-    for (const peer of state.peers) {
-      const progress = leadership.progressOf(peer)!;
-      if (progress.votes && progress.isWithinReach && progress.matchIndex > bestMatch) {
-        best = peer;
-        bestMatch = progress.matchIndex;
-      }
-    }
-    return best;
+  /** See `Raft.successors`. */
+  static successors(state: ServerState, leadership: Leadership): ServerId[] {
+    const progressOf = (peer: ServerId): Progress => leadership.progressOf(peer)!;
+    return state.peers
+      .filter((peer) => progressOf(peer).votes && progressOf(peer).isWithinReach)
+      .sort((a, b) => progressOf(b).matchIndex - progressOf(a).matchIndex);
   }
 
   /** See `Raft.quietTicks`. */

@@ -23,6 +23,8 @@ export class Leadership {
   private uncommittedBytes = 0;
   /** The commit index when the quorum was checked last. */
   private checkedCommitIndex: LogIndex = 0;
+  /** The commit index at the check before the last. */
+  private overdueCommitIndex: LogIndex = 0;
   private heartbeatElapsed = 0;
   private heartbeatDue = false;
 
@@ -233,11 +235,12 @@ export class Leadership {
 
   /**
    * A leader can commit without its own disk, so with a hung disk it would keep buffering entries in memory.
-   * It steps down if it still has not written what others have had on disk for an election time-out. Until
-   * then, no other server would do better.
+   * It steps down if it still has not written what others have had on disk for two election timeouts. This is a
+   * last resort, which leaves the owner time to transfer the leadership first.
    */
   private checkDisk(): boolean {
-    const isStuck = this.state.durability.durableIndex < this.checkedCommitIndex;
+    const isStuck = this.state.durability.durableIndex < this.overdueCommitIndex;
+    this.overdueCommitIndex = this.checkedCommitIndex;
     this.checkedCommitIndex = this.state.commitIndex;
     return !isStuck;
   }

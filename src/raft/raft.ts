@@ -101,6 +101,14 @@ export class Raft {
     return this.transfer !== null;
   }
 
+  /**
+   * The reachable voters to which this leader could transfer, highest match index first. A new leader may not know the
+   * match indexes yet.
+   */
+  get successors(): readonly ServerId[] {
+    return this.leadership === null ? [] : LeaderTransfer.successors(this.state, this.leadership);
+  }
+
   status(): RaftStatus {
     const { config, role, currentTerm, leader, log, commitIndex, configurations } = this.state;
     const { voters, learners } = configurations.current;
@@ -244,7 +252,7 @@ export class Raft {
    */
   transferLeadership(to: ServerId = 0): ServerId {
     if (this.leadership === null) return 0;
-    const target = to === 0 ? LeaderTransfer.bestTarget(this.state, this.leadership) : to;
+    const target = to === 0 ? (this.successors[0] ?? 0) : to;
     if (target === 0 || this.leadership.progressOf(target)?.votes !== true) return 0;
     this.transfer = new LeaderTransfer(this.state, this.leadership, target);
     return target;

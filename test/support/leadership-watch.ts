@@ -12,6 +12,12 @@ const LOOK_EVERY_MS = 50;
  * next. Its clock may be slow by a quarter.
  */
 const NOTICED_AFTER_TIMEOUTS = 2.5;
+/** A leader whose disk stands still tries to hand over for one more timeout before it resigns. */
+const HANDOVER_TIMEOUTS = 1.25;
+/** A leader asks for the voters' health once a second, and the previous request may take as long to fail. */
+const HEALTH_KNOWN_MS = 2_000;
+/** A leader acts on its own health every 100 ms. */
+const HEALTH_NOTICED_MS = 300;
 /** For answers that were on their way when the last of a majority was cut off. */
 const ON_THEIR_WAY_MS = 400;
 /** Whatever was in the way before has had its consequences by then. */
@@ -49,6 +55,7 @@ interface Reign {
  * (checklist 14 to 16):
  *
  *  - a leader that hears no majority steps down, and so does one whose disk stands still while others have what it lacks
+ *  - a leader that cannot store writes tries to hand over if the other voters are well
  *  - who hears no majority does not enter term after term
  *  - a leader that hears a majority, with nothing wrong between them, stays
  */
@@ -63,6 +70,8 @@ export class LeadershipWatch {
   private reign: Reign | undefined;
   /** The highest term whose leader has asked another server to take over: that may come to it at any time. */
   private handedOverTerm = 0;
+  /** The time by which the leader of `term` must have tried to hand over, unless conditions change. */
+  private duty = { term: 0, dueMs: 0 };
 
   /** Watches from now on, for as long as the clock of the cluster goes, and tells its witness what is wrong. */
   constructor(cluster: SimulatedCluster, electionTimeoutMs: number) {
@@ -93,6 +102,7 @@ export class LeadershipWatch {
       else Object.assign(sight, { heardMs: clock.nowMs, lackedIndex: 0 });
     }
     this.lookAtReign();
+    this.lookAtHandover();
     clock.after(LOOK_EVERY_MS, () => this.look());
   }
 
@@ -122,7 +132,7 @@ export class LeadershipWatch {
     const patienceMs = NOTICED_AFTER_TIMEOUTS * timeoutMs + 2 * LOOK_EVERY_MS;
     if (nowMs - sight.heardMs > patienceMs + ON_THEIR_WAY_MS)
       this.complain(`server ${server.id} still leads, though it has heard no majority for long`);
-    if (nowMs - sight.lackedMs > patienceMs)
+    if (nowMs - sight.lackedMs > patienceMs + HANDOVER_TIMEOUTS * timeoutMs)
       this.complain(`server ${server.id} still leads, though its disk has stood still for long`);
   }
 
@@ -150,6 +160,29 @@ export class LeadershipWatch {
     if (term <= this.handedOverTerm) return;
     if (nodes.every(({ status }) => status.term <= term))
       this.reign = { sinceMs: clock.nowMs, leader, term, nodes };
+  }
+
+  private lookAtHandover(): void {
+    const { leader, clock } = this.cluster;
+    const term = leader?.raft.term ?? 0;
+    if (leader === undefined || term !== this.duty.term || !this.couldHandOver(leader))
+      this.duty = { term, dueMs: clock.nowMs + HEALTH_KNOWN_MS };
+    else if (!lacksSpace(leader))
+      this.duty.dueMs = Math.max(this.duty.dueMs, clock.nowMs + HEALTH_NOTICED_MS);
+    else if (clock.nowMs > this.duty.dueMs && term > this.handedOverTerm)
+      this.complain(`server ${leader.id} does not hand over, though it lacks space and others are fit`);
+  }
+
+  private couldHandOver(leader: SimulatedServer): boolean {
+    const { maxDelayMs, lostShare } = this.cluster.network.weather;
+    const { configuration, successors } = leader.raft;
+    if (leader.isPaused || leader.isLeaving) return false;
+    if (maxDelayMs > QUICK_MS || lostShare > 0 || configuration.voters.length === 1) return false;
+    const isSuccessor = (other: SimulatedServer): boolean =>
+      successors.includes(other.id) &&
+      this.answers(leader, other) &&
+      other.node.health.current.state === "fit";
+    return this.hearsMajority(leader, isSuccessor);
   }
 
   private isUnhindered(server: SimulatedServer): boolean {
@@ -199,6 +232,10 @@ export class LeadershipWatch {
     const { witness, clock } = this.cluster;
     witness.violations.push(`${violation} (at ${Math.round(clock.nowMs)} ms)`);
   }
+}
+
+function lacksSpace({ log, node }: SimulatedServer): boolean {
+  return log.full || node["memory"].isExhausted;
 }
 
 function isWell({ isLeaving, diskDelayMs, logDisk, log }: SimulatedServer): boolean {

@@ -8,6 +8,7 @@ import { type RaftSeat, RaftStanding } from "../../kv/gen/raft.ts";
 import type { Awaited } from "../../kv/native/members/formation.ts";
 import type { ServerEvent } from "../../kv/native/process/events.ts";
 import type { FileSystemKind } from "../../kv/native/process/file-system.ts";
+import type { Health, HealthCause } from "../../kv/protocol/health.ts";
 
 /** Formats a server event as a log line. */
 export function describeEvent(
@@ -48,6 +49,8 @@ export function describeEvent(
       return `following server ${event.leader} in term ${event.term}`;
     case "leaderless":
       return "no leader: a majority of the servers is unreachable or cannot write to disk, so writes and linearizable reads are blocked. Run kv_client status to see which servers are down. If the others are running, check their logs: they may reject this server's certificate. If all members known to this server were replaced, restart it with --join=<a current member>";
+    case "health":
+      return describeHealth(event);
     case "shortage":
       return event.of === null ? "disk space is available again" : SHORTAGE_TEXTS[event.of];
     case "ownNameIsLoopback":
@@ -123,6 +126,24 @@ function describeConnections(event: ConnectionEvent): string {
   }
 }
 
+const CAUSE_TEXTS: Readonly<Record<Exclude<HealthCause, "none">, string>> = {
+  disk_hung: "this server's disk hangs",
+  unreachable: "the other servers cannot connect to this one; check its firewall and its address",
+  out_of_files: "this server has run out of file descriptors",
+  disk_full: "this server has run out of disk space",
+  memory_full: "this server's memory is full of keys",
+  far_behind: "this server needs a snapshot",
+  disk_slow: "this server's disk is slow to sync the log",
+  backlog: "this server's checkpoints do not keep up with the writes",
+  behind: "this server is behind the leader",
+  disk_low: "little disk space is left; free some before writes fail",
+};
+
+function describeHealth({ state, cause }: Health): string {
+  if (cause === "none") return `health: ${state}`;
+  return `health: ${state}, ${state === "fit" ? "but" : "because"} ${CAUSE_TEXTS[cause]}`;
+}
+
 type DiskEvent = Extract<ServerEvent, { kind: "unusualDisk" | `${string}Tail` | `disk${string}` }>;
 
 function describeDisk(event: DiskEvent): string {
@@ -180,9 +201,9 @@ function describeOtherServer(event: OtherServerEvent): string {
     case "peerBack":
       return `server ${event.server} (${event.address}) is back after ${Math.round(event.awayMs / 1_000)} s`;
     case "handingOver":
-      return event.cause === "blockedPort"
-        ? `handing leadership over to server ${event.to}, because the other servers cannot connect to this one; check its firewall and its address`
-        : `handing leadership over to server ${event.to}`;
+      return event.cause === "none"
+        ? `handing leadership over to server ${event.to}`
+        : `handing leadership over to server ${event.to}, because ${CAUSE_TEXTS[event.cause]}`;
   }
 }
 
@@ -294,6 +315,7 @@ const SEVERITIES: Partial<Readonly<Record<(ServerEvent | EtcdEvent)["kind"], KvS
 };
 
 export function severityOf(event: ServerEvent | EtcdEvent): KvSeverity {
+  if (event.kind === "health") return event.cause === "none" ? KvSeverity.KV_INFO : KvSeverity.KV_WARNING;
   if (event.kind === "shortage") return event.of === null ? KvSeverity.KV_INFO : KvSeverity.KV_ERROR;
   return SEVERITIES[event.kind] ?? KvSeverity.KV_INFO;
 }

@@ -2451,6 +2451,20 @@ export const KV_ALARM_DISK_HUNG = 4096;
 export const KV_ALARM_VOTER_LAGS = 8192;
 /** the cluster has permissions, but this server has no certificates */
 export const KV_ALARM_TLS_OFF = 16384;
+/** little disk space is left; writes still work */
+export const KV_ALARM_DISK_LOW = 32768;
+/** entries that were committed an election timeout ago are not on this disk yet */
+export const KV_ALARM_DISK_SLOW = 65536;
+/** checkpoints do not keep up, so writes are slowed down */
+export const KV_ALARM_BACKLOG = 131072;
+/** entries that were committed an election timeout ago are not applied here yet */
+export const KV_ALARM_BEHIND = 262144;
+/** the server lacks file descriptors; KV_ALARM_DISK_FULL is set too */
+export const KV_ALARM_OUT_OF_FILES = 524288;
+/** a majority responds to this server, but cannot connect to it */
+export const KV_ALARM_UNREACHABLE = 1048576;
+/** the server refuses entries; another alarm names the resource that it lacks */
+export const KV_ALARM_BLOCKED = 2097152;
 
 /** struct kv_server_status */
 export interface KvServerStatus {

@@ -205,7 +205,7 @@ export const RaftStatus = {
   RAFT_NOT_MEMBER: 4,
   /** the sender's id belongs to another data directory */
   RAFT_WRONG_INCARNATION: 5,
-  /** the receiver's disk is full */
+  /** the receiver lacks disk space, file descriptors or memory */
   RAFT_NO_SPACE: 6,
   /** the snapshot is not, or no longer, open: open another */
   RAFT_NO_SNAPSHOT: 7,
@@ -1372,6 +1372,53 @@ export const raftHashesResCodec: Codec<RaftHashesRes> = {
   },
 };
 
+/**
+ * RAFT_HEALTH: the leader asks each voter for its health, in order to choose a successor. Releases up to
+ * 0.4.0 do not
+ * have this procedure.
+ */
+export interface RaftHealthArgs {
+  readonly header: RaftHeader;
+}
+export const raftHealthArgsCodec: Codec<RaftHealthArgs> = {
+  encode(writer, value) {
+    raftHeaderCodec.encode(writer, value.header);
+  },
+  decode(reader) {
+    return { header: raftHeaderCodec.decode(reader) };
+  },
+};
+
+/** union raft_health_res */
+export type RaftHealthRes =
+  | {
+      readonly status: typeof RaftStatus.RAFT_OK;
+      /** the KV_ALARM_ flags (kv.x) that encode the receiver's health */
+      readonly alarms: number;
+    }
+  | { readonly status: Exclude<RaftStatus, typeof RaftStatus.RAFT_OK>; readonly refusal: RaftRefusal };
+export const raftHealthResCodec: Codec<RaftHealthRes> = {
+  encode(writer, value) {
+    raftStatusCodec.encode(writer, value.status);
+    switch (value.status) {
+      case RaftStatus.RAFT_OK:
+        writer.uint32(value.alarms, "raft_health_res.alarms");
+        break;
+      default:
+        raftRefusalCodec.encode(writer, value.refusal);
+    }
+  },
+  decode(reader) {
+    const status = raftStatusCodec.decode(reader);
+    switch (status) {
+      case RaftStatus.RAFT_OK:
+        return { status, alarms: reader.uint32("raft_health_res.alarms") };
+      default:
+        return { status, refusal: raftRefusalCodec.decode(reader) };
+    }
+  },
+};
+
 export const RAFT_PROGRAM = 0x20005246;
 export const RAFT_V1 = 1;
 
@@ -1528,6 +1575,15 @@ export const RAFT_READ_INDEX_IN_TERM: Procedure<RaftReadIndexInTermArgs, RaftRea
   result: raftReadIndexResCodec,
 };
 
+export const RAFT_HEALTH: Procedure<RaftHealthArgs, RaftHealthRes> = {
+  name: "RAFT_HEALTH",
+  prog: RAFT_PROGRAM,
+  vers: RAFT_V1,
+  proc: 17,
+  args: raftHealthArgsCodec,
+  result: raftHealthResCodec,
+};
+
 /** Calls version RAFT_V1 of RAFT_PROGRAM. */
 export class RaftV1Client {
   readonly #caller: RpcCaller;
@@ -1603,6 +1659,10 @@ export class RaftV1Client {
   readIndexInTerm(args: RaftReadIndexInTermArgs, options?: CallOptions): Promise<RaftReadIndexRes> {
     return this.#caller.call(RAFT_READ_INDEX_IN_TERM, args, options);
   }
+
+  health(args: RaftHealthArgs, options?: CallOptions): Promise<RaftHealthRes> {
+    return this.#caller.call(RAFT_HEALTH, args, options);
+  }
 }
 
 /** What a server of version RAFT_V1 of RAFT_PROGRAM answers. */
@@ -1639,6 +1699,7 @@ export interface RaftV1Handlers {
     args: RaftReadIndexInTermArgs,
     context: CallContext,
   ): RaftReadIndexRes | Promise<RaftReadIndexRes>;
+  health(args: RaftHealthArgs, context: CallContext): RaftHealthRes | Promise<RaftHealthRes>;
 }
 
 /**
@@ -1675,6 +1736,7 @@ export function raftV1Service(handlers: Partial<RaftV1Handlers>): RpcService {
       dispatch(RAFT_READ_INDEX_IN_TERM, "readIndexInTerm", (args, context) =>
         handlers.readIndexInTerm!(args, context),
       ),
+      dispatch(RAFT_HEALTH, "health", (args, context) => handlers.health!(args, context)),
     ]),
   };
 }

@@ -108,6 +108,7 @@ export class SimulatedServer {
   checkpointDelayMs = 5;
   /** What the operator was told. */
   readonly roles: Role[] = [];
+  readonly handovers: string[] = [];
   readonly refusals: string[] = [];
   readonly snapshotLines: string[] = [];
   /** Is told what the server finds in checking itself. */
@@ -118,6 +119,8 @@ export class SimulatedServer {
   level = 1;
   /** What its keys may take is a part of this. */
   keyMemoryBytes: number = Number.POSITIVE_INFINITY;
+  /** The limit for changes that no checkpoint has written, from its next start on. */
+  backlogLimitBytes: number = 256 << 20;
   /** It was told that it is no member any more, and has ended. */
   isRemoved = false;
   /** How often it was started. */
@@ -323,12 +326,14 @@ export class SimulatedServer {
       logRetainBytes,
       snapshotPieceBytes,
       level: this.level,
+      backlogLimitBytes: this.backlogLimitBytes,
       images: { disk: directory, freeBytes: async () => Number.POSITIVE_INFINITY, changesMin: IMAGE_CHANGES },
       keyMemoryBytes: () => this.keyMemoryBytes,
       ...(searchPace === undefined ? {} : { searchPace }),
       events: {
         onRoleChange: (role) => this.roles.push(role),
-        onHandOver: () => {},
+        onHandOver: (to, cause) => this.handovers.push(`to ${to}: ${cause}`),
+        onHealthChange: () => {},
         onLag: () => {},
         onFinding: (message) => this.onFinding(message),
         onFault: (error) => this.onFinding(`a fault in deciding a write: ${error}`),

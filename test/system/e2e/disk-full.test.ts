@@ -141,7 +141,7 @@ testOnSmallDisks(
     assert.is((await cluster.kvClient("put", "key", "value")).stdout, "OK (replicated to 2 of 3 nodes)\n");
     assert.match(
       (await cluster.kvClient("status")).stdout,
-      new RegExp(`^${follower.id} .* disk full: no writes$`, "m"),
+      new RegExp(`^${follower.id} .* health: blocked; disk full: no writes$`, "m"),
     );
     const own = await cluster.kvClient(`--server=${follower.address}`, "get", "--serializable", "before");
     assert.is(own.stdout, "there was room\n");
@@ -160,7 +160,7 @@ testOnSmallDisks("the disk of the leader is full: another one leads, and no writ
   const leader = await cluster.leader();
   await disks.diskOf(leader).fill(LEFT_BYTES);
   assert.is(await puts.many(BEYOND_SEGMENTS_MIB, 1 << 20), undefined);
-  await leader.line(/: handing leadership over to server \d$/);
+  await leader.line(/: handing leadership over to server \d, because this server has run out of disk space$/);
   await eventually(
     "another server leads",
     async () => (await cluster.leader()).id !== leader.id || undefined,
@@ -193,7 +193,7 @@ testOnSmallDisks(
     });
     assert.match(
       put.stderr,
-      /^kv_client: localhost:\d+ refused: the disk is full; nothing was written, but reads still work; free some space on the servers' disks, or raise their process limits \(ulimit -n, -f or -v\)\n$/,
+      /^kv_client: localhost:\d+ refused: (the disk is full; nothing was written, but reads still work; free some space on the servers' disks, or raise their process limits \(ulimit -n, -f or -v\)|too few servers can store writes, because the disk of server \d is full; nothing was written, .*)\n$/,
     );
     await puts.check();
     // Who is full may lack what the other two committed, or hold an entry that nobody else has room for.

@@ -161,6 +161,15 @@ tests:
       - expr: count by (instance) (ALERTS{alertname="SundialAlarm",alertstate="firing"})
         eval_time: 3m
         exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
+  - name: a health warning that lasts, but not a brief one
+    interval: 1m
+    input_series:
+      - { series: 'sundial_alarm{instance="bad",alarm="disk_low"}', values: "1x5" }
+      - { series: 'sundial_alarm{instance="good",alarm="behind"}', values: "0 0 0 1 0" }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="SundialHealthWarning",alertstate="firing"})
+        eval_time: 3m
+        exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
   - name: a quota that is nearly used up
     interval: 1m
     input_series:

@@ -2095,6 +2095,20 @@ KV_ALARM_DISK_HUNG: Final = 4096
 KV_ALARM_VOTER_LAGS: Final = 8192
 # the cluster has permissions, but this server has no certificates
 KV_ALARM_TLS_OFF: Final = 16384
+# little disk space is left; writes still work
+KV_ALARM_DISK_LOW: Final = 32768
+# entries that were committed an election timeout ago are not on this disk yet
+KV_ALARM_DISK_SLOW: Final = 65536
+# checkpoints do not keep up, so writes are slowed down
+KV_ALARM_BACKLOG: Final = 131072
+# entries that were committed an election timeout ago are not applied here yet
+KV_ALARM_BEHIND: Final = 262144
+# the server lacks file descriptors; KV_ALARM_DISK_FULL is set too
+KV_ALARM_OUT_OF_FILES: Final = 524288
+# a majority responds to this server, but cannot connect to it
+KV_ALARM_UNREACHABLE: Final = 1048576
+# the server refuses entries; another alarm names the resource that it lacks
+KV_ALARM_BLOCKED: Final = 2097152
 
 
 @dataclass(slots=True)

@@ -1,23 +1,30 @@
 import { isGateway, type ServerReport, type UpReport } from "../../../kv/client/admin/server-report.ts";
 import { alarmsOf, haveOtherData, isUnformed } from "../../../kv/front/diagnosis/cluster-view.ts";
 import {
+  KV_ALARM_BACKLOG,
+  KV_ALARM_BEHIND,
   KV_ALARM_CERTIFICATE,
   KV_ALARM_DIFFERS,
   KV_ALARM_DISK_FULL,
   KV_ALARM_DISK_HUNG,
+  KV_ALARM_DISK_LOW,
+  KV_ALARM_DISK_SLOW,
   KV_ALARM_FAULT,
   KV_ALARM_HISTORY_KEPT,
   KV_ALARM_HISTORY_WAITS,
   KV_ALARM_MEMORY_FULL,
   KV_ALARM_OLDER_MEMBER,
+  KV_ALARM_OUT_OF_FILES,
   KV_ALARM_QUOTA_FULL,
   KV_ALARM_SESSIONS_FULL,
   KV_ALARM_SNAPSHOT,
   KV_ALARM_STALLED,
   KV_ALARM_TLS_OFF,
+  KV_ALARM_UNREACHABLE,
   type KvMember,
   KvRole,
 } from "../../../kv/gen/kv.ts";
+import { healthOf } from "../../../kv/protocol/health.ts";
 import type { Table } from "./table.ts";
 
 /** Builds the table of `kv_client status`, with a row for each server's report. */
@@ -58,6 +65,12 @@ const ALARM_NOTES: readonly (readonly [alarm: number, note: string])[] = [
   [KV_ALARM_DIFFERS, "STORE DIFFERS from another server's: see its log"],
   [KV_ALARM_DISK_HUNG, "disk does not respond: cannot store writes"],
   [KV_ALARM_DISK_FULL, "disk full: no writes"],
+  [KV_ALARM_OUT_OF_FILES, "too many open files: no writes"],
+  [KV_ALARM_UNREACHABLE, "the other servers cannot connect to it"],
+  [KV_ALARM_DISK_SLOW, "disk is slow to sync the log"],
+  [KV_ALARM_BACKLOG, "checkpoints do not keep up"],
+  [KV_ALARM_BEHIND, "behind the leader"],
+  [KV_ALARM_DISK_LOW, "little disk space left"],
   [KV_ALARM_MEMORY_FULL, "memory full of keys: only deletes are accepted"],
   [KV_ALARM_QUOTA_FULL, "quota used up: only deletes are accepted"],
   [KV_ALARM_SESSIONS_FULL, "too many new sessions: further sessions are rejected"],
@@ -73,7 +86,9 @@ const ALARM_NOTES: readonly (readonly [alarm: number, note: string])[] = [
 /** Returns a server's alarms and connectivity problems, for the NOTE column. */
 function notesOf(report: UpReport): string[] {
   const { header, status } = report;
+  const { state } = healthOf(status.alarms);
   return [
+    ...(state === "fit" ? [] : [`health: ${state}`]),
     ...ALARM_NOTES.filter(([alarm]) => (alarmsOf(report) & alarm) !== 0).map(
       ([alarm, note]) => (isGateway(report) ? ETCD_NOTES[alarm] : undefined) ?? note,
     ),

@@ -1,17 +1,23 @@
 import type { UpReport } from "../../client/admin/server-report.ts";
 import {
+  KV_ALARM_BACKLOG,
+  KV_ALARM_BEHIND,
   KV_ALARM_CERTIFICATE,
   KV_ALARM_DIFFERS,
   KV_ALARM_DISK_FULL,
   KV_ALARM_DISK_HUNG,
+  KV_ALARM_DISK_LOW,
+  KV_ALARM_DISK_SLOW,
   KV_ALARM_FAULT,
   KV_ALARM_HISTORY_WAITS,
   KV_ALARM_MEMORY_FULL,
+  KV_ALARM_OUT_OF_FILES,
   KV_ALARM_QUOTA_FULL,
   KV_ALARM_SESSIONS_FULL,
   KV_ALARM_SNAPSHOT,
   KV_ALARM_STALLED,
   KV_ALARM_TLS_OFF,
+  KV_ALARM_UNREACHABLE,
 } from "../../gen/kv.ts";
 import { alarmsOf } from "./cluster-view.ts";
 import type { Problem } from "./problems.ts";
@@ -51,6 +57,12 @@ const ALARMS: readonly Alarm[] = [
     isSerious: true,
   },
   {
+    alarm: KV_ALARM_OUT_OF_FILES,
+    text: "has run out of file descriptors",
+    advice: "raise its limit (ulimit -n) or the machine's (fs.file-max)",
+    isSerious: true,
+  },
+  {
     alarm: KV_ALARM_MEMORY_FULL,
     text: "has no memory for more keys, so puts are rejected",
     advice:
@@ -74,6 +86,31 @@ const ALARMS: readonly Alarm[] = [
     alarm: KV_ALARM_SNAPSHOT,
     text: "is far behind and is receiving a snapshot",
     advice: "do not stop any other server until it has caught up",
+  },
+  {
+    alarm: KV_ALARM_UNREACHABLE,
+    text: "receives no connections from the other servers",
+    advice: "check its firewall and its address",
+  },
+  {
+    alarm: KV_ALARM_DISK_SLOW,
+    text: "is slow to sync its log",
+    advice: "check its disk",
+  },
+  {
+    alarm: KV_ALARM_BACKLOG,
+    text: "has checkpoints that do not keep up with the writes",
+    advice: "write more slowly, or give it a faster disk",
+  },
+  {
+    alarm: KV_ALARM_BEHIND,
+    text: "is behind the leader",
+    advice: "if this lasts, check its load and the network to it",
+  },
+  {
+    alarm: KV_ALARM_DISK_LOW,
+    text: "has little disk space left",
+    advice: "free some before writes fail",
   },
   {
     alarm: KV_ALARM_STALLED,

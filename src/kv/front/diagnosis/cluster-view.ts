@@ -6,6 +6,7 @@ import {
   KV_ALARM_STALLED,
   type KvSeat,
 } from "../../gen/kv.ts";
+import { withoutImpliedDiskFull } from "../../protocol/health.ts";
 
 /** One member of a cluster, and the report of the server at its address. */
 export interface MemberView {
@@ -87,8 +88,9 @@ export function isUnformed(report: UpReport): boolean {
   return report.header.cluster === 0 && !isGateway(report);
 }
 
-/** The server's alarms, without the general alarm that accompanies a hung disk. */
-export function alarmsOf({ status: { alarms } }: UpReport): number {
+/** Returns the server's alarms, without the general alarms that accompany more specific ones. */
+export function alarmsOf({ status }: UpReport): number {
+  const alarms = withoutImpliedDiskFull(status.alarms);
   return alarms & KV_ALARM_DISK_HUNG ? alarms & ~KV_ALARM_STALLED : alarms;
 }
 

@@ -7,6 +7,7 @@ import { isGateway, type UpReport } from "../../client/admin/server-report.ts";
 import {
   KV_ALARM_DISK_FULL,
   KV_ALARM_DISK_HUNG,
+  KV_ALARM_OUT_OF_FILES,
   KV_ALARM_SNAPSHOT,
   KV_ALARM_VOTER_LAGS,
   KvStanding,
@@ -133,12 +134,14 @@ function withoutStoringQuorum(views: readonly MemberView[], members: readonly Up
   const failing = active.filter(({ status }) => status.alarms & (KV_ALARM_DISK_HUNG | KV_ALARM_DISK_FULL));
   const isQuorum = (count: number): boolean => 2 * count > voters.length;
   if (voters.length === 1 || !isQuorum(active.length) || isQuorum(active.length - failing.length)) return [];
-  const names = failing.map(
-    ({ header, status }) =>
-      `server ${header.server} (${status.alarms & KV_ALARM_DISK_HUNG ? "does not respond" : "full"})`,
-  );
+  const names = failing.map(({ header, status }) => `server ${header.server} (${diskFault(status.alarms)})`);
   const advice = `repair the disk of ${names.join(" and ")}, or start any server that is down`;
   return [serious(0, "no write can succeed, because too few voters can store it", advice)];
+}
+
+function diskFault(alarms: number): string {
+  if (alarms & KV_ALARM_DISK_HUNG) return "does not respond";
+  return alarms & KV_ALARM_OUT_OF_FILES ? "too many open files" : "full";
 }
 
 /** Finds the survivors of a cluster whose other members have lost their disks and formed a new cluster. */

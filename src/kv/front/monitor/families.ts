@@ -1,18 +1,25 @@
 import {
+  KV_ALARM_BACKLOG,
+  KV_ALARM_BEHIND,
+  KV_ALARM_BLOCKED,
   KV_ALARM_CERTIFICATE,
   KV_ALARM_DIFFERS,
   KV_ALARM_DISK_FULL,
   KV_ALARM_DISK_HUNG,
+  KV_ALARM_DISK_LOW,
+  KV_ALARM_DISK_SLOW,
   KV_ALARM_FAULT,
   KV_ALARM_HISTORY_KEPT,
   KV_ALARM_HISTORY_WAITS,
   KV_ALARM_MEMORY_FULL,
   KV_ALARM_OLDER_MEMBER,
+  KV_ALARM_OUT_OF_FILES,
   KV_ALARM_QUOTA_FULL,
   KV_ALARM_SESSIONS_FULL,
   KV_ALARM_SNAPSHOT,
   KV_ALARM_STALLED,
   KV_ALARM_TLS_OFF,
+  KV_ALARM_UNREACHABLE,
   KV_ALARM_VOTER_LAGS,
   KV_HISTORY_BYTES,
   KV_QUOTA_BYTES,
@@ -21,6 +28,7 @@ import {
   KvStatus,
   type KvStatusRes,
 } from "../../gen/kv.ts";
+import { healthOf, withoutImpliedDiskFull } from "../../protocol/health.ts";
 import { isWrite } from "../../protocol/procedures.ts";
 import type { Outcome } from "./call-counter.ts";
 import type { Meters } from "./meters.ts";
@@ -76,6 +84,13 @@ const ALARMS: readonly (readonly [alarm: number, name: string])[] = [
   [KV_ALARM_DISK_HUNG, "disk_hung"],
   [KV_ALARM_VOTER_LAGS, "voter_lags"],
   [KV_ALARM_TLS_OFF, "tls_off"],
+  [KV_ALARM_DISK_LOW, "disk_low"],
+  [KV_ALARM_DISK_SLOW, "disk_slow"],
+  [KV_ALARM_BACKLOG, "backlog"],
+  [KV_ALARM_BEHIND, "behind"],
+  [KV_ALARM_OUT_OF_FILES, "out_of_files"],
+  [KV_ALARM_UNREACHABLE, "unreachable"],
+  [KV_ALARM_BLOCKED, "blocked"],
 ];
 
 /** The outcomes that count as failed proposals: the write was valid, but the cluster could not complete it. */
@@ -140,11 +155,21 @@ function clusterMetrics({ meters, status: { header, status } }: Findings): Metri
       "Index of the last entry applied to this server's store.",
       status.appliedIndex,
     ),
+    ...healthFamilies(withoutImpliedDiskFull(status.alarms)),
+  ];
+}
+
+function healthFamilies(alarms: number): MetricFamily[] {
+  const { state, cause } = healthOf(alarms);
+  return [
     gauge(
       "alarm",
       "1 if the alarm is active. Run kv_client status for details.",
-      ALARMS.map(([alarm, name]) => [{ alarm: name }, flag((status.alarms & alarm) !== 0)]),
+      ALARMS.map(([alarm, name]) => [{ alarm: name }, flag((alarms & alarm) !== 0)]),
     ),
+    gauge("health", "Always 1. The labels give this server's health state and its cause.", [
+      [{ state, cause }, 1],
+    ]),
   ];
 }
 

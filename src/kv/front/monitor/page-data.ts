@@ -1,5 +1,6 @@
 import { isGateway } from "../../client/admin/server-report.ts";
 import { type KvMetric, KvRole, KvSeverity, KvStanding } from "../../gen/kv.ts";
+import { type Health, healthOf } from "../../protocol/health.ts";
 import { diagnose } from "../diagnosis/diagnosis.ts";
 import type { Problem } from "../diagnosis/problems.ts";
 import type { ClusterWatch, ObservedMember } from "./cluster-watch.ts";
@@ -31,6 +32,7 @@ export interface ServerData {
   /** When polling first found the server down. */
   readonly downSinceMs?: number | undefined;
   readonly version?: string;
+  readonly health?: Health;
   readonly revision?: number;
   /** The number of committed log entries that the server has not applied yet. */
   readonly behind?: number;
@@ -111,6 +113,7 @@ function serverData({ seat, report, metrics, downSinceMs }: ObservedMember, last
     server,
     address,
     version: status.software.replace(/^sundial /, ""),
+    health: healthOf(status.alarms),
     revision: header.revision,
     role: seats[standing] ?? (standing === KvStanding.KV_LEARNER ? "learner" : "joining"),
     behind: Math.max(0, last - status.appliedIndex),

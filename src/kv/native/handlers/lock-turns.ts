@@ -8,11 +8,18 @@ import {
 import type { Clock } from "../../platform/ports.ts";
 import { callHandler, type KvContext, type KvHandlers } from "../../protocol/handlers.ts";
 import { patienceOf } from "../../protocol/model/locks.ts";
+import { refusal } from "../../protocol/refusal.ts";
 import { isFirst } from "../state/locks.ts";
 import type { StateMachine } from "../state/state-machine.ts";
+import { type RouteParts, whyBehind } from "./routes.ts";
 
 /** A wait that lasted this fraction of its time has timed out, because KV_WATCH may end up to a sixteenth early. */
 const TIMED_OUT_FRACTION = 15 / 16;
+
+interface LockTurnParts extends Pick<RouteParts, "health"> {
+  readonly clock: Clock;
+  readonly machine: Pick<StateMachine, "access" | "leases" | "store">;
+}
 
 /**
  * The waiting part of KV_LOCK_WAIT. A write to the log decides whether it is the caller's turn. If not, the
@@ -21,10 +28,7 @@ const TIMED_OUT_FRACTION = 15 / 16;
  */
 export function waitForTurn(
   handlers: Pick<KvHandlers, "lockWait" | "watch">,
-  {
-    clock,
-    machine,
-  }: { readonly clock: Clock; readonly machine: Pick<StateMachine, "access" | "leases" | "store"> },
+  { clock, machine, health }: LockTurnParts,
 ): KvHandlers["lockWait"] {
   return async (args, context) => {
     if (args.waitMs === 0) return handlers.lockWait(args, context);
@@ -61,6 +65,9 @@ export function waitForTurn(
     const now = await ask();
     if (!("ok" in now.result)) return now;
     const { ok } = now.result;
+    // This server would not notice the release. The caller keeps its place in the queue, and waits elsewhere.
+    if (!ok.held && health.isBehind)
+      return { ...now, result: refusal(KvStatus.KV_UNAVAILABLE, whyBehind({ health })) };
     // The client measures `validMs` from the start of its call, so add the time spent waiting.
     return { ...now, result: { ...now.result, ok: { ...ok, validMs: ok.validMs + waitedMs } } };
   };

@@ -23,6 +23,8 @@ import type { MemberChanges } from "../members/changes.ts";
 import { memberOf } from "../members/cluster.ts";
 import type { Membership } from "../members/membership.ts";
 import type { HashCheck } from "../node/background/hash-check.ts";
+import { followerLacks } from "../node/health/refusal-text.ts";
+import type { ServerHealth } from "../node/health/server-health.ts";
 import type { Node } from "../node/node.ts";
 import type { RaftHandlers } from "../node/peers/append-call.ts";
 import type { Peers } from "../node/peers/peers.ts";
@@ -37,13 +39,11 @@ export interface RaftServiceParts {
   readonly raft: Raft;
   readonly node: Node;
   readonly peers: Pick<Peers, "noteCallFrom">;
-  readonly isDiskHung: (() => boolean) | undefined;
   readonly reads: ReadBarriers;
   /** The KV handlers, which run the client calls that followers forward. */
   readonly kv: KvHandlers;
-  /** Whether entries of this total size fit on the disk. */
-  readonly hasRoomFor: (bytes: number, entries: number) => boolean;
-  readonly log: Pick<Log, "shortage" | "pendingRoomFor">;
+  readonly health: ServerHealth;
+  readonly log: Pick<Log, "pendingRoomFor">;
   readonly snapshots: Pick<SnapshotSource, "openFor" | "read" | "history">;
   readonly machine: Pick<StateMachine, "store" | "states">;
   readonly hashCheck: Pick<HashCheck, "confirm">;
@@ -52,7 +52,7 @@ export interface RaftServiceParts {
   readonly level: number;
 }
 
-const { RAFT_OK, RAFT_NOT_LEADING, RAFT_NO_SNAPSHOT, RAFT_NO_SPACE, RAFT_LEAVING } = RaftStatus;
+const { RAFT_OK, RAFT_NOT_LEADING, RAFT_NO_SNAPSHOT, RAFT_NO_SPACE, RAFT_NOT_NOW, RAFT_LEAVING } = RaftStatus;
 const NO_RESULT = new Uint8Array(0);
 
 interface Refused<Status extends Exclude<RaftStatus, typeof RAFT_OK>> {
@@ -127,22 +127,22 @@ function forMembers<Args extends { readonly header: RaftHeader }, Res>(
 function consensusHandlers(
   parts: RaftServiceParts,
 ): Pick<RaftHandlers, "vote" | "append" | "timeoutNow" | "readIndex" | "readIndexInTerm" | "version"> {
-  const { membership, raft, node, reads, hasRoomFor, level } = parts;
+  const { membership, raft, node, reads, health, level } = parts;
   const { server } = membership.self;
-  const diskFull = (): Refused<typeof RAFT_NO_SPACE> =>
-    refused(
-      RAFT_NO_SPACE,
-      parts.log.shortage === "files"
-        ? `server ${server} has run out of file descriptors`
-        : `the disk of server ${server} is full`,
-    );
-  const diskHung = (): Refused<typeof RAFT_NO_SPACE> =>
-    refused(RAFT_NO_SPACE, `the disk of server ${server} does not respond`);
+  const diskHung = refused(RAFT_NOT_NOW, `the disk of server ${server} does not respond`);
+  const backlogFull = refused(
+    RAFT_NOT_NOW,
+    `the checkpoints of server ${server} do not keep up with the writes`,
+  );
   const held = new HeldAppends(parts.log);
   const append = (request: AppendRequest): RaftAppendRes | Promise<RaftAppendRes> => {
     const { dataBytes, length } = request.entries;
     // A new leader's empty entry may use the reserve for votes, because reads wait until it is committed.
-    if (dataBytes > 0 && !hasRoomFor(dataBytes, length)) return diskFull();
+    if (dataBytes > 0) {
+      const lack = health.lackFor(dataBytes, length);
+      if (lack !== null) return refused(RAFT_NO_SPACE, followerLacks(server, lack));
+      if (health.isBacklogFull) return backlogFull;
+    }
     return node.request(request).then((response) => {
       if (response.kind !== "appendResponse")
         throw new TypeError(`unexpected ${response.kind} in response to an append`);
@@ -162,8 +162,9 @@ function consensusHandlers(
 
     append: forMembers(parts, (args) => {
       const request = fromAppendArgs(args);
+      health.noteLeaderCommit(request.commitIndex);
       if (request.entries.length === 0) return append(request);
-      if (held.isOverfull) return diskHung();
+      if (held.isOverfull) return diskHung;
       return held.hold(request.entries)?.then(() => append(request)) ?? append(request);
     }),
 
@@ -171,8 +172,9 @@ function consensusHandlers(
     // are full, would transfer it back and forth for ever.
     timeoutNow: forMembers(parts, ({ header: { from, to }, term }) => {
       if (node.isLeaving) return refused(RAFT_LEAVING, `server ${server} is being stopped`);
-      if (!hasRoomFor(0, 1)) return diskFull();
-      if (parts.isDiskHung?.()) return diskHung();
+      const lack = health.lackFor(0, 1);
+      if (lack !== null) return refused(RAFT_NO_SPACE, followerLacks(server, lack));
+      if (health.current.cause === "disk_hung") return diskHung;
       node.receive({ kind: "timeoutNow", from, to, term });
       return { status: RAFT_OK };
     }),
@@ -185,13 +187,15 @@ function consensusHandlers(
   };
 }
 
-/** Returns the handlers that are not part of consensus: forwarded client calls, snapshots and hash comparisons. */
+/** Returns the handlers that are not part of consensus: health, forwarded calls, snapshots and hash comparisons. */
 function auxiliaryHandlers(
   parts: RaftServiceParts,
 ): Omit<RaftHandlers, "null" | "hello" | "readmit" | keyof ReturnType<typeof consensusHandlers>> {
   const { snapshots, hashCheck } = parts;
   const { store, states } = parts.machine;
   return {
+    health: forMembers(parts, () => ({ status: RAFT_OK, alarms: parts.health.alarms })),
+
     forward: forMembers(parts, ({ proc, args }, context) => answerForwarded(parts, proc, args, 0, context)),
 
     forwardChecked: forMembers(parts, ({ proc, args, rightsVersion }, context) =>

@@ -14,6 +14,7 @@ import {
   type WriteName,
 } from "../../protocol/procedures.ts";
 import { refusal } from "../../protocol/refusal.ts";
+import type { ServerHealth } from "../node/health/server-health.ts";
 import type { CapacityLimit, SpaceEffect } from "../node/quota.ts";
 import type { ReadBarriers } from "../node/read-barriers.ts";
 import type { WriteAnswer, WriteQueue } from "../node/write-queue.ts";
@@ -33,8 +34,7 @@ export interface RouteParts extends AnswerHeaderParts {
   readonly limits: KvLimits;
   readonly memory: CapacityLimit;
   readonly quota: CapacityLimit;
-  readonly isDiskFull: () => boolean;
-  readonly isFetchingSnapshot: () => boolean;
+  readonly health: Pick<ServerHealth, "current" | "isBehind">;
 }
 
 /**
@@ -138,12 +138,15 @@ function collisionWithQueue(machine: StateMachine, args: ArgsOf<WriteName>): Pro
  * Returns a message that explains why this server cannot catch up for a linearizable read. Returns undefined if there
  * is no local cause, which means that no leader has confirmed the read.
  */
-export function whyBehind({
-  isDiskFull,
-  isFetchingSnapshot,
-}: Pick<RouteParts, "isDiskFull" | "isFetchingSnapshot">): string | undefined {
-  if (isDiskFull()) return "this server cannot catch up because its disk is full; try another server";
-  if (isFetchingSnapshot())
-    return "this server is far behind and is receiving a snapshot; try another server";
-  return undefined;
+export function whyBehind({ health }: Pick<RouteParts, "health">): string | undefined {
+  switch (health.current.cause) {
+    case "disk_full":
+      return "this server cannot catch up because its disk is full; try another server";
+    case "out_of_files":
+      return "this server cannot catch up because it has too many open files; try another server";
+    case "far_behind":
+      return "this server is far behind and is receiving a snapshot; try another server";
+    default:
+      return health.isBehind ? "this server is behind the leader; try another server" : undefined;
+  }
 }

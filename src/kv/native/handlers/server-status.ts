@@ -1,16 +1,11 @@
 import { SOFTWARE } from "../../../base/version.ts";
 import type { Raft, Role } from "../../../raft/index.ts";
 import {
-  KV_ALARM_DISK_FULL,
-  KV_ALARM_DISK_HUNG,
   KV_ALARM_HISTORY_KEPT,
   KV_ALARM_HISTORY_WAITS,
-  KV_ALARM_MEMORY_FULL,
   KV_ALARM_OLDER_MEMBER,
   KV_ALARM_QUOTA_FULL,
   KV_ALARM_SESSIONS_FULL,
-  KV_ALARM_SNAPSHOT,
-  KV_ALARM_STALLED,
   KV_ALARM_VOTER_LAGS,
   KvRole,
   type KvSeat,
@@ -20,9 +15,9 @@ import type { Membership } from "../members/membership.ts";
 import type { Housekeeper } from "../node/background/housekeeper.ts";
 import type { SelfChecks } from "../node/background/self-checks.ts";
 import type { FeatureLevels } from "../node/feature-levels.ts";
-import type { KeyMemory } from "../node/key-memory.ts";
+import type { FollowerHealth } from "../node/health/follower-health.ts";
+import type { ServerHealth } from "../node/health/server-health.ts";
 import type { FailureDetector } from "../node/peers/failure-detector.ts";
-import type { FollowerHealth } from "../node/peers/follower-health.ts";
 import type { Peers } from "../node/peers/peers.ts";
 import type { Quota } from "../node/quota.ts";
 import { keepsAllUnasked } from "../state/limits.ts";
@@ -35,15 +30,11 @@ export interface ServerStatusParts {
   readonly detector: Pick<FailureDetector, "suspects">;
   readonly peers: Pick<Peers, "isReachable">;
   readonly levels: Pick<FeatureLevels, "isWaiting">;
-  readonly memory: Pick<KeyMemory, "isFull">;
   readonly quota: Pick<Quota, "isFull">;
   readonly housekeeper: Pick<Housekeeper, "isHeldUp">;
   readonly checks: Pick<SelfChecks, "alarms">;
   readonly followers: Pick<FollowerHealth, "isAnyLagging">;
-  readonly isDiskFull: () => boolean;
-  /** Whether the disk has stopped responding. By default, the disk is not monitored. */
-  readonly isDiskHung?: (() => boolean) | undefined;
-  readonly isFetchingSnapshot: () => boolean;
+  readonly health: Pick<ServerHealth, "alarms">;
   /** Returns the alarm bits for TLS certificates. Omitted if the server has no certificates. */
   readonly certificateAlarms?: (() => number) | undefined;
 }
@@ -75,18 +66,14 @@ export function serverStatus(parts: ServerStatusParts): KvServerStatus {
 }
 
 function alarms(parts: ServerStatusParts): number {
-  const { machine, levels, memory, quota, housekeeper, isDiskFull, isFetchingSnapshot } = parts;
+  const { machine, levels, quota, housekeeper } = parts;
   return (
     parts.checks.alarms |
     (parts.followers.isAnyLagging ? KV_ALARM_VOTER_LAGS : 0) |
     (parts.certificateAlarms?.() ?? 0) |
-    (isDiskFull() ? KV_ALARM_DISK_FULL : 0) |
-    // Also raise KV_ALARM_STALLED, because older clients and alert rules do not know KV_ALARM_DISK_HUNG.
-    (parts.isDiskHung?.() === true ? KV_ALARM_DISK_HUNG | KV_ALARM_STALLED : 0) |
-    (isFetchingSnapshot() ? KV_ALARM_SNAPSHOT : 0) |
+    parts.health.alarms |
     (levels.isWaiting ? KV_ALARM_OLDER_MEMBER : 0) |
     (machine.sessions.isFull(machine.logTimeMs) ? KV_ALARM_SESSIONS_FULL : 0) |
-    (memory.isFull ? KV_ALARM_MEMORY_FULL : 0) |
     (quota.isFull ? KV_ALARM_QUOTA_FULL : 0) |
     (keepsAllUnasked(machine) ? KV_ALARM_HISTORY_KEPT : 0) |
     (housekeeper.isHeldUp ? KV_ALARM_HISTORY_WAITS : 0)

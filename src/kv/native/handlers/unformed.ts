@@ -67,5 +67,6 @@ export function unformedRaftHandlers(hello: (args: RaftHelloArgs) => RaftHelloRe
     recordsHash: refused,
     readmit: refused,
     version: refused,
+    health: refused,
   };
 }

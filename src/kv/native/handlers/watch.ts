@@ -32,9 +32,7 @@ import type { Searches } from "./searches.ts";
 import { compacted, watchResult } from "./watch-events.ts";
 import { WatchPace } from "./watch-pace.ts";
 
-export interface WatchAnswerParts
-  extends AnswerHeaderParts,
-    Pick<RouteParts, "isDiskFull" | "isFetchingSnapshot"> {
+export interface WatchAnswerParts extends AnswerHeaderParts, Pick<RouteParts, "health"> {
   readonly machine: StateMachine;
   readonly limits: KvLimits;
   readonly searches: Searches;
@@ -163,6 +161,7 @@ async function changesFrom(
     }
     if (waited.kind === "stopping") return refusal(KvStatus.KV_UNAVAILABLE, STOPPING);
     if (waited.kind === "noLeader") return refusal(KvStatus.KV_UNAVAILABLE, NO_LEADER);
+    if (waited.kind === "behind") return refusal(KvStatus.KV_UNAVAILABLE, whyBehind(parts));
     if (waited.kind === "look") continue;
     isTimeUp = true;
     from = waited.next;

@@ -2,9 +2,12 @@ import type { ConfigurationEntry } from "../../../raft/index.ts";
 import type { HardState, LogIndex } from "../../../raft/types.ts";
 import type { Random } from "../../platform/ports.ts";
 import type { LogReach } from "./recovery.ts";
+import type { FreeBytes } from "./spare-segment.ts";
 
 export interface LogOptions {
   readonly random: Random;
+  /** Default: the free space is unknown. */
+  readonly freeBytes?: FreeBytes;
   /** Bytes in a segment. Default: 16 MiB. */
   readonly segmentBytes?: number;
   /**

@@ -43,8 +43,6 @@ export class Log {
   onDurable: (batchId: number) => void = () => {};
   /** Called once, with the first error of a write or a sync. It is never tried again: the owner ends the process. */
   onFailure: (error: unknown) => void = () => {};
-  /** Called when `full` changes. */
-  onFullChange: (full: boolean) => void = () => {};
 
   private readonly disk: Disk;
   private readonly segmentBytes: number;
@@ -62,7 +60,6 @@ export class Log {
   private discarding: Promise<void> = Promise.resolve();
   /** Counts how often entries were replaced. */
   private cuts = 0;
-  private wasFull = false;
   private found: RecoveredLog;
   private failure: { readonly error: unknown } | null = null;
   private closing = false;
@@ -103,7 +100,7 @@ export class Log {
     this.tail = state.tail;
     this.durable = state.table.lastIndex;
     this.segments = new SegmentList(state.segments);
-    this.spare = new SpareSegment(disk, segmentBytes, {
+    this.spare = new SpareSegment(disk, segmentBytes, options.freeBytes, {
       changed: () => this.spareChanged(),
       failed: (error) => this.fail(error),
     });
@@ -277,7 +274,7 @@ export class Log {
 
   /** When the disk was full: tries again to prepare the next segment. To be called now and then. */
   retry(): void {
-    if (this.full) this.spare.prepare();
+    if (this.full) this.spare.retry();
   }
 
   /** Writes what was appended, unless the disk is full or has failed, and closes the files. Appending ends here. */
@@ -367,7 +364,7 @@ export class Log {
       // Segments are removed one at a time, oldest first. Otherwise a crash could leave a hole in the log.
       await this.disk.syncDirectory();
     }
-    this.retry();
+    if (this.full) this.spare.prepare();
   }
 
   private forgetBefore(index: LogIndex): void {
@@ -378,9 +375,6 @@ export class Log {
 
   private spareChanged(): void {
     if (this.full && this.closing) void this.spare.close();
-    if (this.full === this.wasFull) return;
-    this.wasFull = this.full;
-    this.onFullChange(this.full);
   }
 
   private fail(error: unknown): void {

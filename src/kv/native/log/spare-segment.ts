@@ -10,6 +10,8 @@ export const SPARE_NAME = "next.tmp";
  */
 const ZEROS = new Uint8Array(1 << 17);
 const PIECE_BYTES = 1 << 20;
+/** The most calls of `retry` that are skipped between two attempts. A server makes ten calls per second. */
+const SKIPPED_RETRIES_MAX = 300;
 
 /** Overwrites `from` to `to` with zeros; not durable before a `sync`. */
 export async function writeZeros(file: DiskFile, from: number, to: number): Promise<void> {
@@ -17,6 +19,9 @@ export async function writeZeros(file: DiskFile, from: number, to: number): Prom
     await file.write(at, ZEROS.subarray(0, Math.min(ZEROS.length, to - at)));
   }
 }
+
+/** Returns the disk's free space, or undefined if it is unknown. */
+export type FreeBytes = () => Promise<number | undefined>;
 
 export interface SpareSegmentEvents {
   /** The spare became ready, or lacks space or file descriptors; or a write stalled, or then completed. */
@@ -38,18 +43,28 @@ export interface SpareSegmentEvents {
 export class SpareSegment {
   private readonly disk: Disk;
   readonly capacityBytes: number;
+  private readonly freeBytes: FreeBytes | undefined;
   private readonly events: SpareSegmentEvents;
   private file: DiskFile | undefined;
   private preparing: Promise<void> | undefined;
   private lack: Shortage | null = null;
+  /** The number of attempts during this shortage that wrote part of the file before they failed. */
+  private wastedAttempts = 0;
+  private retriesToSkip = 0;
   private blocked = false;
   private closed = false;
   private waiter: (() => void) | undefined;
   private tryAgain: (() => void) | undefined;
 
-  constructor(disk: Disk, capacityBytes: number, events: SpareSegmentEvents) {
+  constructor(
+    disk: Disk,
+    capacityBytes: number,
+    freeBytes: FreeBytes | undefined,
+    events: SpareSegmentEvents,
+  ) {
     this.disk = disk;
     this.capacityBytes = capacityBytes;
+    this.freeBytes = freeBytes;
     this.events = events;
   }
 
@@ -103,6 +118,12 @@ export class SpareSegment {
     );
   }
 
+  /** Like `prepare`, but backs off after attempts that wrote in vain. The free space does not reveal a user's quota. */
+  retry(): void {
+    if (this.retriesToSkip > 0 && !this.blocked) this.retriesToSkip -= 1;
+    else this.prepare();
+  }
+
   /** Resolves with true once the spare file is ready, or with false if the spare was closed. */
   async ready(): Promise<boolean> {
     while (this.file === undefined && !this.closed) {
@@ -132,14 +153,17 @@ export class SpareSegment {
   }
 
   private async make(): Promise<DiskFile> {
+    if (this.lack === "space") await this.requireFreeSpace();
     const file = await this.disk.create(SPARE_NAME);
+    let at = 0;
     try {
-      for (let at = 0; at < this.capacityBytes && !this.closed; at += PIECE_BYTES) {
+      for (; at < this.capacityBytes && !this.closed; at += PIECE_BYTES) {
         await writeZeros(file, at, Math.min(at + PIECE_BYTES, this.capacityBytes));
         // Sync each piece, so that a sync of the log never waits behind more than one piece.
         await file.sync();
       }
     } catch (error) {
+      if (at > 0) this.backOff();
       await file.close();
       if (shortageOf(error) !== undefined) await this.disk.remove(SPARE_NAME);
       throw error;
@@ -147,10 +171,25 @@ export class SpareSegment {
     return file;
   }
 
+  /** Throws if the file cannot fit. Writing it anyway would keep taking the last space from other programs. */
+  private async requireFreeSpace(): Promise<void> {
+    const freeBytes = await this.freeBytes?.();
+    if (freeBytes === undefined || freeBytes >= this.capacityBytes) return;
+    const message = `a log segment needs ${this.capacityBytes} bytes, but only ${freeBytes} are free`;
+    throw Object.assign(new Error(message), { code: "ENOSPC" });
+  }
+
+  private backOff(): void {
+    this.retriesToSkip = Math.min(2 ** this.wastedAttempts - 1, SKIPPED_RETRIES_MAX);
+    this.wastedAttempts += 1;
+  }
+
   private done(file: DiskFile): void {
     this.preparing = undefined;
     this.file = file;
     this.lack = null;
+    this.wastedAttempts = 0;
+    this.retriesToSkip = 0;
     this.wake();
     this.events.changed();
   }

@@ -49,6 +49,8 @@ export interface MemberChangesParts {
   >;
   readonly membership: Pick<Membership, "self" | "clusterId" | "incarnationOf" | "refusalToReadmit">;
   readonly peers: OtherMembers;
+  /** Returns the best voter to take over the leadership, or 0 if there is none. */
+  readonly successor: () => ServerId;
   readonly clock: Clock;
   /** Wakes the main loop, so that proposed entries are written and sent. */
   readonly wake: () => void;
@@ -151,7 +153,7 @@ export class MemberChanges {
   }
 
   /**
-   * Transfers the leadership to server `to`, or to the most up-to-date voter if `to` is 0. Resolves with null if the
+   * Transfers the leadership to server `to`, or to the healthiest voter if `to` is 0. Resolves with null if the
    * request should be retried at the next leader.
    */
   async moveLeader(to: ServerId, deadlineMs: number): Promise<ChangeOutcome | null> {
@@ -160,7 +162,7 @@ export class MemberChanges {
     if (to === self) return { status: KvStatus.KV_OK, server: self };
     const problem = to === 0 ? null : this.problemWithLeader(to);
     if (problem !== null) return problem;
-    if (!raft.isTransferring && raft.transferLeadership(to) === 0)
+    if (!raft.isTransferring && raft.transferLeadership(to || this.parts.successor()) === 0)
       return unsafe("no other server is ready to lead; kv_client member list shows their state");
     wake();
     while (raft.role === "leader" || raft.leader === 0) {
@@ -249,7 +251,7 @@ export class MemberChanges {
     const { raft, wake } = this.parts;
     if (plan.kind === "propose") this.propose(plan.configuration);
     if (plan.kind !== "handOver" || raft.isTransferring || this.isNewLeader) return;
-    raft.transferLeadership();
+    raft.transferLeadership(this.parts.successor());
     wake();
   }
 

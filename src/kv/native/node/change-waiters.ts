@@ -5,6 +5,7 @@ import { SpanIndex } from "../../protocol/model/span-index.ts";
 import type { KeySpan } from "../../protocol/procedures.ts";
 import { type Change, isLast } from "../store/change.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
+import type { ServerHealth } from "./health/server-health.ts";
 
 /** How many watchers are answered in one turn of the event loop, which takes a few milliseconds. */
 const ANSWERS_PER_TURN = 250;
@@ -40,6 +41,8 @@ export type Waited =
   | { readonly kind: "timeIsUp"; readonly next: number }
   /** There has been no leader for an election time-out. */
   | { readonly kind: "noLeader" }
+  /** This server stays behind the leader, so another server would report changes sooner. */
+  | { readonly kind: "behind" }
   | { readonly kind: "stopping" };
 
 interface Waiter {
@@ -63,6 +66,7 @@ interface Group {
 export interface ChangeWaitersOptions {
   readonly store: Pick<MvccStore, "revision" | "oldestRevision" | "changes">;
   readonly raft: Pick<Raft, "leader">;
+  readonly health: Pick<ServerHealth, "isBehind">;
   readonly clock: Clock;
   readonly electionTimeoutMs: number;
   /** An answer is full when its changes have this many bytes. */
@@ -163,12 +167,13 @@ export class ChangeWaiters {
     for (const waiter of this.ahead) if (waiter.from <= revision + 1) this.endAhead(waiter, { kind: "look" });
   }
 
-  /** Ends all waits if there has been no leader for an election timeout, and removes finished groups from the index. */
+  /** Ends all waits if this server stays behind or without a leader, and removes finished groups from the index. */
   sweep(nowMs: number): void {
-    const { raft, electionTimeoutMs } = this.options;
+    const { raft, health, electionTimeoutMs } = this.options;
     this.purge(PURGED_PER_SWEEP);
     if (raft.leader !== 0) this.ledMs = nowMs;
     else if (nowMs - this.ledMs >= electionTimeoutMs) this.endAll({ kind: "noLeader" });
+    if (health.isBehind) this.endAll({ kind: "behind" });
   }
 
   /** The server is stopping: answers all watchers now, and later ones immediately. */

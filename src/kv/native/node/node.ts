@@ -20,6 +20,7 @@ import {
 import type { Raft } from "../../../raft/raft.ts";
 import type { Term } from "../../../raft/types.ts";
 import type { Clock } from "../../platform/ports.ts";
+import type { HealthCause } from "../../protocol/health.ts";
 import { EntriesGoneError } from "../log/errors.ts";
 import type { Log } from "../log/log.ts";
 import type { MemberChanges } from "../members/changes.ts";
@@ -29,6 +30,9 @@ import type { Checkpointer } from "./background/checkpointer.ts";
 import type { Housekeeper } from "./background/housekeeper.ts";
 import type { ChangeWaiters } from "./change-waiters.ts";
 import type { FeatureLevels } from "./feature-levels.ts";
+import type { FollowerHealth } from "./health/follower-health.ts";
+import type { Handover } from "./health/handover.ts";
+import type { ServerHealth } from "./health/server-health.ts";
 import type { LogTime } from "./log-time.ts";
 import { Outbox } from "./outbox.ts";
 import { EntrySender } from "./peers/entry-sender.ts";
@@ -37,14 +41,14 @@ import type { Peers } from "./peers/peers.ts";
 import { appendRequestOf } from "./peers/raft-wire.ts";
 import type { ReadBarriers } from "./read-barriers.ts";
 import type { ReplicaCounter } from "./replica-counter.ts";
-import { TICK_MS, Ticker } from "./ticker.ts";
+import { SWEEP_TICKS, TICK_MS, Ticker } from "./ticker.ts";
 import type { WriteQueue } from "./write-queue.ts";
 
 /** Events to report to the operator. */
 export interface NodeEvents {
   onRoleChange(role: Role, leader: ServerId, term: Term): void;
-  /** This server has asked another one to lead. */
-  onHandOver(to: ServerId, cause?: "blockedPort"): void;
+  /** This server has asked another server to lead. The cause is "none" unless its health is the reason. */
+  onHandOver(to: ServerId, cause: HealthCause): void;
   /** A voter does not keep up with this leader. */
   onLag(message: string): void;
   /**
@@ -73,8 +77,9 @@ export interface NodeParts {
   readonly checkpointer: Checkpointer;
   readonly snapshots: SnapshotsWanted;
   readonly housekeeper: Pick<Housekeeper, "look">;
-  /** Periodic checks of the followers, which may transfer the leadership to a better-suited server. */
-  readonly leaderChecks: readonly { check(): void }[];
+  readonly health: Pick<ServerHealth, "sweep">;
+  readonly followers: Pick<FollowerHealth, "sweep">;
+  readonly handover: Pick<Handover, "sweep" | "successor">;
   readonly logTime: LogTime;
   readonly levels: Pick<FeatureLevels, "requireKnown">;
   /** Sends requests to other servers. The outcome of each comes back through `Node.receive` or `Node.lost`. */
@@ -83,9 +88,6 @@ export interface NodeParts {
   readonly clock: Clock;
   readonly events: NodeEvents;
 }
-
-/** The number of ticks between two sweeps, which time out requests and run periodic work. */
-const SWEEP_TICKS = 10;
 
 /** How many bytes of log are applied before yielding to other work. A few thousand small writes take 10 ms. */
 const APPLY_SLICE_BYTES = 1 << 19;
@@ -236,14 +238,12 @@ export class Node {
     this.wake();
   }
 
-  /** Prepares for shutdown: transfers the leadership as `handOver` does, and declines transfers to this server. */
-  leave(timeoutMs: number): Promise<void> {
+  /**
+   * Prepares for shutdown: hands the leadership over, and declines transfers to this server. Resolves when another
+   * server leads, or after the timeout.
+   */
+  async leave(timeoutMs: number): Promise<void> {
     this.leaving = true;
-    return this.handOver(timeoutMs);
-  }
-
-  /** Hands leadership over, if this server leads; resolves when another server does, or after a while. */
-  async handOver(timeoutMs: number): Promise<void> {
     const { raft, clock, peers } = this.parts;
     if (raft.role !== "leader") return;
     const networkMs = HAND_OVER_ROUND_TRIPS * peers.longestRoundTripMs(raft.configuration.voters);
@@ -258,11 +258,11 @@ export class Node {
 
   /** Asks a server to take over, unless one has been asked. Returns false when there is none to ask. */
   private tryHandOver(): boolean {
-    const { raft, events } = this.parts;
+    const { raft, handover, events } = this.parts;
     if (raft.role !== "leader" || raft.isTransferring) return true;
-    const target = raft.transferLeadership();
+    const target = raft.transferLeadership(handover.successor());
     if (target === 0) return false;
-    events.onHandOver(target);
+    events.onHandOver(target, "none");
     this.wake();
     return true;
   }
@@ -439,13 +439,15 @@ export class Node {
     const { clock, writes, reads, waiters, log, membership, logTime, housekeeper } = this.parts;
     logTime.beat();
     this.adaptToNetwork();
+    this.parts.health.sweep();
     writes.sweep(clock.nowMs());
     reads.sweep(clock.nowMs());
     waiters.sweep(clock.nowMs());
     log.retry();
     membership.retry();
     housekeeper.look();
-    for (const part of this.parts.leaderChecks) part.check();
+    this.parts.followers.sweep();
+    this.parts.handover.sweep();
   }
 
   private adaptToNetwork(): void {

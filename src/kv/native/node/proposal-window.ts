@@ -24,9 +24,13 @@ export class ProposalWindow {
     this.clock = clock;
   }
 
-  /** Whether a write fits behind `batchBytes` of other new writes. A large write fits if the log is nearly idle. */
-  fits(bytes: number, batchBytes: number): boolean {
+  /**
+   * Whether a write fits behind `batchBytes` of other new writes. A large write fits if the log is nearly idle.
+   * @param limitBytes  no write fits behind this many unapplied bytes, however fast the cluster replicates
+   */
+  fits(bytes: number, batchBytes: number, limitBytes: number): boolean {
     const aheadBytes = this.unappliedBytes + batchBytes;
+    if (aheadBytes >= limitBytes) return false;
     if (aheadBytes < MIN_WINDOW_BYTES) return true;
     this.advancePeriod();
     return aheadBytes + bytes <= this.periodBytes + this.previousPeriodBytes;

@@ -11,6 +11,9 @@ import { commandArgs, encodeCommand, stampCommand } from "../state/command.ts";
 import type { UnreadResult } from "../state/transactions.ts";
 import type { WriteResult } from "../state/writes.ts";
 import type { FeatureLevels } from "./feature-levels.ts";
+import type { FollowerHealth } from "./health/follower-health.ts";
+import { leaderLacks, quorumLacks } from "./health/refusal-text.ts";
+import type { ServerHealth } from "./health/server-health.ts";
 import { IndexQueue } from "./index-queue.ts";
 import type { LogTime } from "./log-time.ts";
 import type { LeaderLine } from "./peers/leader-line.ts";
@@ -51,9 +54,9 @@ export interface WriteQueueOptions {
   readonly logTime: Pick<LogTime, "nowMs">;
   /** Reads from history the results that were not collected when a transaction was applied. Never rejects. */
   readonly replay: (argBytes: Uint8Array, unread: UnreadResult) => Promise<WriteResult>;
-  /** Whether entries of this total size fit on the disk. */
-  readonly hasRoomFor: (bytes: number, entries: number) => boolean;
-  readonly log: Pick<Log, "pendingRoomFor" | "shortage">;
+  readonly health: Pick<ServerHealth, "lackFor" | "writableBytes">;
+  readonly followers: Pick<FollowerHealth, "quorumRefusal">;
+  readonly log: Pick<Log, "pendingRoomFor">;
   /** A client gets an answer within this time, unless bulk data is being replicated. */
   readonly requestTimeoutMs: number;
   /** The size limit for queued and forwarded commands, above which new writes get KV_BUSY. Default: 64 MiB. */
@@ -63,9 +66,6 @@ export interface WriteQueueOptions {
 const WAITING_BYTES = 64 << 20;
 /** How much longer than the request timeout a write may wait while entries cross a slow link. */
 export const TRANSFER_WAIT_MS = 30_000;
-
-const OUT_OF_FILES =
-  "the leader has too many open files; nothing was written, but reads still work; raise its limit (ulimit -n)";
 
 const unchanged = (answered: WriteAnswer): WriteAnswer => answered;
 
@@ -223,7 +223,9 @@ export class WriteQueue {
   private expireOwn(nowMs: number): void {
     if (this.waiting.some((write) => write.deadlineMs <= nowMs)) {
       const kept = this.waiting.filter((write) => write.deadlineMs > nowMs);
-      const isBusy = this.overdueIndex !== 0 || (this.awaitsRoom && this.options.raft.role === "leader");
+      const { raft, health } = this.options;
+      const awaitsDisk = this.awaitsRoom || health.writableBytes < this.waitingBytes;
+      const isBusy = this.overdueIndex !== 0 || (awaitsDisk && raft.role === "leader");
       const refuse = isBusy && !this.stopped ? giveUpBusy : giveUp;
       for (const write of this.waiting) if (write.deadlineMs <= nowMs) refuse(write);
       this.waiting = kept;
@@ -347,12 +349,11 @@ export class WriteQueue {
   }
 
   private proposeWaiting(): void {
-    const { raft, hasRoomFor, log, logTime } = this.options;
-    if (!hasRoomFor(this.waitingBytes, this.waiting.length)) {
-      for (const write of this.takeWaiting()) {
-        const message = log.shortage === "files" && !write.uncertain ? OUT_OF_FILES : undefined;
-        answer(write, refusal(uncertainOr(write, KvStatus.KV_NO_SPACE), message));
-      }
+    const { raft, log, logTime } = this.options;
+    const lack = this.describeLack();
+    if (lack !== undefined) {
+      for (const write of this.takeWaiting())
+        answer(write, refusal(uncertainOr(write, KvStatus.KV_NO_SPACE), write.uncertain ? undefined : lack));
       return;
     }
     const nowMs = logTime.nowMs();
@@ -378,6 +379,15 @@ export class WriteQueue {
     this.window.proposed(index - 1, batchBytes);
   }
 
+  /** Returns the error message if this leader or a quorum cannot store the waiting writes. */
+  private describeLack(): string | undefined {
+    const { health, followers } = this.options;
+    const lack = health.lackFor(this.waitingBytes, this.waiting.length);
+    if (lack !== null) return leaderLacks(lack);
+    const { quorumRefusal } = followers;
+    return quorumRefusal === undefined ? undefined : quorumLacks(quorumRefusal);
+  }
+
   private async awaitRoom(pendingRoom: Promise<void>): Promise<void> {
     this.awaitsRoom = true;
     await pendingRoom;
@@ -389,10 +399,12 @@ export class WriteQueue {
   private nextBatch(): { batch: PendingWrite[]; batchBytes: number; rest: PendingWrite[] } {
     const batch: PendingWrite[] = [];
     const rest: PendingWrite[] = [];
+    const { writableBytes } = this.options.health;
     let batchBytes = 0;
     for (const write of this.waiting) {
       const { length } = write.command;
-      if ((rest.length === 0 && this.window.fits(length, batchBytes)) || renewsLease(write.procedure.proc)) {
+      const fits = rest.length === 0 && this.window.fits(length, batchBytes, writableBytes);
+      if (fits || renewsLease(write.procedure.proc)) {
         batch.push(write);
         batchBytes += length;
       } else {

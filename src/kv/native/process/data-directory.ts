@@ -19,15 +19,14 @@ import { openingLimitBytes } from "../node/key-memory.ts";
 import type { StoredSnapshotFile } from "../snapshot-file/reader.ts";
 import type { RecordStore } from "../store/format/record-store.ts";
 import type { KeyImage } from "../store/index/key-image.ts";
-import { ARENA_LIMIT_BYTES } from "../store/index/ref.ts";
 import { LmdbRecordStore } from "../store/lmdb/lmdb-record-store.ts";
-import { RECORD_CACHE_BYTES } from "../store/record-cache.ts";
 import { LOG_DIRECTORY, STORE_FILE } from "./directory-copy.ts";
 import { DirectoryLock } from "./directory-lock.ts";
 import type { DiskWatchdog } from "./disk-watchdog.ts";
 import type { ServerEvent } from "./events.ts";
 import { disableCopyOnWrite, type FileSystem, fileSystemAt, networkRefused } from "./file-system.ts";
 import { proposalOf } from "./leaping.ts";
+import { type MemoryLimits, memoryLimits } from "./memory-limits.ts";
 import { type OpenState, openState } from "./open-state.ts";
 import { RealDisk, type RequireHeld } from "./real-disk.ts";
 import { type RestoreSource, restoreIfAsked, startAfresh, type UnreadableSource } from "./restore.ts";
@@ -36,8 +35,7 @@ import { toServerError } from "./to-server-error.ts";
 
 const MEMORY_BYTES = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
 
-/** The default memory limit for the key index: half of the machine's memory, or of the container's limit. */
-export const KEY_MEMORY_BYTES: number = Math.min(MEMORY_BYTES / 2, ARENA_LIMIT_BYTES);
+export const MEMORY_LIMITS: MemoryLimits = memoryLimits(MEMORY_BYTES);
 
 /** The size of the first log segment. It is small, because a new server must wait until it is filled with zeros. */
 const FIRST_SEGMENT_BYTES = 1 << 20;
@@ -93,7 +91,7 @@ export async function openDataDirectory(
   options: DataDirectoryOptions,
   requireStart: () => Promise<void>,
 ): Promise<DataDirectory> {
-  const { dataDir, acceptLoss = false, keyMemoryBytes = KEY_MEMORY_BYTES } = options;
+  const { dataDir, acceptLoss = false, keyMemoryBytes = MEMORY_LIMITS.keyBytes } = options;
   const watch = options.watchdog?.watch ?? ((operation) => operation);
   const undo: (() => Promise<void>)[] = [];
   try {
@@ -132,7 +130,11 @@ export async function openDataDirectory(
     const renew = async (): Promise<Identity> =>
       acceptLoss ? identity : renewIdentity(watched, realRandom, identity);
     const hashKey = { low: realRandom.identifier() | 0, high: realRandom.identifier() | 0 };
-    const limits = { indexBytes: openingLimitBytes(keyMemoryBytes), cacheBytes: RECORD_CACHE_BYTES, hashKey };
+    const limits = {
+      indexBytes: openingLimitBytes(keyMemoryBytes),
+      cacheBytes: MEMORY_LIMITS.cacheBytes,
+      hashKey,
+    };
     const openIndex = (): Promise<KeyImage | undefined> => openImage(disk, hashKey);
     const state = await openState({
       identity,
@@ -157,7 +159,8 @@ export async function openDataDirectory(
 function openLogIn(logDisk: RealDisk, options: DataDirectoryOptions, how?: LogOpening): Promise<Log> {
   const { onLogSync = () => () => {}, watchdog } = options;
   const disk = timedDisk(watchdog?.watchDisk(logDisk) ?? logDisk, onLogSync);
-  return Log.open(disk, { random: realRandom, firstSegmentBytes: FIRST_SEGMENT_BYTES, ...how });
+  const freeBytes = async (): Promise<number | undefined> => (await logDisk.space())?.freeBytes;
+  return Log.open(disk, { random: realRandom, freeBytes, firstSegmentBytes: FIRST_SEGMENT_BYTES, ...how });
 }
 
 function identityFor(options: DataDirectoryOptions, disk: Disk, logDisk: Disk): Promise<Identity> {

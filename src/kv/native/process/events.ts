@@ -2,6 +2,7 @@ import type { Shortage } from "../../../base/shortage.ts";
 import type { ServerId } from "../../../raft/index.ts";
 import type { PortEvent } from "../../front/events.ts";
 import type { RaftCluster } from "../../gen/raft.ts";
+import type { Health, HealthCause } from "../../protocol/health.ts";
 import type { Awaited } from "../members/formation.ts";
 import type { ExpiredLeases } from "../node/background/lease-keeper.ts";
 import type { FileSystemKind } from "./file-system.ts";
@@ -73,6 +74,8 @@ export type ServerEvent =
   /** A write or sync has been pending for this long. */
   | { readonly kind: "diskHung"; readonly pendingMs: number }
   | { readonly kind: "diskRecovered" }
+  /** The server's health state or its cause has changed. */
+  | ({ readonly kind: "health" } & Health)
   /** Another server cannot be reached for some seconds now. */
   | { readonly kind: "peerLost"; readonly server: ServerId; readonly address: string }
   | {
@@ -84,6 +87,6 @@ export type ServerEvent =
   /** A warning from the server's self-checks. The server keeps running. */
   | { readonly kind: "finding"; readonly message: string }
   | ({ readonly kind: "leasesExpired" } & ExpiredLeases)
-  | { readonly kind: "handingOver"; readonly to: ServerId; readonly cause?: "blockedPort" | undefined }
+  | { readonly kind: "handingOver"; readonly to: ServerId; readonly cause: HealthCause }
   /** The server cannot go on; the process must end. Nothing that was acknowledged is lost by that. */
   | { readonly kind: "failed"; readonly error: unknown };

@@ -16,7 +16,6 @@ import { Searches, type SearchPace } from "../handlers/searches.ts";
 import { MemberSecrets } from "../handlers/secrets.ts";
 import type { Log } from "../log/log.ts";
 import { MemberChanges } from "../members/changes.ts";
-import { votersOf } from "../members/cluster.ts";
 import type { Membership } from "../members/membership.ts";
 import { Checkpointer } from "../node/background/checkpointer.ts";
 import { Housekeeper, type HousekeeperParts } from "../node/background/housekeeper.ts";
@@ -24,17 +23,17 @@ import { ImageKeeper, type ImageKeeperParts } from "../node/background/image-kee
 import { type CheckEvents, SelfChecks } from "../node/background/self-checks.ts";
 import { ChangeWaiters } from "../node/change-waiters.ts";
 import { FeatureLevels } from "../node/feature-levels.ts";
+import { FollowerHealth } from "../node/health/follower-health.ts";
+import { Handover } from "../node/health/handover.ts";
+import { type DiskCondition, ServerHealth, type ServerHealthParts } from "../node/health/server-health.ts";
 import { KeyMemory } from "../node/key-memory.ts";
 import { LogTime } from "../node/log-time.ts";
 import { Node, type NodeEvents } from "../node/node.ts";
 import type { RaftHandlers } from "../node/peers/append-call.ts";
-import { BlockedPort } from "../node/peers/blocked-port.ts";
 import { FailureDetector } from "../node/peers/failure-detector.ts";
-import { FollowerHealth } from "../node/peers/follower-health.ts";
 import { LeaderLine } from "../node/peers/leader-line.ts";
 import type { PeerEvents } from "../node/peers/peer.ts";
 import { Peers } from "../node/peers/peers.ts";
-import { PreferredLeaders } from "../node/peers/preferred-leaders.ts";
 import { Quota } from "../node/quota.ts";
 import { ReadBarriers } from "../node/read-barriers.ts";
 import { ReplicaCounter } from "../node/replica-counter.ts";
@@ -74,8 +73,10 @@ export interface MemberNodeOptions {
   readonly watchersLimit?: number;
   /** The KV_ALARM_ flags that concern the server's certificates. Default: none. */
   readonly certificateAlarms?: () => number;
-  /** Whether a disk operation has been pending for too long. Default: the disk is not watched. */
-  readonly isDiskHung?: () => boolean;
+  /** Default: the disk is not watched. */
+  readonly disk?: DiskCondition;
+  /** The limit for changes that no checkpoint has written yet. */
+  readonly backlogLimitBytes: number;
   /** The source of the server's monitoring reports. Default: none. */
   readonly reports?: Reports;
   /** Called with the duration of each checkpoint. */
@@ -87,6 +88,7 @@ export interface MemberNodeOptions {
   readonly events: NodeEvents &
     SnapshotEvents &
     CheckEvents & {
+      readonly onHealthChange: ServerHealthParts["onChange"];
       /** A server refuses to be in one cluster with this one. */
       onRefused(server: ServerId, message: string): void;
       /** Another server needs entries that the log no longer has, and gets the store up to this revision. */
@@ -102,11 +104,13 @@ export class MemberNode implements KnownRights {
   readonly kv: KvHandlers;
   readonly raft: RaftHandlers;
   readonly levels: FeatureLevels;
+  readonly health: ServerHealth;
   private readonly options: MemberNodeOptions;
   private readonly core: Raft;
   private readonly peers: Peers;
   private readonly detector: FailureDetector;
   private readonly followers: FollowerHealth;
+  private readonly handover: Handover;
   private readonly line: LeaderLine;
   private readonly logTime: LogTime;
   private readonly writes: WriteQueue;
@@ -126,8 +130,6 @@ export class MemberNode implements KnownRights {
   private readonly installer: SnapshotInstaller;
   private readonly checks: SelfChecks;
   private readonly searches: Searches;
-  /** Members that had no room for entries when they were last sent some. */
-  private readonly fullMembers = new Set<ServerId>();
   /** The log index of the last configuration that was reported to `events.onMembersChange`. */
   private reportedIndex: number;
 
@@ -151,8 +153,11 @@ export class MemberNode implements KnownRights {
     const { level = FEATURE_LEVEL } = options;
     this.levels = new FeatureLevels({ raft, machine, membership, clock, wake, level });
     this.searches = new Searches(clock, requestTimeoutMs, options.searchPace);
+    this.health = this.makeHealth();
+    this.followers = this.makeFollowerHealth();
+    this.handover = this.makeHandover();
     this.writes = this.makeWriteQueue();
-    const { writes, levels, logTime, memory } = this;
+    const { writes, levels, logTime, memory, health } = this;
     this.housekeeper = new Housekeeper({
       raft,
       machine,
@@ -166,8 +171,9 @@ export class MemberNode implements KnownRights {
     this.reads = new ReadBarriers({ raft, line, clock, wake, machine, requestTimeoutMs });
     this.replicas = new ReplicaCounter(() => raft.status(), clock);
     const { rangeBytes: answerBytes } = options.limits;
-    this.waiters = new ChangeWaiters({ store, raft, clock, electionTimeoutMs, answerBytes });
-    this.changes = new MemberChanges({ raft, membership, peers, clock, wake, electionTimeoutMs });
+    this.waiters = new ChangeWaiters({ store, raft, health, clock, electionTimeoutMs, answerBytes });
+    const successor = (): ServerId => this.handover.successor();
+    this.changes = new MemberChanges({ raft, membership, peers, successor, clock, wake, electionTimeoutMs });
     this.source = new SnapshotSource({ raft, store, membership, clock, random, pieceBytes, events });
     const { images } = options;
     this.images = images && new ImageKeeper({ ...images, store, memory, clock });
@@ -187,7 +193,6 @@ export class MemberNode implements KnownRights {
       return isInstalled;
     };
     this.fetcher = new SnapshotFetcher({ raft, store, peers, clock, install, events, onFailure });
-    this.followers = this.makeFollowerHealth();
     this.node = this.makeNode();
     this.installer = this.makeInstaller();
     this.checks = this.makeChecks();
@@ -244,11 +249,6 @@ export class MemberNode implements KnownRights {
     this.checks.start();
   }
 
-  /** Transfers leadership if this server is the leader. Use it when the server temporarily cannot accept writes. */
-  handOver(): Promise<void> {
-    return this.node.handOver(this.options.electionTimeoutMs);
-  }
-
   /** Prepares to stop: hands over leadership, declines it from now on, and answers waiting watchers. */
   leave(): Promise<void> {
     this.waiters.stop();
@@ -270,10 +270,6 @@ export class MemberNode implements KnownRights {
     return {
       onResponse: (message) => this.node.receive(message),
       onLost: (server) => this.node.lost(server),
-      onRoom: (server, hasRoom) => {
-        if (hasRoom) this.fullMembers.delete(server);
-        else this.fullMembers.add(server);
-      },
       onGone: (server) => this.node.gone(server),
       onRefused: (server, message) => this.options.events.onRefused(server, message),
     };
@@ -286,21 +282,6 @@ export class MemberNode implements KnownRights {
     this.reportedIndex = cluster.index;
     this.options.events.onMembersChange(cluster);
   }
-
-  private hasRoomFor(bytes: number, entries: number): boolean {
-    const { log } = this.options;
-    return !this.memory.isExhausted && log.hasRoomFor(bytes, entries) && this.checkpointer.hasRoomFor(bytes);
-  }
-
-  /** Returns whether a quorum of voters has space for new entries. Otherwise a proposal could not be committed. */
-  private hasMajorityRoom(): boolean {
-    if (this.fullMembers.size === 0) return true;
-    const voters = votersOf(this.options.membership);
-    return voters.filter(({ server }) => this.fullMembers.has(server)).length * 2 < voters.length;
-  }
-
-  private readonly isDiskFull = (): boolean =>
-    this.options.log.full || this.checkpointer.isDiskFull || this.fetcher.isDiskFull;
 
   private readonly wake = (): void => this.node.wake();
 
@@ -316,8 +297,6 @@ export class MemberNode implements KnownRights {
   private makeWriteQueue(): WriteQueue {
     const { core: raft, line, wake, logTime, levels } = this;
     const { clock, requestTimeoutMs, machine, log } = this.options;
-    const hasRoomFor = (bytes: number, entries: number): boolean =>
-      this.hasMajorityRoom() && this.hasRoomFor(bytes, entries);
     // Replays of newly applied transactions need no timeout: their cost is bounded, and they arrive one at a time.
     const firsts = new Searches(clock, Number.POSITIVE_INFINITY, this.options.searchPace);
     const replay: WriteQueueOptions["replay"] = (argBytes, repeated) =>
@@ -335,7 +314,8 @@ export class MemberNode implements KnownRights {
       wake,
       logTime,
       levels,
-      hasRoomFor,
+      health: this.health,
+      followers: this.followers,
       log,
       replay,
       requestTimeoutMs,
@@ -344,7 +324,7 @@ export class MemberNode implements KnownRights {
 
   private makeChecks(): SelfChecks {
     const { core: raft, checkpointer, housekeeper, logTime, failed: onFailure } = this;
-    const isExcused = (): boolean => this.isDiskFull() || this.fetcher.isRunning;
+    const isExcused = (): boolean => this.health.shortage !== null || this.fetcher.isRunning;
     const peers = this.peers.byServer;
     return new SelfChecks({
       ...this.options,
@@ -360,32 +340,67 @@ export class MemberNode implements KnownRights {
 
   private makeCheckpointer(): Checkpointer {
     const { core: raft, source, images, failed: onFailure } = this;
-    const { log, machine, clock, membership, logRetainBytes } = this.options;
+    const { log, machine, clock, membership, logRetainBytes, backlogLimitBytes } = this.options;
     const isBeingRead = (): boolean => this.snapshots.areOpen || !source.makeWay();
     const savedElsewhere = (): number => this.checks.hashCheck.savedRevision;
     const { onCheckpoint: onDone } = this.options;
-    const lacksRoom = (): boolean => this.memory.isFull || log.full || this.checkpointer.isDiskFull;
+    const lacksRoom = (): boolean => this.memory.isFull || this.health.shortage !== null;
     const keeping = { lacksRoom, onDone, logRetainBytes, source, images, savedElsewhere, isBeingRead };
-    return new Checkpointer({ raft, log, machine, clock, membership, ...keeping, onFailure });
+    return new Checkpointer({
+      raft,
+      log,
+      machine,
+      clock,
+      membership,
+      backlogLimitBytes,
+      ...keeping,
+      onFailure,
+    });
+  }
+
+  private makeHealth(): ServerHealth {
+    const { log, machine, disk, backlogLimitBytes, electionTimeoutMs, events } = this.options;
+    return new ServerHealth({
+      raft: this.core,
+      log,
+      machine,
+      memory: this.memory,
+      peers: this.peers,
+      disk,
+      storeShortage: () => this.checkpointer.shortage ?? this.fetcher.shortage,
+      isFetchingSnapshot: () => this.fetcher.isRunning,
+      backlogLimitBytes,
+      electionTimeoutMs,
+      onChange: events.onHealthChange,
+    });
   }
 
   private makeFollowerHealth(): FollowerHealth {
-    const { core: raft, peers } = this;
     const { clock, events } = this.options;
-    const isFull = (server: number): boolean => this.fullMembers.has(server);
-    return new FollowerHealth({ raft, peers, clock, isFull, warn: (message) => events.onLag(message) });
+    const peers = this.peers.byServer;
+    return new FollowerHealth({ raft: this.core, peers, clock, warn: (message) => events.onLag(message) });
+  }
+
+  private makeHandover(): Handover {
+    const { membership, machine, clock, electionTimeoutMs, events } = this.options;
+    return new Handover({
+      self: membership.self.server,
+      raft: this.core,
+      health: this.health,
+      followers: this.followers,
+      peers: this.peers,
+      preferredLeaders: () => machine.settings.preferredLeaders,
+      clock,
+      electionTimeoutMs,
+      onHandOver: (to, cause) => events.onHandOver(to, cause),
+    });
   }
 
   private makeNode(): Node {
-    const { core: raft, peers } = this;
-    const { machine, clock, events } = this.options;
-    const canLead = (server: number): boolean => this.followers.canLead(server);
     return new Node({
-      leaderChecks: [
-        this.followers,
-        new BlockedPort({ raft, peers, clock, onHandOver: (to) => events.onHandOver(to, "blockedPort") }),
-        new PreferredLeaders({ raft, machine, clock, canLead, onHandOver: (to) => events.onHandOver(to) }),
-      ],
+      health: this.health,
+      followers: this.followers,
+      handover: this.handover,
       raft: this.core,
       log: this.options.log,
       machine: this.options.machine,
@@ -438,9 +453,7 @@ export class MemberNode implements KnownRights {
       checks: this.checks,
       followers: this.followers,
       snapshots: this.snapshots,
-      isDiskFull: this.isDiskFull,
-      isDiskHung: this.options.isDiskHung,
-      isFetchingSnapshot: () => this.fetcher.isRunning,
+      health: this.health,
       certificateAlarms: this.options.certificateAlarms,
       clock,
       limits,
@@ -456,8 +469,7 @@ export class MemberNode implements KnownRights {
       reads: this.reads,
       kv: this.kv,
       peers: this.peers,
-      isDiskHung: this.options.isDiskHung,
-      hasRoomFor: (bytes, entries) => this.hasRoomFor(bytes, entries),
+      health: this.health,
       log: this.options.log,
       snapshots: this.source,
       machine: this.options.machine,

@@ -87,6 +87,13 @@ export class RealDisk implements Disk {
     return { takenBytes: blocks * STAT_BLOCK_BYTES, freeBytes: bavail * bsize };
   }
 
+  /** Returns the size and free space of the file system, or undefined if it does not report them. */
+  async space(): Promise<{ readonly totalBytes: number; readonly freeBytes: number } | undefined> {
+    const stats = await fs.promises.statfs(this.path).catch(() => undefined);
+    if (stats === undefined || stats.blocks === 0) return undefined;
+    return { totalBytes: stats.blocks * stats.bsize, freeBytes: stats.bavail * stats.bsize };
+  }
+
   /** Closes the directory's handle. Files that were opened stay open. */
   close(): Promise<void> {
     return this.directory.close();

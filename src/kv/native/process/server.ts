@@ -3,6 +3,8 @@
  * forms or joins a cluster, and assembles the member's components. Start reading at `KvServer.start`, and continue with
  * `data-directory.ts` and `member.ts`.
  */
+
+import type { Shortage } from "../../../base/shortage.ts";
 import { RpcServer } from "../../../oncrpc/index.ts";
 import type { RpcService } from "../../../oncrpc/procedure.ts";
 import { ClientPort, type PortOptions } from "../../front/client-port.ts";
@@ -11,6 +13,7 @@ import { realClock, realRandom } from "../../front/real-ports.ts";
 import type { KvStorage } from "../../gen/kv.ts";
 import { RAFT_MEMBERS_MAX, type RaftCluster, type RaftHelloArgs, type RaftHelloRes } from "../../gen/raft.ts";
 import type { KvHandlers } from "../../protocol/handlers.ts";
+import type { Health } from "../../protocol/health.ts";
 import { forServers } from "../handlers/peer-guard.ts";
 import { unformedKvHandlers, unformedRaftHandlers } from "../handlers/unformed.ts";
 import { introduce, introduceAbsentee } from "../members/agreement.ts";
@@ -22,14 +25,13 @@ import { Membership } from "../members/membership.ts";
 import { seatAt } from "../members/own-seat.ts";
 import { Readmission, settleReadmission } from "../members/readmission.ts";
 import { raftService } from "../node/peers/append-call.ts";
-import { freeBytesAt } from "../store/lmdb/store-directory.ts";
 import { type ApproachOptions, approachOf, requireNotAlone } from "./approach.ts";
 import { endingOnDamage } from "./connection-errors.ts";
 import {
   closeDataDirectory,
   type DataDirectory,
   type DataDirectoryOptions,
-  KEY_MEMORY_BYTES,
+  MEMORY_LIMITS,
   openDataDirectory,
 } from "./data-directory.ts";
 import { dataHoldings } from "./data-holdings.ts";
@@ -37,6 +39,7 @@ import { DiskWatchdog, HUNG_AFTER_MS } from "./disk-watchdog.ts";
 import type { ServerEvent } from "./events.ts";
 import { LeaderNews } from "./leader-news.ts";
 import { leap } from "./leaping.ts";
+import { watchForLowSpace } from "./low-space.ts";
 import { MemberNode } from "./member.ts";
 import { storageReport, wrongAddressText } from "./storage-report.ts";
 import { toServerError } from "./to-server-error.ts";
@@ -66,6 +69,7 @@ export class KvServer {
   private readonly watchdog: DiskWatchdog;
   /** Why the cluster has not admitted this server, as of the last attempt; empty if no reason is known. */
   private obstacle = "";
+  private reportedShortage: Shortage | null = null;
   private opened!: DataDirectory;
   private isOpen = false;
   private identity!: Identity;
@@ -151,7 +155,7 @@ export class KvServer {
   }
 
   private get keyMemoryBytes(): number {
-    return this.options.keyMemoryBytes ?? KEY_MEMORY_BYTES;
+    return this.options.keyMemoryBytes ?? MEMORY_LIMITS.keyBytes;
   }
 
   private serve(kv: KvHandlers): void {
@@ -307,11 +311,6 @@ export class KvServer {
     const membership = new Membership(this.identity, cluster, (changed, versions) =>
       this.save(changed, versions),
     );
-    log.onFullChange = (full) => {
-      onEvent({ kind: "shortage", of: log.shortage });
-      // Other servers may have free disk space. The remaining space here lasts until one of them is the leader.
-      if (full) void this.member?.handOver();
-    };
     this.member = new MemberNode({
       ...options,
       membership,
@@ -321,8 +320,9 @@ export class KvServer {
       clock: realClock,
       random: realRandom,
       keyMemoryBytes: () => this.keyMemoryBytes,
-      images: { disk: opened.disk, freeBytes: () => freeBytesAt(opened.disk.path) },
-      isDiskHung: () => this.watchdog.isHung,
+      images: { disk: opened.disk, freeBytes: async () => (await opened.disk.space())?.freeBytes ?? 0 },
+      backlogLimitBytes: MEMORY_LIMITS.backlogBytes,
+      disk: { isHung: () => this.watchdog.isHung, isLow: watchForLowSpace(opened.disk, realClock) },
       reports: port.monitor,
       onCheckpoint: port.observation.meters.checkpoints.observe,
       onExpired: (expired) => onEvent({ kind: "leasesExpired", ...expired }),
@@ -333,6 +333,7 @@ export class KvServer {
           port.observation.meters.follows(leader);
           this.news.changed(role, leader, term);
         },
+        onHealthChange: (health, shortage) => this.reportHealth(health, shortage),
         onHandOver: (to, cause) => onEvent({ kind: "handingOver", to, cause }),
         onFailure: (error) => onEvent({ kind: "failed", error }),
         onLag: (message) => onEvent({ kind: "finding", message }),
@@ -351,6 +352,13 @@ export class KvServer {
     this.raft = raftService(this.member.raft);
     this.news.changed("follower", 0, 0);
     this.member.start();
+  }
+
+  private reportHealth(health: Health, shortage: Shortage | null): void {
+    const { onEvent } = this.options;
+    if (shortage !== this.reportedShortage) onEvent({ kind: "shortage", of: shortage });
+    this.reportedShortage = shortage;
+    onEvent({ kind: "health", ...health });
   }
 
   private save(cluster: RaftCluster, versions = this.identity.versions ?? {}): Promise<void> {

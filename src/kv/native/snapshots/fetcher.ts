@@ -4,6 +4,7 @@
  * `for-clients.ts`.
  */
 import { logFor } from "../../../base/debug-log.ts";
+import type { Shortage } from "../../../base/shortage.ts";
 import type { Raft, ServerId } from "../../../raft/index.ts";
 import { decodeXdr, XdrError } from "../../../xdr/index.ts";
 import type { RaftSnapshotOpenOk, RaftSnapshotReadOk } from "../../gen/raft.ts";
@@ -95,7 +96,7 @@ export class SnapshotFetcher {
   private firstRevision = 0;
   private percent: number | undefined;
   private reportedMs = Number.NEGATIVE_INFINITY;
-  private outOfSpace = false;
+  private lack: Shortage | null = null;
   private isStopped = false;
 
   constructor(parts: SnapshotFetcherParts) {
@@ -112,13 +113,18 @@ export class SnapshotFetcher {
     return this.percent;
   }
 
-  get isDiskFull(): boolean {
-    return this.outOfSpace;
+  /** The shortage that keeps a needed snapshot from being stored, or null if there is none. */
+  get shortage(): Shortage | null {
+    return this.lack;
   }
 
   /** Starts fetching from server `from`, or does nothing if it is 0. Call in each turn of the main loop. */
   need(from: ServerId): void {
-    if (from === 0) return;
+    if (from === 0) {
+      // Another leader may still have the entries. No later attempt would then clear the shortage.
+      if (this.lack !== null && this.parts.clock.nowMs() >= this.notBeforeMs) this.lack = null;
+      return;
+    }
     if (this.running !== null) {
       if (from !== this.asked) this.abandon();
     } else if (!this.isStopped && this.parts.clock.nowMs() >= this.notBeforeMs) {
@@ -142,7 +148,7 @@ export class SnapshotFetcher {
     let retryMs = RETRY_MS;
     try {
       await this.fetch(from);
-      this.outOfSpace = false;
+      this.lack = null;
     } catch (error) {
       retryMs = this.failed(from, error);
     }
@@ -152,8 +158,8 @@ export class SnapshotFetcher {
   /** @returns how long to wait before the next try */
   private failed(from: ServerId, error: unknown): number {
     const { onFailure, events } = this.parts;
-    this.outOfSpace = error instanceof CheckpointError && error.code === "ENOSPC";
-    if (this.outOfSpace) return FULL_RETRY_MS;
+    this.lack = error instanceof CheckpointError && error.code === "ENOSPC" ? "space" : null;
+    if (this.lack !== null) return FULL_RETRY_MS;
     if (error instanceof SnapshotError) {
       this.incoming = null;
       events.onSnapshotRefused(from, error.message);

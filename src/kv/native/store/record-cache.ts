@@ -2,9 +2,6 @@ import { XdrWriter } from "../../../xdr/index.ts";
 import { AdmissionFilter } from "./admission-filter.ts";
 import { writePair } from "./format/wire-pair.ts";
 
-/** The size of a server's cache, including its tables. */
-export const RECORD_CACHE_BYTES: number = 64 << 20;
-
 /** The sizes of the lookup table, the admission filter and the largest record, as fractions of the cache's size. */
 const TABLE_SHARE = 1 / 8;
 const FILTER_SHARE = 1 / 16;

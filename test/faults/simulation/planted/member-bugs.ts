@@ -93,4 +93,10 @@ export const MEMBER_BUGS: readonly PlantedBug[] = [
     find: "    this.isChanged = true;\n",
     replace: "",
   },
+  {
+    name: "a leader without space waits as long to hand over as a leader that is not preferred",
+    file: "src/kv/native/node/health/handover.ts",
+    find: "RANKS[own.state] >= RANKS.short || ",
+    replace: "",
+  },
 ];

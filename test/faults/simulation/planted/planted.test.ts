@@ -69,4 +69,10 @@ test("a follower that is cut off with its leader exposes reads that are confirme
   assert.match(violation, "read");
 });
 
+test("a lack of space exposes a leader that does not hand over", async () => {
+  const bug = PLANTED_BUGS.find(({ name }) => name.startsWith("a leader without space"))!;
+  const { violation } = await hunt(bug, SEEDS, "fullDisk,fullMemory");
+  assert.match(violation, "does not hand over");
+});
+
 test.run();

@@ -3,9 +3,17 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import type { ServerReport, UpReport } from "../../../../src/kv/client/admin/server-report.ts";
 import { KvUnavailableError } from "../../../../src/kv/client/errors.ts";
+import { alarmProblems } from "../../../../src/kv/front/diagnosis/alarm-problems.ts";
 import { viewOf } from "../../../../src/kv/front/diagnosis/cluster-view.ts";
 import { diagnose } from "../../../../src/kv/front/diagnosis/diagnosis.ts";
-import { KV_ALARM_DISK_HUNG, KV_ALARM_STALLED, KvRole, KvStanding } from "../../../../src/kv/gen/kv.ts";
+import {
+  KV_ALARM_DISK_FULL,
+  KV_ALARM_DISK_HUNG,
+  KV_ALARM_OUT_OF_FILES,
+  KV_ALARM_STALLED,
+  KvRole,
+  KvStanding,
+} from "../../../../src/kv/gen/kv.ts";
 
 const CLUSTER = 7;
 
@@ -85,6 +93,14 @@ test("a server that waits to return is a survivor, and no restore is advised if 
 test("a hung disk that prevents an election is named as the cause", async () => {
   const text = await advice(3, server(1), server(2, { alarms: KV_ALARM_DISK_HUNG | KV_ALARM_STALLED }));
   assert.match(text, /^No write can succeed.*disk of server 2/);
+});
+
+test("a lack of file descriptors is not called a full disk", () => {
+  const problems = alarmProblems([server(1, { alarms: KV_ALARM_OUT_OF_FILES | KV_ALARM_DISK_FULL })]);
+  assert.equal(
+    problems.map(({ text }) => text),
+    ["server 1 has run out of file descriptors"],
+  );
 });
 
 test("of two equal logs, the one on a working disk is recommended", async () => {

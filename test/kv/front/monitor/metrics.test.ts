@@ -119,7 +119,10 @@ test("each alarm that a server can raise is a metric", async () => {
   });
   const { samples } = families.find(({ name }) => name === "sundial_alarm")!;
   assert.is(samples.length, alarms.length);
-  assert.ok(samples.every(({ value }) => value === 1));
+  const inactive = samples.filter(({ value }) => value !== 1).map(({ labels }) => labels);
+  assert.equal(inactive, [{ alarm: "disk_full" }], "a lack of descriptors is not called a full disk");
+  const health = families.find(({ name }) => name === "sundial_health")!;
+  assert.equal(health.samples[0]!.labels, { state: "blocked", cause: "disk_hung" });
   await bench.close();
 });
 

@@ -4,6 +4,7 @@ import * as assert from "uvu/assert";
 import { KV_MAY_ADMINISTER, type KvLockRes, KvStatus, type KvWatchRes } from "../../../../src/kv/gen/kv.ts";
 import { waitForTurn } from "../../../../src/kv/native/handlers/lock-turns.ts";
 import { callHandler, type KvContext, type KvHandlers } from "../../../../src/kv/protocol/handlers.ts";
+import { FIT } from "../../../../src/kv/protocol/health.ts";
 import { Access } from "../../../../src/kv/protocol/model/access.ts";
 import { callContext } from "../../../support/call-context.ts";
 import { LogOfWrites } from "../../../support/log-of-writes.ts";
@@ -39,10 +40,11 @@ test("a place is kept by the rights of before the wait, so that the log refuses 
   } as Pick<KvHandlers, "lockWait" | "watch">;
   const clock = new ProcessClock(new SimulatedClock(), 0);
   const { store, leases } = new LogOfWrites().machine;
-  await waitForTurn(handlers, { clock, machine: { access, store, leases } })(
-    { place: ok.place, waitMs: 5_000 },
-    callContext(),
-  );
+  await waitForTurn(handlers, {
+    health: { current: FIT, isBehind: false },
+    clock,
+    machine: { access, store, leases },
+  })({ place: ok.place, waitMs: 5_000 }, callContext());
   assert.equal([asked, access.version], [[1, 1], 2]);
 });
 
@@ -71,7 +73,11 @@ async function afterWait(meanwhile: (log: LogOfWrites, places: Buffer[]) => void
     },
   } as unknown as Pick<KvHandlers, "lockWait" | "watch">;
   const clock = new ProcessClock(new SimulatedClock(), 0);
-  const wait = waitForTurn(handlers, { clock, machine: log.machine });
+  const wait = waitForTurn(handlers, {
+    health: { current: FIT, isBehind: false },
+    clock,
+    machine: log.machine,
+  });
   const { result } = await callHandler({ lockWait: wait }, "lockWait", { place: places[1]!, waitMs: 5_000 });
   return ["ok" in result ? result.ok.held : result.status, asked];
 }

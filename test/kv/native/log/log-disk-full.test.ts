@@ -19,14 +19,12 @@ const DATA_BYTES = 300;
 const FIRST_SEGMENT = "next.tmp";
 
 /** A log on a disk that has room for its first segment only, and knows it. */
-async function fullDisk(): Promise<{ disk: SimulatedDisk; driver: Driver; changes: boolean[] }> {
+async function fullDisk(): Promise<{ disk: SimulatedDisk; driver: Driver }> {
   const disk = simulatedDisk();
   disk.capacityBytes = SEGMENT_BYTES + 100;
   const driver = await openDriver(disk);
-  const changes: boolean[] = [];
-  driver.log.onFullChange = (full) => changes.push(full);
   await turns();
-  return { disk, driver, changes };
+  return { disk, driver };
 }
 
 /** Appends entries for as long as there is room for them. */
@@ -37,8 +35,7 @@ async function appendWhileThereIsRoom(driver: Driver): Promise<void> {
 }
 
 test("a disk without room for the next segment is no failure: the log says so, and goes on in the current one", async () => {
-  const { driver, changes } = await fullDisk();
-  assert.equal(changes, [true]);
+  const { driver } = await fullDisk();
   assert.is(driver.log.full, true);
   await appendWhileThereIsRoom(driver);
   assert.ok(driver.log.lastIndex > 15);
@@ -68,15 +65,15 @@ test("room counts what waits to be written, and the number of entries", async ()
 });
 
 test("with room again, a retry prepares the segment, and the log is as before", async () => {
-  const { disk, driver, changes } = await fullDisk();
+  const { disk, driver } = await fullDisk();
   await appendWhileThereIsRoom(driver);
   driver.log.retry();
   await turns();
-  assert.equal(changes, [true]);
+  assert.is(driver.log.full, true);
   disk.capacityBytes = SEGMENT_BYTES * 10;
   driver.log.retry();
   await turns();
-  assert.equal(changes, [true, false]);
+  assert.is(driver.log.full, false);
   assert.is(driver.log.hasRoomFor(DATA_BYTES), true);
   for (let count = 0; count < 30; count++) {
     await driver.append([entry(driver.log.lastIndex + 1, 1, "x".repeat(DATA_BYTES))]);
@@ -167,8 +164,6 @@ test("where the file system takes new blocks for each write, a full disk makes w
   const disk = simulatedDisk();
   const driver = await openDriver(disk);
   await turns();
-  const changes: boolean[] = [];
-  driver.log.onFullChange = (full) => changes.push(full);
   await driver.append([entry(1, 1, "before")]);
   disk.failNext("ENOSPC", "write", FIRST_SEGMENT);
   const waiting = driver.append([entry(2, 1, "meanwhile")]);
@@ -182,7 +177,7 @@ test("where the file system takes new blocks for each write, a full disk makes w
   assert.is(driver.log.durableIndex, 1);
   driver.log.retry();
   await waiting;
-  assert.equal(changes, [true, false]);
+  assert.is(driver.log.full, false);
   assert.is(driver.failure, undefined);
   const expected = await contentOf(driver.log);
   disk.losePower();

@@ -189,7 +189,7 @@ test("a refusal by a full disk or a full session table, after a try that may hav
   const write = await full.proposed(3, { session: true });
   full.loseLeadership(0);
   full.raft.lead(5);
-  full.hasRoom = false;
+  full.lack = "space";
   full.queue.flush();
   await full.settle();
   assert.is(statusOf(write), KvStatus.KV_UNCERTAIN);

@@ -81,7 +81,7 @@ test("while leadership is handed over, or too much is uncommitted, writes wait (
 test("a full disk: KV_NO_SPACE, and nothing is proposed", async () => {
   const bench = new Bench();
   bench.raft.lead(3);
-  bench.hasRoom = false;
+  bench.lack = "space";
   const write = bench.put("a");
   bench.queue.flush();
   await bench.settle();
@@ -92,8 +92,7 @@ test("a full disk: KV_NO_SPACE, and nothing is proposed", async () => {
 test("a leader that has run out of file descriptors reports that, and not a full disk", async () => {
   const bench = new Bench();
   bench.raft.lead(3);
-  bench.hasRoom = false;
-  bench.log.shortage = "files";
+  bench.lack = "files";
   const write = bench.put("a");
   bench.queue.flush();
   await bench.settle();

@@ -335,10 +335,10 @@ test("a full disk is told, and it is tried again every second; any other failure
   const bench = await Bench.start();
   bench.records.failNextCommit(new CheckpointError("ENOSPC", "full"));
   await bench.pass(100);
-  assert.is(bench.fetcher.isDiskFull, true);
+  assert.is(bench.fetcher.shortage, "space");
   assert.equal(bench.failures, []);
   await bench.pass(1_000);
-  assert.is(bench.fetcher.isDiskFull, false);
+  assert.is(bench.fetcher.shortage, null);
   assert.ok(bench.installed.length > 0);
   const broken = new CheckpointError("EIO", "broken");
   const other = await Bench.start();

@@ -1,5 +1,8 @@
 import { realRandom } from "../../../../src/kv/front/real-ports.ts";
 import {
+  KV_ALARM_DISK_FULL,
+  KV_ALARM_MEMORY_FULL,
+  KV_ALARM_SNAPSHOT,
   type KvConsistency,
   type KvDeleteArgs,
   type KvHeader,
@@ -17,6 +20,7 @@ import { foundingCluster } from "../../../../src/kv/native/members/cluster.ts";
 import { Membership } from "../../../../src/kv/native/members/membership.ts";
 import type { Reached } from "../../../../src/kv/native/node/background/checkpointer.ts";
 import { ChangeWaiters } from "../../../../src/kv/native/node/change-waiters.ts";
+import type { ServerHealth } from "../../../../src/kv/native/node/health/server-health.ts";
 import { KeyMemory } from "../../../../src/kv/native/node/key-memory.ts";
 import { Quota } from "../../../../src/kv/native/node/quota.ts";
 import type { ReplicaCount } from "../../../../src/kv/native/node/replica-counter.ts";
@@ -26,6 +30,7 @@ import { BEGINNING_MS } from "../../../../src/kv/native/state/limits.ts";
 import { openStateMachine } from "../../../../src/kv/native/state/open-state-machine.ts";
 import type { StateMachine } from "../../../../src/kv/native/state/state-machine.ts";
 import type { KvHandlers } from "../../../../src/kv/protocol/handlers.ts";
+import { healthOf } from "../../../../src/kv/protocol/health.ts";
 import { type ArgsOf, type KvName, PROCEDURES } from "../../../../src/kv/protocol/procedures.ts";
 import { statusText } from "../../../../src/kv/protocol/refusal.ts";
 import { encodeResult } from "../../../../src/oncrpc/late-result.ts";
@@ -74,7 +79,9 @@ export class KvServiceBench {
     const position = { appliedIndex: 0, appliedTerm: 0, logTimeMs: BEGINNING_MS };
     this.machine.restore(position, this.machine.sections);
     const limits = { valueBytes: 16, rangeBytes: 40 };
+    const health = healthIn(this);
     this.waiters = new ChangeWaiters({
+      health,
       store: this.machine.store,
       raft: {
         get leader() {
@@ -141,8 +148,7 @@ export class KvServiceBench {
       }),
       detector: { suspects: () => false },
       peers: { roundTrips: [], isReachable: (server) => server === 2 },
-      isDiskFull: () => this.diskFull,
-      isFetchingSnapshot: () => this.fetching,
+      health,
     });
   }
 
@@ -236,4 +242,20 @@ export const HEADER: KvHeader = { cluster: 55, server: 1, term: 4, revision: 0 }
 
 export function failure(status: KvStatus, message: string = statusText(status)): Settled["result"] {
   return { status, message };
+}
+
+function healthIn(bench: KvServiceBench): Pick<ServerHealth, "alarms" | "current" | "isBehind"> {
+  return {
+    get alarms() {
+      return (
+        (bench.diskFull ? KV_ALARM_DISK_FULL : 0) |
+        (bench.fetching ? KV_ALARM_SNAPSHOT : 0) |
+        (bench.machine.store.indexBytes > bench.keyMemoryBytes ? KV_ALARM_MEMORY_FULL : 0)
+      );
+    },
+    get current() {
+      return healthOf(this.alarms);
+    },
+    isBehind: false,
+  };
 }

@@ -8,6 +8,7 @@ import {
   kvPutArgsCodec,
   kvPutResCodec,
 } from "../../../../src/kv/gen/kv.ts";
+import type { Resource } from "../../../../src/kv/native/node/health/server-health.ts";
 import { type WriteAnswer, WriteQueue } from "../../../../src/kv/native/node/write-queue.ts";
 import type { WriteResult } from "../../../../src/kv/native/state/writes.ts";
 import type { KvCall } from "../../../../src/kv/protocol/procedures.ts";
@@ -48,8 +49,8 @@ export class WriteQueueBench {
     },
   };
   wakes = 0;
-  hasRoom = true;
-  readonly log = { shortage: null as "files" | null, pendingRoomFor: (): undefined => undefined };
+  lack: Resource | null = null;
+  readonly log = { pendingRoomFor: (): undefined => undefined };
   logTimeMs = 100;
   readonly queue: WriteQueue;
 
@@ -64,7 +65,8 @@ export class WriteQueueBench {
       levels: this.levels,
       logTime: { nowMs: () => this.logTimeMs },
       replay: async (_argBytes, repeated) => repeated,
-      hasRoomFor: () => this.hasRoom,
+      health: { lackFor: () => this.lack, writableBytes: Number.POSITIVE_INFINITY },
+      followers: { quorumRefusal: undefined },
       log: this.log,
       requestTimeoutMs: REQUEST_TIMEOUT_MS,
       waitingBytesLimit: WAITING_BYTES_LIMIT,

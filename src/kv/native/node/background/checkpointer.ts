@@ -3,7 +3,7 @@
  * reading at `Checkpointer` below, then `housekeeper.ts` and `self-checks.ts`.
  */
 import { logFor } from "../../../../base/debug-log.ts";
-import { shortageOf } from "../../../../base/shortage.ts";
+import { type Shortage, shortageOf } from "../../../../base/shortage.ts";
 import type { LogIndex, Raft } from "../../../../raft/index.ts";
 import type { Log } from "../../log/log.ts";
 import type { Membership } from "../../members/membership.ts";
@@ -16,10 +16,10 @@ const debug = logFor("kv:checkpointer");
 /** A checkpoint is due after this many bytes of changes. It is also due if an oversized log cannot be trimmed. */
 const DUE_BYTES = 16 << 20;
 /**
- * Replaces `DUE_BYTES` while compacted history awaits removal. Back-to-back checkpoints would leave no time for the
- * removal, and the disk would fill up.
+ * A checkpoint is always due at this share of the backlog's limit. While compacted history awaits removal, it replaces
+ * `DUE_BYTES`. Back-to-back checkpoints would leave no time for the removal, and the disk would fill up.
  */
-const DUE_BESIDE_CLEANING_BYTES = 128 << 20;
+const DUE_BACKLOG_SHARE = 1 / 2;
 /** A checkpoint is due this long after the last one, if anything has been written. */
 const DUE_MS = 10_000;
 /**
@@ -30,8 +30,6 @@ const STEADY_BYTES = 64 << 10;
 const STEADY_MS = 1_000;
 /** How long to wait before retrying a checkpoint that failed on a full disk. */
 const RETRY_MS = 1_000;
-/** How much is kept in memory when checkpoints cannot be written. Beyond that, writes are refused. */
-const UNCHECKPOINTED_LIMIT_BYTES = 256 << 20;
 /** The log is trimmed only when at least this many entries can be dropped, or the disk is full. */
 const CUT_STEP_ENTRIES = 4_096;
 /**
@@ -46,6 +44,8 @@ export interface CheckpointerParts extends ReclaimScheduleParts {
   readonly membership: Pick<Membership, "heldIndex">;
   /** Bytes of log that are kept, at most, for members that lack them. */
   readonly logRetainBytes: number;
+  /** The limit for changes that no checkpoint has written yet. */
+  readonly backlogLimitBytes: number;
   /** Reports the index after which members that are fetching a snapshot will need the log. */
   readonly source: { heldIndex(): LogIndex };
   /** Called with the duration of each completed checkpoint. */
@@ -80,7 +80,7 @@ export class Checkpointer {
   private cutIndex: LogIndex;
   private lastMs: number;
   private running: Promise<void> | null = null;
-  private outOfSpace = false;
+  private lack: Shortage | null = null;
   /** Whether a snapshot is being installed. The state in memory must not be checkpointed until that is done. */
   private isSuspended = false;
   /** Whether the last checkpoint is a snapshot received from another server. */
@@ -103,13 +103,9 @@ export class Checkpointer {
     return this.checkpointIndex;
   }
 
-  get isDiskFull(): boolean {
-    return this.outOfSpace;
-  }
-
-  /** Whether `bytes` more of changes stay within the limit on data that is not checkpointed yet. */
-  hasRoomFor(bytes: number): boolean {
-    return this.parts.machine.store.uncheckpointedBytes + bytes < UNCHECKPOINTED_LIMIT_BYTES;
+  /** The shortage that made the last checkpoint fail, or null if it succeeded. */
+  get shortage(): Shortage | null {
+    return this.lack;
   }
 
   /**
@@ -183,12 +179,13 @@ export class Checkpointer {
     if (!hasChanges || !(mayWait || this.isLogDurable)) return false;
     // Checkpoint soon after a snapshot. Until then, a restart cannot tell whether the log has already been reset to the
     // snapshot's position.
-    if (this.isFromSnapshot && !this.outOfSpace) return true;
+    if (this.isFromSnapshot && this.lack === null) return true;
     const elapsedMs = clock.nowMs() - this.lastMs;
-    if (this.outOfSpace) return elapsedMs >= RETRY_MS;
+    if (this.lack !== null) return elapsedMs >= RETRY_MS;
     if (this.awaited.length > 0) return true;
     const usualBytes = elapsedMs >= STEADY_MS ? STEADY_BYTES : DUE_BYTES;
-    const dueBytes = machine.store.reclaimer.isToBeCleaned ? DUE_BESIDE_CLEANING_BYTES : usualBytes;
+    const mostBytes = DUE_BACKLOG_SHARE * this.parts.backlogLimitBytes;
+    const dueBytes = machine.store.reclaimer.isToBeCleaned ? mostBytes : Math.min(usualBytes, mostBytes);
     if (machine.store.uncheckpointedBytes >= dueBytes || elapsedMs >= DUE_MS) return true;
     return this.excessIndex() > this.checkpointIndex;
   }
@@ -204,7 +201,7 @@ export class Checkpointer {
   private settleAwaited(): void {
     for (const { index, settle } of [...this.awaited]) {
       if (index <= this.checkpointIndex) settle("reached");
-      else if (this.outOfSpace) settle("full");
+      else if (this.lack !== null) settle("full");
     }
   }
 
@@ -222,9 +219,10 @@ export class Checkpointer {
       onDone?.(clock.nowMs() - beganMs);
       this.checkpointIndex = appliedIndex;
       this.isFromSnapshot = false;
-      this.outOfSpace = false;
+      this.lack = null;
     } catch (error) {
-      if (shortageOf(error) !== undefined) this.outOfSpace = true;
+      const shortage = shortageOf(error);
+      if (shortage !== undefined) this.lack = shortage;
       else if (!(error instanceof WaitEndedError)) this.parts.onFailure(error);
     }
   }
@@ -234,7 +232,7 @@ export class Checkpointer {
     const limit = Math.min(this.checkpointIndex, membership.heldIndex);
     const unneeded = Math.min(discardIndex, limit);
     const excess = Math.min(this.excessIndex(), limit);
-    const stepEntries = log.full || this.outOfSpace ? 1 : CUT_STEP_ENTRIES;
+    const stepEntries = log.full || this.lack !== null ? 1 : CUT_STEP_ENTRIES;
     if (unneeded < this.cutIndex + stepEntries && excess <= this.cutIndex) return;
     this.cutIndex = Math.max(unneeded, excess);
     raft.discardThrough(this.cutIndex);

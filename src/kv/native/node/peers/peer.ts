@@ -60,8 +60,6 @@ export interface PeerEvents {
   onResponse(message: Message): void;
   /** Called when a request to `server` has failed or was refused. */
   onLost(server: number): void;
-  /** Reports whether `server` had disk space for the entries sent to it. */
-  onRoom(server: number, hasRoom: boolean): void;
   /** The connection broke and cannot be made again: the server is probably down. */
   onGone(server: number): void;
   /** The server answers, but refuses to be part of a cluster with this one. */
@@ -104,6 +102,7 @@ export class Peer {
   /** The number of the control connection on which the member last reported its version. */
   private reportedOn = NEVER;
   private lastRefusal = "";
+  private lastSpaceRefusal: string | undefined;
   /**
    * The number of checks since the member last called this server. Counting checks instead of time means that a pause
    * of this process is not mistaken for the member's silence.
@@ -161,6 +160,11 @@ export class Peer {
   /** Whether the member responds to this server, but its own calls do not arrive. */
   get isOneWay(): boolean {
     return this.checksWithoutCall >= ONE_WAY_CHECKS;
+  }
+
+  /** The member's message if it refused the latest entries with RAFT_NO_SPACE, and otherwise undefined. */
+  get spaceRefusal(): string | undefined {
+    return this.lastSpaceRefusal;
   }
 
   noteCall(): void {
@@ -352,6 +356,19 @@ export class Peer {
     return res.status === RaftStatus.RAFT_OK ? res.ok : null;
   }
 
+  /** Returns the alarms that encode the peer's health, "unreported" for an older release, or null if the call fails. */
+  async healthAlarms(): Promise<number | "unreported" | null> {
+    const header = this.membership.headerFor(this.member.server);
+    try {
+      const res = await this.control.whenVerified(() =>
+        this.control.client.health({ header }, this.control.timeout(QUERY_TIMEOUT_MS)),
+      );
+      return res.status === RaftStatus.RAFT_OK ? res.alarms : null;
+    } catch (error) {
+      return isWithoutProcedure(error) ? "unreported" : null;
+    }
+  }
+
   /** Returns the hash of the peer's store at `revision` (0 for the latest), or null if the call fails. */
   async storeHash(revision: number): Promise<RaftStoreHashOk | null> {
     const header = this.membership.headerFor(this.member.server);
@@ -447,12 +464,11 @@ export class Peer {
   }
 
   private appendAnswered(request: AppendRequest, res: RaftAppendRes): void {
-    const { server } = this.member;
     if (res.status === RaftStatus.RAFT_OK) {
-      if (request.entries.length > 0) this.events.onRoom(server, true);
+      if (request.entries.length > 0) this.lastSpaceRefusal = undefined;
       this.events.onResponse(fromAppendOk(request, res.ok));
     } else {
-      if (res.status === RaftStatus.RAFT_NO_SPACE) this.events.onRoom(server, false);
+      this.lastSpaceRefusal = res.status === RaftStatus.RAFT_NO_SPACE ? res.refusal.message : undefined;
       this.refused(res.status, res.refusal);
     }
   }

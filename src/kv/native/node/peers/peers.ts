@@ -1,6 +1,6 @@
 /**
- * The connections and calls to the other members, and the leader's checks of their health. Start reading at `Peers`
- * below, then `peer.ts`, which makes the calls to one member.
+ * The connections and calls to the other members. Start reading at `Peers` below, then `peer.ts`, which makes the
+ * calls to one member.
  */
 import type { AppendRequest, Message, ServerId, VoteRequest } from "../../../../raft/index.ts";
 import type { KvRoundTrip } from "../../../gen/kv.ts";

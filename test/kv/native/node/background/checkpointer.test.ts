@@ -84,6 +84,7 @@ class Bench {
     this.records = new MemoryRecordStore((callback) => clock.after(CHECKPOINT_MS, callback));
     this.machine = openStateMachine(this.records);
     this.checkpointer = new Checkpointer({
+      backlogLimitBytes: 256 << 20,
       raft: { discardThrough: (index) => this.discarded.push(index) },
       log,
       machine: this.machine,
@@ -280,14 +281,14 @@ test("a full disk: the alarm is up, it is tried again soon, and what had changed
   await bench.write(3);
   bench.records.failNextCommit(FULL);
   await bench.pass(DUE_MS + 100);
-  assert.is(bench.checkpointer.isDiskFull, true);
+  assert.is(bench.checkpointer.shortage, "space");
   assert.is(bench.checkpointIndex, 0);
   await bench.write(2);
   bench.records.failNextCommit(FULL);
   await bench.pass(1_100);
-  assert.is(bench.checkpointer.isDiskFull, true);
+  assert.is(bench.checkpointer.shortage, "space");
   await bench.pass(1_100);
-  assert.is(bench.checkpointer.isDiskFull, false);
+  assert.is(bench.checkpointer.shortage, null);
   assert.is(bench.checkpointIndex, 5);
   assert.is(bench.recovered.sessions.size, 5, "those of the failed ones too");
   assert.is(bench.recovered.store.hash, bench.machine.store.hash);
@@ -313,14 +314,6 @@ test("a crash in the middle of a checkpoint leaves the one before", async () => 
   await bench.clock.advance(CHECKPOINT_MS);
   assert.is(bench.checkpointIndex, 3);
   assert.is(bench.recovered.sessions.size, 3);
-});
-
-test("so much in memory that was not brought to disk: there is no room for more", async () => {
-  const bench = await Bench.start();
-  assert.is(bench.checkpointer.hasRoomFor(1 << 20), true);
-  await bench.write(255, 1 << 20);
-  assert.is(bench.checkpointer.hasRoomFor(1 << 20), false);
-  assert.is(bench.checkpointer.hasRoomFor(1 << 10), true);
 });
 
 test("where so much is written that one checkpoint could follow another, what was compacted gives its room back all the same", async () => {

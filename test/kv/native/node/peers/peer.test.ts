@@ -51,7 +51,6 @@ class Bench {
   readonly clock = new SimulatedClock();
   readonly network = new SimulatedNetwork(this.clock, seededRandom(2));
   readonly events: string[] = [];
-  readonly rooms: string[] = [];
   readonly responses: Message[] = [];
   readonly saved: RaftCluster[] = [];
   hello: RaftHelloRes = { self: MEMBERS[1]!, cluster: CLUSTER, called: "s1:9", beganWith: new Uint8Array(0) };
@@ -77,7 +76,6 @@ class Bench {
       onResponse: (message: Message) => this.responses.push(message),
       onLost: (server: number) => this.events.push(`lost ${server}`),
       onGone: (server: number) => this.events.push(`gone ${server}`),
-      onRoom: (server: number, hasRoom: boolean) => this.rooms.push(`${server} ${hasRoom}`),
       onRefused: (server: number, message: string) => this.events.push(`refused ${server}: ${message}`),
     };
     this.peer = new Peer(MEMBERS[1]!, membership, this.network.host("s1:9").peers, events);
@@ -277,10 +275,10 @@ test("whether a server's disk has room is seen by what it says to entries, not b
   await bench.clock.advance(10);
   bench.append = { status: RaftStatus.RAFT_OK, ok: OK };
   await bench.heartbeat();
-  assert.equal(bench.rooms, ["2 false"]);
+  assert.is(bench.peer.spaceRefusal, "the disk of server 2 is full");
   bench.peer.appendEntries({ ...HEARTBEAT, entries });
   await bench.clock.advance(10);
-  assert.equal(bench.rooms, ["2 false", "2 true"]);
+  assert.is(bench.peer.spaceRefusal, undefined);
 });
 
 test("a server that has not joined the cluster yet refuses nothing: it is just not ready", async () => {

@@ -1,0 +1,42 @@
+import type { MvccStore } from "../../store/mvcc-store.ts";
+
+/** Writers run at full speed until the backlog has reached this share of its limit. */
+const UNPACED_SHARE = 3 / 4;
+/** The share of the remaining room that each sweep releases to writers, which is about a tenth per second. */
+const RELEASED_SHARE = 1 / 100;
+
+/**
+ * Limits the changes that are held in memory until a checkpoint has written them.
+ *
+ * A checkpoint frees its memory only when it ends, which can take a minute on a slow disk. The last part of the room
+ * is therefore released gradually, so that writers slow down instead of stopping abruptly.
+ */
+export class Backlog {
+  private readonly store: Pick<MvccStore, "uncheckpointedBytes">;
+  private readonly limitBytes: number;
+  private releasedBytes: number;
+
+  constructor(store: Pick<MvccStore, "uncheckpointedBytes">, limitBytes: number) {
+    this.store = store;
+    this.limitBytes = limitBytes;
+    this.releasedBytes = UNPACED_SHARE * limitBytes;
+  }
+
+  get isHigh(): boolean {
+    return this.store.uncheckpointedBytes >= UNPACED_SHARE * this.limitBytes;
+  }
+
+  get isFull(): boolean {
+    return this.store.uncheckpointedBytes >= this.limitBytes;
+  }
+
+  /** How many more bytes writers may add now. They must wait while it is not positive. */
+  get roomBytes(): number {
+    return this.releasedBytes - this.store.uncheckpointedBytes;
+  }
+
+  sweep(): void {
+    if (this.isHigh) this.releasedBytes += RELEASED_SHARE * (this.limitBytes - this.releasedBytes);
+    else this.releasedBytes = UNPACED_SHARE * this.limitBytes;
+  }
+}

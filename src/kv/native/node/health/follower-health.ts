@@ -1,0 +1,126 @@
+import type { LogIndex, Raft, ServerId, Term } from "../../../../raft/index.ts";
+import { KV_ALARM_BEHIND, KV_ALARM_BLOCKED, KV_ALARM_DISK_FULL } from "../../../gen/kv.ts";
+import type { Clock } from "../../../platform/ports.ts";
+import { type Health, healthOf } from "../../../protocol/health.ts";
+import type { Peer } from "../peers/peer.ts";
+import { Lag } from "./lag.ts";
+
+const CHECK_MS = 1_000;
+const ALARM_AFTER_CHECKS = 10;
+
+/** The health of a voter that keeps up with the log, but whose release does not report its health. */
+const UNREPORTED = { state: "unreported", cause: "none" } as const;
+
+export type VoterHealth = Health | typeof UNREPORTED;
+
+export interface FollowerHealthParts {
+  readonly raft: Pick<Raft, "role" | "term" | "configuration" | "status">;
+  readonly peers: ReadonlyMap<ServerId, Pick<Peer, "reachable" | "spaceRefusal" | "healthAlarms">>;
+  readonly clock: Clock;
+  readonly warn: (message: string) => void;
+}
+
+interface Voter {
+  readonly lag: Lag;
+  wasLagging: boolean;
+  /** The result of the last `Peer.healthAlarms`, or null before the first response. */
+  alarms: number | "unreported" | null;
+}
+
+/**
+ * The leader's view of the other voters. It combines their own reports with how long they take to store committed
+ * entries, because a working connection does not prove that entries arrive.
+ */
+export class FollowerHealth {
+  private readonly parts: FollowerHealthParts;
+  /** The voters that were reachable at the last check in this term. */
+  private voters = new Map<ServerId, Voter>();
+  private readonly recentCommits = new Lag(1);
+  private checkedTerm: Term = 0;
+  private nextCheckMs = 0;
+
+  constructor(parts: FollowerHealthParts) {
+    this.parts = parts;
+  }
+
+  /** Whether a voter responds, but still lacks an entry that was committed many checks ago. */
+  get isAnyLagging(): boolean {
+    if (this.parts.raft.role !== "leader") return false;
+    return [...this.voters].some(([server, { lag }]) => lag.isLate(this.matchIndexOf(server)));
+  }
+
+  /** If so many voters refuse entries for lack of space that nothing can commit, the message of one of them. */
+  get quorumRefusal(): string | undefined {
+    const { raft, peers } = this.parts;
+    const { voters } = raft.configuration;
+    let refusing = 0;
+    for (const server of voters) {
+      const refusal = peers.get(server)?.spaceRefusal;
+      if (refusal === undefined) continue;
+      refusing += 1;
+      if (2 * refusing >= voters.length) return refusal;
+    }
+    return undefined;
+  }
+
+  /** Returns a voter's health, or undefined if it has not responded. */
+  of(server: ServerId): VoterHealth | undefined {
+    const peer = this.parts.peers.get(server);
+    const alarms = this.voters.get(server)?.alarms ?? null;
+    if (peer?.reachable !== true || alarms === null) return undefined;
+    const observed =
+      (peer.spaceRefusal === undefined ? 0 : KV_ALARM_BLOCKED | KV_ALARM_DISK_FULL) |
+      (this.keepsUp(server) ? 0 : KV_ALARM_BEHIND);
+    if (alarms !== "unreported") return healthOf(alarms | observed);
+    return observed === 0 ? UNREPORTED : healthOf(observed);
+  }
+
+  /** Whether a voter has stored the entries that were committed at the check before the last. */
+  keepsUp(server: ServerId): boolean {
+    return !this.recentCommits.isLate(this.matchIndexOf(server));
+  }
+
+  sweep(): void {
+    const { raft, clock } = this.parts;
+    if (raft.role !== "leader" || raft.term !== this.checkedTerm) {
+      this.voters.clear();
+      this.nextCheckMs = 0;
+    }
+    if (raft.role !== "leader" || clock.nowMs() < this.nextCheckMs) return;
+    this.checkedTerm = raft.term;
+    this.nextCheckMs = clock.nowMs() + CHECK_MS;
+    this.check();
+  }
+
+  private check(): void {
+    const { raft, peers, warn } = this.parts;
+    const { voters, commitIndex } = raft.status();
+    const previous = this.voters;
+    this.voters = new Map();
+    this.recentCommits.sample(commitIndex);
+    for (const server of voters) {
+      const peer = peers.get(server);
+      if (peer?.reachable !== true) continue;
+      const voter = previous.get(server) ?? {
+        lag: new Lag(ALARM_AFTER_CHECKS),
+        wasLagging: false,
+        alarms: null,
+      };
+      this.voters.set(server, voter);
+      void peer.healthAlarms().then((alarms) => {
+        voter.alarms = alarms;
+      });
+      voter.lag.sample(commitIndex);
+      const isLagging = voter.lag.isLate(this.matchIndexOf(server));
+      if (isLagging && !voter.wasLagging)
+        warn(
+          `server ${server} responds, but does not keep up with the log; check its disk and the network to it`,
+        );
+      voter.wasLagging = isLagging;
+    }
+  }
+
+  private matchIndexOf(server: ServerId): LogIndex {
+    return this.parts.raft.status().matchIndex.get(server) ?? 0;
+  }
+}

@@ -1,0 +1,145 @@
+import type { Raft, ServerId } from "../../../../raft/index.ts";
+import { majorityOf } from "../../../../raft/quorum.ts";
+import type { Clock } from "../../../platform/ports.ts";
+import type { Health, HealthCause } from "../../../protocol/health.ts";
+import type { Peers } from "../peers/peers.ts";
+import type { FollowerHealth, VoterHealth } from "./follower-health.ts";
+import type { ServerHealth } from "./server-health.ts";
+
+/** A server with a lower rank is a better leader. */
+const RANKS: Readonly<Record<VoterHealth["state"], number>> = {
+  fit: 0,
+  unreported: 1,
+  slow: 2,
+  short: 3,
+  blocked: 4,
+};
+
+/** The causes with which a server cannot go on leading, and may be unable to vote for its successor. */
+const DISABLING: ReadonlySet<HealthCause> = new Set(["disk_hung", "disk_slow", "unreachable"]);
+
+/** How long a voter must be the better leader before a handover that is not urgent. Each such handover doubles it. */
+const FIRST_WAIT_MS = 10_000;
+const LONGEST_WAIT_MS = 600_000;
+/** After this time without a handover, the wait is short again. */
+const FORGET_AFTER_MS = 1_800_000;
+/** A failed attempt can hold up writes for an election timeout, so retries slow down to one in this many timeouts. */
+const LONGEST_RETRY_TIMEOUTS = 16;
+
+export interface HandoverParts {
+  readonly self: ServerId;
+  readonly raft: Pick<
+    Raft,
+    "role" | "configuration" | "successors" | "isTransferring" | "transferLeadership"
+  >;
+  readonly health: Pick<ServerHealth, "current">;
+  readonly followers: Pick<FollowerHealth, "of" | "keepsUp">;
+  readonly peers: Pick<Peers, "isOneWay">;
+  readonly preferredLeaders: () => readonly ServerId[];
+  readonly clock: Pick<Clock, "nowMs">;
+  readonly electionTimeoutMs: number;
+  readonly onHandOver: (to: ServerId, cause: HealthCause) => void;
+}
+
+/**
+ * Moves the leadership to a healthier voter, or to a preferred voter that is equally fit. It decides from the current
+ * state in every sweep, so it does not matter when a condition began or whether an earlier attempt failed.
+ */
+export class Handover {
+  private readonly parts: HandoverParts;
+  /** The time since which each candidate has been a better leader than this server. */
+  private betterSinceMs = new Map<ServerId, number>();
+  /** The urgent attempts since this server became the leader, by target. */
+  private readonly attempts = new Map<ServerId, { readonly count: number; readonly retryAtMs: number }>();
+  private lastPatient = { atMs: 0, preference: "", nextWaitMs: FIRST_WAIT_MS };
+
+  constructor(parts: HandoverParts) {
+    this.parts = parts;
+  }
+
+  /** Returns the healthiest voter for a leader that has to leave in any case, or 0 if no voter is reachable. */
+  successor(): ServerId {
+    return this.parts.raft.successors.toSorted((a, b) => this.rankOf(a) - this.rankOf(b))[0] ?? 0;
+  }
+
+  sweep(): void {
+    const { raft, health, clock, onHandOver } = this.parts;
+    if (raft.role !== "leader") {
+      this.betterSinceMs.clear();
+      this.attempts.clear();
+      return;
+    }
+    const own = health.current;
+    const nowMs = clock.nowMs();
+    const candidates = this.candidates(own);
+    this.betterSinceMs = new Map(
+      candidates.map((server) => [server, this.betterSinceMs.get(server) ?? nowMs]),
+    );
+    if (candidates.length === 0 || raft.isTransferring) return;
+    const isUrgent = RANKS[own.state] >= RANKS.short || DISABLING.has(own.cause);
+    const target = isUrgent ? this.takeUrgentTarget(candidates, nowMs) : this.takePatientTarget(nowMs);
+    if (target === undefined) return;
+    raft.transferLeadership(target);
+    onHandOver(target, own.state === "fit" ? "none" : own.cause);
+  }
+
+  /** Returns the voters that would be better leaders than this server, best first. */
+  private candidates(own: Health): ServerId[] {
+    const { self, raft, followers, peers } = this.parts;
+    const preferred = this.parts.preferredLeaders();
+    if (own.state === "fit" && preferred.includes(self)) return [];
+    if (DISABLING.has(own.cause) && !this.canOthersElect()) return [];
+    const { successors } = raft;
+    const favourites = preferred.filter((server) => successors.includes(server));
+    const others = own.state === "fit" ? [] : successors.filter((server) => !preferred.includes(server));
+    return [...favourites, ...others]
+      .filter((server) => followers.of(server) !== undefined && followers.keepsUp(server))
+      .filter((server) => own.cause === "unreachable" || !peers.isOneWay(server))
+      .filter((server) => this.rankOf(server) <= worstAcceptableRank(own))
+      .sort((a, b) => this.rankOf(a) - this.rankOf(b));
+  }
+
+  /** Whether a majority can vote without this server. Otherwise a handover would leave the cluster without a leader. */
+  private canOthersElect(): boolean {
+    const { raft, followers } = this.parts;
+    const { voters } = raft.configuration;
+    const able = voters
+      .map((server) => followers.of(server))
+      .filter((health) => health !== undefined && health.cause !== "disk_hung");
+    return able.length >= majorityOf(voters.length);
+  }
+
+  /** Returns the best candidate that has not failed to take over recently, and records the attempt. */
+  private takeUrgentTarget(candidates: readonly ServerId[], nowMs: number): ServerId | undefined {
+    const target = candidates.find((server) => nowMs >= (this.attempts.get(server)?.retryAtMs ?? nowMs));
+    if (target === undefined) return undefined;
+    const count = (this.attempts.get(target)?.count ?? 0) + 1;
+    const pauseMs = Math.min(2 ** count, LONGEST_RETRY_TIMEOUTS) * this.parts.electionTimeoutMs;
+    this.attempts.set(target, { count, retryAtMs: nowMs + pauseMs });
+    return target;
+  }
+
+  /** Returns the best candidate that has been better for long enough, and records the attempt. */
+  private takePatientTarget(nowMs: number): ServerId | undefined {
+    const last = this.lastPatient;
+    const preference = this.parts.preferredLeaders().join();
+    const isRepeated = preference === last.preference && nowMs - last.atMs < FORGET_AFTER_MS;
+    const waitMs = isRepeated ? last.nextWaitMs : FIRST_WAIT_MS;
+    const [target] = [...this.betterSinceMs].find(([, sinceMs]) => nowMs - sinceMs >= waitMs) ?? [];
+    if (target === undefined) return undefined;
+    // If the handover fails, another candidate is tried first.
+    this.betterSinceMs.delete(target);
+    this.lastPatient = { atMs: nowMs, preference, nextWaitMs: Math.min(2 * waitMs, LONGEST_WAIT_MS) };
+    return target;
+  }
+
+  private rankOf(server: ServerId): number {
+    return RANKS[this.parts.followers.of(server)?.state ?? "unreported"];
+  }
+}
+
+/** A voter with a shortage will soon be blocked, so it takes over only from a leader that cannot go on at all. */
+function worstAcceptableRank({ state, cause }: Health): number {
+  if (DISABLING.has(cause)) return RANKS.short;
+  return RANKS[state] > RANKS.slow ? RANKS.slow : RANKS.unreported;
+}

@@ -1,0 +1,171 @@
+/**
+ * The health of a server, and the leader's reactions to it (ADR 40). Start reading at `ServerHealth` below, then
+ * `handover.ts`, which moves the leadership to a healthier voter.
+ */
+import type { Shortage } from "../../../../base/shortage.ts";
+import type { LogIndex, Raft } from "../../../../raft/index.ts";
+import { majorityOf } from "../../../../raft/quorum.ts";
+import {
+  KV_ALARM_BACKLOG,
+  KV_ALARM_BEHIND,
+  KV_ALARM_BLOCKED,
+  KV_ALARM_DISK_FULL,
+  KV_ALARM_DISK_HUNG,
+  KV_ALARM_DISK_LOW,
+  KV_ALARM_DISK_SLOW,
+  KV_ALARM_MEMORY_FULL,
+  KV_ALARM_OUT_OF_FILES,
+  KV_ALARM_SNAPSHOT,
+  KV_ALARM_STALLED,
+  KV_ALARM_UNREACHABLE,
+} from "../../../gen/kv.ts";
+import { FIT, type Health, healthOf } from "../../../protocol/health.ts";
+import type { Log } from "../../log/log.ts";
+import type { StateMachine } from "../../state/state-machine.ts";
+import type { KeyMemory } from "../key-memory.ts";
+import type { Peers } from "../peers/peers.ts";
+import { SWEEP_TICKS, TICK_MS } from "../ticker.ts";
+import { Backlog } from "./backlog.ts";
+import { Lag } from "./lag.ts";
+
+/** A resource without which a server cannot store entries. */
+export type Resource = Shortage | "memory";
+
+/** Observations of the disk that holds the data directory. */
+export interface DiskCondition {
+  /** Whether an operation has been pending for too long. */
+  isHung(): boolean;
+  /** Whether little space is left. */
+  isLow(): boolean;
+}
+
+export interface ServerHealthParts {
+  readonly raft: Pick<Raft, "role" | "commitIndex" | "configuration">;
+  readonly log: Pick<Log, "shortage" | "hasRoomFor" | "durableIndex">;
+  readonly machine: Pick<StateMachine, "appliedIndex" | "store">;
+  readonly memory: Pick<KeyMemory, "isFull" | "isExhausted">;
+  readonly peers: Pick<Peers, "isOneWay">;
+  readonly disk: DiskCondition | undefined;
+  /** Returns the shortage that made the last checkpoint or incoming snapshot fail, or null if there is none. */
+  readonly storeShortage: () => Shortage | null;
+  readonly isFetchingSnapshot: () => boolean;
+  readonly backlogLimitBytes: number;
+  readonly electionTimeoutMs: number;
+  /** Called for the operator's log. Reactions must not depend on it, because they have to be continuous. */
+  readonly onChange: (health: Health, shortage: Shortage | null) => void;
+}
+
+/** Combines everything that can keep this server from storing writes into one state with a cause. */
+export class ServerHealth {
+  private readonly parts: ServerHealthParts;
+  private readonly backlog: Backlog;
+  private readonly syncLag: Lag;
+  private readonly applyLag: Lag;
+  private leaderCommitIndex: LogIndex = 0;
+  /** Whether entries were refused during the current shortage. */
+  private hasRefused = false;
+  private reported: Health = FIT;
+
+  constructor(parts: ServerHealthParts) {
+    this.parts = parts;
+    this.backlog = new Backlog(parts.machine.store, parts.backlogLimitBytes);
+    const sweeps = Math.ceil(parts.electionTimeoutMs / (SWEEP_TICKS * TICK_MS));
+    this.syncLag = new Lag(sweeps);
+    this.applyLag = new Lag(sweeps);
+  }
+
+  get current(): Health {
+    return healthOf(this.alarms);
+  }
+
+  /** The KV_ALARM_ flags that encode the health, for clients and for the leader. */
+  get alarms(): number {
+    const { memory, disk } = this.parts;
+    return (
+      (this.faultAlarms() || this.delayAlarms()) |
+      (memory.isFull ? KV_ALARM_MEMORY_FULL : 0) |
+      (this.shortage !== "space" && disk?.isLow() === true ? KV_ALARM_DISK_LOW : 0)
+    );
+  }
+
+  /** The resource that the log or the store lacks, or null if there is no shortage. */
+  get shortage(): Shortage | null {
+    return this.parts.log.shortage ?? this.parts.storeShortage();
+  }
+
+  /** Whether this follower has not applied the entries that the leader had committed an election timeout ago. */
+  get isBehind(): boolean {
+    const { raft, machine } = this.parts;
+    return raft.role !== "leader" && this.applyLag.isLate(machine.appliedIndex);
+  }
+
+  /** Whether a follower must postpone entries until a checkpoint has ended. */
+  get isBacklogFull(): boolean {
+    return this.backlog.isFull;
+  }
+
+  /** How many bytes of writes a leader may have in progress. Pacing is of no use while checkpoints fail. */
+  get writableBytes(): number {
+    return this.parts.storeShortage() === null ? this.backlog.roomBytes : Number.POSITIVE_INFINITY;
+  }
+
+  /**
+   * Returns the resource that is lacking to store these entries, or null if they fit. The caller must refuse entries
+   * that do not fit, and the server then counts as blocked until the shortage ends.
+   */
+  lackFor(bytes: number, entries: number): Resource | null {
+    const { memory, log, storeShortage } = this.parts;
+    if (memory.isExhausted) return "memory";
+    const storeLack = this.backlog.isFull ? storeShortage() : null;
+    const lack = log.hasRoomFor(bytes, entries) ? storeLack : log.shortage;
+    if (lack !== null) this.hasRefused = true;
+    return lack;
+  }
+
+  noteLeaderCommit(index: LogIndex): void {
+    this.leaderCommitIndex = index;
+  }
+
+  sweep(): void {
+    const { raft, onChange } = this.parts;
+    this.backlog.sweep();
+    this.syncLag.sample(raft.commitIndex);
+    this.applyLag.sample(this.leaderCommitIndex);
+    if (this.shortage === null) this.hasRefused = false;
+    const { current } = this;
+    if (current === this.reported) return;
+    this.reported = current;
+    onChange(current, this.shortage);
+  }
+
+  /** Older clients know only the general alarms, so a specific alarm is raised together with its general alarm. */
+  private faultAlarms(): number {
+    const { memory, disk, isFetchingSnapshot } = this.parts;
+    const { shortage } = this;
+    return (
+      (disk?.isHung() === true ? KV_ALARM_DISK_HUNG | KV_ALARM_STALLED : 0) |
+      (this.isUnreachable() ? KV_ALARM_UNREACHABLE : 0) |
+      (shortage === "space" ? KV_ALARM_DISK_FULL : 0) |
+      (shortage === "files" ? KV_ALARM_OUT_OF_FILES | KV_ALARM_DISK_FULL : 0) |
+      (memory.isExhausted || (shortage !== null && this.hasRefused) ? KV_ALARM_BLOCKED : 0) |
+      (isFetchingSnapshot() ? KV_ALARM_SNAPSHOT : 0)
+    );
+  }
+
+  /** Returns the alarm for a delay that no fault explains. Each of these delays can cause the later ones. */
+  private delayAlarms(): number {
+    if (this.syncLag.isLate(this.parts.log.durableIndex)) return KV_ALARM_DISK_SLOW;
+    if (this.backlog.isHigh) return KV_ALARM_BACKLOG;
+    return this.isBehind ? KV_ALARM_BEHIND : 0;
+  }
+
+  /**
+   * Whether a majority responds to this server but cannot connect to it, as after a wrong firewall rule or DNS record.
+   * Raft alone would keep such a leader, although no request can be forwarded to it.
+   */
+  private isUnreachable(): boolean {
+    const { raft, peers } = this.parts;
+    const { voters } = raft.configuration;
+    return voters.filter((server) => peers.isOneWay(server)).length >= majorityOf(voters.length);
+  }
+}

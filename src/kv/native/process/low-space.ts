@@ -1,0 +1,26 @@
+import type { Clock } from "../../platform/ports.ts";
+import type { RealDisk } from "./real-disk.ts";
+
+const MEASURE_EVERY_MS = 2_000;
+/** Space is low below this share of the disk, within the two bounds. */
+const LOW_SHARE = 1 / 10;
+/** A log segment and a checkpoint together need about this much. */
+const LOW_BYTES_MIN = 48 << 20;
+const LOW_BYTES_MAX = 1 << 30;
+
+/** Returns a function that reports whether the disk is nearly full. It measures in the background, and never waits. */
+export function watchForLowSpace(disk: Pick<RealDisk, "space">, clock: Pick<Clock, "nowMs">): () => boolean {
+  let isLow = false;
+  let nextMs = Number.NEGATIVE_INFINITY;
+  const measure = async (): Promise<void> => {
+    nextMs = Number.POSITIVE_INFINITY;
+    const space = await disk.space();
+    nextMs = clock.nowMs() + MEASURE_EVERY_MS;
+    if (space === undefined) return;
+    isLow = space.freeBytes < Math.min(Math.max(LOW_SHARE * space.totalBytes, LOW_BYTES_MIN), LOW_BYTES_MAX);
+  };
+  return () => {
+    if (clock.nowMs() >= nextMs) void measure();
+    return isLow;
+  };
+}

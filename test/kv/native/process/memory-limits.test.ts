@@ -1,0 +1,24 @@
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { memoryLimits } from "../../../../src/kv/native/process/memory-limits.ts";
+
+const MIB = 2 ** 20;
+
+test("the backlog and the cache shrink with the memory, and stop growing at 2 GiB", () => {
+  assert.equal(memoryLimits(512 * MIB), {
+    keyBytes: 256 * MIB,
+    backlogBytes: 64 * MIB,
+    cacheBytes: 16 * MIB,
+  });
+  assert.equal(memoryLimits(8192 * MIB), {
+    keyBytes: 4096 * MIB,
+    backlogBytes: 256 * MIB,
+    cacheBytes: 64 * MIB,
+  });
+});
+
+test("a decimal container limit gives a size that the cache accepts", () => {
+  assert.is(memoryLimits(700_000_001).cacheBytes % 1_024, 0);
+});
+
+test.run();
