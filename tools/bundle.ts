@@ -67,12 +67,15 @@ function optionsFor(name: string, packages: readonly string[], prologue: string)
   };
 }
 
-/** Leaves out the work of all other commands. */
+/** Leaves out the work of all other commands, and the client's recipes that are loaded on demand. */
 const QUICK_ONLY: Plugin = {
   name: "quick-only",
   setup({ onResolve }) {
     onResolve({ filter: /^\.\.\/commands\// }, ({ path }) =>
       QUICK_COMMANDS.includes(basename(path, ".js")) ? undefined : { path, external: true },
+    );
+    onResolve({ filter: /^\.\// }, ({ path, kind, resolveDir }) =>
+      kind === "dynamic-import" && basename(resolveDir) === "recipes" ? { path, external: true } : undefined,
     );
   },
 };
