@@ -59,19 +59,20 @@ async function measureStore(
   rows: readonly Row[],
   rounds: number,
 ): Promise<void> {
-  const runs = LOADS.map(async (load) => {
-    const hosts = network.addHosts(3);
-    for (const row of rows.filter((candidate) => candidate.load === load)) {
-      await withSubject(hosts, (subject) => {
-        const strike = (victim: number): Undo =>
-          row.fault === "SIGSTOP"
-            ? freeze(subject, victim)
-            : disconnect(hosts[victim]!, [network.clients, ...hosts]);
-        return measureRow(subject, row, rounds, strike);
-      });
-    }
-  });
-  await Promise.all(runs);
+  const hostsOf = { idle: network.addHosts(3), loaded: network.addHosts(3) };
+  const measure = (row: Row): Promise<void> => {
+    const hosts = hostsOf[row.load];
+    return withSubject(hosts, (subject) => {
+      const strike = (victim: number): Undo =>
+        row.fault === "SIGSTOP"
+          ? freeze(subject, victim)
+          : disconnect(hosts[victim]!, [network.clients, ...hosts]);
+      return measureRow(subject, row, rounds, strike);
+    });
+  };
+  // Both clusters start together, because starting a cluster would disturb the other cluster's rounds.
+  for (let first = 0; first < rows.length; first += LOADS.length)
+    await Promise.all(rows.slice(first, first + LOADS.length).map(measure));
 }
 
 async function measureRow(
