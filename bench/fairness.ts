@@ -13,6 +13,7 @@ import { freePorts } from "./harness/free-port.ts";
 import { type Contestant, SERVERS } from "./harness/kv-cluster.ts";
 import { describeMachine } from "./harness/machine.ts";
 import { poll } from "./harness/poll.ts";
+import { WARM_UP_MS } from "./harness/warm-up.ts";
 import { buildWorkers, ROOT, workerArgs } from "./harness/workers.ts";
 import { Workspace } from "./harness/workspace.ts";
 import { prepareEtcd } from "./peers/etcd/etcd.ts";
@@ -120,6 +121,7 @@ async function measureSundial(load: Job): Promise<Measurement> {
     { NODE_OPTIONS: `--max-old-space-size=${HEAP_MIB} --import=${probe}` },
     () => SundialCluster.start(workspace, resolve(options.root), "", flags),
   );
+  await pause(WARM_UP_MS);
   const { pids } = cluster;
   const leader = await cluster.leader();
   const addresses = cluster.addresses.split(",");

@@ -3,7 +3,9 @@ import { Command, InvalidArgumentError, Option } from "commander";
 import { formatLinkShape, type LinkShape, parseLinkShape } from "../../test/support/network/link-shape.ts";
 import { enterNetworkNamespaces, withLinkedCluster } from "../../test/support/network/linked-cluster.ts";
 import { type VirtualHost, VirtualNetwork } from "../../test/support/network/virtual-network.ts";
+import { sleep } from "../harness/poll.ts";
 import { findTool } from "../harness/tool.ts";
+import { WARM_UP_MS } from "../harness/warm-up.ts";
 import { withEtcdStore } from "./etcd-store.ts";
 import { type Cell, formatMatrix } from "./report.ts";
 import { sundialStore } from "./sundial-store.ts";
@@ -35,6 +37,7 @@ function parseCount(text: string): number {
 function runWorkload(store: string, hosts: readonly VirtualHost[], flags: Flags): Promise<WorkloadResult> {
   if (store === "etcd") return withEtcdStore(hosts, (etcd) => new LinkWorkload(etcd).run(flags));
   return withLinkedCluster(hosts, async (cluster) => {
+    await sleep(WARM_UP_MS);
     const result = await new LinkWorkload(await sundialStore(cluster, hosts)).run(flags);
     if (flags.logs) for (const server of cluster.servers) console.error(server.allStderr);
     return result;

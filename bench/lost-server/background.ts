@@ -1,8 +1,5 @@
 import { sleep } from "../harness/poll.ts";
 
-/** A new server uses the full election timeout for its first five seconds. */
-export const WARM_UP_MS = 6_000;
-
 /** Repeats actions until it is stopped, and counts their outcomes. */
 export class Background {
   completed = 0;

@@ -3,8 +3,9 @@ import { VirtualNetwork } from "../../test/support/network/virtual-network.ts";
 import type { RealCluster } from "../../test/support/real-cluster.ts";
 import type { RealServer } from "../../test/support/real-server.ts";
 import { sleep } from "../harness/poll.ts";
+import { WARM_UP_MS } from "../harness/warm-up.ts";
 import { CALL_TIMEOUT_MS, LOCK_TTL_MS } from "../links/linked-store.ts";
-import { Background, WARM_UP_MS } from "./background.ts";
+import { Background } from "./background.ts";
 import { printTable } from "./report.ts";
 
 /** The load is light, so that most gaps between the leader's messages last a whole heartbeat interval. */

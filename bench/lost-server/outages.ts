@@ -2,7 +2,8 @@ import { eventually } from "../../test/support/eventually.ts";
 import { type Undo, type VirtualHost, VirtualNetwork } from "../../test/support/network/virtual-network.ts";
 import { median } from "../harness/median.ts";
 import { sleep } from "../harness/poll.ts";
-import { Background, WARM_UP_MS } from "./background.ts";
+import { WARM_UP_MS } from "../harness/warm-up.ts";
+import { Background } from "./background.ts";
 import { printTable } from "./report.ts";
 import {
   CLIENTS,
