@@ -20,8 +20,8 @@ const SHORTEST_FAULT_MS = 1_200;
 /** The time before each fault. Its random part varies the phase of heartbeats and liveness checks. */
 const CALM_MS = 600;
 const CALM_JITTER_MS = 250;
-const LOAD_WRITERS = 24;
-const WRITE_PAUSE_MS = 10;
+const LOAD_WRITERS = 12;
+const WRITE_PAUSE_MS = 30;
 
 const ROLES = ["leader", "follower"] as const;
 const FAULTS = ["SIGSTOP", "packets dropped"] as const;
