@@ -257,7 +257,7 @@ export class KvClient {
   /** Reads `key`. Returns undefined if the key does not exist. */
   get(key: KvBytes, options: KvReadOptions = NO_OPTIONS): Promise<KvPair | undefined> {
     try {
-      // When `get` is the callback of `Array.map`, `options` is the array index.
+      // Do not validate a numeric `options`, which is the array index when `get` is the callback of `Array.map`.
       if (options !== NO_OPTIONS && typeof options !== "number") GET_OPTIONS.check(options);
       const args = { key: keyBytes(key), revision: revisionOf(options), consistency: consistencyOf(options) };
       const delivery = this.delivery(KV_GET, options);

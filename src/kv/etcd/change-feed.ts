@@ -114,7 +114,8 @@ export class ChangeFeed {
             hasWorked = true;
             this.take(revisions);
           }
-          // The stream has stalled, so its connection may be dead.
+          // Reconnect if the feed is still running. The stream then ended because it stalled, so
+          // its connection may be dead.
           if (this.failure === undefined) connection.reconnect();
         } catch (error) {
           if (!(hasWorked && error instanceof EtcdError && error.isTransient)) throw error;

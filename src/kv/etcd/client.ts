@@ -31,7 +31,10 @@ export type RequestKind = "local" | "repeatable" | "renewal" | "watch" | "lockWa
 export type Attempt<T> = (connection: EtcdConnection, envelope: Envelope, timeoutMs: number) => Promise<T>;
 
 const ROUND_PAUSE_MS = 100;
-/** How often `period` changes behind a proxy. It takes longer than this to stop, restore and restart etcd. */
+/**
+ * Behind a proxy, the interval after which the gateway assumes that etcd may have been restored (see `period`). It
+ * takes longer than this to stop, restore and restart etcd.
+ */
 const PROXY_PERIOD_MS = 250;
 /** A member is pinged whenever a request has taken this share of the request timeout, and gets as long to respond. */
 const PATIENCE_SHARE = 1 / 6;
@@ -112,7 +115,8 @@ export class EtcdClient {
       this.header = header;
       this.pin.noteRevision(header.revision);
       call.revision = Number(header.revision);
-      // Only reads and transactions are linearizable. A lagging member can respond to a request about leases.
+      // Check for a restore of etcd only after a linearizable read or transaction. Other responses, such as those about
+      // leases, can have an old revision merely because the member lags.
       if (requestKind !== "local" && "responses" in response) timeline.checkRevision(before, call.revision);
       timeline.advance(before, call.revision);
     }
@@ -126,7 +130,8 @@ export class EtcdClient {
     let bestError: EtcdError | undefined;
     for (let tries = 1; ; tries++) {
       const endpoint = this.endpoints[this.preferred]!;
-      // A second slow attempt is not abandoned: the cause is then more likely the load than the member.
+      // Abandon a slow member only if the request is safe to repeat, and no earlier attempt went unanswered. Two slow
+      // attempts suggest overload, which a failover would not fix.
       const mayAbandon = requestKind !== "once" && bestError?.code !== "NO_ANSWER";
       try {
         const connection = connectionFor(endpoint, requestKind);

@@ -29,9 +29,9 @@ export interface Envelope {
 }
 
 const CHANNEL = {
-  // etcd hangs up on a client that pings more often than every 5 seconds.
+  // Ping only every 10 seconds, because etcd disconnects a client that pings more often than every 5 seconds.
   "grpc.keepalive_time_ms": 10_000,
-  // On a slow link, a ping can queue behind a whole flow control window.
+  // Give a ping plenty of time, because on a slow link it can queue behind a whole flow control window.
   "grpc.keepalive_timeout_ms": 20_000,
   // Give each channel its own TCP connection. By default, channels with equal options share one.
   "grpc.use_local_subchannel_pool": 1,
@@ -46,7 +46,9 @@ const CHANNEL = {
   "grpc-node.flow_control_window": 4 << 20,
 };
 
-/** A request that times out sooner than this is no evidence that its connection is dead. */
+/**
+ * A connection is replaced if a request times out after at least this long, and no other response arrived meanwhile.
+ */
 const DEAD_AFTER_MS = 2_000;
 /** The shortest time between two attempts to reach another member at the same address. */
 const SEEK_INTERVAL_MS = 2_000;
@@ -125,7 +127,7 @@ export class EtcdConnection {
         options,
         (error, response) => {
           if (error?.code !== grpc.status.DEADLINE_EXCEEDED) this.responses += 1;
-          // A firewall may have dropped a connection that has been silent for the whole request.
+          // Reconnect if the connection was silent for the whole request, because a firewall may have dropped it.
           else if (timeoutMs >= DEAD_AFTER_MS && responses === this.responses && client === this.client)
             this.reconnect();
           if (error?.code === grpc.status.UNAVAILABLE && !this.isVerified) this.useRenewedCertificates();
@@ -247,7 +249,8 @@ function clientOf(url: string, { ca, cert, key }: EtcdTls, messageBytes: number,
   const credentials = grpc.credentials.createSsl(ca, key, cert, {
     checkServerIdentity: (_, certificate) => checkServerIdentity(host, certificate),
   });
-  // grpc-js always sends a server name, and an IP address must not be one (RFC 6066 §3).
+  // Use a placeholder TLS server name for an IP address. grpc-js always sends a name, and RFC 6066
+  // §3 forbids addresses.
   const name = /^[\d.]+$|:/.test(host) ? { "grpc.ssl_target_name_override": "etcd.invalid" } : {};
   return new grpc.Client(target, credentials, { ...options, ...name });
 }

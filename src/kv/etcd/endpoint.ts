@@ -183,7 +183,7 @@ export class EtcdEndpoint {
     ]);
     this.latestDurationsMs = [clock.nowMs() - startMs, ...this.latestDurationsMs.slice(0, 2)];
     this.roundTripMs = Math.min(...this.latestDurationsMs);
-    // A gRPC proxy lists itself, without an id.
+    // Recognize a gRPC proxy by its member list, in which it lists itself with the id 0.
     this.isProxy = list?.members.some(({ id }) => id === "0") ?? false;
     const voters = list?.members.filter(({ id, isLearner }) => id !== "0" && !isLearner).map(({ id }) => id);
     const cluster = {

@@ -2,7 +2,7 @@ import { KvStatus } from "../gen/kv.ts";
 import { HISTORY_COMPACTED, statusText } from "../protocol/refusal.ts";
 
 export type EtcdErrorCode =
-  /** This member cannot serve now; another one may, or this one later. */
+  /** The etcd member cannot serve requests now. A retry may succeed later, or on another member. */
   | "UNREACHABLE"
   | "NO_LEADER"
   | "NO_ANSWER"

@@ -37,7 +37,7 @@ export class FetchedStore implements DraftBase, CheckedStore {
   /** Fetched pairs, possibly without values, by key in latin1. A key that does not exist maps to undefined. */
   private readonly heads = new Map<string, EtcdPair | undefined>();
   private readonly pairs = new Map<string, EtcdPair | undefined>();
-  /** The keys of the listings, whose values and leases are unknown. */
+  /** The pairs that keys-only range reads have returned, by key in latin1. They lack values and leases. */
   private readonly listed = new Map<string, EtcdPair>();
   /** Whether each listed key is a lock entry, as far as a deletion has needed to know. */
   private readonly lockFlags = new Map<string, boolean>();
@@ -151,7 +151,7 @@ export class FetchedStore implements DraftBase, CheckedStore {
     });
   }
 
-  /** Lists ever more keys, until `limit` of them are not lock entries and it is known whether more data follows. */
+  /** Returns the first `limit` keys of a range that are not lock entries, and whether more such keys follow. */
   private dataKeys(span: KeySpan, limit: number, hidden: readonly LocatedKey[]): FirstKeys {
     for (let wanted = limit + 1; ; wanted *= 2) {
       const { keys, more } = this.keys(span, wanted, hidden);

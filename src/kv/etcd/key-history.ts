@@ -9,7 +9,7 @@ import type { EtcdReader } from "./reader.ts";
 
 /** etcd has no index of a key's deletions. The gateway searches this many revisions for each deletion. */
 const SEARCHED_REVISIONS = 10_000;
-/** The search starts with a few revisions, and grows to this many per round trip. */
+/** The most revisions that the search for a key's deletion examines in one round trip. */
 const ROUND_REVISIONS_MAX = 10 * READS_AT_ONCE;
 /** The first revision that can contain a change. An empty etcd starts at revision 1. */
 const FIRST_REVISION = 2;

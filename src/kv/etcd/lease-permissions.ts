@@ -15,7 +15,7 @@ import { grantKey, NO_KEY } from "./keys.ts";
 import { LEASE_TIME_TO_LIVE } from "./protocol.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";
 
-/** `change` stands for revoking a lease, and for attaching a key to it. */
+/** What a caller wants to do with a lease. `change` means revoking the lease or attaching a key to it. */
 export type LeaseUse = "renew" | "change";
 
 const ALL_KEYS: KeySpan = { start: NO_KEY, end: NO_KEY };

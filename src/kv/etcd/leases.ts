@@ -40,12 +40,12 @@ function millisecondsOf(seconds: string): number {
 
 /** Renews leases. Resolves with the TTL of each lease in milliseconds, or with 0 for a lease that has expired. */
 export function keepAlive(etcd: EtcdClient, call: EtcdCall, ids: readonly string[]): Promise<number[]> {
-  // etcd's proxy responds in any order. A retry renews only the remaining leases.
+  // Track the results by lease id, because etcd's proxy responds in any order and a retry skips the renewed leases.
   const times = new Map<string, number>();
   const left = new Set(ids);
   return etcd.withFailover(call, "renewal", (connection, envelope, timeoutMs) =>
     withTimeoutSignal(etcd.clock, timeoutMs, async (signal) => {
-      // Nothing may be left to renew, if an earlier, abandoned attempt has received the remaining responses meanwhile.
+      // Return at once if an earlier, abandoned attempt has meanwhile received the responses for all remaining leases.
       if (left.size === 0) return ids.map((one) => times.get(one)!);
       const requests = [...left].map((id) => ({ id }));
       for await (const { id, ttl } of connection.stream(LEASE_KEEP_ALIVE, requests, envelope, signal)) {

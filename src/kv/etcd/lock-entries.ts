@@ -62,7 +62,7 @@ export async function dataPage(
   const afterLocks = new Set<EtcdPair>();
   let isAfterLock = false;
   let remaining = span;
-  // One pair beyond the limit shows whether there is more data.
+  // Request one pair more than the limit, to learn whether more data follows.
   let step = limit + 1;
   for (;;) {
     const page = await reader.page(remaining, { ...query, limit: step });

@@ -33,7 +33,9 @@ interface WatchedQueue {
 
 /** Renewals are collected for this long, and then share one stream. */
 const RENEWAL_BATCH_MS = 20;
-/** With this many waiters, their calls end at multiples of `ALIGNMENT_MS`, so that their requests form batches. */
+/**
+ * From this many lock waiters on, waits end at multiples of `ALIGNMENT_MS`, so that their etcd requests can be batched.
+ */
 const MANY_WAITERS = 32;
 const ALIGNMENT_MS = 250;
 /** The interval between reads while etcd has no stream left for a watch. */

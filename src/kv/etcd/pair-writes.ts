@@ -46,7 +46,7 @@ function putOf({ key, value, condition }: KvPutArgs): EtcdWrite<KvPutResult> {
       if (looks && modRevision !== (wanted ?? modRevision))
         return { status: KvStatus.KV_CONFLICT, modRevision };
       const compared = looks ? modRevision : wanted;
-      // A put detaches a key from its lease, but a key in a lock's queue must keep its lease.
+      // Pass the lease again for a key in a lock's queue, because a plain put would detach the key from its lease.
       const put = isOwnLease(lease, "place") ? { key, value, lease } : { key, value };
       return {
         compares: compared === undefined ? [] : [isAt(key, compared)],
@@ -77,7 +77,8 @@ function deleteOf({ key, condition }: KvDeleteArgs, leases: OwnLeases): EtcdWrit
       }
       return {
         compares: [wanted === undefined ? isPresent(key) : isAt(key, wanted)],
-        // A keys-only read may omit the lease, which matters only for a key in a lock's queue.
+        // Read the whole pair if the key may be in a lock's queue. Its lease must be revoked, and a
+        // keys-only read may omit it.
         ops: [{ range: { key, keysOnly: !looksLikePlace(key) } }, { deleteRange: { key } }],
         result(revision, [before]) {
           const { modRevision: prevRevision, lease } = pairsIn(before)[0]!;

@@ -112,7 +112,7 @@ export class EtcdReader {
     return (await this.countEach([span]))[0]!;
   }
 
-  /** The first pairs of a span. A large span is read window by window, see `SplitPoints`. */
+  /** Reads the first pairs of a key range. A large range is read in smaller sub-ranges. See `SplitPoints`. */
   async page(span: KeySpan, query: PageQuery): Promise<EtcdPage> {
     const { limit, isBackwards = false } = query;
     const pairs: EtcdPair[] = [];

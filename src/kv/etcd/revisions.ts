@@ -48,7 +48,8 @@ export async function* revisionsFrom(
   let { after } = query;
   const { timeline } = parts.etcd.pin;
   const before = timeline.progress;
-  // Fragmentation is the last resort: splitting a message of many small events costs etcd minutes of CPU time.
+  // Watch without etcd's `fragment` option first, because splitting a message of many small events
+  // costs etcd minutes of CPU time.
   for (let fragment = false; !query.signal.aborted; fragment = !fragment) {
     try {
       for await (const [revisions, isWhole] of watchAll(
@@ -90,7 +91,8 @@ async function* watchAll(
     if (response.compactRevision !== "0") throw compactedAt(Number(response.compactRevision));
     if (response.canceled) {
       const error = etcdErrorOf(connection.url, response.cancelReason);
-      // Older versions of etcd also deny a watch whose token has expired. A read then fails with TOKEN_OLD.
+      // Test the auth token with a read, which throws TOKEN_OLD if it has expired. On a watch, older versions of etcd
+      // report an expired token as a plain denial.
       if (error.code === "DENIED")
         await connection.ask(RANGE, { key: ACCESS_KEY, countOnly: true }, envelope, TOKEN_CHECK_TIMEOUT_MS);
       throw error;

@@ -98,7 +98,7 @@ export function comparesOfChanges(store: FetchedStore, changes: readonly Drafted
   // If the transaction only deletes, require that one of its keys still exists. Otherwise etcd might change nothing,
   // and return another write's revision.
   if (put.length === 0) return [isPresent(changes.at(-1)!.at.key)];
-  // A key in a lock's queue is rewritten with the lease that was read, so it must not have changed.
+  // Require that each overwritten key in a lock's queue is unchanged, because the put reuses the lease that was read.
   return put
     .filter(looksLikePlace)
     .filter((key) => store.head(key) !== undefined)
@@ -121,7 +121,8 @@ function comparesForCount(store: FetchedStore, { key, end, relation, number }: K
 
 function comparesForChange(store: FetchedStore, { key, end, number }: KvCheck): Compare[] {
   const span = { start: key, end };
-  // Once the range has changed after the given revision, further writes cannot alter the check's outcome.
+  // Add no comparisons if the range has already changed after the given revision. Further writes
+  // cannot alter the check's outcome.
   if (number < 0 || store.changedSince(span, number) === true) return [];
   return [...nonePutSince(span, store.reader.revision), ...stillThere(store, span, store.count(span))];
 }

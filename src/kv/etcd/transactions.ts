@@ -203,7 +203,8 @@ async function replay(
     return [{ pairs: [], more: left > 0, number: had - has }];
   };
   const results = await resultsOf().catch((error: unknown) => {
-    // The branch was applied, even if a range deletion removed too many keys to recompute its results.
+    // Report success without results if they cannot be recomputed, as after a compaction or a very large range
+    // deletion. The transaction has been applied regardless.
     if (error instanceof TransactionRefusal || hasCode(error, "COMPACTED")) return [];
     throw error;
   });

@@ -8,7 +8,10 @@ import { priorityKey } from "./keys.ts";
 import type { OwnLeases } from "./own-leases.ts";
 import { TXN } from "./protocol.ts";
 
-/** A write claims priority after this many conflicts, and gives it up after as many more. */
+/**
+ * The number of conflicts after which a write makes competing writes yield. After as many more, it
+ * gives that priority up.
+ */
 const CONFLICTS = 2;
 /** A write claims priority only after this share of its timeout, because a quick retry is cheaper than a claim. */
 const PATIENCE_SHARE = 0.05;
@@ -51,7 +54,8 @@ export class WritePriority {
   async noteConflict(compares: readonly Compare[]): Promise<void> {
     this.conflicts += 1;
     if (this.conflicts < CONFLICTS) return;
-    // If the claim has not helped, the competing writer ignores claims, so keeping it only delays other writers.
+    // Give up this write's priority if it still has conflicts. The competing writer ignores the priority markers, so
+    // they only delay other writers.
     if (this.isHeld) this.release();
     else if (this.call.leftMs < this.claimBelowMs) await this.claim(compares);
   }

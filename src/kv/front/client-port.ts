@@ -69,7 +69,7 @@ export interface PortOptions {
   readonly port: number;
   /** Where others reach the server, `host:port`. */
   readonly advertise: string;
-  /** A client gets an answer within this time, whatever happens. */
+  /** The request timeout: the longest time that a client waits for a response. */
   readonly requestTimeoutMs: number;
   readonly connectionsLimit: number;
   /** Open files to leave for the connections of a front end. Default: 0. */

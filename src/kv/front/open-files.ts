@@ -16,7 +16,7 @@ export function openFilesLimit(path: string = "/proc/self/limits"): number {
     const limit = /^Max open files +(\d+)/m.exec(readFileSync(path, "latin1"));
     return limit === null ? Number.MAX_SAFE_INTEGER : Number(limit[1]);
   } catch {
-    // Only Linux has /proc/self/limits.
+    // Assume that there is no limit if /proc/self/limits cannot be read, as on systems other than Linux.
     return Number.MAX_SAFE_INTEGER;
   }
 }

@@ -145,8 +145,8 @@ type AnyProcedure = KvProcedure<unknown, unknown>;
 type Handler = (args: unknown, context: CallContext) => unknown;
 
 /**
- * Checks the condition of a change of rights, and removes it. The engine does not need it, because it applies no
- * write after the rights have changed again.
+ * Wraps the handler that changes permissions, to check the version that the request expects and then strip that
+ * condition. The engine does not need it, because it applies no write after the permissions have changed again.
  */
 function conditional(handler: AnyHandler, known: () => KnownRights | null): Handler {
   return (args, context) => {

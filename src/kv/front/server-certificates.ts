@@ -155,7 +155,8 @@ export class ServerCertificates implements CertificateChecks {
 
   /** Returns the reason why a peer's certificate is no longer trusted, or undefined if it still is. */
   lapseOf(shown: X509Certificate): string | undefined {
-    // New certificates may still fail their test handshake, so their CAs are no reason to close a connection yet.
+    // Verify the peer's chain only once this server's current certificates have passed their test handshake. Until then
+    // they may be rolled back, so their CAs must not cause a disconnect.
     if (this.identity === this.proven) {
       const { trustedUntilMs } = this.chains.of(shown);
       if (trustedUntilMs === undefined) return "its certificate authority was removed from ca.crt";
@@ -245,7 +246,9 @@ export class ServerCertificates implements CertificateChecks {
     return whileOpen(stream, this.outgoing);
   }
 
-  /** The certificates for the port, if they have changed since it last asked. */
+  /**
+   * Returns the certificates for the listening port if they have changed since the last call, and otherwise undefined.
+   */
   private renewal(): TlsIdentity | undefined {
     if (this.current() === this.served) return undefined;
     this.served = this.identity;

@@ -12,7 +12,7 @@ export class WatcherSlots {
     this.limit = limit;
   }
 
-  /** Returns false if the caller has no slot yet, and none is left. */
+  /** Registers a waiting call. Returns false if that would exceed the limit on connections with waiting calls. */
   enter(caller: string): boolean {
     const calls = this.calls.get(caller) ?? 0;
     if (calls === 0 && this.calls.size >= this.limit) return false;

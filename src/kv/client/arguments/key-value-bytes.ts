@@ -36,7 +36,7 @@ export function valueBytes(value: KvBytes): Uint8Array {
 
 /** Returns the smallest valid key greater than `key`, or an empty array if `key` is the greatest possible key. */
 export function keyAfter(key: Uint8Array): Uint8Array {
-  // A key of full length has no room for another byte, so no longer key begins with it.
+  // Append a zero byte. If the key already has the maximum length, return the first key without this prefix instead.
   return key.length < KV_KEY_MAX ? Buffer.concat([key, Buffer.alloc(1)]) : endOfPrefix(key);
 }
 

@@ -104,7 +104,8 @@ export class KnownOptions {
       return FLAGS.has(name) && value && value !== true
         ? `must be true or false; got ${kindOf(value)}`
         : undefined;
-    // If the correctly spelled option is present too, a similar name is the application's own field.
+    // Find the option of which `name` may be a misspelling. Skip options that are present too, because the similar name
+    // is then the application's own field.
     const meant = this.names.find((known) => !(known in options) && isMeant(known, name));
     if (meant !== undefined) return `unknown option; did you mean ${meant}?`;
     if (/^if[A-Z_]/.test(name) && this.names.includes("ifRevision")) return "unknown condition";
@@ -125,7 +126,8 @@ function isMeant(known: string, given: string): boolean {
   const right = known.toLowerCase();
   const typed = plainSpelling(given);
   if (typed === right || `${typed}ms` === right || OTHER_NAMES[known]?.includes(typed) === true) return true;
-  // A plural, such as `limits`, is usually an unrelated field and not a typo.
+  // Treat a name that is one edit away as a typo, except a plural such as `limits`, which is
+  // usually an unrelated field.
   return typed !== `${right}s` && isOneSlipApart(right, typed);
 }
 

@@ -72,7 +72,10 @@ export class Attempt implements ExtendableCallOptions {
     return attemptStartedMs + wholeSeconds(networkMs(endpoint.rpc, bytes));
   }
 
-  /** Whether the server has completed a much newer call. Other calls' traffic is then no progress for this one. */
+  /**
+   * Whether the server has completed a call that was sent well after this attempt. If so, other traffic on the
+   * connection no longer counts as progress for this attempt.
+   */
   private get isOvertaken(): boolean {
     const { endpoint, attemptStartedMs } = this.extender;
     return endpoint.lastCompleted.sentMs > attemptStartedMs + this.idleLimitMs / 2;

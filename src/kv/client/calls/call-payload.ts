@@ -1,6 +1,6 @@
 /** Returns the total size of the keys, values and other buffers in a call's arguments. */
 export function payloadBytes(args: unknown): number {
-  // Calls for a single key are the most common, and need no search.
+  // Measure a single-key call directly, without walking through its arguments, because such calls are the most common.
   const { key, value } = (args ?? {}) as { key?: Uint8Array; value?: Uint8Array };
   return key === undefined ? nestedBytes(args) : key.length + (value?.length ?? 0);
 }

@@ -79,7 +79,7 @@ export class CallQueue {
     this.bytes -= bytes;
     while (this.queued.size > 0 && !this.isFull) {
       const call = this.oldest.next().value!;
-      // In a busy process, a call can be overdue before its timer fires.
+      // Check the deadline before admitting the call, because in a busy process its timeout timer can fire late.
       call.finish(this.clock.nowMs() < call.deadlineMs && this.tryAdmit(call.bytes));
     }
   }

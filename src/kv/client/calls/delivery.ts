@@ -48,7 +48,10 @@ export interface StatusResult {
   readonly result: { readonly status: KvStatus };
 }
 
-/** The pause between two rounds through the servers. An election takes a few tenths of a second. */
+/**
+ * The backoff after a call has failed on every server. It is sized for an election, which takes a
+ * few tenths of a second.
+ */
 const ROUND_BACKOFF = { minMs: 25, maxMs: 400 };
 
 /** The share of the timeout that the first attempt may wait, so that even a short call can try a second server. */
@@ -281,7 +284,8 @@ export class Delivery implements TimeoutExtender {
   /** Returns the error for a server's final rejection of the call. */
   refusal({ status, message = "" }: { status: KvStatus; message?: string }): KvRefusedError {
     if (status === KvStatus.KV_OK) throw new TypeError("KV_OK is not a refusal");
-    // KV_GET and KV_RANGE are older than the status.
+    // Recognize a compacted revision by the message, because KV_GET and KV_RANGE predate
+    // KV_COMPACTED and return KV_INVALID.
     const isCompacted = status === KvStatus.KV_INVALID && message.startsWith(HISTORY_COMPACTED);
     const error = new KvRefusedError(
       this.endpoint.address,

@@ -8,7 +8,9 @@ import { ArgumentError } from "../arguments/argument-error.ts";
 import { kindOf } from "../arguments/key-value-bytes.ts";
 import type { ClientWorld, ServerLink } from "../client-world.ts";
 
-/** A server that has completed no call for this long, while callers gave up on it, is stalled. */
+/**
+ * New calls avoid a server that has completed no call for this long, while callers were cancelling their calls to it.
+ */
 const STALLED_MS = 500;
 const DRAIN_CHECK_MS = 250;
 const SERVER_ID_TIMEOUT_MS = 60_000;
@@ -142,7 +144,8 @@ export class Endpoint {
     const link = this.world.link(this.server, onConnect, (silence) => {
       if (link === this.client) this.onSilence(silence);
     });
-    // A call can still refer to a server that member discovery has dropped.
+    // Return a closed link if the endpoint is closed. A call can still refer to a server that
+    // member discovery has dropped.
     if (this.isClosed) link.close();
     return link;
   }

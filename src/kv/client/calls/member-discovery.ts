@@ -17,20 +17,22 @@ export function discoverMembers(servers: ServerList, signal: AbortSignal): void 
     if (isRunning || isGateway || servers.cluster === 0 || signal.aborted) return;
     isRunning = true;
     try {
-      // A serializable read could return an outdated list, which would drop the new members.
+      // Read the member list linearizably, because an outdated list would make the client drop new members.
       const args = { consistency: KvConsistency.KV_LINEARIZABLE };
       const { header, result } = await new Delivery(servers, { ...LIMITS, signal }).carryOut(
         KV_MEMBERS,
         args,
       );
       if (result.status !== KvStatus.KV_OK) return;
-      // A gateway lists the members of etcd, which do not speak this protocol.
+      // Stop discovering members if the server is a gateway (id 0). It lists etcd's members, which
+      // this client cannot call.
       isGateway = header.server === 0;
       if (isGateway) return;
       const members = result.ok.members.map(({ address }) => new Endpoint(parseAddress(address), world));
       servers.replaceServers([...configured, ...members]);
     } catch {
-      // The next refresh tries again. The application's own calls report why no server works.
+      // Ignore a failure to fetch the member list. The next refresh retries, and the application's
+      // own calls report outages.
     } finally {
       isRunning = false;
     }

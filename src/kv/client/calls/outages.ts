@@ -61,7 +61,7 @@ export class Outages {
           isLate()
         )
           throw error;
-        // A call that started during an outage can still fail after another call has seen its end.
+        // Record an outage only if no outage has ended since this call began. Otherwise, this failure is outdated.
         if (recoveries === this.recoveries) this.note(error);
         onFailure(error.message);
         await this.pause(PAUSE_MS, signal);

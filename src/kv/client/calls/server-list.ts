@@ -131,7 +131,7 @@ export class ServerList {
       list.setEndpoints(
         distinct.map((server) => list.endpointAt(server.address) ?? server.separateConnections()),
       );
-    // A survey identifies servers by their position, so it must start again.
+    // Measure the servers' latencies again, because the results are stored by position in the list, which has changed.
     if (this.prefersNearest) this.preferNearest();
     for (const list of lists) list.survey = this.survey;
   }
@@ -156,7 +156,8 @@ export class ServerList {
   private setEndpoints(endpoints: readonly Endpoint[]): void {
     const dropped = this.endpoints.filter((endpoint) => !endpoints.includes(endpoint));
     this.endpoints = endpoints;
-    // The configured servers come first, and are the most likely to be gone.
+    // If the preferred server was dropped, switch to the last server. The list begins with the originally configured
+    // servers, which are the most likely to be gone.
     if (dropped.includes(this.preferredEndpoint)) this.preferredEndpoint = endpoints.at(-1)!;
     for (const endpoint of dropped) endpoint.close();
     for (const endpoint of endpoints) endpoint.onSilence = (silence) => void inquire(this, endpoint, silence);

@@ -65,7 +65,10 @@ export class Scope<Value> {
     return key.subarray(this.prefix.length);
   }
 
-  /** Translates a result. Its value is decoded on first access, so that an invalid value affects no other key. */
+  /**
+   * Converts a pair of the store to a pair of the namespace. The value is decoded on first access, so that an invalid
+   * value affects no other key.
+   */
   pair<Item extends Pick<KvPair, "key" | "value">>(item: Item): WithValue<Item, Value> {
     const { codec } = this;
     const relative = this.prefix.length === 0 ? item : { ...item, key: this.relative(item.key) };
@@ -84,7 +87,7 @@ export class Scope<Value> {
     };
   }
 
-  /** Translates a result that has no value. */
+  /** Removes the namespace's prefix from a result's key, and sets its value to undefined. */
   withoutValue<Item extends KvPair>(item: Item): WithValue<Item, undefined> {
     return { ...item, key: this.relative(item.key), value: undefined };
   }

@@ -53,7 +53,7 @@ async function* holders(
     try {
       for await (const _ of watchChanges(parts, { ...watched, from: revision + 1 })) break;
     } catch (error) {
-      // Compaction is harmless here, because the next read returns the current holder.
+      // Ignore a watch that fails because of a compaction. The next iteration reads the lock's current holder anyway.
       if (!(error instanceof KvRefusedError && error.code === "COMPACTED")) throw error;
     }
   }

@@ -3,9 +3,9 @@ import { KvDeniedError, KvLostError } from "../errors.ts";
 
 /** Renew after this fraction of the time to live, so that one lost answer does no harm. */
 const RENEW_PART = 1 / 3;
-/** A lease or lock counts as lost slightly before the servers may reassign it, because clocks drift. */
+/** The fraction of the TTL by which the client considers a lease or lock lost early, to allow for clock drift. */
 const MARGIN_PART = 1 / 20;
-/** The owner is warned when this fraction is left: several renewals have failed by then. */
+/** The `warning` signal is aborted when this fraction of the TTL is left. Several renewals have failed by then. */
 const WARNING_PART = 1 / 5;
 /** The longest interval between expiry checks. It is short because timers stop while the machine sleeps. */
 const TICK_MAX_MS = 500;

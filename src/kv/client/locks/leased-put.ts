@@ -151,7 +151,7 @@ async function expiringWrite<Result>(
         return await write(lease);
       } catch (error) {
         const isExpired = error instanceof KvRefusedError && error.code === "GONE";
-        // If the write may have been applied, revoking the lease would delete the key early.
+        // Revoke the lease only if the write was certainly not applied. Otherwise, revoking could delete the key early.
         if (!isExpired && !mayBeApplied(error)) await discard(core, lease, deadline);
         if (!isExpired) throw error;
       }

@@ -73,7 +73,7 @@ export class KvLeases {
       for (const deadline = new Deadline(core, options); ; ) {
         core.lifecycle.requireOpen();
         const held = { since: now(core.world), validMs };
-        // Repeating the call restarts the lease's timer, or creates the lease again if it has expired.
+        // Grant the same id in each iteration, which restarts the lease's TTL or recreates the lease if it has expired.
         const id = await this.create(
           lease,
           validMs,

@@ -24,7 +24,7 @@ export const DEFAULT_TTL_MS = 10_000;
 const CANCEL_GRACE_MS = 500;
 /** How long a caller waits for a response after `waitMs`. This leaves time to get past a hung server. */
 const RESPONSE_GRACE_MS = 2_500;
-/** Node.js runs a timer immediately if its delay is longer than this. */
+/** The longest delay that may be passed to a timer. Node.js runs a timer with a longer delay immediately. */
 export const TIMER_MAX_MS: number = 2 ** 31 - 1;
 
 /** One call of `KvClient.lock`. However it ends, it either returns the lock or leaves the queue. */

@@ -54,7 +54,7 @@ export class KvLock {
     this.core = core;
     this.name = scope.relative(Buffer.from(name));
     this.place = scope.relative(Buffer.from(place));
-    // The caller may modify `this.place`.
+    // Keep a private copy of the lock's key, because the application may modify the public buffer `this.place`.
     const ownPlace = Buffer.from(place);
     this.ticket = ticket;
     const renewal = { place: ownPlace, waitMs: 0, ttlMs: held.validMs };
@@ -129,7 +129,7 @@ export class KvLock {
     const { criticalSections } = this.core.lifecycle;
     criticalSections.begin();
     try {
-      // A shutdown may have released the lock between its acquisition and this call.
+      // Do not start `work` if the lock is already gone. A shutdown may have released it since it was acquired.
       this.signal.throwIfAborted();
       const result = await work(this);
       this.alive.throwIfExpired();

@@ -10,7 +10,7 @@ export class OwnEntry {
   readonly place: Uint8Array;
   /** The client's writes in flight that may delete the entry. */
   readonly deletions: Tasks = new Tasks();
-  /** Whether one of these writes has deleted the entry. */
+  /** Whether a write of this client has deleted the lock's queue entry. */
   isDeleted = false;
   private readonly alive: KeepAlive;
   private readonly onDeleted: () => void;

@@ -44,7 +44,10 @@ export class OwnLocks {
     return this.held.size === 0 ? undefined : this.held.get(mapKeyOf(key));
   }
 
-  /** Spares the lock `name` while `acquire` runs. It first waits for deletions that were sent too early to spare it. */
+  /**
+   * Protects the lock `name` from this client's range deletions while `acquire` runs. It first waits for overlapping
+   * deletions that are already in flight.
+   */
   async whileAcquiring<Lock>(name: Uint8Array, acquire: () => Promise<Lock>): Promise<Lock> {
     const claim = { name };
     this.acquiring.add(claim);

@@ -68,7 +68,7 @@ export class SplitTransaction {
 
   /** Converts the response into a response to the original transaction. */
   merge(ok: KvTxnOk): KvTxnOk {
-    // The response to a resent transaction may have no results.
+    // Return the response unchanged if its results are missing, which can happen after the transaction was resent.
     if (ok.results.length !== this.branches[ok.branch]!.ops.length) return ok;
     const remaining = [...ok.results];
     const results = this.parts[ok.branch]!.map(({ length }) => {

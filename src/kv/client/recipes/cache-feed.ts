@@ -72,7 +72,7 @@ export class CacheFeed {
       this.targetRevision = Math.min(this.targetRevision, revision);
       this.apply(ok);
     } catch (error) {
-      // A gateway returns TOO_LARGE for a revision whose changes do not fit in one response.
+      // Reload the whole cache if the changes were compacted, or do not fit in one response of a gateway (TOO_LARGE).
       if (!hasCode(error, "COMPACTED", "TOO_LARGE")) throw error;
       this.reloading ??= this.store.core.outages.outlast({ signal }, () => this.load({ signal }));
       await this.reloading;
@@ -80,7 +80,7 @@ export class CacheFeed {
     }
   }
 
-  /** Returns undefined if a compaction interrupts the read. */
+  /** Reads the cache's whole key range from the store. Returns undefined if a compaction interrupts the read. */
   private async readAll(limits: KvCallOptions): Promise<CachedPairs | undefined> {
     const loaded = new CachedPairs();
     try {

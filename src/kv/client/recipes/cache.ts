@@ -137,7 +137,10 @@ export class KvCache<Value = Buffer> {
     this.close();
   }
 
-  /** Polls without waiting, because a long poll does not return for a revision that changes only other keys. */
+  /**
+   * Fetches the cache's changes with a request that returns immediately. A long poll would not return for a revision
+   * that changes only keys outside the cache.
+   */
   private async hurry(): Promise<void> {
     const { revision } = this;
     this.isHurrying = true;

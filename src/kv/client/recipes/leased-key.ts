@@ -33,13 +33,14 @@ export class LeasedKey {
   /** Creates a new lease, and calls `write` to put the key with it. */
   async put<Result>(write: (lease: string) => Promise<Result>, limits: KvCallOptions = {}): Promise<Result> {
     const { core, leases } = this.store;
-    // If an earlier put was applied despite its error, its key would look like another client's.
+    // Revoke the previous lease first. A put that reported an error may still have created the key with that lease, and
+    // the key would then seem to belong to another client.
     await this.revoke(limits);
     throwIfAborted(limits);
     const id = newLeaseId(core.world);
     const sentMs = core.world.bootMs();
     this.lease = id.toString("hex");
-    // The call itself is not cancelled, because a revocation could then overtake it.
+    // Send the grant without the abort signal. A cancelled grant could still arrive after the lease's revocation.
     const delivery = core.controlDelivery(KV_LEASE_GRANT, { timeoutMs: limits.timeoutMs });
     this.granting = leases.create(id, this.ttlMs, false, delivery);
     const lease = await orTimeout(core.world, TIMER_MAX_MS, this.granting, limits.signal);
@@ -77,7 +78,7 @@ export class LeasedKey {
   /** Revokes the lease. If no server responds, the lease expires after its TTL. */
   async end(): Promise<void> {
     const { lifecycle, timeoutMs, connections } = this.store.core;
-    // A client that has never reached a server should fail without a further delay.
+    // Skip the revocation if the client has never reached a server, because it would only delay the caller's error.
     if (connections.data.cluster === 0) return;
     const limits = { timeoutMs: this.isRenewed ? timeoutMs : Math.min(timeoutMs, CLEANUP_WAIT_MS) };
     await lifecycle.cleanUp(this.revoke(limits), limits.timeoutMs);

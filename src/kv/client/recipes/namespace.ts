@@ -67,7 +67,7 @@ export interface KvTypedHistoryPage<Value = Buffer> extends Omit<KvHistoryPage, 
   readonly changes: readonly KvTypedChange<Value>[];
 }
 
-/** The loaded module. A repeated `import()` would slow down every update. */
+/** Caches the lazily imported module `update.ts`, because a repeated `import()` would slow down every update. */
 let updates: typeof import("./update.ts") | undefined;
 
 /**

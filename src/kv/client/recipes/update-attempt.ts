@@ -53,7 +53,10 @@ export class UpdateAttempt<Value> implements KvUpdate<Value> {
     this.known = snapshot?.keys;
   }
 
-  /** Returns undefined if the attempt must be repeated at a newer revision, even if `work` has caught the error. */
+  /**
+   * Runs the update's callback once. Returns undefined if the attempt's revision could not be read, even if `work` has
+   * caught that error. The attempt must then be repeated at a newer revision.
+   */
   async run<Result>(
     work: (tx: KvUpdate<Value>) => Result | Promise<Result>,
   ): Promise<{ result: Result } | undefined> {
@@ -114,7 +117,7 @@ export class UpdateAttempt<Value> implements KvUpdate<Value> {
     call: (options: KvReadOptions) => Promise<Result>,
   ): Promise<Result | undefined> {
     while (this.firstRead !== undefined) await this.firstRead.catch(() => {});
-    // Revision 0 cannot be requested, because 0 in a request means the latest revision.
+    // Send no request at revision 0. The store was empty then, and 0 in a request would mean the latest revision.
     if (this.revision === 0) return undefined;
     const response = call({ ...this.limits(), revision: this.revision });
     if (this.revision === undefined) this.firstRead = response;

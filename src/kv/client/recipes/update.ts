@@ -54,11 +54,13 @@ export async function update<Value, Result>(
         turn = queues.join(queued ?? changedKey(contended, footprint, snapshot));
         // The wait is limited, so that a callback that hangs does not block other updates.
         const inherited = await orTimeout(world, core.timeoutOf(limits()), turn.ready, signal);
-        // An older snapshot could lack writes that had completed before this update began.
+        // Reuse the keys that the previous update in the queue has read, unless they are older than this update's own
+        // reads. Older keys could lack writes that had completed before this update began.
         if (inherited !== undefined && inherited.revision >= (snapshot?.revision ?? revision))
           snapshot = inherited;
       } else if (snapshot === undefined || failures % 2 === 0) {
-        // Every other attempt starts at once, because a pause makes the refetched keys useless.
+        // Back off before retrying. If the failed commit returned the current values, do so only after every second
+        // conflict, because those values become outdated during a pause.
         const backoffMs = (world.nowMs() - startMs) * Math.min(2 ** failures, BACKOFF_MAX_ATTEMPTS);
         const pauseMs = Math.min(backoffMs, BACKOFF_MAX_MS, core.timeoutOf(limits()));
         await core.outages.pause(world.random() * pauseMs, signal);

@@ -30,7 +30,8 @@ export function leavable<Item>(
   };
   items.next = () => {
     if (signal?.aborted) return fail(new KvCancelledError("ABORTED", false, signal.reason)).catch(onError);
-    // AbortSignal.any would let Node.js 20 garbage-collect a signal from AbortSignal.timeout before it fires.
+    // Forward the abort with a listener. With AbortSignal.any, Node.js 20 could garbage-collect a signal from
+    // AbortSignal.timeout before it fires.
     if (signal !== undefined && !hasEnded) stopListening ??= onAbort(signal, () => stop.abort(signal.reason));
     return next().catch(onError);
   };

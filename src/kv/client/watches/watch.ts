@@ -274,7 +274,7 @@ export class Watch {
       const delivery = new Delivery(servers, {
         timeoutMs,
         tryTimeoutMs: ANSWER_MS,
-        // A poll that waited would delay the report that an outage has ended.
+        // After a failure, ask for an immediate response, so that the end of an outage is reported without delay.
         waitMs: hasFailed ? 0 : waitMs,
         waitsOnce: true,
         onFailure: (reason) => {

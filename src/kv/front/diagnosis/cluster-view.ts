@@ -33,7 +33,8 @@ export async function viewOf(
   ask: (address: string) => Promise<ServerReport>,
 ): Promise<readonly MemberView[]> {
   if (seats.length === 0) return named.map((report) => ({ seat: undefined, report }));
-  // An id alone identifies nothing: an empty server, or a server of another cluster, can have the same one.
+  // Match a report to a member by both server id and cluster id. An empty server, or a server of another cluster, can
+  // have the same server id.
   const isSeated = (report: ServerReport, { server }: KvSeat): boolean =>
     report.up && report.header.server === server && clusterOf(report) === cluster;
   const unseated = named.filter((report) => !seats.some((seat) => isSeated(report, seat)));

@@ -116,7 +116,8 @@ function withoutLeader(
   }
   const text = `no server leads, since ${active.length} of ${voters.length} answer as members and ${needed} are needed`;
   const waiting = seatedAmong(voters, survivors.filter(isUnformed));
-  // The servers that wait to return still have their data, so the cluster can be saved without a restore.
+  // Do not advise a restore if the servers that are waiting to rejoin would complete a quorum. They
+  // still have their data.
   if (active.length + waiting.length >= needed) {
     const first = inactive(waiting[0]!);
     return [serious(0, text, `${first.text}: ${first.advice}`)];

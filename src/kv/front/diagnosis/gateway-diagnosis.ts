@@ -42,7 +42,7 @@ export function diagnoseGateways(views: readonly MemberView[], [first]: readonly
 
 function gatewayProblems({ address, status }: UpReport): Problem[] {
   const { leader, alarms } = status;
-  // A gateway lists the endpoints of other clusters with numbers that no member can have.
+  // Pick out the endpoints that belong to other etcd clusters. A gateway lists them with ids above KV_MEMBERS_MAX.
   const strays = status.members.filter(({ server }) => server > KV_MEMBERS_MAX).map((stray) => stray.address);
   const members = status.members.filter(({ server }) => server <= KV_MEMBERS_MAX);
   const strayProblems = strays.map((url) =>

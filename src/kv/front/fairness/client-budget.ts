@@ -26,7 +26,7 @@ export function isRenewal(message: Uint8Array): boolean {
   if (length < PROCEDURE_AT + 4 || length > URGENT_BYTES_MAX || wordAt(message, PROGRAM_AT) !== KV_PROGRAM)
     return false;
   const procedure = wordAt(message, PROCEDURE_AT);
-  // The last argument of a renewal that can wait is its waiting time.
+  // For a long poll, require that the wait time, which is the message's last four bytes, is 0.
   return renewsLease(procedure) && (!isLongPoll(procedure) || wordAt(message, length - 4) === 0);
 }
 

@@ -37,7 +37,7 @@ export interface FairnessOptions {
   readonly meters: Pick<Meters, "throttled">;
   /** How long a call may wait for the `WorkWindow`. */
   readonly queueTimeoutMs: number;
-  /** The header for a refusal. */
+  /** Returns the header for a KV_BUSY response. */
   readonly header: () => KvHeader;
   /** Whether the engine holds a read's whole result before the reply is written. */
   readonly isEager: () => boolean;

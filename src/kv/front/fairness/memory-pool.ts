@@ -1,4 +1,4 @@
-/** Every connection may hold this much, which is enough for one small call of any kind. */
+/** The memory that a connection may use even when the pool is full. It is enough for one small call of any kind. */
 const GUARANTEED_BYTES = 40 * 1024;
 /** The pool has an extra reserve of half its size. A connection may hold this share of the remaining reserve. */
 const RESERVE_SHARE = 1 / 32;

@@ -9,7 +9,7 @@ export const SLICE_MS = 2;
  * work.
  */
 const RESUME_MS = TURN_MS / 2;
-/** The number of steps in one turn that may run regardless of the budget. */
+/** How many small, urgent units of work may bypass the CPU budget in one turn of the event loop. */
 const URGENT_STEPS = 128;
 /** The half-life of a client's recorded CPU usage, in turns of the event loop. */
 const HALF_LIFE_TURNS = 64;

@@ -144,7 +144,7 @@ export class HttpApi implements HttpService {
     const leave = (): void => wait.abort(DISCONNECTED);
     const release = keepConnection(connection);
     waits.add(wait);
-    // A client that exits closes all its connections at once, so the cleanup needs a share of CPU time too.
+    // Run the cleanup within the client's CPU budget, because a client that exits closes all its connections at once.
     const onClose = (): void => void compute(leave);
     // End the wait on a half-close too, because it cannot be distinguished from a client that has exited.
     socket.on("end", onClose).on("close", onClose);

@@ -32,9 +32,11 @@ export class BrowserPolicy {
   /** @throws Problem if the request may come from a foreign page */
   check(headers: IncomingHttpHeaders, isForApi: boolean): void {
     const { hasTls, isLoopback } = this.options;
-    // TLS verifies the name. On a public address, probes and Prometheus may use any DNS alias.
+    // Check the Host header, unless TLS already verifies the name. On a public address, check it only for the API,
+    // because health probes and Prometheus may use any DNS alias.
     if (!hasTls && (isForApi || isLoopback)) this.checkHost(headers.host ?? "");
-    // Other sites may link to the pages, which contain no data until their scripts run.
+    // Skip the origin check when a browser navigates to a page, so that other sites can link to it. The pages contain
+    // no data until their scripts run.
     if (isForApi || !isNavigation(headers)) this.checkOrigin(headers);
   }
 

@@ -106,7 +106,10 @@ export class Idempotency {
     );
   }
 
-  /** Records a fact for retries. Returns false if the store fails, because the request has already taken effect. */
+  /**
+   * Stores a flag named `fact`, which retries of this request can read. If the store fails, it returns false instead of
+   * throwing, because the request has already taken effect.
+   */
   async mark(fact: string): Promise<boolean> {
     try {
       await this.kv.openSession(this.derive(`mark ${fact}`));
@@ -121,7 +124,9 @@ export class Idempotency {
     return this.kv.hasSession(this.derive(`mark ${fact}`));
   }
 
-  /** Records a count as one mark for each bit that is set, and a final mark that shows that it is complete. */
+  /**
+   * Stores a number for retries of this request: a flag (see `mark`) for each set bit, then a flag for completeness.
+   */
   async markCount(name: string, count: number): Promise<void> {
     const marks = COUNT_BITS.filter((bit) => count & bit).map((bit) => this.mark(`${name} ${bit}`));
     if ((await Promise.all(marks)).every(Boolean)) await this.mark(name);

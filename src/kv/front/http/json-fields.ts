@@ -33,7 +33,8 @@ export class JsonFields {
       throw invalid(`${path.slice(0, -1) || "the body"} must be an object`);
     this.fields = value as Record<string, unknown>;
     this.path = path;
-    // Many encoders write null for an unset field, and Go does for an empty list.
+    // Treat null fields as absent, because many JSON encoders write null for an unset field, and Go
+    // does for an empty list.
     this.unread = new Set(Object.keys(value).filter((name) => this.fields[name] !== null));
   }
 

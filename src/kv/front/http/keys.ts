@@ -130,8 +130,8 @@ async function putUnder(alternatives: readonly KvCheck[][], request: ApiRequest,
   } catch (error) {
     if (!(error instanceof KvDeniedError)) throw error;
   }
-  // Without read permission, the branch that runs shows whether the key was missing. Only If-Match gives several
-  // alternatives, and it never holds for a missing key.
+  // The caller may not read the key, so detect its creation with an extra branch that runs only if it is missing.
+  // Several alternatives need no such branch: they come from If-Match, which never holds for a missing key.
   const isMissing = new Preconditions({ "if-none-match": "*" }).checks(put.key).flat();
   const creating = alternatives.length === 1 ? [[...isMissing, ...alternatives.flat()]] : [];
   const { revision, branch } = await under([...creating, ...alternatives], request, [put]);
@@ -191,7 +191,7 @@ function under(
   });
 }
 
-/** A cursor is the revision of the first page, and the key to continue with. */
+/** Parses the pagination parameter `cursor` into the first page's revision and the key at which to continue. */
 export function cursorOf(query: Query): { readonly revision: number; readonly from: Buffer } | undefined {
   const cursor = query.text("cursor") || undefined;
   const [, revision, from] = /^(\d{1,16})\.([\w-]+)$/.exec(cursor ?? "") ?? [];

@@ -33,7 +33,8 @@ async function grant(request: ApiRequest): Promise<Reply> {
   fields.end();
   const id = newLeaseId(request, ttlMs, false);
   await idempotency?.claim(`grant ${ttlMs}`);
-  // A repeated request grants the same id again. That restarts the TTL, and recreates a lease that has ended.
+  // Grant the lease. A retry with the same Idempotency-Key uses the same id, which restarts the TTL
+  // or recreates an ended lease.
   await create(request, id, ttlMs, false);
   return { status: 201, headers: { location: leftoverOf(id).url }, json: { id, ttlMs } };
 }
@@ -115,12 +116,13 @@ async function revoke({ kv, idempotency, name }: ApiRequest): Promise<Reply> {
   const id = name.toString();
   const countName = `deleted with ${id}`;
   await idempotency?.claim(`revoke ${id}`).catch((error: unknown) => {
-    // A revocation frees resources, so it must also work in a store that is full or busy.
+    // Continue if the store is too full or busy to record the Idempotency-Key, because revoking a
+    // lease frees resources.
     const code = problemOf(error)?.code;
     if (code !== "NO_SPACE" && code !== "BUSY") throw error;
   });
   const deleted = await kv.leases.revoke(id);
-  // A missing or empty lease is no failure, because an earlier attempt may have revoked it and deleted its keys.
+  // If no keys were deleted, succeed with the count that an earlier attempt of this request recorded, or with 0.
   if (!deleted) return { json: { deleted: (await idempotency?.markedCount(countName)) ?? 0 } };
   await idempotency?.markCount(countName, deleted);
   return { json: { deleted } };

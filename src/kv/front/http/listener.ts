@@ -38,7 +38,8 @@ export function createListener(
   const options = hasApi ? API_OPTIONS : SITE_OPTIONS;
   const server =
     certificates === undefined ? createServer(options) : secureServer(options, certificates, report);
-  // A client that closes its sending side still gets its responses. Node.js has no option for this property.
+  // Set `httpAllowHalfOpen`, so that a client that closes its sending side still gets its responses. Node.js has no
+  // constructor option for that.
   return Object.assign(server, { timeout: STALLED_MS, httpAllowHalfOpen: true });
 }
 
@@ -72,7 +73,8 @@ function secureServer(limits: ServerOptions, certificates: IdentitySource, repor
       if (current !== served) server.setSecureContext(contextOf(current));
       served = current;
     } catch (error) {
-      // The files may be only partly replaced so far. The KV server reports such problems itself.
+      // Keep the previous certificates if the files are unusable, as they may be halfway through a replacement. The KV
+      // server already logs such errors.
       if (!(error instanceof CertificateError)) report(error, socket);
     }
   });

@@ -7,7 +7,10 @@ export class Pipeline {
   private running = 0;
   private areRunningSafe = true;
 
-  /** Returns undefined if the request may start at once. Each request must call `leave` when it has taken effect. */
+  /**
+   * Returns a promise that resolves when a pipelined request may start, or undefined if it may start at once. Each
+   * request must call `leave` when it has taken effect.
+   */
   enter(isSafe: boolean): Promise<void> | undefined {
     if (this.waiting.length === 0 && this.tryStart(isSafe)) return undefined;
     return new Promise((start) => this.waiting.push({ isSafe, start }));

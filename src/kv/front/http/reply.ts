@@ -10,7 +10,9 @@ export type NextEvents = () => Promise<Uint8Array | undefined>;
 export interface Reply {
   /** The HTTP status code. Default: 200. */
   readonly status?: number;
-  /** Default: JSON for `json`, and otherwise `application/octet-stream`. */
+  /**
+   * The Content-Type header. Default: `application/json` if `json` is set, and otherwise `application/octet-stream`.
+   */
   readonly contentType?: string;
   readonly headers?: Headers;
   /** The request changed nothing, so it can still be refused. Default: true for GET. */

@@ -10,7 +10,7 @@ export class HttpRequest {
   readonly message: IncomingMessage;
   readonly response: ServerResponse;
   readonly method: string;
-  /** The path is neither decoded nor normalized, because a key may contain `..` and `//`. */
+  /** The URL's path. It is neither decoded nor normalized, because a key may contain `..` and `//`. */
   readonly path: string;
   /** The query, without the question mark. */
   readonly search: string;

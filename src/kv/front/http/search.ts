@@ -90,7 +90,8 @@ class NameScan {
   /** @param end  the end of the listed range, if these are its last entries */
   examine(entries: readonly { readonly key: Buffer }[], end: Uint8Array | undefined): void {
     for (const { key } of entries) {
-      // A readable range can start inside a directory. The store then lists its contents, so group them here.
+      // Skip the further keys of a directory that was already examined. The store lists them one by one if the range
+      // that the caller may read starts inside that directory.
       if (this.hasPassed(key)) continue;
       if (this.isFull) return;
       const levelEnd =
@@ -114,7 +115,7 @@ class NameScan {
   }
 }
 
-/** Text matches in any letter case. Other bytes must match exactly. */
+/** Returns a test for whether a name contains `part`. The test ignores letter case if `part` is valid UTF-8. */
 function nameMatcher(part: Buffer): (name: Buffer) => boolean {
   if (!isUtf8(part)) return (name) => name.includes(part);
   // Compare in upper case, because a letter's lower case can depend on its position in the word, as with the Greek

@@ -25,7 +25,7 @@ export interface HttpService {
   answer(request: HttpRequest): Promise<Reply>;
   /** Formats a failure of those checks or of `answer`. */
   refusal(request: HttpRequest, problem: Problem): Reply;
-  /** Returns a promise if the reply has not been sent completely yet. */
+  /** Sends the reply. Returns a promise if it has not been sent completely yet. */
   send(request: HttpRequest, reply: Reply): Promise<void> | undefined;
 }
 
@@ -171,7 +171,8 @@ export class HttpServer {
   }
 
   private problemFor({ connection: { peer, tls }, method, path }: HttpRequest, error: unknown): Problem {
-    // The store audits its own denials, which are not a Problem. Anonymous clients must not fill the audit log.
+    // Audit the HTTP layer's denials; the store audits its own. Skip clients without a certificate, so that they cannot
+    // fill the audit log.
     if (error instanceof Problem && error.code === "DENIED" && tls?.peerCertificate !== undefined)
       this.options.onDenied?.({ peer, tls, request: `${method} ${path}`, reason: error.message });
     const problem = problemOf(error);

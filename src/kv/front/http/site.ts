@@ -15,12 +15,13 @@ const READY_WITHIN_MS = 1_000;
 const OPEN_METRICS = "application/openmetrics-text";
 const NO_API = "the HTTP API is disabled; start the server with --http-data";
 
-/** Our pages run only our own scripts, and cannot be embedded in other pages. */
+/** Security headers that let the server's pages run only its own scripts, and keep other pages from embedding them. */
 const SAFETY = Object.entries({
   "content-security-policy":
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
   "cross-origin-resource-policy": "same-origin",
-  // Over plain HTTP, `BrowserPolicy` recognizes our pages by their Referer.
+  // Make browsers send Referer to this server. Over plain HTTP, `BrowserPolicy` needs it to
+  // recognize the server's pages.
   "referrer-policy": "same-origin",
   "x-content-type-options": "nosniff",
 }).flat();
@@ -80,7 +81,8 @@ export class Site implements HttpSite {
   send(request: HttpRequest, reply: Reply): Promise<void> | undefined {
     const headers = {
       "cache-control": "no-store",
-      // A page that opens ours gets no handle to it. Browsers accept this header only where they send Sec-Fetch-Site.
+      // Deny other sites a handle to this page's window. Send the header only if the request has Sec-Fetch-Site,
+      // because browsers accept it only in such contexts.
       ...("sec-fetch-site" in request.headers && { "cross-origin-opener-policy": "same-origin" }),
       ...reply.headers,
     };

@@ -116,7 +116,7 @@ export class ClusterWatch {
     const limits = () => distantTimeout(link, ANSWER_MS);
     try {
       const status = await client.status(limits());
-      // Earlier releases lack some of these procedures.
+      // Tolerate failures of the next three calls, because servers of earlier releases lack some of these procedures.
       const storage = client.storage(limits()).catch(() => undefined);
       const metrics = client.metrics(limits()).then((res) => res.metrics, noneOf<KvMetric>);
       const lines = client.journal(limits()).then((res) => res.lines, noneOf<KvLine>);

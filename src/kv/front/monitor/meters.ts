@@ -6,7 +6,7 @@ import { measuredNetwork, PeerMeter } from "./peer-meter.ts";
 import { TimeSpent } from "./time-spent.ts";
 import { TurnClock } from "./turn-clock.ts";
 
-/** A client had to wait for CPU time, for memory or for its turn in the queue, or it received KV_BUSY. */
+/** Why a client was throttled: it waited for CPU time, for memory or in the queue, or it was refused with KV_BUSY. */
 export type ThrottleReason = "cpu" | "memory" | "queue" | "refused";
 
 /** A server's counters and histograms, accumulated since it started. */

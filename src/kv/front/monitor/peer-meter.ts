@@ -6,7 +6,7 @@ import { Histogram } from "./histogram.ts";
 /** Measurements of the link to another server. */
 export class PeerMeter {
   readonly roundTrips: Histogram = new Histogram();
-  /** Connections that broke. */
+  /** The number of times that a connection to the server broke. */
   failures = 0;
 }
 

@@ -84,7 +84,7 @@ function searched<Ok>(
       args.withoutLocks ? { ...query, isSkipped: lockEntriesAt(machine, query.revision) } : query,
     );
   };
-  // History may have been compacted while the keys were looked for.
+  // Check again that the revision is readable, because it may have been compacted during the search.
   const finish = (search: ListSearch): Answer<Ok> =>
     answer(
       unreadable(machine, search.revision, KvStatus.KV_COMPACTED) ?? {

@@ -33,7 +33,7 @@ export function waitForTurn(
   return async (args, context) => {
     if (args.waitMs === 0) return handlers.lockWait(args, context);
     const beganMs = clock.nowMs();
-    // Copied, because the call's buffer does not outlive the wait.
+    // Copy the queue entry's key, because the request's buffer does not outlive the wait.
     const place = Uint8Array.from(args.place);
     // The version of the rights that the caller was checked against before the wait.
     const { version } = machine.access;
@@ -53,7 +53,8 @@ export function waitForTurn(
       context,
     );
     const waitedMs = Math.floor(clock.nowMs() - beganMs);
-    // The wait timed out, so the lock has not changed. Checking it again would cost a write.
+    // After a timeout, return the lock's state from before the wait. It has not changed, and
+    // rechecking would cost a write.
     if (waitedMs >= patienceMs * TIMED_OUT_FRACTION) return before;
     if (machine.access.version === version && isFirst(machine, place)) {
       // The caller now holds the lock. Reuse `validMs` from the result before the wait, because the client counts it
@@ -65,7 +66,8 @@ export function waitForTurn(
     const now = await ask();
     if (!("ok" in now.result)) return now;
     const { ok } = now.result;
-    // This server would not notice the release. The caller keeps its place in the queue, and waits elsewhere.
+    // If this server lags, reject the call so that the client waits at another server, which will see the lock's
+    // release. The client keeps its position in the queue.
     if (!ok.held && health.isBehind)
       return { ...now, result: refusal(KvStatus.KV_UNAVAILABLE, whyBehind({ health })) };
     // The client measures `validMs` from the start of its call, so add the time spent waiting.

@@ -99,7 +99,7 @@ function searchFor({ machine }: PairAnswerParts, { start, end, limit, revision }
 /** Builds the response to a range request. Pairs are encoded straight from their records, without creating objects. */
 function readRange(parts: PairAnswerParts, search: ListSearch): KvRangeRes | EncodedResult {
   const header = answerHeader(parts);
-  // History may have been compacted during the search.
+  // Check again that the revision is readable, because it may have been compacted during the search.
   const obstacle = unreadable(parts.machine, search.revision, KvStatus.KV_INVALID);
   if (obstacle !== undefined) return { header, result: obstacle };
   if (!search.isDone) search.advance(Number.POSITIVE_INFINITY);

@@ -137,7 +137,8 @@ function consensusHandlers(
   const held = new HeldAppends(parts.log);
   const append = (request: AppendRequest): RaftAppendRes | Promise<RaftAppendRes> => {
     const { dataBytes, length } = request.entries;
-    // A new leader's empty entry may use the reserve for votes, because reads wait until it is committed.
+    // Check for space only if the entries have data. A new leader's empty entry may use the log's reserved space,
+    // because reads wait until that entry is committed.
     if (dataBytes > 0) {
       const lack = health.lackFor(dataBytes, length);
       if (lack !== null) return refused(RAFT_NO_SPACE, followerLacks(server, lack));

@@ -52,7 +52,7 @@ async function countReplicas(
   waitMs: number,
 ): Promise<KvReplicasRes["result"]> {
   if (revision > machine.revision) {
-    // A new leader may not yet have applied all writes that its predecessor acknowledged.
+    // Catch up before rejecting the revision, because a new leader may not have applied all acknowledged writes yet.
     if (!(await reads.pass())) return refusal(KvStatus.KV_UNAVAILABLE);
     if (revision > machine.revision) return refusal(KvStatus.KV_FUTURE_REVISION);
   }

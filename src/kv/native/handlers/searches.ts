@@ -14,7 +14,9 @@ export interface SearchPace {
   readonly nextTurn: (callback: () => void) => void;
 }
 
-/** Visiting this many keys takes about as long as one connection may use in a turn of the event loop. */
+/**
+ * How many keys all searches together visit per turn of the event loop. That takes about one connection's time slice.
+ */
 const KEYS_PER_TURN = 2_000;
 /** The number of slices into which a turn's budget of keys is divided. A search advances one slice at a time. */
 const SLICES = 10;

@@ -43,7 +43,7 @@ function usedOf(machine: StateMachine): Readonly<Record<number, number>> {
   return {
     [KV_HISTORY_BYTES]: historyBytes,
     [KV_HISTORY_MS]: historyMs(machine),
-    // The oldest readable revision is at least 1.
+    // Count the changes after the oldest readable revision, which is 1 if the store was never compacted.
     [KV_HISTORY_CHANGES]: countChangesAfter(machine.store, Math.max(1, oldestRevision)),
     [KV_QUOTA_BYTES]: liveBytes,
   };

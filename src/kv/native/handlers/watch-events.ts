@@ -42,7 +42,8 @@ export function watchResult(
   const upToWhole = (): Result => answer(events.slice(0, whole), revisions[whole]!);
   for (const number of revisions) {
     const change = store.changes.at(number);
-    // If the caller was slow to read, the change may have been compacted since it was found.
+    // If the change has been compacted since it was found, return the complete revisions so far, or
+    // an error if there are none.
     if (change === undefined) return whole === 0 ? compacted(store.oldestRevision) : upToWhole();
     const revision = revisionFor(change);
     if (revision !== latest) whole = events.length;

@@ -123,7 +123,8 @@ async function changesFrom(
   const { machine, clock, random, searches, waiters, reads, limits, pace, finds } = parts;
   const { store } = machine;
   const interest = interestOf(machine, args);
-  // Created on first use, because it copies the spans and most watchers have no past changes to search.
+  // Build the key matcher lazily, because it copies the watched ranges and most watchers have no
+  // past changes to search.
   let hasKey: ((key: Uint8Array) => boolean) | undefined;
   const isSought = (change: Change): boolean => {
     hasKey ??= spanMatcher(args.spans);

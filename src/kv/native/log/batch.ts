@@ -31,8 +31,7 @@ export function requireForward(before: HardState, { currentTerm, votedFor }: Har
 }
 
 /**
- * A batch may begin at any entry of the log, or right after the last one.
- * @throws RangeError
+ * Returns `index`, where a batch begins. Throws a `RangeError` unless it is in the log or right after the last entry.
  */
 export function requirePlace(index: LogIndex, firstIndex: LogIndex, lastIndex: LogIndex): LogIndex {
   if (index >= firstIndex && index <= lastIndex + 1) return index;

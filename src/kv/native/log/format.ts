@@ -171,7 +171,7 @@ function sequenceAt(segment: Buffer, at: number): number {
 
 const SEGMENT_NAME = /^(\d{16})\.log$/;
 
-/** File names sort by segment number. */
+/** Returns a segment's file name. The number is zero-padded, so that names sort in segment order. */
 export function segmentName(segment: number): string {
   return `${String(segment).padStart(16, "0")}.log`;
 }

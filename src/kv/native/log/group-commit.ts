@@ -163,7 +163,7 @@ export class GroupCommit {
       this.failed = true;
       this.events.failed(error);
     } finally {
-      // Set synchronously with the last check of the queue, so that any later append starts a new write.
+      // Clear the flag synchronously with the last check of the queue, so that any later append starts a new write.
       this.isWriting = false;
     }
   }

@@ -6,7 +6,7 @@ import type { FreeBytes } from "./spare-segment.ts";
 
 export interface LogOptions {
   readonly random: Random;
-  /** Default: the free space is unknown. */
+  /** Returns the disk's free space, which is checked before a segment is preallocated. Default: it is unknown. */
   readonly freeBytes?: FreeBytes;
   /** Bytes in a segment. Default: 16 MiB. */
   readonly segmentBytes?: number;
@@ -20,7 +20,7 @@ export interface LogOptions {
    * MiB.
    */
   readonly tailLimitBytes?: number;
-  /** An append that would make a record larger begins the next one. Default: a sixteenth of a segment. */
+  /** The size limit of a log record, beyond which appends start a new record. Default: a sixteenth of a segment. */
   readonly recordLimitBytes?: number;
   /**
    * The store holds everything up to this position. If the log lacks the entry there, it discards its contents and

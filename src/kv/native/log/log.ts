@@ -85,7 +85,7 @@ export class Log {
     if (!isNew && (await disk.list()).includes(SPARE_NAME)) await disk.remove(SPARE_NAME);
     await disk.syncDirectory();
     const log = new Log(disk, options, segmentBytes, state);
-    // After a restart of the log, a crash may have left obsolete segments.
+    // Delete the segments before the first entry. A crash just after the log was reset can leave such segments behind.
     await log.discardSegments(log.firstIndex - 1);
     return log;
   }
@@ -148,7 +148,9 @@ export class Log {
     return this.commit.isTermDurable;
   }
 
-  /** The next segment lacks disk space or a file descriptor. The current one still takes records. */
+  /**
+   * Whether the log is short of disk space or file descriptors. The current segment may still have room for records.
+   */
   get full(): boolean {
     return this.shortage !== null;
   }
@@ -321,7 +323,7 @@ export class Log {
     this.terms.restart(index, term);
     this.table.restart(index + 1);
     this.tail.restart(index + 1);
-    // None of the restarted log is on disk yet, not even its start position.
+    // Set the durable index below the log's new start position, because not even that position is on disk yet.
     this.durable = index - 1;
     this.commit.beginAnew(index + 1, term);
   }
@@ -335,7 +337,7 @@ export class Log {
   }
 
   private recordWritten(record: RecordBuilder, offset: number): void {
-    // A queued restart of the log has made this record's entries obsolete.
+    // Ignore the written record if a reset of the log is queued, which makes the record's entries obsolete.
     if (this.commit.willBeginAnew) return;
     if (record.beginsAnew) void this.discardThrough(record.firstIndex - 1);
     else if (record.isWithoutEntries) return;
@@ -382,7 +384,8 @@ export class Log {
     // During shutdown, stop preparing the next segment, because a record that waits for it would keep the log from
     // closing.
     if (this.closing) void this.spare.close();
-    // Closing the log ended a write that waited for space; it was never reported durable.
+    // Do not report a lack of space while the log is closing. The write that was waiting for space
+    // was never acknowledged.
     if (this.closing && shortageOf(error) !== undefined) return;
     this.failure = { error };
     this.onFailure(error);

@@ -299,7 +299,10 @@ class Recovery {
     this.tail.evict(this.table.lastIndex);
   }
 
-  /** The last segment may end in one unfinished record; a whole record after it means damage. */
+  /**
+   * Throws if the log does not really end with this segment's last valid record. A torn final record is allowed, but an
+   * intact record after it, or a missing next segment, means damage.
+   */
   private requireEndOfLog(last: Segment): void {
     if (last.header.isFollowed)
       throw this.damaged(segmentName(last.number + 1), 0, "this segment of the log is missing");
@@ -368,7 +371,7 @@ class Recovery {
     return index >= firstIndex - 1 && index <= lastIndex && this.terms.termAt(index) === term;
   }
 
-  /** False when the log is known to hold another term at `index`. */
+  /** Whether the log has `term` at `index`. It is also true if `index` is too old for its term to be known. */
   private agrees(index: LogIndex, term: Term): boolean {
     return index < this.table.firstIndex - 1 || this.terms.termAt(index) === term;
   }

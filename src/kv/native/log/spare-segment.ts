@@ -24,7 +24,9 @@ export async function writeZeros(file: DiskFile, from: number, to: number): Prom
 export type FreeBytes = () => Promise<number | undefined>;
 
 export interface SpareSegmentEvents {
-  /** The spare became ready, or lacks space or file descriptors; or a write stalled, or then completed. */
+  /**
+   * Called when the preallocated next segment becomes ready or cannot be created, and when a write stalls or resumes.
+   */
   changed(): void;
   /** Called when preparing the spare fails for a reason other than a lack of space or file descriptors. */
   failed(error: unknown): void;

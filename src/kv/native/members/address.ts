@@ -36,7 +36,9 @@ export function isSameEndpoint(first: string, second: string): boolean {
   return normalized(first) === normalized(second);
 }
 
-/** URLs have the same syntax for IPv6 addresses, except that they allow no zone such as `%eth0`. */
+/**
+ * Whether `host` is an IPv6 address. It uses the URL parser, after removing a zone such as `%eth0`, which URLs forbid.
+ */
 function isIPv6(host: string): boolean {
   const address = host.replace(/%[\w.-]+$/, "");
   return /^[\da-f:.]+$/i.test(address) && URL.canParse(`http://[${address}]`);

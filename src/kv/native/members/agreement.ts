@@ -39,7 +39,8 @@ export function agreeOnMembers(newcomer: Newcomer, answers: ReadonlyMap<string, 
   for (const [address, answer] of answers) {
     const problem = findProblem(newcomer, address, answer) ?? findSharedId(address, answer, answers);
     if (problem === undefined) continue;
-    // The other server is the one that lacks `--restore`. It detects that when it calls this server, and exits.
+    // Keep waiting if the mismatch is that the peer was started without `--restore`. The peer
+    // detects that itself, and exits.
     if (lacksSnapshot(newcomer, answer)) return { kind: "waiting", forAddresses: [address], problem };
     return { kind: "disagreement", message: problem };
   }

@@ -19,7 +19,10 @@ export class CatchUp {
     this.roundLimitMs = roundLimitMs;
   }
 
-  /** True when a round of `server` has just ended, and was short enough. To be called at each turn. */
+  /**
+   * Whether a joining server has just replicated, within the time limit, all entries that the leader had at the start
+   * of the current catch-up round. Call in each turn of the main loop.
+   */
   hasCaughtUp(server: ServerId, matchIndex: LogIndex, lastIndex: LogIndex, nowMs: number): boolean {
     const round = this.rounds.get(server);
     if (round !== undefined && matchIndex < round.untilIndex) return false;

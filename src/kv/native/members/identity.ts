@@ -108,7 +108,8 @@ export async function loadAnyIdentity(
  */
 export async function renewIdentity(disk: Disk, random: Random, identity: Identity): Promise<Identity> {
   const { server, cluster, incarnation, former } = identity;
-  // A server that still awaits readmission after an earlier loss has not voted or acknowledged entries since.
+  // Keep the identity if the server has no cluster, or still awaits readmission after an earlier loss. It has then cast
+  // no votes and acknowledged no entries under this identity.
   if (cluster === null || former !== undefined) return identity;
   if (votersOf(cluster).every((voter) => voter.server === server))
     throw new KvServerError(

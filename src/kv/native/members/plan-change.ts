@@ -54,7 +54,8 @@ function planAddition({ address: text, learner }: KvAddMember, situation: Situat
   const address = checkedAddress(text);
   if (typeof address !== "string") return address;
   const member = configuration.members.find((one) => one.address === address);
-  // If a voter has this address, the request is not a retry. The operator probably wants to replace a dead server.
+  // Reject the address of an existing voter instead of treating the request as a retry. The operator probably wants to
+  // replace a dead server.
   if (member?.standing === RaftStanding.RAFT_VOTER)
     return refuse(
       KvStatus.KV_INVALID,

@@ -156,7 +156,7 @@ export class ReadBarriers {
     try {
       answer = await line.readIndex(request.leader, Math.max(1, lastDeadlineMs - clock.nowMs()), raft.term);
     } catch {
-      // The leader did not respond. The reads wait for the next leader, or for this one to come back.
+      // Ignore a failed call to the leader. The reads are queued again below, until a leader responds.
     }
     if (this.request !== request) return;
     this.request = null;

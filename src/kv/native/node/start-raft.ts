@@ -41,7 +41,8 @@ export function startRaft(parts: RaftParts): Raft {
       seed: random.identifier(),
       ...DEFAULT_LIMITS,
     },
-    // Applied entries are committed, even if the commit index saved in the log is older.
+    // Raise the commit index to the applied index. Applied entries are committed, even if the log's
+    // saved index is older.
     { ...hardState, commitIndex: Math.max(hardState.commitIndex, machine.appliedIndex) },
     positions,
     configurationsOf(membership, log),

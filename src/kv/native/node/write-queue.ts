@@ -367,7 +367,7 @@ export class WriteQueue {
     }
     for (const write of batch) stampCommand(write.command, nowMs);
     const result = raft.propose(batch.map((write) => write.command));
-    // During a leadership transfer, or while too much is uncommitted, the writes stay queued.
+    // Leave the writes queued if Raft declines them, as during a leadership transfer or while too much is uncommitted.
     if (result.outcome !== "accepted") return;
     this.waiting = rest;
     this.waitingBytes -= batchBytes;
@@ -424,7 +424,8 @@ export class WriteQueue {
     const { procedure, command, rightsVersion } = write;
     this.forwards.set(forward.number, forward);
     this.forwardedBytes += command.length;
-    // The leader enforces the deadline, because only it knows whether a transfer delays the write.
+    // Give the forwarded call extra time, and let the leader enforce the deadline. Only the leader knows whether bulk
+    // replication is delaying the write.
     const timeoutMs = Math.max(1, write.deadlineMs - nowMs) + TRANSFER_WAIT_MS;
     this.options.line.forward(leader, procedure.proc, commandArgs(command), timeoutMs, rightsVersion).then(
       (result) => {

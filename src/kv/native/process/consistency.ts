@@ -68,7 +68,7 @@ export function requireConsistent(
   const { logId } = store.recovered;
   if (logId !== 0 && logId !== log.id) throw missing(dataDir, "the store belongs to a different log");
   const { firstIndex, lastIndex } = log;
-  // The log must begin at or before the place where the store ends, and reach it.
+  // Reject a log that leaves a gap after the store's last applied entry, or that ends before that entry.
   if (appliedIndex < firstIndex - 1 || appliedIndex > lastIndex) {
     throw missing(
       dataDir,

@@ -5,7 +5,9 @@ import { type DataDirectory, STORE_FILE } from "./data-directory.ts";
 import type { DiskWatchdog } from "./disk-watchdog.ts";
 
 const RECENT_MS = 10_000;
-/** Metrics matter most when the disk hangs, so a scrape waits no longer than this for the disk. */
+/**
+ * How long a metrics scrape waits for a disk measurement. It is short, because metrics matter most when the disk hangs.
+ */
 const MEASURE_WAIT_MS = 250;
 
 /**

@@ -34,7 +34,8 @@ export async function copyDataDirectory(directory: string, scratch: string): Pro
     const logCopy = join(scratch, LOG_DIRECTORY);
     const outcome = await copyLog(join(directory, LOG_DIRECTORY), logCopy);
     if (modifiedAt(store) !== before || outcome === "incomplete") continue;
-    // Most concurrent appends leave a valid copy, so a busy server need not be stopped.
+    // Accept the copy of a log that changed meanwhile if the copy is intact. It usually is, so a
+    // busy server need not stop.
     if (outcome === "unchanged" || (await isLogIntact(logCopy))) return;
   }
   throw new KvServerError(

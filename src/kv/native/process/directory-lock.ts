@@ -19,7 +19,10 @@ import { KvServerError } from "../../platform/server-error.ts";
 const NAME = /^lock-[0-9a-f]{8}$/;
 /** The file that identifies the process that most recently took over the directory. */
 const OWNER_FILE = "owner";
-/** sun_path has 108 bytes, the last of them 0 (unix(7)); 104 on macOS and the BSDs (unix(4)). */
+/**
+ * The longest path of a Unix socket. Including its final 0, sun_path has 108 bytes on Linux (unix(7)), and 104 on macOS
+ * and the BSDs (unix(4)).
+ */
 const SOCKET_PATH_MAX = process.platform === "linux" ? 107 : 103;
 const ATTEMPTS = 20;
 const PAUSE_MS = 50;
@@ -152,10 +155,11 @@ export class DirectoryLock {
   /** Recreates the lock socket after it was deleted, so that another server still finds the directory locked. */
   private async listenAgain(): Promise<void> {
     const before = this.server;
-    // This fails if the directory is gone or the disk is full. The `owner` file still protects the data then.
+    // Ignore a failure to create the socket, as on a full disk or in a deleted directory. The
+    // `owner` file still protects the data.
     const again = await this.listen(newName()).catch(() => undefined);
     if (again === undefined) return;
-    // The lock was released while the new socket was being created.
+    // Close the new socket if the directory lock was released while the socket was being created.
     if (!this.isOwner) return close(again);
     this.server = again;
     await close(before);

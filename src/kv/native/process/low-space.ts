@@ -2,9 +2,13 @@ import type { Clock } from "../../platform/ports.ts";
 import type { RealDisk } from "./real-disk.ts";
 
 const MEASURE_EVERY_MS = 2_000;
-/** Space is low below this share of the disk, within the two bounds. */
+/**
+ * The threshold for low disk space, as a share of the disk. It is clamped between `LOW_BYTES_MIN` and `LOW_BYTES_MAX`.
+ */
 const LOW_SHARE = 1 / 10;
-/** A log segment and a checkpoint together need about this much. */
+/**
+ * Free disk space below this size always counts as low. A log segment and a checkpoint together need about this much.
+ */
 const LOW_BYTES_MIN = 48 << 20;
 const LOW_BYTES_MAX = 1 << 30;
 

@@ -73,7 +73,7 @@ export interface MemberNodeOptions {
   readonly watchersLimit?: number;
   /** The KV_ALARM_ flags that concern the server's certificates. Default: none. */
   readonly certificateAlarms?: () => number;
-  /** Default: the disk is not watched. */
+  /** Reports whether the disk is hung or nearly full. By default, the disk is not monitored. */
   readonly disk?: DiskCondition;
   /** The limit for changes that no checkpoint has written yet. */
   readonly backlogLimitBytes: number;

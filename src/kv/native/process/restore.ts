@@ -151,7 +151,7 @@ async function isOriginOf({ beganWith, heirOf }: Identity, source: RestoreSource
     const hash = await hashAtEndOf(source);
     return beganWith === hash || beganWith === leapingHash(hash);
   } catch {
-    // A damaged or half-written source must not keep a server with intact data from starting.
+    // Treat an unreadable backup as a mismatch instead of throwing, so that a server with intact data can still start.
     return false;
   }
 }
@@ -218,7 +218,8 @@ async function fill(
   await log.close();
   const records = await openRecords();
   try {
-    // A server finishes pending cleaning before it sends a backup, so the compacted part has no obsolete records.
+    // Mark the backup's compacted history as free of obsolete records, because a server removes
+    // them before it sends a backup.
     const missing = { ...reader.about.missing, cleaned: reader.about.missing.gapsUntil };
     const incoming = MvccStore.open(records).receiveSnapshot(missing);
     for await (const piece of reader.pieces()) {

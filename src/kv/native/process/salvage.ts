@@ -150,7 +150,7 @@ async function salvageCopy(
         `${directory} has no data: its server ${identity.cluster === null ? "has never been part of a cluster" : "has not received its cluster's data yet"}`,
       );
     const { store } = machine;
-    // After cleaning, all copies of one directory produce the same file.
+    // Remove all compacted history first, so that all copies of one data directory produce the same snapshot file.
     while (store.reclaimer.isToBeCleaned) await store.reclaimer.clean();
     await save(snapshotChunks((await store.openSnapshot())!, identity.cluster.id));
     return {

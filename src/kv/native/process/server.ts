@@ -395,7 +395,7 @@ export class KvServer {
   private async close(): Promise<void> {
     await this.port.close();
     await this.member?.stop();
-    // A write that is under way when the server stops is finished; `enter` reports its errors.
+    // Wait for a pending update of the data directory. Ignore its error here, because `enter` reports it.
     await this.saving.catch(() => undefined);
     await this.closeData();
     this.watchdog.stop();

@@ -8,7 +8,8 @@ const AWAITS_READMISSION =
 
 /** Builds the answer to KV_STORAGE. */
 export function storageReport(identity: Identity, log: Log, obstacle: string): KvStorage {
-  // Entries that are only in memory cannot be recovered. The start of the log is always on disk, in the store.
+  // Report the last durable index, because entries that are only in memory cannot be recovered. Entries before the
+  // log's start are always durable in the store.
   const lastIndex = Math.max(log.durableIndex, log.firstIndex - 1);
   return {
     cluster: identity.cluster?.id ?? 0,

@@ -50,7 +50,7 @@ export function decodeHistory(bytes: Uint8Array): MissingHistory {
   const { checksum, ...missing } = decoded(snapshotHistoryCodec, bytes);
   if (checksum !== crc32(bytes.subarray(0, HISTORY_BYTES - 4)))
     throw new SnapshotPartError("the header fails its checksum");
-  // Purged deletions do not matter, because a file is always restored into an empty store.
+  // Report no purged tombstones. They do not matter for a backup file, which is always restored into an empty store.
   return { ...missing, purgedUntil: 0 };
 }
 

@@ -121,7 +121,8 @@ export class SnapshotFetcher {
   /** Starts fetching from server `from`, or does nothing if it is 0. Call in each turn of the main loop. */
   need(from: ServerId): void {
     if (from === 0) {
-      // Another leader may still have the entries. No later attempt would then clear the shortage.
+      // Forget an earlier lack of space once no snapshot is needed, as when a new leader still has the entries. No
+      // later fetch would clear that state.
       if (this.lack !== null && this.parts.clock.nowMs() >= this.notBeforeMs) this.lack = null;
       return;
     }
@@ -222,7 +223,7 @@ export class SnapshotFetcher {
       if (piece === null || !this.isUseful(offer)) return false;
       const { records } = piece;
       if (records.length === 0) throw new SnapshotError("it ends before its last record");
-      // The next piece is on its way while this one goes to the disk: never more than two are in memory.
+      // Request the next batch of records while this batch is written to disk. At most two batches are in memory.
       asking = askRecords(peer, offer, revisionOf(records.at(-1)!) + 1);
       const beganMs = this.parts.clock.nowMs();
       await incoming.addRecords(records);

@@ -59,8 +59,8 @@ export class SnapshotSource {
     const id = random.identifier();
     this.open.set(server, id, snapshot);
     this.noteProgress(server, 0);
-    // The checkpoint's entries were committed in the current term or earlier. The exception is a snapshot that was
-    // installed just now, whose term the consensus core does not know yet.
+    // Report a term by which all of the snapshot's entries were committed. That is the current term, unless this server
+    // has just installed a snapshot whose term Raft does not know yet.
     const term = Math.max(raft.term, snapshot.originTerm);
     return { id, term, ...snapshot.position, cluster: membership.cluster };
   }

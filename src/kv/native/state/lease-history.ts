@@ -11,7 +11,9 @@ type Revisions = Pick<MvccStore, "revision" | "oldestRevision">;
 
 interface Page {
   readonly bits: Uint8Array;
-  /** None of the marked records is visible after this revision. */
+  /**
+   * The last revision at which any record marked in this page is visible. Compaction past it makes the page obsolete.
+   */
   readonly visibleUntil: number;
 }
 

@@ -55,7 +55,8 @@ export function revokeLeases(
   let keys = 0;
   for (const id of ids) {
     const lease = leases.get(toLatin1(id));
-    // The lease may have been renewed since it was found to be overdue.
+    // With `onlyLate`, revoke a lease only if it is still overdue. It may have been renewed since
+    // this request was proposed.
     if (onlyLate) for (const late of leases.late(toLatin1(id), logTimeMs)) ending.add(late);
     else if (lease !== undefined) ending.add(lease);
   }

@@ -35,7 +35,8 @@ export class RecentStates {
     this.keys.note(index, store.keyCount);
     this.pairs.note(index, store.liveHash);
     this.leases.note(index, leases.hash);
-    // The secret's hash is 0 if there is no secret, so XOR keeps the result equal to that of older releases.
+    // Combine the cluster secret's hash with XOR. Without a secret that hash is 0, so the result
+    // matches older releases.
     this.rules.note(
       index,
       (mixed(mixed(access.hash, settings.hash), store.oldestRevision) ^ secret.hash) >>> 0,

@@ -163,7 +163,7 @@ export class StateMachine {
 
   /** Computes a write's result and pending effect. A retry, recognised by its session, gets the original result. */
   private decide({ name, args, rightsVersion }: Command, entries: EntryRun): Decision<WriteResult> {
-    // The permissions have changed since the caller was checked. The receiving server checks again on the retry.
+    // Reject the write if the permissions have changed since the caller was authorized. Its retry is authorized again.
     if (rightsVersion < this.access.version) return refusal(KvStatus.KV_UNAVAILABLE, RIGHTS_CHANGED);
     const write = writeOf(name);
     // A write without a session is idempotent, so it needs no duplicate detection.
@@ -197,7 +197,7 @@ export class StateMachine {
 /** Returns whether this server's disk or memory caused the error. Other servers then still apply the write. */
 function isLocalFailure(error: unknown): boolean {
   if (!(error instanceof Error)) return false;
-  // LMDB reports operating system errors with a numeric code.
+  // Count any error with a numeric code as a disk error, because that is how LMDB reports operating system errors.
   const isDiskError =
     error instanceof StoreDamagedError || ("code" in error && typeof error.code === "number");
   return isDiskError || /allocation failed|failed to allocate/i.test(error.message);

@@ -133,7 +133,7 @@ export class ChangeReader {
   /** Verifies a record and offers it to the cache, unless it has never left memory. */
   private verified(item: Uint8Array, revision: number): Uint8Array {
     if (revision >= this.firstInMemory) return item;
-    // Decoding throws an error that describes the damage.
+    // If the checksum or revision is wrong, decode the record, which throws an error that describes the damage.
     if (!(isWhole(item) && revisionOf(item) === revision)) recordOrDamaged(item, this.path, revision);
     this.cache.offer(revision, item);
     return item;

@@ -7,7 +7,7 @@ const TABLE_SHARE = 1 / 8;
 const FILTER_SHARE = 1 / 16;
 const LARGEST_RECORD_SHARE = 1 / 32;
 
-/** A slot holds a revision, and then the position of its record. A bucket has four slots. */
+/** The numbers per slot of the cache's hash table: a revision, and its record's position. A bucket has four slots. */
 const SLOT_NUMBERS = 2;
 const BUCKET_NUMBERS = 4 * SLOT_NUMBERS;
 const LENGTH_BYTES = 4;

@@ -183,7 +183,7 @@ function* readInto(
     bytes += item.length;
     xor ^= checksumOf(item);
     const ref = index.find(change.key);
-    // An index that was loaded from an image may already contain this change.
+    // Skip a change that the key index already contains, which can happen if the index was loaded from disk.
     if (ref === 0 || index.entries.modRevision(ref) < revision)
       index.change(change.key, ref, stateAfter(change, item.length));
     if (index.bytes > limitBytes) throw new StoreTooLargeError(records.path);

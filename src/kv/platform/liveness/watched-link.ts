@@ -15,7 +15,9 @@ import { BULK_BYTES, FIRST_CALL_ROUND_TRIPS, transferMs } from "./timeouts.ts";
  * The interval between checks. Silence is counted in checks, so a pause of this process is not blamed on the server.
  */
 const CHECK_MS = 250;
-/** The interval for a link that reports silences, because a late report would delay a failover. */
+/**
+ * The shorter interval between liveness checks for a link with an `onSilence` listener, so that failovers start early.
+ */
 const REPORTING_CHECK_MS = 125;
 /** How long a connection on a fast network may be silent before a ping. */
 const PING_AFTER_MS = 250;
@@ -292,7 +294,8 @@ export class WatchedLink implements Link {
     this.probe ??= this.openWith({ onConnect: ignore, onDisconnect: ignore });
     const { probe } = this;
     this.isProbing = true;
-    // A refusal is a sign of life too: the server may be at its connection limit.
+    // Count every outcome except a connect timeout as a response. A server that refuses may just be
+    // at its connection limit.
     const hasResponded = await probe.call(KV_NULL, undefined, NO_TIMEOUT).then(
       () => true,
       (error: unknown) => !(error instanceof RpcError && error.code === "CONNECT_TIMEOUT"),

@@ -86,7 +86,7 @@ export class Draft {
     if (drafted === undefined) return this.base.get(key);
     const { at, value } = drafted;
     if (value === null) return undefined;
-    // For a new key, `createRevision` is 0, which equals `THIS_REVISION`.
+    // A new key needs no special case: its `createRevision` is 0, the placeholder for this transaction's revision.
     const { createRevision, keyVersion } = this.base.ageOf(at);
     return { key, value, createRevision, modRevision: THIS_REVISION, keyVersion: keyVersion + 1 };
   }
@@ -148,8 +148,8 @@ export class Draft {
     const changes = [...this.drafted.values()].filter(
       ({ at, value }) => value !== null || at.modRevision !== 0,
     );
-    // The revision advances by one per changed key, and the next transaction numbers its keys from there. With fewer
-    // changes than numbered keys, a number would be used twice.
+    // Reject a transaction with fewer changes than numbered keys, because a number would be used twice. The revision
+    // advances by one per changed key, and the next transaction numbers its keys from there.
     if (changes.length < this.numbered)
       throw new TransactionRefusal(
         KvStatus.KV_INVALID,

@@ -32,7 +32,7 @@ export class IntervalTree<Value> {
     return undefined;
   }
 
-  /** The interval must not be in the tree yet. */
+  /** Adds an interval, which must not be in the tree yet. */
   add({ start, end }: Interval, value: Value): void {
     this.root = insert(this.root, {
       start,

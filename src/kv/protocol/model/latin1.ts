@@ -5,7 +5,7 @@ const SESSION_ID_BYTES = 8;
 export function toLatin1(bytes: Uint8Array): string {
   // Session ids take a fast path in JavaScript, which is five times as fast as the native `latin1Slice`.
   if (bytes.length === SESSION_ID_BYTES) return ofSessionId(bytes);
-  // `latin1Slice` also works on a plain Uint8Array, which saves creating a Buffer.
+  // Call `latin1Slice` directly on the Uint8Array, which saves creating a Buffer.
   return Buffer.prototype.latin1Slice.call(bytes, 0, bytes.length);
 }
 

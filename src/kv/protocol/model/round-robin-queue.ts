@@ -1,6 +1,6 @@
 /** A queue in which owners take turns. The items of one owner keep their order. */
 export class RoundRobinQueue<Owner, Item> {
-  /** The owner whose turn is next comes first. No owner has an empty list. */
+  /** The queued items by owner, starting with the owner whose turn is next. No owner has an empty list. */
   private readonly queues = new Map<Owner, Item[]>();
 
   get isEmpty(): boolean {

@@ -2,7 +2,7 @@ import type { KeySpan } from "../procedures.ts";
 import { type Interval, IntervalTree } from "./interval-tree.ts";
 import { toLatin1 } from "./latin1.ts";
 
-/** Sorts after every key, because keys have one character per byte. */
+/** The end of an unbounded key range. It sorts after every key, because keys are latin1 strings. */
 const AFTER_ALL_KEYS = "\u0100";
 
 /** Whether the span means only its start key, as `idl/kv.x` defines for KV_WATCH. */

@@ -7,7 +7,7 @@ const PACE = 1.25;
 const FOR_EACH_MS = 2;
 /** The smallest number of records whose removal is worth a database transaction. */
 const RECORDS_MIN = 150;
-/** The store is busy if it gets this many changes in this time. Otherwise there is time to spare. */
+/** The removal of compacted history is throttled only while the store gets this many changes within `BUSY_MS`. */
 const BUSY_CHANGES = 500;
 const BUSY_MS = 500;
 /** How many bytes the removal may fall behind before it runs at full speed. New values can be larger than old ones. */

@@ -150,7 +150,7 @@ export class HashCheck {
 
   /** The highest revision that every other member has reported as checkpointed. */
   get savedRevision(): number {
-    // `peers` includes members whose removal is not committed yet, because they may remain members.
+    // Include the members whose removal is not committed yet (`peers` has them), because they may remain members.
     return Math.min(...this.parts.membership.peers.map(({ server }) => this.saved.get(server) ?? 0));
   }
 

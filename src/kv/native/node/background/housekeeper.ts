@@ -19,7 +19,9 @@ import type { WriteQueue } from "../write-queue.ts";
 import { HistoryBudget } from "./history-budget.ts";
 import { LeaseKeeper, type LeaseKeeperParts } from "./lease-keeper.ts";
 
-/** The interval between checks, which stay off the write path. */
+/**
+ * How often the leader checks whether compaction is due. While leases exist, it also records the log time this often.
+ */
 const CHECK_MS = 1_000;
 /** How often an idle leader records the log time, if only the age of history depends on it. */
 const TIME_STEP_MS = 60_000;

@@ -12,11 +12,11 @@ const FILE = "store.keys";
 const UNFINISHED = "store.keys.new";
 export const IMAGE_FILES: readonly string[] = [FILE, UNFINISHED];
 
-/** The minimum number of changes between two images. Fewer can be replayed at start-up in under two seconds. */
+/** The minimum number of changes between two saves of the key index. Start-up replays fewer in under two seconds. */
 const CHANGES_MIN = 300_000;
 /** A large image is costly, so it is rewritten only when the changes reach this fraction of the key count. */
 const CHANGES_SHARE = 1 / 8;
-/** The pause between slices, which leaves most of the time to other work. */
+/** The pause between two steps of saving the key index, which leaves most of the time to other work. */
 const PAUSE_MS = 5;
 /** The key index is saved to disk only if this much space would remain free. */
 const SPARE_BYTES = 1 << 30;

@@ -100,7 +100,8 @@ export class LeaseKeeper {
     const { writes, machine } = this.parts;
     this.isWriting = true;
     const leases = [...ids].map((id) => Buffer.from(id, "latin1"));
-    // Called as the entry is applied, so the store's revision is the one that it has made.
+    // Report the expired leases from a callback that runs as the log entry is applied, so that `machine.revision` is
+    // the revision of the revocation.
     const told = (answer: WriteAnswer): WriteAnswer => {
       const here = answer instanceof Uint8Array ? undefined : (answer as KvLeaseRevokeRes["result"]);
       if (here?.status === KvStatus.KV_OK && here.ok.ended > 0)

@@ -2,10 +2,10 @@ import type { Clock } from "../../../platform/ports.ts";
 import type { MvccStore } from "../../store/mvcc-store.ts";
 import type { HashCheck } from "./hash-check.ts";
 
-/** The pauses between two slices, on an idle and on a busy store. Checking a slice takes 1 to 2 ms on each server. */
+/** The pauses between verifying two batches of records, on an idle and on a busy store. A batch takes 1 to 2 ms. */
 const IDLE_PAUSE_MS = 50;
 const BUSY_PAUSE_MS = 1_000;
-/** The store is busy if it gets more changes than this in a millisecond. */
+/** Above this many changes per millisecond, the verification of records slows down to `BUSY_PAUSE_MS`. */
 const BUSY_CHANGES = 1;
 /** How long to wait before retrying a slice for which too few servers returned a hash. */
 const RETRY_MS = 1_000;

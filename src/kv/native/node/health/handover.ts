@@ -6,7 +6,7 @@ import type { Peers } from "../peers/peers.ts";
 import type { FollowerHealth, VoterHealth } from "./follower-health.ts";
 import type { ServerHealth } from "./server-health.ts";
 
-/** A server with a lower rank is a better leader. */
+/** Ranks the health states for choosing a new leader. A lower rank is better. */
 const RANKS: Readonly<Record<VoterHealth["state"], number>> = {
   fit: 0,
   unreported: 1,
@@ -15,15 +15,20 @@ const RANKS: Readonly<Record<VoterHealth["state"], number>> = {
   blocked: 4,
 };
 
-/** The causes with which a server cannot go on leading, and may be unable to vote for its successor. */
+/**
+ * The health problems that keep a server from leading, and perhaps from voting. They make a leadership transfer urgent.
+ */
 const DISABLING: ReadonlySet<HealthCause> = new Set(["disk_hung", "disk_slow", "unreachable"]);
 
 /** How long a voter must be the better leader before a handover that is not urgent. Each such handover doubles it. */
 const FIRST_WAIT_MS = 10_000;
 const LONGEST_WAIT_MS = 600_000;
-/** After this time without a handover, the wait is short again. */
+/** After this time without a leadership transfer, the wait before a non-urgent transfer resets to `FIRST_WAIT_MS`. */
 const FORGET_AFTER_MS = 1_800_000;
-/** A failed attempt can hold up writes for an election timeout, so retries slow down to one in this many timeouts. */
+/**
+ * The longest backoff between attempts to transfer the leadership to a server, in election timeouts. Each failed
+ * attempt can hold up writes for one timeout.
+ */
 const LONGEST_RETRY_TIMEOUTS = 16;
 
 export interface HandoverParts {
@@ -127,7 +132,7 @@ export class Handover {
     const waitMs = isRepeated ? last.nextWaitMs : FIRST_WAIT_MS;
     const [target] = [...this.betterSinceMs].find(([, sinceMs]) => nowMs - sinceMs >= waitMs) ?? [];
     if (target === undefined) return undefined;
-    // If the handover fails, another candidate is tried first.
+    // Restart the target's waiting period, so that another candidate is tried first if this leadership transfer fails.
     this.betterSinceMs.delete(target);
     this.lastPatient = { atMs: nowMs, preference, nextWaitMs: Math.min(2 * waitMs, LONGEST_WAIT_MS) };
     return target;
@@ -138,7 +143,10 @@ export class Handover {
   }
 }
 
-/** A voter with a shortage will soon be blocked, so it takes over only from a leader that cannot go on at all. */
+/**
+ * Returns the worst health rank that a successor may have, given the leader's health. A voter that is short of a
+ * resource will soon be blocked, so it replaces only a leader that cannot go on at all.
+ */
 function worstAcceptableRank({ state, cause }: Health): number {
   if (DISABLING.has(cause)) return RANKS.short;
   return RANKS[state] > RANKS.slow ? RANKS.slow : RANKS.unreported;

@@ -1,6 +1,9 @@
 import type { LogIndex } from "../../../../raft/index.ts";
 
-/** Detects that a position in the log has not reached the goal that it had a fixed number of samples ago. */
+/**
+ * Detects lag: a log index is late if it has not reached the target index that was recorded a fixed
+ * number of samples ago.
+ */
 export class Lag {
   /** The goals of the recent samples, oldest first. */
   private readonly goals: LogIndex[];

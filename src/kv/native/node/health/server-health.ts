@@ -138,7 +138,10 @@ export class ServerHealth {
     onChange(current, this.shortage);
   }
 
-  /** Older clients know only the general alarms, so a specific alarm is raised together with its general alarm. */
+  /**
+   * Returns the KV_ALARM_ flags for faults such as a hung or full disk. A specific alarm is raised together with its
+   * general alarm, because older clients know only the general alarms.
+   */
   private faultAlarms(): number {
     const { memory, disk, isFetchingSnapshot } = this.parts;
     const { shortage } = this;
@@ -152,7 +155,10 @@ export class ServerHealth {
     );
   }
 
-  /** Returns the alarm for a delay that no fault explains. Each of these delays can cause the later ones. */
+  /**
+   * Returns the first alarm that applies: slow disk, checkpoint backlog, or lag behind the leader.
+   * Each can cause the next.
+   */
   private delayAlarms(): number {
     if (this.syncLag.isLate(this.parts.log.durableIndex)) return KV_ALARM_DISK_SLOW;
     if (this.backlog.isHigh) return KV_ALARM_BACKLOG;

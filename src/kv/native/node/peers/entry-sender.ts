@@ -51,7 +51,10 @@ export class EntrySender {
     });
   }
 
-  /** Sends nothing if leadership is lost during a read, because other entries may be at those indexes now. */
+  /**
+   * Reads entries from disk and sends them to a follower. It sends nothing if leadership is lost meanwhile, because the
+   * entries may have been replaced.
+   */
   private async readAndSend(
     directive: AppendDirective,
     firstRuns: ReturnType<Log["entriesFrom"]>,
@@ -66,7 +69,8 @@ export class EntrySender {
         runs.push(...(await log.entriesFrom(from, directive.lastIndex, Number.POSITIVE_INFINITY)));
       }
     } catch (error) {
-      // The log was cut during the read: this server has stepped down, or the follower now needs a snapshot.
+      // Treat entries that were removed during the read as a lost message, not as a fatal error. Either this server has
+      // stepped down, or the follower now needs a snapshot.
       if (error instanceof EntriesGoneError) onLost(directive.to);
       else onFailure(error);
     }

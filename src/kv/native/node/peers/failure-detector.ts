@@ -60,7 +60,8 @@ export class FailureDetector {
         this.silences.push({ server, sinceMs: nowMs, ticks: 0, isSuspected: false });
       return;
     }
-    // The gap includes stalls of this process: if one machine is overloaded, the others may be too.
+    // Record the whole time since the member's last message, including stalls of this process. If this machine is
+    // overloaded, the other servers may be too.
     this.limit.addGap(nowMs - silence.sinceMs, nowMs);
     silence.sinceMs = nowMs;
     silence.ticks = 0;

@@ -7,7 +7,7 @@ import type { Membership } from "../../members/membership.ts";
 /** How long a server may work on a call of another server. */
 export const PEER_TIMEOUT_MS = 5_000;
 
-/** A connection number that no connection has. */
+/** A placeholder for fields that hold a connection's number, such as `verifiedOn`. It matches no real connection. */
 export const NEVER = -1;
 
 export interface MemberLinkEvents {
@@ -88,7 +88,8 @@ export class MemberLink {
       const answer = await this.hello();
       const excluded = membership.exclusionBy(answer);
       const refusal = excluded ?? (await membership.meet(member, answer));
-      // If the other server has lost its data, that is reported in its own log and not here.
+      // Report only that this server is excluded, or that the peer is in another cluster. A peer
+      // that has lost its data logs that itself.
       if (excluded !== null || refusal?.status === RaftStatus.RAFT_WRONG_CLUSTER)
         this.events.onRefused(refusal!.message);
       if (refusal !== null) throw new Error(refusal.message);

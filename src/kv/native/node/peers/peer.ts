@@ -189,8 +189,8 @@ export class Peer {
   }
 
   /**
-   * Measures the round trip, and finds dead connections before they are needed. The other server keeps a connection
-   * with a member's call on it, however many clients it has.
+   * Pings the member, to measure the round trip and find dead connections early. A member's call also keeps the other
+   * server from evicting that connection to make room for clients.
    */
   ping(): void {
     if (!this.control.isVerified) return;
@@ -336,7 +336,7 @@ export class Peer {
       );
       return res.status === RaftStatus.RAFT_OK ? res.ok : null;
     } catch (error) {
-      // Release 0.1.0 lacks this procedure, but its snapshots always contain the whole history.
+      // Report no missing history if the peer lacks this procedure. It then runs release 0.1.0, which never compacts.
       if (isWithoutProcedure(error)) return NOTHING_MISSING;
       throw error;
     }
@@ -476,11 +476,12 @@ export class Peer {
   private refused(status: RaftStatus, refusal: RaftRefusal): void {
     this.events.onLost(this.member.server);
     if (status === RaftStatus.RAFT_NOT_MEMBER || status === RaftStatus.RAFT_REMOVED) {
-      // One of the two servers has an outdated member list. Repeating the handshake updates it.
+      // Repeat the handshake, which exchanges member lists, because this server or the peer has an outdated list.
       this.control.resetVerification();
       this.replication.resetVerification();
     } else if (status !== RaftStatus.RAFT_NOT_FORMED) {
-      // RAFT_NOT_FORMED is not worth logging, because the servers of a new cluster join at different moments.
+      // Log the refusal. RAFT_NOT_FORMED is excluded, because the servers of a new cluster normally
+      // join at different moments.
       this.reportRefusal(refusal.message);
     }
   }

@@ -5,7 +5,9 @@ import { TICK_MS } from "../ticker.ts";
  * one TCP retransmission or a long garbage collection.
  */
 const LATENESS_SHARE = 1 / 4;
-/** The limit is at least this multiple of the longest recent gap between messages. */
+/**
+ * A member may be silent for at least this multiple of the longest recent gap between messages before it is suspected.
+ */
 const GAP_FACTOR = 2.5;
 /**
  * The round trips that are added to the time for which a member may be silent. A distant network has longer queues, and
@@ -13,7 +15,7 @@ const GAP_FACTOR = 2.5;
  */
 const ROUND_TRIPS = 8;
 
-/** For how many election timeouts each kind of evidence raises the limit. */
+/** For how many election timeouts members may stay silent for longer after each kind of event. */
 const MEMORY = { firstContact: 5, gap: 60, falseSuspicion: 600 } as const;
 
 export interface HeartbeatTimes {
@@ -36,7 +38,7 @@ export class SilenceLimit {
     this.shortestMs = heartbeatMs + LATENESS_SHARE * electionTimeoutMs;
   }
 
-  /** The limit, or infinity if it has reached the election timeout, which then decides alone. */
+  /** The ticks of silence after which a member is suspected, or infinity if only the election timeout applies. */
   get ticks(): number {
     const limitMs = this.baseMs + ROUND_TRIPS * this.roundTripMs;
     const isUseful = this.hasObserved && limitMs < this.electionTimeoutMs;

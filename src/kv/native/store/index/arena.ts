@@ -14,7 +14,7 @@ const SMALL_HOLES_SHARE = 1 / 8;
  * is reused, but not returned to the system.
  */
 export class Arena {
-  /** Three views of each chunk. */
+  /** The arena's memory chunks, viewed as doubles. `words` and `bytes` are views of the same chunks. */
   readonly numbers: Float64Array[] = [];
   readonly words: Uint32Array[] = [];
   readonly bytes: Uint8Array[] = [];

@@ -15,7 +15,7 @@ export function keyHash(bytes: Uint8Array, start: number, length: number, { low,
   let v2 = 0x6c79_6765 ^ low;
   let v3 = 0x7465_6462 ^ high;
   const whole = length & ~3;
-  // One extra word holds the length; three finalization rounds follow.
+  // Run one round for each whole word of the key, one for the remaining bytes and the length, and three to finalize.
   for (let at = 0; at <= whole + 12; at += 4) {
     let word = 0;
     const from = start + at;

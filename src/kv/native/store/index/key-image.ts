@@ -145,7 +145,7 @@ export async function readKeyImage(file: DiskFile, hashKey?: HashKey): Promise<K
     if (piece.length !== bytes || crc32(piece) !== checksum) return undefined;
     if (number < arenaPieces) index.entries.arena.restore(piece);
     else {
-      // Copying aligns the bytes for typed arrays.
+      // Copy the bytes into a buffer of their own, because a Uint32Array needs aligned memory.
       const { buffer } = new Uint8Array(piece);
       index.adopt(new Uint32Array(buffer));
     }

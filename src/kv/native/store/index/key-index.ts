@@ -116,7 +116,7 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
     entries.setChain(known, chains.push(entries.chain(known), lived ? before : -before));
     entries.change(known, state);
     if (lived !== lives) (lives ? this.living : this.deleted).add(known, key);
-    // A deleted key can be deleted again, because a compacted snapshot may lack the put in between.
+    // Record the newer revision if a deleted key is deleted again. A compacted snapshot may lack the put in between.
     else if (!lives) this.deleted.updateNewest(key);
     this.count(known);
     if (lived) this.onReplaced(before, lives ? state.modRevision : 0);

@@ -87,7 +87,7 @@ export function environmentOptions(path: string): RootDatabaseOptionsWithPath {
     encoding: "binary",
     // Use LMDB's standard commit, which is atomic and is durable by the time that it resolves.
     overlappingSync: false,
-    // With batching, a failed commit also rejects an internal promise, whose rejection cannot be handled.
+    // Disable automatic batching, with which a failed commit also rejects an internal promise that cannot be handled.
     eventTurnBatching: false,
   };
 }
@@ -95,7 +95,8 @@ export function environmentOptions(path: string): RootDatabaseOptionsWithPath {
 export function openEnvironment({ open }: LmdbLibrary, path: string): LmdbEnvironment {
   const root: RootDatabase<Buffer, Uint8Array> = open(environmentOptions(path));
   const bytes = { encoding: "binary", keyEncoding: "binary" } as const;
-  // The typings leave out keyEncoder, which the library documents.
+  // Keep the options in a variable to avoid a type error: the lmdb package documents `keyEncoder`,
+  // but its typings omit it.
   const recordOptions = { encoding: "binary", keyEncoder: revisionKeys, encoder: recordViews } as const;
   return {
     root,

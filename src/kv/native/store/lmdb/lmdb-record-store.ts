@@ -250,7 +250,8 @@ export class LmdbRecordStore implements RecordStore {
   private async createCopy(): Promise<LmdbRecordStore> {
     const path = copyOf(this.path);
     await removeCopy(this.path);
-    // LMDB writes its lock file through a memory map, where a lack of space raises SIGBUS.
+    // Check the disk quota first, because LMDB writes its lock file through a memory map, where a
+    // lack of space raises SIGBUS.
     if (await exceedsQuota(this.path, SPARE_BYTES))
       throw new CheckpointError("ENOSPC", `${path}: the disk quota is exceeded`);
     await makeLmdbFile(this.lmdb, path, environmentOptions(path));
@@ -273,7 +274,8 @@ export class LmdbRecordStore implements RecordStore {
     });
     this.requireHeld();
     const before = this.file;
-    // The system frees a large file's space on the last close; keep that off this thread.
+    // Keep a handle to the old file, so that its last close runs in the thread pool. That close frees the file's space,
+    // which would block the event loop.
     const last = await openFile(this.path, "r");
     try {
       // Open the directory first, because a lack of file descriptors after the rename would be fatal.
@@ -372,7 +374,8 @@ export class LmdbRecordStore implements RecordStore {
     if (mustGrow) requireWithinLimits(this.path, recordBytes);
     if (free >= recordBytes + SPARE_BYTES) return;
     if (mustGrow) requireFreeSpace(this.path, recordBytes, free);
-    // LMDB reuses the pages that a commit has freed only after one more commit.
+    // Commit a transaction that changes nothing, because LMDB reuses the pages that a commit has
+    // freed only after one more commit.
     await this.transaction(() => {
       const meta = this.meta();
       if (meta !== undefined) this.file.meta.put(META_KEY, meta);

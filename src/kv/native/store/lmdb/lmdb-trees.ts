@@ -159,7 +159,8 @@ export class LmdbTrees {
     const page = new LmdbNumbers(this.pageAt(number * this.pageBytes, kind));
     if (page.u64(0) !== number || (page.u16(18) & KIND_MASK) !== kind)
       throw damaged(number, "has the wrong number or type");
-    // LMDB would mistake such a page for a dirty page of its current transaction.
+    // Reject a page that is newer than the last commit, which LMDB would mistake for a dirty page
+    // of its current transaction.
     if (page.u64(8) > this.transaction) throw damaged(number, "is newer than the last transaction");
     return page;
   }
