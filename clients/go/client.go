@@ -22,7 +22,6 @@ import (
 
 	wire "sundial.example/kv/gen/kv"
 	"sundial.example/kv/internal/certs"
-	"sundial.example/kv/internal/liveness"
 	"sundial.example/kv/oncrpc"
 )
 
@@ -46,27 +45,35 @@ type Config struct {
 	TryTimeout time.Duration
 	// PreferNearest sends calls to the healthy server that responds fastest, instead of starting with the first.
 	PreferNearest bool
+	// DiscoverMembers makes the client also use the addresses of the cluster's current members.
+	DiscoverMembers bool
+	// OnOutage is called with an error when a watch or another long-lived operation finds no working server, and with
+	// nil when a server responds again. By default, the client logs a warning after 10 seconds.
+	OnOutage func(error)
 }
 
 // Client is a client of one cluster. It is safe for concurrent use. Ordinary calls share one connection. Renewals,
 // watches and lock waits each use a separate connection.
 type Client struct {
 	*lifecycle
-	config         Config
-	servers        []*liveness.Peer
+	config Config
+	certs  *certs.Directory
+	// serverList starts with the configured servers. It is replaced, but never modified.
+	serverList     atomic.Pointer[[]*server]
 	resolveServers sync.Once
 	// cluster is the cluster id in the first response. An address can later belong to a different cluster.
 	cluster atomic.Uint64
-	// preferred is the index of the server that new calls try first.
-	preferred          atomic.Int32
-	nearest            nearestServer
-	ordinary, renewals *linkSet
-	locks              *ownLocks
-	writes             pendingWrites
+	// preferred is the server that new calls try first.
+	preferred atomic.Pointer[server]
+	nearest   nearestServer
+	// discovery requests a refresh of the members.
+	discovery wakeup
+	outages   outages
+	locks     *ownLocks
+	writes    pendingWrites
 
-	mu        sync.Mutex
-	longPolls map[traffic][]*linkSet
-	sessions  []session
+	mu       sync.Mutex
+	sessions []session
 	// owned holds the locks and leases that Shutdown releases.
 	owned map[*kept]struct{}
 }
@@ -96,20 +103,21 @@ func New(config Config) (*Client, error) {
 	c := &Client{
 		lifecycle: newLifecycle(),
 		config:    config,
-		nearest:   nearestServer{chosen: make(chan struct{}), samples: map[int][]time.Duration{}},
-		ordinary:  newLinkSet(len(config.Servers)),
-		renewals:  newLinkSet(len(config.Servers)),
+		certs:     directory,
+		nearest:   nearestServer{chosen: make(chan struct{})},
+		discovery: newWakeup(),
+		outages:   outages{report: config.OnOutage},
 		locks:     newOwnLocks(),
-		longPolls: map[traffic][]*linkSet{},
 		owned:     map[*kept]struct{}{},
 	}
-	for index, address := range config.Servers {
-		c.servers = append(c.servers, &liveness.Peer{
-			Address: address,
-			Certs:   directory,
-			OnHang:  func() { c.leave(index) },
-			Inquire: func(ctx context.Context, id uint32, onLost func()) { c.inquire(ctx, index, id, onLost) },
-		})
+	var servers []*server
+	for _, address := range config.Servers {
+		servers = append(servers, c.newServer(address))
+	}
+	c.serverList.Store(&servers)
+	c.preferred.Store(servers[0])
+	if config.DiscoverMembers {
+		go c.discoverMembers()
 	}
 	return c, nil
 }

@@ -25,15 +25,10 @@ const (
 	lockWaitTraffic
 )
 
-// linkSet holds one link to each server.
-type linkSet struct {
-	links []link
-	polls int // guarded by Client.mu
-}
-
 // link holds at most one connection to a server, and reconnects on demand.
 type link struct {
-	server int // the index in Client.servers
+	server *server
+	polls  int // guarded by server.mu
 	// Writes are tracked separately, because a server without a quorum still completes serializable reads.
 	reads, writes progress
 
@@ -49,35 +44,27 @@ type dialing struct {
 	err  error
 }
 
-func newLinkSet(servers int) *linkSet {
-	set := &linkSet{links: make([]link, servers)}
-	for index := range set.links {
-		set.links[index].server = index
-	}
-	return set
-}
-
-// linksFor returns the links for one call, and a function to run when the call has ended.
-func (c *Client) linksFor(class traffic) (_ []link, done func()) {
+// linkFor returns the link for one attempt, and a function to run when the attempt has ended.
+func (s *server) linkFor(class traffic) (_ *link, done func()) {
 	switch class {
 	case ordinaryTraffic:
-		return c.ordinary.links, func() {}
+		return s.ordinary, func() {}
 	case renewalTraffic:
-		return c.renewals.links, func() {}
+		return s.renewals, func() {}
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	index := slices.IndexFunc(c.longPolls[class], func(set *linkSet) bool { return set.polls < maxPollsPerConnection })
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	index := slices.IndexFunc(s.longPolls[class], func(l *link) bool { return l.polls < maxPollsPerConnection })
 	if index < 0 {
-		index = len(c.longPolls[class])
-		c.longPolls[class] = append(c.longPolls[class], newLinkSet(len(c.servers)))
+		index = len(s.longPolls[class])
+		s.longPolls[class] = append(s.longPolls[class], &link{server: s})
 	}
-	set := c.longPolls[class][index]
-	set.polls++
-	return set.links, func() {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		set.polls--
+	l := s.longPolls[class][index]
+	l.polls++
+	return l, func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		l.polls--
 	}
 }
 
@@ -116,7 +103,7 @@ func (c *Client) startConnecting(l *link) *dialing {
 	l.dialing = attempt
 	go func() {
 		defer close(attempt.done)
-		attempt.conn, attempt.err = c.dial(c.servers[l.server])
+		attempt.conn, attempt.err = c.dial(l.server)
 		l.conn.Store(attempt.conn)
 		if attempt.err != nil {
 			c.leave(l.server)
@@ -126,15 +113,15 @@ func (c *Client) startConnecting(l *link) *dialing {
 }
 
 // dial connects and checks the server's cluster id, so that no write is sent to another cluster.
-func (c *Client) dial(server *liveness.Peer) (*liveness.Conn, error) {
+func (c *Client) dial(server *server) (*liveness.Conn, error) {
 	c.resolveServers.Do(func() {
-		for _, other := range c.servers {
+		for _, other := range c.servers() {
 			if other != server {
 				other.ResolveAhead(c.connected)
 			}
 		}
 	})
-	conn, err := server.Dial(c.connected)
+	conn, err := server.Dial(server.listed)
 	if err != nil {
 		return nil, err
 	}
@@ -143,6 +130,7 @@ func (c *Client) dial(server *liveness.Peer) (*liveness.Conn, error) {
 		conn.Close()
 		return nil, err
 	}
+	c.discovery.signal()
 	return conn, nil
 }
 

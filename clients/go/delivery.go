@@ -48,12 +48,15 @@ type callOptions struct {
 	mustSettle bool
 	// withoutLocks means that the call leaves out lock entries, which releases up to 0.4.0 reject.
 	withoutLocks bool
+	// onFailure, if set, is called after each failed attempt.
+	onFailure func(error)
 }
 
 // delivery is the state of one call across its attempts.
 type delivery struct {
 	callOptions
 	client   *Client
+	servers  []*server
 	attempts int
 	// scope ends when closing the client must end this call.
 	scope    context.Context
@@ -76,27 +79,28 @@ func call[Args, Res any](ctx context.Context, c *Client, m method[Args, Res], ar
 		return none, err
 	}
 	defer end()
-	links, done := c.linksFor(options.traffic)
-	defer done()
 	d := delivery{callOptions: options, client: c, deadline: c.deadlineOf(ctx, options.wait), began: time.Now().Round(0)}
 	d.scope = c.connected
 	if _, ok := sharedDeadline(ctx); ok {
 		d.scope = c.open
 	}
-	if c.config.PreferNearest && len(links) > 1 {
+	if c.config.PreferNearest && len(c.servers()) > 1 {
 		c.chooseNearest(ctx, time.Until(d.deadline)/2)
 	}
-	for server := int(c.preferred.Load()); !d.hasEnded(ctx); server = (server + 1) % len(links) {
-		progress := &links[server].reads
+	for server := c.preferred.Load(); !d.hasEnded(ctx); server = serverAfter(server, d.servers) {
+		d.refreshServers()
+		link, done := server.linkFor(options.traffic)
+		progress := &link.reads
 		if d.isWrite {
-			progress = &links[server].writes
+			progress = &link.writes
 		}
 		due := time.Now().Add(d.wait)
-		res, a, err := attempt(ctx, &d, &links[server], m, args)
+		res, a, err := attempt(ctx, &d, link, m, args)
+		done()
 		if err == nil {
 			progress.complete()
 			if d.attempts > 0 {
-				c.preferred.Store(int32(server))
+				c.preferred.Store(server)
 			}
 			return res, d.errorOf(a)
 		}
@@ -106,15 +110,24 @@ func call[Args, Res any](ctx context.Context, c *Client, m method[Args, Res], ar
 		// A single impatient caller does not prove that the server has failed.
 		if !d.hasEnded(ctx) || progress.abandon(due) {
 			c.leave(server)
-			if conn := links[server].openConn(); conn != nil && errors.Is(err, errNoResponse) {
+			if conn := link.openConn(); conn != nil && errors.Is(err, errNoResponse) {
 				conn.LeaveAddress()
 			}
 		}
-		if !d.shouldRetry(ctx, fmt.Errorf("%s: %w", c.servers[server].Address, err)) {
+		if !d.shouldRetry(ctx, fmt.Errorf("%s: %w", server.Address, err)) {
 			break
 		}
 	}
 	return none, d.noAnswer(ctx)
+}
+
+// refreshServers starts the rounds again if the client's list of servers has changed.
+func (d *delivery) refreshServers() {
+	if latest := d.client.servers(); !slices.Equal(latest, d.servers) {
+		d.servers = latest
+		d.attempts = 0
+		d.failures = nil
+	}
 }
 
 // errorOf returns the error for the final response of a call, or nil if the call succeeded.
@@ -211,7 +224,10 @@ func (d *delivery) classify(err error) error {
 
 // shouldRetry records a failed attempt, and pauses after each round.
 func (d *delivery) shouldRetry(ctx context.Context, failure error) bool {
-	count := len(d.client.servers)
+	if d.onFailure != nil && ctx.Err() == nil {
+		d.onFailure(failure)
+	}
+	count := len(d.servers)
 	if d.attempts < count {
 		d.failures = append(d.failures, failure)
 	} else if !d.hasEnded(ctx) {
@@ -285,20 +301,6 @@ func (d *delivery) noAnswer(ctx context.Context) error {
 		err = fmt.Errorf("%w: %w", err, ended)
 	}
 	return fmt.Errorf("%w (%s)", err, strings.ReplaceAll(errors.Join(d.failures...).Error(), "\n", "; "))
-}
-
-// outlast calls through an outage; but not before the first answer, since the addresses may be wrong.
-func outlast[T any](ctx context.Context, c *Client, ask func() (T, error)) (T, error) {
-	for {
-		result, err := ask()
-		isOutage := errors.Is(err, ErrUnavailable) || errors.Is(err, ErrUncertain)
-		if !isOutage || errors.Is(err, errLasting) || c.cluster.Load() == 0 {
-			return result, err
-		}
-		if sleep(ctx, pause); ctx.Err() != nil {
-			return result, withContextError(ctx, err)
-		}
-	}
 }
 
 // withContextError adds the reason why ctx has ended to the last error of an operation. Either may be nil.

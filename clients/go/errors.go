@@ -128,6 +128,8 @@ func answerOf(res any) answer {
 		return answer{r.Header.Cluster, r.Result.Status, r.Result.Message}
 	case *wire.KvWatchRes:
 		return answer{r.Header.Cluster, r.Result.Status, r.Result.Message}
+	case *wire.KvMembersRes:
+		return answer{r.Header.Cluster, r.Result.Status, r.Result.Message}
 	case *wire.KvLockRes:
 		return answer{r.Header.Cluster, r.Result.Status, r.Result.Message}
 	case *wire.KvLeaseGrantRes:

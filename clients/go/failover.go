@@ -17,8 +17,9 @@ const (
 )
 
 // leave makes new calls start with the next server, unless they have already moved away from this server.
-func (c *Client) leave(server int) {
-	if c.preferred.CompareAndSwap(int32(server), int32((server+1)%len(c.servers))) {
+func (c *Client) leave(failed *server) {
+	if c.preferred.CompareAndSwap(failed, serverAfter(failed, c.servers())) {
+		c.discovery.signal()
 		c.nearest.noteFailover()
 	}
 }
@@ -26,14 +27,14 @@ func (c *Client) leave(server int) {
 // attemptContext returns a context that ends when the call should move on from the link's server.
 // Most attempts end within milliseconds, so it creates only one context and one timer.
 func (d *delivery) attemptContext(caller context.Context, l *link) (context.Context, func()) {
-	server := d.client.servers[l.server]
+	server := l.server
 	left := time.Until(d.deadline)
 	timeout := min(left, d.attemptTimeout(server.RoundTrip()))
 	// A short call leaves a third of its time for the next server, unless this server responds to a ping.
 	isShort := d.attempts == 0 && d.wait == 0 && left < idleAttemptTimeout+time.Second
 	var checkAfter time.Duration
 	switch {
-	case len(d.client.servers) == 1:
+	case len(d.servers) == 1:
 		checkAfter = timeout
 	case isShort:
 		checkAfter = left / 3
@@ -68,7 +69,7 @@ func (d *delivery) attemptTimeout(roundTrip time.Duration) time.Duration {
 	if configured := d.client.config.TryTimeout; configured > 0 {
 		timeout = configured
 	}
-	if d.failOverAfter > 0 && len(d.client.servers) > 1 {
+	if d.failOverAfter > 0 && len(d.servers) > 1 {
 		timeout = min(timeout, max(d.failOverAfter, 3*roundTrip))
 	}
 	return d.forThisRound(timeout)
@@ -77,7 +78,7 @@ func (d *delivery) attemptTimeout(roundTrip time.Duration) time.Duration {
 // forThisRound doubles a timeout for each completed round, and adds the time that the server is asked to wait.
 func (d *delivery) forThisRound(timeout time.Duration) time.Duration {
 	// Both caps prevent an overflow.
-	return min(timeout, maxTimeout)<<min(d.attempts/len(d.client.servers), 20) + d.wait
+	return min(timeout, maxTimeout)<<min(d.attempts/len(d.servers), 20) + d.wait
 }
 
 // awaitIdle returns when the link has transferred no data for idlePeriod, or when ctx ends.

@@ -11,14 +11,14 @@ import (
 const inquiryInterval = 50 * time.Millisecond
 
 // inquire asks the other servers about a silent server until ctx is done (rule 2.5). It calls onLost if the cluster
-// continues without that server. silent is the server's index in Client.servers, and id is its id in the cluster.
-func (c *Client) inquire(ctx context.Context, silent int, id uint32, onLost func()) {
-	for other := range c.servers {
+// continues without that server. id is the silent server's id in the cluster.
+func (c *Client) inquire(ctx context.Context, silent *server, id uint32, onLost func()) {
+	for _, other := range c.servers() {
 		if other == silent {
 			continue
 		}
 		go func() {
-			if c.reportsLoss(ctx, &c.ordinary.links[other], id) {
+			if c.reportsLoss(ctx, other.ordinary, id) {
 				onLost()
 			}
 		}()

@@ -44,7 +44,7 @@ func (c *Client) keep(what string, since, ttl time.Duration, renew renewal, give
 	k := &kept{what: what, client: c, giveBack: giveBack, since: since, ttl: ttl}
 	k.ctx, k.end = context.WithCancelCause(context.Background())
 	// On a slow network, connecting could use up the time of the first renewal.
-	c.startConnecting(&c.renewals.links[c.preferred.Load()])
+	c.startConnecting(c.preferred.Load().renewals)
 	go k.renew(renew)
 	// Apart from the renewals, so that the loss is told in time whatever they wait for.
 	go func() {

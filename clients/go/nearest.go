@@ -20,8 +20,6 @@ const (
 type nearestServer struct {
 	// chosen is closed when the first survey has found a healthy server, or has ended.
 	chosen chan struct{}
-	// samples holds the recent response times of each server. Only the running survey uses it.
-	samples map[int][]time.Duration
 
 	mu           sync.Mutex
 	isSurveying  bool
@@ -30,7 +28,7 @@ type nearestServer struct {
 }
 
 type measurement struct {
-	server    int
+	server    *server
 	elapsed   time.Duration
 	isHealthy bool
 }
@@ -65,20 +63,21 @@ func (c *Client) survey() {
 	n := &c.nearest
 	began := time.Now()
 	results := make(chan measurement)
-	for server := range c.servers {
+	servers := c.servers()
+	for _, server := range servers {
 		go func() { results <- c.measure(server) }()
 	}
-	distances := map[int]time.Duration{}
-	for range c.servers {
+	distances := map[*server]time.Duration{}
+	for range servers {
 		result := <-results
 		if !result.isHealthy {
 			continue
 		}
-		samples := append(n.samples[result.server], result.elapsed)
-		n.samples[result.server] = samples[max(0, len(samples)-distanceSamples):]
-		distances[result.server] = slices.Min(n.samples[result.server])
+		samples := append(result.server.samples, result.elapsed)
+		result.server.samples = samples[max(0, len(samples)-distanceSamples):]
+		distances[result.server] = slices.Min(result.server.samples)
 		if !isClosed(n.chosen) {
-			c.preferred.Store(int32(result.server))
+			c.preferred.Store(result.server)
 			close(n.chosen)
 		}
 	}
@@ -90,15 +89,15 @@ func (c *Client) survey() {
 	n.isSurveying = false
 	n.surveyedAt = time.Now()
 	if n.failedOverAt.Before(began) {
-		c.preferred.Store(int32(nearestOf(distances, int(c.preferred.Load()))))
+		c.preferred.Store(nearestOf(distances, c.preferred.Load()))
 	}
 }
 
-func (c *Client) measure(server int) measurement {
+func (c *Client) measure(server *server) measurement {
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(c.connected, surveyTimeout)
 	defer cancel()
-	conn, err := c.connect(ctx, &c.ordinary.links[server], nil)
+	conn, err := c.connect(ctx, server.ordinary, nil)
 	if err != nil {
 		return measurement{server: server}
 	}
@@ -108,7 +107,7 @@ func (c *Client) measure(server int) measurement {
 }
 
 // nearestOf chooses among the healthy servers. It keeps the current server unless another is clearly nearer.
-func nearestOf(distances map[int]time.Duration, current int) int {
+func nearestOf(distances map[*server]time.Duration, current *server) *server {
 	nearest := current
 	limit := 2 * surveyTimeout
 	if distance, isHealthy := distances[current]; isHealthy {

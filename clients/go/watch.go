@@ -170,7 +170,7 @@ func (w *watch) ask(ctx context.Context, wait time.Duration) (*wire.KvWatchOk, e
 		return nil, err
 	}
 	defer end()
-	options := callOptions{wait: wait, withoutLocks: w.withoutLocks}
+	options := callOptions{wait: wait, withoutLocks: w.withoutLocks, onFailure: w.client.outages.warnIfProlonged()}
 	if wait > 0 {
 		options.traffic = watchTraffic
 	}
