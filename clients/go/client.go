@@ -71,6 +71,7 @@ type Client struct {
 	outages   outages
 	locks     *ownLocks
 	writes    pendingWrites
+	updates   updateQueues
 
 	mu       sync.Mutex
 	sessions []session
@@ -108,6 +109,7 @@ func New(config Config) (*Client, error) {
 		discovery: newWakeup(),
 		outages:   outages{report: config.OnOutage},
 		locks:     newOwnLocks(),
+		updates:   updateQueues{byKey: map[string]*updateQueue{}},
 		owned:     map[*kept]struct{}{},
 	}
 	var servers []*server
@@ -124,17 +126,10 @@ func New(config Config) (*Client, error) {
 
 // Get reads a key. It returns ErrNotFound if the key does not exist.
 func (c *Client) Get(ctx context.Context, key string, options ...ReadOption) (Pair, error) {
-	if err := checkPair(key, nil); err != nil {
+	args, err := getArgs(key, options)
+	if err != nil {
 		return Pair{}, err
 	}
-	var read wire.KvListArgs
-	for _, option := range options {
-		option(&read)
-	}
-	if omitsLocks(read) {
-		return Pair{}, fmt.Errorf("%w: WithoutLocks does not apply to a single key", ErrInvalid)
-	}
-	args := wire.KvGetArgs{Key: []byte(key), Revision: read.Revision, Consistency: read.Consistency}
 	res, err := call(ctx, c, wire.KvV1Client.Get, args, callOptions{})
 	if err != nil {
 		return Pair{}, err
@@ -142,7 +137,21 @@ func (c *Client) Get(ctx context.Context, key string, options ...ReadOption) (Pa
 	return *res.Result.Pair, nil
 }
 
-// PutOption is an IfRevision, IfExists, a TTL, or the *Lease or LeaseID of a lease that the key is attached to.
+func getArgs(key string, options []ReadOption) (wire.KvGetArgs, error) {
+	if err := checkPair(key, nil); err != nil {
+		return wire.KvGetArgs{}, err
+	}
+	var read wire.KvListArgs
+	for _, option := range options {
+		option(&read)
+	}
+	if omitsLocks(read) {
+		return wire.KvGetArgs{}, fmt.Errorf("%w: WithoutLocks does not apply to a single key", ErrInvalid)
+	}
+	return wire.KvGetArgs{Key: []byte(key), Revision: read.Revision, Consistency: read.Consistency}, nil
+}
+
+// PutOption is an IfRevision, IfExists, KeepExpiry, a TTL, or the *Lease or LeaseID to attach the key to.
 type PutOption interface{ applyTo(*putOptions) }
 
 // IfRevision makes a write a compare-and-swap. The write fails with a ConflictError unless the key's ModRevision
@@ -157,20 +166,28 @@ var IfExists PutOption = ifExists{}
 
 type ifExists struct{}
 
+// KeepExpiry makes a put keep the key's lease. Use it with IfExists: otherwise, a key that has just expired is created
+// again and never expires.
+var KeepExpiry PutOption = keepExpiry{}
+
+type keepExpiry struct{}
+
 // No key ever has this revision.
 const impossibleRevision IfRevision = 1<<53 - 1
 
 type putOptions struct {
-	ifExists  bool
-	condition wire.KvCondition
-	lease     *LeaseID
-	ttl       *TTL
+	ifExists    bool
+	keepsExpiry bool
+	condition   wire.KvCondition
+	lease       *LeaseID
+	ttl         *TTL
 }
 
 func (r IfRevision) applyTo(o *putOptions) {
 	o.condition = wire.KvCondition{When: wire.KV_IF_REVISION, ModRevision: uint64(r)}
 }
 func (ifExists) applyTo(o *putOptions)   { o.ifExists = true }
+func (keepExpiry) applyTo(o *putOptions) { o.keepsExpiry = true }
 func (t TTL) applyTo(o *putOptions)      { o.ttl = &t }
 func (id LeaseID) applyTo(o *putOptions) { o.lease = &id }
 
@@ -193,7 +210,7 @@ func (c *Client) Put(ctx context.Context, key string, value []byte, options ...P
 	if o.ifExists && o.condition.When == wire.KV_IF_REVISION {
 		return 0, fmt.Errorf("%w: IfExists cannot be combined with IfRevision", ErrInvalid)
 	}
-	if o.lease != nil || o.ttl != nil || o.ifExists {
+	if o.lease != nil || o.ttl != nil || o.ifExists || o.keepsExpiry {
 		return c.putLeased(ctx, key, value, o)
 	}
 	args := wire.KvPutArgs{Key: []byte(key), Value: value, Condition: o.condition}
@@ -209,6 +226,12 @@ func (c *Client) Put(ctx context.Context, key string, value []byte, options ...P
 // putLeased is a transaction, since KV_PUT takes no lease.
 func (c *Client) putLeased(ctx context.Context, key string, value []byte, o putOptions) (uint64, error) {
 	put := Op{Kind: wire.KV_OP_PUT, Key: []byte(key), Value: value}
+	if o.keepsExpiry {
+		if o.lease != nil || o.ttl != nil {
+			return 0, fmt.Errorf("%w: KeepExpiry cannot be combined with a lease or a TTL", ErrInvalid)
+		}
+		put.Kind = wire.KV_OP_PUT_KEEP_LEASE
+	}
 	if o.lease != nil {
 		if o.ttl != nil {
 			return 0, fmt.Errorf("%w: a lease and a TTL cannot be combined", ErrInvalid)
@@ -224,28 +247,12 @@ func (c *Client) putLeased(ctx context.Context, key string, value []byte, o putO
 	}
 	defer end()
 	if o.ttl != nil {
-		return c.putExpiring(ctx, put, o)
+		return writeExpiring(ctx, c, time.Duration(*o.ttl), func(lease LeaseID) (uint64, error) {
+			put.Lease = lease
+			return c.putInTxn(ctx, put, o)
+		})
 	}
 	return c.putInTxn(ctx, put, o)
-}
-
-// putExpiring gives the key its own lease. It starts again if that lease expires before the put arrives.
-func (c *Client) putExpiring(ctx context.Context, put Op, o putOptions) (revision uint64, err error) {
-	for {
-		if put.Lease, err = c.grant(ctx, time.Duration(*o.ttl), true); err != nil {
-			return 0, err
-		}
-		revision, err = c.putInTxn(ctx, put, o)
-		// If the put may have been applied, revoking the lease would delete the key early.
-		if err == nil || errors.Is(err, ErrUncertain) {
-			return revision, err
-		}
-		if !errors.Is(err, ErrLost) {
-			// If this fails, the empty lease expires.
-			_ = c.RevokeLease(ctx, put.Lease)
-			return 0, err
-		}
-	}
 }
 
 func (c *Client) putInTxn(ctx context.Context, put Op, o putOptions) (uint64, error) {

@@ -133,6 +133,8 @@ func (d *delivery) refreshServers() {
 // errorOf returns the error for the final response of a call, or nil if the call succeeded.
 func (d *delivery) errorOf(a answer) error {
 	switch {
+	case d.isUncertain && a.status == wire.KV_COMPACTED:
+		return fmt.Errorf("%w: the write may or may not have been applied (a retry failed: %w)", ErrUncertain, a.err())
 	case !d.withoutLocks || a.status != wire.KV_INVALID:
 		return a.err()
 	case d.isUncertain:

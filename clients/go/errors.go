@@ -28,12 +28,13 @@ const (
 	ErrClosed         Code = "CLOSED"
 	ErrLost           Code = "GONE" // a lock or a lease may have expired
 	ErrInvalid        Code = "INVALID"
-	ErrOutOfLimits    Code = "OUT_OF_LIMITS" // a key is empty, or a key or value is too long; also matches ErrInvalid
+	ErrOutOfLimits    Code = "OUT_OF_LIMITS" // a key is empty, or a key, value or cache is too large; also matches ErrInvalid
 	ErrTooLarge       Code = "TOO_LARGE"
 	ErrNoSpace        Code = "NO_SPACE"
 	ErrCompacted      Code = "COMPACTED"
 	ErrFutureRevision Code = "FUTURE_REVISION"
 	ErrOtherCluster   Code = "OTHER_CLUSTER" // the cluster id changed, as after a restore; create a new client
+	ErrUndecodable    Code = "UNDECODABLE"   // the codec of a namespace rejects a stored value
 )
 
 var (

@@ -29,8 +29,8 @@ type kept struct {
 	deletions atomic.Int32
 	// isGone is true once a server has reported the lease or the entry as missing.
 	isGone atomic.Bool
-	// workDone is closed when WithLock returns. It is nil for other locks and for leases.
-	workDone <-chan struct{}
+	// section is nil for a lease.
+	section *criticalSection
 
 	mu sync.Mutex
 	// Nobody else can have it for ttl after since, which was taken before the call was sent.
@@ -164,16 +164,19 @@ func (k *kept) release(ctx context.Context, cause *lostError) error {
 }
 
 // shutDown releases the lock or lease. If WithLock is using it, shutDown cancels the work instead, and waits until
-// WithLock has released the lock or the lock expires.
+// WithLock has released the lock or the lock expires. For a lock of Lead, it only waits.
 func (k *kept) shutDown(ctx context.Context) error {
 	cause := &lostError{what: k.what, why: "the client was shut down"}
-	if k.workDone == nil {
+	if k.section == nil || k.section.done == nil {
 		return k.release(ctx, cause)
 	}
-	expired := time.After(k.left())
-	k.end(cause)
+	var expired <-chan time.Time
+	if !k.section.isLeader {
+		expired = time.After(k.left())
+		k.end(cause)
+	}
 	select {
-	case <-k.workDone:
+	case <-k.section.done:
 	case <-expired:
 	case <-k.client.open.Done():
 		if !k.isReleased.Load() {

@@ -47,7 +47,8 @@ func newLifecycle() *lifecycle {
 
 // Close cancels all calls and watches. It waits for lock waiters to leave their queues and for releases in progress,
 // which takes a few seconds if no server responds. Held locks and leases are reported as lost and expire after their
-// TTL, because the code that they protect may still be running. Use Shutdown to release them.
+// TTL, because the code that they protect may still be running. Use Shutdown to release them. Both methods end the
+// client's caches and registrations.
 func (c *Client) Close() error {
 	c.admission.Lock()
 	c.cancelAll()
@@ -62,7 +63,8 @@ func (c *Client) Close() error {
 // in flight. It then releases the client's locks, and revokes the leases that Lease created. Stop any work that relies
 // on them first. If ctx ends before that is complete, Shutdown continues like Close and returns an error.
 //
-// A function that runs under WithLock has its context canceled, and its lock is released only after it has returned.
+// A function that runs under WithLock or Lead has its context canceled, and its lock is released only after it has
+// returned.
 func (c *Client) Shutdown(ctx context.Context) error {
 	defer c.Close()
 	stop := context.AfterFunc(ctx, func() { c.Close() })
@@ -156,7 +158,7 @@ func (l *lifecycle) admitUntil(ctx, gate context.Context, group *sync.WaitGroup)
 	}, nil
 }
 
-// beginWait admits a watch request or a lock wait. Shutdown cancels it.
+// beginWait admits a watch request, a lock wait or a registration. Shutdown cancels it.
 func (c *Client) beginWait(ctx context.Context) (_ context.Context, end func(), _ error) {
 	return c.admitUntil(ctx, c.accepting, &c.operations)
 }

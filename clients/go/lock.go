@@ -8,12 +8,14 @@ import (
 	"iter"
 	"regexp"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	wire "sundial.example/kv/gen/kv"
 )
+
+// defaultTTL applies to locks and registrations.
+const defaultTTL = 10 * time.Second
 
 // LockOptions configures Client.Lock.
 type LockOptions struct {
@@ -42,10 +44,12 @@ func (c *Client) Lock(ctx context.Context, name string, options LockOptions) (*L
 	return c.acquire(ctx, name, options, &criticalSection{})
 }
 
-// criticalSection is the state that WithLock shares with its lock.
+// criticalSection is the state that WithLock or Lead shares with its lock.
 type criticalSection struct {
-	// done is closed when WithLock returns. It is nil for a lock from Client.Lock.
+	// done is closed after the work and the release. It is nil for a lock from Client.Lock.
 	done chan struct{}
+	// isLeader means that the lock is still renewed during Shutdown, because Lead cancels the work itself.
+	isLeader bool
 	// wasDeleted is true if the release found that somebody else had deleted the queue entry.
 	wasDeleted atomic.Bool
 }
@@ -61,7 +65,7 @@ func (c *Client) acquire(ctx context.Context, name string, options LockOptions, 
 	defer end()
 	finish := c.locks.beginAcquiring(ctx, name)
 	defer finish()
-	ttl := cmp.Or(options.TTL, 10*time.Second)
+	ttl := cmp.Or(options.TTL, defaultTTL)
 	// The request may still be retried after this function has returned.
 	value := slices.Clone(options.Value)
 	args := wire.KvLockArgs{Name: []byte(name), Value: value, TtlMs: milliseconds(ttl), OnlyIfFree: options.NoWait}
@@ -120,9 +124,26 @@ func (c *Client) WithLock(
 	if err != nil {
 		return err
 	}
-	// A failed release does not undo the work, and the lock then expires.
-	release := sync.OnceFunc(func() { _ = lock.Release(ctx) })
-	defer release()
+	err = runAndRelease(ctx, lock, work)
+	if lost := lock.loss(); lost != nil && !errors.Is(err, lost) {
+		return errors.Join(err, lost)
+	}
+	if section.wasDeleted.Load() && !errors.Is(err, ErrLost) {
+		return errors.Join(err, &lostError{what: lock.what, why: "it was deleted or revoked"})
+	}
+	return err
+}
+
+// loss returns why the lock was lost, or nil if it is held or the application has released it.
+func (l *Lock) loss() error {
+	if lost, isLost := l.endCause().(*lostError); isLost && !lost.isDeliberate {
+		return lost
+	}
+	return nil
+}
+
+// runAndRelease runs work with a context that also ends when the lock is lost.
+func runAndRelease(ctx context.Context, lock *Lock, work func(context.Context, *Lock) error) error {
 	guarded, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	check := func() {
@@ -132,15 +153,9 @@ func (c *Client) WithLock(
 	}
 	stop := context.AfterFunc(lock.ctx, check)
 	defer stop()
-	err = work(&heldContext{guarded, check}, lock)
-	release()
-	if lost, isLost := lock.endCause().(*lostError); isLost && !lost.isDeliberate && !errors.Is(err, lost) {
-		return errors.Join(err, lost)
-	}
-	if section.wasDeleted.Load() && !errors.Is(err, ErrLost) {
-		return errors.Join(err, &lostError{what: lock.what, why: "it was deleted or revoked"})
-	}
-	return err
+	// A failed release does not undo the work, and the lock then expires.
+	defer lock.Release(ctx)
+	return work(&heldContext{guarded, check}, lock)
 }
 
 // abandon deletes the queue entry of a waiter that has given up. It keeps trying until the entry would expire anyway.
@@ -189,7 +204,7 @@ func (c *Client) hold(name string, ok *wire.KvLockOk, since time.Duration, secti
 	}
 	what := fmt.Sprintf("the lock at %q", ok.Place)
 	held = c.keep(what, since, duration(ok.ValidMs), renew, leave)
-	held.workDone = section.done
+	held.section = section
 	c.releaseOnShutdown(held)
 	c.locks.add(string(ok.Place), heldLock{held, lockQueue{name, ok.Ticket}})
 	return &Lock{held, string(ok.Place), ok.Ticket}

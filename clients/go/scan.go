@@ -11,6 +11,10 @@ import (
 // Span is a key range: the keys with Start <= key < End in byte order. An empty bound means no limit on that side.
 type Span struct{ Start, End string }
 
+func (s Span) bounds() (start, end []byte) { return []byte(s.Start), []byte(s.End) }
+
+func (s Span) contains(key string) bool { return key >= s.Start && (s.End == "" || key < s.End) }
+
 // Prefix returns the range of all keys with this prefix.
 func Prefix(prefix string) Span {
 	end := []byte(prefix)

@@ -88,7 +88,7 @@ func (c *Client) sendTxn(ctx context.Context, branches []Branch) (Done, error) {
 	}
 	done := *res.Result.Ok
 	if ops := branches[done.Branch].Ops; len(done.Results) < len(ops) {
-		if slices.ContainsFunc(ops, func(op Op) bool { return op.Kind != wire.KV_OP_PUT }) {
+		if slices.ContainsFunc(ops, func(op Op) bool { return op.Kind != wire.KV_OP_PUT && op.Kind != wire.KV_OP_PUT_KEEP_LEASE }) {
 			return Done{}, fmt.Errorf("%w: the transaction was applied at revision %d, but its results are lost", ErrUncertain, done.Revision)
 		}
 		done.Results = make([]wire.KvOpResult, len(ops))
@@ -98,7 +98,7 @@ func (c *Client) sendTxn(ctx context.Context, branches []Branch) (Done, error) {
 
 // Add atomically adds number to the key's value, a decimal integer, and returns the new value. A missing key counts
 // as 0.
-// The key keeps its lease, but a key that has expired is created again without one: see AddIfExists.
+// The key keeps its lease, but a key that has expired is created again without one: see AddIfExists and AddExpiring.
 func (c *Client) Add(ctx context.Context, key string, number int64) (int64, error) {
 	return sumOf(c.Txn(ctx, Do(Add(key, number))))
 }
@@ -177,6 +177,11 @@ func Put(key string, value []byte) Op {
 	return Op{Kind: wire.KV_OP_PUT, Key: []byte(key), Value: slices.Clone(value)}
 }
 
+// PutKeepingExpiry is like Put, but keeps the key's lease. A missing key is created without a lease.
+func PutKeepingExpiry(key string, value []byte) Op {
+	return Op{Kind: wire.KV_OP_PUT_KEEP_LEASE, Key: []byte(key), Value: slices.Clone(value)}
+}
+
 // PutNumbered creates a key that consists of the prefix and an increasing number in 16 hex digits. The result's
 // Number is that number.
 func PutNumbered(prefix string, value []byte) Op {
@@ -214,7 +219,7 @@ func DeleteSpanWithoutLocks(span Span, limit int64) Op {
 }
 
 func check(field wire.KvField, relation wire.KvRelation, span Span, number int64, value []byte) Check {
-	key, end := []byte(span.Start), []byte(span.End)
+	key, end := span.bounds()
 	return Check{Field: field, Relation: relation, Key: key, End: end, Number: number, Value: slices.Clone(value)}
 }
 

@@ -101,17 +101,29 @@ type watch struct {
 	withoutLocks  bool
 	yield         func(Batch) bool
 	cluster, next uint64
+	// storeRevision is the revision of the whole store in the latest response.
+	storeRevision uint64
+	// onFailure, if set, is called after each failed attempt.
+	onFailure func()
 	// Where an earlier watch has stopped.
 	revision uint64
 	part     string
 	count    int
 }
 
+func checkWatchedSpan(span Span) error {
+	if span.End != "" && span.Start >= span.End {
+		return fmt.Errorf("%w: the end of the span must come after its start", ErrInvalid)
+	}
+	return nil
+}
+
 func (w *watch) begin(o WatchOptions) error {
+	if err := checkWatchedSpan(w.span); err != nil {
+		return err
+	}
 	match := positionText.FindStringSubmatch(strings.TrimSpace(o.After))
 	switch {
-	case w.span.End != "" && w.span.Start >= w.span.End:
-		return fmt.Errorf("%w: the end of the span must come after its start", ErrInvalid)
 	case o.From != 0 && (o.After != "" || o.WithState):
 		return fmt.Errorf("%w: From cannot be combined with After or WithState", ErrInvalid)
 	case match != nil:
@@ -170,7 +182,14 @@ func (w *watch) ask(ctx context.Context, wait time.Duration) (*wire.KvWatchOk, e
 		return nil, err
 	}
 	defer end()
-	options := callOptions{wait: wait, withoutLocks: w.withoutLocks, onFailure: w.client.outages.warnIfProlonged()}
+	options := callOptions{wait: wait, withoutLocks: w.withoutLocks}
+	warn := w.client.outages.warnIfProlonged()
+	options.onFailure = func(err error) {
+		warn(err)
+		if w.onFailure != nil {
+			w.onFailure()
+		}
+	}
 	if wait > 0 {
 		options.traffic = watchTraffic
 	}
@@ -178,6 +197,7 @@ func (w *watch) ask(ctx context.Context, wait time.Duration) (*wire.KvWatchOk, e
 		return call(ctx, w.client, wire.KvV1Client.Watch, args, options)
 	})
 	w.cluster = res.Header.Cluster
+	w.storeRevision = res.Header.Revision
 	return res.Result.Ok, err
 }
 

@@ -14,6 +14,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"sundial.example/kv"
@@ -22,17 +23,28 @@ import (
 var (
 	config     kv.Config
 	client     *kv.Client
-	nextBatch  func() (kv.Batch, error, bool)
+	nextBatch  func() (kv.ItemBatch[[]byte], error, bool)
 	nextHolder func() (*kv.Pair, error, bool)
 	lease      *kv.Lease
 	lock       *kv.Lock
 
 	withoutLocks bool
+	prefixes     []string
+
+	cache        *kv.Cache[[]byte]
+	nextChanges  func() (kv.ItemBatch[[]byte], error, bool)
+	registration *kv.Registration
+	losses       atomic.Int32
+	outages      atomic.Value
+	// runs counts the starts of the callback of the latest lead or steps command.
+	runs     atomic.Int32
+	isPaused atomic.Bool
+	resumed  = make(chan struct{})
 
 	cancelWatch func()
 	// These belong to the command that runs in the background.
 	cancelBackground func()
-	backgroundAnswer = make(chan string, 1)
+	backgroundAnswer chan string
 )
 
 func number(text string) int {
@@ -67,7 +79,39 @@ func joined[T any](items iter.Seq2[T, error], text func(T) string) (any, error) 
 	return strings.Join(texts, " "), nil
 }
 
-func race(ctx context.Context, key string, count int) int {
+// scope returns the namespace that the namespace commands have entered. At first, it is the whole store.
+func scope() *kv.Namespace[[]byte] {
+	namespace := client.Namespace("")
+	for _, prefix := range prefixes {
+		namespace = namespace.Namespace(prefix)
+	}
+	return namespace
+}
+
+// valueOf returns an empty string for a deletion.
+func valueOf(item kv.Item[[]byte]) string {
+	value, _ := item.Value()
+	return string(value)
+}
+
+func itemText(item kv.Item[[]byte]) string { return item.Key + "=" + valueOf(item) }
+
+func textsOf[T any](items []T, text func(T) string) (texts []string) {
+	for _, item := range items {
+		texts = append(texts, text(item))
+	}
+	return texts
+}
+
+func orDash(value []byte, err error) (string, error) {
+	if errors.Is(err, kv.ErrNotFound) {
+		return "-", nil
+	}
+	return string(value), err
+}
+
+// race runs concurrent increments, and counts their distinct results.
+func race(count int, increment func() (int64, error)) int {
 	var group sync.WaitGroup
 	var mu sync.Mutex
 	sums := map[int64]bool{}
@@ -75,7 +119,7 @@ func race(ctx context.Context, key string, count int) int {
 		group.Add(1)
 		go func() {
 			defer group.Done()
-			sum, err := client.Add(ctx, key, 1)
+			sum, err := increment()
 			if err != nil {
 				log.Fatal(err)
 			}
@@ -165,15 +209,15 @@ func resign(ctx context.Context, name, how string) (isHeld bool, err error) {
 func do(ctx context.Context, command, key string, w []string) (_ any, err error) {
 	switch command {
 	case "put":
-		return client.Put(ctx, key, []byte(w[0]), ifRevision(w[1])...)
+		return scope().Put(ctx, key, []byte(w[0]), ifRevision(w[1])...)
 	case "expiring":
 		return client.Put(ctx, key, nil, ifRevision(w[1], kv.TTL(ms(w[0])))...)
 	case "get":
-		pair, err := client.Get(ctx, key, kv.AtRevision(uint64(number(w[0]))))
+		item, err := scope().Get(ctx, key, kv.AtRevision(uint64(number(w[0]))))
 		if errors.Is(err, kv.ErrNotFound) {
 			return "-", nil
 		}
-		return string(pair.Value), err
+		return valueOf(item), err
 	case "delete":
 		if w[0] == "" {
 			return client.Delete(ctx, key)
@@ -186,19 +230,17 @@ func do(ctx context.Context, command, key string, w []string) (_ any, err error)
 	case "add":
 		return client.Add(ctx, key, 1)
 	case "race":
-		return race(ctx, key, number(w[0])), nil
+		return race(number(w[0]), func() (int64, error) { return client.Add(ctx, key, 1) }), nil
 	case "scan":
 		options := reading(kv.Limit(uint32(number(w[0]))))
 		if w[1] != "" {
 			options = append(options, kv.Reverse())
 		}
-		return joined(client.Scan(ctx, kv.Prefix(key), options...), func(pair kv.Pair) string {
-			return fmt.Sprintf("%s=%s", pair.Key, pair.Value)
-		})
+		return joined(scope().Scan(ctx, kv.Prefix(key), options...), itemText)
 	case "levels":
 		return joined(client.Keys(ctx, kv.Prefix(key), reading(kv.Levels('/'))...), func(key []byte) string { return string(key) })
 	case "count":
-		return client.Count(ctx, kv.Prefix(key), reading()...)
+		return scope().Count(ctx, kv.Prefix(key), reading()...)
 	case "without-locks":
 		withoutLocks = true
 	case "lock-entries":
@@ -209,26 +251,26 @@ func do(ctx context.Context, command, key string, w []string) (_ any, err error)
 		return resign(ctx, key, w[0])
 	case "clear":
 		if withoutLocks {
-			return client.DeleteSpanWithoutLocks(ctx, kv.Prefix(key))
+			return scope().DeleteSpanWithoutLocks(ctx, kv.Prefix(key))
 		}
-		return client.DeleteSpan(ctx, kv.Prefix(key))
+		return scope().DeleteSpan(ctx, kv.Prefix(key))
 	case "reserve":
-		done, err := client.Txn(ctx, kv.If(kv.Missing(key)).Then(kv.Put(key, []byte(w[0]))), kv.Do(kv.Get(key)))
+		done, err := scope().Txn(ctx, kv.If(kv.Missing(key)).Then(kv.Put(key, []byte(w[0]))), kv.Do(kv.Get(key)))
 		if done.Branch == 0 {
 			return "reserved", err
 		}
 		return string(done.Results[0].Pairs[0].Value), err
 	case "watch":
 		ctx, cancelWatch = context.WithCancel(ctx)
-		nextBatch, _ = iter.Pull2(client.WatchBatches(ctx, kv.Prefix(key), kv.WatchOptions{WithState: true, After: w[0], WithoutLocks: withoutLocks}))
+		nextBatch, _ = iter.Pull2(scope().WatchBatches(ctx, kv.Prefix(key), kv.WatchOptions{WithState: true, After: w[0], WithoutLocks: withoutLocks}))
 	case "next":
-		batch := kv.Batch{Kind: kv.KindProgress}
+		batch := kv.ItemBatch[[]byte]{Kind: kv.KindProgress}
 		for batch.Kind == kv.KindProgress {
 			batch, err, _ = nextBatch()
 		}
 		text := fmt.Sprintf("%s@%s", batch.Kind, batch.Position)
 		for _, change := range batch.Changes {
-			text += fmt.Sprintf(" %s,%s,%s@%s", change.Kind, change.Key, change.Value, change.Position)
+			text += fmt.Sprintf(" %s,%s,%s@%s", change.Kind, change.Key, valueOf(change.Item), change.Position)
 		}
 		return text, err
 	case "lease":
@@ -238,7 +280,7 @@ func do(ctx context.Context, command, key string, w []string) (_ any, err error)
 	case "end":
 		err = lease.Release(ctx)
 	case "lock":
-		acquired, err := client.Lock(ctx, key, kv.LockOptions{TTL: ms(w[0]), Value: []byte(w[1]), NoWait: w[2] != ""})
+		acquired, err := scope().Lock(ctx, key, kv.LockOptions{TTL: ms(w[0]), Value: []byte(w[1]), NoWait: w[2] != ""})
 		if err != nil {
 			return nil, err
 		}
@@ -249,7 +291,7 @@ func do(ctx context.Context, command, key string, w []string) (_ any, err error)
 	case "lost":
 		<-lock.Context().Done()
 	case "fenced":
-		done, err := client.Txn(ctx, kv.If(kv.Exists(lock.Place)).Then(kv.Put(key, nil)))
+		done, err := scope().Txn(ctx, kv.If(kv.Exists(lock.Place)).Then(kv.Put(key, nil)))
 		return done.Revision, err
 	case "release":
 		err = lock.Release(ctx)
@@ -272,6 +314,21 @@ func do(ctx context.Context, command, key string, w []string) (_ any, err error)
 		client.Close()
 		config.PreferNearest = true
 		client, err = kv.New(config)
+	case "discover":
+		client.Close()
+		config.DiscoverMembers = true
+		client, err = kv.New(config)
+	case "report-outages":
+		client.Close()
+		outages.Store("")
+		config.OnOutage = recordOutage
+		client, err = kv.New(config)
+	case "outages":
+		return outages.Load(), nil
+	case "put-keeping":
+		return client.Put(ctx, key, []byte(w[0]), kv.KeepExpiry)
+	case "add-expiring":
+		return client.AddExpiring(ctx, key, 1, ms(w[0]))
 	case "within":
 		limited, cancel := context.WithTimeout(ctx, ms(key))
 		defer cancel()
@@ -281,7 +338,9 @@ func do(ctx context.Context, command, key string, w []string) (_ any, err error)
 		if key == "next" {
 			cancelBackground = cancelWatch
 		}
-		go func() { backgroundAnswer <- answerTo(ctx, append([]string{key}, w...)) }()
+		answer := make(chan string, 1)
+		backgroundAnswer = answer
+		go func() { answer <- answerTo(ctx, append([]string{key}, w...)) }()
 	case "cancel":
 		cancelBackground()
 	case "result":
@@ -309,6 +368,159 @@ func do(ctx context.Context, command, key string, w []string) (_ any, err error)
 		return joined(client.History(ctx, key), func(v kv.Version) string { return fmt.Sprintf("%s,%s", v.Kind, v.Value) })
 	case "entries":
 		return joined(client.Entries(ctx, kv.Prefix(key), reading()...), func(e kv.Entry) string { return fmt.Sprintf("%s=%d", e.Key, e.Size) })
+	default:
+		return doRecipe(ctx, command, key, w)
+	}
+	return "-", err
+}
+
+func recordOutage(err error) {
+	word := " up"
+	if err != nil {
+		word = " down"
+	}
+	outages.Store(strings.TrimSpace(outages.Load().(string) + word))
+}
+
+// pause blocks a callback until the resume command.
+func pause() {
+	isPaused.Store(true)
+	<-resumed
+}
+
+// runSteps returns what the last run of an update has read. It relies on Update to report the errors of the Tx.
+func runSteps(ctx context.Context, steps []string) (string, error) {
+	var read []string
+	runs.Store(0)
+	err := client.Update(ctx, func(tx *kv.Tx[[]byte]) error {
+		read = nil
+		runs.Add(1)
+		for _, step := range steps {
+			switch words := strings.Split(step, ","); words[0] {
+			case "get":
+				text, _ := orDash(tx.Get(words[1]))
+				read = append(read, text)
+			case "range":
+				items, _ := tx.Range(kv.Prefix(words[1]))
+				read = append(read, textsOf(items, itemText)...)
+			case "put":
+				tx.Put(words[1], []byte(words[2]))
+			case "delete":
+				tx.Delete(words[1])
+			case "pause":
+				if runs.Load() == 1 {
+					pause()
+				}
+			case "fail":
+				return kv.ErrOutOfLimits
+			}
+		}
+		return nil
+	})
+	return strings.Join(read, " "), err
+}
+
+func increment(ctx context.Context, key string) (sum int64, err error) {
+	err = kv.WithCodec(scope(), kv.JSON[int64]()).Update(ctx, func(tx *kv.Tx[int64]) error {
+		previous, _ := tx.Get(key)
+		sum = previous + 1
+		return tx.Put(key, sum)
+	})
+	return sum, err
+}
+
+func cachedNumbers(ctx context.Context, prefix string) (string, error) {
+	numbers, err := kv.WithCodec(client.Namespace(prefix), kv.JSON[int]()).Cache(ctx, kv.Span{}, kv.CacheOptions{})
+	if err != nil {
+		return "", err
+	}
+	defer numbers.Close()
+	items, err := numbers.Entries()
+	texts := textsOf(items, func(item kv.Item[int]) string {
+		value, err := item.Value()
+		if code := kv.Code(""); errors.As(err, &code) {
+			return fmt.Sprint(item.Key, "=", code)
+		}
+		return fmt.Sprint(item.Key, "=", value)
+	})
+	return strings.Join(texts, " "), err
+}
+
+func getMany(ctx context.Context, keys []string) (string, error) {
+	items, err := scope().GetMany(ctx, keys)
+	texts := textsOf(items, func(item *kv.Item[[]byte]) string {
+		if item == nil {
+			return "-"
+		}
+		return valueOf(*item)
+	})
+	return strings.Join(texts, " "), err
+}
+
+// doRecipe runs the commands for namespaces, caches, registrations, leaders and updates.
+func doRecipe(ctx context.Context, command, key string, w []string) (_ any, err error) {
+	arguments := strings.Fields(key + " " + strings.Join(w, " "))
+	switch command {
+	case "namespace":
+		prefixes = append(prefixes, key)
+	case "get-many":
+		return getMany(ctx, arguments)
+	case "numbers":
+		return cachedNumbers(ctx, key)
+	case "cache":
+		if cache, err = client.Cache(ctx, kv.Prefix(key), kv.CacheOptions{MaxBytes: number(w[0])}); err == nil {
+			nextChanges, _ = iter.Pull2(cache.Changes(context.Background()))
+		}
+	case "cached":
+		return orDash(cache.Get(key))
+	case "cache-entries":
+		items, err := cache.Entries()
+		return strings.Join(textsOf(items, itemText), " "), err
+	case "cache-current":
+		return cache.IsCurrent(), nil
+	case "cache-wait":
+		err = cache.WaitFor(ctx, uint64(number(key)))
+	case "cache-next":
+		batch, err, _ := nextChanges()
+		texts := textsOf(batch.Changes, func(change kv.ItemChange[[]byte]) string { return string(change.Kind) + "," + change.Key })
+		slices.Sort(texts)
+		return strings.Join(texts, " "), err
+	case "register":
+		options := kv.RegisterOptions{TTL: ms(w[1]), OnLoss: func(error) { losses.Add(1) }}
+		registration, err = client.Register(ctx, key, []byte(w[0]), options)
+	case "registered":
+		return registration.IsRegistered(), nil
+	case "losses":
+		return losses.Load(), nil
+	case "deregister":
+		err = registration.Close()
+	case "runs":
+		return runs.Load(), nil
+	case "paused":
+		return isPaused.Load(), nil
+	case "resume":
+		if isPaused.Swap(false) {
+			resumed <- struct{}{}
+		}
+	case "lead":
+		runs.Store(0)
+		err = client.Lead(ctx, key, kv.LeadOptions{TTL: ms(w[0])}, func(ctx context.Context, _ *kv.Lock) error {
+			runs.Add(1)
+			<-ctx.Done()
+			pause()
+			return ctx.Err()
+		})
+	case "lead-add":
+		var sum int64
+		err = client.Lead(ctx, key, kv.LeadOptions{}, func(ctx context.Context, _ *kv.Lock) (err error) {
+			sum, err = client.Add(ctx, w[0], 1)
+			return err
+		})
+		return sum, err
+	case "steps":
+		return runSteps(ctx, arguments)
+	case "contend":
+		return race(number(w[0]), func() (int64, error) { return increment(ctx, key) }), nil
 	default:
 		log.Fatal(command)
 	}

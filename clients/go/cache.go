@@ -1,0 +1,132 @@
+package kv
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"iter"
+	"time"
+)
+
+const (
+	defaultCacheBytes = 64 << 20
+	// firstHurryDelay is how long WaitFor waits before its second poll. The delay then doubles.
+	firstHurryDelay = 5 * time.Millisecond
+)
+
+// CacheOptions configures Client.Cache.
+type CacheOptions struct {
+	// MaxBytes limits the total size of the keys and values. The default is 64 MiB.
+	MaxBytes int
+}
+
+// Cache is a local copy of a key range, which follows the store. It always shows one revision, and keeps serving during
+// an outage. It is safe for concurrent use.
+//
+// A cache ends with ErrOtherCluster, ErrDenied or ErrClosed, or with ErrOutOfLimits beyond its size limit. Get, Entries,
+// Changes and WaitFor then fail with that error.
+type Cache[T any] struct {
+	namespace *Namespace[T]
+	feed      *cacheFeed
+	state     *cacheState
+}
+
+// Cache loads a key range, and keeps it up to date until the cache is closed. The context applies only to the first load.
+func (c *Client) Cache(ctx context.Context, span Span, options CacheOptions) (*Cache[[]byte], error) {
+	return c.Namespace("").Cache(ctx, span, options)
+}
+
+// Cache is like Client.Cache.
+func (n *Namespace[T]) Cache(ctx context.Context, span Span, options CacheOptions) (*Cache[T], error) {
+	if options.MaxBytes < 0 {
+		return nil, fmt.Errorf("%w: MaxBytes must not be negative; got %d", ErrInvalid, options.MaxBytes)
+	}
+	state := newCacheState(cmp.Or(options.MaxBytes, defaultCacheBytes))
+	feed := &cacheFeed{client: n.client, span: n.prefix.span(span), state: state, hurry: newWakeup()}
+	if err := feed.start(ctx); err != nil {
+		return nil, err
+	}
+	return &Cache[T]{n, feed, state}, nil
+}
+
+// Get returns a copy of a key's value, without a request. It returns ErrNotFound if the key is not in the cache.
+func (c *Cache[T]) Get(key string) (value T, _ error) {
+	pair, err := c.state.get(c.namespace.prefix.key(key))
+	if err != nil {
+		return value, err
+	}
+	return c.namespace.valueOf(key, pair)
+}
+
+// Entries returns all items of one revision in key order, without a request.
+func (c *Cache[T]) Entries() ([]Item[T], error) {
+	pairs, err := c.state.all()
+	return mapSlice(sortedPairs(pairs), c.namespace.item), err
+}
+
+// Revision returns the revision that the cache shows. It never decreases.
+func (c *Cache[T]) Revision() uint64 {
+	revision, _ := c.state.position()
+	return revision
+}
+
+// IsCurrent is false from the first failed poll or the start of a reload, until the cache has caught up.
+func (c *Cache[T]) IsCurrent() bool { return c.state.isCurrent() }
+
+// Changes yields the changes of each revision after the cache has applied them. It starts with the call of Changes, not
+// with the iteration. After a reload, or if the consumer falls behind, a batch has the net changes of several revisions.
+func (c *Cache[T]) Changes(ctx context.Context) iter.Seq2[ItemBatch[T], error] {
+	backlog := &changeBacklog{ready: newWakeup()}
+	c.state.subscribe(backlog)
+	stop := context.AfterFunc(ctx, func() { c.state.unsubscribe(backlog) })
+	return func(yield func(ItemBatch[T], error) bool) {
+		stop()
+		// An earlier loop over this iterator has unsubscribed.
+		c.state.subscribe(backlog)
+		defer c.state.unsubscribe(backlog)
+		for {
+			if err := cmp.Or(contextError(ctx), c.state.err()); err != nil {
+				yield(ItemBatch[T]{}, err)
+				return
+			}
+			if batch, ok := backlog.take(); ok {
+				if !yield(c.namespace.batch(batch), nil) {
+					return
+				}
+				continue
+			}
+			select {
+			case <-backlog.ready:
+			case <-ctx.Done():
+			case <-c.state.ctx.Done():
+			}
+		}
+	}
+}
+
+// WaitFor waits until the cache has reached a revision, such as the revision of the caller's own write.
+func (c *Cache[T]) WaitFor(ctx context.Context, revision uint64) error {
+	pollDue := time.After(0)
+	for delay := firstHurryDelay; ; {
+		reached, advanced := c.state.position()
+		if err := c.state.err(); err != nil || reached >= revision {
+			return err
+		}
+		select {
+		case <-pollDue:
+			c.feed.hurry.signal()
+			pollDue = time.After(delay)
+			delay = min(2*delay, pause)
+		case <-advanced:
+		case <-c.state.ctx.Done():
+		case <-ctx.Done():
+			return contextError(ctx)
+		}
+	}
+}
+
+// Close stops following the store.
+func (c *Cache[T]) Close() error {
+	c.state.end(ErrClosed)
+	return nil
+}

@@ -1,0 +1,105 @@
+package kv
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	wire "sundial.example/kv/gen/kv"
+)
+
+// cacheFeed makes the requests that load a cache and keep it up to date.
+type cacheFeed struct {
+	client *Client
+	span   Span
+	state  *cacheState
+	// hurry requests an extra poll, because a long poll does not return for a revision that changed only other keys.
+	hurry wakeup
+}
+
+// start returns after the first load, and then follows the store in the background.
+func (f *cacheFeed) start(ctx context.Context) error {
+	if err := checkWatchedSpan(f.span); err != nil {
+		return err
+	}
+	if err := f.load(ctx, false); err != nil {
+		return err
+	}
+	go func() { f.state.end(f.follow()) }()
+	go f.pollOnRequest()
+	return nil
+}
+
+// follow returns the error that ends the cache.
+func (f *cacheFeed) follow() (err error) {
+	for err == nil {
+		err = f.poll(watchWait)
+		// A gateway returns ErrTooLarge for a revision whose changes do not fit in one response.
+		if errors.Is(err, ErrCompacted) || errors.Is(err, ErrTooLarge) {
+			err = f.reload()
+		}
+	}
+	return err
+}
+
+func (f *cacheFeed) pollOnRequest() {
+	for {
+		select {
+		case <-f.hurry:
+			// If the error persists, follow handles it.
+			_ = f.poll(0)
+		case <-f.state.ctx.Done():
+			return
+		}
+	}
+}
+
+func (f *cacheFeed) poll(wait time.Duration) error {
+	revision, _ := f.state.position()
+	w := watch{client: f.client, span: f.span, next: revision + 1, onFailure: f.state.markStale}
+	answer, err := w.ask(f.state.ctx, wait)
+	if err == nil {
+		f.state.apply(answer, w.storeRevision)
+	}
+	return err
+}
+
+func (f *cacheFeed) reload() error {
+	f.state.markStale()
+	ctx, end, err := f.client.beginWait(f.state.ctx)
+	if err != nil {
+		return err
+	}
+	defer end()
+	return f.load(ctx, true)
+}
+
+// load reads a new copy beside the old copy. It starts again if a compaction interrupts it.
+func (f *cacheFeed) load(ctx context.Context, outlasts bool) error {
+	for {
+		loaded, err := f.readAll(ctx, outlasts)
+		if err == nil {
+			f.state.replace(loaded)
+		}
+		if !isRevisionUnreadable(err) {
+			return err
+		}
+	}
+}
+
+func (f *cacheFeed) readAll(ctx context.Context, outlasts bool) (*cachedPairs, error) {
+	loaded := newCachedPairs()
+	for page, err := range f.client.pages(ctx, listArgs(f.span, wire.KV_LIST_PAIRS, nil), outlasts) {
+		if err != nil {
+			return nil, err
+		}
+		for _, pair := range page.Pairs {
+			loaded.apply(KindPut, pair)
+		}
+		if err = loaded.requireAtMost(f.state.maxBytes); err != nil {
+			return nil, err
+		}
+		loaded.revision = page.Revision
+	}
+	return loaded, nil
+}

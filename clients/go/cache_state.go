@@ -1,0 +1,146 @@
+package kv
+
+import (
+	"context"
+	"maps"
+	"math"
+	"slices"
+	"sync"
+
+	wire "sundial.example/kv/gen/kv"
+)
+
+// cacheState is the state that the feed of a cache shares with its readers. It changes by whole revisions.
+type cacheState struct {
+	// ctx ends with the cache, and has the reason as its cause.
+	ctx      context.Context
+	end      context.CancelCauseFunc
+	maxBytes int
+
+	mu    sync.RWMutex
+	pairs *cachedPairs
+	// target is the revision at which the cache is current. After a failure, it is unreachable until a server responds.
+	target uint64
+	// advanced is closed and replaced when the revision increases.
+	advanced chan struct{}
+	backlogs map[*changeBacklog]struct{}
+}
+
+func newCacheState(maxBytes int) *cacheState {
+	s := &cacheState{
+		maxBytes: maxBytes,
+		pairs:    newCachedPairs(),
+		advanced: make(chan struct{}),
+		backlogs: map[*changeBacklog]struct{}{},
+	}
+	s.ctx, s.end = context.WithCancelCause(context.Background())
+	return s
+}
+
+func (s *cacheState) err() error {
+	// This check takes no lock, unlike context.Cause.
+	if !isClosed(s.ctx.Done()) {
+		return nil
+	}
+	return context.Cause(s.ctx)
+}
+
+func (s *cacheState) get(key string) (*Pair, error) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.pairs.byKey[key], s.err()
+}
+
+func (s *cacheState) all() ([]*Pair, error) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	if err := s.err(); err != nil {
+		return nil, err
+	}
+	return slices.Collect(maps.Values(s.pairs.byKey)), nil
+}
+
+func (s *cacheState) position() (revision uint64, advanced <-chan struct{}) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.pairs.revision, s.advanced
+}
+
+func (s *cacheState) isCurrent() bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.pairs.revision >= s.target && s.err() == nil
+}
+
+func (s *cacheState) markStale() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.target = math.MaxUint64
+}
+
+func (s *cacheState) subscribe(backlog *changeBacklog) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.backlogs[backlog] = struct{}{}
+}
+
+func (s *cacheState) unsubscribe(backlog *changeBacklog) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.backlogs, backlog)
+}
+
+// apply applies the response to a poll. Polls can overlap, so it skips the revisions that the cache already has.
+func (s *cacheState) apply(answer *wire.KvWatchOk, storeRevision uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.target = min(s.target, storeRevision)
+	var changes []cachedChange
+	for index, event := range answer.Events {
+		revision := event.Pair.ModRevision
+		if revision <= s.pairs.revision {
+			continue
+		}
+		changes = append(changes, s.pairs.apply(kindOf(event), event.Pair))
+		if index+1 < len(answer.Events) && answer.Events[index+1].Pair.ModRevision == revision {
+			continue
+		}
+		if err := s.pairs.requireAtMost(s.maxBytes); err != nil {
+			s.end(err)
+			return
+		}
+		s.advance(revision, changes)
+		changes = nil
+	}
+	if answer.Next > s.pairs.revision+1 {
+		s.advance(answer.Next-1, nil)
+	}
+}
+
+// replace switches to a new copy, unless the cache is already further.
+func (s *cacheState) replace(loaded *cachedPairs) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.target = loaded.revision
+	if loaded.revision <= s.pairs.revision {
+		return
+	}
+	var changes []cachedChange
+	if len(s.backlogs) > 0 {
+		changes = loaded.changesSince(s.pairs)
+	}
+	s.pairs = loaded
+	s.advance(loaded.revision, changes)
+}
+
+// advance announces a revision. The caller must hold mu.
+func (s *cacheState) advance(revision uint64, changes []cachedChange) {
+	s.pairs.revision = revision
+	close(s.advanced)
+	s.advanced = make(chan struct{})
+	if len(changes) > 0 {
+		for backlog := range s.backlogs {
+			backlog.add(revision, changes)
+		}
+	}
+}

@@ -1,0 +1,67 @@
+package kv
+
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+// LeadOptions configures Client.Lead.
+type LeadOptions struct {
+	// TTL is how long the lock lasts without a renewal. The default is 10 seconds, and the minimum is 2 seconds.
+	TTL time.Duration
+	// Value describes the leader. Other clients can read it with Holders.
+	Value []byte
+}
+
+// Lead campaigns for a lock, also during outages, and runs work while it holds that lock. The context that work
+// receives ends when the lock is lost, ctx ends, or the client starts to shut down. The lock is released only after
+// work has returned.
+//
+// Lead campaigns again if the lock was lost, or if work failed with ErrUnavailable or ErrUncertain. Otherwise it
+// returns the result of work. It returns nil if it stops because of ctx, Shutdown or Close.
+func (c *Client) Lead(
+	ctx context.Context, name string, options LeadOptions, work func(context.Context, *Lock) error,
+) error {
+	if c.accepting.Err() != nil {
+		return ErrClosed
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	stop := context.AfterFunc(c.accepting, func() { cancel(errClientClosed) })
+	defer stop()
+	for ctx.Err() == nil {
+		wasLost, err := c.serveTerm(ctx, name, LockOptions{TTL: options.TTL, Value: options.Value}, work)
+		if !wasLost && !isOutage(err) && !c.isStoppedBy(ctx, err) {
+			return err
+		}
+		sleep(ctx, pause)
+	}
+	return nil
+}
+
+// serveTerm acquires the lock, runs work, and releases the lock.
+func (c *Client) serveTerm(
+	ctx context.Context, name string, options LockOptions, work func(context.Context, *Lock) error,
+) (wasLost bool, _ error) {
+	section := &criticalSection{done: make(chan struct{}), isLeader: true}
+	defer close(section.done)
+	lock, err := retryWhile(ctx, c, isOutage, func() (*Lock, error) { return c.acquire(ctx, name, options, section) })
+	if err != nil {
+		return false, err
+	}
+	err = runAndRelease(ctx, lock, work)
+	return lock.loss() != nil || section.wasDeleted.Load(), err
+}
+
+// isStoppedBy reports whether err only reflects the end of ctx or of the client.
+func (c *Client) isStoppedBy(ctx context.Context, err error) bool {
+	if errors.Is(err, ErrClosed) {
+		return c.accepting.Err() != nil
+	}
+	// A call can notice the deadline just before the context does.
+	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) <= 0 {
+		<-ctx.Done()
+	}
+	return ctx.Err() != nil && (errors.Is(err, ctx.Err()) || errors.Is(err, context.Cause(ctx)))
+}

@@ -1,0 +1,129 @@
+package kv
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+)
+
+// expiryMargin is how long Register waits for an earlier owner's key beyond the TTL, because leases can expire late.
+const expiryMargin = 3 * time.Second
+
+// RegisterOptions configures Client.Register.
+type RegisterOptions struct {
+	// TTL is how long the key outlives a crash of the program. The default is 10 seconds, and the minimum is 2 seconds.
+	TTL time.Duration
+	// OnLoss is called with ErrLost each time the key is lost. Any other error has ended the registration. By default,
+	// the client logs a warning.
+	OnLoss func(error)
+}
+
+// Registration is a key that exists while the program runs. It is safe for concurrent use.
+type Registration struct {
+	leased *leasedKey
+	ctx    context.Context
+	end    context.CancelCauseFunc
+	// revokeErr is set when revoked is closed.
+	revoked   chan struct{}
+	revokeErr error
+}
+
+// Register creates a key with a lease, and renews that lease through outages of any length. If the key expires, or is
+// deleted or overwritten, the registration puts it again as soon as it is free.
+//
+// If another owner has the key, Register waits for the TTL plus 3 seconds, and then fails with ErrConflict. The context
+// applies only until Register returns.
+func (c *Client) Register(ctx context.Context, key string, value []byte, options RegisterOptions) (*Registration, error) {
+	if err := checkPair(key, value); err != nil {
+		return nil, err
+	}
+	running, finish, err := c.beginWait(context.Background())
+	if err != nil {
+		return nil, err
+	}
+	leased := &leasedKey{client: c, key: key, value: slices.Clone(value), ttl: cmp.Or(options.TTL, defaultTTL)}
+	revision, err := c.registerFirst(ctx, leased)
+	if err != nil {
+		// If this fails, the lease expires.
+		_ = leased.cleanUp(cleanupGrace)
+		finish()
+		return nil, err
+	}
+	if options.OnLoss == nil {
+		options.OnLoss = func(err error) { slog.Warn("a Sundial registration has lost its key", "error", err) }
+	}
+	r := &Registration{leased: leased, revoked: make(chan struct{})}
+	r.ctx, r.end = context.WithCancelCause(running)
+	go func() {
+		defer finish()
+		defer close(r.revoked)
+		r.keep(revision, options.OnLoss)
+		r.revokeErr = leased.cleanUp(max(cleanupGrace, leased.timeLeft()))
+	}()
+	return r, nil
+}
+
+// registerFirst puts the key for the first time. The key of a crashed predecessor gets time to expire.
+func (c *Client) registerFirst(ctx context.Context, leased *leasedKey) (revision uint64, _ error) {
+	ctx, end, err := c.beginWait(ctx)
+	if err != nil {
+		return 0, err
+	}
+	defer end()
+	if revision, err = leased.tryPut(ctx); revision != 0 || err != nil {
+		return revision, err
+	}
+	wait := leased.ttl + expiryMargin
+	taken := fmt.Errorf("%w: the key %q still has another owner after %v; use another key, or delete it", ErrConflict, leased.key, wait)
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	timer := time.AfterFunc(wait, func() { cancel(taken) })
+	defer timer.Stop()
+	if revision, err = leased.putWhenFree(ctx); err != nil && context.Cause(ctx) == taken {
+		return 0, taken
+	}
+	return revision, err
+}
+
+// keep restores the key after each loss, until the registration ends.
+func (r *Registration) keep(revision uint64, onLoss func(error)) {
+	var callbacks callbackQueue
+	var err error
+	for err == nil {
+		if err = r.leased.holdUntilLost(r.ctx, revision); err == nil {
+			const format = "%w: the key %q has expired, or was deleted or overwritten; it will be put again when it is free"
+			callbacks.add(onLoss, fmt.Errorf(format, ErrLost, r.leased.key))
+			revision, err = r.leased.putWhenFree(r.ctx)
+		}
+	}
+	isPermanent := r.ctx.Err() == nil && !errors.Is(err, ErrClosed)
+	r.end(fmt.Errorf("the registration of %q has ended: %w", r.leased.key, err))
+	if isPermanent {
+		callbacks.add(onLoss, r.Err())
+	}
+}
+
+// IsRegistered reports whether the key is known to exist. It is false after a loss, and after a TTL without a renewal.
+func (r *Registration) IsRegistered() bool { return r.ctx.Err() == nil && r.leased.timeLeft() > 0 }
+
+// Done returns a channel that is closed when the registration has ended.
+func (r *Registration) Done() <-chan struct{} { return r.ctx.Done() }
+
+// Err returns nil until the registration has ended, and then ErrClosed or the permanent error that ended it.
+func (r *Registration) Err() error {
+	if cause := context.Cause(r.ctx); cause != errClientClosed {
+		return cause
+	}
+	return ErrClosed
+}
+
+// Close ends the registration and deletes its key. If that fails, the key expires after its TTL.
+func (r *Registration) Close() error {
+	r.end(ErrClosed)
+	<-r.revoked
+	return r.revokeErr
+}

@@ -1,0 +1,133 @@
+package kv
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+)
+
+var errTxEnded = fmt.Errorf("%w: the update's function has returned; finish all work that uses the Tx first", ErrInvalid)
+
+// snapshot is the state of some keys at one revision. A missing key is nil. A snapshot is never modified.
+type snapshot struct {
+	revision uint64
+	pairs    map[string]*Pair
+}
+
+// updateAttempt records the reads and writes of one run of an update's function.
+type updateAttempt struct {
+	ctx    context.Context
+	client *Client
+
+	mu sync.Mutex
+	// base has the revision of all reads. It is nil until the first read selects that revision.
+	base *snapshot
+	// A missing or deleted key is nil.
+	reads, writes map[string]*Pair
+	ranges        []Span
+	// err is the first failure, which all later steps return.
+	err error
+}
+
+func newUpdateAttempt(ctx context.Context, c *Client, base *snapshot) *updateAttempt {
+	return &updateAttempt{ctx: ctx, client: c, base: base, reads: map[string]*Pair{}, writes: map[string]*Pair{}}
+}
+
+// run returns false without an error if the attempt must be repeated at a newer revision.
+func (a *updateAttempt) run(work func(*updateAttempt) error) (isComplete bool, _ error) {
+	err := work(a)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	failure := a.err
+	a.err = errTxEnded
+	if isRevisionUnreadable(failure) {
+		return false, nil
+	}
+	return true, cmp.Or(err, failure)
+}
+
+// step runs one read or write at a time, unless an earlier step has failed.
+func (a *updateAttempt) step(do func() error) error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.err == nil {
+		a.err = do()
+	}
+	return a.err
+}
+
+func (a *updateAttempt) get(key string) (pair *Pair, err error) {
+	if written, ok := a.writes[key]; ok {
+		return written, nil
+	}
+	pair, isKnown := a.reads[key]
+	if !isKnown && a.base != nil {
+		pair, isKnown = a.base.pairs[key]
+	}
+	if !isKnown {
+		err = a.read(func(at ReadOption) (revision uint64, err error) {
+			pair, revision, err = a.client.readPair(a.ctx, key, at)
+			return revision, err
+		})
+	}
+	if err == nil {
+		a.reads[key] = pair
+	}
+	return pair, err
+}
+
+func (a *updateAttempt) getRange(span Span) ([]Pair, error) {
+	pairs := map[string]*Pair{}
+	err := a.read(func(at ReadOption) (revision uint64, _ error) {
+		for page, err := range a.client.Pages(a.ctx, span, at) {
+			if err != nil {
+				return 0, err
+			}
+			for _, pair := range page.Pairs {
+				pairs[string(pair.Key)] = &pair
+			}
+			revision = page.Revision
+		}
+		return revision, nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	a.ranges = append(a.ranges, span)
+	for key, written := range a.writes {
+		if span.contains(key) {
+			pairs[key] = written
+		}
+	}
+	return sortedPairs(slices.Collect(maps.Values(pairs))), nil
+}
+
+// read makes a request at the attempt's revision.
+func (a *updateAttempt) read(request func(ReadOption) (revision uint64, _ error)) error {
+	if a.base == nil {
+		revision, err := request(AtRevision(0))
+		if err == nil {
+			a.base = &snapshot{revision: revision}
+		}
+		return err
+	}
+	// At revision 0 the store is empty. It cannot be read, because 0 in a request means the latest revision.
+	if a.base.revision == 0 {
+		return nil
+	}
+	_, err := request(AtRevision(a.base.revision))
+	return err
+}
+
+func (a *updateAttempt) put(key string, value []byte) error {
+	a.writes[key] = &Pair{Key: []byte(key), Value: slices.Clone(value)}
+	return checkPair(key, value)
+}
+
+func (a *updateAttempt) delete(key string) error {
+	a.writes[key] = nil
+	return checkPair(key, nil)
+}

@@ -1,0 +1,74 @@
+package kv
+
+import (
+	"errors"
+	"maps"
+	"slices"
+
+	wire "sundial.example/kv/gen/kv"
+)
+
+// commit applies the writes, unless something that was read has changed. If possible, it also returns the latest state
+// of the keys that were read, which saves the next attempt a round trip.
+func (a *updateAttempt) commit() (isApplied bool, latest *snapshot, _ error) {
+	keys := slices.Sorted(maps.Keys(a.reads))
+	branches := []Branch{a.guardedWrites()}
+	if len(keys) > 0 && len(keys)+len(a.writes) <= wire.KV_OPS_MAX {
+		branches = append(branches, Do(mapSlice(keys, Get)...))
+	}
+	done, err := a.client.Txn(a.ctx, branches...)
+	if errors.Is(err, ErrTooLarge) && len(branches) > 1 {
+		done, err = a.client.Txn(a.ctx, branches[0])
+	}
+	switch {
+	case errors.Is(err, ErrConflict), errors.Is(err, ErrCompacted) && !errors.Is(err, ErrUncertain):
+		return false, nil, nil
+	case err != nil:
+		return false, nil, err
+	case done.Branch == 0:
+		return true, a.afterWrites(done.Revision), nil
+	}
+	latest = &snapshot{done.Revision, map[string]*Pair{}}
+	for index, key := range keys {
+		latest.pairs[key] = nil
+		if pairs := done.Results[index].Pairs; len(pairs) > 0 {
+			latest.pairs[key] = &pairs[0]
+		}
+	}
+	return false, latest, nil
+}
+
+func (a *updateAttempt) guardedWrites() (branch Branch) {
+	for key, pair := range a.reads {
+		branch.Checks = append(branch.Checks, HasRevision(key, modRevisionOf(pair)))
+	}
+	for _, span := range a.ranges {
+		branch.Checks = append(branch.Checks, UnchangedSince(span, a.base.revision))
+	}
+	for _, key := range slices.Sorted(maps.Keys(a.writes)) {
+		if pair := a.writes[key]; pair != nil {
+			branch.Ops = append(branch.Ops, PutKeepingExpiry(key, pair.Value))
+		} else {
+			branch.Ops = append(branch.Ops, Delete(key))
+		}
+	}
+	return branch
+}
+
+func (a *updateAttempt) afterWrites(revision uint64) *snapshot {
+	pairs := maps.Clone(a.reads)
+	for key, pair := range a.writes {
+		if pair != nil {
+			pair = &Pair{Key: pair.Key, Value: pair.Value, ModRevision: revision}
+		}
+		pairs[key] = pair
+	}
+	return &snapshot{revision, pairs}
+}
+
+func modRevisionOf(pair *Pair) uint64 {
+	if pair == nil {
+		return 0
+	}
+	return pair.ModRevision
+}
