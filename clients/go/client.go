@@ -107,7 +107,7 @@ func New(config Config) (*Client, error) {
 		certs:     directory,
 		nearest:   nearestServer{chosen: make(chan struct{})},
 		discovery: newWakeup(),
-		outages:   outages{report: config.OnOutage},
+		outages:   outages{report: config.OnOutage, warningDelay: outageWarningDelay},
 		locks:     newOwnLocks(),
 		updates:   updateQueues{byKey: map[string]*updateQueue{}},
 		owned:     map[*kept]struct{}{},

@@ -47,7 +47,8 @@ func retryWhile[T any](ctx context.Context, c *Client, isTemporary func(error) b
 // outages reports each outage once, however many operations it affects (rule 7.5).
 type outages struct {
 	// report is Config.OnOutage.
-	report func(error)
+	report       func(error)
+	warningDelay time.Duration
 	// recoveries counts the reported outages that have ended.
 	recoveries atomic.Uint64
 
@@ -65,7 +66,7 @@ func (o *outages) warnIfProlonged() func(error) {
 			since = time.Now()
 			recoveries = latest
 		}
-		if o.report == nil && time.Since(since) >= outageWarningDelay {
+		if o.report == nil && time.Since(since) >= o.warningDelay {
 			o.begin(err, recoveries)
 		}
 	}

@@ -1,8 +1,8 @@
 package kv
 
 import (
-	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -46,7 +46,10 @@ func (a *updateAttempt) run(work func(*updateAttempt) error) (isComplete bool, _
 	if isRevisionUnreadable(failure) {
 		return false, nil
 	}
-	return true, cmp.Or(err, failure)
+	if failure != nil && !errors.Is(err, failure) {
+		return false, errors.Join(failure, err)
+	}
+	return true, err
 }
 
 // step runs one read or write at a time, unless an earlier step has failed.

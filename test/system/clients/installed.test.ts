@@ -24,6 +24,8 @@ import { Release } from "../released/release.ts";
 
 const LACK_OF_GIT = isInstalled("git", ["--version"]) ? undefined : "git is missing";
 
+const GO_TESTS = ["idioms_test.go", "recipes_test.go"].map((file) => join(ROOT, "test/system/clients", file));
+
 const withServer = (use: (address: string) => Promise<unknown>): Promise<void> =>
   withCluster({ size: 1 }, async ({ addresses }) => void (await use(addresses[0]!)));
 
@@ -91,16 +93,17 @@ testThatNeeds(
   },
 );
 
-testThatNeeds(lackOfGo(), "Go: a module elsewhere requires ours, and runs the manual", () =>
-  runsThePage("go.md", "go", async (program) => {
-    const [cwd, copy] = [scratchDirectory(), scratchDirectory()];
-    cpSync(GO_CLIENT, copy, { recursive: true });
+testThatNeeds(lackOfGo(), "Go: a module elsewhere requires ours, and runs the manual", () => {
+  const copy = scratchDirectory();
+  cpSync(GO_CLIENT, copy, { recursive: true });
+  return runsThePage("go.md", "go", async (program) => {
+    const cwd = scratchDirectory();
     writeFileSync(join(cwd, "main.go"), program);
     for (const args of [["init", "manual"], ["edit", "-replace", `sundial.example/kv=${copy}`], ["tidy"]])
       await succeed(["go", "mod", ...args], { cwd, env: { GOPROXY: "off" } });
     return succeed(await goCommand(".", cwd));
-  }),
-);
+  });
+});
 
 testThatNeeds(lackOfPython(), "Python: threads, asyncio, signals, fork and garbage collection", () =>
   withNewAndOldServer((env) =>
@@ -111,15 +114,12 @@ testThatNeeds(lackOfPython(), "Python: threads, asyncio, signals, fork and garba
   ),
 );
 
-testThatNeeds(lackOfGo(), "Go: contexts and errors.Is", () =>
+testThatNeeds(lackOfGo(), "Go: contexts, errors.Is and the common jobs", () =>
   withNewAndOldServer((env) =>
-    succeed(
-      ["go", "test", "-count=1", "-vet=off", "-timeout=2m", join(ROOT, "test/system/clients/idioms_test.go")],
-      {
-        cwd: GO_CLIENT,
-        env,
-      },
-    ),
+    succeed(["go", "test", "-count=1", "-vet=off", "-timeout=2m", ...GO_TESTS], {
+      cwd: GO_CLIENT,
+      env,
+    }),
   ),
 );
 
