@@ -1,5 +1,5 @@
 /**
- * The benchmarks: `npm run bench [-- codec|json|rpc|cluster|work|http|moving|clients|asyncio|startup|embedded|failover|nfs …] [--quick]`.
+ * The benchmarks: `npm run bench [-- codec|json|rpc|cluster|work|jobs|http|moving|clients|asyncio|startup|embedded|failover|nfs …] [--quick]`.
  *
  * Each part compares Sundial with peers that run beside it, in turns. The result is one table of ratios, and a
  * JSON file in bench/results/. Exits 1 when a part could not be measured, never because a figure is short.
@@ -20,6 +20,7 @@ import { formatTable } from "./harness/table.ts";
 import { ROOT } from "./harness/workers.ts";
 import { Workspace } from "./harness/workspace.ts";
 import { http } from "./http.ts";
+import { jobs } from "./jobs.ts";
 import { json } from "./json.ts";
 import { moving } from "./moving.ts";
 import { nfs } from "./nfs.ts";
@@ -34,6 +35,7 @@ const PARTS: readonly Part[] = [
   rpc,
   cluster,
   work,
+  jobs,
   http,
   moving,
   clients,

@@ -14,6 +14,7 @@ type (
 	op           = clientv3.Op
 	opOption     = clientv3.OpOption
 	session      = concurrency.Session
+	stm          = concurrency.STM
 )
 
 var (
@@ -30,4 +31,5 @@ var (
 	newSession        = concurrency.NewSession
 	withTTL           = concurrency.WithTTL
 	newMutex          = concurrency.NewMutex
+	newSTM            = concurrency.NewSTM
 )

@@ -7,6 +7,7 @@
 //	etcd-load probe  --endpoints=… [--interval-ms=5]
 //	etcd-load work   --endpoints=… JSON
 //	etcd-load fairness --endpoints=… JSON
+//	etcd-load jobs   --endpoints=… JSON
 //
 // It is built like etcd's own "benchmark" tool: connections with one endpoint each, shared by clients with one call
 // at a time each. Puts go through the keys in turn, gets take them at random, as "kv_client bench" does it. All but
@@ -45,6 +46,7 @@ var commands = map[string]command{
 	"probe":    runProbe,
 	"work":     runWork,
 	"fairness": runFairness,
+	"jobs":     runJobs,
 }
 
 func parse(name string, args []string) (settings, error) {
@@ -67,7 +69,7 @@ func parse(name string, args []string) (settings, error) {
 
 func run(args []string) error {
 	if len(args) == 0 || commands[args[0]] == nil {
-		return fmt.Errorf("the first argument must be put, get, check, leader, probe, work or fairness")
+		return fmt.Errorf("the first argument must be put, get, check, leader, probe, work, fairness or jobs")
 	}
 	s, err := parse(args[0], args[1:])
 	if err != nil {

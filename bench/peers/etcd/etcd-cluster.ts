@@ -78,8 +78,8 @@ export class EtcdCluster implements KvCluster {
     return this.members.map(({ running }) => running.pid);
   }
 
-  /** The client for `runWork` or `prepareClient`. */
-  worker(address: string, command: "work" | "fairness" = "work"): string[] {
+  /** The client for `runWork`, `prepareClient` or a `JobsPlan`. */
+  worker(address: string, command: "work" | "fairness" | "jobs" = "work"): string[] {
     return [this.loadProgram, command, `--endpoints=${address}`];
   }
 
