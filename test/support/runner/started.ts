@@ -39,6 +39,13 @@ export const STARTED: Readonly<Record<string, readonly string[]>> = {
     "examples/store/follow.ts",
   ],
   "test/system/e2e/generated-stub.test.ts": ["src/cli/rpcgen-ts/program.ts", TOOLKIT],
+  "test/system/e2e/job-examples.test.ts": [
+    "examples/jobs/flags.ts",
+    "examples/jobs/discovery.ts",
+    "examples/jobs/cron.ts",
+    "examples/jobs/queue.ts",
+    "examples/jobs/transfer.ts",
+  ],
   "test/system/e2e/job-processes.test.ts": [KV_SERVER, KV_CLIENT],
   "test/system/e2e/linked-packages.test.ts": [KV_CLIENT],
   "test/system/e2e/locks.test.ts": [KV_SERVER, KV_CLIENT],

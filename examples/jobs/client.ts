@@ -1,0 +1,16 @@
+/** The client that the examples in this folder share. It follows replaced servers, and shuts down on a signal. */
+import { KvClient } from "sundial-kv";
+import { servers } from "../store/servers.ts";
+
+export const kv: KvClient = new KvClient({ servers, discoverMembers: true });
+
+const stop = new AbortController();
+/** Aborted when the shutdown begins. */
+export const stopping: AbortSignal = stop.signal;
+
+for (const signal of ["SIGINT", "SIGTERM"]) {
+  process.once(signal, () => {
+    stop.abort();
+    void kv.shutdown();
+  });
+}
