@@ -63,7 +63,8 @@ func (c *Client) acquire(ctx context.Context, name string, options LockOptions, 
 		return nil, err
 	}
 	defer end()
-	finish := c.locks.beginAcquiring(ctx, name)
+	queue := &lockQueue{name: name}
+	finish := c.locks.beginAcquiring(ctx, queue)
 	defer finish()
 	ttl := cmp.Or(options.TTL, defaultTTL)
 	// The request may still be retried after this function has returned.
@@ -106,6 +107,7 @@ func (c *Client) acquire(ctx context.Context, name string, options LockOptions, 
 		case now()-since < pause:
 			sleep(ctx, pause)
 		}
+		c.locks.setPlace(queue, place)
 	}
 	if place != nil {
 		c.abandon(ctx, place, ttl)
@@ -206,7 +208,7 @@ func (c *Client) hold(name string, ok *wire.KvLockOk, since time.Duration, secti
 	held = c.keep(what, since, duration(ok.ValidMs), renew, leave)
 	held.section = section
 	c.releaseOnShutdown(held)
-	c.locks.add(string(ok.Place), heldLock{held, lockQueue{name, ok.Ticket}})
+	c.locks.add(string(ok.Place), heldLock{held, lockQueue{name, string(ok.Place)}})
 	return &Lock{held, string(ok.Place), ok.Ticket}
 }
 

@@ -60,8 +60,7 @@ func (o *ownLocks) queues() (queues []lockQueue) {
 
 // beginAcquiring makes later range deletions spare a lock. It waits for the earlier ones, which could otherwise be
 // applied after the lock is granted, or until ctx ends.
-func (o *ownLocks) beginAcquiring(ctx context.Context, name string) (finish func()) {
-	queue := &lockQueue{name: name}
+func (o *ownLocks) beginAcquiring(ctx context.Context, queue *lockQueue) (finish func()) {
 	var earlier []chan struct{}
 	o.mu.Lock()
 	o.acquiring[queue] = struct{}{}
@@ -82,6 +81,13 @@ func (o *ownLocks) beginAcquiring(ctx context.Context, name string) (finish func
 		defer o.mu.Unlock()
 		delete(o.acquiring, queue)
 	}
+}
+
+// setPlace records the entry of a waiter, or nil if it has none.
+func (o *ownLocks) setPlace(queue *lockQueue, place []byte) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	queue.place = string(place)
 }
 
 // beginRangeDeletion returns the queues that a transaction must spare.

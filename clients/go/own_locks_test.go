@@ -34,10 +34,10 @@ func TestALockWaitsForEarlierDeletionsAndIsSparedByLaterOnes(t *testing.T) {
 	locks := newOwnLocks()
 	branches := []Branch{Do(DeleteSpan(Prefix("a/"), 0))}
 	locks.beginRangeDeletion(branches)
-	locks.beginAcquiring(context.Background(), "elsewhere")
+	locks.beginAcquiring(context.Background(), &lockQueue{name: "elsewhere"})
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Millisecond)
 	defer cancel()
-	if locks.beginAcquiring(ctx, "a"); ctx.Err() == nil {
+	if locks.beginAcquiring(ctx, &lockQueue{name: "a"}); ctx.Err() == nil {
 		t.Error("the lock did not wait")
 	}
 	if queues, _ := locks.beginRangeDeletion(branches); len(queues) != 1 {

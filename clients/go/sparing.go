@@ -18,18 +18,21 @@ const (
 	ticketLimit uint64 = 1 << 53
 )
 
-// lockQueue is the queue of a lock that the client holds or is acquiring.
+// lockQueue is the part of a lock's queue that starts at the client's own entry. A stuck holder ahead of it is not
+// spared.
 type lockQueue struct {
 	name string
-	// ticket is the ticket of the holder, or 0 if the client does not hold the lock yet.
-	ticket uint64
+	// place is the key of the client's entry. It is empty until the response to KV_LOCK arrives.
+	place string
 }
 
-func (q lockQueue) span() Span { return Prefix(q.name + "/00") }
+func (q lockQueue) start() string { return cmp.Or(q.place, q.name+"/0000000000000000") }
 
-// entrySpan returns the narrowest range that the entries of the holder and its waiters can occupy.
+func (q lockQueue) span() Span { return Span{q.start(), q.name + "/01"} }
+
+// entrySpan returns the narrowest range that the client's entry and the entries behind it can occupy.
 func (q lockQueue) entrySpan() Span {
-	return Span{fmt.Sprintf("%s/%016x", q.name, q.ticket), fmt.Sprintf("%s/%016x", q.name, ticketLimit)}
+	return Span{q.start(), fmt.Sprintf("%s/%016x", q.name, ticketLimit)}
 }
 
 func (q lockQueue) isDeletedBy(op Op) bool {
@@ -138,7 +141,8 @@ func (s splitter) sparedSpans(op Op) (spans []Span) {
 		}
 	}
 	slices.SortFunc(spans, func(a, b Span) int { return cmp.Compare(a.Start, b.Start) })
-	spans = slices.Compact(spans)
+	// The ranges of one lock have the same end, so the first contains the others.
+	spans = slices.CompactFunc(spans, func(a, b Span) bool { return a.End == b.End })
 	if len(spans) > maxSeparateQueues && !s.isServerOld {
 		last := slices.MaxFunc(spans, func(a, b Span) int { return cmp.Compare(a.End, b.End) })
 		return []Span{{spans[0].Start, last.End}}
@@ -150,7 +154,7 @@ func (s splitter) sparedSpans(op Op) (spans []Span) {
 func middleCut(span Span, queues []lockQueue) []byte {
 	var keys []string
 	for _, queue := range queues {
-		keys = append(keys, queue.span().Start, queue.entrySpan().Start, queue.entrySpan().End, queue.span().End)
+		keys = append(keys, queue.start(), queue.entrySpan().End, queue.span().End)
 	}
 	keys = slices.DeleteFunc(keys, func(key string) bool { return key <= span.Start || key >= span.End })
 	if len(keys) == 0 {

@@ -220,7 +220,7 @@ export class KvClient {
 
   /**
    * Deletes a key range in batches of 1,000 keys. Other clients may see a larger range partly deleted.
-   * Locks that this client holds or is acquiring are spared, together with their waiters.
+   * This client's own lock entries are spared, together with the waiters behind them.
    * @returns the number of deleted keys
    */
   async deleteRange(range: KvDeleteRangeOptions, options: KvCallOptions = NO_OPTIONS): Promise<number> {

@@ -31,7 +31,7 @@ class LockHold(Hold):
         super().__init__(engine, f"the lock at {entry.place!r}", since, entry.valid_ms / 1000)
         self.place = entry.place
         self.ticket = entry.ticket
-        self.queue = Queue(name, entry.ticket)
+        self.queue = Queue(name, entry.place)
         self._is_deleted = False
         engine.own_locks.add(self)
 
@@ -69,6 +69,12 @@ class LockWaiter:
         self._joining: tuple[Operation, asyncio.Task[None]] | None = None
         self._join_error: Error | None = None
 
+    @property
+    def queue(self) -> Queue:
+        # Read the entry only once, because the caller may be on another thread.
+        entry = self._entry
+        return Queue(self._args.name, None if entry is None else entry.place)
+
     async def acquire(self, timeout: float | None) -> LockHold:
         if timeout is not None:
             timeout = checked_timeout(timeout, limit=math.inf)
@@ -78,7 +84,7 @@ class LockWaiter:
             timeout = self._wait + min(_REQUEST_GRACE, self._engine.cluster.timeout)
         with (
             Operation(self._engine, "wait", timeout) as operation,
-            self._engine.own_locks.acquiring(Queue(self._args.name)) as deletions,
+            self._engine.own_locks.acquiring(self) as deletions,
         ):
             await self._wait_for_deletions(operation, deletions)
             try:

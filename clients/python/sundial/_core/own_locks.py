@@ -13,7 +13,7 @@ from ..gen import kv
 from .sparing import Queue
 
 if TYPE_CHECKING:
-    from .locks import LockHold
+    from .locks import LockHold, LockWaiter
 
 
 class OwnLocks:
@@ -21,7 +21,7 @@ class OwnLocks:
 
     def __init__(self) -> None:
         self._holds: weakref.WeakValueDictionary[bytes, LockHold] = weakref.WeakValueDictionary()
-        self._acquiring: dict[object, Queue] = {}
+        self._acquiring: set[LockWaiter] = set()
         self._range_deletions: dict[object, Sequence[kv.KvOp]] = {}
 
     def add(self, hold: LockHold) -> None:
@@ -29,20 +29,20 @@ class OwnLocks:
 
     def queues(self) -> list[Queue]:
         # In this order, a lock that another thread acquires meanwhile is in at least one of the lists.
-        acquiring = list(self._acquiring.values())
+        acquiring = [waiter.queue for waiter in self._acquiring.copy()]
         holds = [reference() for reference in self._holds.valuerefs()]
         return acquiring + [hold.queue for hold in holds if hold is not None and hold.is_kept]
 
     @contextmanager
-    def acquiring(self, queue: Queue) -> Iterator[list[object]]:
-        """Yields the range deletions in flight that could delete a new entry of the queue."""
-        token = object()
-        self._acquiring[token] = queue
+    def acquiring(self, waiter: LockWaiter) -> Iterator[list[object]]:
+        """Yields the range deletions in flight that could delete a new entry of the waiter."""
+        queue = waiter.queue
+        self._acquiring.add(waiter)
         try:
             deletions = self._range_deletions.copy()
             yield [deletion for deletion, steps in deletions.items() if any(map(queue.is_deleted_by, steps))]
         finally:
-            del self._acquiring[token]
+            self._acquiring.remove(waiter)
 
     def is_in_flight(self, deletion: object) -> bool:
         return deletion in self._range_deletions

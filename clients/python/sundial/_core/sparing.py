@@ -19,20 +19,24 @@ Bounds = tuple[bytes, bytes]
 
 @dataclass(frozen=True)
 class Queue:
-    """The queue of a lock that the client holds or is acquiring."""
+    """The part of a lock's queue that starts at the client's own entry. A stuck holder ahead of it is not spared."""
 
     name: bytes
-    #: The ticket of the holder, or 0 if the client does not hold the lock yet.
-    ticket: int = 0
+    #: The key of the client's entry, or None until the response to KV_LOCK arrives.
+    place: bytes | None
+
+    @property
+    def start(self) -> bytes:
+        return self.place or b"%b/%016x" % (self.name, 0)
 
     @property
     def bounds(self) -> Bounds:
-        return self.name + b"/00", self.name + b"/01"
+        return self.start, self.name + b"/01"
 
     @property
     def entry_bounds(self) -> Bounds:
-        """The narrowest range that the entries of the holder and its waiters can occupy."""
-        return b"%b/%016x" % (self.name, self.ticket), b"%b/%016x" % (self.name, _TICKET_LIMIT)
+        """The narrowest range that the client's entry and the entries behind it can occupy."""
+        return self.start, b"%b/%016x" % (self.name, _TICKET_LIMIT)
 
     def is_deleted_by(self, step: kv.KvOp) -> bool:
         start, end = self.entry_bounds
@@ -53,7 +57,10 @@ def split(step: kv.KvOp, queues: Sequence[Queue], *, is_batch: bool, server_spar
     if not queues:
         return [step]
     if server_spares:
-        spared = sorted({queue.bounds for queue in queues})
+        first_of_lock: dict[bytes, Bounds] = {}
+        for queue in sorted(queues, key=lambda queue: queue.start):
+            first_of_lock.setdefault(queue.name, queue.bounds)
+        spared = list(first_of_lock.values())
         if len(spared) > _SEPARATE_QUEUES_MAX:
             spared = [(spared[0][0], max(end for _, end in spared))]
         parts = _split_around(step, spared)

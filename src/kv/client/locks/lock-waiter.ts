@@ -18,6 +18,7 @@ import {
   waitForTurn,
 } from "./lock-queue.ts";
 import { KvLock, type KvLockOptions } from "./locks.ts";
+import type { LockClaim } from "./own-locks.ts";
 
 export const DEFAULT_TTL_MS = 10_000;
 /** How long a cancelled caller waits until it has left the queue. After that, it leaves in the background. */
@@ -32,6 +33,7 @@ export class LockWaiter {
   private readonly core: ClientCore;
   private readonly scope: KeyScope;
   private readonly request: LockRequest;
+  private readonly claim: LockClaim;
   private readonly wait: LockWait;
   private readonly waitMs: number;
   private readonly signal: AbortSignal | undefined;
@@ -53,6 +55,7 @@ export class LockWaiter {
       ttlMs,
       onlyIfFree: this.waitMs === 0,
     };
+    this.claim = { name: this.request.name, place: undefined };
     this.wait = { timeoutMs, signal: this.stop.signal, ttlMs, endMs: core.world.nowMs() + this.waitMs };
   }
 
@@ -75,7 +78,7 @@ export class LockWaiter {
       if (waitMs > 0 && limitMs <= TIMER_MAX_MS)
         disposers.push(world.after(limitMs, () => giveUp(this.timeoutError(), 0)));
       void lifecycle.cleanups
-        .track(locks.whileAcquiring(this.request.name, () => this.queueUntilHeld()))
+        .track(locks.whileAcquiring(this.claim, () => this.queueUntilHeld()))
         .then(resolve, (error: unknown) => reject(stop.signal.reason ?? error))
         .then(() => {
           for (const dispose of disposers) dispose();
@@ -108,12 +111,14 @@ export class LockWaiter {
       if (entry === "taken") throw taken(request.name);
       const lock = entry === "lost" ? undefined : await this.holdOrLeave(entry, since);
       if (lock !== undefined) return lock;
+      this.claim.place = undefined;
     }
   }
 
   /** Waits until the queue entry holds the lock, and deletes it on failure. Returns undefined if the entry expired. */
   private async holdOrLeave(entry: KvLockOk, since: Held["since"]): Promise<KvLock | undefined> {
     const { core } = this;
+    this.claim.place = entry.place;
     this.isBehindHolder = !entry.held;
     try {
       const granted = { since, validMs: entry.validMs };

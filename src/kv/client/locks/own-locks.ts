@@ -5,7 +5,14 @@ import { KvRefusedError } from "../errors.ts";
 import { isInvalid } from "../keys/old-servers.ts";
 import type { SendTransaction } from "../keys/transaction.ts";
 import type { EntryOutcome, OwnEntry } from "./own-entry.ts";
-import { deletesLocks, overlaps, SplitTransaction, skipping, sparing } from "./split-deletions.ts";
+import {
+  BATCH_OPS_MAX,
+  deletesLocks,
+  overlaps,
+  SplitTransaction,
+  skipping,
+  sparing,
+} from "./split-deletions.ts";
 
 /** An upper bound for fencing tokens (tickets), which have at most 53 bits. */
 const TICKET_END = 2 ** 53;
@@ -25,10 +32,17 @@ export class SplitTooLargeError extends KvRefusedError {
   }
 }
 
+/** A lock that the client is acquiring. */
+export interface LockClaim {
+  readonly name: Uint8Array;
+  /** The key of the client's queue entry. It is undefined until the response to KV_LOCK arrives. */
+  place: Uint8Array | undefined;
+}
+
 /** The locks that a client holds or is acquiring. Its range deletions spare them, and its deletions by key release them. */
 export class OwnLocks {
   private readonly held = new Map<string, OwnEntry>();
-  private readonly acquiring = new Set<{ readonly name: Uint8Array }>();
+  private readonly acquiring = new Set<LockClaim>();
   /** The transactions in flight that have range deletions, and those deletions. */
   private readonly deleting = new Map<Promise<unknown>, readonly KvOp[]>();
 
@@ -45,15 +59,14 @@ export class OwnLocks {
   }
 
   /**
-   * Protects the lock `name` from this client's range deletions while `acquire` runs. It first waits for overlapping
+   * Protects a claim from this client's range deletions while `acquire` runs. It first waits for overlapping
    * deletions that are already in flight.
    */
-  async whileAcquiring<Lock>(name: Uint8Array, acquire: () => Promise<Lock>): Promise<Lock> {
-    const claim = { name };
+  async whileAcquiring<Lock>(claim: LockClaim, acquire: () => Promise<Lock>): Promise<Lock> {
     this.acquiring.add(claim);
     try {
       for (const [sent, deletions] of [...this.deleting])
-        if (deletions.some((op) => overlaps(op, queueOf(name)))) await sent.catch(() => {});
+        if (deletions.some((op) => overlaps(op, queueOf(claim.name)))) await sent.catch(() => {});
       return await acquire();
     } finally {
       this.acquiring.delete(claim);
@@ -83,17 +96,18 @@ export class OwnLocks {
   ): Promise<KvTxnOk> {
     const places = [
       ...[...this.held.values()].map(({ place }) => place),
-      ...[...this.acquiring].map(({ name }) => placeOf(name, 0)),
+      ...[...this.acquiring].map(({ name, place }) => place ?? placeOf(name, 0)),
     ];
-    const queues = places.map((place) => queueOf(lockOf(place)));
-    if (!queues.some((queue) => deletions.some((op) => overlaps(op, queue)))) return send(branches);
+    const gaps = places.map(entriesFrom);
+    if (!gaps.some((gap) => deletions.some((op) => overlaps(op, gap)))) return send(branches);
+    // Entries ahead of the client's own are not spared, so that a waiter can delete a stuck holder.
+    const queues = places.map((place) => ({ start: place, end: queueOf(lockOf(place)).end }));
     try {
       return await sendSplit(new SplitTransaction(branches, (op) => sparing(op, queues)), send);
     } catch (error) {
       // An old server rejects KV_SPARE_LOCKS with KV_INVALID, so resend with ranges that omit the locks' keys. That is
       // safe, because `send` throws a different error if an attempt may have been applied.
       if (!isInvalid(error)) throw error;
-      const gaps = places.map(entriesFrom);
       return sendSplit(new SplitTransaction(branches, (op) => skipping(op, gaps)), send);
     }
   }
@@ -105,7 +119,9 @@ export function hasDeletions({ ops }: KvBranch): boolean {
 
 async function sendSplit(split: SplitTransaction, send: SendTransaction): Promise<KvTxnOk> {
   const parts = split.branches.flatMap(({ ops }) => ops);
-  if (parts.length > KV_OPS_MAX) throw new SplitTooLargeError(parts);
+  // Only the batches of `deleteKeys` have a key limit.
+  const isBatch = parts.every(({ kind, number }) => kind === KvOpKind.KV_OP_DELETE_SPAN && number > 0);
+  if (parts.length > (isBatch ? BATCH_OPS_MAX : KV_OPS_MAX)) throw new SplitTooLargeError(parts);
   try {
     return split.merge(await send(split.branches));
   } catch (error) {

@@ -8,6 +8,8 @@ import { sparesLocks } from "../../protocol/transaction.ts";
  * in a transaction.
  */
 const QUEUES_MAX = 16;
+/** The most operations in one batch of a range deletion. A gateway takes too long to plan many more. */
+export const BATCH_OPS_MAX: number = 2 * QUEUES_MAX + 2;
 const SPARE_LOCKS = Uint8Array.of(KV_SPARE_LOCKS);
 
 /** Whether an operation is a range deletion that also deletes lock entries. */

@@ -99,6 +99,22 @@ simulated(
   OLD_LEVEL,
 );
 
+simulated(
+  "before an upgrade is complete, a deletion around many locks is sent in small transactions",
+  async ({ kv }) => {
+    for (let at = 0; at < 40; at++) await Promise.all([kv.lock(`a/${at}`), kv.put(`a/${at}`, "")]);
+    let mostOps = 0;
+    intercept(kv, KV_TXN, (send, { branches }) => {
+      mostOps = Math.max(mostOps, branches[0]!.ops.length);
+      return send();
+    });
+    assert.is(await kv.deleteRange({ prefix: "a/" }), 40);
+    assert.is(await kv.count(), 40);
+    assert.ok(mostOps <= 34, `a transaction had ${mostOps} operations`);
+  },
+  OLD_LEVEL,
+);
+
 simulated("a deletion that may have been applied is not sent again in another form", async ({ kv }) => {
   await kv.lock("a");
   const statuses = [KvStatus.KV_UNCERTAIN, KvStatus.KV_INVALID];

@@ -62,10 +62,37 @@ export const LOCK_ENTRY_SCENARIOS: Scenarios = {
     await client.says("clear cache/ → 2");
   },
 
+  async "6.10: a waiter's range deletion removes a stuck holder, and spares the waiters behind it"({
+    drive,
+    proxy,
+    kv,
+  }) {
+    const client = drive();
+    await kv.lock("stuck", { ttlMs: LONG });
+    await client.says(`start lock stuck ${LONG} me → -`);
+    await queueLength(kv, "stuck", 2);
+    const behind = kv.lock("stuck", { ttlMs: LONG });
+    await queueLength(kv, "stuck", 3);
+    const waiters = (await kv.range({ prefix: "stuck/" })).pairs.slice(1);
+    await eventually(
+      "the client knows its entry",
+      () => timesSent(proxy, `${waiters[0]!.key}`) > 0 || undefined,
+    );
+    await client.says("clear stuck/ → 1", "result → #");
+    assert.equal((await kv.range({ prefix: "stuck/" })).pairs, waiters);
+    await client.says("release → -");
+    await behind;
+  },
+
   async "6.10: a range deletion spares many locks, and deletes more keys than one batch has"({ drive, kv }) {
     const client = drive();
-    await Promise.all(Array.from({ length: 1_100 }, (_, at) => kv.put(`many/${at}`, "")));
-    await client.says(`lock many/5 ${LONG} me → #`, "clear many/ → 1100");
+    for (let first = 0; first < 3_000; first += 100) {
+      const txn = kv.txn();
+      for (let at = first; at < first + 100; at++) txn.put(`many/${at}`, "");
+      await txn.commit();
+    }
+    // More than one batch of keys lies on each side of this lock's queue.
+    await client.says(`lock many/2 ${LONG} me → #`, "clear many/ → 3000");
     for (let at = 10; at < 30; at++)
       await client.says(`lock many/${at} ${LONG} me → #`, `put many/${at} v → #`);
     await client.says("clear many/ → 20", "count many/ → 21");
