@@ -81,7 +81,8 @@ class OwnLocks(unittest.IsolatedAsyncioTestCase):
         acquisition = asyncio.create_task(self.kv.lock("late", ttl=LONG))
         async with self.kv.lock("elsewhere", ttl=LONG):
             self.assertEqual(await self.kv.count(Span.prefix("late/")), 0)
-        arrival.set_result(None)
+            # The release at the end of this block waits for the deletion.
+            arrival.set_result(None)
         await acquisition
 
     async def test_a_deletion_keeps_its_limit(self) -> None:
