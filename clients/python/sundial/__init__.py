@@ -5,7 +5,7 @@ with sundial.Client(["localhost:9001", "localhost:9002", "localhost:9003"]) as k
     print(kv.get("mykey"))
 """
 
-from . import aio, check, oncrpc, op, xdr
+from . import aio, check, codec, oncrpc, op, xdr
 from ._blocking import Cancellation
 from ._client import Client
 from ._core.lists import Entry, HistoryPage, Version
@@ -16,6 +16,7 @@ from ._errors import (
     ClosedError,
     CompactedError,
     ConflictError,
+    DecodeError,
     DeniedError,
     Error,
     LimitError,
@@ -27,14 +28,20 @@ from ._errors import (
     UncertainError,
     WaitTimeoutError,
 )
+from ._jobs import Cache, Registration, Update
 from ._keys import Span
 from ._leases import Lease, Lock
+from ._namespace import Namespace
+from ._recipes.cache_changes import CacheChanges
+from ._recipes.typed import KeyValue, TypedBatch, TypedChange, TypedOpResult, TypedPage, TypedPair, TypedTxnResult
 from ._stream import Stream
 from .gen.kv import KvPair as Pair
 
 __all__ = [
     "Batch",
     "Branch",
+    "Cache",
+    "CacheChanges",
     "Cancellation",
     "CancelledError",
     "Change",
@@ -42,26 +49,38 @@ __all__ = [
     "ClosedError",
     "CompactedError",
     "ConflictError",
+    "DecodeError",
     "DeniedError",
     "Entry",
     "Error",
     "HistoryPage",
+    "KeyValue",
     "Lease",
     "LimitError",
     "Lock",
     "LostError",
+    "Namespace",
     "OtherClusterError",
     "Pair",
     "RefusedError",
+    "Registration",
     "Span",
     "Stream",
     "TakenError",
+    "TypedBatch",
+    "TypedChange",
+    "TypedOpResult",
+    "TypedPage",
+    "TypedPair",
+    "TypedTxnResult",
     "UnavailableError",
     "UncertainError",
+    "Update",
     "Version",
     "WaitTimeoutError",
     "aio",
     "check",
+    "codec",
     "oncrpc",
     "op",
     "xdr",

@@ -5,7 +5,8 @@ from __future__ import annotations
 import asyncio
 import sys
 import threading
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable, Coroutine, Iterator
+from contextlib import contextmanager
 from contextvars import Context
 from typing import Any, Generic, TypeVar
 
@@ -41,6 +42,19 @@ def raise_if_cancelled(cancel: Cancellation | None) -> None:
         raise TypeError(f"cancel must be a sundial.Cancellation; got {cancel!r}")
     if cancel.cancelled:
         raise CancelledError("the call was cancelled")
+
+
+@contextmanager
+def on_cancel(cancel: Cancellation | None, callback: Callable[[], None]) -> Iterator[None]:
+    """Calls `callback` if `cancel` is cancelled before the block ends."""
+    cancel = cancel or Cancellation()
+    try:
+        cancel._callbacks.add(callback)
+        if cancel.cancelled:
+            callback()
+        yield
+    finally:
+        cancel._callbacks.discard(callback)
 
 
 def run(work: Coroutine[Any, Any, T], cancel: Cancellation | None = None, undo: Callable[[T], None] | None = None) -> T:

@@ -3,23 +3,33 @@ from __future__ import annotations
 import math
 import os
 import threading
-from collections.abc import Sequence
-from typing import TYPE_CHECKING
+from collections.abc import Callable, Iterable, Sequence
+from typing import TYPE_CHECKING, Any, TypeVar, overload
 
 from . import aio
 from ._blocking import Cancellation, run, run_cleanup
+from ._callbacks import in_thread
 from ._core.lists import Entry, HistoryPage, Version
+from ._core.outages import OnOutage
 from ._core.transactions import Branch
 from ._core.watch import Batch, Change
-from ._keys import EVERYTHING, Bytes, Span
+from ._jobs import Cache, Registration, Update
+from ._keys import EVERYTHING, Bytes, Span, key_list, to_bytes
 from ._lease_ids import LeaseLike
 from ._leases import Lease, Lock, release_unclaimed
+from ._namespace import Namespace
 from ._options import ListOptions, ReadOptions
+from ._recipes.cache import DEFAULT_MAX_BYTES
+from ._recipes.registration import OnLoss
+from ._recipes.scope import WHOLE_STORE
 from ._stream import Stream
+from .codec import Codec
 from .gen import kv
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
+
+T = TypeVar("T")
 
 
 class Client:
@@ -30,6 +40,9 @@ class Client:
 
     The client detects hung servers itself. `try_timeout` sets an additional limit for each attempt. With
     `prefer_nearest`, calls start with the server that responds fastest, instead of the first in the list.
+
+    With `discover_members`, the client also uses the addresses of the cluster's current members. `on_outage` receives
+    an error when a watch, waiter or renewal finds no working server, and None when a server responds again.
 
     `certs` is a directory with ca.crt, client.crt and client.key. The files are read for each new connection.
 
@@ -46,9 +59,17 @@ class Client:
         timeout: float = 10,
         try_timeout: float | None = None,
         prefer_nearest: bool = False,
+        discover_members: bool = False,
+        on_outage: OnOutage | None = None,
     ) -> None:
         self._client = aio.Client(
-            servers, certs=certs, timeout=timeout, try_timeout=try_timeout, prefer_nearest=prefer_nearest
+            servers,
+            certs=certs,
+            timeout=timeout,
+            try_timeout=try_timeout,
+            prefer_nearest=prefer_nearest,
+            discover_members=discover_members,
+            on_outage=in_thread("on_outage", on_outage),
         )
 
     def __enter__(self) -> Client:
@@ -81,6 +102,20 @@ class Client:
         """Returns a key with its value and revisions, or None if the key does not exist."""
         return run(self._client.get(key, revision=revision, serializable=serializable, timeout=timeout), cancel)
 
+    def get_many(
+        self,
+        keys: Iterable[Bytes],
+        *,
+        revision: int = 0,
+        serializable: bool = False,
+        timeout: float | None = None,
+        cancel: Cancellation | None = None,
+    ) -> list[kv.KvPair | None]:
+        """Reads several keys at one revision, and returns their pairs in the same order."""
+        return run(
+            self._client.get_many(key_list(keys), revision=revision, serializable=serializable, timeout=timeout), cancel
+        )
+
     def put(
         self,
         key: Bytes,
@@ -90,19 +125,27 @@ class Client:
         if_exists: bool = False,
         lease: LeaseLike | None = None,
         ttl: float | None = None,
+        keep_lease: bool = False,
         timeout: float | None = None,
         cancel: Cancellation | None = None,
     ) -> int:
         """Sets a key to a value and returns the revision of the write.
 
-        The key expires together with `lease`, or after `ttl` seconds.
+        The key expires together with `lease`, or after `ttl` seconds. With `keep_lease`, it keeps its current expiry.
 
         `if_revision` makes the write a compare-and-swap: it raises ConflictError unless the key's `mod_revision`
         equals that value. Use 0 to require that the key does not exist.
         With `if_exists`, raises ConflictError if the key does not exist.
         """
         put = self._client.put(
-            key, value, if_revision=if_revision, if_exists=if_exists, lease=lease, ttl=ttl, timeout=timeout
+            key,
+            value,
+            if_revision=if_revision,
+            if_exists=if_exists,
+            lease=lease,
+            ttl=ttl,
+            keep_lease=keep_lease,
+            timeout=timeout,
         )
         return run(put, cancel)
 
@@ -130,14 +173,16 @@ class Client:
         number: int,
         *,
         if_exists: bool = False,
+        ttl: float | None = None,
         timeout: float | None = None,
         cancel: Cancellation | None = None,
     ) -> int:
         """Atomically adds to the key's decimal value and returns the sum. The key keeps its lease.
 
-        A missing or expired key counts as 0 and is created without a lease. `if_exists` raises ConflictError instead.
+        A missing or expired key counts as 0 and is created. It then expires after `ttl`, if given.
+        `if_exists` raises ConflictError instead of creating the key.
         """
-        return run(self._client.add(key, number, if_exists=if_exists, timeout=timeout), cancel)
+        return run(self._client.add(key, number, if_exists=if_exists, ttl=ttl, timeout=timeout), cancel)
 
     def delete_span(
         self,
@@ -335,3 +380,72 @@ class Client:
         is the fencing token (ticket). `timeout` works as in `watch_batches`.
         """
         return Stream(self._client.holders(name, timeout=timeout), cancel)
+
+    @overload
+    def namespace(self, prefix: Bytes) -> Namespace[bytes]: ...
+    @overload
+    def namespace(self, prefix: Bytes, codec: Codec[T]) -> Namespace[T]: ...
+    def namespace(self, prefix: Bytes, codec: Codec[Any] | None = None) -> Namespace[Any]:
+        """Returns a view of the keys under a prefix, whose values pass through a codec from `sundial.codec`."""
+        return Namespace(aio.Namespace(self._client, WHOLE_STORE.nested(prefix, codec)))
+
+    def cache(
+        self,
+        span: Span = EVERYTHING,
+        *,
+        max_bytes: int = DEFAULT_MAX_BYTES,
+        timeout: float | None = None,
+        cancel: Cancellation | None = None,
+    ) -> Cache[bytes]:
+        """Loads a key range into a local copy that follows the store.
+
+        The cache ends with LimitError if its keys and values exceed `max_bytes`. `timeout` applies to each page of the
+        first load.
+        """
+        return self.namespace("").cache(span, max_bytes=max_bytes, timeout=timeout, cancel=cancel)
+
+    def register(
+        self,
+        key: Bytes,
+        value: Bytes,
+        *,
+        ttl: float = 10,
+        on_loss: OnLoss | None = None,
+        timeout: float | None = None,
+        cancel: Cancellation | None = None,
+    ) -> Registration:
+        """Keeps a key in the store until the registration is closed.
+
+        The key outlives a crash by `ttl`. If another owner has the key for longer than that, raises TakenError.
+        `on_loss` receives a LostError each time the key is lost, or another error if the registration has ended.
+        By default, these are logged as warnings.
+        """
+        return self.namespace("").register(
+            key, to_bytes(value), ttl=ttl, on_loss=on_loss, timeout=timeout, cancel=cancel
+        )
+
+    def lead(
+        self,
+        name: Bytes,
+        work: Callable[[Lock], T],
+        *,
+        ttl: float = 10,
+        value: Bytes = b"",
+        cancel: Cancellation | None = None,
+    ) -> T | None:
+        """Runs `work` while holding a lock, and campaigns again after a loss or an outage.
+
+        `work` must return once `lock.held` is False or `lock.wait_lost` returns True. That happens after a loss, a
+        cancellation or a shutdown. Returns the result of `work`, or None if stopped without one.
+        """
+        return self.namespace("").lead(name, work, ttl=ttl, value=value, cancel=cancel)
+
+    def update(
+        self, work: Callable[[Update[bytes]], T], *, timeout: float | None = None, cancel: Cancellation | None = None
+    ) -> T:
+        """Runs `work`, commits its writes atomically, and returns its result.
+
+        If anything that `work` has read changes before the commit, it runs again, until `timeout` if given.
+        It never runs again after an UncertainError.
+        """
+        return self.namespace("").update(work, timeout=timeout, cancel=cancel)

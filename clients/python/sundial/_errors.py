@@ -51,7 +51,7 @@ class CancelledError(Error):
 
 
 class WaitTimeoutError(Error, TimeoutError):
-    """A watch or `holders` had nothing to yield within its `timeout`. It can still be used."""
+    """A watch, a cache or `holders` had nothing to yield within its `timeout`. It can still be used."""
 
     code = "TIMEOUT"
 
@@ -76,7 +76,13 @@ class ConflictError(Error):
 
 
 class TakenError(ConflictError):
-    """Another client holds the lock."""
+    """Another client holds the lock, or owns the key of a registration."""
+
+
+class DecodeError(Error, ValueError):
+    """The codec of a namespace has rejected a stored value."""
+
+    code = "UNDECODABLE"
 
 
 class RefusedError(Error):
@@ -156,3 +162,8 @@ def refused(status: KvStatus, message: str) -> RefusedError:
 def conflict(mod_revision: int) -> ConflictError:
     found = f"the key has revision {mod_revision}" if mod_revision else "there is no such key"
     return ConflictError(f"the condition does not hold: {found}", mod_revision)
+
+
+def is_outage(error: Exception) -> bool:
+    """Whether the error can go away when the servers recover."""
+    return isinstance(error, UncertainError) or (isinstance(error, UnavailableError) and not error.is_lasting)

@@ -66,4 +66,4 @@ class LockHandle(Handle):
     @property
     def place(self) -> bytes:
         """A key that exists only while the lock is held. To protect keys, check it in each transaction."""
-        return self._hold.place
+        return self._hold.place.removeprefix(self._hold.namespace)

@@ -1,5 +1,7 @@
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from ._errors import limit_error
 from .gen.kv import KV_KEY_MAX
 
@@ -21,6 +23,12 @@ def key_bytes(key: Bytes) -> bytes:
         message = f"a key must have between 1 and {KV_KEY_MAX} bytes; got {len(data)}"
         raise limit_error(message, "XDR_TOO_LONG" if data else "INVALID")
     return data
+
+
+def key_list(keys: Iterable[Bytes]) -> list[bytes]:
+    if isinstance(keys, (str, bytes)):
+        raise TypeError(f"expected a list of keys, such as [{keys!r}]")
+    return [key_bytes(key) for key in keys]
 
 
 class Span:

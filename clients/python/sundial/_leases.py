@@ -13,9 +13,10 @@ from .aio._leases import AsyncHandle
 Self = TypeVar("Self", bound="_BlockingHandle")
 
 
-def release_unclaimed(handle: AsyncHandle) -> None:
+def release_unclaimed(handle: AsyncHandle | None) -> None:
     """Releases a lock or lease that its caller never received, because a signal handler raised an exception."""
-    handle._hold.release()
+    if handle is not None:
+        handle._hold.release()
 
 
 class _BlockingHandle(Handle):

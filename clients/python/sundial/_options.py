@@ -1,8 +1,11 @@
-"""The keyword arguments that several read methods share."""
+"""The keyword arguments that several methods share."""
 
 from __future__ import annotations
 
 from typing import TypedDict
+
+from ._keys import Bytes
+from ._lease_ids import LeaseLike
 
 
 class ReadOptions(TypedDict, total=False):
@@ -19,3 +22,36 @@ class ListOptions(ReadOptions, total=False):
     reverse: bool
     #: Leave out the keys of lock holders and waiters.
     without_locks: bool
+
+
+class _CallOptions(TypedDict, total=False):
+    timeout: float | None
+
+
+class GetOptions(_CallOptions, total=False):
+    revision: int
+    serializable: bool
+
+
+class AddOptions(_CallOptions, total=False):
+    if_exists: bool
+    ttl: float | None
+
+
+class PutOptions(AddOptions, total=False):
+    if_revision: int | None
+    lease: LeaseLike | None
+    keep_lease: bool
+
+
+class WatchOptions(_CallOptions, total=False):
+    from_revision: int
+    after: str | None
+    with_state: bool
+    without_locks: bool
+
+
+class LockOptions(_CallOptions, total=False):
+    ttl: float
+    wait: float
+    value: Bytes

@@ -11,9 +11,11 @@ def _of_key(kind: KvOpKind, key: Bytes, value: Bytes = b"", number: int = 0, lea
     return KvOp(kind, to_bytes(key), b"", to_bytes(value), number, lease_id(lease) if lease is not None else _NO_LEASE)
 
 
-def put(key: Bytes, value: Bytes, *, lease: LeaseLike | None = None) -> KvOp:
-    """Sets a key to a value, and attaches it to `lease` if given."""
-    return _of_key(KvOpKind.KV_OP_PUT, key, value, lease=lease)
+def put(key: Bytes, value: Bytes, *, lease: LeaseLike | None = None, keep_lease: bool = False) -> KvOp:
+    """Sets a key to a value, and attaches it to `lease` if given. With `keep_lease`, the key keeps its expiry."""
+    if keep_lease and lease is not None:
+        raise ValueError("keep_lease and lease cannot be combined")
+    return _of_key(KvOpKind.KV_OP_PUT_KEEP_LEASE if keep_lease else KvOpKind.KV_OP_PUT, key, value, lease=lease)
 
 
 def put_numbered(prefix: Bytes, value: Bytes, *, lease: LeaseLike | None = None) -> KvOp:

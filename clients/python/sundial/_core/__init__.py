@@ -3,12 +3,13 @@
 This code runs on an asyncio event loop. `sundial.aio.Client` uses the application's loop, and `sundial.Client` is a
 wrapper that runs an asyncio client on a background thread. From top to bottom:
 
-    writes, lists, watch, holders, leases, locks    what the methods of a client do
+    reads, writes, lists, watch                     what the methods of a client do with keys
+    holders, leases, locks                          what they do with leases and locks
     transactions, sparing, own_locks                transactions, and how deletions treat the client's locks
     holds                                           validity and renewal of leases and locks
-    delivery, sessions, procedures                  failover, retries and exactly-once writes
+    delivery, sessions, procedures, outages         failover, retries and exactly-once writes
     engine                                          the operations of one client on one loop, and how they end
-    servers, nearest                                the choice of a server and a connection
+    servers, nearest, discovery                     the choice of a server and a connection
     connection, liveness                            concurrent calls on one socket, and detecting a dead peer
     endpoint, certificates, cluster                 connecting, and the client's settings
 """

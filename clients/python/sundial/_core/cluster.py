@@ -8,6 +8,7 @@ from .._errors import LimitError
 from .._rpc_messages import RpcError
 from .._sockets import parse_address
 from .certificates import Certificates
+from .outages import OnOutage
 
 TIMEOUT_MAX = 240
 
@@ -23,6 +24,13 @@ class Cluster:
     prefer_nearest: bool
     #: The cluster id in the first response, or 0 before that.
     id: int = 0
+    discover_members: bool = False
+    learned_addresses: Sequence[str] = ()
+    on_outage: OnOutage | None = None
+
+    @property
+    def all_addresses(self) -> list[str]:
+        return list(dict.fromkeys([*self.addresses, *self.learned_addresses]))
 
     def require_id(self, received: int) -> None:
         """Rejects a response from another cluster (rule 1.3)."""

@@ -127,8 +127,12 @@ class Connection(asyncio.Protocol):
     def leave_address(self) -> None:
         """Moves new calls to another server of the same host name, if any. Calls in flight can still finish."""
         if self.accepts_calls and self._target is not None and self._endpoint.host.has_several_servers:
-            self._stop_accepting_calls()
-            self._close_if_drained()
+            self.retire()
+
+    def retire(self) -> None:
+        """Closes the connection once its calls have finished."""
+        self._stop_accepting_calls()
+        self._close_if_drained()
 
     def _stop_accepting_calls(self) -> None:
         if self.accepts_calls and self._target is not None:

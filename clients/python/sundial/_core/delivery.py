@@ -162,7 +162,11 @@ class _Delivery(Generic[Args, Res]):
                 raise _uncertain(f"{endpoint.address} rejected the retry: {response.result.message}")
             endpoint.completed_at = time.monotonic()
             if self._failures:
-                self._engine.servers.preferred = endpoint
+                self._engine.servers.prefer(endpoint)
+            if self._operation.kind != "call":
+                self._engine.outages.note_response()
+            if self._engine.discovery is not None:
+                self._engine.discovery.note_response(endpoint)
             if status in _SESSION_LOST and (lost := self._session) is not None:
                 self._session = None
                 if lost.sequence > 1:
@@ -207,6 +211,8 @@ class _Delivery(Generic[Args, Res]):
 
     def _record_failure(self, endpoint: Endpoint, failure: RpcError) -> None:
         self.is_uncertain |= self._procedure.is_write and failure.may_have_run
+        if self._operation.on_failure is not None:
+            self._operation.on_failure()
         if failure.code == "TIMEOUT" and time.monotonic() >= self._deadline:
             # An attempt that the deadline cut short reveals less about the server than an earlier failure.
             self._failures.setdefault(endpoint.address, failure)
@@ -217,6 +223,8 @@ class _Delivery(Generic[Args, Res]):
                 self._connection.leave_address()
 
     async def _pause_after_round(self, duration: float) -> None:
+        if self._operation.kind != "call":
+            self._engine.outages.note_failed_round(self._error())
         if "TIMEOUT" in self._codes():
             self._try_timeout *= 2
             self._stall_timeout *= 2
@@ -230,7 +238,7 @@ class _Delivery(Generic[Args, Res]):
         if time.monotonic() >= self._deadline or self._is_too_old_to_resend():
             return True
         codes = self._codes()
-        has_tried_all = len(self._failures) == len(self._engine.servers.endpoints)
+        has_tried_all = all(endpoint.address in self._failures for endpoint in self._engine.servers.endpoints)
         return has_tried_all and (codes.isdisjoint(_TEMPORARY) or not codes.isdisjoint([*_DENIALS, "GARBAGE_ARGS"]))
 
     def _is_too_old_to_resend(self) -> bool:

@@ -13,7 +13,9 @@ from typing import Literal
 
 from .._errors import ClosedError, Error
 from .cluster import Cluster
+from .discovery import Discovery
 from .nearest import NearestServer
+from .outages import Outages
 from .own_locks import OwnLocks
 from .servers import Servers
 from .sessions import SessionPool
@@ -34,6 +36,8 @@ class Engine:
         self.pid = os.getpid()
         self.servers = Servers(cluster)
         self.nearest = NearestServer(self.servers) if cluster.prefer_nearest else None
+        self.discovery = Discovery(cluster, self.servers) if cluster.discover_members else None
+        self.outages = Outages(cluster.on_outage)
         self.sessions = SessionPool()
         self.operations: set[Operation] = set()
         self.writes: set[Write] = set()
@@ -83,6 +87,9 @@ class Operation:
 
     All waiting goes through `pause`, so the client can end an operation without cancelling the application's task.
     """
+
+    #: Called after each failed attempt.
+    on_failure: Callable[[], None] | None = None
 
     def __init__(
         self, engine: Engine, kind: Kind, timeout: float | None = None, *, outlives_cancel: bool = False

@@ -15,7 +15,7 @@ from .._errors import LostError
 from .engine import Engine, Operation, wait_until
 from .tasks import call_later, running_task, spawn
 
-_RENEW_SHARE = 1 / 3
+RENEW_SHARE = 1 / 3
 # A hold counts as lost a little before the servers may give it away, because clocks drift.
 _VALID_SHARE = 0.95
 #: The share of the TTL after which a renewal moves to the next server.
@@ -40,7 +40,7 @@ def is_fresh(since: float, ttl: float) -> bool:
 class Hold(ABC):
     """A lease or lock that this client holds. Its validity follows from the clock, even if the event loop is blocked.
 
-    `time_left`, `check`, `enter` and `detach` are thread-safe. Everything else runs on the engine's event loop.
+    `time_left`, `check`, `enter`, `interrupt` and `detach` are thread-safe. Everything else runs on the event loop.
     No method waits for a mutex, because a signal handler that interrupts its owner may wait for the event loop.
     """
 
@@ -57,6 +57,9 @@ class Hold(ABC):
         #: Whether the application itself has ended the hold, before it was lost.
         self.is_given_up = False
         self.is_detached = False
+        #: Whether `lead` holds this lock, so that a shutdown interrupts it.
+        self.is_for_leader = False
+        self.is_interrupted = False
         #: Whether the `with` block has ended. The keeper then releases the hold, if the block failed to do so.
         self.has_exited = False
         #: The client's requests in flight that may delete the lock's entry by its key.
@@ -94,7 +97,7 @@ class Hold(ABC):
 
     @property
     def is_held(self) -> bool:
-        return not self.deletions and self.time_left() > 0
+        return not self.deletions and not self.is_interrupted and self.time_left() > 0
 
     @property
     def is_kept(self) -> bool:
@@ -112,6 +115,8 @@ class Hold(ABC):
         return 0 if self._end_reason else left
 
     def check(self) -> None:
+        if self.is_interrupted:
+            raise LostError(f"{self.description} is being given up after a cancellation or a shutdown")
         if self.deletions:
             raise LostError(f"{self.description} may be released: the client is deleting its entry")
         if self.time_left() == 0:
@@ -148,6 +153,12 @@ class Hold(ABC):
         self.is_given_up |= self.time_left() > 0
         self.is_detached = True
         self._end_reason = self._end_reason or "it was detached"
+
+    def interrupt(self) -> None:
+        """Makes the hold appear lost to the application. It is still renewed until its block ends."""
+        self.is_interrupted = True
+        for wake in self._waiters.copy():
+            self.engine.loop.call_soon_threadsafe(wake)
 
     def end(self, reason: str) -> None:
         self._end_reason = self._end_reason or reason
@@ -203,7 +214,7 @@ class Hold(ABC):
         operation = Operation(self.engine, "cleanup", timeout)
         self._waiters.add(operation.wake)
         try:
-            while (left := self.time_left()) > 0 and operation.time_left > 0:
+            while (left := self.time_left()) > 0 and operation.time_left > 0 and not self.is_interrupted:
                 await operation.pause(left)
         finally:
             self._waiters.discard(operation.wake)
@@ -227,7 +238,7 @@ class Hold(ABC):
     def renew_if_due(self) -> None:
         # A jump in the time of day may be the only sign that a virtual machine was paused.
         age = max(lease_clock() - self._since, time.time() - self._renewed_at)
-        if age + _TICK >= self._ttl * _RENEW_SHARE and (self._renewing is None or self._renewing.done()):
+        if age + _TICK >= self._ttl * RENEW_SHARE and (self._renewing is None or self._renewing.done()):
             operation = Operation(self.engine, "cleanup", self.valid_until - lease_clock())
             self._renewing = self.engine.start(operation, self._renew)
 
@@ -297,12 +308,16 @@ class Keeper:
         """Lets calls finish, releases the holds and closes the engine (rule 8.4)."""
         deadline = time.monotonic() + timeout
         self.engine.stop("wait")
+        for hold in self._holds:
+            if hold.is_for_leader:
+                hold.interrupt()
         closes_later = False
         try:
             await wait_until(lambda: all(other.kind != "call" for other in self.engine.operations), deadline)
             for hold in self._holds:
                 if hold.time_left() > 0:
-                    hold.end("the client was shut down")
+                    if not hold.is_interrupted:
+                        hold.end("the client was shut down")
                     self._draining.add(hold)
             for hold in self.stranded:
                 hold.release_through(self.engine)

@@ -30,6 +30,8 @@ class LockHold(Hold):
     def __init__(self, engine: Engine, name: bytes, entry: kv.KvLockOk, since: float) -> None:
         super().__init__(engine, f"the lock at {entry.place!r}", since, entry.valid_ms / 1000)
         self.place = entry.place
+        #: The prefix of the namespace that has acquired the lock.
+        self.namespace = b""
         self.ticket = entry.ticket
         self.queue = Queue(name, entry.place)
         self._is_deleted = False

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import math
 import time
+import weakref
 from collections import deque
 from collections.abc import Callable
 
@@ -23,7 +24,7 @@ _SURVEY_TIMEOUT = 5
 class NearestServer:
     def __init__(self, servers: Servers) -> None:
         self._servers = servers
-        self._times = {endpoint: deque[float](maxlen=3) for endpoint in servers.endpoints}
+        self._times = weakref.WeakKeyDictionary[Endpoint, deque[float]]()
         self._surveyed_at = -math.inf
         self._timeouts: dict[Endpoint, asyncio.TimerHandle] = {}
         self._healthy: list[Endpoint] = []
@@ -48,7 +49,7 @@ class NearestServer:
             connection.withdraw(attempt)
             self._timeouts.pop(endpoint).cancel()
             if _is_healthy(attempt):
-                self._times[endpoint].append(time.monotonic() - self._surveyed_at)
+                self._times.setdefault(endpoint, deque(maxlen=3)).append(time.monotonic() - self._surveyed_at)
                 self._healthy.append(endpoint)
             if not self._timeouts or (self._healthy and not self.has_chosen):
                 self._choose()
@@ -64,7 +65,7 @@ class NearestServer:
             nearest = min(distances, key=distances.__getitem__)
             # The margin keeps the client from alternating between servers at a similar distance.
             if distances[nearest] < 0.8 * distances.get(servers.preferred, math.inf) - 0.002:
-                servers.preferred = nearest
+                servers.prefer(nearest)
         self.has_chosen = True
         while self.waiters:
             self.waiters.pop()()

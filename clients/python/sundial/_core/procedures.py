@@ -46,6 +46,7 @@ NO_SESSION = bytes(kv.KV_SESSION_SIZE)
 
 NULL = 0
 STATUS = 5
+MEMBERS = 10
 
 PUT = Procedure(1, kv.write_kv_put_args, kv.read_kv_put_res, uses_session=True)
 GET = Procedure(2, kv.write_kv_get_args, kv.read_kv_get_res)

@@ -18,14 +18,38 @@ _UNQUEUED_CALLS_MAX = 500
 
 class Servers:
     def __init__(self, cluster: Cluster) -> None:
-        self.endpoints = [Endpoint(address, cluster) for address in cluster.addresses]
+        self._cluster = cluster
+        self.is_closed = False
+        self.endpoints = [Endpoint(address, cluster) for address in cluster.all_addresses]
         #: The server that new calls start with.
         self.preferred = self.endpoints[0]
         self.failed_over_at = -math.inf
         self._stalled_since = -math.inf
         self._connections: dict[tuple[Endpoint, Lane], list[Connection]] = {}
 
+    def update_endpoints(self) -> None:
+        """Follows a change of the learned addresses. Calls in flight on a dropped server can still finish."""
+        known = {endpoint.address: endpoint for endpoint in self.endpoints}
+        self.endpoints = [
+            known.get(address) or Endpoint(address, self._cluster) for address in self._cluster.all_addresses
+        ]
+        if self.preferred not in self.endpoints:
+            self.leave(self.preferred)
+        for (endpoint, lane), connections in list(self._connections.items()):
+            if endpoint not in self.endpoints:
+                for connection in connections:
+                    connection.retire()
+                if all(connection.is_closed for connection in connections):
+                    del self._connections[endpoint, lane]
+
+    def prefer(self, endpoint: Endpoint) -> None:
+        if endpoint in self.endpoints:
+            self.preferred = endpoint
+
     def after(self, endpoint: Endpoint) -> Endpoint:
+        if endpoint not in self.endpoints:
+            # The last address is a current member, whereas the configured servers may be gone.
+            return self.endpoints[-1]
         return self.endpoints[(self.endpoints.index(endpoint) + 1) % len(self.endpoints)]
 
     def leave(self, endpoint: Endpoint) -> None:
@@ -71,6 +95,7 @@ class Servers:
 
     def close(self) -> list[Connection]:
         """Closes all connections and returns them."""
+        self.is_closed = True
         connections = [connection for lane in self._connections.values() for connection in lane]
         self._connections.clear()
         for connection in connections:

@@ -88,7 +88,7 @@ async def _send(operation: Operation, branches: Sequence[Branch]) -> kv.KvTxnOk:
         raise refusal(result, without_locks=spares_locks)
     steps = sent[done.branch].ops
     if len(done.results) < len(steps):
-        if any(step.kind != kv.KvOpKind.KV_OP_PUT for step in steps):
+        if any(step.kind not in (kv.KvOpKind.KV_OP_PUT, kv.KvOpKind.KV_OP_PUT_KEEP_LEASE) for step in steps):
             raise UncertainError(f"the transaction was applied at revision {done.revision}, but its results are lost")
         done.results = [kv.KvOpResult([], False, 0) for _ in steps]
     return done

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import itertools
+import math
 import re
 from dataclasses import dataclass
 from typing import Literal
@@ -49,6 +50,20 @@ def _change(pair: kv.KvPair, kind: Literal["state", "put", "delete"], position: 
     return Change(*pair_fields(pair), kind, position)
 
 
+async def poll(
+    operation: Operation, span: Span, from_revision: int, wait: float, cluster: int = 0, without_locks: bool = False
+) -> tuple[kv.KvHeader, kv.KvWatchOk]:
+    """Waits up to `wait` seconds for changes."""
+    is_one_key = span.start and span.end == span.start + b"\0"
+    spans = [kv.KvSpan(span.start, span.start if is_one_key else span.end)]
+    flags = kv.KV_WATCH_NO_LOCKS if without_locks else 0
+    args = kv.KvWatchArgs(cluster, from_revision, spans, flags, math.ceil(wait * 1000), 0)
+    response = await call(operation, procedures.WATCH, args, wait=wait)
+    if response.result.ok is None:
+        raise refusal(response.result, without_locks=without_locks)
+    return response.header, response.result.ok
+
+
 class Watch(Source[Batch]):
     """`wait` is the duration of each long poll in seconds, and so the interval of "progress" batches."""
 
@@ -69,7 +84,7 @@ class Watch(Source[Batch]):
             raise ValueError("the end of the span must come after its start")
         if from_revision and (after is not None or with_state):
             raise ValueError("from_revision cannot be combined with after or with_state")
-        self._spans = [kv.KvSpan(start, start if start and end == start + b"\0" else end)]
+        self._span = Span(start, end)
         self._wait = wait
         self._without_locks = without_locks
         self._next = from_revision
@@ -106,13 +121,9 @@ class Watch(Source[Batch]):
         return [ready, *self._advance(polled)]
 
     async def _poll(self, operation: Operation, wait: int) -> kv.KvWatchOk:
-        flags = kv.KV_WATCH_NO_LOCKS if self._without_locks else 0
-        args = kv.KvWatchArgs(self._cluster, self._next, self._spans, flags, wait * 1000, 0)
-        response = await call(operation, procedures.WATCH, args, wait=wait)
-        if response.result.ok is None:
-            raise refusal(response.result, without_locks=self._without_locks)
-        self._cluster = response.header.cluster
-        return response.result.ok
+        header, polled = await poll(operation, self._span, self._next, wait, self._cluster, self._without_locks)
+        self._cluster = header.cluster
+        return polled
 
     def _advance(self, polled: kv.KvWatchOk) -> list[Batch]:
         self._next = polled.next

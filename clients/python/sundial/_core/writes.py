@@ -3,16 +3,21 @@
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Awaitable, Callable
 from dataclasses import replace
+from typing import TypeVar
 
 from .. import check, op
-from .._errors import ConflictError, DeniedError, Error, UncertainError, conflict, refusal
+from .._errors import ConflictError, DeniedError, Error, LimitError, UncertainError, conflict, refusal
 from ..gen import kv
 from . import leases, procedures
+from .cluster import ttl_milliseconds
 from .delivery import call
 from .engine import Operation
 from .procedures import NO_SESSION
 from .transactions import Branch, transact
+
+T = TypeVar("T")
 
 _ALWAYS = kv.KvCondition(kv.KvWhen.KV_ALWAYS)
 _IMPOSSIBLE_REVISION = 2**53 - 1
@@ -71,10 +76,36 @@ async def put_expiring(
     operation: Operation, write: kv.KvOp, ttl: float, if_revision: int | None, if_exists: bool
 ) -> int:
     """Puts a key with a lease of its own (rule 6.6)."""
+    return await _with_own_lease(
+        operation, ttl, lambda lease: put_in_transaction(operation, replace(write, lease=lease), if_revision, if_exists)
+    )
+
+
+async def add_expiring(operation: Operation, key: bytes, number: int, ttl: float) -> int:
+    """Adds to a key, and sets its expiry only if that creates the key (rule 6.13)."""
+    # The servers see the TTL only if the key is missing.
+    if not kv.KV_LEASE_MIN_MS <= ttl_milliseconds(ttl) <= kv.KV_LEASE_MAX_MS:
+        raise LimitError(f"ttl must be between 2 seconds and 30 days; got {ttl}")
+    addition = op.add(key, number)
+    to_existing = Branch(when=[check.exists(key)], then=[addition])
+
+    async def create(lease: bytes) -> kv.KvTxnOk:
+        done = await transact(operation, to_existing, Branch(then=[op.put(key, "0", lease=lease), addition]))
+        if done.branch == 0:
+            leases.revoke_unused(operation.engine, lease)
+        return done
+
+    done = await transact(operation, to_existing, Branch())
+    if done.branch == 1:
+        done = await _with_own_lease(operation, ttl, create)
+    return done.results[-1].number
+
+
+async def _with_own_lease(operation: Operation, ttl: float, write: Callable[[bytes], Awaitable[T]]) -> T:
     while True:
         lease = await leases.grant(operation, ttl, ends_with_keys=True)
         try:
-            return await put_in_transaction(operation, replace(write, lease=lease), if_revision, if_exists)
+            return await write(lease)
         except UncertainError:
             # If the put was applied, revoking the lease would delete the key early.
             raise

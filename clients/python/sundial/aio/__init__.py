@@ -6,7 +6,9 @@ async with sundial.aio.Client(["localhost:9001", "localhost:9002", "localhost:90
 """
 
 from ._client import Client
+from ._jobs import Cache, Registration, Update
 from ._leases import Acquisition, Lease, Lock
+from ._namespace import Namespace
 from ._stream import Stream
 
-__all__ = ["Acquisition", "Client", "Lease", "Lock", "Stream"]
+__all__ = ["Acquisition", "Cache", "Client", "Lease", "Lock", "Namespace", "Registration", "Stream", "Update"]

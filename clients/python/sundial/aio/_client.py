@@ -3,34 +3,43 @@ from __future__ import annotations
 import asyncio
 import math
 import os
-from collections.abc import Callable, Coroutine, Sequence
-from typing import TYPE_CHECKING, Any
+from collections.abc import Awaitable, Callable, Coroutine, Iterable, Sequence
+from typing import TYPE_CHECKING, Any, TypeVar, overload
 
 from .. import op
-from .._core import leases, procedures, transactions, writes
+from .._callbacks import require_plain_function
+from .._core import leases, reads, transactions, writes
 from .._core.certificates import Certificates
 from .._core.cluster import Cluster, checked_addresses, checked_timeout
-from .._core.delivery import call
 from .._core.engine import Engine, Operation, Write
 from .._core.holders import Holders
 from .._core.holds import Keeper
-from .._core.lists import Entries, Entry, History, HistoryPage, Listing, Version, consistency
+from .._core.lists import Entries, Entry, History, HistoryPage, Listing, Version
 from .._core.locks import LockWaiter
+from .._core.outages import OnOutage
 from .._core.own_locks import OwnLocks
 from .._core.source import Flattened
 from .._core.transactions import Branch
 from .._core.watch import Batch, Change, Watch
-from .._errors import ClosedError, refusal
-from .._keys import EVERYTHING, Bytes, Span, key_bytes, to_bytes
+from .._errors import ClosedError
+from .._keys import EVERYTHING, Bytes, Span, key_bytes, key_list, to_bytes
 from .._lease_ids import LeaseLike, lease_id
 from .._options import ListOptions, ReadOptions
+from .._recipes.cache import DEFAULT_MAX_BYTES
+from .._recipes.registration import OnLoss
+from .._recipes.scope import WHOLE_STORE
+from ..codec import Codec
 from ..gen import kv
 from ..gen.kv import KvListWhat
+from ._jobs import Cache, Registration, Update
 from ._leases import Acquisition, Lease, Lock, calling_tasks
+from ._namespace import Namespace
 from ._stream import Stream
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
+
+T = TypeVar("T")
 
 _PROGRESS_INTERVAL = 2
 
@@ -49,13 +58,18 @@ class Client:
         timeout: float = 10,
         try_timeout: float | None = None,
         prefer_nearest: bool = False,
+        discover_members: bool = False,
+        on_outage: OnOutage | None = None,
     ) -> None:
+        require_plain_function("on_outage", on_outage)
         self._cluster = Cluster(
             addresses=checked_addresses(servers),
             certificates=None if certs is None else Certificates(certs),
             timeout=checked_timeout(timeout),
             try_timeout=None if try_timeout is None else checked_timeout(try_timeout, "try_timeout"),
             prefer_nearest=prefer_nearest,
+            discover_members=discover_members,
+            on_outage=on_outage,
         )
         # Each event loop has its own connections and sessions. That includes the new loop of a forked child.
         self._keepers: dict[asyncio.AbstractEventLoop, Keeper] = {}
@@ -84,12 +98,17 @@ class Client:
         self, key: Bytes, *, revision: int = 0, serializable: bool = False, timeout: float | None = None
     ) -> kv.KvPair | None:
         """Returns a key with its value and revisions, or None if the key does not exist."""
-        args = kv.KvGetArgs(key_bytes(key), revision, consistency(serializable))
+        key = key_bytes(key)
         with self._operation(timeout) as operation:
-            result = (await call(operation, procedures.GET, args)).result
-        if result.pair is None and result.status != kv.KvStatus.KV_NOT_FOUND:
-            raise refusal(result)
-        return result.pair
+            pair, _ = await reads.get(operation, key, revision, serializable)
+        return pair
+
+    async def get_many(
+        self, keys: Iterable[Bytes], *, revision: int = 0, serializable: bool = False, timeout: float | None = None
+    ) -> list[kv.KvPair | None]:
+        """Reads several keys at one revision, and returns their pairs in the same order."""
+        with self._operation(timeout) as operation:
+            return await reads.get_many(operation, key_list(keys), revision, serializable)
 
     async def put(
         self,
@@ -100,6 +119,7 @@ class Client:
         if_exists: bool = False,
         lease: LeaseLike | None = None,
         ttl: float | None = None,
+        keep_lease: bool = False,
         timeout: float | None = None,
     ) -> int:
         """Sets a key to a value and returns the revision of the write."""
@@ -107,12 +127,14 @@ class Client:
             raise ValueError("if_exists cannot be combined with if_revision")
         if lease is not None and ttl is not None:
             raise ValueError("lease and ttl cannot be combined")
+        if keep_lease and ttl is not None:
+            raise ValueError("keep_lease and ttl cannot be combined")
         key = key_bytes(key)
         with self._write(timeout) as operation:
             if ttl is not None:
                 return await writes.put_expiring(operation, op.put(key, value), ttl, if_revision, if_exists)
-            if lease is not None or if_exists:
-                write = op.put(key, value, lease=lease)
+            if lease is not None or if_exists or keep_lease:
+                write = op.put(key, value, lease=lease, keep_lease=keep_lease)
                 return await writes.put_in_transaction(operation, write, if_revision, if_exists)
             return await writes.put(operation, key, to_bytes(value), if_revision)
 
@@ -126,9 +148,21 @@ class Client:
         with self._write(timeout) as operation:
             return await transactions.transact(operation, *branches)
 
-    async def add(self, key: Bytes, number: int, *, if_exists: bool = False, timeout: float | None = None) -> int:
+    async def add(
+        self,
+        key: Bytes,
+        number: int,
+        *,
+        if_exists: bool = False,
+        ttl: float | None = None,
+        timeout: float | None = None,
+    ) -> int:
         """Atomically adds to the key's decimal value and returns the sum."""
+        if if_exists and ttl is not None:
+            raise ValueError("if_exists cannot be combined with ttl, which applies only to a new key")
         with self._write(timeout) as operation:
+            if ttl is not None:
+                return await writes.add_expiring(operation, key_bytes(key), number, ttl)
             return (await writes.apply(operation, op.add(key_bytes(key), number), if_exists)).results[0].number
 
     async def delete_span(self, span: Span, *, without_locks: bool = False, timeout: float | None = None) -> int:
@@ -242,6 +276,36 @@ class Client:
     def holders(self, name: Bytes, *, timeout: float | None = None) -> Stream[kv.KvPair | None]:
         """Yields the current holder of a lock and then each new holder, or None when the lock is free."""
         return Stream(self._engine, Holders(to_bytes(name)), timeout)
+
+    @overload
+    def namespace(self, prefix: Bytes) -> Namespace[bytes]: ...
+    @overload
+    def namespace(self, prefix: Bytes, codec: Codec[T]) -> Namespace[T]: ...
+    def namespace(self, prefix: Bytes, codec: Codec[Any] | None = None) -> Namespace[Any]:
+        """Returns a view of the keys under a prefix, whose values pass through a codec from `sundial.codec`."""
+        return Namespace(self, WHOLE_STORE.nested(prefix, codec))
+
+    def cache(
+        self, span: Span = EVERYTHING, *, max_bytes: int = DEFAULT_MAX_BYTES, timeout: float | None = None
+    ) -> Acquisition[Cache[bytes]]:
+        """Loads a key range into a local copy that follows the store. Use it with `async with` or `await`."""
+        return self.namespace("").cache(span, max_bytes=max_bytes, timeout=timeout)
+
+    def register(
+        self, key: Bytes, value: Bytes, *, ttl: float = 10, on_loss: OnLoss | None = None, timeout: float | None = None
+    ) -> Acquisition[Registration]:
+        """Keeps a key in the store until the registration is closed. Use it with `async with` or `await`."""
+        return self.namespace("").register(key, to_bytes(value), ttl=ttl, on_loss=on_loss, timeout=timeout)
+
+    async def lead(
+        self, name: Bytes, work: Callable[[Lock], Awaitable[T]], *, ttl: float = 10, value: Bytes = b""
+    ) -> T | None:
+        """Runs `work` while holding a lock, and campaigns again after a loss or an outage."""
+        return await self.namespace("").lead(name, work, ttl=ttl, value=value)
+
+    async def update(self, work: Callable[[Update[bytes]], Awaitable[T]], *, timeout: float | None = None) -> T:
+        """Runs `work`, commits its writes atomically, and returns its result."""
+        return await self.namespace("").update(work, timeout=timeout)
 
     async def _hold_lease(
         self, acquire: Callable[[Operation], Coroutine[Any, Any, leases.LeaseHold]], timeout: float | None

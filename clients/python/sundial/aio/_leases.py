@@ -4,6 +4,7 @@ import asyncio
 import math
 import weakref
 from collections.abc import Coroutine, Generator
+from contextlib import AbstractAsyncContextManager
 from contextvars import ContextVar
 from typing import Any, TypeVar
 
@@ -12,6 +13,7 @@ from .._core.engine import CLEANUP_WAIT
 from .._handles import Handle, LeaseHandle, LockHandle
 
 Held = TypeVar("Held", bound="AsyncHandle")
+Resource = TypeVar("Resource", bound=AbstractAsyncContextManager[Any])
 
 _entering_task: ContextVar[weakref.ref[object]] = ContextVar("sundial entering task")
 
@@ -41,7 +43,7 @@ class AsyncHandle(Handle):
         if self._hold.time_left() > 0:
             self._require_own_loop()
             await self._hold.wait_lost(seconds("timeout", timeout))
-        return self._hold.time_left() == 0
+        return self._hold.is_interrupted or self._hold.time_left() == 0
 
     async def release(self, *, timeout: float | None = None) -> None:
         """Releases the lock or revokes the lease, once the client's earlier writes have finished.
@@ -71,25 +73,26 @@ class Lock(AsyncHandle, LockHandle):
     """A held lock, which is renewed automatically until it is released."""
 
 
-class Acquisition(Coroutine[Any, Any, Held]):
-    """A coroutine that acquires a lock or lease. It also works in `async with`. It can be used only once."""
+class Acquisition(Coroutine[Any, Any, Resource]):
+    """A coroutine that returns a lock, lease, cache or registration. Use it once, with `await` or `async with`."""
 
-    def __init__(self, acquire: Coroutine[Any, Any, Held]) -> None:
+    def __init__(self, acquire: Coroutine[Any, Any, Resource]) -> None:
         self._acquire = acquire
         self._is_used = False
 
-    def __await__(self) -> Generator[Any, None, Held]:
+    def __await__(self) -> Generator[Any, None, Resource]:
         if self._is_used:
-            raise RuntimeError("the result of lock() or lease() can be used only once; call the method again")
+            raise RuntimeError("the result of this method can be used only once; call the method again")
         self._is_used = True
         return self._acquire.__await__()
 
-    async def __aenter__(self) -> Held:
+    async def __aenter__(self) -> Resource:
         self._held = await self
-        return await self._held.__aenter__()
+        await self._held.__aenter__()
+        return self._held
 
-    async def __aexit__(self, kind: object, *_: object) -> None:
-        await self._held.__aexit__(kind)
+    async def __aexit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        await self._held.__aexit__(kind, None, None)
 
     # `asyncio.create_task` needs the following three methods.
 

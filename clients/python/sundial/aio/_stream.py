@@ -8,10 +8,11 @@ from typing import Any, TypeVar
 from .._core.cluster import TIMEOUT_MAX, checked_timeout
 from .._core.engine import Engine, Operation
 from .._core.pending_fetch import PendingFetch
-from .._core.source import Source
+from .._core.source import Flattened, Source
 from .._errors import ClosedError, WaitTimeoutError
 
 T = TypeVar("T")
+Part = TypeVar("Part")
 
 
 class Stream(AsyncIterator[T]):
@@ -61,6 +62,10 @@ class Stream(AsyncIterator[T]):
             self._reading.stop()
         if self._pending is not None:
             await self._pending.cancel()
+
+    def _map(self, convert: Callable[[T], Part]) -> Stream[Part]:
+        """Returns a stream that replaces this one, which must not have started."""
+        return Stream(self._engine, Flattened(self._source, lambda item: [convert(item)]), self._timeout)
 
     async def _fill(self) -> None:
         await self._read_until(lambda: bool(self._items))

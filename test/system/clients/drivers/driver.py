@@ -3,57 +3,25 @@
 import asyncio
 import math
 import sys
-from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from contextvars import ContextVar
-from typing import Any
+
+from either_client import IS_BLOCKING, Dynamic, all_of, call, cancellation, next_of, number, value_of
+from recipe_commands import RecipeCommands
 
 import sundial
 from sundial import Branch, Span, check, op
 
-# The same commands run on two client classes, so their types are not known here.
-Dynamic = Any
-
-style, servers, timeout_ms, try_timeout_ms, certs = sys.argv[1:]
-IS_BLOCKING = style == "blocking"
-
-#: The cancellation of the command that runs in the background.
-cancellation: ContextVar[sundial.Cancellation | None] = ContextVar("cancellation", default=None)
+servers, timeout_ms, try_timeout_ms, certs = sys.argv[2:]
 
 
-def new_client(prefer_nearest: bool = False, addresses: str = servers) -> Dynamic:
+def new_client(addresses: str = servers, **options: Dynamic) -> Dynamic:
     return (sundial.Client if IS_BLOCKING else sundial.aio.Client)(
         addresses.split(","),
         certs=certs or None,
         timeout=int(timeout_ms) / 1000,
         try_timeout=int(try_timeout_ms) / 1000 or None,
-        prefer_nearest=prefer_nearest,
+        **options,
     )
-
-
-async def call(method: Callable[..., Dynamic], *args: object, **options: object) -> Dynamic:
-    """Awaits a method of the asyncio client, or runs a method of the blocking client in a thread."""
-    if not IS_BLOCKING:
-        return await method(*args, **options)
-    if cancellation.get() is not None:
-        options.setdefault("cancel", cancellation.get())
-    return await asyncio.to_thread(method, *args, **options)
-
-
-async def next_of(stream: Dynamic) -> Dynamic:
-    return await (asyncio.to_thread(next, stream) if IS_BLOCKING else anext(stream))
-
-
-async def all_of(stream: Dynamic) -> list[Dynamic]:
-    return list(stream) if IS_BLOCKING else [item async for item in stream]
-
-
-def number(words: list[str]) -> int | None:
-    return int(words[0]) if words else None
-
-
-def value_of(pair: sundial.Pair | None) -> str | None:
-    return None if pair is None else pair.value.decode()
 
 
 class Driver:
@@ -66,6 +34,9 @@ class Driver:
 
     def __init__(self) -> None:
         self.kv = new_client()
+        self.namespace: Dynamic = None
+        self.recipes = RecipeCommands()
+        self.outages: list[str] = []
         self.range_options: dict[str, bool] = {}
 
     async def run(self, words: list[str]) -> object:
@@ -84,6 +55,14 @@ class Driver:
                 self.kv = new_client(addresses=addresses)
             case ["nearest"]:
                 self.kv = new_client(prefer_nearest=True)
+            case ["discover"]:
+                self.kv = new_client(discover_members=True)
+            case ["report-outages"]:
+                self.kv = new_client(on_outage=lambda error: self.outages.append("down" if error else "up"))
+            case ["outages"]:
+                return " ".join(self.outages)
+            case ["namespace", prefix]:
+                self.namespace = (self.namespace or self.kv).namespace(prefix)
             case ["close"]:
                 await call(self.kv.close)
             case ["shutdown"]:
@@ -102,7 +81,7 @@ class Driver:
             raise
 
     async def run_on_keys(self, words: list[str], timeout: float | None) -> object:
-        kv = self.kv
+        kv = self.namespace or self.kv
         match words:
             case ["put", key, value, *revision]:
                 return await call(kv.put, key, value, if_revision=number(revision), timeout=timeout)
@@ -110,6 +89,12 @@ class Driver:
                 return await call(kv.put, key, "", ttl=int(ttl_ms) / 1000, if_revision=number(revision))
             case ["get", key, *revision]:
                 return value_of(await call(kv.get, key, revision=number(revision) or 0, timeout=timeout))
+            case ["get-many", *keys]:
+                return " ".join(value_of(pair) or "-" for pair in await call(kv.get_many, keys))
+            case ["put-keeping", key, value]:
+                return await call(kv.put, key, value, keep_lease=True)
+            case ["add-expiring", key, ttl_ms]:
+                return await call(kv.add, key, 1, ttl=int(ttl_ms) / 1000)
             case ["size", key]:
                 return len((await call(kv.get, key)).value)
             case ["delete", key, *revision]:
@@ -138,7 +123,7 @@ class Driver:
         return await self.run_on_ranges(words)
 
     async def run_on_ranges(self, words: list[str]) -> object:
-        kv = self.kv
+        kv = self.namespace or self.kv
         match words:
             case ["scan", prefix, limit, *reverse]:
                 pairs = await all_of(
@@ -179,7 +164,7 @@ class Driver:
         return await self.run_on_leases(words)
 
     async def run_on_leases(self, words: list[str]) -> object:
-        kv = self.kv
+        kv = self.namespace or self.kv
         match words:
             case ["lease", ttl_ms]:
                 self.lease = await call(kv.lease, int(ttl_ms) / 1000)
@@ -217,7 +202,7 @@ class Driver:
             case ["holder"]:
                 return value_of(await next_of(self.holders))
             case _:
-                raise ValueError(words)
+                return await self.recipes.run(kv, words)
         return None
 
     async def resign(self, lock: Dynamic, how: str) -> object:
@@ -242,7 +227,12 @@ class Driver:
             span, after = self.watched
             options = {"cancel": self.watch_cancellation} if IS_BLOCKING else {}
             self.batches = await call(
-                self.kv.watch_batches, span, with_state=True, after=after, **options, **self.range_options
+                (self.namespace or self.kv).watch_batches,
+                span,
+                with_state=True,
+                after=after,
+                **options,
+                **self.range_options,
             )
         while (batch := await next_of(self.batches)).kind == "progress":
             pass
@@ -255,7 +245,7 @@ async def main() -> None:
     driver = Driver()
     while line := await asyncio.to_thread(sys.stdin.readline):
         try:
-            answer = await driver.run(line.split())
+            answer = await driver.run(line.rstrip().split(" "))
         except asyncio.CancelledError:
             answer = "error ABORTED"
         except sundial.Error as error:

@@ -1,0 +1,73 @@
+"""The caches, registrations and updates of the blocking client."""
+
+from __future__ import annotations
+
+from typing import TypeVar
+
+from . import aio
+from ._blocking import Cancellation, run, run_cleanup
+from ._keys import EVERYTHING, Bytes, Span
+from ._recipes.cache import CacheHandle
+from ._recipes.cache_changes import CacheChanges
+from ._recipes.registration import RegistrationHandle
+from ._recipes.scope import Scope
+from ._recipes.typed import KeyValue
+from ._recipes.update_attempt import UpdateAttempt, UpdateHandle
+from ._stream import Stream
+
+V = TypeVar("V")
+
+
+class Cache(CacheHandle[V]):
+    """A thread-safe local copy of a key range, which follows the store until it is closed."""
+
+    def __init__(self, inner: aio.Cache[V]) -> None:
+        super().__init__(inner._feed, inner._scope)
+        self._inner = inner
+
+    def __enter__(self) -> Cache[V]:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def changes(self, *, timeout: float | None = None, cancel: Cancellation | None = None) -> Stream[CacheChanges[V]]:
+        """Yields the changes of each revision from now on. For a slow consumer, revisions are merged by key."""
+        return Stream(self._inner.changes(timeout=timeout), cancel)
+
+    def wait_for(self, revision: int, *, timeout: float | None = None, cancel: Cancellation | None = None) -> None:
+        """Waits until the cache has reached a revision. Raises WaitTimeoutError after `timeout`."""
+        run(self._inner.wait_for(revision, timeout=timeout), cancel)
+
+    def close(self) -> None:
+        run_cleanup(self._inner.close())
+
+
+class Registration(RegistrationHandle):
+    """A key that exists while the program runs. After a loss, it is put again as soon as it is free."""
+
+    def __enter__(self) -> Registration:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """Deletes the key. If no server responds, the key expires after its TTL."""
+        run_cleanup(self._key.close())
+
+
+class Update(UpdateHandle[V]):
+    """The argument of an update's callback. Its reads see one revision of the store, and its own writes."""
+
+    def __init__(self, attempt: UpdateAttempt, scope: Scope[V], cancel: Cancellation | None) -> None:
+        super().__init__(attempt, scope)
+        self._cancel = cancel
+
+    def get(self, key: Bytes) -> KeyValue[V] | None:
+        """Reads a key. Returns None if the key does not exist."""
+        return run(self._get(key), self._cancel)
+
+    def scan(self, span: Span = EVERYTHING) -> list[KeyValue[V]]:
+        """Reads a whole key range, in key order."""
+        return run(self._scan(span), self._cancel)

@@ -1,0 +1,219 @@
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from typing import TYPE_CHECKING, Any, Generic, TypeVar, overload
+
+from . import aio
+from ._blocking import Cancellation, on_cancel, run
+from ._callbacks import in_thread, require_plain_function
+from ._core.lists import Entry
+from ._core.transactions import Branch
+from ._errors import CancelledError
+from ._jobs import Cache, Registration, Update
+from ._keys import EVERYTHING, Bytes, Span, key_list
+from ._leases import Lock, release_unclaimed
+from ._options import AddOptions, GetOptions, ListOptions, LockOptions, PutOptions, WatchOptions
+from ._recipes.cache import DEFAULT_MAX_BYTES
+from ._recipes.leader import Candidate, term
+from ._recipes.registration import OnLoss
+from ._recipes.typed import TypedBatch, TypedChange, TypedPage, TypedPair, TypedTxnResult
+from ._recipes.update import Updater
+from ._stream import Stream
+from .codec import Codec
+from .gen import kv
+
+if TYPE_CHECKING:
+    from typing_extensions import Unpack
+
+T = TypeVar("T")
+V = TypeVar("V")
+
+
+class Namespace(Generic[V]):
+    """The keys under a prefix. The methods are those of `Client`, with relative keys and with values of a codec."""
+
+    def __init__(self, inner: aio.Namespace[V]) -> None:
+        self._inner = inner
+
+    @overload
+    def namespace(self, prefix: Bytes) -> Namespace[V]: ...
+    @overload
+    def namespace(self, prefix: Bytes, codec: Codec[T]) -> Namespace[T]: ...
+    def namespace(self, prefix: Bytes, codec: Codec[Any] | None = None) -> Namespace[Any]:
+        """Returns a namespace within this one. By default, it has the same codec."""
+        return Namespace(self._inner.namespace(prefix, codec or self._inner._scope.codec))
+
+    def encode(self, value: V) -> bytes:
+        """Encodes a value for `op` or `check`, which take bytes."""
+        return self._inner.encode(value)
+
+    def get(
+        self, key: Bytes, *, cancel: Cancellation | None = None, **options: Unpack[GetOptions]
+    ) -> TypedPair[V] | None:
+        return run(self._inner.get(key, **options), cancel)
+
+    def get_many(
+        self, keys: Iterable[Bytes], *, cancel: Cancellation | None = None, **options: Unpack[GetOptions]
+    ) -> list[TypedPair[V] | None]:
+        return run(self._inner.get_many(key_list(keys), **options), cancel)
+
+    def put(self, key: Bytes, value: V, *, cancel: Cancellation | None = None, **options: Unpack[PutOptions]) -> int:
+        # The codec is the application's code, so it must not run on the background thread.
+        return run(self._inner._client.put(self._inner._scope.key(key), self.encode(value), **options), cancel)
+
+    def delete(
+        self,
+        key: Bytes,
+        *,
+        if_revision: int | None = None,
+        timeout: float | None = None,
+        cancel: Cancellation | None = None,
+    ) -> bool:
+        return run(self._inner.delete(key, if_revision=if_revision, timeout=timeout), cancel)
+
+    def add(self, key: Bytes, number: int, *, cancel: Cancellation | None = None, **options: Unpack[AddOptions]) -> int:
+        return run(self._inner.add(key, number, **options), cancel)
+
+    def txn(
+        self, *branches: Branch, timeout: float | None = None, cancel: Cancellation | None = None
+    ) -> TypedTxnResult[V]:
+        return run(self._inner.txn(*branches, timeout=timeout), cancel)
+
+    def delete_span(
+        self,
+        span: Span,
+        *,
+        without_locks: bool = False,
+        timeout: float | None = None,
+        cancel: Cancellation | None = None,
+    ) -> int:
+        return run(self._inner.delete_span(span, without_locks=without_locks, timeout=timeout), cancel)
+
+    def count(
+        self,
+        span: Span = EVERYTHING,
+        *,
+        timeout: float | None = None,
+        cancel: Cancellation | None = None,
+        **read: Unpack[ListOptions],
+    ) -> int:
+        return run(self._inner.count(span, timeout=timeout, **read), cancel)
+
+    def pages(
+        self,
+        span: Span = EVERYTHING,
+        *,
+        timeout: float | None = None,
+        cancel: Cancellation | None = None,
+        **read: Unpack[ListOptions],
+    ) -> Stream[TypedPage[V]]:
+        return Stream(self._inner.pages(span, timeout=timeout, **read), cancel)
+
+    def scan(
+        self,
+        span: Span = EVERYTHING,
+        *,
+        timeout: float | None = None,
+        cancel: Cancellation | None = None,
+        **read: Unpack[ListOptions],
+    ) -> Stream[TypedPair[V]]:
+        return Stream(self._inner.scan(span, timeout=timeout, **read), cancel)
+
+    def keys(
+        self,
+        span: Span = EVERYTHING,
+        *,
+        separator: Bytes = b"",
+        timeout: float | None = None,
+        cancel: Cancellation | None = None,
+        **read: Unpack[ListOptions],
+    ) -> Stream[bytes]:
+        return Stream(self._inner.keys(span, separator=separator, timeout=timeout, **read), cancel)
+
+    def entries(
+        self,
+        span: Span = EVERYTHING,
+        *,
+        timeout: float | None = None,
+        cancel: Cancellation | None = None,
+        **read: Unpack[ListOptions],
+    ) -> Stream[Entry]:
+        return Stream(self._inner.entries(span, timeout=timeout, **read), cancel)
+
+    def watch(
+        self, span: Span = EVERYTHING, *, cancel: Cancellation | None = None, **options: Unpack[WatchOptions]
+    ) -> Stream[TypedChange[V]]:
+        return Stream(run(self._inner.watch(span, **options).__aenter__(), cancel), cancel)
+
+    def watch_batches(
+        self, span: Span = EVERYTHING, *, cancel: Cancellation | None = None, **options: Unpack[WatchOptions]
+    ) -> Stream[TypedBatch[V]]:
+        return Stream(run(self._inner.watch_batches(span, **options).__aenter__(), cancel), cancel)
+
+    def holders(
+        self, name: Bytes, *, timeout: float | None = None, cancel: Cancellation | None = None
+    ) -> Stream[kv.KvPair | None]:
+        return Stream(self._inner.holders(name, timeout=timeout), cancel)
+
+    def lock(self, name: Bytes, *, cancel: Cancellation | None = None, **options: Unpack[LockOptions]) -> Lock:
+        return Lock(run(self._inner.lock(name, **options), cancel, release_unclaimed))
+
+    def cache(
+        self,
+        span: Span = EVERYTHING,
+        *,
+        max_bytes: int = DEFAULT_MAX_BYTES,
+        timeout: float | None = None,
+        cancel: Cancellation | None = None,
+    ) -> Cache[V]:
+        loading = self._inner.cache(span, max_bytes=max_bytes, timeout=timeout)
+        return Cache(run(loading, cancel, lambda unclaimed: unclaimed._feed.stop()))
+
+    def register(
+        self,
+        key: Bytes,
+        value: V,
+        *,
+        ttl: float = 10,
+        on_loss: OnLoss | None = None,
+        timeout: float | None = None,
+        cancel: Cancellation | None = None,
+    ) -> Registration:
+        putting = self._inner.register(key, value, ttl=ttl, on_loss=in_thread("on_loss", on_loss), timeout=timeout)
+        return Registration(run(putting, cancel, lambda unclaimed: unclaimed._key.stop())._key)
+
+    def lead(
+        self,
+        name: Bytes,
+        work: Callable[[Lock], T],
+        *,
+        ttl: float = 10,
+        value: Bytes = b"",
+        cancel: Cancellation | None = None,
+    ) -> T | None:
+        require_plain_function("work", work)
+        candidate = Candidate(lambda: self._inner.lock(name, ttl=ttl, value=value))
+        while lock := _campaign(candidate, cancel):
+            with term(lock), lock, on_cancel(cancel, lock._hold.interrupt):
+                lock.check()
+                return work(lock)
+        return None
+
+    def update(
+        self, work: Callable[[Update[V]], T], *, timeout: float | None = None, cancel: Cancellation | None = None
+    ) -> T:
+        require_plain_function("work", work)
+        with Updater(self._inner._client._engine, timeout) as updater:
+            while True:
+                with updater.attempt() as attempt:
+                    result = work(Update(attempt, self._inner._scope, cancel))
+                if run(updater.commit(attempt), cancel):
+                    return result
+
+
+def _campaign(candidate: Candidate[aio.Lock], cancel: Cancellation | None) -> Lock | None:
+    try:
+        lock = run(candidate.campaign(), cancel, release_unclaimed)
+    except CancelledError:
+        return None
+    return None if lock is None else Lock(lock)

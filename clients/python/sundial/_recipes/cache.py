@@ -1,0 +1,180 @@
+"""A local copy of a key range (section 13)."""
+
+from __future__ import annotations
+
+import itertools
+import math
+import weakref
+from typing import Any, Generic, TypeVar
+
+from .._core.engine import Engine, Operation
+from .._core.lists import Listing
+from .._core.watch import poll
+from .._errors import CompactedError, Error, LimitError, RefusedError, UnavailableError, WaitTimeoutError
+from .._keys import Bytes, Span
+from ..gen import kv
+from .cache_changes import Backlog, Difference
+from .scope import Scope
+from .service import Service
+from .typed import TypedPair
+
+V = TypeVar("V")
+
+DEFAULT_MAX_BYTES = 64 << 20
+_POLL_TIME = 2
+_CATCH_UP_INTERVAL = 0.05
+
+#: None marks a key that is being deleted.
+Pairs = dict[bytes, kv.KvPair | None]
+
+
+def _size(pair: kv.KvPair | None) -> int:
+    return 0 if pair is None else len(pair.key) + len(pair.value)
+
+
+class CacheFeed(Service):
+    """Loads the pairs and keeps them up to date. Other threads read them without a mutex."""
+
+    def __init__(self, engine: Engine, span: Span, max_bytes: int) -> None:
+        if not max_bytes > 0:
+            raise ValueError(f"max_bytes must be greater than 0; got {max_bytes}")
+        if span.end and span.start >= span.end:
+            raise ValueError("the end of the span must come after its start")
+        super().__init__(engine, f"the cache of {span!r}")
+        self.pairs: Pairs = {}
+        self.revision = 0
+        #: The revision at which the cache has caught up. After a failure, it is infinite until a server responds.
+        self.target_revision = math.inf
+        self.backlogs: set[weakref.ref[Backlog[Any]]] = set()
+        self._span = span
+        self._bytes = 0
+        self._max_bytes = max_bytes
+
+    async def open(self, operation: Operation) -> None:
+        await self._load(operation)
+        self.start(self._follow)
+
+    async def wait_for(self, revision: int, timeout: float) -> None:
+        with Operation(self.engine, "wait", timeout) as operation, self.joined_by(operation):
+            while self.revision < revision:
+                if operation.time_left <= 0:
+                    raise WaitTimeoutError(f"the cache did not reach revision {revision} within {timeout:g} seconds")
+                try:
+                    # The long poll does not return for a revision that changed only other keys.
+                    await self._poll(operation, 0)
+                except UnavailableError:
+                    pass
+                except RefusedError as error:
+                    self.end(error)
+                if self.revision < revision:
+                    await operation.pause(_CATCH_UP_INTERVAL)
+
+    async def _follow(self, operation: Operation) -> None:
+        operation.on_failure = self._fall_behind
+        while True:
+            if not await self._poll(operation, _POLL_TIME):
+                self._fall_behind()
+                await self._load(operation)
+
+    def _fall_behind(self) -> None:
+        self.target_revision = math.inf
+
+    async def _poll(self, operation: Operation, wait: float) -> bool:
+        """Applies the next changes, or returns False if they are not available. Polls may overlap."""
+        try:
+            header, polled = await poll(operation, self._span, self.revision + 1, wait)
+        except RefusedError as error:
+            # A gateway returns TOO_LARGE for a revision whose changes do not fit in one response.
+            if error.code in ("COMPACTED", "TOO_LARGE"):
+                return False
+            raise
+        operation.require_running()
+        for revision, events in itertools.groupby(polled.events, lambda event: event.pair.mod_revision):
+            self._apply(revision, {event.pair.key: None if event.kind else event.pair for event in events})
+        self.revision = max(self.revision, polled.next - 1)
+        self.target_revision = min(self.target_revision, header.revision)
+        return True
+
+    async def _load(self, operation: Operation) -> None:
+        while True:
+            try:
+                revision, loaded = await self._read_all(operation)
+                break
+            except CompactedError:
+                continue
+        operation.require_running()
+        changed: Pairs = {key: None for key in self.pairs if key not in loaded}
+        changed.update((key, pair) for key, pair in loaded.items() if pair != self.pairs.get(key))
+        self._apply(revision, changed)
+        self.target_revision = revision
+
+    async def _read_all(self, operation: Operation) -> tuple[int, Pairs]:
+        listing = Listing(self._span, kv.KvListWhat.KV_LIST_PAIRS)
+        loaded: Pairs = {}
+        size = 0
+        while not listing.is_done:
+            [page] = await listing.fetch(operation)
+            operation.restart_timeout()
+            size += sum(map(_size, page.pairs))
+            self._require_room(size)
+            loaded.update((pair.key, pair) for pair in page.pairs)
+        return page.revision, loaded
+
+    def _apply(self, revision: int, changed: Pairs) -> None:
+        if revision <= self.revision:
+            return
+        self._bytes += sum(_size(pair) - _size(self.pairs.get(key)) for key, pair in changed.items())
+        self._require_room(self._bytes)
+        difference: Difference = {key: (key in self.pairs, pair) for key, pair in changed.items()}
+        # This one step is atomic, so no thread sees a part of the revision.
+        self.pairs.update(changed)
+        self.revision = revision
+        for key, pair in changed.items():
+            if pair is None:
+                del self.pairs[key]
+        for reference in self.backlogs.copy():
+            if (backlog := reference()) is not None:
+                backlog.add(revision, difference)
+        self.notify()
+
+    def _require_room(self, size: int) -> None:
+        if size > self._max_bytes:
+            raise LimitError(f"{self.description} exceeds {self._max_bytes} bytes; raise max_bytes or cache fewer keys")
+
+    def _clean_up(self, error: Error) -> None:
+        self.pairs = {}
+
+
+class CacheHandle(Generic[V]):
+    """The part of `Cache` that is the same in both clients. Once the cache has ended, reads raise the reason."""
+
+    def __init__(self, feed: CacheFeed, scope: Scope[V]) -> None:
+        self._feed = feed
+        self._scope = scope
+
+    @property
+    def revision(self) -> int:
+        """The revision of the store that the cache shows. It never decreases."""
+        return self._feed.revision
+
+    @property
+    def is_current(self) -> bool:
+        """False from a failed request until the cache has caught up, and once the cache has ended."""
+        return self._feed.is_running and self._feed.revision >= self._feed.target_revision
+
+    def get(self, key: Bytes) -> TypedPair[V] | None:
+        """Returns a pair without making a request, or None if the cache does not have the key."""
+        pair = self._feed.pairs.get(self._scope.key(key))
+        self._feed.require_running()
+        return self._scope.optional_pair(pair)
+
+    def entries(self) -> list[TypedPair[V]]:
+        """Returns all pairs at one revision, in key order."""
+        pairs = self._feed.pairs.copy()
+        self._feed.require_running()
+        return [self._scope.pair(pair) for key in sorted(pairs) if (pair := pairs[key]) is not None]
+
+    def _subscribe(self) -> Backlog[V]:
+        backlog = Backlog(self._feed, self._scope)
+        self._feed.backlogs.add(weakref.ref(backlog, self._feed.backlogs.discard))
+        return backlog

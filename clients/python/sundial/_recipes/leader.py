@@ -1,0 +1,56 @@
+"""Campaigns for a lock, and decides which outcomes end a leader (section 15)."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Awaitable, Callable, Iterator
+from contextlib import contextmanager
+from typing import Generic, TypeVar
+
+from .._errors import CancelledError, ClosedError, Error, LostError, is_outage
+from .._handles import LockHandle
+
+L = TypeVar("L", bound=LockHandle)
+
+# The pause before another campaign, so that a callback that keeps failing does not cause a busy loop.
+_PAUSE = 0.2
+
+_logger = logging.getLogger("sundial")
+
+
+class Candidate(Generic[L]):
+    def __init__(self, acquire: Callable[[], Awaitable[L]]) -> None:
+        self._acquire = acquire
+        self._has_campaigned = False
+
+    async def campaign(self) -> L | None:
+        """Waits for the lock through any outage. Returns None once the client is closed."""
+        while True:
+            if self._has_campaigned:
+                await asyncio.sleep(_PAUSE)
+            self._has_campaigned = True
+            try:
+                lock = await self._acquire()
+            except ClosedError:
+                return None
+            except Error as error:
+                if not is_outage(error):
+                    raise
+            else:
+                lock._hold.is_for_leader = True
+                return lock
+
+
+@contextmanager
+def term(lock: LockHandle) -> Iterator[None]:
+    """Surrounds a leader's `with lock` block, and suppresses the errors of a loss, an outage or a request to stop."""
+    try:
+        yield
+    except Exception as error:
+        hold = lock._hold
+        was_stopped = hold.is_interrupted and isinstance(error, (LostError, ClosedError, CancelledError))
+        if hold.is_given_up and not was_stopped and not is_outage(error):
+            raise
+        if not isinstance(error, Error):
+            _logger.warning("a leader failed after it had lost %s", hold.description, exc_info=True)

@@ -1,0 +1,174 @@
+"""A key that exists while the program runs (section 14)."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import logging
+import math
+import time
+from collections.abc import Callable
+
+from .. import check, op
+from .._core import leases, reads
+from .._core.cluster import seconds
+from .._core.engine import Engine, Operation
+from .._core.holds import ATTEMPT_SHARE, RENEW_SHARE, cleanup_for, lease_clock
+from .._core.transactions import Branch, transact
+from .._core.watch import poll
+from .._errors import ClosedError, CompactedError, Error, LostError, TakenError, is_outage
+from .._keys import Span
+from .service import Service
+
+OnLoss = Callable[[Error], object]
+
+# How long to wait for an earlier owner's key beyond the TTL, because leases can expire late.
+_EXPIRY_MARGIN = 3
+_POLL_TIME = 5
+_RETRY_PAUSE = 0.5
+
+_logger = logging.getLogger("sundial")
+
+
+class RegisteredKey(Service):
+    """One task watches the key and puts it again. Another task renews the current lease."""
+
+    def __init__(self, engine: Engine, key: bytes, value: bytes, ttl: float, on_loss: OnLoss | None) -> None:
+        super().__init__(engine, f"the registration of {key!r}")
+        self._key = key
+        self._value = value
+        self._ttl = seconds("ttl", ttl)
+        self._on_loss = on_loss or self._warn
+        self._lease: bytes | None = None
+        #: The time just before the last successful grant or renewal was sent.
+        self._renewed_at = -math.inf
+        self._has_key = False
+        #: The revision up to which the key's state is known.
+        self._revision = 0
+
+    @property
+    def is_registered(self) -> bool:
+        return self.is_running and self._has_key and lease_clock() - self._renewed_at < self._ttl
+
+    async def open(self, timeout: float | None) -> None:
+        self.start(self._renew)
+        try:
+            with Operation(self.engine, "wait", timeout) as operation, self.joined_by(operation):
+                await self._put_when_free(operation, time.monotonic() + self._ttl + _EXPIRY_MARGIN)
+                operation.require_running()
+        except (Exception, asyncio.CancelledError):
+            self.stop()
+            # The program may exit next. If the servers are slow, the revocation continues in the background.
+            await asyncio.wait(self._tasks, timeout=0.5 + 4 * self.engine.servers.preferred.rtt)
+            raise
+        self.start(self._keep)
+
+    async def _keep(self, operation: Operation) -> None:
+        while True:
+            try:
+                await self._put_when_free(operation, math.inf)
+                await self._watch_until_lost(operation)
+            except Error as error:
+                if not is_outage(error) and error.code != "NO_SPACE":
+                    raise
+                await operation.pause(_RETRY_PAUSE)
+
+    async def _put_when_free(self, operation: Operation, deadline: float) -> None:
+        while not self._has_key:
+            # If an earlier put was applied despite its error, its key would look like another owner's.
+            await self._revoke(operation)
+            pair, self._revision = await reads.get(operation, self._key)
+            if pair is None:
+                await self._try_put(operation)
+            elif not await self._wait_for_change(operation, deadline):
+                raise TakenError(f"the key {self._key!r} still has another owner; use another key, or delete it")
+
+    async def _try_put(self, operation: Operation) -> None:
+        since = lease_clock()
+        lease = await leases.grant(operation, self._ttl)
+        if not self.is_running:
+            self._tasks.append(leases.revoke_unused(self.engine, lease))
+            return
+        self._lease = lease
+        self._renewed_at = since
+        self.notify()
+        create = Branch(when=[check.missing(self._key)], then=[op.put(self._key, self._value, lease=lease)])
+        try:
+            self._revision = (await transact(operation, create)).revision
+            self._has_key = True
+        except Error as error:
+            if error.code not in ("CONFLICT", "GONE"):
+                raise
+
+    async def _watch_until_lost(self, operation: Operation) -> None:
+        while self._has_key:
+            await self._wait_for_change(operation, math.inf)
+            done = await transact(operation, Branch(when=[check.has_lease(self._key, self._lease)]), Branch())
+            operation.require_running()
+            self._revision = done.revision
+            self._has_key = done.branch == 0
+        loss = f"the key {self._key!r} has expired, or was deleted or overwritten; it will be put again when it is free"
+        self.engine.loop.call_soon(self._on_loss, LostError(loss))
+
+    async def _wait_for_change(self, operation: Operation, deadline: float) -> bool:
+        """Returns False at the deadline. A compaction counts as a change, because it may hide one."""
+        while (wait := min(_POLL_TIME, deadline - time.monotonic())) > 0:
+            operation.deadline = time.monotonic() + wait + operation.timeout
+            try:
+                _, polled = await poll(operation, Span.key(self._key), self._revision + 1, wait)
+            except CompactedError:
+                return True
+            if polled.events:
+                return True
+            self._revision = polled.next - 1
+        return False
+
+    async def _renew(self, operation: Operation) -> None:
+        try:
+            while True:
+                due_in = self._renewed_at + self._ttl * RENEW_SHARE - lease_clock()
+                if self._lease is None:
+                    await operation.pause()
+                elif due_in > 0:
+                    await operation.pause(min(due_in, _POLL_TIME))
+                else:
+                    await self._renew_once(operation, self._lease)
+        except Error as error:
+            self.end(error)
+        finally:
+            self.stop()
+            with contextlib.suppress(Error), cleanup_for(self.engine, 0) as cleanup:
+                await self._revoke(cleanup)
+
+    async def _renew_once(self, operation: Operation, lease: bytes) -> None:
+        since = lease_clock()
+        try_timeout = self._ttl * ATTEMPT_SHARE + 2 * self.engine.servers.preferred.rtt
+        if not await leases.renew(operation, lease, try_timeout):
+            # The key has gone with the lease, which the other task is about to see.
+            await operation.pause(_RETRY_PAUSE)
+        elif lease == self._lease:
+            self._renewed_at = since
+
+    async def _revoke(self, operation: Operation) -> None:
+        if self._lease is not None:
+            await leases.revoke(operation, self._lease)
+            self._lease = None
+
+    def _clean_up(self, error: Error) -> None:
+        if not isinstance(error, ClosedError):
+            self.engine.loop.call_soon(self._on_loss, error)
+
+    def _warn(self, error: Error) -> None:
+        _logger.warning("%s", error if isinstance(error, LostError) else f"{self.description} has ended: {error}")
+
+
+class RegistrationHandle:
+    """The part of `Registration` that is the same in both clients."""
+
+    def __init__(self, key: RegisteredKey) -> None:
+        self._key = key
+
+    @property
+    def is_registered(self) -> bool:
+        """True while the key is known to exist. It is False after a loss, and after a whole TTL without a renewal."""
+        return self._key.is_registered

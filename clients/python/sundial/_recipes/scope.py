@@ -1,0 +1,99 @@
+"""Translates between the keys and values of a namespace and those of the store (section 17)."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from typing import Any, Generic, TypeVar
+
+from .._core.lists import pair_fields
+from .._core.transactions import Branch
+from .._core.watch import Batch, Change
+from .._errors import refused
+from .._keys import Bytes, Span, bounds, key_bytes, to_bytes
+from ..codec import BYTES, Codec
+from ..gen import kv
+from .typed import TypedBatch, TypedChange, TypedOpResult, TypedPage, TypedPair, TypedTxnResult
+
+V = TypeVar("V")
+P = TypeVar("P", bound=kv.KvPair)
+
+
+@dataclass(frozen=True)
+class Scope(Generic[V]):
+    prefix: bytes
+    codec: Codec[V]
+
+    def nested(self, prefix: Bytes, codec: Codec[Any] | None) -> Scope[Any]:
+        if codec is not None and not isinstance(codec, Codec):
+            raise TypeError(f"codec must be a Codec, such as sundial.codec.json(); got {codec!r}")
+        return Scope(self.prefix + to_bytes(prefix), codec or self.codec)
+
+    def key(self, key: Bytes) -> bytes:
+        return key_bytes(self.prefix + key_bytes(key))
+
+    def encode(self, value: V) -> bytes:
+        return to_bytes(self.codec.encode(value))
+
+    def span(self, span: Span) -> Span:
+        start, end = bounds(span)
+        if not self.prefix:
+            return Span(start, end)
+        # The key that equals the prefix is left out, because its relative key would be empty.
+        return Span(self.prefix + (start or b"\0"), self.prefix + end if end else Span.prefix(self.prefix).end)
+
+    def span_to_delete(self, span: Span) -> Span:
+        start, end = bounds(span)
+        is_last_prefix = start and not start.strip(b"\xff")
+        if not end and not is_last_prefix:
+            raise refused(kv.KvStatus.KV_INVALID, f"a range deletion needs an end or a nonempty prefix; got {span!r}")
+        return self.span(span)
+
+    def branch(self, branch: Branch) -> Branch:
+        return Branch(when=list(map(self._check, branch.when)), then=list(map(self._op, branch.then)))
+
+    def _check(self, check: kv.KvCheck) -> kv.KvCheck:
+        if check.field not in (kv.KvField.KV_SPAN_COUNT, kv.KvField.KV_SPAN_CHANGE):
+            return replace(check, key=self.key(check.key))
+        span = self.span(Span(check.key, check.end))
+        return replace(check, key=span.start, end=span.end)
+
+    def _op(self, step: kv.KvOp) -> kv.KvOp:
+        match step.kind:
+            case kv.KvOpKind.KV_OP_RANGE:
+                span = self.span(Span(step.key, step.end))
+            case kv.KvOpKind.KV_OP_DELETE_SPAN:
+                span = self.span_to_delete(Span(step.key, step.end))
+            case kv.KvOpKind.KV_OP_PUT_NUMBERED:
+                return replace(step, key=self.prefix + step.key)
+            case _:
+                return replace(step, key=self.key(step.key))
+        return replace(step, key=span.start, end=span.end)
+
+    def relative(self, key: bytes) -> bytes:
+        return key[len(self.prefix) :]
+
+    def with_relative_key(self, pair: P) -> P:
+        return replace(pair, key=self.relative(pair.key))
+
+    def pair(self, pair: kv.KvPair) -> TypedPair[V]:
+        return TypedPair(self.codec, self.relative(pair.key), *pair_fields(pair)[1:])
+
+    def optional_pair(self, pair: kv.KvPair | None) -> TypedPair[V] | None:
+        return None if pair is None else self.pair(pair)
+
+    def page(self, page: kv.KvListOk) -> TypedPage[V]:
+        return TypedPage(list(map(self.pair, page.pairs)), page.revision)
+
+    def change(self, change: Change) -> TypedChange[V]:
+        key = self.relative(change.key)
+        return TypedChange(self.codec, key, *pair_fields(change)[1:], change.kind, change.position)
+
+    def batch(self, batch: Batch) -> TypedBatch[V]:
+        return TypedBatch(batch.kind, batch.revision, list(map(self.change, batch.changes)), batch.position)
+
+    def txn_result(self, done: kv.KvTxnOk) -> TypedTxnResult[V]:
+        results = [TypedOpResult(list(map(self.pair, one.pairs)), one.more, one.number) for one in done.results]
+        return TypedTxnResult(done.branch, done.revision, results)
+
+
+WHOLE_STORE = Scope(b"", BYTES)

@@ -1,0 +1,73 @@
+"""The results of namespaces, caches and updates. Their keys are relative, and their values pass through a codec."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from functools import cached_property
+from typing import Generic, Literal, TypeVar
+
+from .._errors import DecodeError
+from ..codec import Codec
+
+V = TypeVar("V")
+
+
+@dataclass
+class KeyValue(Generic[V]):
+    _codec: Codec[V] = field(repr=False, compare=False)
+    key: bytes
+    #: The value as it is stored.
+    raw: bytes
+
+    @cached_property
+    def value(self) -> V:
+        """The decoded value. Raises DecodeError if the codec rejects it."""
+        try:
+            return self._codec.decode(self.raw)
+        except Exception as error:
+            raise DecodeError(f"the value of {self.key!r} cannot be decoded: {error}") from error
+
+
+@dataclass
+class TypedPair(KeyValue[V]):
+    create_revision: int
+    mod_revision: int
+    key_version: int
+
+
+@dataclass
+class TypedChange(TypedPair[V]):
+    """Like `Change`. A "delete" has only `key` and `mod_revision`."""
+
+    kind: Literal["state", "put", "delete"]
+    position: str
+
+
+@dataclass
+class TypedBatch(Generic[V]):
+    """Like `Batch`."""
+
+    kind: Literal["state", "ready", "changes", "progress"]
+    revision: int
+    changes: list[TypedChange[V]]
+    position: str
+
+
+@dataclass
+class TypedPage(Generic[V]):
+    pairs: list[TypedPair[V]]
+    revision: int
+
+
+@dataclass
+class TypedOpResult(Generic[V]):
+    pairs: list[TypedPair[V]]
+    more: bool
+    number: int
+
+
+@dataclass
+class TypedTxnResult(Generic[V]):
+    branch: int
+    revision: int
+    results: list[TypedOpResult[V]]

@@ -1,0 +1,110 @@
+"""Decides when an update's callback runs again (rule 16.2)."""
+
+from __future__ import annotations
+
+import math
+import random
+import time
+import weakref
+from collections import deque
+from collections.abc import Callable
+
+from .._core.cluster import checked_timeout
+from .._core.engine import Engine, Operation
+from .._errors import UnavailableError
+from .update_attempt import Snapshot, UpdateAttempt
+
+# The longest pause after a conflict, as a multiple of the attempt's duration and in seconds.
+_BACKOFF_FACTOR_MAX = 64
+_BACKOFF_MAX = 2
+
+_random = random.SystemRandom()
+#: For each client and contended key, the updates that take turns. The first one is running.
+_queues: weakref.WeakKeyDictionary[Engine, dict[bytes, deque[Updater]]] = weakref.WeakKeyDictionary()
+
+
+class Updater:
+    """A context manager around all attempts of one update. Only `commit` needs the event loop."""
+
+    def __init__(self, engine: Callable[[], Engine], timeout: float | None) -> None:
+        self._engine = engine
+        self._timeout = None if timeout is None else checked_timeout(timeout)
+        self._deadline = time.monotonic() + (self._timeout or math.inf)
+        self._attempt_began = 0.0
+        self._backoff_factor = 1
+        self._has_retried_at_once = False
+        self._snapshot: Snapshot | None = None
+        #: The snapshot of the previous update in the queue.
+        self._inherited: Snapshot | None = None
+        #: The key whose queue this update has joined, and the operation that waits there.
+        self._turn: tuple[bytes, Operation] | None = None
+
+    def __enter__(self) -> Updater:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        if self._turn is not None:
+            key, operation = self._turn
+            operation.engine.loop.call_soon_threadsafe(self._leave_queue, operation.engine, key)
+
+    def attempt(self) -> UpdateAttempt:
+        self._attempt_began = time.monotonic()
+        return UpdateAttempt(self._new_operation, self._snapshot)
+
+    async def commit(self, attempt: UpdateAttempt) -> bool:
+        """Returns True if the update is done. Otherwise, returns when the next attempt should start."""
+        if not attempt.is_void and not attempt.writes:
+            return True
+        queues = _queues.setdefault(self._engine(), {})
+        contended = attempt.contended_keys() if self._turn is None else []
+        queued = [key for key in contended if key in queues]
+        self._snapshot = None
+        if not attempt.is_void and not queued:
+            is_applied, self._snapshot = await attempt.commit()
+            if is_applied:
+                return True
+        if contended:
+            current = self._snapshot or Snapshot(attempt.revision or 0, attempt.reads)
+            changed = [key for key in contended if current.keys.get(key) != attempt.reads.get(key)]
+            await self._wait_for_turn((queued or changed or contended)[0], current.revision)
+        else:
+            await self._back_off()
+        return False
+
+    async def _wait_for_turn(self, key: bytes, seen_revision: int) -> None:
+        with self._new_operation(Operation) as operation:
+            queue = _queues[operation.engine].setdefault(key, deque())
+            queue.append(self)
+            self._turn = (key, operation)
+            # The wait is limited, so that a callback that hangs does not block other updates.
+            while queue[0] is not self and operation.time_left > 0:
+                await operation.pause()
+        # An older snapshot could lack writes that had completed before this update began.
+        if self._inherited is not None and self._inherited.revision >= seen_revision:
+            self._snapshot = self._inherited
+
+    def _leave_queue(self, engine: Engine, key: bytes) -> None:
+        queue = _queues[engine][key]
+        queue.remove(self)
+        if not queue:
+            del _queues[engine][key]
+        elif (turn := queue[0]._turn) is not None:
+            queue[0]._inherited = self._snapshot
+            turn[1].wake()
+
+    async def _back_off(self) -> None:
+        self._backoff_factor = min(2 * self._backoff_factor, _BACKOFF_FACTOR_MAX)
+        # Every other attempt starts at once, because a pause makes the refetched keys useless.
+        self._has_retried_at_once = self._snapshot is not None and not self._has_retried_at_once
+        if self._has_retried_at_once:
+            return
+        self._snapshot = None
+        longest = min((time.monotonic() - self._attempt_began) * self._backoff_factor, _BACKOFF_MAX)
+        with self._new_operation(Operation) as operation:
+            await operation.pause(_random.uniform(0, longest))
+
+    def _new_operation(self, kind: type[Operation]) -> Operation:
+        left = self._deadline - time.monotonic()
+        if left <= 0:
+            raise UnavailableError(f"the update was not committed within {self._timeout:g} seconds")
+        return kind(self._engine(), "call", None if self._timeout is None else left)

@@ -1,0 +1,189 @@
+"""One run of an update's callback: its reads, its writes and its commit (rule 16.1)."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncIterator, Callable
+from contextlib import asynccontextmanager
+from dataclasses import dataclass
+from typing import Any, Generic, TypeVar, overload
+
+from .. import check, op
+from .._core import reads
+from .._core.engine import Operation, Write
+from .._core.lists import Listing
+from .._core.transactions import Branch, transact
+from .._errors import CompactedError, ConflictError, RefusedError, UncertainError
+from .._keys import Bytes, Span
+from ..gen import kv
+from .scope import Scope
+from .typed import KeyValue
+
+V = TypeVar("V")
+
+#: A key's value and `mod_revision`.
+State = tuple[bytes | None, int]
+_MISSING: State = (None, 0)
+
+
+@dataclass
+class Snapshot:
+    """The state of some keys at one revision."""
+
+    revision: int
+    keys: dict[bytes, State]
+
+
+def _state_of(pair: kv.KvPair | None) -> State:
+    return _MISSING if pair is None else (pair.value, pair.mod_revision)
+
+
+def _contains(span: Span, key: bytes) -> bool:
+    return span.start <= key and (not span.end or key < span.end)
+
+
+class UpdateAttempt:
+    """A context manager around the callback. `known` has keys that need not be read again."""
+
+    def __init__(self, new_operation: Callable[[type[Operation]], Operation], known: Snapshot | None) -> None:
+        #: The revision of all reads, or None before the first response.
+        self.revision = None if known is None else known.revision
+        self.reads: dict[bytes, State] = {}
+        #: The new values. A deletion is None.
+        self.writes: dict[bytes, bytes | None] = {}
+        #: Whether the revision could not be read. The callback must then run again, even if it has caught the error.
+        self.is_void = False
+        self._new_operation = new_operation
+        self._known = {} if known is None else known.keys
+        self._spans: list[Span] = []
+        self._first_read = asyncio.Lock()
+        self._has_ended = False
+
+    def __enter__(self) -> UpdateAttempt:
+        return self
+
+    def __exit__(self, _kind: object, error: object, _traceback: object) -> bool:
+        self._has_ended = True
+        return self.is_void and isinstance(error, Exception)
+
+    def write(self, key: bytes, value: bytes | None) -> None:
+        self._require_running()
+        self.writes[key] = value
+
+    async def get(self, key: bytes) -> bytes | None:
+        self._require_running()
+        if key in self.writes:
+            return self.writes[key]
+        state = self.reads.get(key) or self._known.get(key) or await self._fetch(key)
+        self._require_running()
+        self.reads[key] = state
+        return state[0]
+
+    async def scan(self, span: Span) -> list[tuple[bytes, bytes]]:
+        values: dict[bytes, bytes | None] = {}
+        async with self._reading():
+            listing = Listing(span, kv.KvListWhat.KV_LIST_PAIRS, revision=self.revision or 0)
+            while not listing.is_done and self.revision != reads.EMPTY_STORE:
+                with self._new_operation(Operation) as operation:
+                    [page] = await listing.fetch(operation)
+                self.revision = page.revision
+                values.update((pair.key, pair.value) for pair in page.pairs)
+        self._require_running()
+        self._spans.append(span)
+        values.update((key, value) for key, value in self.writes.items() if _contains(span, key))
+        return sorted((key, value) for key, value in values.items() if value is not None)
+
+    def contended_keys(self) -> list[bytes]:
+        """Returns the keys, and the starts of the ranges, that were both read and written."""
+        starts = [span.start for span in self._spans if any(_contains(span, key) for key in self.writes)]
+        return starts + [key for key in self.writes if key in self.reads]
+
+    async def commit(self, *, refetches: bool = True) -> tuple[bool, Snapshot | None]:
+        """Returns whether the writes were applied, and the state of the keys afterwards if it is known."""
+        # Reading the keys again in a failed commit saves the next attempt a round trip.
+        otherwise = [Branch(then=[op.get(key) for key in self.reads])] if refetches and self.reads else []
+        try:
+            with self._new_operation(Write) as operation:
+                done = await transact(operation, self._guarded_writes(), *otherwise)
+        except ConflictError:
+            return False, None
+        except CompactedError as error:
+            if operation.requests_sent > 1:
+                raise UncertainError(
+                    "the update may or may not have been applied (its history was compacted)"
+                ) from error
+            return False, None
+        except RefusedError as error:
+            if otherwise and error.code in ("TOO_LARGE", "INVALID"):
+                return await self.commit(refetches=False)
+            raise
+        if done.branch == 0:
+            written = {key: _MISSING if value is None else (value, done.revision) for key, value in self.writes.items()}
+            return True, Snapshot(done.revision, self.reads | written)
+        states = [_state_of(result.pairs[0] if result.pairs else None) for result in done.results]
+        return False, Snapshot(done.revision, dict(zip(self.reads, states, strict=True)))
+
+    def _guarded_writes(self) -> Branch:
+        checks = [check.has_revision(key, mod_revision) for key, (_, mod_revision) in self.reads.items()]
+        checks += [check.unchanged_since(span, self.revision or 0) for span in self._spans]
+        steps = [
+            op.delete(key) if value is None else op.put(key, value, keep_lease=True)
+            for key, value in self.writes.items()
+        ]
+        return Branch(when=checks, then=steps)
+
+    async def _fetch(self, key: bytes) -> State:
+        async with self._reading():
+            if self.revision == reads.EMPTY_STORE:
+                return _MISSING
+            with self._new_operation(Operation) as operation:
+                pair, self.revision = await reads.get(operation, key, self.revision or 0)
+            return _state_of(pair)
+
+    @asynccontextmanager
+    async def _reading(self) -> AsyncIterator[None]:
+        """The first read selects the revision, so it runs alone. Later reads can overlap."""
+        try:
+            async with self._first_read:
+                if self.revision is None:
+                    yield
+                    return
+            yield
+        except RefusedError as error:
+            self.is_void |= error.code in reads.UNREADABLE_REVISION
+            raise
+
+    def _require_running(self) -> None:
+        if self._has_ended:
+            raise RuntimeError("the update's callback has already ended; finish all work that uses tx inside it")
+
+
+class UpdateHandle(Generic[V]):
+    """The part of `Update` that is the same in both clients."""
+
+    def __init__(self, attempt: UpdateAttempt, scope: Scope[V]) -> None:
+        self._attempt = attempt
+        self._scope = scope
+
+    @overload
+    def put(self: UpdateHandle[bytes], key: Bytes, value: Bytes) -> None: ...
+    @overload
+    def put(self, key: Bytes, value: V) -> None: ...
+    def put(self, key: Bytes, value: Any) -> None:
+        """Sets a key to a value when the update commits. The key keeps its expiry."""
+        self._attempt.write(self._scope.key(key), self._scope.encode(value))
+
+    def delete(self, key: Bytes) -> None:
+        """Deletes a key when the update commits."""
+        self._attempt.write(self._scope.key(key), None)
+
+    async def _get(self, key: Bytes) -> KeyValue[V] | None:
+        key = self._scope.key(key)
+        value = await self._attempt.get(key)
+        return None if value is None else self._key_value(key, value)
+
+    async def _scan(self, span: Span) -> list[KeyValue[V]]:
+        return [self._key_value(key, value) for key, value in await self._attempt.scan(self._scope.span(span))]
+
+    def _key_value(self, key: bytes, value: bytes) -> KeyValue[V]:
+        return KeyValue(self._scope.codec, self._scope.relative(key), value)

@@ -1,0 +1,64 @@
+"""The caches, registrations and updates of the asyncio client."""
+
+from __future__ import annotations
+
+import math
+from typing import TypeVar
+
+from .._core.cluster import checked_timeout
+from .._keys import EVERYTHING, Bytes, Span
+from .._recipes.cache import CacheHandle
+from .._recipes.cache_changes import CacheChanges
+from .._recipes.registration import RegistrationHandle
+from .._recipes.typed import KeyValue
+from .._recipes.update_attempt import UpdateHandle
+from ._stream import Stream
+
+V = TypeVar("V")
+
+
+class Cache(CacheHandle[V]):
+    """A local copy of a key range, which follows the store until it is closed."""
+
+    async def __aenter__(self) -> Cache[V]:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+    def changes(self, *, timeout: float | None = None) -> Stream[CacheChanges[V]]:
+        """Yields the changes of each revision from now on. For a slow consumer, revisions are merged by key."""
+        return Stream(lambda: self._feed.engine, self._subscribe(), timeout)
+
+    async def wait_for(self, revision: int, *, timeout: float | None = None) -> None:
+        """Waits until the cache has reached a revision. Raises WaitTimeoutError after `timeout`."""
+        await self._feed.wait_for(revision, math.inf if timeout is None else checked_timeout(timeout, limit=math.inf))
+
+    async def close(self) -> None:
+        await self._feed.close()
+
+
+class Registration(RegistrationHandle):
+    """A key that exists while the program runs. After a loss, it is put again as soon as it is free."""
+
+    async def __aenter__(self) -> Registration:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+    async def close(self) -> None:
+        """Deletes the key. If no server responds, the key expires after its TTL."""
+        await self._key.close()
+
+
+class Update(UpdateHandle[V]):
+    """The argument of an update's callback. Its reads see one revision of the store, and its own writes."""
+
+    async def get(self, key: Bytes) -> KeyValue[V] | None:
+        """Reads a key. Returns None if the key does not exist."""
+        return await self._get(key)
+
+    async def scan(self, span: Span = EVERYTHING) -> list[KeyValue[V]]:
+        """Reads a whole key range, in key order."""
+        return await self._scan(span)

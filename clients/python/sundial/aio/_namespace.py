@@ -1,0 +1,165 @@
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Iterable
+from typing import TYPE_CHECKING, Any, Generic, TypeVar, overload
+
+from .._callbacks import require_plain_function
+from .._core.cluster import checked_timeout
+from .._core.lists import Entry
+from .._core.transactions import Branch
+from .._keys import EVERYTHING, Bytes, Span, key_list
+from .._options import AddOptions, GetOptions, ListOptions, LockOptions, PutOptions, WatchOptions
+from .._recipes.cache import DEFAULT_MAX_BYTES, CacheFeed
+from .._recipes.leader import Candidate, term
+from .._recipes.registration import OnLoss, RegisteredKey
+from .._recipes.scope import Scope
+from .._recipes.typed import TypedBatch, TypedChange, TypedPage, TypedPair, TypedTxnResult
+from .._recipes.update import Updater
+from ..codec import Codec
+from ..gen import kv
+from ._jobs import Cache, Registration, Update
+from ._leases import Acquisition, Lock
+from ._stream import Stream
+
+if TYPE_CHECKING:
+    from typing_extensions import Unpack
+
+    from ._client import Client
+
+T = TypeVar("T")
+V = TypeVar("V")
+
+
+class Namespace(Generic[V]):
+    """The keys under a prefix. The methods are those of `Client`, with relative keys and with values of a codec."""
+
+    def __init__(self, client: Client, scope: Scope[V]) -> None:
+        self._client = client
+        self._scope = scope
+
+    @overload
+    def namespace(self, prefix: Bytes) -> Namespace[V]: ...
+    @overload
+    def namespace(self, prefix: Bytes, codec: Codec[T]) -> Namespace[T]: ...
+    def namespace(self, prefix: Bytes, codec: Codec[Any] | None = None) -> Namespace[Any]:
+        """Returns a namespace within this one. By default, it has the same codec."""
+        return Namespace(self._client, self._scope.nested(prefix, codec))
+
+    def encode(self, value: V) -> bytes:
+        """Encodes a value for `op` or `check`, which take bytes."""
+        return self._scope.encode(value)
+
+    async def get(self, key: Bytes, **options: Unpack[GetOptions]) -> TypedPair[V] | None:
+        return self._scope.optional_pair(await self._client.get(self._scope.key(key), **options))
+
+    async def get_many(self, keys: Iterable[Bytes], **options: Unpack[GetOptions]) -> list[TypedPair[V] | None]:
+        pairs = await self._client.get_many(map(self._scope.key, key_list(keys)), **options)
+        return list(map(self._scope.optional_pair, pairs))
+
+    async def put(self, key: Bytes, value: V, **options: Unpack[PutOptions]) -> int:
+        return await self._client.put(self._scope.key(key), self.encode(value), **options)
+
+    async def delete(self, key: Bytes, *, if_revision: int | None = None, timeout: float | None = None) -> bool:
+        return await self._client.delete(self._scope.key(key), if_revision=if_revision, timeout=timeout)
+
+    async def add(self, key: Bytes, number: int, **options: Unpack[AddOptions]) -> int:
+        return await self._client.add(self._scope.key(key), number, **options)
+
+    async def txn(self, *branches: Branch, timeout: float | None = None) -> TypedTxnResult[V]:
+        return self._scope.txn_result(await self._client.txn(*map(self._scope.branch, branches), timeout=timeout))
+
+    async def delete_span(self, span: Span, *, without_locks: bool = False, timeout: float | None = None) -> int:
+        span = self._scope.span_to_delete(span)
+        return await self._client.delete_span(span, without_locks=without_locks, timeout=timeout)
+
+    async def count(self, span: Span = EVERYTHING, *, timeout: float | None = None, **read: Unpack[ListOptions]) -> int:
+        return await self._client.count(self._scope.span(span), timeout=timeout, **read)
+
+    def pages(
+        self, span: Span = EVERYTHING, *, timeout: float | None = None, **read: Unpack[ListOptions]
+    ) -> Stream[TypedPage[V]]:
+        return self._client.pages(self._scope.span(span), timeout=timeout, **read)._map(self._scope.page)
+
+    def scan(
+        self, span: Span = EVERYTHING, *, timeout: float | None = None, **read: Unpack[ListOptions]
+    ) -> Stream[TypedPair[V]]:
+        return self._client.scan(self._scope.span(span), timeout=timeout, **read)._map(self._scope.pair)
+
+    def keys(
+        self,
+        span: Span = EVERYTHING,
+        *,
+        separator: Bytes = b"",
+        timeout: float | None = None,
+        **read: Unpack[ListOptions],
+    ) -> Stream[bytes]:
+        keys = self._client.keys(self._scope.span(span), separator=separator, timeout=timeout, **read)
+        return keys._map(self._scope.relative)
+
+    def entries(
+        self, span: Span = EVERYTHING, *, timeout: float | None = None, **read: Unpack[ListOptions]
+    ) -> Stream[Entry]:
+        entries = self._client.entries(self._scope.span(span), timeout=timeout, **read)
+        return entries._map(self._scope.with_relative_key)
+
+    def watch(self, span: Span = EVERYTHING, **options: Unpack[WatchOptions]) -> Stream[TypedChange[V]]:
+        return self._client.watch(self._scope.span(span), **options)._map(self._scope.change)
+
+    def watch_batches(self, span: Span = EVERYTHING, **options: Unpack[WatchOptions]) -> Stream[TypedBatch[V]]:
+        return self._client.watch_batches(self._scope.span(span), **options)._map(self._scope.batch)
+
+    def holders(self, name: Bytes, *, timeout: float | None = None) -> Stream[kv.KvPair | None]:
+        holders = self._client.holders(self._scope.key(name), timeout=timeout)
+        return holders._map(lambda holder: None if holder is None else self._scope.with_relative_key(holder))
+
+    def lock(self, name: Bytes, **options: Unpack[LockOptions]) -> Acquisition[Lock]:
+        async def acquire() -> Lock:
+            lock = await self._client.lock(self._scope.key(name), **options)
+            lock._hold.namespace = self._scope.prefix
+            return lock
+
+        return Acquisition(acquire())
+
+    def cache(
+        self, span: Span = EVERYTHING, *, max_bytes: int = DEFAULT_MAX_BYTES, timeout: float | None = None
+    ) -> Acquisition[Cache[V]]:
+        async def load() -> Cache[V]:
+            with self._client._operation(timeout) as operation:
+                feed = CacheFeed(operation.engine, self._scope.span(span), max_bytes)
+                await feed.open(operation)
+            return Cache(feed, self._scope)
+
+        return Acquisition(load())
+
+    def register(
+        self, key: Bytes, value: V, *, ttl: float = 10, on_loss: OnLoss | None = None, timeout: float | None = None
+    ) -> Acquisition[Registration]:
+        require_plain_function("on_loss", on_loss)
+        limit = None if timeout is None else checked_timeout(timeout)
+        full_key = self._scope.key(key)
+        data = self.encode(value)
+
+        async def put() -> Registration:
+            registered = RegisteredKey(self._client._engine(), full_key, data, ttl, on_loss)
+            await registered.open(limit)
+            return Registration(registered)
+
+        return Acquisition(put())
+
+    async def lead(
+        self, name: Bytes, work: Callable[[Lock], Awaitable[T]], *, ttl: float = 10, value: Bytes = b""
+    ) -> T | None:
+        candidate = Candidate(lambda: self.lock(name, ttl=ttl, value=value))
+        while lock := await candidate.campaign():
+            with term(lock):
+                async with lock:
+                    return await work(lock)
+        return None
+
+    async def update(self, work: Callable[[Update[V]], Awaitable[T]], *, timeout: float | None = None) -> T:
+        with Updater(self._client._engine, timeout) as updater:
+            while True:
+                with updater.attempt() as attempt:
+                    result = await work(Update(attempt, self._scope))
+                if await updater.commit(attempt):
+                    return result
