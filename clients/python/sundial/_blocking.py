@@ -69,7 +69,7 @@ def run(work: Coroutine[Any, Any, T], cancel: Cancellation | None = None, undo: 
     except BaseException:
         work.close()
         raise
-    return _Job(loop, work).run(cancel, undo)
+    return Job(loop, work).run(cancel, undo)
 
 
 def run_cleanup(work: Coroutine[Any, Any, None], cancel: Cancellation | None = None) -> None:
@@ -79,10 +79,10 @@ def run_cleanup(work: Coroutine[Any, Any, None], cancel: Cancellation | None = N
     elif is_inside(loop := background_loop()):
         asyncio.run_coroutine_threadsafe(work, loop)
     else:
-        _Job(loop, work).run(cancel)
+        Job(loop, work).run(cancel)
 
 
-class _Job(Generic[T]):
+class Job(Generic[T]):
     _result: T
 
     def __init__(self, loop: asyncio.AbstractEventLoop, work: Coroutine[Any, Any, T]) -> None:

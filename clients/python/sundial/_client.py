@@ -6,8 +6,8 @@ import threading
 from collections.abc import Callable, Iterable, Sequence
 from typing import TYPE_CHECKING, Any, TypeVar, overload
 
-from . import aio
 from ._blocking import Cancellation, run, run_cleanup
+from ._borrowing import BorrowingClient
 from ._callbacks import in_thread
 from ._core.lists import Entry, HistoryPage, Version
 from ._core.outages import OnOutage
@@ -62,7 +62,7 @@ class Client:
         discover_members: bool = False,
         on_outage: OnOutage | None = None,
     ) -> None:
-        self._client = aio.Client(
+        self._client = BorrowingClient(
             servers,
             certs=certs,
             timeout=timeout,
@@ -100,7 +100,9 @@ class Client:
         cancel: Cancellation | None = None,
     ) -> kv.KvPair | None:
         """Returns a key with its value and revisions, or None if the key does not exist."""
-        return run(self._client.get(key, revision=revision, serializable=serializable, timeout=timeout), cancel)
+        return self._client.run_here(
+            self._client.get(key, revision=revision, serializable=serializable, timeout=timeout), cancel
+        )
 
     def get_many(
         self,
@@ -147,7 +149,7 @@ class Client:
             keep_lease=keep_lease,
             timeout=timeout,
         )
-        return run(put, cancel)
+        return self._client.run_here(put, cancel) if ttl is None else run(put, cancel)
 
     def delete(
         self,
@@ -158,14 +160,14 @@ class Client:
         cancel: Cancellation | None = None,
     ) -> bool:
         """Deletes a key and returns whether it existed."""
-        return run(self._client.delete(key, if_revision=if_revision, timeout=timeout), cancel)
+        return self._client.run_here(self._client.delete(key, if_revision=if_revision, timeout=timeout), cancel)
 
     def txn(self, *branches: Branch, timeout: float | None = None, cancel: Cancellation | None = None) -> kv.KvTxnOk:
         """Atomically runs the first branch whose checks all hold. Raises ConflictError if there is none.
 
         The result has the index of that `branch`, the `revision`, and one entry in `results` for each operation.
         """
-        return run(self._client.txn(*branches, timeout=timeout), cancel)
+        return self._client.run_here(self._client.txn(*branches, timeout=timeout), cancel)
 
     def add(
         self,
@@ -182,7 +184,8 @@ class Client:
         A missing or expired key counts as 0 and is created. It then expires after `ttl`, if given.
         `if_exists` raises ConflictError instead of creating the key.
         """
-        return run(self._client.add(key, number, if_exists=if_exists, ttl=ttl, timeout=timeout), cancel)
+        add = self._client.add(key, number, if_exists=if_exists, ttl=ttl, timeout=timeout)
+        return self._client.run_here(add, cancel) if ttl is None else run(add, cancel)
 
     def delete_span(
         self,
@@ -387,7 +390,7 @@ class Client:
     def namespace(self, prefix: Bytes, codec: Codec[T]) -> Namespace[T]: ...
     def namespace(self, prefix: Bytes, codec: Codec[Any] | None = None) -> Namespace[Any]:
         """Returns a view of the keys under a prefix, whose values pass through a codec from `sundial.codec`."""
-        return Namespace(aio.Namespace(self._client, WHOLE_STORE.nested(prefix, codec)))
+        return Namespace(self, WHOLE_STORE.nested(prefix, codec))
 
     def cache(
         self,

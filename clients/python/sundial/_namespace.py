@@ -16,6 +16,7 @@ from ._options import AddOptions, GetOptions, ListOptions, LockOptions, PutOptio
 from ._recipes.cache import DEFAULT_MAX_BYTES
 from ._recipes.leader import Candidate, term
 from ._recipes.registration import OnLoss
+from ._recipes.scope import Scope
 from ._recipes.typed import TypedBatch, TypedChange, TypedPage, TypedPair, TypedTxnResult
 from ._recipes.update import Updater
 from ._stream import Stream
@@ -25,6 +26,8 @@ from .gen import kv
 if TYPE_CHECKING:
     from typing_extensions import Unpack
 
+    from ._client import Client
+
 T = TypeVar("T")
 V = TypeVar("V")
 
@@ -32,8 +35,11 @@ V = TypeVar("V")
 class Namespace(Generic[V]):
     """The keys under a prefix. The methods are those of `Client`, with relative keys and with values of a codec."""
 
-    def __init__(self, inner: aio.Namespace[V]) -> None:
-        self._inner = inner
+    def __init__(self, client: Client, scope: Scope[V]) -> None:
+        self._client = client
+        self._scope = scope
+        self._inner = aio.Namespace(client._client, scope)
+        self._run_here = client._client.run_here
 
     @overload
     def namespace(self, prefix: Bytes) -> Namespace[V]: ...
@@ -41,7 +47,7 @@ class Namespace(Generic[V]):
     def namespace(self, prefix: Bytes, codec: Codec[T]) -> Namespace[T]: ...
     def namespace(self, prefix: Bytes, codec: Codec[Any] | None = None) -> Namespace[Any]:
         """Returns a namespace within this one. By default, it has the same codec."""
-        return Namespace(self._inner.namespace(prefix, codec or self._inner._scope.codec))
+        return Namespace(self._client, self._scope.nested(prefix, codec))
 
     def encode(self, value: V) -> bytes:
         """Encodes a value for `op` or `check`, which take bytes."""
@@ -50,7 +56,7 @@ class Namespace(Generic[V]):
     def get(
         self, key: Bytes, *, cancel: Cancellation | None = None, **options: Unpack[GetOptions]
     ) -> TypedPair[V] | None:
-        return run(self._inner.get(key, **options), cancel)
+        return self._run_here(self._inner.get(key, **options), cancel)
 
     def get_many(
         self, keys: Iterable[Bytes], *, cancel: Cancellation | None = None, **options: Unpack[GetOptions]
@@ -58,8 +64,7 @@ class Namespace(Generic[V]):
         return run(self._inner.get_many(key_list(keys), **options), cancel)
 
     def put(self, key: Bytes, value: V, *, cancel: Cancellation | None = None, **options: Unpack[PutOptions]) -> int:
-        # The codec is the application's code, so it must not run on the background thread.
-        return run(self._inner._client.put(self._inner._scope.key(key), self.encode(value), **options), cancel)
+        return self._client.put(self._scope.key(key), self.encode(value), cancel=cancel, **options)
 
     def delete(
         self,
@@ -69,15 +74,15 @@ class Namespace(Generic[V]):
         timeout: float | None = None,
         cancel: Cancellation | None = None,
     ) -> bool:
-        return run(self._inner.delete(key, if_revision=if_revision, timeout=timeout), cancel)
+        return self._run_here(self._inner.delete(key, if_revision=if_revision, timeout=timeout), cancel)
 
     def add(self, key: Bytes, number: int, *, cancel: Cancellation | None = None, **options: Unpack[AddOptions]) -> int:
-        return run(self._inner.add(key, number, **options), cancel)
+        return self._client.add(self._scope.key(key), number, cancel=cancel, **options)
 
     def txn(
         self, *branches: Branch, timeout: float | None = None, cancel: Cancellation | None = None
     ) -> TypedTxnResult[V]:
-        return run(self._inner.txn(*branches, timeout=timeout), cancel)
+        return self._run_here(self._inner.txn(*branches, timeout=timeout), cancel)
 
     def delete_span(
         self,
@@ -206,7 +211,7 @@ class Namespace(Generic[V]):
         with Updater(self._inner._client._engine, timeout) as updater:
             while True:
                 with updater.attempt() as attempt:
-                    result = work(Update(attempt, self._inner._scope, cancel))
+                    result = work(Update(attempt, self._scope, cancel))
                 if run(updater.commit(attempt), cancel):
                     return result
 

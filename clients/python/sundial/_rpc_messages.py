@@ -20,6 +20,8 @@ REPLY = 1
 _LAST_FRAGMENT = 0x8000_0000
 # The record mark, and a call up to its credential.
 _CALL = struct.Struct(">7I")
+# The record mark, and a successful reply without a verifier up to its result.
+_PLAIN_SUCCESS = struct.Struct(">3I16x")
 _ACCEPT_STATS = ("SUCCESS", "PROG_UNAVAIL", "PROG_MISMATCH", "PROC_UNAVAIL", "GARBAGE_ARGS", "SYSTEM_ERR")
 _AUTH_STATS = {1: "BADCRED", 2: "REJECTEDCRED", 3: "BADVERF", 4: "REJECTEDVERF", 5: "TOOWEAK"}
 
@@ -118,6 +120,21 @@ def read_result(reply: xdr.Reader, read: Callable[[xdr.Reader], T]) -> T:
         return result
     except xdr.XdrError as error:
         raise RpcError("BAD_REPLY", error, True) from error
+
+
+def is_partial_record(data: bytes) -> bool:
+    """Whether `data` ends before its first fragment does, and is within the limit of a record."""
+    return len(data) < 4 or len(data) - 4 < int.from_bytes(data[:4], "big") & ~_LAST_FRAGMENT <= RECORD_LIMIT
+
+
+def read_plain_success(data: bytes, xid: int, read: Callable[[xdr.Reader], T]) -> T | None:
+    """Returns the result if `data` is exactly one fragment with a successful reply to `xid`, and otherwise None."""
+    if len(data) < 4 or not data.startswith(_PLAIN_SUCCESS.pack(_LAST_FRAGMENT | (len(data) - 4), xid, REPLY)):
+        return None
+    try:
+        return xdr.decode(read, data[_PLAIN_SUCCESS.size :])
+    except xdr.XdrError:
+        return None
 
 
 def _read_verifier(reply: xdr.Reader) -> bytes:

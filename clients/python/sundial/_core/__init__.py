@@ -8,8 +8,9 @@ wrapper that runs an asyncio client on a background thread. From top to bottom:
     transactions, sparing, own_locks                transactions, and how deletions treat the client's locks
     holds                                           validity and renewal of leases and locks
     delivery, sessions, procedures, outages         failover, retries and exactly-once writes
+    direct, loan, stand_in                          a blocking call's first attempt, made on the caller's thread
     engine                                          the operations of one client on one loop, and how they end
     servers, nearest, discovery                     the choice of a server and a connection
     connection, liveness                            concurrent calls on one socket, and detecting a dead peer
-    endpoint, certificates, cluster                 connecting, and the client's settings
+    endpoint, tls, certificates, cluster            connecting, and the client's settings
 """

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import math
+import ssl
 import time
 from collections import OrderedDict
 from collections.abc import Callable
@@ -17,7 +18,9 @@ from ..gen import kv
 from . import procedures
 from .endpoint import Endpoint
 from .liveness import Liveness
+from .loan import Loan, Request
 from .tasks import call_later, spawn
+from .tls import Tls
 
 # A server reads 1,024 calls per connection at a time.
 _CALLS_IN_FLIGHT_MAX = 1000
@@ -58,7 +61,8 @@ class Attempt:
 class Connection(asyncio.Protocol):
     """Starts to connect when it is created, independently of any call. Once closed, it stays closed.
 
-    Attempts wait in a queue until the server's cluster id is confirmed, and while too many calls are in flight.
+    Attempts wait in a queue until the server's cluster id is confirmed, while too many calls are in flight, and
+    while the connection is lent.
     """
 
     def __init__(
@@ -71,6 +75,8 @@ class Connection(asyncio.Protocol):
         self.server_id = 0
         self._loop = asyncio.get_running_loop()
         self._transport: asyncio.Transport | None = None
+        self._tls: Tls | None = None
+        self.loan: Loan | None = None
         #: None until the connection is ready for calls.
         self._liveness: Liveness | None = None
         self._records = messages.RecordReader()
@@ -91,6 +97,10 @@ class Connection(asyncio.Protocol):
         self.is_closed = False
         self._opening = spawn(self._open())
         self._opening.add_done_callback(self._close_unless_ready)
+
+    @property
+    def is_available(self) -> bool:
+        return self.accepts_calls and self.loan is None
 
     @property
     def load(self) -> int:
@@ -114,6 +124,38 @@ class Connection(asyncio.Protocol):
         self._queued[attempt] = None
         if goes_first:
             self._queued.move_to_end(attempt, last=False)
+        if self.loan is not None:
+            self.loan.recall()
+        self._send_queued()
+
+    def lend(self) -> Loan | None:
+        """Stops using the socket until the loan ends. Returns None unless the connection is ready and idle."""
+        is_ready = self._liveness is not None and self.accepts_calls
+        if self._transport is None or not is_ready or self.load or not self._records.is_empty:
+            return None
+        self.loan = Loan(self, self._endpoint, self._transport.get_extra_info("socket"), self._tls, self._xid)
+        self._transport.pause_reading()
+        return self.loan
+
+    def adopt(self, attempt: Attempt, request: Request) -> None:
+        """Makes a request that a borrower has sent an attempt of this connection."""
+        attempt.xid = request.xid
+        if self.is_closed or self._transport is None or request.xid is None:
+            attempt.finish(RpcError("CLOSED"))
+            return
+        self._track(attempt, request.xid, messages.call_length(request.args), time.monotonic() - request.began)
+        self._transport.write(request.unsent)
+
+    def take_back(self, loan: Loan) -> None:
+        self.loan = None
+        self._xid = loan.xid
+        if self.is_closed or self._transport is None:
+            return
+        self._transport.resume_reading()
+        if received := loan.unprocessed_input():
+            self._receive(received)
+        if loan.failure is not None:
+            self._fail(loan.failure)
         self._send_queued()
 
     def withdraw(self, attempt: Attempt) -> None:
@@ -163,6 +205,8 @@ class Connection(asyncio.Protocol):
         self.is_closed = True
         self._stop_accepting_calls()
         self._opening.cancel()
+        if self.loan is not None:
+            self.loan.recall()
         if self._liveness is not None:
             self._liveness.stop()
         if self._transport is not None:
@@ -184,7 +228,8 @@ class Connection(asyncio.Protocol):
         try:
             sock, target = await self._endpoint.connect()
             self._target = target
-            await self._endpoint.attach(sock, self, self._restart_handshake_timer)
+            self._tls = await self._endpoint.secure(sock, self._restart_handshake_timer)
+            await self._loop.create_connection(lambda: self, sock=sock)
             self._restart_handshake_timer()
             await self._confirm_cluster()
         except RpcError as error:
@@ -228,6 +273,7 @@ class Connection(asyncio.Protocol):
         while (
             self._queued
             and self._liveness is not None
+            and self.loan is None
             and len(self._in_flight) < _CALLS_IN_FLIGHT_MAX
             and self._bytes_in_flight < _BYTES_IN_FLIGHT_MAX
         ):
@@ -237,14 +283,9 @@ class Connection(asyncio.Protocol):
     def _send(self, attempt: Attempt) -> None:
         if (args := attempt.encode()) is None:
             return
-        if self._liveness is not None:
-            self._liveness.will_send()
         attempt.xid = self._xid = (self._xid + 1) & 0xFFFF_FFFF
         record = messages.encode_call(self._xid, kv.KV_PROGRAM, kv.KV_V1, attempt.procedure, args)
-        self._bytes_sent += len(record)
-        self._bytes_in_flight += len(record)
-        self._in_flight[self._xid] = (len(record), self._bytes_sent)
-        self._sent[self._xid] = attempt
+        self._track(attempt, self._xid, len(record), 0)
         self._output.append(record)
         # A single call is written immediately. Concurrent calls share one write per iteration of the event loop.
         if len(self._sent) == 1:
@@ -252,9 +293,21 @@ class Connection(asyncio.Protocol):
         elif len(self._output) == 1:
             self._loop.call_soon(self._flush)
 
+    def _track(self, attempt: Attempt, xid: int, size: int, seconds_ago: float) -> None:
+        if self._liveness is not None:
+            self._liveness.note_sent(seconds_ago)
+        self._bytes_sent += size
+        self._bytes_in_flight += size
+        self._in_flight[xid] = (size, self._bytes_sent)
+        self._sent[xid] = attempt
+
     def _flush(self) -> None:
-        if self._transport is not None and not self._transport.is_closing():
-            self._transport.write(b"".join(self._output))
+        if self._output and self._transport is not None and not self._transport.is_closing():
+            data = b"".join(self._output)
+            try:
+                self._transport.write(data if self._tls is None else self._tls.encrypt(data))
+            except ssl.SSLError as error:
+                self._fail(error)
         self._output.clear()
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
@@ -262,11 +315,18 @@ class Connection(asyncio.Protocol):
 
     def connection_lost(self, error: Exception | None) -> None:
         self._transport = None
-        self.close(
-            messages.socket_failure(error or ConnectionError("the connection was closed"), "CONNECTION_LOST", True)
-        )
+        self._fail(error or ConnectionError("the connection was closed"))
+
+    def _fail(self, error: Exception) -> None:
+        self.close(messages.socket_failure(error, "CONNECTION_LOST", True))
 
     def data_received(self, data: bytes) -> None:
+        try:
+            self._receive(data if self._tls is None else self._tls.decrypt(data))
+        except ssl.SSLError as error:
+            self._fail(error)
+
+    def _receive(self, data: bytes) -> None:
         now = self._endpoint.received_at = time.monotonic()
         if self._liveness is not None:
             self._liveness.received()

@@ -21,9 +21,11 @@ from .._errors import (
 )
 from .._rpc_messages import RECORD_LIMIT, RpcError, call_length, read_result
 from ..gen.kv import KvStatus
+from . import direct
 from .connection import Attempt, Connection
 from .endpoint import Endpoint
 from .engine import Operation
+from .loan import Loan
 from .nearest import NearestServer
 from .procedures import Args, Procedure, Res
 from .sessions import Session
@@ -57,9 +59,14 @@ async def call(
     `wait` is the time for which the arguments ask the server to wait. `try_timeout` limits the first attempts.
     If the task is cancelled after a write was sent, the cause of the CancelledError is an UncertainError.
     """
-    delivery = _Delivery(operation, procedure, _encode(procedure, args), wait, try_timeout)
+    data = _encode(procedure, args)
+    if (loan := operation.loan) is not None:
+        if (response := direct.attempt(operation, loan, procedure, data)) is not None:
+            return response
+        await direct.move_to_loop()
+    delivery = _Delivery(operation, procedure, data, wait, try_timeout)
     try:
-        return await delivery.run()
+        return await delivery.run(None if loan is None else delivery.take_over(loan))
     except asyncio.CancelledError as cancelled:
         if delivery.is_uncertain and operation.kind == "call":
             cancelled.__cause__ = _uncertain("the call was cancelled")
@@ -106,14 +113,32 @@ class _Delivery(Generic[Args, Res]):
         self._no_quorum_delay = 0.0
         self._session: Session | None = None
         self._connection: Connection | None = None
+        #: An attempt that the caller's thread has sent, and the time at which it did so.
+        self._adopted: tuple[Connection, Attempt, float] | None = None
         self._is_settled = False
         self.is_uncertain = False
 
-    async def run(self) -> Res:
+    def take_over(self, loan: Loan) -> Endpoint | None:
+        """Continues a call that began on the caller's thread. Returns the server that has its request, if any."""
+        self._operation.loan = None
+        # A stand-in may have removed the operation from the engine.
+        self._operation.__enter__()
+        if (request := loan.request) is not None:
+            self._session = request.session
+            self.is_uncertain = request.has_copy
+            if request.xid is not None:
+                attempt = Attempt(self._procedure.number, self._prepare_to_send, self._operation.wake)
+                loan.connection.adopt(attempt, request)
+                self._operation.note_sent()
+                self._adopted = (loan.connection, attempt, request.began)
+        loan.end()
+        return None if self._adopted is None else loan.endpoint
+
+    async def run(self, first: Endpoint | None) -> Res:
         servers = self._engine.servers
-        if self._engine.nearest is not None:
+        if first is None and self._engine.nearest is not None:
             await self._find_nearest(self._engine.nearest)
-        endpoint = servers.preferred
+        endpoint = first or servers.preferred
         backoff = 0.05
         while True:
             for _ in servers.endpoints:
@@ -150,8 +175,10 @@ class _Delivery(Generic[Args, Res]):
     async def _call_server(self, endpoint: Endpoint) -> Res:
         """Returns the final response, or raises RpcError if another server should be tried."""
         while True:
-            began = time.monotonic()
-            response = read_result(await self._attempt(endpoint), self._procedure.read_response)
+            self._connection, attempt, began = self._adopted or self._submit(endpoint)
+            self._adopted = None
+            reply = await self._wait_for_reply(endpoint, self._connection, attempt, began + self._wait)
+            response = read_result(reply, self._procedure.read_response)
             self._engine.cluster.require_id(response.header.cluster)
             status = response.result.status
             if status == KvStatus.KV_UNAVAILABLE:
@@ -174,17 +201,21 @@ class _Delivery(Generic[Args, Res]):
             self._is_settled = True
             return response
 
-    async def _attempt(self, endpoint: Endpoint) -> xdr.Reader:
+    def _submit(self, endpoint: Endpoint) -> tuple[Connection, Attempt, float]:
         operation = self._operation
         operation.require_running()
-        due_at = time.monotonic() + self._wait
-        connection = self._connection = self._engine.servers.connection(endpoint, self._procedure.lane)
+        connection = self._engine.servers.connection(endpoint, self._procedure.lane)
         attempt = Attempt(self._procedure.number, self._prepare_to_send, operation.wake)
         # An operation that has begun must not queue again behind a burst, while its lease or session ages.
         connection.submit(attempt, goes_first=operation.has_sent)
+        return connection, attempt, time.monotonic()
+
+    async def _wait_for_reply(
+        self, endpoint: Endpoint, connection: Connection, attempt: Attempt, due_at: float
+    ) -> xdr.Reader:
         try:
             while attempt.outcome is None and (left := self._attempt_time_left(endpoint, connection, due_at)) > 0:
-                await operation.pause(left)
+                await self._operation.pause(left)
         except (asyncio.CancelledError, ClosedError):
             self.is_uncertain |= self._procedure.is_write and attempt.xid is not None
             raise

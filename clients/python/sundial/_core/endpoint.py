@@ -14,6 +14,7 @@ from ..gen.kv import KV_PROGRAM, KV_V1
 from .cluster import Cluster
 from .host import Host
 from .tasks import spawn
+from .tls import Tls
 
 _CONNECT_TIMEOUT = 2
 # The head start of each address of a host over the next (RFC 8305 §5).
@@ -85,25 +86,20 @@ class Endpoint:
             sock.close()
             raise
 
-    async def attach(self, sock: socket.socket, protocol: asyncio.Protocol, on_step: Callable[[], None]) -> None:
-        """Starts TLS if configured, and passes the socket to `protocol`. Calls `on_step` before each round trip."""
-        loop = asyncio.get_running_loop()
+    async def secure(self, sock: socket.socket, on_step: Callable[[], None]) -> Tls | None:
+        """Starts TLS if configured. Calls `on_step` before each round trip."""
         if self.cluster.certificates is None:
-            await loop.create_connection(lambda: protocol, sock=sock)
-            return
+            return None
         try:
             on_step()
             messages.require_tls_offer(*await self._call_null(sock, messages.AUTH_TLS))
+            tls = Tls(self.cluster.certificates.current(), without_zone(self.host.name))
+            on_step()
+            await tls.shake_hands(sock)
+            return tls
         except BaseException:
             sock.close()
             raise
-        tls = self.cluster.certificates.current()
-        name = without_zone(self.host.name)
-        on_step()
-        transport, _ = await loop.create_connection(lambda: protocol, sock=sock, ssl=tls, server_hostname=name)
-        # The server may already have rejected the client's certificate.
-        if not transport.is_closing():
-            messages.require_tls_peer(transport.get_extra_info("ssl_object"), name)
 
     async def probe(self, target: Target) -> None:
         """Calls KV_NULL on a new connection. It needs no TLS, because even a rejection is a sign of life."""

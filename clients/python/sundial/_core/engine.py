@@ -14,6 +14,7 @@ from typing import Literal
 from .._errors import ClosedError, Error
 from .cluster import Cluster
 from .discovery import Discovery
+from .loan import Loan
 from .nearest import NearestServer
 from .outages import Outages
 from .own_locks import OwnLocks
@@ -39,6 +40,7 @@ class Engine:
         self.discovery = Discovery(cluster, self.servers) if cluster.discover_members else None
         self.outages = Outages(cluster.on_outage)
         self.sessions = SessionPool()
+        #: A thread that has borrowed a connection also changes these two sets, so iterate over a copy.
         self.operations: set[Operation] = set()
         self.writes: set[Write] = set()
         self.stopped_kinds: set[Kind] = set()
@@ -48,7 +50,8 @@ class Engine:
 
     @property
     def is_idle(self) -> bool:
-        return not self.operations and not self._tasks
+        # A call on a borrowed connection needs no cleanup, and its thread may be the one that closes the client.
+        return all(operation.loan for operation in self.operations.copy()) and not self._tasks
 
     def start(self, operation: Operation, work: Callable[[Operation], Awaitable[object]]) -> asyncio.Task[None]:
         """Runs `work` in the background, where the caller's cancellation does not reach it. Its failure is ignored."""
@@ -65,7 +68,9 @@ class Engine:
     def stop(self, *kinds: Kind) -> None:
         """Makes current and future operations of these kinds fail with ClosedError."""
         self.stopped_kinds.update(kinds)
-        for operation in self.operations:
+        if self.servers.loan is not None:
+            self.servers.loan.recall()
+        for operation in self.operations.copy():
             if operation.kind in kinds:
                 operation.wake()
 
@@ -99,6 +104,8 @@ class Operation:
         self.timeout = engine.cluster.timeout if timeout is None else timeout
         self.deadline = time.monotonic() + self.timeout
         self.requests_sent = 0
+        #: Set while the operation runs on the caller's thread.
+        self.loan: Loan | None = None
         #: Added to the deadline when the first request is sent.
         self.extension = 0.0
         #: Whether the operation gets `CLEANUP_WAIT` to finish if the application cancels all tasks.
@@ -186,7 +193,7 @@ class Write(Operation):
         super().__exit__()
         self.engine.writes.discard(self)
         for release in self.releases:
-            release.wake()
+            self.engine.loop.call_soon_threadsafe(release.wake)
 
 
 async def wait_until(condition: Callable[[], bool], deadline: float) -> None:

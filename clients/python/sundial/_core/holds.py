@@ -13,6 +13,7 @@ from collections.abc import Callable, Container
 
 from .._errors import LostError
 from .engine import Engine, Operation, wait_until
+from .stand_in import stand_in_for_suspended_borrower
 from .tasks import call_later, running_task, spawn
 
 RENEW_SHARE = 1 / 3
@@ -195,6 +196,7 @@ class Hold(ABC):
                 write.releases += (operation,)
                 while write in self.engine.writes and self.is_kept:
                     self.renew_if_due()
+                    stand_in_for_suspended_borrower(self.engine)
                     await operation.pause(_TICK)
                     operation.restart_timeout()
         finally:
@@ -313,7 +315,7 @@ class Keeper:
                 hold.interrupt()
         closes_later = False
         try:
-            await wait_until(lambda: all(other.kind != "call" for other in self.engine.operations), deadline)
+            await wait_until(self._have_calls_ended, deadline)
             for hold in self._holds:
                 if hold.time_left() > 0:
                     if not hold.is_interrupted:
@@ -333,6 +335,10 @@ class Keeper:
         finally:
             if not closes_later:
                 await self.close()
+
+    def _have_calls_ended(self) -> bool:
+        stand_in_for_suspended_borrower(self.engine)
+        return all(operation.kind != "call" for operation in self.engine.operations.copy())
 
     def _drain(self, excluded: Container[Hold] = ()) -> bool:
         """Releases the holds that no block is using. Returns True if there is nothing left to wait for."""

@@ -51,12 +51,12 @@ class Liveness:
         #: Runs from the first probe until a byte arrives or the connection is closed.
         self.probing: asyncio.Task[None] | None = None
 
-    def will_send(self) -> None:
+    def note_sent(self, seconds_ago: float) -> None:
         if not self._is_waiting:
-            self._silent_since = time.monotonic()
+            self._silent_since = time.monotonic() - seconds_ago
         self._awaits_bytes = True
         if self._timer is None:
-            self._timer = call_later(self._interval, self._check)
+            self._timer = call_later(self._interval - seconds_ago, self._check)
 
     def received(self) -> None:
         self._silent_since = time.monotonic()

@@ -33,11 +33,15 @@ class NearestServer:
         #: These are called when `has_chosen` becomes True.
         self.waiters: list[Callable[[], None]] = []
 
+    @property
+    def is_survey_due(self) -> bool:
+        age = time.monotonic() - max(self._surveyed_at, self._servers.failed_over_at)
+        return not self._timeouts and age >= _SURVEY_INTERVAL
+
     def survey_if_due(self) -> None:
-        now = time.monotonic()
-        if self._timeouts or now - max(self._surveyed_at, self._servers.failed_over_at) < _SURVEY_INTERVAL:
+        if not self.is_survey_due:
             return
-        self._surveyed_at = now
+        self._surveyed_at = time.monotonic()
         self._healthy = []
         for endpoint in self._servers.endpoints:
             self._measure(endpoint)

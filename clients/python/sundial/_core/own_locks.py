@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
-from .._errors import UncertainError
+from .._errors import Error, UncertainError
 from ..gen import kv
 from .sparing import Queue
 
@@ -66,8 +66,13 @@ class OwnLocks:
             hold.deletions.add(token)
         try:
             yield holds
-        except (UncertainError, asyncio.CancelledError) as error:
-            if isinstance(error, UncertainError) or isinstance(error.__cause__, UncertainError):
+        except BaseException as error:
+            is_from_signal_handler = not isinstance(error, (Error, asyncio.CancelledError))
+            if (
+                is_from_signal_handler
+                or isinstance(error, UncertainError)
+                or isinstance(error.__cause__, UncertainError)
+            ):
                 for hold in holds.values():
                     hold.end_from_any_loop("the client may have deleted its entry")
             raise

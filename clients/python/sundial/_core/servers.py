@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import math
 import time
 
@@ -10,6 +11,7 @@ from .cluster import Cluster
 from .connection import Connection
 from .endpoint import Endpoint
 from .inquiry import Inquiry
+from .loan import Loan
 from .procedures import Lane
 
 # Long polls and renewals must not queue, so their lanes open another connection at this load.
@@ -20,6 +22,8 @@ class Servers:
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
         self.is_closed = False
+        #: The latest loan. Only one connection is lent at a time.
+        self.loan: Loan | None = None
         self.endpoints = [Endpoint(address, cluster) for address in cluster.all_addresses]
         #: The server that new calls start with.
         self.preferred = self.endpoints[0]
@@ -71,8 +75,12 @@ class Servers:
     def connection(self, endpoint: Endpoint, lane: Lane) -> Connection:
         existing = self._connections.get((endpoint, lane), ())
         for connection in existing:
-            if connection.accepts_calls and (lane == "data" or connection.load < _UNQUEUED_CALLS_MAX):
+            if connection.is_available and (lane == "data" or connection.load < _UNQUEUED_CALLS_MAX):
                 return connection
+        if (loan := self.loan) is not None and loan.connection in existing:
+            loan.recall()
+            if loan.connection.is_available:
+                return loan.connection
         if not self._connections:
             self._resolve_others(endpoint)
         connection = Connection(
@@ -80,6 +88,17 @@ class Servers:
         )
         self._connections[endpoint, lane] = [*(other for other in existing if not other.is_closed), connection]
         return connection
+
+    def lend(self) -> None:
+        """Lends an idle connection to the preferred server, if there is one."""
+        if self.loan is not None and not self.loan.has_ended:
+            return
+        for connection in self._connections.get((self.preferred, "data"), ()):
+            # The process may have no file descriptor left.
+            with contextlib.suppress(OSError):
+                if (loan := connection.lend()) is not None:
+                    self.loan = loan
+                    return
 
     def _inquire(self, silent: Connection, endpoint: Endpoint) -> None:
         inquiry = Inquiry(silent, endpoint)

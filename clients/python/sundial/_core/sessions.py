@@ -25,14 +25,18 @@ class Session:
 
 
 class SessionPool:
+    """Thread-safe, because each access to the list is one step."""
+
     def __init__(self) -> None:
         self._idle: list[Session] = []
 
     def take(self) -> Session:
         """Returns a session that no other write is using, with its next sequence number."""
-        if self._idle and self._idle[-1].may_have_expired:
-            self._idle.clear()
-        session = self._idle.pop() if self._idle else Session(os.urandom(KV_SESSION_SIZE))
+        try:
+            while (session := self._idle.pop()).may_have_expired:
+                pass
+        except IndexError:
+            session = Session(os.urandom(KV_SESSION_SIZE))
         session.sequence += 1
         session.used_at = time.time()
         return session

@@ -130,7 +130,7 @@ class Client:
         if keep_lease and ttl is not None:
             raise ValueError("keep_lease and ttl cannot be combined")
         key = key_bytes(key)
-        with self._write(timeout) as operation:
+        with self._operation(timeout, Write) as operation:
             if ttl is not None:
                 return await writes.put_expiring(operation, op.put(key, value), ttl, if_revision, if_exists)
             if lease is not None or if_exists or keep_lease:
@@ -140,12 +140,12 @@ class Client:
 
     async def delete(self, key: Bytes, *, if_revision: int | None = None, timeout: float | None = None) -> bool:
         """Deletes a key and returns whether it existed."""
-        with self._write(timeout) as operation:
+        with self._operation(timeout, Write) as operation:
             return await writes.delete(operation, key_bytes(key), if_revision)
 
     async def txn(self, *branches: Branch, timeout: float | None = None) -> kv.KvTxnOk:
         """Atomically runs the first branch whose checks all hold. Raises ConflictError if there is none."""
-        with self._write(timeout) as operation:
+        with self._operation(timeout, Write) as operation:
             return await transactions.transact(operation, *branches)
 
     async def add(
@@ -160,14 +160,14 @@ class Client:
         """Atomically adds to the key's decimal value and returns the sum."""
         if if_exists and ttl is not None:
             raise ValueError("if_exists cannot be combined with ttl, which applies only to a new key")
-        with self._write(timeout) as operation:
+        with self._operation(timeout, Write) as operation:
             if ttl is not None:
                 return await writes.add_expiring(operation, key_bytes(key), number, ttl)
             return (await writes.apply(operation, op.add(key_bytes(key), number), if_exists)).results[0].number
 
     async def delete_span(self, span: Span, *, without_locks: bool = False, timeout: float | None = None) -> int:
         """Deletes a key range in batches of 1000 keys, and returns the number of deleted keys."""
-        with self._write(timeout) as operation:
+        with self._operation(timeout, Write) as operation:
             return await transactions.delete_span(operation, span, without_locks)
 
     def pages(
@@ -264,7 +264,7 @@ class Client:
 
     async def revoke_lease(self, lease: LeaseLike, *, timeout: float | None = None) -> None:
         """Revokes a lease, given its id, and deletes its keys. A missing lease is not an error."""
-        with self._write(timeout) as operation:
+        with self._operation(timeout, Write) as operation:
             await leases.revoke(operation, lease_id(lease))
 
     def lock(
@@ -323,11 +323,8 @@ class Client:
         keeper.add(hold)
         return Lock(hold)
 
-    def _operation(self, timeout: float | None) -> Operation:
-        return Operation(self._engine(), "call", None if timeout is None else checked_timeout(timeout))
-
-    def _write(self, timeout: float | None) -> Write:
-        return Write(self._engine(), "call", None if timeout is None else checked_timeout(timeout))
+    def _operation(self, timeout: float | None, kind: type[Operation] = Operation) -> Operation:
+        return kind(self._engine(), "call", None if timeout is None else checked_timeout(timeout))
 
     def _engine(self) -> Engine:
         return self._keeper().engine

@@ -1,6 +1,5 @@
 """Host names with several addresses, slow name servers, and link-local addresses."""
 
-import asyncio
 import socket
 import unittest
 from concurrent import futures
@@ -45,11 +44,12 @@ class Names(unittest.IsolatedAsyncioTestCase):
                 self.assertIsNone(await kv.get("missing"))
 
     async def test_a_certificate_is_checked_against_the_address_without_its_zone(self) -> None:
-        endpoint = Endpoint("[fe80::1%eth0]:1", mock.Mock())
+        cluster = mock.Mock()
+        endpoint = Endpoint("[fe80::1%eth0]:1", cluster)
         with (
             mock.patch.object(endpoint, "_call_null", return_value=()),
             mock.patch("sundial._rpc_messages.require_tls_offer"),
-            mock.patch.object(asyncio.get_running_loop(), "create_connection", return_value=(mock.Mock(), None)) as tls,
+            mock.patch("sundial._core.tls.Tls.shake_hands"),
         ):
-            await endpoint.attach(mock.Mock(), asyncio.Protocol(), lambda: None)
-        self.assertEqual(tls.call_args.kwargs["server_hostname"], "fe80::1")
+            await endpoint.secure(mock.Mock(), lambda: None)
+        self.assertEqual(cluster.certificates.current().wrap_bio.call_args.kwargs["server_hostname"], "fe80::1")

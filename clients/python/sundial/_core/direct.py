@@ -1,0 +1,54 @@
+"""The first attempt of a call whose thread has borrowed a connection (see `loan`)."""
+
+from __future__ import annotations
+
+import time
+import types
+from collections.abc import Generator
+
+from .._rpc_messages import read_plain_success
+from ..gen.kv import KvStatus
+from .engine import Operation
+from .loan import PATIENCE, Loan, Request
+from .procedures import Args, Procedure, Res
+
+_ORDINARY_STATUSES = (KvStatus.KV_OK, KvStatus.KV_NOT_FOUND, KvStatus.KV_CONFLICT)
+
+
+def attempt(operation: Operation, loan: Loan, procedure: Procedure[Args, Res], args: bytearray) -> Res | None:
+    """Returns an ordinary response, or None if the event loop has to continue with `loan.request`."""
+    engine = operation.engine
+    now = time.monotonic()
+    patience = min(PATIENCE, (operation.deadline - now) / 2, engine.cluster.try_timeout or PATIENCE)
+    if (
+        patience <= 0
+        or loan.endpoint is not engine.servers.preferred
+        or (engine.nearest and engine.nearest.is_survey_due)
+    ):
+        return None
+    session = engine.sessions.take() if procedure.uses_session else None
+    if session is not None:
+        session.write_into(args)
+    request = loan.request = Request(procedure, args, session, now)
+    # In this order, a shutdown either sees the request or prevents it.
+    if loan.is_recalled and not request.has_copy:
+        return None
+    loan.exchange(request, patience)
+    response = read_plain_success(request.received, loan.xid, procedure.read_response)
+    if (
+        response is None
+        or response.header.cluster != engine.cluster.id
+        or response.result.status not in _ORDINARY_STATUSES
+    ):
+        return None
+    loan.request = None
+    loan.endpoint.received_at = loan.endpoint.completed_at = time.monotonic()
+    if session is not None:
+        engine.sessions.give_back(session)
+    return response
+
+
+@types.coroutine
+def move_to_loop() -> Generator[None, None, None]:
+    """Suspends the call, which makes the blocking client resume it on the event loop."""
+    yield
