@@ -15,7 +15,7 @@ from .endpoint import Endpoint
 from .servers import Servers
 from .tasks import call_later
 
-_INTERVAL = 5
+_INTERVAL = 2
 # A server that was removed from the cluster cannot respond to this with its outdated list.
 _REQUEST = xdr.encode(kv.write_kv_members_args, kv.KvMembersArgs(kv.KvConsistency.KV_LINEARIZABLE))
 
