@@ -6,16 +6,21 @@ import { lackOf, testThatNeeds } from "../../support/needs.ts";
 import { RealCluster } from "../../support/real-cluster.ts";
 import { TcpProxy } from "../../support/tcp-proxy.ts";
 import { Driver } from "./driver.ts";
+import { CACHE_SCENARIOS } from "./scenarios/caches.ts";
 import { CANCELLATION_SCENARIOS } from "./scenarios/cancellation.ts";
 import { CERTIFICATE_SCENARIOS } from "./scenarios/certificates.ts";
 import { DEADLINE_SCENARIOS } from "./scenarios/deadlines.ts";
+import { LEADER_SCENARIOS } from "./scenarios/leaders.ts";
 import { LEASE_SCENARIOS } from "./scenarios/leases.ts";
 import { LOCK_ENTRY_SCENARIOS } from "./scenarios/lock-entries.ts";
+import { NAMESPACE_SCENARIOS } from "./scenarios/namespaces.ts";
+import { REGISTRATION_SCENARIOS } from "./scenarios/registrations.ts";
 import { RESULT_SCENARIOS } from "./scenarios/results.ts";
 import { RETRY_SCENARIOS } from "./scenarios/retries.ts";
 import { type SecureServer, startSecureServer } from "./scenarios/secure-server.ts";
 import { SERVER_SCENARIOS } from "./scenarios/servers.ts";
 import type { Scenarios, Stage } from "./scenarios/stage.ts";
+import { UPDATE_SCENARIOS } from "./scenarios/updates.ts";
 import { WATCH_SCENARIOS } from "./scenarios/watches.ts";
 
 export const SCENARIOS: Scenarios = {
@@ -28,6 +33,11 @@ export const SCENARIOS: Scenarios = {
   ...CANCELLATION_SCENARIOS,
   ...CERTIFICATE_SCENARIOS,
   ...RESULT_SCENARIOS,
+  ...CACHE_SCENARIOS,
+  ...REGISTRATION_SCENARIOS,
+  ...LEADER_SCENARIOS,
+  ...UPDATE_SCENARIOS,
+  ...NAMESPACE_SCENARIOS,
 };
 
 /** `SUNDIAL_SCENARIOS=^8` runs only the scenarios whose titles match this regular expression. */

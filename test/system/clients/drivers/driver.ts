@@ -8,7 +8,10 @@ import {
   KvClient,
   KvError,
   type KvLock,
+  type KvNamespace,
+  type KvTypedBatch,
 } from "../../../../src/kv/index.ts";
+import { recipeCommands } from "./recipe-commands.ts";
 
 const [servers = "", timeoutMs, tryTimeoutMs, certs = ""] = process.argv.slice(2);
 const clientOptions = {
@@ -18,7 +21,11 @@ const clientOptions = {
   ...(certs === "" ? {} : { transport: certificates(certs) }),
 };
 let kv = new KvClient(clientOptions);
-let batches: AsyncGenerator<KvBatch, void>;
+/** The target of `put`, `get`, `get-many`, `scan`, `count`, `clear`, `reserve`, `watch`, `lock` and `fenced`. */
+const scope = (): KvClient | KvNamespace => namespace ?? kv;
+let namespace: KvNamespace | undefined;
+const outages: string[] = [];
+let batches: AsyncGenerator<KvBatch | KvTypedBatch, void>;
 let holders: ReturnType<KvClient["holders"]>;
 let lease: Awaited<ReturnType<KvClient["leases"]["grant"]>>;
 let lock: KvLock;
@@ -35,11 +42,16 @@ const ifRevision = (text: string | undefined): object =>
   text === undefined ? {} : { ifRevision: Number(text) };
 
 const COMMANDS: Record<string, (...words: string[]) => Promise<unknown>> = {
+  ...recipeCommands(
+    () => kv,
+    () => limits,
+  ),
   put: async (key, value, revision) =>
-    (await kv.put(key, value, { ...limits, ...ifRevision(revision) })).revision,
+    (await scope().put(key, value, { ...limits, ...ifRevision(revision) })).revision,
   expiring: async (key, ttlMs, revision) =>
     (await kv.put(key, "", { ttlMs: Number(ttlMs), ...ifRevision(revision) })).revision,
-  get: async (key, revision = "0") => (await kv.get(key, { ...limits, revision: Number(revision) }))?.value,
+  get: async (key, revision = "0") =>
+    (await scope().get(key, { ...limits, revision: Number(revision) }))?.value,
   delete: async (key, revision) => (await kv.delete(key, ifRevision(revision))) !== undefined,
   update: async (key, value) => (await kv.put(key, value, { ifExists: true })).revision,
   "add-existing": (key) => kv.add(key, 1, { ifExists: true }),
@@ -49,7 +61,7 @@ const COMMANDS: Record<string, (...words: string[]) => Promise<unknown>> = {
   },
   async scan(prefix, limit, reverse) {
     const pairs = [];
-    for await (const { key, value } of kv.scan({
+    for await (const { key, value } of scope().scan({
       prefix,
       withoutLocks,
       limit: Number(limit),
@@ -64,8 +76,8 @@ const COMMANDS: Record<string, (...words: string[]) => Promise<unknown>> = {
       keys.push(...entries.map(({ key }) => key));
     return keys.join(" ");
   },
-  count: (prefix) => kv.count({ prefix, withoutLocks }),
-  clear: (prefix) => kv.deleteRange({ prefix, withoutLocks }),
+  count: (prefix) => scope().count({ prefix, withoutLocks }),
+  clear: (prefix) => scope().deleteRange({ prefix, withoutLocks }),
   /** In one transaction, deletes a prefix, and then puts and reads the key `new` under it. */
   async replace(prefix) {
     const key = `${prefix}new`;
@@ -88,12 +100,12 @@ const COMMANDS: Record<string, (...words: string[]) => Promise<unknown>> = {
     return keys.join(" ");
   },
   async reserve(key, value) {
-    const done = await kv.txn().if(key).isMissing().put(key, value).else().get(key).commit();
+    const done = await scope().txn().if(key).isMissing().put(key, value).else().get(key).commit();
     return done.branch === 0 ? "reserved" : done.results[0]?.value;
   },
   async watch(prefix, after) {
     watchController = new AbortController();
-    batches = kv.watchBatches({
+    batches = scope().watchBatches({
       prefix,
       withState: true,
       withoutLocks,
@@ -103,11 +115,11 @@ const COMMANDS: Record<string, (...words: string[]) => Promise<unknown>> = {
   },
   /** The next batch that is not progress: its kind and position, and those of each change. */
   async next() {
-    let batch: KvBatch;
+    let batch: KvBatch | KvTypedBatch;
     do batch = (await batches.next()).value!;
     while (batch.kind === "progress");
     const changes = batch.changes.map(
-      ({ kind, key, value, position }) => ` ${kind},${key},${value}@${position}`,
+      ({ kind, key, value, position }) => ` ${kind},${key},${value ?? ""}@${position}`,
     );
     return `${batch.kind}@${batch.position}${changes.join("")}`;
   },
@@ -117,7 +129,7 @@ const COMMANDS: Record<string, (...words: string[]) => Promise<unknown>> = {
   leased: async (key, revision) => (await kv.put(key, "", { lease, ...ifRevision(revision) })).revision,
   end: async () => void (await lease.end()),
   async lock(name, ttlMs, value, noWait) {
-    lock = await kv.lock(name, {
+    lock = await scope().lock(name, {
       ttlMs: Number(ttlMs),
       value,
       waitMs: noWait ? 0 : limits.timeoutMs,
@@ -127,7 +139,7 @@ const COMMANDS: Record<string, (...words: string[]) => Promise<unknown>> = {
   },
   held: async () => lock.isHeld,
   lost: () => lost(lock),
-  fenced: async (key) => (await kv.txn().if(lock.place).exists().put(key, "").commit()).revision,
+  fenced: async (key) => (await scope().txn().if(lock.place).exists().put(key, "").commit()).revision,
   release: () => lock.release(),
   async observe(name) {
     holders = kv.holders(name);
@@ -144,6 +156,24 @@ const COMMANDS: Record<string, (...words: string[]) => Promise<unknown>> = {
     kv.close();
     kv = new KvClient({ ...clientOptions, preferNearest: true });
   },
+  /** Replaces the client with one that discovers the members. */
+  async discover() {
+    kv.close();
+    kv = new KvClient({ ...clientOptions, discoverMembers: true });
+  },
+  /** Replaces the client with one that records the calls of its outage callback. */
+  async "report-outages"() {
+    kv.close();
+    kv = new KvClient({ ...clientOptions, onOutage: (error) => outages.push(error ? "down" : "up") });
+  },
+  outages: async () => outages.join(" "),
+  /** Enters a namespace of bytes, within the current namespace if there is one. */
+  async namespace(prefix) {
+    namespace = scope().namespace(prefix);
+  },
+  "get-many": async (...keys) => (await scope().getMany(keys)).map((pair) => pair?.value ?? "-").join(" "),
+  "put-keeping": async (key, value) => (await kv.put(key, value, { keepLease: true })).revision,
+  "add-expiring": (key, ttlMs) => kv.add(key, 1, { ttlMs: Number(ttlMs) }),
   shutdown: () => kv.shutdown(),
   /** Runs a command with a deadline. For `lock`, this limits the wait. */
   within: (timeoutMs, ...words) => answerTo(words, { timeoutMs: Number(timeoutMs) }),

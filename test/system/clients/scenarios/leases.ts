@@ -150,4 +150,14 @@ export const LEASE_SCENARIOS: Scenarios = {
     await put;
     assert.is((await kv.entry("replaced"))?.lease?.ttlMs, ttlMs);
   },
+
+  async "6.13: a put and an addition can keep a key's expiry"({ drive, kv }) {
+    await drive().says(
+      `add-expiring hits ${LONG} → 1`,
+      `add-expiring hits ${2 * LONG} → 2`,
+      "put-keeping hits 7 → #",
+      "get hits → 7",
+    );
+    assert.is((await kv.entry("hits"))?.lease?.ttlMs, LONG);
+  },
 };

@@ -73,4 +73,9 @@ export const RESULT_SCENARIOS: Scenarios = {
       `history versions → delete,${" put,v".repeat(keys.length)}`,
     );
   },
+
+  async "12.4: several keys are read in the order requested"({ drive, kv }) {
+    await kv.txn().put("several/a", "1").put("several/b", "2").commit();
+    await drive().says("get-many several/b several/none several/a several/b → 2 - 1 2");
+  },
 };

@@ -177,4 +177,23 @@ export const SERVER_SCENARIOS: Scenarios = {
       }
     });
   },
+
+  async "1.5: a watch, a lock and calls move to a member that the client has discovered"({
+    drive,
+    proxy,
+    port,
+    kv,
+  }) {
+    const client = drive();
+    await client.says("discover → -", "watch moved/ → -", "lock locks/moved 60000 me → #");
+    assert.is(await next(client), "ready");
+    await eventually("the members are listed", () =>
+      proxy.passed.find(({ bytes }) => Buffer.from(bytes).includes(`:${port}`)),
+    );
+    await client.says("get moved/k → -");
+    proxy.redirect(undefined);
+    await client.says("put moved/k v → #", "release → -");
+    assert.is(await next(client), "changes put,moved/k,v");
+    assert.is(await kv.count({ prefix: "locks/moved/" }), 0);
+  },
 };

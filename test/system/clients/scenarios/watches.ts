@@ -1,6 +1,6 @@
 import * as assert from "uvu/assert";
 import { eventually } from "../../../support/eventually.ts";
-import { gone, LONG, next, positionsIn, type Scenarios } from "./stage.ts";
+import { gone, LONG, next, positionsIn, repeatUntil, type Scenarios } from "./stage.ts";
 
 export const WATCH_SCENARIOS: Scenarios = {
   async "7.2: a watch resumes after any position, also within the state and within a transaction"({
@@ -53,5 +53,19 @@ export const WATCH_SCENARIOS: Scenarios = {
     await kv.compact((await kv.put("c/k", "2")).revision);
     await client.says("next → error COMPACTED", `get c/k ${before} → error COMPACTED`, "holder → Ann");
     await lock.release();
+  },
+
+  async "7.5: the start and the end of an outage are reported"({ drive, proxy, port, kv }) {
+    const client = drive({ timeoutMs: 500 });
+    await client.says("report-outages → -");
+    await repeatUntil(client, "get k", /^-$/);
+    await client.says("watch reported/ → -");
+    assert.is(await next(client), "ready");
+    proxy.redirect(undefined);
+    await client.says("start next → -");
+    await repeatUntil(client, "outages", /^(down up )*down$/);
+    await kv.put("reported/k", "v");
+    proxy.redirect(port);
+    await repeatUntil(client, "outages", /^(down up ?)+$/);
   },
 };

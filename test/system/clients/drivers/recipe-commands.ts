@@ -1,0 +1,124 @@
+/** The driver's commands for caches, registrations, leaders, updates and codecs. */
+import { once } from "node:events";
+import {
+  json,
+  type KvCache,
+  type KvCallOptions,
+  type KvClient,
+  type KvError,
+  type KvRegistration,
+} from "../../../../src/kv/index.ts";
+
+type Commands = Record<string, (...words: string[]) => Promise<unknown>>;
+
+let cache: KvCache;
+let changes: ReturnType<KvCache["changes"]>;
+let registration: KvRegistration;
+let losses = 0;
+/** How often the callback of the latest `lead` or `steps` command has started. */
+let runs = 0;
+let resume: (() => void) | undefined;
+
+/** Blocks a callback until the `resume` command. Cancellation does not end the pause. */
+function pause(): Promise<void> {
+  return new Promise((resolve) => {
+    resume = resolve;
+  });
+}
+
+export const recipeCommands = (kv: () => KvClient, limits: () => KvCallOptions): Commands => ({
+  /** Opens a cache, and subscribes to its changes. */
+  async cache(prefix, maxBytes) {
+    cache = await kv().cache({ prefix, ...limits(), maxBytes: Number(maxBytes) || undefined });
+    changes = cache.changes();
+  },
+  cached: async (key) => cache.get(key)?.value,
+  "cache-entries": async () =>
+    cache
+      .entries()
+      .map(({ key, value }) => `${key}=${value}`)
+      .join(" "),
+  "cache-current": async () => cache.isCurrent,
+  "cache-wait": (revision) => cache.waitFor(Number(revision)),
+  /** The next notification, with its words sorted. */
+  async "cache-next"() {
+    const batch = (await changes.next()).value!;
+    return batch.changes
+      .map(({ kind, key }) => `${kind},${key}`)
+      .sort()
+      .join(" ");
+  },
+
+  async register(key, value, ttlMs) {
+    registration = await kv().register(key, value, { ttlMs: Number(ttlMs), onLoss: () => losses++ });
+  },
+  registered: async () => registration.isRegistered,
+  losses: async () => losses,
+  deregister: () => registration.close(),
+
+  runs: async () => runs,
+  paused: async () => resume !== undefined,
+  async resume() {
+    resume?.();
+    resume = undefined;
+  },
+  /** Leads with a callback that waits for its signal, pauses, and returns. */
+  async lead(name, ttlMs) {
+    runs = 0;
+    const work = async ({ signal }: { signal: AbortSignal }): Promise<void> => {
+      runs += 1;
+      if (!signal.aborted) await once(signal, "abort");
+      await pause();
+    };
+    await kv().lead(name, work, { ttlMs: Number(ttlMs), signal: limits().signal });
+  },
+  /** Leads with a callback that adds 1 to a key, and returns the sum. */
+  "lead-add": (name, key) => kv().lead(name, () => kv().add(key)),
+
+  /**
+   * Runs an update, and returns what its last run has read. The steps are `get,KEY`, `range,PREFIX`, `put,KEY,VALUE`,
+   * `delete,KEY`, `pause` (in the first run only) and `fail` (with OUT_OF_LIMITS).
+   */
+  steps(...steps) {
+    runs = 0;
+    return kv().update(async (tx) => {
+      runs += 1;
+      const read = [];
+      for (const step of steps) {
+        const [verb, key = "", value = ""] = step.split(",");
+        if (verb === "get") read.push((await tx.get(key))?.value ?? "-");
+        if (verb === "range")
+          for (const pair of await tx.range({ prefix: key })) read.push(`${pair.key}=${pair.value}`);
+        if (verb === "put") tx.put(key, value);
+        if (verb === "delete") tx.delete(key);
+        if (verb === "pause" && runs === 1) await pause();
+        if (verb === "fail") await kv().get("");
+      }
+      return read.join(" ");
+    }, limits());
+  },
+  /** Runs concurrent updates that each add 1 to a key, and counts their distinct results. */
+  async contend(key, count) {
+    const increment = (): Promise<number> =>
+      kv().update(async (tx) => {
+        const sum = Number((await tx.get(key))?.value ?? 0) + 1;
+        tx.put(key, String(sum));
+        return sum;
+      });
+    return new Set(await Promise.all(Array.from({ length: Number(count) }, increment))).size;
+  },
+
+  /** Caches a namespace of JSON numbers, and lists each key with its value or its error code. */
+  async numbers(prefix) {
+    const numbers = await kv().namespace(prefix, { codec: json<number>() }).cache();
+    const words = numbers.entries().map((pair) => {
+      try {
+        return `${pair.key}=${pair.value}`;
+      } catch (error) {
+        return `${pair.key}=${(error as KvError).code}`;
+      }
+    });
+    numbers.close();
+    return words.join(" ");
+  },
+});

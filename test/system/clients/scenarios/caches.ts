@@ -1,0 +1,58 @@
+import { withLocalServer } from "../../../support/local-server.ts";
+import { repeatUntil, type Scenarios } from "./stage.ts";
+
+export const CACHE_SCENARIOS: Scenarios = {
+  async "13.1, 13.2: a cache applies whole revisions, and reaches a revision that changed other keys"({
+    drive,
+    kv,
+  }) {
+    const client = drive();
+    await kv.txn().put("flags/b", "1").put("flags/c", "1").commit();
+    await client.says("cache flags/ → -", "cached flags/b → 1", "cached flags/a → -", "cache-current → true");
+    await kv.txn().put("flags/a", "2").delete("flags/b").commit();
+    await client.says("cache-next → delete,flags/b put,flags/a", "cache-entries → flags/a=2 flags/c=1");
+    await kv.put("flags/c", "3");
+    const { revision } = await kv.put("uncached", "");
+    await client.says(`cache-wait ${revision} → -`, "cached flags/c → 3");
+  },
+
+  async "13.1, 13.3: a cache serves during an outage, and reports the differences after a compaction"({
+    drive,
+    proxy,
+    port,
+    kv,
+  }) {
+    const client = drive({ timeoutMs: 500 });
+    await kv.txn().put("stale/a", "1").put("stale/b", "1").put("stale/c", "1").commit();
+    proxy.redirect(undefined);
+    await client.says("cache stale/ → error UNAVAILABLE");
+    proxy.redirect(port);
+    await repeatUntil(client, "cache stale/", /^-$/);
+    proxy.redirect(undefined);
+    await repeatUntil(client, "cache-current", /false/);
+    await kv.delete("stale/a");
+    await kv.put("stale/b", "2");
+    await kv.compact((await kv.put("uncached", "")).revision);
+    await client.says("cached stale/a → 1");
+    proxy.redirect(port);
+    await client.says("cache-next → delete,stale/a put,stale/b", "cache-entries → stale/b=2 stale/c=1");
+    await repeatUntil(client, "cache-current", /true/);
+  },
+
+  async "13.4: a cache ends visibly beyond its size limit, and in another cluster"({ drive, proxy, kv }) {
+    const client = drive();
+    const hasEnded = async (code: string): Promise<void> => {
+      for (const command of ["cache-next", "cached grown/k", "cache-wait 1"])
+        await client.says(`${command} → error ${code}`);
+      await client.says("cache-current → false");
+    };
+    await client.says("cache grown/ 1000 → -");
+    await kv.put("grown/k", Buffer.alloc(1_000));
+    await hasEnded("OUT_OF_LIMITS");
+    await client.says("cache grown/ 1000 → error OUT_OF_LIMITS", "cache grown/ → -");
+    await withLocalServer(async ({ addresses }) => {
+      proxy.redirect(Number(addresses[0]!.split(":")[1]));
+      await hasEnded("OTHER_CLUSTER");
+    });
+  },
+};

@@ -1,0 +1,49 @@
+import * as assert from "uvu/assert";
+import { eventually } from "../../../support/eventually.ts";
+import { LONG, queueLength, repeatUntil, type Scenarios } from "./stage.ts";
+
+export const LEADER_SCENARIOS: Scenarios = {
+  async "15.1: a candidate outlasts an outage at its start, and campaigns again after a loss"({
+    drive,
+    proxy,
+    port,
+    kv,
+  }) {
+    const client = drive({ timeoutMs: 500 });
+    proxy.redirect(undefined);
+    await client.says("start lead locks/again 3000 → -");
+    await eventually("it connects", () => proxy.connections || undefined);
+    await client.says("get k → error UNAVAILABLE");
+    proxy.redirect(port);
+    await repeatUntil(client, "runs", /^1$/);
+    await kv.deleteRange({ prefix: "locks/again/" });
+    await repeatUntil(client, "paused", /true/);
+    await client.says("runs → 1", "resume → -");
+    await repeatUntil(client, "runs", /^2$/);
+  },
+
+  async "15.2: a leader ends with the outcome of its callback"({ drive }) {
+    await drive().says(
+      "lead-add locks/once led → 1",
+      "put led text → #",
+      "lead-add locks/once led → error INVALID",
+      "count locks/once/ → 0",
+    );
+  },
+
+  async "15.3: cancellation and shutdown signal a leader, which keeps the lock until its callback ends"({
+    drive,
+    kv,
+  }) {
+    for (const stop of ["cancel", "start shutdown"]) {
+      const client = drive();
+      await client.says(`start lead locks/stopped ${LONG} → -`);
+      await repeatUntil(client, "runs", /^1$/);
+      await client.says(`${stop} → -`);
+      await repeatUntil(client, "paused", /true/);
+      assert.is(await kv.count({ prefix: "locks/stopped/" }), 1);
+      await client.says("resume → -", "result → -");
+      await queueLength(kv, "locks/stopped", 0);
+    }
+  },
+};

@@ -1,0 +1,32 @@
+import * as assert from "uvu/assert";
+import { LONG, next, type Scenarios } from "./stage.ts";
+
+export const NAMESPACE_SCENARIOS: Scenarios = {
+  async "17.1: a nested namespace confines keys, ranges, conditions, watches and locks"({ drive, kv }) {
+    const client = drive();
+    await kv.txn().put("tenant/a", "before").put("tenant/a0", "after").commit();
+    // Two spaces in a row pass an empty prefix.
+    await client.says(
+      "namespace tenant/ → -",
+      "namespace a/ → -",
+      "put x 1 → #",
+      "reserve x 2 → 1",
+      "reserve y 2 → reserved",
+      "scan  10 → x=1 y=2",
+      "get-many y x → 2 1",
+      "watch x → -",
+    );
+    assert.equal([await next(client), await next(client)], ["state state,x,1", "ready"]);
+    await client.says("clear x → 1", "get x → -", `lock locks/job ${LONG} me → #`, "fenced z → #");
+    assert.is(await next(client), "changes delete,x,");
+    assert.is(await kv.count({ prefix: "tenant/a/locks/job/" }), 1);
+    await client.says("release → -", "count locks/ → 0");
+    const { pairs } = await kv.range({ prefix: "tenant/" });
+    assert.is(pairs.map(({ key }) => key).join(" "), "tenant/a tenant/a/y tenant/a/z tenant/a0");
+  },
+
+  async "17.2: an undecodable value does not affect other keys"({ drive, kv }) {
+    await kv.txn().put("typed/a", "1").put("typed/b", "{").put("typed/c", " 3").commit();
+    await drive().says("numbers typed/ → a=1 b=UNDECODABLE c=3");
+  },
+};

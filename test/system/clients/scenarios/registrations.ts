@@ -1,0 +1,51 @@
+import * as assert from "uvu/assert";
+import { eventually } from "../../../support/eventually.ts";
+import { gone, LONG, repeatUntil, type Scenarios } from "./stage.ts";
+
+export const REGISTRATION_SCENARIOS: Scenarios = {
+  async "14.1, 14.2: a registration returns after an outage longer than its TTL, and takes no other owner's key"({
+    drive,
+    proxy,
+    port,
+    kv,
+  }) {
+    const client = drive();
+    const rival = drive({}, [`127.0.0.1:${port}`]);
+    await kv.put("web/taken", "other");
+    await rival.says("start register web/taken me 2000 → -");
+    await client.says("register web/1 me 2000 → -");
+    proxy.redirect(undefined);
+    await gone(kv, "web/1");
+    proxy.redirect(port);
+    await eventually("the key is back with a lease", async () => (await kv.entry("web/1"))?.lease);
+    await repeatUntil(client, "losses", /^[1-9]/);
+    await rival.says("result → error CONFLICT", "get web/taken → other");
+  },
+
+  async "14.2, 14.3: a registration reports each loss once, returns when its key is free, and leaves no lease"({
+    drive,
+    kv,
+  }) {
+    const ttlMs = LONG + 14_000;
+    const client = drive();
+    await client.says(`register web/2 me ${ttlMs} → -`, "registered → true", "losses → 0");
+    await kv.delete("web/2");
+    await repeatUntil(client, "losses", /^1$/);
+    await repeatUntil(client, "registered", /true/);
+    await kv.put("web/2", "other");
+    await repeatUntil(client, "losses", /^2$/);
+    await client.says("registered → false", "get web/2 → other");
+    await kv.delete("web/2");
+    await repeatUntil(client, "registered", /true/);
+    await client.says(
+      "get web/2 → me",
+      "deregister → -",
+      "get web/2 → -",
+      "registered → false",
+      "losses → 2",
+    );
+    await client.says(`register web/2 me ${ttlMs} → -`, "shutdown → -");
+    assert.is(await kv.get("web/2"), undefined);
+    for await (const lease of kv.leases.list()) assert.is.not(lease.ttlMs, ttlMs);
+  },
+};

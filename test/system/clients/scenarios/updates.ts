@@ -1,0 +1,64 @@
+import * as assert from "uvu/assert";
+import { FakeKvServer } from "../../../support/fake-kv-server.ts";
+import { LONG, repeatUntil, type Scenarios } from "./stage.ts";
+
+export const UPDATE_SCENARIOS: Scenarios = {
+  async "16.1: an update sees one revision and its own writes, keeps leases, and writes nothing if it fails"({
+    drive,
+    kv,
+  }) {
+    const client = drive();
+    await kv.put("tx/b", "1", { ttlMs: LONG });
+    await kv.put("tx/c", "1");
+    await client.says(
+      "steps put,tx/b,2 put,tx/a,2 delete,tx/c get,tx/b get,tx/c range,tx/ → 2 - tx/a=2 tx/b=2",
+      "steps put,tx/a,3 fail → error OUT_OF_LIMITS",
+      "get tx/a → 2",
+    );
+    assert.is((await kv.entry("tx/b"))?.lease?.ttlMs, LONG);
+    await client.says("start steps get,tx/a pause get,tx/b → -");
+    await repeatUntil(client, "paused", /true/);
+    await kv.txn().put("tx/a", "4").put("tx/b", "4").commit();
+    await client.says("resume → -");
+    assert.match(await client.ask("result"), /^(2 2|4 4)$/);
+  },
+
+  async "16.2: an update runs again after a deletion, a creation, a change in a range and a compaction"({
+    drive,
+    kv,
+  }) {
+    const client = drive();
+    await kv.put("rerun/a", "1");
+    const compact = async (): Promise<unknown> => kv.compact((await kv.put("rerun/c", "4")).revision);
+    for (const [steps, interfere, read] of [
+      ["get,rerun/a pause", () => kv.delete("rerun/a"), "-"],
+      ["get,rerun/a pause", () => kv.put("rerun/a", "2"), "2"],
+      ["range,rerun/ pause", () => kv.put("rerun/b", "3"), "rerun/a=2 rerun/b=3"],
+      ["range,rerun/ pause", () => kv.delete("rerun/a"), "rerun/b=3"],
+      ["get,rerun/b pause get,rerun/c", compact, "3 4"],
+    ] as const) {
+      await client.says(`start steps ${steps} put,outcome,v → -`);
+      await repeatUntil(client, "paused", /true/);
+      await interfere();
+      await client.says("resume → -", `result → ${read}`, "runs → 2");
+    }
+  },
+
+  async "16.2: a hundred contenders in two clients all finish"({ drive, kv }) {
+    await Promise.all([drive(), drive()].map((client) => client.says("contend contended 50 → 50")));
+    assert.is(String((await kv.get("contended"))?.value), "100");
+  },
+
+  async "16.3: an uncertain commit does not run the callback again"({ drive }) {
+    const server = new FakeKvServer();
+    const client = drive({}, [await server.listen()]);
+    try {
+      await client.says("start steps get,k pause put,k,v → -");
+      await repeatUntil(client, "paused", /true/);
+      server.faults.push({ kind: "throw", isApplied: false }, { kind: "deny", isApplied: false });
+      await client.says("resume → -", "result → error UNCERTAIN", "runs → 1");
+    } finally {
+      await server.close();
+    }
+  },
+};
