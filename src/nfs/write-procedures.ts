@@ -30,7 +30,10 @@ import type { User, UserMapping } from "./users.ts";
 
 const status = nfs.Nfsstat3.NFS3_OK;
 const PATH_MAX = 4096;
-/** The statuses that a failed sync can have. Undefined stands for an error without a status. */
+/**
+ * The errors after which unsynced writes may be lost, so that the write verifier must change. Undefined stands for an
+ * error without a status.
+ */
 const STORAGE_FAILURES = new Set<nfs.Nfsstat3 | undefined>([
   nfs.Nfsstat3.NFS3ERR_IO,
   nfs.Nfsstat3.NFS3ERR_NOSPC,

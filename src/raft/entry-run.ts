@@ -147,7 +147,7 @@ export class EntryRun implements Iterable<Entry> {
  */
 const SLAB_BYTES_MAX = 1 << 18;
 
-/** Encodes new entries. One run lies right after the other, so that `EntryRun.join` seldom has to copy. */
+/** Encodes new entries. Consecutive batches are adjacent in one buffer, so that `EntryRun.join` seldom has to copy. */
 export class EntryEncoder {
   private slab = new Uint8Array(0);
   private used = 0;

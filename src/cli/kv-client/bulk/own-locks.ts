@@ -44,7 +44,7 @@ async function deletableParts(
 ): Promise<KeySpan[]> {
   const parts: KeySpan[] = [];
   try {
-    // The job's lock may belong to another cluster.
+    // Delete the whole range if the job's lock entry is not here, because its lock may belong to another cluster.
     if ((await reader.kv.get(place)) === undefined) return [queue];
     for await (const { runs } of dataKeys(reader, queue, skipped)) parts.push(...runs.map(spanAround));
   } catch (error) {

@@ -51,7 +51,7 @@ export class JobProcesses {
     this.identity = identity;
   }
 
-  /** The environment variable to start the command with. It keeps the marks of enclosing jobs. */
+  /** The environment variable that identifies this job's processes. It also lists the ids of enclosing jobs. */
   get variables(): NodeJS.ProcessEnv {
     return { [MARK_VARIABLE]: `${process.env[MARK_VARIABLE] ?? ""} ${this.identity.mark}`.trim() };
   }
