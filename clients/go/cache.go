@@ -18,6 +18,8 @@ const (
 type CacheOptions struct {
 	// MaxBytes limits the total size of the keys and values. The default is 64 MiB.
 	MaxBytes int
+	// WithoutLocks leaves out the keys of lock holders and waiters.
+	WithoutLocks bool
 }
 
 // Cache is a local copy of a key range, which follows the store. It always shows one revision, and keeps serving during
@@ -42,7 +44,7 @@ func (n *Namespace[T]) Cache(ctx context.Context, span Span, options CacheOption
 		return nil, fmt.Errorf("%w: MaxBytes must not be negative; got %d", ErrInvalid, options.MaxBytes)
 	}
 	state := newCacheState(cmp.Or(options.MaxBytes, defaultCacheBytes))
-	feed := &cacheFeed{client: n.client, span: n.prefix.span(span), state: state, hurry: newWakeup()}
+	feed := &cacheFeed{client: n.client, span: n.prefix.span(span), withoutLocks: options.WithoutLocks, state: state, hurry: newWakeup()}
 	if err := feed.start(ctx); err != nil {
 		return nil, err
 	}

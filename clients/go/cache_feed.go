@@ -10,9 +10,10 @@ import (
 
 // cacheFeed makes the requests that load a cache and keep it up to date.
 type cacheFeed struct {
-	client *Client
-	span   Span
-	state  *cacheState
+	client       *Client
+	span         Span
+	withoutLocks bool
+	state        *cacheState
 	// hurry requests an extra poll, because a long poll does not return for a revision that changed only other keys.
 	hurry wakeup
 }
@@ -56,7 +57,7 @@ func (f *cacheFeed) pollOnRequest() {
 
 func (f *cacheFeed) poll(wait time.Duration) error {
 	revision, _ := f.state.position()
-	w := watch{client: f.client, span: f.span, next: revision + 1, onFailure: f.state.markStale}
+	w := watch{client: f.client, span: f.span, withoutLocks: f.withoutLocks, next: revision + 1, onFailure: f.state.markStale}
 	answer, err := w.ask(f.state.ctx, wait)
 	if err == nil {
 		f.state.apply(answer, w.storeRevision)
@@ -89,7 +90,11 @@ func (f *cacheFeed) load(ctx context.Context, outlasts bool) error {
 
 func (f *cacheFeed) readAll(ctx context.Context, outlasts bool) (*cachedPairs, error) {
 	loaded := newCachedPairs()
-	for page, err := range f.client.pages(ctx, listArgs(f.span, wire.KV_LIST_PAIRS, nil), outlasts) {
+	args := listArgs(f.span, wire.KV_LIST_PAIRS, nil)
+	if f.withoutLocks {
+		WithoutLocks()(&args)
+	}
+	for page, err := range f.client.pages(ctx, args, outlasts) {
 		if err != nil {
 			return nil, err
 		}

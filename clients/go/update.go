@@ -89,7 +89,7 @@ func (tx *Tx[T]) Get(key string) (value T, err error) {
 	return tx.namespace.valueOf(key, pair)
 }
 
-// Range reads a whole key range in key order. The revisions of the update's own writes are 0.
+// Range reads a whole key range in key order, without lock entries. The revisions of the update's own writes are 0.
 func (tx *Tx[T]) Range(span Span) (items []Item[T], err error) {
 	err = tx.attempt.step(func() error {
 		pairs, err := tx.attempt.getRange(tx.namespace.prefix.span(span))

@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 	"sync"
+
+	wire "sundial.example/kv/gen/kv"
 )
 
 var errTxEnded = fmt.Errorf("%w: the update's function has returned; finish all work that uses the Tx first", ErrInvalid)
@@ -85,12 +87,14 @@ func (a *updateAttempt) get(key string) (pair *Pair, err error) {
 func (a *updateAttempt) getRange(span Span) ([]Pair, error) {
 	pairs := map[string]*Pair{}
 	err := a.read(func(at ReadOption) (revision uint64, _ error) {
-		for page, err := range a.client.Pages(a.ctx, span, at) {
+		for page, err := range a.client.entryPages(a.ctx, entriesArgs(span, wire.KV_WITH_VALUES, []ReadOption{at})) {
 			if err != nil {
 				return 0, err
 			}
-			for _, pair := range page.Pairs {
-				pairs[string(pair.Key)] = &pair
+			for _, entry := range entriesOf(page) {
+				if !entry.IsLock {
+					pairs[string(entry.Key)] = &entry.Pair
+				}
 			}
 			revision = page.Revision
 		}

@@ -397,6 +397,7 @@ class Client:
         span: Span = EVERYTHING,
         *,
         max_bytes: int = DEFAULT_MAX_BYTES,
+        without_locks: bool = False,
         timeout: float | None = None,
         cancel: Cancellation | None = None,
     ) -> Cache[bytes]:
@@ -405,7 +406,9 @@ class Client:
         The cache ends with LimitError if its keys and values exceed `max_bytes`. `timeout` applies to each page of the
         first load.
         """
-        return self.namespace("").cache(span, max_bytes=max_bytes, timeout=timeout, cancel=cancel)
+        return self.namespace("").cache(
+            span, max_bytes=max_bytes, without_locks=without_locks, timeout=timeout, cancel=cancel
+        )
 
     def register(
         self,

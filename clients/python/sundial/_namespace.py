@@ -168,10 +168,11 @@ class Namespace(Generic[V]):
         span: Span = EVERYTHING,
         *,
         max_bytes: int = DEFAULT_MAX_BYTES,
+        without_locks: bool = False,
         timeout: float | None = None,
         cancel: Cancellation | None = None,
     ) -> Cache[V]:
-        loading = self._inner.cache(span, max_bytes=max_bytes, timeout=timeout)
+        loading = self._inner.cache(span, max_bytes=max_bytes, without_locks=without_locks, timeout=timeout)
         return Cache(run(loading, cancel, lambda unclaimed: unclaimed._feed.stop()))
 
     def register(

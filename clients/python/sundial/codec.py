@@ -33,7 +33,7 @@ def json() -> Codec[Any]: ...
 def json(validate: Callable[[Any], V]) -> Codec[V]: ...
 def json(validate: Callable[[Any], Any] | None = None) -> Codec[Any]:
     """Stores values as JSON. `validate` receives each parsed value, and returns it or raises an exception."""
-    return Codec(_encode_json, partial(_decode_json, validate))
+    return Codec(partial(_encode_json, validate), partial(_decode_json, validate))
 
 
 def xdr(write: Callable[[_xdr.Writer, V], None], read: Callable[[_xdr.Reader], V]) -> Codec[V]:
@@ -41,8 +41,12 @@ def xdr(write: Callable[[_xdr.Writer, V], None], read: Callable[[_xdr.Reader], V
     return Codec(partial(_xdr.encode, write), partial(_xdr.decode, read))
 
 
-def _encode_json(value: object) -> bytes:
-    return _json.dumps(value, ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode()
+def _encode_json(validate: Callable[[Any], object] | None, value: object) -> bytes:
+    data = _json.dumps(value, ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode()
+    if validate is not None:
+        # Reject a value that readers could not decode.
+        _decode_json(validate, data)
+    return data
 
 
 def _decode_json(validate: Callable[[Any], object] | None, data: bytes) -> object:

@@ -285,3 +285,12 @@ func TestTheContendersOfOneClientTakeTurnsAndKeepTheExpiry(t *testing.T) {
 		prints(t, "33 1h0m0s true", must(numbers.Decode(entry.Pair)), entry.TTL, runs.Load() <= 3*contenders)
 	})
 }
+
+func TestACacheCanLeaveOutLocks(t *testing.T) {
+	space := connect(t, os.Getenv("SUNDIAL_SERVERS")).Namespace(t.Name() + "/")
+	must(space.Lock(ctx, "before", kv.LockOptions{TTL: time.Hour}))
+	cache := must(space.Cache(ctx, kv.Span{}, kv.CacheOptions{WithoutLocks: true}))
+	must(space.Lock(ctx, "after", kv.LockOptions{TTL: time.Hour}))
+	is(t, cache.WaitFor(ctx, must(space.Put(ctx, "data", nil))), nil)
+	prints(t, "1", len(must(cache.Entries())))
+}

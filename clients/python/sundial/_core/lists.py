@@ -152,6 +152,11 @@ class Entries(_Paged[Entry]):
             kv.KvSpan(start, end), flags, _separator_byte(separator), 0, revision, consistency(serializable), b""
         )
 
+    @property
+    def revision(self) -> int:
+        """The revision of the listing, which the first page selects."""
+        return self._args.revision
+
     async def fetch(self, operation: Operation) -> list[Entry]:
         self._args.limit = self._page_limit
         flags = self._args.flags | kv.KV_MARK_LOCKS | (kv.KV_MARK_UNKNOWN_TTL if self._args.revision else 0)

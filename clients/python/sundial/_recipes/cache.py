@@ -35,7 +35,7 @@ def _size(pair: kv.KvPair | None) -> int:
 class CacheFeed(Service):
     """Loads the pairs and keeps them up to date. Other threads read them without a mutex."""
 
-    def __init__(self, engine: Engine, span: Span, max_bytes: int) -> None:
+    def __init__(self, engine: Engine, span: Span, max_bytes: int, *, without_locks: bool) -> None:
         if not max_bytes > 0:
             raise ValueError(f"max_bytes must be greater than 0; got {max_bytes}")
         if span.end and span.start >= span.end:
@@ -47,6 +47,7 @@ class CacheFeed(Service):
         self.target_revision = math.inf
         self.backlogs: set[weakref.ref[Backlog[Any]]] = set()
         self._span = span
+        self._without_locks = without_locks
         self._bytes = 0
         self._max_bytes = max_bytes
 
@@ -82,7 +83,9 @@ class CacheFeed(Service):
     async def _poll(self, operation: Operation, wait: float) -> bool:
         """Applies the next changes, or returns False if they are not available. Polls may overlap."""
         try:
-            header, polled = await poll(operation, self._span, self.revision + 1, wait)
+            header, polled = await poll(
+                operation, self._span, self.revision + 1, wait, without_locks=self._without_locks
+            )
         except RefusedError as error:
             # A gateway returns TOO_LARGE for a revision whose changes do not fit in one response.
             if error.code in ("COMPACTED", "TOO_LARGE"):
@@ -109,7 +112,7 @@ class CacheFeed(Service):
         self.target_revision = revision
 
     async def _read_all(self, operation: Operation) -> tuple[int, Pairs]:
-        listing = Listing(self._span, kv.KvListWhat.KV_LIST_PAIRS)
+        listing = Listing(self._span, kv.KvListWhat.KV_LIST_PAIRS, without_locks=self._without_locks)
         loaded: Pairs = {}
         size = 0
         while not listing.is_done:

@@ -52,5 +52,7 @@ def term(lock: LockHandle) -> Iterator[None]:
         was_stopped = hold.is_interrupted and isinstance(error, (LostError, ClosedError, CancelledError))
         if hold.is_given_up and not was_stopped and not is_outage(error):
             raise
-        if not isinstance(error, Error):
+        if isinstance(error, ClosedError):
+            _logger.warning("a call under %s was refused, because the client is shutting down", hold.description)
+        elif not isinstance(error, Error):
             _logger.warning("a leader failed after it had lost %s", hold.description, exc_info=True)

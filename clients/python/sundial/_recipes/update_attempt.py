@@ -11,7 +11,7 @@ from typing import Any, Generic, TypeVar, overload
 from .. import check, op
 from .._core import reads
 from .._core.engine import Operation, Write
-from .._core.lists import Listing
+from .._core.lists import Entries
 from .._core.transactions import Branch, transact
 from .._errors import CompactedError, ConflictError, RefusedError, UncertainError
 from .._keys import Bytes, Span
@@ -82,12 +82,12 @@ class UpdateAttempt:
     async def scan(self, span: Span) -> list[tuple[bytes, bytes]]:
         values: dict[bytes, bytes | None] = {}
         async with self._reading():
-            listing = Listing(span, kv.KvListWhat.KV_LIST_PAIRS, revision=self.revision or 0)
+            listing = Entries(span, values=True, separator=b"", revision=self.revision or 0)
             while not listing.is_done and self.revision != reads.EMPTY_STORE:
                 with self._new_operation(Operation) as operation:
-                    [page] = await listing.fetch(operation)
-                self.revision = page.revision
-                values.update((pair.key, pair.value) for pair in page.pairs)
+                    entries = await listing.fetch(operation)
+                self.revision = listing.revision
+                values.update((entry.key, entry.value) for entry in entries if not entry.is_lock)
         self._require_running()
         self._spans.append(span)
         values.update((key, value) for key, value in self.writes.items() if _contains(span, key))

@@ -286,10 +286,15 @@ class Client:
         return Namespace(self, WHOLE_STORE.nested(prefix, codec))
 
     def cache(
-        self, span: Span = EVERYTHING, *, max_bytes: int = DEFAULT_MAX_BYTES, timeout: float | None = None
+        self,
+        span: Span = EVERYTHING,
+        *,
+        max_bytes: int = DEFAULT_MAX_BYTES,
+        without_locks: bool = False,
+        timeout: float | None = None,
     ) -> Acquisition[Cache[bytes]]:
         """Loads a key range into a local copy that follows the store. Use it with `async with` or `await`."""
-        return self.namespace("").cache(span, max_bytes=max_bytes, timeout=timeout)
+        return self.namespace("").cache(span, max_bytes=max_bytes, without_locks=without_locks, timeout=timeout)
 
     def register(
         self, key: Bytes, value: Bytes, *, ttl: float = 10, on_loss: OnLoss | None = None, timeout: float | None = None

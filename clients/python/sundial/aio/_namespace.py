@@ -121,11 +121,16 @@ class Namespace(Generic[V]):
         return Acquisition(acquire())
 
     def cache(
-        self, span: Span = EVERYTHING, *, max_bytes: int = DEFAULT_MAX_BYTES, timeout: float | None = None
+        self,
+        span: Span = EVERYTHING,
+        *,
+        max_bytes: int = DEFAULT_MAX_BYTES,
+        without_locks: bool = False,
+        timeout: float | None = None,
     ) -> Acquisition[Cache[V]]:
         async def load() -> Cache[V]:
             with self._client._operation(timeout) as operation:
-                feed = CacheFeed(operation.engine, self._scope.span(span), max_bytes)
+                feed = CacheFeed(operation.engine, self._scope.span(span), max_bytes, without_locks=without_locks)
                 await feed.open(operation)
             return Cache(feed, self._scope)
 

@@ -28,6 +28,7 @@ interface Pair {
 
 /** How long to wait for an earlier owner's key beyond the TTL, because leases can expire late. */
 const EXPIRY_MARGIN_MS = 3_000;
+const FULL_STORE_PAUSE_MS = 1_000;
 
 /** A key that exists while the program runs. After a loss, it is put again as soon as no other owner has it. */
 export class KvRegistration {
@@ -108,7 +109,7 @@ export class KvRegistration {
   private async keep(firstRevision: number): Promise<void> {
     const { signal } = this;
     try {
-      for (let revision = firstRevision; ; revision = await this.putWhenFree({ signal })) {
+      for (let revision = firstRevision; ; revision = await this.putAgain()) {
         await this.holdUntilLost(revision);
         signal.throwIfAborted();
         this.report(
@@ -120,6 +121,19 @@ export class KvRegistration {
     } catch (error) {
       if (!signal.aborted) this.report(error as KvError);
       this.stop.abort(error);
+    }
+  }
+
+  /** Puts the key after a loss. A full or overloaded store is only a reason to wait. */
+  private async putAgain(): Promise<number> {
+    const { signal } = this;
+    for (;;) {
+      try {
+        return await this.putWhenFree({ signal });
+      } catch (error) {
+        if (!hasCode(error, "NO_SPACE", "BUSY")) throw error;
+        await this.store.core.outages.pause(FULL_STORE_PAUSE_MS, signal);
+      }
     }
   }
 

@@ -16,7 +16,7 @@ import { bytesOf, type Footprint, isInRange, type Snapshot } from "./update-comm
 export interface KvUpdate<Value = Buffer> {
   /** Reads `key`. Returns undefined if the key does not exist. */
   get(key: KvBytes): Promise<Pick<KvPair<Value>, "key" | "value"> | undefined>;
-  /** Reads a whole key range, in key order. */
+  /** Reads a whole key range, in key order. Lock entries are left out. */
   range(range?: KvSpanOptions): Promise<Pick<KvPair<Value>, "key" | "value">[]>;
   /** Sets `key` to `value` when the update commits. The key keeps its expiry. */
   put(key: KvBytes, value: KvInput<Value>): void;
@@ -91,8 +91,8 @@ export class UpdateAttempt<Value> implements KvUpdate<Value> {
     const values = new Map<string, Uint8Array | undefined>();
     await this.read(async (reading) => {
       let revision = 0;
-      for await (const page of this.store.pages({ ...bounds, ...reading })) {
-        for (const { key, value } of page.pairs) values.set(toLatin1(key), value);
+      for await (const page of this.store.entries({ ...bounds, ...reading, values: true })) {
+        for (const { key, value, isLock } of page.entries) if (!isLock) values.set(toLatin1(key), value);
         revision = page.revision;
       }
       return { revision };

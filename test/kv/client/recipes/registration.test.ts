@@ -94,4 +94,19 @@ simulated("a permanent error ends a registration visibly", async ({ kv, other, s
   );
 });
 
+simulated(
+  "a key that was lost while the store was full returns when there is space",
+  async ({ kv, other, sleep }) => {
+    const registration = await kv.register("web", "me", { onLoss() {} });
+    await other.put("large", "x".repeat(1_000));
+    await other.changeSettings({ quotaBytes: 100 });
+    await other.delete("web");
+    await sleep(5_000);
+    assert.equal([await other.get("web"), registration.signal.aborted], [undefined, false]);
+    await other.delete("large");
+    await sleep(5_000);
+    assert.ok(registration.isRegistered);
+  },
+);
+
 test.run();

@@ -193,6 +193,13 @@ class Namespaces(WithClient):
             holder = next(tenant.holders("job"))
             self.assertEqual(holder and holder.key, lock.place)
 
+    def test_a_cache_can_leave_out_locks_and_a_validator_checks_writes(self) -> None:
+        numbers = self.kv.namespace("numbers/", codec.json(int))
+        with numbers.lock("a", ttl=LONG), numbers.cache(without_locks=True) as cache, numbers.lock("b", ttl=LONG):
+            self.assertRaises(ValueError, numbers.put, "bad", "abc")
+            cache.wait_for(numbers.put("good", 1))
+            self.assertEqual([pair.value for pair in cache.entries()], [1])
+
     def test_concurrent_watches_continue_after_an_undecodable_value(self) -> None:
         outer = self.kv.namespace("outer/", codec.json(int))
         watches = {"inner/k": outer.watch(), "k": outer.namespace("inner/").watch()}

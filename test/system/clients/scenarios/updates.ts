@@ -10,11 +10,13 @@ export const UPDATE_SCENARIOS: Scenarios = {
     const client = drive();
     await kv.put("tx/b", "1", { ttlMs: LONG });
     await kv.put("tx/c", "1");
+    const hiddenFromRange = await kv.lock("tx/lock", { ttlMs: LONG });
     await client.says(
       "steps put,tx/b,2 put,tx/a,2 delete,tx/c get,tx/b get,tx/c range,tx/ → 2 - tx/a=2 tx/b=2",
       "steps put,tx/a,3 fail → error OUT_OF_LIMITS",
       "get tx/a → 2",
     );
+    await hiddenFromRange.release();
     assert.is((await kv.entry("tx/b"))?.lease?.ttlMs, LONG);
     await client.says("start steps get,tx/a pause get,tx/b → -");
     await repeatUntil(client, "paused", /true/);
