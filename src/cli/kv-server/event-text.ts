@@ -259,8 +259,9 @@ const THROTTLE_TEXTS: Readonly<Record<ThrottleReason, string>> = {
 };
 
 const SHORTAGE_TEXTS: Readonly<Record<Shortage, string>> = {
-  space: "the disk is full: writes are rejected, but reads still work",
-  files: "too many open files (ulimit -n): writes are rejected, but reads still work",
+  space: "the disk is full: writes are rejected once the reserve is used up, but reads still work",
+  files:
+    "too many open files (ulimit -n): writes are rejected once the reserve is used up, but reads still work",
 };
 
 const DISK_NOTES: Readonly<Record<Exclude<FileSystemKind, "plain">, (name: string) => string>> = {

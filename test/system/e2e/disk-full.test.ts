@@ -133,7 +133,9 @@ testOnSmallDisks(
     const follower = await cluster.follower();
     await disks.diskOf(follower).fill(LEFT_BYTES);
     assert.is(await puts.many(BEYOND_SEGMENTS_MIB, 1 << 20), undefined);
-    await follower.line(/: the disk is full: writes are rejected, but reads still work$/);
+    await follower.line(
+      /: the disk is full: writes are rejected once the reserve is used up, but reads still work$/,
+    );
     const leader = await cluster.leader();
     await leader.line(
       new RegExp(`: refused by server ${follower.id}: the disk of server ${follower.id} is full$`),
