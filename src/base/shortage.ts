@@ -13,7 +13,7 @@ const SHORTAGES = [
 
 /** Returns the shortage that made a file operation fail, or undefined if a retry would not help. */
 export function shortageOf(error: unknown): Shortage | undefined {
-  // Node.js reports an errno by its name, and LMDB by its number.
+  // Match both the errno's name, which Node.js reports, and its number, which LMDB reports.
   const code = errnoOf(error) ?? (isError(error) && "code" in error ? error.code : null);
   return SHORTAGES.find(([name]) => code === name || code === constants.errno[name])?.[1];
 }

@@ -35,11 +35,11 @@ const MEANINGS: Readonly<Record<string, string>> = {
 /** The errno code of an error from Node, e.g. `ECONNREFUSED`; undefined when it carries none. */
 export function errnoOf(error: unknown): string | undefined {
   if (!isError(error)) return undefined;
-  // Node.js 20 has no name for this errno, and reports it as unknown.
+  // Recognise EDQUOT by its number, because Node.js 20 has no name for it.
   if ("errno" in error && error.errno === -EDQUOT) return "EDQUOT";
   const code: unknown = "code" in error ? error.code : undefined;
   if (typeof code === "string") return code;
-  // Trying several addresses of one name fails with an AggregateError, whose parts carry the codes.
+  // For an AggregateError, as when every address of a host name fails, return the code of the first inner error.
   return "errors" in error && Array.isArray(error.errors) ? errnoOf(error.errors[0]) : undefined;
 }
 

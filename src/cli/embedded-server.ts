@@ -45,7 +45,7 @@ function removeSharedDirectory(directory: string): void {
     try {
       rmSync(directory, { recursive: true, force: true });
     } catch {
-      // The application has ended, so the error cannot be reported.
+      // Ignore the error and try again. The application has ended, so there is nobody to report to.
     }
   }
 }

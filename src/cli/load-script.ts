@@ -20,7 +20,7 @@ export function loadScript(
   name: string = "script",
 ): unknown {
   const require = createRequire(programUrl);
-  // An `import` of node:fs would also load its streams and promises, which slows the start.
+  // Load node:fs with `require`. An `import` would also load its streams and promises, which slows the start.
   const { readFileSync, statSync }: typeof import("node:fs") = require("node:fs");
   const source = new URL(`${name}.js`, programUrl);
   const code = new URL(codeFile(name), programUrl);

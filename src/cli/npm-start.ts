@@ -172,8 +172,8 @@ async function main(): Promise<void> {
   const etcd = WITH_ETCD ? startLocalEtcd() : undefined;
   const etcdEnded = etcd === undefined ? [] : [etcd.ended];
   const servers = PORTS.map(startServer);
-  // The terminal and npm both pass on the same Ctrl-C; the second must not end this process before the
-  // servers.
+  // Keep handling signals after the first. Ctrl-C arrives from both the terminal and npm, and the duplicate must not
+  // end this process before the servers.
   const interrupted = new Promise<"interrupted">((resolve) => {
     onStop(() => resolve("interrupted"));
     whenNpmEnds(() => resolve("interrupted"));

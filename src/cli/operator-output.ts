@@ -44,7 +44,7 @@ function toTerminal(): TryWrite {
       writeSync(terminal, text);
       return true;
     } catch {
-      // The terminal is paused (Ctrl-S) or closed.
+      // Report the text as not written, because the terminal is paused (Ctrl-S) or closed.
       return false;
     }
   };

@@ -22,7 +22,7 @@ const POLL_INTERVAL_MS = 10;
 export async function startCluster(options: ClusterOptions = {}): Promise<EmbeddedCluster> {
   checkOptions(options, CLUSTER_OPTIONS);
   const { size = 3, ...common } = options;
-  // The servers create this directory, after they have checked their options.
+  // Only choose the temporary directory's name here. The servers create it after they have checked their options.
   const directory = resolve(tmpdir(), `sundial-${randomBytes(8).toString("hex")}`);
   const ports = await reservePorts(size);
   const peers = ports.map(({ port }, index) => `${index + 1}@${LOOPBACK}:${port}`);

@@ -26,7 +26,7 @@ export async function reservePort(): Promise<ReservedPort> {
     for (const socket of sockets) socket.destroy();
   };
   try {
-    // Without `exclusive`, all workers of node:cluster would get the same port.
+    // Listen with `exclusive`, because all workers of node:cluster would otherwise get the same port.
     await once(listener.listen({ host: LOOPBACK, port: 0, exclusive: true }), "listening");
     const { port } = listener.address() as AddressInfo;
     await new Promise((resolve, reject) => {

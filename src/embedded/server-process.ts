@@ -48,7 +48,7 @@ export class ServerProcess {
       env: environmentFor(args),
       execArgv: [],
       stdio: ["ignore", "ignore", "pipe", "ipc"],
-      // Ctrl-C must reach only the application, which may need the server while it shuts down.
+      // Detach the server, so that Ctrl-C reaches only the application, which may need the server while it shuts down.
       detached: true,
     });
     this.child = child;
@@ -75,7 +75,7 @@ export class ServerProcess {
     if (child.pid === undefined) return;
     createInterface({ input: child.stderr! }).on("line", (line) => onLog(this.readLine(line)));
     const message: StartMessage = { args: [...args, "--log-format=json"], temporaryDirectory };
-    // Sending fails only if the process has ended, which the close event reports.
+    // Ignore a failure to send. It means that the child process has ended, which the "close" event reports.
     child.send(message, () => {});
   }
 
@@ -99,7 +99,7 @@ export class ServerProcess {
     }, STOP_TIMEOUT_MS);
     await this.end("SIGTERM");
     clearTimeout(timer);
-    // A server that was removed from its cluster has shut down cleanly by itself.
+    // Throw the server's error, except for its removal from the cluster, which causes a clean shutdown.
     if (this.error !== undefined && this.error.code !== "REMOVED") throw this.error;
   }
 

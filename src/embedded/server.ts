@@ -105,7 +105,7 @@ export class EmbeddedServer {
     this.processOptions = {
       args: toFlags({ ...options, port }),
       temporaryDirectory,
-      // Relative paths keep their meaning if the application changes its directory before a restart.
+      // Record the working directory now, so that relative paths still work in a restart after `process.chdir`.
       cwd: process.cwd(),
       onLog: (entry) => {
         this.knownId = entry.server ?? this.knownId;
@@ -161,7 +161,7 @@ export class EmbeddedServer {
     const previous = this.process;
     await previous?.stop();
     if (!this.shouldRun) throw stoppedWhileStarting();
-    // Concurrent calls share one new process.
+    // Start a new server process, unless a concurrent call has already done so.
     if (this.process === previous) this.process = new ServerProcess(this.processOptions);
     await this.process!.started;
   }

@@ -317,7 +317,8 @@ class NativeContext implements GssContext {
     try {
       status = await this.exchange(input, output);
     } finally {
-      // The library may allocate an output token even when the step fails, and the caller must free it.
+      // Copy and free the output token even if the step failed, because the GSS-API library may still have allocated
+      // it.
       answer = gss.bytesFrom((description) => void description.set(output));
     }
     return {
@@ -353,7 +354,7 @@ class NativeContext implements GssContext {
   close(): void {
     if (this.isClosed) return;
     this.isClosed = true;
-    // The handle is null if the first step failed.
+    // Delete the native security context only if it exists. Its handle is null if the first handshake step failed.
     if (pointerIn(this.handle) !== 0n) this.gss.call("gss_delete_sec_context", this.handle, null);
     this.onClose();
   }

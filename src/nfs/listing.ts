@@ -33,7 +33,7 @@ export function listingHandlers(
     const directory = await files.find(dir).catch(throwVisibly);
     const user = userOf(context);
     await requireDirectory(files, user, directory, READ);
-    // Handles and attributes require the same permission as LOOKUP.
+    // Include handles and attributes only if the user has execute permission on the directory, as LOOKUP requires.
     const hasDetails = isPlus && (await may(files, user, directory, EXECUTE));
     let room = Math.min(count, LISTING_BYTES) - EMPTY_BYTES;
     const usualBytes = ENTRY_BYTES + USUAL_NAME_BYTES + (isPlus ? PLUS_BYTES + padded(dir) : 0);
@@ -96,7 +96,8 @@ async function* entriesOf(
 /** Replaces the errors that a program on Linux would see as the end of the directory. */
 function throwVisibly(error: unknown): never {
   const code = errnoOf(error) ?? "";
-  // readdir(3) treats ENOENT as the end of the directory, and Linux's NFS client does so with the four codes below.
+  // Replace the error codes that would silently end the listing: ENOENT in readdir(3), and the four codes below in
+  // Linux's NFS client.
   if (code === "ENOENT") throw fileError("ESTALE");
   if (["EBADCOOKIE", "EBAD_COOKIE", "ENOT_SYNC", "ETOOSMALL"].includes(code))
     throw new Error(`a directory listing cannot continue (${code}); list the directory again`, {

@@ -74,7 +74,8 @@ export async function mountNfs(
   enableFileThreads();
   const oldPort = portMountedAt(directory);
   const given = oldPort ?? options.port;
-  // A stable port lets files that are still open from an earlier mount work again, and can be listed in fstab.
+  // Derive the default port from the mount point. A stable port lets files that are still open from an earlier mount
+  // work again, and can be listed in fstab.
   const usual = 20_000 + (createHash("sha256").update(directory).digest().readUInt32BE() % 10_000);
   const serve = (port: number): Promise<NfsServer> => serveNfs(files, { ...serverOptions, port });
   const server = await serve(given ?? usual).catch((error) => {
@@ -151,7 +152,7 @@ async function findMismatch(
   // Test the mount with statfs, which the kernel never caches. Use a child process, because a call from this process
   // could occupy a thread that the server needs.
   const failure = await failureOf(["env", "LC_ALL=C", "stat", "-f", directory]);
-  // Error 521 is the kernel's EBADHANDLE, which means that another kind of file system made the root's handle.
+  // Treat a stale or invalid root handle as a mount of another export. Error 521 is the kernel's EBADHANDLE.
   return /(Stale (NFS )?file handle|Unknown error 521)$/.test(failure ?? "")
     ? "belongs to another export"
     : undefined;

@@ -38,7 +38,7 @@ export function synchronous<T>(hook: string, returned: T): T {
 export function errorDetail(error: unknown): string {
   if (typeof error === "string") return error;
   if (error instanceof Error && error.stack !== undefined) return error.stack;
-  // Importing node:util at the top would slow down the start of every command.
+  // Load node:util only when needed, because a top-level import would slow down the start of every command.
   const { inspect } = loadBuiltin("node:util");
   return inspect(error);
 }

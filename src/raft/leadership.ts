@@ -202,7 +202,7 @@ export class Leadership {
     );
     const isNews = progress.acknowledged(response.matchIndex);
     if (progress.state === "stranded" && isNews) progress.becomeProbe(progress.matchIndex + 1);
-    // A probe succeeds when the follower accepts the entry just before nextIndex.
+    // Stop probing and start replicating once the follower confirms that its log matches up to `nextIndex - 1`.
     else if (progress.state === "probe" && response.prevIndex + 1 >= progress.nextIndex)
       progress.becomeReplicate();
     else if (progress.state === "probe" && isNews) progress.becomeReplicate();
@@ -218,7 +218,8 @@ export class Leadership {
     const isStale = progress.state === "probe" && response.prevIndex !== progress.nextIndex - 1;
     if (!wasCompared || isStale || progress.state === "stranded") return;
     const next = this.state.log.lastIndexOfTermAtMost(response.hintIndex, response.hintTerm) + 1;
-    // Rejecting an acknowledged index shows data loss only in `probe`. In `replicate`, responses may be reordered.
+    // Conclude that the follower lost data if it rejects an entry that it once acknowledged. Do so only while probing,
+    // because during replication the rejection may just be a reordered response.
     const hasForgotten = progress.state === "probe" && response.prevIndex <= progress.matchIndex;
     if (hasForgotten) progress.forgets(Math.min(next, response.prevIndex) - 1);
     progress.becomeProbe(Math.min(next, response.prevIndex));

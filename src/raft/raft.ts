@@ -149,7 +149,7 @@ export class Raft {
     }
     this.state.electionElapsed += 1;
     if (this.state.electionElapsed < this.state.electionTimeout) return;
-    // A learner can only wait. It forgets the leader, so that clients are not sent to one that is gone.
+    // A server that may not campaign, such as a learner, forgets the silent leader, so that clients are not sent there.
     if (!this.state.mayStandForElection) this.state.becomeFollower(this.state.currentTerm, 0);
     this.stand(false);
   }

@@ -70,7 +70,7 @@ export class ReadIndexQueue {
     if (this.confirming.length > 0 || this.waiting.length === 0) return false;
     if (!this.knowsCommitIndex) return false;
     this.currentRound += 1;
-    // The current commit index covers every write acknowledged before these reads arrived.
+    // Use the commit index as the read index, because it covers every write acknowledged before these reads arrived.
     this.confirming = this.waiting.map((id) => ({ id, index: state.commitIndex }));
     this.waiting = [];
     this.collectConfirmed();

@@ -34,8 +34,8 @@ export class Registry {
     const present = this.findExact(entry);
     if (present !== undefined) {
       if (present.address !== entry.address) return false;
-      // Replace an identical entry with the new object, so that a restarted server's predecessor does not unregister
-      // it.
+      // Store the new object in place of the identical entry, so that after a restart, the old server's cleanup does
+      // not unregister the new server.
       if (present.owner.name === entry.owner.name && present.owner.isProven === entry.owner.isProven)
         this.entries[this.entries.indexOf(present)] = entry;
       return true;

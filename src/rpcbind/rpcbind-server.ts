@@ -206,7 +206,7 @@ export class RpcbindServer {
       const own = this.addresses.filter(({ host }) => isIPv6(host) === (family === "6"));
       const [first] = own;
       if (first === undefined) continue;
-      // An entry holds one address. With several, register the wildcard, which lookups resolve for each caller.
+      // If rpcbind listens on several addresses, register the wildcard address, which lookups resolve for each caller.
       const host = own.length === 1 ? first.host : any;
       const address = toUniversalAddress({ host, port: first.port });
       const versions = family === "6" ? [RPCB_V4, RPCB_V3] : [RPCB_V4, RPCB_V3, PMAP_V2];

@@ -44,7 +44,7 @@ export function decodeXdr<T>(codec: Codec<T>, bytes: Uint8Array, options?: XdrRe
   idleReader = undefined;
   reader.reset(bytes);
   const value = decodeAll(codec, reader);
-  // The cached reader must not keep the bytes alive.
+  // Clear the reader before caching it, so that the input can be garbage-collected.
   reader.reset(NOTHING);
   idleReader = reader;
   return value;

@@ -360,7 +360,7 @@ export class XdrReader {
   private advancePadded(length: number, field: string | undefined): number {
     const padding = paddingOf(length);
     const at = this.advance(length + padding, field);
-    // The padding is in the low-order bytes of the last word.
+    // Check that the padding is zero, by shifting the data bytes out of the last 32-bit word.
     if (padding !== 0 && this.checkPadding && this.word(this.offset - 4) << (32 - 8 * padding) !== 0) {
       throw new XdrError("XDR_BAD_PADDING", "padding is not zero", field);
     }

@@ -28,7 +28,7 @@ export function stringFromBytes(bytes: Uint8Array): string {
  * @throws XdrError `XDR_BAD_STRING` for a lone surrogate that does not represent such a byte
  */
 export function stringToBytes(text: string, field?: string): Uint8Array {
-  // No code unit takes more than three bytes.
+  // Allocate for the worst case, which is three UTF-8 bytes per UTF-16 code unit.
   const bytes = new Uint8Array(3 * text.length);
   let end = 0;
   for (let at = 0; at < text.length; at++) {

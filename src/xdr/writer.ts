@@ -91,7 +91,7 @@ export class XdrWriter {
   /** Discards the bytes after `position`, for example a partly encoded value. */
   truncate(position: number): void {
     const end = this.start + position;
-    // The bytes before `start` were returned by `handOut`, and must not be overwritten.
+    // Reject a position outside the current output. Bytes before `start` already belong to a caller of `handOut`.
     if (!(end >= this.start && end <= this.offset)) {
       throw new RangeError(`truncate to ${position}, but only ${this.position} written`);
     }

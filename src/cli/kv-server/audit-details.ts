@@ -113,6 +113,6 @@ function transactionFields(args: KvTxnArgs, { branch, revision, results }: KvTxn
     if (kind === KvOpKind.KV_OP_DELETE && Number(number) !== 0)
       last.set(toLatin1(key), changeOf("delete", key));
   }
-  // If nothing changed, `revision` is only the revision that the transaction read, so it is omitted.
+  // Log no revision if the transaction changed nothing, because it then created no new revision.
   return { ...fields, changes: [...last.values()], ...(last.size === 0 && { revision: undefined }) };
 }

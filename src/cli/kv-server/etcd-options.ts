@@ -104,7 +104,7 @@ function renewable(read: () => EtcdTls, files: EtcdTls = read()): EtcdTls {
       const current = read();
       return isDeepStrictEqual(current, files) ? undefined : renewable(read, current);
     } catch (error) {
-      // Keep the old TLS files if the new ones are unusable. They are replaced one at a time, so they may not match
+      // Keep the old TLS files if the new files are unusable. During a renewal, the key and certificate may not match
       // yet.
       if (error instanceof KvServerError) return undefined;
       throw error;

@@ -42,7 +42,7 @@ export async function serve(options: EngineOptions, run: ServerRun): Promise<voi
   const say = (text: string): void => log.say({ text });
   const audit = openAudit(run.audit, log);
   sendLogTo(sayLine);
-  // The server keeps running if the reader of standard error goes away.
+  // Ignore write errors, so that the server keeps running if the reader of standard error exits.
   process.stderr.on("error", () => {});
   const fail = (error: unknown): never => {
     const failure = toServerError(error, "dataDir" in options ? options.dataDir : "kv_server");

@@ -115,7 +115,8 @@ function founderId({ join }: ServerFlags, { addresses, ids }: PeerList, own: str
  */
 export function gatewayOptions(flags: ServerFlags): Omit<EtcdGatewayOptions, "onEvent"> {
   const port = required("--port <number>", flags.port);
-  // No other server calls a gateway, so it needs an advertise address only to match its certificate.
+  // Do not require --advertise without TLS. A gateway has no peers, and uses that address only to check its
+  // certificate.
   const advertise = checkAddresses(
     flags,
     flags.certs === undefined ? formatAddress(flags.host, port) : undefined,

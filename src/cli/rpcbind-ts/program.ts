@@ -140,7 +140,7 @@ async function serve({ server: options, user, debug }: RpcbindRun): Promise<void
   // Loggers read DEBUG when they are loaded, so it must be set before the server is imported.
   if (debug) process.env["DEBUG"] ??= "sundial:*";
   sendLogTo(sayLine);
-  // The reader of stderr may have gone, which is no reason to stop.
+  // Ignore write errors, so that the server keeps running if the reader of standard error exits.
   process.stderr.on("error", () => {});
   const ids = user === undefined ? undefined : idsOf(user);
   const module = await import("../../rpcbind/rpcbind-server.ts");
@@ -195,7 +195,7 @@ interface Ids {
 /** The ids of the user to become. Ends the process if there is no such user. */
 function idsOf(user: string): Ids {
   if (process.getuid?.() !== 0) exitWith(Exit.USAGE, `cannot become ${user}: only the superuser can`);
-  // passwd(5): name:password:uid:gid:…
+  // Find the user's line in /etc/passwd, which has the form name:password:uid:gid:…
   const line = readFileSync("/etc/passwd", "utf8")
     .split("\n")
     .find((one) => one.startsWith(`${user}:`));
@@ -223,7 +223,7 @@ function describeFailure(error: unknown, port: number): [Exit, string] {
 
 function adviceFor({ cause }: Error, port: number): string {
   const otherSocket = "; choose another --socket, or none with --no-socket";
-  // Without a system error, the cause is another server or file at the socket's path.
+  // Suggest another socket path. An error without a cause means that a server or file already occupies the path.
   if (cause === undefined) return otherSocket;
   const { code } = (cause ?? {}) as NodeJS.ErrnoException;
   if (code === "EADDRINUSE") return "; is another rpcbind or port mapper running?";

@@ -235,7 +235,7 @@ function endOnOutputErrors(): void {
     try {
       writeSync(STDERR, `rpcgen-ts: cannot write to standard output: ${describeSystemError(error)}\n`);
     } catch {
-      // Standard error cannot be written either.
+      // Exit without a message if standard error cannot be written either.
     }
     process.exit(EXIT_USAGE);
   });

@@ -21,7 +21,7 @@ export class SourceFiles {
 
   async source(input: string): Promise<Source> {
     if (input === STANDARD_INPUT) return new Source(textOf(await this.readInput(), input), "<stdin>");
-    // Error messages show the normalized relative path.
+    // Name the source by its relative path with forward slashes, which is what error messages show.
     const name = relative(process.cwd(), input).split(sep).join("/");
     return new Source(readText(input), name);
   }

@@ -55,14 +55,16 @@ async function probeVersions(
   output: PingOutput,
 ): Promise<VersionRange | undefined> {
   try {
-    // The user did not choose this version, so error messages omit it.
+    // Call a version that should not exist, to learn the supported range. Leave that version out of error messages,
+    // because the user did not choose it.
     await caller.call({ ...nullProcedure(prog, missing), name: `program ${prog}` }, undefined);
   } catch (error) {
     if (error instanceof RpcAcceptedError && error.mismatchInfo !== undefined) return error.mismatchInfo;
     notAvailable(prog, missing, error, output);
     return undefined;
   }
-  // The program unexpectedly accepts this version. Try the other extreme, and then assume that it accepts all.
+  // The call succeeded, so no version range was reported. Try the highest possible version next, and if that succeeds
+  // too, assume that the program accepts every version.
   return missing === VERSION_MIN
     ? probeVersions(caller, prog, VERSION_MAX, output)
     : { low: VERSION_MIN, high: VERSION_MAX };

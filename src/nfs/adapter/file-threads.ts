@@ -45,7 +45,8 @@ export async function callInThread<Result>(name: string, ...args: unknown[]): Pr
   if (busyCount < THREADS_MAX) busyCount += 1;
   else await new Promise<void>((resolve) => waiting.push(resolve));
   try {
-    // One thread may close a descriptor that another has opened, so Node.js must not track them.
+    // Turn off Node's per-thread tracking of file descriptors, because a file may be opened and closed by different
+    // threads.
     const worker =
       idle.pop() ?? new Worker(PROGRAM, { eval: true, execArgv: [], env: {}, trackUnmanagedFds: false });
     worker.ref();

@@ -121,8 +121,8 @@ export class Identities {
     // Without birth times, identify a directory by its name. Its change time is no use for that: its handle would
     // become stale whenever another process created a file in it.
     if (!this.hasBirthTime(stats)) return hasSameName;
-    // overlayfs reports one link for a directory that was copied up. The directory keeps the inode number of the
-    // read-only lower layer, which cannot be reused.
+    // Accept a new birth time if overlayfs has copied the directory to its upper layer, as a link count of 1 shows. The
+    // directory keeps the lower layer's inode number, which cannot be reused.
     return Number(stats.nlink) === 1;
   }
 

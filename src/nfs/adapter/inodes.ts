@@ -320,8 +320,8 @@ export class Inodes {
 
   /** Checks that no part of a directory's remembered path has been replaced with a symbolic link. */
   private async isInExport(directory: Inode): Promise<boolean> {
-    // One realpath call usually covers all ancestors. Until the file system is known to record birth times, each
-    // ancestor is examined instead, because its timestamps may show that it does.
+    // Check all ancestors with one realpath call if the file system is known to record birth times. Otherwise, stat
+    // each ancestor, which may also reveal that birth times are recorded.
     if (this.identities.hasBirthTimes) {
       const path = this.pathOf(directory.places[0]!);
       if (directory === this.top || (await this.fs.realpath(path).catch(ifUnreachable)) === path) return true;

@@ -25,7 +25,7 @@ export async function runOnFile(
   program: string,
   args: readonly string[],
 ): Promise<string | undefined> {
-  // This call is synchronous, because the thread pool may be full of calls that wait for the server.
+  // Open the file synchronously, because Node's thread pool may be full of calls that wait for this NFS server.
   const fd = openSync(nativeOf(path), O_PATH | constants.O_NOFOLLOW);
   try {
     const child = spawn(program, [...args, "/proc/self/fd/3"], {

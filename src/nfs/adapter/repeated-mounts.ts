@@ -30,7 +30,7 @@ export class RepeatedMounts {
   }
 
   refresh(): void {
-    // A later mount hides an earlier mount at the same path.
+    // Map each mount point to its device. If a path has several mounts, keep the last, which hides the earlier mounts.
     const devices = new Map(mountedDevices().map(({ path, device }) => [textOf(path), device]));
     const enclosing = [...devices.keys()].filter((path) => contains(path, this.root)).sort();
     const seen = new Set([devices.get(enclosing.at(-1) ?? "/")]);

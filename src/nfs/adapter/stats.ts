@@ -29,7 +29,7 @@ export function deviceNumbersOf({ rdev }: PromisesStats): FileInfo["deviceNumber
  * added to keep a rounding error from losing a whole microsecond.
  */
 export function secondsOf(ns: bigint): number {
-  // Node.js reads a negative number as the current time, but accepts the same value as a string.
+  // Return a time before 1970 as a string, because Node.js would replace a negative number with the current time.
   if (ns < 0n) return String(-secondsOf(-ns)) as unknown as number;
   return (Number(ns / 1000n) + (ns % 1_000_000_000n === 0n ? 0 : 0.5)) / 1e6;
 }

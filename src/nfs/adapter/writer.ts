@@ -176,7 +176,7 @@ async function setAttributes(volume: Volume, file: PathFile, changes: FileChange
   const { size, uid = file.uid, gid = file.gid, mode, atimeNs, mtimeNs } = changes;
   const path = nativeOf(file.path);
   requireRoom(file, size ?? 0);
-  // If the owner is recorded only in memory, the file on disk belongs to the server's user.
+  // Detect a file on disk whose owner is recorded only in memory. Such a file really belongs to the server's user.
   const hasVirtualOwner = file.inode.owner !== undefined && !file.isInMemory;
   const keepsOwner = uid === file.uid && gid === file.gid;
   if ((changes.uid ?? changes.gid) !== undefined && !(hasVirtualOwner && keepsOwner))
@@ -203,8 +203,7 @@ async function setAttributes(volume: Volume, file: PathFile, changes: FileChange
     await fs.lutimes(path, secondsOf(atimeNs ?? current.atimeNs), secondsOf(mtimeNs ?? current.mtimeNs));
   } catch (error) {
     if (errnoOf(error) !== "EPERM") throw error;
-    // Ignore EPERM after a truncation. Clients send the current time along with it, and truncating has already set
-    // that.
+    // Ignore EPERM after a truncation. Clients ask for the current time then, which truncating has already set.
     if (size !== undefined) return;
     if (!changes.isTouch || !(await touch(volume, file))) throw error;
   }

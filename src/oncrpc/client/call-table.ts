@@ -182,7 +182,7 @@ export class CallTable {
       reject: newReject,
       isSent,
       credential,
-      // A server that rejects an AUTH_SHORT token has not executed the call, so a retry is safe.
+      // With an AUTH_SHORT token, keep the arguments for a retry. A server that rejects the token has not run the call.
       again: credential.isShort ? { args, options } : undefined,
       releaseSignal: undefined,
       datagram: undefined,

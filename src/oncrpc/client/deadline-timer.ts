@@ -49,7 +49,7 @@ export class DeadlineTimer {
 
   private due(): void {
     this.armedForMs = Number.POSITIVE_INFINITY;
-    // After a process pause, replies that arrived in time may be unread. Let them be read before `onDue`.
+    // Defer `onDue` until pending I/O is handled, so that replies that arrived during a process pause do not time out.
     setImmediate(() => this.onDue(performance.now()));
   }
 }

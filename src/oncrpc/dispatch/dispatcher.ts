@@ -381,6 +381,6 @@ function calledOf({ xid, prog, vers, proc, argsStart }: CallHeader): CalledProce
 function isUnimplemented({ method }: DispatchRow, { handlers }: DispatchVersion): boolean {
   if (method === undefined || handlers === undefined) return false;
   const handler = Reflect.get(handlers, method);
-  // Every object inherits methods such as `toString`, which are not handlers.
+  // Treat a method inherited from Object, such as `toString`, as a missing handler.
   return handler === undefined || handler === Reflect.get(Object.prototype, method);
 }

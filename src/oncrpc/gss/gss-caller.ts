@@ -109,7 +109,7 @@ export class GssCaller implements RpcCaller, RpcSender {
     const { session } = this;
     if (session === undefined) return;
     this.session = undefined;
-    // If the context could not be established, the calls that needed it report the reason.
+    // Close the session and ignore errors. If it was never established, the calls that needed it report the reason.
     this.destroyed = session.then((last) => last.close()).catch(() => {});
   }
 

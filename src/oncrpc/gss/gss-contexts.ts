@@ -32,7 +32,7 @@ export class GssContexts {
   }
 
   begin(context: GssContext): ServedContext {
-    // Handles must not be guessable.
+    // Use a random context handle, so that other clients cannot guess it.
     const handle = new Uint8Array(randomBytes(HANDLE_BYTES));
     const window = new SequenceWindow(WINDOW_SIZE);
     return { handle, context, window, isEstablished: false, callsUnderWay: 0, isEnded: false };

@@ -188,7 +188,7 @@ export class GssSession {
       const first = initProcedure(program);
       const gssToken = token ?? NO_BYTES;
       const answer = await rpc.call(first, { gssToken }, { secured: credential });
-      // GSS_S_CONTINUE_NEEDED is 1; errors are in the upper half (RFC 2744 §3.9.1).
+      // Fail on any status other than GSS_S_COMPLETE (0) and GSS_S_CONTINUE_NEEDED (1) (RFC 2744 §3.9.1).
       if (answer.gssMajor > 1)
         throw new GssError("the server does not accept the caller", answer.gssMajor, answer.gssMinor);
       if (answer.gssToken.length > 0)

@@ -50,7 +50,7 @@ export class CredentialReader {
     start: number,
     end: number,
   ): Credential | typeof AuthStat.AUTH_BADCRED {
-    // RFC 5531 §10.1: the body of AUTH_NONE is undefined.
+    // Ignore the body of an AUTH_NONE credential, because RFC 5531 §10.1 leaves it undefined.
     if (flavor === AuthFlavor.AUTH_NONE) return NONE;
     if (flavor === AuthFlavor.AUTH_SHORT) return { flavor: "short", body: message.subarray(start, end) };
     if (flavor !== AuthFlavor.AUTH_SYS)

@@ -229,7 +229,7 @@ export class RecordReader {
   private endRecord(): void {
     const whole =
       this.earlier.length === 0 ? this.joined : concatenate([...this.earlier, this.joined], this.heldBytes);
-    // The record takes ownership of the buffer, which is never reused, so the record stays valid.
+    // Return the record without copying it. That is safe because the reader never reuses this buffer.
     this.records.push(new Uint8Array(whole.buffer, 0, whole.length));
     this.release();
     this.fragments = 0;

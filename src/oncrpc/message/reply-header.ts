@@ -32,7 +32,7 @@ export function encodeVerifiedHeader(writer: XdrWriter, xid: number, verifier: O
 /** Whether `message` begins with the header of a successful reply with an empty verifier. */
 export function hasSuccessHeader(message: Uint8Array): boolean {
   if (message.length < SUCCESS_HEADER_BYTES) return false;
-  // After the xid the header is all zeros but for the last byte of mtype.
+  // Check that the message type (byte 7) is REPLY, and that every other header byte after the xid is zero.
   if (message[7] !== MsgType.REPLY) return false;
   for (let at = 4; at < SUCCESS_HEADER_BYTES; at++) if (message[at] !== 0 && at !== 7) return false;
   return true;

@@ -60,7 +60,7 @@ export async function* discover(
   const prot = netid === "tcp" ? PMAP_IPPROTO_TCP : PMAP_IPPROTO_UDP;
   const question = { prog, vers, prot, port: 0 };
   const lenient = { ...options, xdr: options.xdr ?? AS_DEVICES_ANSWER };
-  // A machine that does not serve the program returns port 0.
+  // Skip replies with port 0, which means that the machine does not serve the program.
   for await (const { from, result } of broadcastCall(PMAPPROC_GETPORT, question, RPCB_PORT, lenient))
     if (result !== 0) yield { host: from.host, port: result };
 }

@@ -71,7 +71,8 @@ export async function registerWithRpcbind(
           (program) => isNewest(program) && entries.some((entry) => isEntryOf(program, entry)),
         );
         const results = await Promise.all(own.map((program) => client.unset(program)));
-        // In version 2, the first UNSET removes all transports, and the others then return false.
+        // If an UNSET returned false, check which entries really remain. In port mapper version 2, the first UNSET
+        // removes all transports, so later calls return false too.
         const left = results.includes(false) ? await client.dump() : [];
         const refused = own.find((program) => left.some((entry) => isEntryOf(program, entry)));
         if (refused !== undefined)
@@ -107,7 +108,8 @@ function isEntryOf({ prog, vers, netid, at }: ServedProgram, entry: Registration
 }
 
 async function registerAll(programs: readonly ServedProgram[], rpcbind: RpcbindClient): Promise<void> {
-  // SET also succeeds for an identical entry, such as that of another cluster worker. A rollback must keep that entry.
+  // List the existing entries, so that a rollback keeps them. SET also succeeds if an identical entry exists, for
+  // example from another cluster worker.
   const existing = programs.length > 1 ? await rpcbind.dump().catch(() => []) : [];
   // Register UDP first. `node:cluster` workers share TCP ports but may have different UDP ports, so if two start
   // together, the loser fails before it touches the shared TCP entry.

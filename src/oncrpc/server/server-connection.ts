@@ -222,7 +222,8 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   onClose(error: Error | undefined): void {
     if (this.state === "closed") return;
     log("%s: closed by the peer%s", this.peer, error === undefined ? "" : `: ${error.message}`);
-    // Some streams cannot stay half open. The calls that arrived before their end still run, without replies.
+    // If the stream closed only because it cannot stay half open, still run the calls received, without sending
+    // replies.
     const isServing = this.state === "open" || this.state === "finishing";
     if (isServing && this.kind === "stream" && this.hasPeerEnded && error === undefined) {
       this.isStreamClosed = true;
@@ -444,8 +445,8 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   private pauseOrResume(): void {
     // Replies to callbacks may arrive behind queued calls, so keep reading until `recordLimitBytes` are queued.
     const seeksReplies = this.dependsOnReading && this.held.bytes < this.limits.recordLimitBytes;
-    // Keep reading while handlers listen for a disconnect (`onGone`), because a paused stream does not report its end.
-    // That may be the only event that ends their calls.
+    // Keep reading while handlers listen for a disconnect (`onGone`), because a paused stream does not report its end,
+    // and those handlers could wait forever.
     const seeksEnd = this.hasRoom && !this.goneListeners.isEmpty;
     const readsAhead =
       seeksReplies || ((seeksEnd || this.budget !== undefined) && this.held.bytes < READ_AHEAD_BYTES);
@@ -463,7 +464,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     this.reverse?.close();
     this.endingSinceMs = performance.now();
     this.stream.end();
-    // Keep reading and discarding, to see the peer end its side.
+    // Keep reading and discarding input, to notice when the peer closes its side of the connection.
     this.stream.resume();
   }
 

@@ -29,7 +29,7 @@ export class ContainedStream implements ByteStream {
   start(receiver: ByteStreamReceiver): void {
     const { fail } = this;
     const returned: unknown = this.stream.start({
-      // This method and `write` avoid `contain`, which would allocate a closure on the hot path.
+      // Use try/catch here and in `write`, because the `contain` helper would allocate a closure for each chunk.
       onData(chunk) {
         try {
           receiver.onData(chunk);

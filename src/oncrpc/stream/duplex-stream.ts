@@ -89,8 +89,8 @@ export class DuplexStream implements ByteStream {
     }
     const { duplex } = this;
     duplex.write(this.takesAtOnce ? bytes : new Uint8Array(bytes), this.afterWrite);
-    // `writableLength` is 0 if the kernel accepted all bytes synchronously, which is usual except with TLS. It is also
-    // 0 if the write failed and the stream is about to close.
+    // Report backpressure unless the kernel accepted all bytes at once, as is usual without TLS. Check for failure too,
+    // because a failed write also leaves `writableLength` at 0.
     this.keepsBytes = duplex.writableLength > 0 || duplex.errored !== null || duplex.destroyed;
     return !this.keepsBytes;
   }
@@ -113,7 +113,8 @@ export class DuplexStream implements ByteStream {
       duplex.destroy();
       return;
     }
-    // RFC 9289 §5.1.1: a TLS session ends with an alert; `end` sends it.
+    // Close with `end`, which sends TLS's closing alert (RFC 9289 §5.1.1), and destroy the socket if that takes too
+    // long.
     const timer = setTimeout(() => duplex.destroy(), CLOSE_NOTIFY_TIMEOUT_MS);
     timer.unref();
     duplex.once("close", () => clearTimeout(timer));
@@ -173,7 +174,7 @@ export class DuplexStream implements ByteStream {
   }
 
   private written(error: Error | null | undefined): void {
-    // A failed write is followed by "error" and "close".
+    // Continue only once all buffered bytes are sent. Leave a failed write to the "error" and "close" handlers.
     if (error || !this.keepsBytes || this.duplex.writableLength > 0) return;
     this.keepsBytes = false;
     if (this.upgrade === undefined) this.receiver?.onDrain();

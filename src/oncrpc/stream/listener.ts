@@ -35,7 +35,7 @@ export function listenSocket(
   onError: OnConnectionError = warn,
 ): Promise<Server> {
   return new Promise((resolve, reject) => {
-    // Half-open, since a client may shut down its side right after its last call and still wait for the
+    // Allow half-open connections, because a client may shut down its side after its last call and still await the
     // reply.
     const server = createServer({ allowHalfOpen: true }, (socket) => {
       try {

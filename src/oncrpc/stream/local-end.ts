@@ -55,7 +55,8 @@ export async function fromLocalPort<T>(local: LocalEnd, open: (port: number) => 
     } catch (error) {
       const code = errnoOf(error);
       if (code === "EACCES") throw new Error("a reserved port requires root or CAP_NET_BIND_SERVICE");
-      // `connect` returns EADDRNOTAVAIL if the port has, or recently had, a connection to the same server.
+      // Also try the next port if `connect` fails with EADDRNOTAVAIL, which means that this port has, or recently had,
+      // a connection to the same server.
       const isConnected = code === "EADDRNOTAVAIL" && (error as NodeJS.ErrnoException).syscall !== "bind";
       if (code !== "EADDRINUSE" && !isConnected) throw error;
       if (tried === ports.length) throw new Error("all reserved ports are in use", { cause: error });

@@ -56,7 +56,7 @@ export async function connectTcp(
     fromLocalPort(local, (localPort) =>
       connectSocket({ host: ip, port, localPort, sharesBuffer, ...from }, attempt),
     );
-  // `net.connect` treats an empty host as this machine.
+  // Skip the DNS lookup for an IP address, and for an empty host, which `net.connect` treats as this machine.
   if (!host || isIP(host) !== 0) return connectTo(host);
   if (host !== "localhost") {
     const lookup = addressesOf(host, from.family).then((ips) => inPreferredOrder(ips, port));

@@ -22,7 +22,7 @@ export class Semaphore {
    * @returns a function that cancels the wait; it does nothing after `begin` was called
    */
   take(begin: () => void): () => void {
-    // A fresh closure, so that the same callback can be queued twice.
+    // Wrap the callback in a new function, so that the set of waiters can hold the same callback twice.
     const waiter = (): void => begin();
     this.waiting.add(waiter);
     this.startWaiters();

@@ -184,11 +184,11 @@ function serverFor(options: TlsAcceptorOptions): Server {
   if (cert === undefined || key === undefined)
     throw new RpcTlsOptionsError("tls: a server needs cert and key");
   const context = {
-    // Without `ca`, Node would accept any client certificate that a public CA has signed.
+    // Trust no CA by default. Without `ca`, Node would accept any client certificate that a public CA has signed.
     ...tlsContextOptions({ ...options, ca: ca ?? [] }),
     ALPNProtocols: [ALPN_SUNRPC],
-    // Session tickets cost a fifth of a handshake, as OpenSSL parses the client's certificate again for each.
-    // Our clients never resume, and a resumed session would skip the certificate check.
+    // Disable session tickets, which take a fifth of a handshake's time because OpenSSL parses the client's certificate
+    // again for each. Our clients never resume, and a resumed session would skip the certificate check.
     secureOptions: constants.SSL_OP_NO_TICKET,
     requestCert: policy !== "unrequested",
     rejectUnauthorized: policy === "required",

@@ -205,7 +205,7 @@ class TlsAttempt {
     this.socket.write(encodeTlsProbe(xid, this.options));
     try {
       const { record, unread } = await receiveRecord(this.socket, REPLY_LIMIT_BYTES, () => true);
-      // RFC 9289 §5.1.1: plaintext that arrives before the handshake must not be trusted.
+      // Fail if more plaintext follows the probe's reply, because it cannot be trusted (RFC 9289 §5.1.1).
       if (unread.length > 0) throw new Error("extra plaintext followed the answer");
       return refusalOfTls(record, xid);
     } catch (error) {
@@ -222,7 +222,7 @@ class TlsAttempt {
     const xid = randomXid();
     secured.write(encodeNullCall(xid, this.options));
     try {
-      // The server may send its own calls before the reply. They are put back for the connection to read.
+      // Wait for the reply to the NULL call. Put back any calls that the server sends first, to be handled later.
       const isAnswer = (record: Uint8Array): boolean => isReply(record) && replyXid(record) === xid;
       const { unread } = await receiveRecord(secured, DEFAULT_RECORD_LIMIT_BYTES, isAnswer);
       if (unread.length > 0) secured.unshift(unread);
@@ -244,9 +244,9 @@ class TlsAttempt {
       // Set this explicitly, so that NODE_TLS_REJECT_UNAUTHORIZED cannot disable verification.
       rejectUnauthorized: this.options.rejectUnauthorized !== false,
       host: expected,
-      // SNI must not contain an IP address (RFC 6066 §3).
+      // Send SNI only for a host name, because RFC 6066 §3 forbids IP addresses there.
       ...(isIP(expected) === 0 ? { servername: expected } : {}),
-      // Node calls this from the event loop, where an exception would be uncaught.
+      // Catch exceptions from the name check, because Node calls it from the event loop, where they would be uncaught.
       checkServerIdentity: (host, shown) => {
         try {
           return checkName(host, shown);

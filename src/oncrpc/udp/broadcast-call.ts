@@ -146,7 +146,7 @@ function encodeBroadcast<Args>(
 function openSocket(onMessage: (message: Uint8Array, from: RemoteInfo) => void): Promise<Socket> {
   return new Promise((resolve, reject) => {
     const socket = createUdpSocket("0.0.0.0");
-    // After binding, an error affects only one datagram, and is ignored.
+    // Reject if binding fails. Later errors affect only one datagram each, and are ignored.
     socket.on("error", reject);
     socket.on("message", onMessage);
     socket.bind({ port: 0, exclusive: true }, () => {

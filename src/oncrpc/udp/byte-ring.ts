@@ -8,7 +8,7 @@ export class ByteRing {
   private head = 0;
 
   constructor(sizeBytes: number) {
-    // The operating system commits memory pages on first use, so unused capacity costs little.
+    // Allocate the full capacity now. That is cheap, because the operating system commits memory pages on first use.
     this.bytes = new Uint8Array(sizeBytes);
   }
 

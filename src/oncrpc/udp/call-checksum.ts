@@ -18,7 +18,7 @@ export function callChecksum(message: Uint8Array, seed: number): number {
     odd = mix(odd, wordAt(message, at + 4));
   }
   for (let at = pairsEnd; at < message.length; at++) even = mix(even, message[at]!);
-  // With a plain `even ^ odd`, equal changes to both sums would cancel out.
+  // Mix the two sums instead of XORing them, so that equal changes to both do not cancel out.
   return mix(mix(even, 0), odd);
 }
 

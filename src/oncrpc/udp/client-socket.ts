@@ -86,7 +86,7 @@ export class ClientSocket {
     probe.on("error", (error) => this.owner.onError(error));
     probe.on("message", () => this.acceptOnly("learned"));
 
-    // If the source address is also the server's address, the reply comes from it too, so no other need be accepted.
+    // Detect a server at this socket's own IP address. Its replies come from that address, so others can be refused.
     const isToItself = localAddress === undefined && source === this.server.host;
     if (this.acceptsAnyPort) this.closeProbe();
     if (anyAddress === false || (anyAddress !== true && isToItself)) this.acceptOnly("called");
@@ -113,7 +113,7 @@ export class ClientSocket {
   }
 
   private createSocket(): Socket {
-    // Waiting calls have a timer that keeps the process running. An idle socket must not do so.
+    // Unref the socket, so that an idle client lets the process exit. Pending calls keep it running with their timer.
     return createUdpSocket(this.server.host).unref();
   }
 
@@ -136,7 +136,8 @@ export class ClientSocket {
     this.accepted = accepted;
     this.closeProbe();
     if (this.acceptsAnyPort) return;
-    // This connects synchronously, because the socket needs no look-up. A failure becomes an `error` event later.
+    // Connect the socket, so that the kernel drops datagrams from other sources. With an IP address this is
+    // synchronous, but a failure arrives later as an `error` event.
     this.socket.connect(this.server.port, this.server.host);
     this.isConnected = hasRemoteAddress(this.socket);
   }
@@ -146,7 +147,7 @@ export class ClientSocket {
     this.probeDelayMs = Math.min(2 * this.probeDelayMs, PROBE_DELAY_MAX_MS);
     const nullCall = new Uint8Array(NULL_CALL_BYTES);
     nullCall.set(call.subarray(0, CALL_PREFIX_BYTES));
-    // A server's duplicate request cache must not confuse the probe with the call, so it gets another xid.
+    // Give the probe its own xid, so that a server's duplicate request cache does not confuse it with the real call.
     nullCall[0]! ^= 0x80;
     this.probe?.send(nullCall);
   }
@@ -175,7 +176,7 @@ function hasRemoteAddress(socket: Socket): boolean {
 
 function connectUdp(socket: Socket, { host, port }: HostPort): Promise<void> {
   return new Promise((resolve, reject) =>
-    // Node's typings omit the error that the callback receives.
+    // Declare the callback's error parameter as optional, because Node's typings omit it.
     socket.connect(port, host, (error?: Error) => (error === undefined ? resolve() : reject(error))),
   );
 }

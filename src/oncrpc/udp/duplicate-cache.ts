@@ -94,7 +94,7 @@ export class DuplicateCache {
   constructor(limits: DuplicateCacheLimits, nowMs: number) {
     this.limits = { ...limits, entriesLimit: Math.max(limits.entriesLimit, 1) };
     const places = 2 ** Math.ceil(Math.log2(this.limits.entriesLimit));
-    // The operating system commits memory pages on first use, so unused capacity costs little.
+    // Allocate the full capacity now. That is cheap, because the operating system commits memory pages on first use.
     this.entries = new Int32Array(places << ENTRY_WORDS_LOG2);
     this.buckets = new Float64Array(places);
     this.replies = new ByteRing(limits.bytesLimit);

@@ -215,7 +215,7 @@ export class RpcUdpClient implements RpcCaller, RpcSender {
     const nowMs = performance.now();
     const resendMs = nowMs + delayMs;
     const calls = this.calls.list().filter(({ datagram }) => !this.link.isRetired(datagram?.via));
-    // A program turns retransmission off with a delay that is at least the timeout.
+    // Do not resend a call whose timeout is at most the first retransmission delay: that setting disables resending.
     const firstDelayMs = retransmissionDelayMs(1, 0, this.retransmission);
     const mayResend = (call: PendingCall): boolean =>
       firstDelayMs < call.timeoutMs && resendMs < call.deadlineMs;

@@ -121,8 +121,8 @@ export class UdpLink {
   reviewAddress(): void {
     if (!this.shouldLookUp || !this.isUp) return;
     this.shouldLookUp = false;
-    // Move to the server's next address. Even with only one address, replace a socket that accepts replies only from
-    // it, because the server may have begun to reply from another.
+    // Move to the server's next address. Even if there is only one, replace a socket that filters replies by their
+    // source, because the server may now reply from a different address.
     if (this.shouldMove && (this.places.length > 1 || this.socket!.hasLearnedAddress)) {
       const next = this.places.findIndex((place) => this.isCurrent(place)) + 1;
       this.retireSocket();

@@ -242,7 +242,7 @@ export class UdpListener implements UdpPort, UdpCallOwner {
   private serve(call: UdpCall): void {
     const { message, port } = call;
     const { stats, dispatcher } = this.owner;
-    // No reply can be sent to port 0.
+    // Ignore oversized calls, and calls from port 0, to which no reply can be sent.
     if (message.length > this.settings.callLimitBytes || port === 0) {
       stats.datagramsIgnored += 1;
       return;

@@ -24,7 +24,7 @@ export function createUdpSocket(ip: string, ipv6Only: boolean = false, reuseAddr
   return createSocket({
     reuseAddr,
     type: isIPv6(ip) ? "udp6" : "udp4",
-    // The system rejects this option for IPv4.
+    // Set `ipv6Only` only on IPv6 sockets, because the operating system rejects it for IPv4.
     ipv6Only: ipv6Only && isIPv6(ip),
     // Bypass DNS, since the socket is only given IP addresses. Node's lookup would delay each datagram by a tick.
     lookup: (address, family, done) => done(null, address, Number(family)),
@@ -34,7 +34,7 @@ export function createUdpSocket(ip: string, ipv6Only: boolean = false, reuseAddr
 /** Binds a socket. If this rejects with an operating system error, the socket can still be bound to another port. */
 export async function bindUdp(socket: Socket, port: number, address?: string): Promise<void> {
   const bound = once(socket, "listening");
-  // Without `exclusive`, the workers of node:cluster would all get the same socket.
+  // Bind with `exclusive`, because all workers of node:cluster would otherwise share one socket.
   socket.bind({ port, exclusive: true, ...(address !== undefined && { address }) });
   await bound;
 }
@@ -63,7 +63,7 @@ export function closeServerUdp(socket: Socket): void {
 
 /** Takes over a socket that another process has bound. */
 export function inheritedUdpSocket({ fd, ipv6 = false }: InheritedSocket): Socket {
-  // Node would ignore descriptor 0 and bind a random port instead.
+  // Reject descriptor 0, which Node would ignore, binding a random port instead.
   if (fd === 0) throw new Error("Node cannot use descriptor 0 for UDP; redirect it with 3<&0 and pass fd: 3");
   const socket = createUdpSocket(ipv6 ? "::" : "0.0.0.0");
   try {

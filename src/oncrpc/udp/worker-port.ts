@@ -188,7 +188,7 @@ function portName(place: Place, programs: readonly number[]): string {
   const parts = isInherited(place)
     ? [inodeOf(place), place.ipv6 === true]
     : [place.host, place.port, place.ipv6Only === true];
-  // Workers that ask for any free port to serve different programs must not get the same port.
+  // For port 0 (any free port), add the program numbers to the name, so that different programs get different ports.
   if (!isInherited(place) && place.port === 0) parts.push(...[...new Set(programs)].sort());
   for (let index = 0; ; index++) {
     const name = `${parts.join(" ")} #${index}`;

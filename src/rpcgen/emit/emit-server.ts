@@ -79,7 +79,7 @@ function inheritedMethodsOverloads(
   if (!methods.some((method) => method in Object.prototype)) return [];
   const { service, handlers } = names.version(version);
   const result = `: ${imports.oncrpc("RpcService")};`;
-  // Without the parameter Given, TypeScript finds this overload incompatible with the implementation.
+  // Add the type parameter `Given`, without which TypeScript finds the overload incompatible with its implementation.
   const generic = `export function ${service}<Given, Method extends keyof ${handlers} = never>`;
   const picked = `handlers: Given & ${names.globalType("Pick")}<${handlers}, Method>`;
   return [

@@ -222,7 +222,7 @@ function withoutSign(token: Token): Token[] {
 }
 
 function apply(operator: string, left: Result, right: Result): Result {
-  // These two operators short-circuit.
+  // Short-circuit `&&` and `||`, so that they have a result even if the right operand cannot be evaluated.
   if (operator === "&&" && left?.value === 0n) return integer(0n, INT);
   if (operator === "||" && left !== undefined && isTrue(left)) return integer(1n, INT);
   if (left === undefined || right === undefined) return undefined;

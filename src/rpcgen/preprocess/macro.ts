@@ -38,7 +38,7 @@ export function macroOf(
 ): Macro | undefined {
   const [first] = behind;
   const origin = { name: name.text, span: name.span, doc };
-  // A parenthesis separated from the name begins the macro's body.
+  // Read a parameter list only if "(" directly follows the macro's name. After a space, "(" begins the body.
   const hasParameters = first?.kind === "(" && !first.isApart;
   const end = hasParameters ? behind.findIndex(({ kind }) => kind === ")") : -1;
   if (hasParameters && end === -1) {

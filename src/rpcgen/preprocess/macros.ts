@@ -88,7 +88,8 @@ export class Macros {
   private replaced(use: Token, { origin }: Macro, following: Following): Token[] {
     const { source, start } = use.span;
     return new Expansion(this.hostFor(use), following).run([use]).map((token): Token => {
-      // A token located after the macro's use came from an argument, because the body is defined before the use.
+      // Keep the source position of tokens from the macro's arguments. Only those tokens lie after the start of the
+      // macro call.
       const isArgument = token.span.source === source && token.span.start > start;
       const { span, line, column } = isArgument ? token : use;
       const { kind, text, isApart } = token;

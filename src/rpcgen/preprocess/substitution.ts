@@ -33,7 +33,7 @@ export function substituted(
       for (const token of last) result.push(token);
       last = piece;
     } else if (isRest(part, parameters) && last.at(-1)?.kind === ",") {
-      // GNU C drops the comma before absent variadic arguments.
+      // In `, ## __VA_ARGS__`, drop the comma if no variadic arguments were given, as GNU C does.
       last = substitutes.isRestGiven ? [...last, ...piece] : last.slice(0, -1);
     } else {
       last = pasted(last, piece, substitutes);

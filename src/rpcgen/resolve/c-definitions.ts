@@ -21,7 +21,8 @@ export function adoptCDefinitions(
   declaredNames: (definition: Definition) => readonly string[],
 ): AdoptedSpecification {
   const own = specification.definitions.filter((definition) => definition.kind !== "define");
-  // A `%#define` may use any `const` of the file, but only earlier `%#define` lines. C would allow any order.
+  // Record every `const` first, so that a `%#define` can use any of them. Unlike in C, it cannot use a later
+  // `%#define`.
   const values = new CConstants();
   for (const definition of own) remember(definition, values);
   const declared = new Set(own.flatMap(declaredNames));

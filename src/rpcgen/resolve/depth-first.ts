@@ -43,8 +43,7 @@ export function depthFirst<Node>(
 
 /** Returns the nodes that are part of a cycle. */
 export function onCycles<Node>(nodes: readonly Node[], next: Next<Node>): Set<Node> {
-  // Kosaraju's algorithm: a walk along reversed edges, last node first, stays within one strongly connected
-  // component.
+  // Find the strongly connected components with Kosaraju's algorithm: walk the reversed edges, in reverse postorder.
   const order = [...depthFirst(nodes, next)].reverse();
   const back = reversed(order, next);
   const found = new Set<Node>();

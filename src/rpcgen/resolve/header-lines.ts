@@ -46,7 +46,7 @@ export class HeaderLines {
       if (routine?.isAmbiguous === true) return builtIn;
       const encoded = this.typeOfRoutine(routine);
       if (found === undefined || encoded === undefined) return found ?? encoded;
-      // In C, the `xdr_NAME` routine determines the encoding, even if the type's definition differs.
+      // If the type and its `xdr_NAME` routine disagree on the encoding, follow the routine, as C does.
       return routine?.branch === CBranch.TAKEN && encodingOf(found) !== encodingOf(encoded) ? encoded : found;
     } finally {
       this.underWay.delete(name);
@@ -56,7 +56,7 @@ export class HeaderLines {
   private number(line: CDefinition): Entry | undefined {
     if (line.isType === true) return undefined;
     const body = withoutUnknownCasts(line.body);
-    // Looking up a macro defines it in `constants`, which must happen before this line is expanded.
+    // First look up the macros that this line uses, which defines them in `constants` for the expansion below.
     for (const { text } of body) if (this.lines.has(text)) this.look(text);
     const value = this.constants.define({ ...line, body }, (token) => this.valueOf(token));
     return value === undefined ? undefined : { declared: { kind: "number", value }, span: line.name.span };

@@ -55,7 +55,7 @@ class Hoister {
         return this.program(definition);
       case "typedef": {
         const { declaration, name, doc } = definition;
-        // `typedef struct {…} foo;` is another way to write `struct foo {…};`, and so for enum and union.
+        // Treat `typedef struct {…} foo;` as `struct foo {…};`, and likewise for enums and unions.
         if (declaration.kind === "plain" && isInline(declaration.type)) {
           return this.typeDefinition({ kind: "type", name, type: declaration.type, doc });
         }

@@ -19,7 +19,7 @@ class Numbers {
   add(node: Value, where: string): NumberModel {
     const { what, types } = this;
     const number = types.constants.number(node, `a ${what}`);
-    // An invalid number has already been reported.
+    // Skip the duplicate check for an invalid number, which has already been reported.
     if (number === NO_NUMBER) return number;
     const before = this.first.get(number.value);
     if (before === undefined) this.first.set(number.value, node.span);

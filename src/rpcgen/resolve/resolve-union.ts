@@ -59,7 +59,7 @@ class Labels {
 
   resolve(node: UnionType): void {
     const { discriminant } = this.model;
-    // A cycle of typedefs has no underlying type, and has already been reported.
+    // Skip the union if its discriminant's type is a cycle of typedefs. That error has already been reported.
     if (!typedefsEnd(discriminant.type)) return;
     const type = withoutTypedefs(discriminant.type);
     const labelOf = this.labelReader(type);

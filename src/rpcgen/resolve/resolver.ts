@@ -136,7 +136,7 @@ export class Resolver {
 
   private declareTypedef({ name, doc, declaration, isGiven = false }: TypedefDefinition): Completion {
     const { kind, type } = declaration;
-    // The C idiom `typedef struct foo foo;` is redundant, because `struct foo` already declares the name.
+    // Declare nothing for the C idiom `typedef struct foo foo;`, because `struct foo` already declares the name.
     if (kind === "plain" && type.kind === "reference" && type.tag && isSame(type.name, name)) {
       const message = `"${name.text}" is already declared (RFC 4506 §6.4 (3)): remove it`;
       this.scope.report.beyondRfc(message, name.span);

@@ -129,7 +129,7 @@ export class Scope {
       this.entries.set(key, entry);
       return;
     }
-    // The same declaration is not a duplicate. It arrives twice if a separately compiled file is included twice.
+    // Ignore a repeat of the very same declaration, which occurs if a separately compiled file is included twice.
     if (first.declared === entry.declared) return;
     const one = ownerOf(first.declared);
     const other = ownerOf(entry.declared);

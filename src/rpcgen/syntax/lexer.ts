@@ -150,7 +150,7 @@ export class Lexer {
       const end = this.commentEnd(start);
       if (end === undefined) {
         this.offset += 2;
-        // Skip the rest of the input, because it may be comment text.
+        // Report the unclosed comment and skip the rest of the input, which may all be comment text.
         this.report.error("this comment is not closed", this.before(2));
         this.offset = this.end;
         return true;
@@ -219,7 +219,7 @@ export class Lexer {
     if (at >= this.end || this.text[at] !== mark) {
       this.offset += 1;
       if (this.mode === "line") return this.made("operator", mark);
-      // Mark the file as incomplete, because the following tokens may really be part of the string.
+      // Report the unclosed literal. That marks the file as incomplete, as the next tokens may belong to the literal.
       this.report.error(
         `this ${mark === '"' ? "string" : "character"} is not closed on its line`,
         this.before(1),

@@ -110,7 +110,7 @@ class PythonEmitter {
       }
       case "typedef": {
         const { doc, target } = definition;
-        // Quoting the type allows forward references.
+        // Quote the aliased type, so that it can refer to types defined later in the Python module.
         const alias = `${name}: TypeAlias = "${this.type(target)}"`;
         const read = [`return ${this.read(target, definition.name)}`];
         return [
@@ -132,7 +132,7 @@ class PythonEmitter {
 
   private enum(type: EnumModel): string[] {
     const name = this.module.name(type);
-    // Members are scoped to their enum, so they cannot collide with the members of other enums.
+    // Check member names for collisions only within this enum, because Python scopes them to their class.
     const taken = new NameSpace([...SPELLING.reserved, ...INT_ENUM_ATTRIBUTES.split(" ")]);
     const members = type.members.flatMap((member) => [
       ...comment(member.doc),

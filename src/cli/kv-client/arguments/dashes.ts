@@ -65,7 +65,8 @@ export function atDashes(
  */
 export function commandAfterDashes(command: Command, words: readonly string[]): readonly string[] {
   if (words.length === 0) return words;
-  // Commander drops only the first `--`. If that one protected an argument with a dash, the second is still here.
+  // Drop a leading `--`. Commander removes only the first `--`, which the user may have typed before an earlier
+  // argument.
   if (words[0] === "--" && words.length > 1) return words.slice(1);
   if (typedWords(command).at(-words.length - 1) === "--") return words;
   const own = command.registeredArguments.length - 1;

@@ -40,7 +40,7 @@ export function addGlobalOptions(program: Command): void {
         .default(DEFAULT_TIMEOUT_MS, "5s"),
     )
     .addOption(new Option("-o, --output <format>", "output format").choices(OUTPUT_FORMATS).default("simple"))
-    // `--write-out` is etcdctl's name for `--output`.
+    // Accept etcdctl's `--write-out` as a hidden alias of `--output`.
     .addOption(new Option("-w, --write-out <format>").choices(OUTPUT_FORMATS).hideHelp())
     .on("option:write-out", (format: string) => program.setOptionValueWithSource("output", format, "cli"))
     .option("--hex", "read and print keys and values in hexadecimal");

@@ -47,7 +47,7 @@ export function usageAdvice({ command, problem }: UsageError): string {
       return withAdvice(problem.message, aboutArgument(command, problem.message), name);
     case "commander.unknownOption": {
       const message = withSuggestion(command, problem);
-      // The unknown option may be an argument that starts with a dash, but only if the command still lacks an argument.
+      // If the command still lacks an argument, assume that the unknown option is an argument that starts with a dash.
       const isArgument =
         command.args.length <= command.registeredArguments.filter(({ variadic }) => !variadic).length;
       const isLikely = isArgument || !suggests(message);

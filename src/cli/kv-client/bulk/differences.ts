@@ -80,8 +80,8 @@ export async function keysChangedAt(
   try {
     for await (const { key } of changesBetween(reader.kv, span, revision, revision)) keys.push(key);
   } catch (error) {
-    // One etcd revision can be too large for a watch response, so compare listings instead. Revision 1 of etcd never
-    // has changes.
+    // If the revision is too large for an etcd watch response, compare the keys before and after it instead. etcd's
+    // revision 1 never has changes.
     if (!hasCode(error, "TOO_LARGE")) throw error;
     if (revision === 1) return [];
     const before = reader.pages({ ...span, revision: revision - 1 });

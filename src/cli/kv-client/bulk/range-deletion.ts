@@ -27,7 +27,7 @@ export async function* dataKeys(
   let revision = 0;
   for await (const page of readAhead(reader.kv.list({ ...span, acrossCompaction: true }))) {
     const keys = page.entries.map(({ key }) => key);
-    // A listing is much cheaper than entries, so only the keys that can be lock keys are looked up.
+    // To find the locks, fetch details only for keys that are named like lock keys. Details cost far more than names.
     const candidates = keys.filter(hasLockForm);
     const entries = await reader.lookUp(candidates);
     const locks = new Set(candidates.filter((_, at) => entries[at]?.isLock));

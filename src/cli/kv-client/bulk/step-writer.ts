@@ -200,7 +200,8 @@ export class StepWriter {
       this.counts.transactions += 1;
       this.counts.revision = Math.max(this.counts.revision, revision);
     } catch (error) {
-      // Revoke the new leases only if the transaction certainly failed. If it was applied, that would delete its keys.
+      // Revoke the new leases only if the transaction certainly failed. Otherwise, revoking could delete keys that it
+      // wrote.
       if (!(error instanceof KvUncertainError))
         await Promise.allSettled(Array.from(granted.values(), (id) => kv.leases.revoke(id)));
       throw error;

@@ -119,7 +119,7 @@ function leaderAddress(reports: readonly KvServerReport[]): string | undefined {
   // Choose the leader with the highest term, because a partitioned former leader may still report itself as leader.
   const latest = leading.sort((a, b) => b.header.term - a.header.term)[0];
   if (latest !== undefined) return latest.address;
-  // The leader is not among the servers that the user named, but they know its address.
+  // The leader did not report itself, so look up its address in the other servers' member lists.
   const members = up.flatMap(({ status }) => status.members.filter(({ server }) => server === status.leader));
   return members[0]?.address;
 }

@@ -139,7 +139,7 @@ class Copy {
   }
 
   private async *pairings(revision: number): AsyncGenerator<Pairing[]> {
-    // Revision 0 is the empty store, so there is nothing to copy. A read at revision 0 would return the latest keys.
+    // Copy nothing at revision 0, when the store was empty. A read at revision 0 would return the latest keys.
     if (revision === 0) return;
     const { reader, allowsBatches } = this;
     // A single transaction overwrites its targets without reading them, so write permission is enough for them.

@@ -100,7 +100,8 @@ class Export {
       return write(lines.add(entries));
     });
     await write(lines.end());
-    // `import` cannot detect a filter that keeps every line, and another program may read the result.
+    // Warn about filtering the export with grep, which can also match the metadata on its first and last lines.
+    // `import` cannot always detect that mistake.
     if (!this.options.plain && !isToTerminal && this.keys > 0)
       await context.note(
         "grep can match the marks on the first and last lines, and drop or keep those keys by mistake; to filter by text, use --plain",

@@ -21,7 +21,7 @@ export async function getSeveral(
   const keys = words.map((word) => parseData(word, hex));
   const kv = context.connect();
   const { revision } = await kv.range({ ...reading, start: keys[0]!, end: keyAfter(keys[0]!), limit: 1 });
-  // At revision 0 the store is empty. It is not read, because 0 in a request means the latest revision.
+  // Skip the reads if the store is still empty (revision 0), because 0 in a request means the latest revision.
   const pairs =
     revision === 0 ? [] : await Promise.all(keys.map((key) => kv.get(key, { ...reading, revision })));
   const items = pairs.filter((pair) => pair !== undefined);

@@ -49,7 +49,7 @@ export async function importPairs(
   const name = path ?? "standard input";
   const selection = selectionOf(options, context.options.hex);
   const reader = new StoreReader(context, !options.deleteOthers);
-  // Read the revision before the input. A pipe can be slow, and other clients' changes meanwhile are conflicts too.
+  // Read the store's revision before the input, so that other clients' writes during a slow read count as conflicts.
   const revision = reader.revisionWithoutKey();
   revision.catch(() => {});
   let source: ImportSource | undefined;
@@ -153,7 +153,7 @@ async function importInput(
   options: ImportOptions,
 ): Promise<void> {
   const { deleteOthers, assumeComplete, dryRun = false } = options;
-  // On older servers, the start revision is read as soon as there is a key that the user may read.
+  // Older servers report their revision only in the response to a read, so fall back to reading a key from the input.
   let startRevision = Promise.resolve(0);
   await Progress.of(context.io.stderr, "keys checked", (progress) =>
     input.validate(progress, (key) => {

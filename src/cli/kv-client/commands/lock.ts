@@ -57,7 +57,8 @@ export async function acquireLock(
     ...options.limit,
     signal: cancellation.signal,
   });
-  // The lock never waits for this check, which fails on older servers and without read permission.
+  // Check for data under the lock's prefix in the background. Ignore failures, which occur on older servers and without
+  // read permission.
   warnIfPrefixHasData(context, kv, name).catch(() => {});
   const held = await io.orInterrupted(acquiring);
   if (held !== undefined) return held;

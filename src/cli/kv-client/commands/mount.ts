@@ -49,8 +49,8 @@ export async function mount(
   const stopped = io.orInterrupted(failures.fatal);
   const mounted = await mountNfs(files, path, {
     port,
-    // Do not cache lookups. Each write gives a key a new inode number, and cp fails if stat and open see different
-    // ones.
+    // Turn off the kernel's lookup cache. Each write gives a key a new inode number, and cp fails if stat and open see
+    // different numbers.
     cacheLookups: false,
     onError: (error) => failures.onServerError(error),
   }).catch((error) => {

@@ -73,7 +73,7 @@ export async function put(
     ...(ttlMs !== undefined && { ttlMs }),
     ...(keepLease && { keepLease }),
   });
-  // The replica count takes the same network path as the write, so its timeout grows by the write's duration.
+  // Add the write's duration to the timeout for counting its replicas, because both requests use the same network.
   const timeoutMs = REPLICAS_TIMEOUT_MS + Math.min(Math.round(performance.now() - startMs), DISTANCE_MAX_MS);
   if (keepLease && ok.prevRevision === 0)
     await context.note(
@@ -146,7 +146,7 @@ function replicasCell(count: KvReplicasOk | undefined): string {
 
 /** Reads a value from standard input. Fails as soon as the input exceeds the maximum size of a value. */
 async function readValue(stdin: AsyncIterable<Uint8Array>, hex: boolean): Promise<Uint8Array> {
-  // In hex a byte takes two digits, and there may be line ends between them.
+  // Allow three characters per byte for hex input: two digits and a possible line break.
   const limitBytes = hex ? 3 * KV_VALUE_MAX : KV_VALUE_MAX;
   const chunks: Uint8Array[] = [];
   let bytes = 0;

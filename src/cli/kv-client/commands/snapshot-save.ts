@@ -101,7 +101,7 @@ async function copy(snapshot: KvSnapshot, write: Write, stderr: Output): Promise
       shown.add(piece.length / 1e6, progress.revision / Math.max(1, revision));
     }
   });
-  // The last chunk of a snapshot is exactly its hash.
+  // Take the snapshot's hash from the last chunk, which contains nothing else.
   return { revision, keys: progress.keys, bytes, hash: Buffer.from(last).toString("hex") };
 }
 

@@ -81,7 +81,7 @@ export class TreeWriter {
     const rest = key.subarray(this.range.prefix.length);
     const isFolder = key.at(-1) === SLASH && value.length === 0;
     if (isFolder && rest.length <= 1) {
-      // This folder key corresponds to the export's root directory, which already exists.
+      // Only count a folder key that stands for the export's root directory, because that directory already exists.
       this.folders += 1;
       return undefined;
     }
@@ -94,7 +94,8 @@ export class TreeWriter {
       else this.writeFile(`${this.root}/${path}`, value);
       return undefined;
     } catch (error) {
-      // EEXIST occurs on file systems that ignore case, and for a folder that has the name of a file.
+      // Skip a key whose name the file system rejects. EEXIST means that two names differ only in case, or that a
+      // folder has the name of a file.
       if (["ENAMETOOLONG", "EEXIST", "EILSEQ"].includes(errnoOf(error) ?? "")) return NOT_A_PATH;
       throw error;
     }

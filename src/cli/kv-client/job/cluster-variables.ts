@@ -74,8 +74,8 @@ function usesOwnContext({ servers }: PassedCluster): boolean {
   const { current } = configuration;
   if (current === undefined) return missingFileError() !== undefined;
   if (process.env["SUNDIAL_CONFIG"] || process.env["XDG_CONFIG_HOME"]) return true;
-  // Only HOME has changed, which su and sudo do as a side effect. So use its context only if that names the job's
-  // cluster.
+  // The configuration was found only through a changed HOME, as after su or sudo. Use its current context only if that
+  // context shares a server with the job's cluster.
   if (contextNamed(configuration, current).server.some((server) => servers.split(",").includes(server)))
     return true;
   throw new CommandFailure(

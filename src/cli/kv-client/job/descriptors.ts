@@ -41,7 +41,7 @@ export function openMarkFile(mark: string): MarkFile | undefined {
       while (descriptorTarget("self", inJob) !== "") inJob += 1;
       return { own, inJob };
     } catch {
-      // Try the next directory. Without the file, processes are still found by environment, session and parent.
+      // Try the next directory. If none works, the job's processes are still found by environment, session and parent.
     }
   }
   return undefined;

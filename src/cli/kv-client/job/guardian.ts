@@ -41,5 +41,6 @@ for await (const line of createInterface({ input: process.stdin })) {
 }
 clearTimeout(timer);
 kill();
-// A command that was just being spawned cannot be recognised until it has its environment, so try again shortly.
+// If the command's pid is still unknown, repeat the kill shortly. A process that is being spawned does not yet have the
+// environment that identifies it.
 if (guarded?.job !== undefined && guarded.job.target === undefined) setTimeout(kill, POLL_MS);

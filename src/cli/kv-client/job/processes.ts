@@ -120,7 +120,7 @@ export class JobProcesses {
     const { members, sinceTicks } = this.identity;
     const entries: ProcessEntry[] = [];
     this.scanned = new Set();
-    // List the processes twice. One may fork and exit before it is read, and only the second listing has its child.
+    // List /proc twice, to find the child of a process that forks and exits during the first pass.
     for (let listing = 0; listing < 2; listing++) {
       for (const pid of readdirSync("/proc").map(Number).filter(Number.isInteger)) {
         if (this.scanned.has(pid)) continue;

@@ -93,7 +93,7 @@ export class Keys {
     } catch (error) {
       ifCompacted(error);
     }
-    // Servers report the oldest revision only in the text of a message, so find it by bisection.
+    // Find the oldest retained revision by bisection, because servers report it only in the text of an error message.
     let compacted = revision;
     let retained = await this.resolve(0);
     while (retained - compacted > 1) {

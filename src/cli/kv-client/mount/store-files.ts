@@ -117,7 +117,7 @@ export class StoreFiles implements FileSystem<StoreFile> {
     after: bigint,
     expected: number,
   ): AsyncGenerator<DirectoryEntry<StoreFile>> {
-    // `.at` is listed as empty, because a recursive walk of the mount would otherwise visit every revision.
+    // List `.at`, the directory of past revisions, as empty, so that a recursive walk does not visit every revision.
     if (directory.target.kind === Kind.PAST) return;
     const age = after === 0n ? 0 : (directory.revision + REVISIONS - Number(after / POSITIONS)) % REVISIONS;
     if (age !== 0 && (age < 0 || age >= directory.revision)) throw fileError("EBADCOOKIE");
@@ -249,7 +249,7 @@ export class StoreFiles implements FileSystem<StoreFile> {
     let listed: Mark["listed"] = after <= 1n ? [] : mark?.listed;
     let position = mark === undefined ? 1n : after - 1n;
     for (let from: Buffer | undefined = mark?.key ?? Buffer.alloc(0); from !== undefined; ) {
-      // If the cookie's key is not cached, as after a restart, count up to its position, using the largest pages.
+      // Read full-size pages if many entries must be skipped to reach the READDIR cookie, as after a restart.
       const most = after - position > limit ? {} : { limit: limit + 2 };
       const { entries, next } = await this.keys.page(target.path, {
         revision,

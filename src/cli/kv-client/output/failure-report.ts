@@ -35,7 +35,7 @@ export function failureReport(error: unknown, command: Command | undefined): Fai
   if (error instanceof KvUncertainError)
     return report(ExitCode.UNAVAILABLE, `${error.message}; read the key before you retry`, error.code);
   if (error instanceof KvUnavailableError) {
-    // The message of a certificate error already includes advice.
+    // Add no advice to a certificate error, whose message already includes some.
     const advice = isCertificateProblem(error) ? "" : `; ${adviceFor(error, command)}`;
     return report(ExitCode.UNAVAILABLE, `${error.message}${advice}`, error.code);
   }

@@ -40,7 +40,7 @@ export class ServerHealth {
   /** Polls until `signal` is aborted. After the first round, a slow server does not delay the polls of the others. */
   async follow(signal: AbortSignal): Promise<void> {
     const indexes = [...this.servers.keys()];
-    // The first round is judged in order, so that the first working server determines the cluster.
+    // Record the first polls in list order, so that the expected cluster id comes from the first working server.
     const firstPolls = await Promise.all(indexes.map((index) => this.poll(index)));
     await Promise.all(
       indexes.map(async (index) => {
