@@ -29,7 +29,7 @@ export function hasControllingTerminal(): boolean {
   }
 }
 
-/** bash, zsh and ksh set `_` to the path of the program that they run. */
+/** Detects nohup through the variable `_`, which bash, zsh and ksh set to the path of the program that they run. */
 function shellRanNohup(): boolean {
   return process.env["_"]?.endsWith("/nohup") === true;
 }

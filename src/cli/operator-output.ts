@@ -2,7 +2,7 @@ import { constants, openSync, writeSync } from "node:fs";
 import { isatty } from "node:tty";
 
 const STDERR = 2;
-/** How many bytes may wait for the reader of a pipe. */
+/** How many bytes of output may be buffered for a slow pipe before further messages are dropped. */
 const WAITING_LIMIT_BYTES = 1 << 16;
 
 /** Writes text, or returns false if the write would block. */

@@ -38,13 +38,16 @@ type Functions = Readonly<Record<keyof typeof FUNCTIONS, StatusFunction>>;
  * RFC 4121).
  */
 const HOST_BASED_SERVICE = Buffer.from("2a864886f71201020104", "hex");
-/** 1.2.840.113554.1.2.2.1, GSS_KRB5_NT_PRINCIPAL_NAME (RFC 1964 §2.1.1). */
+/**
+ * The OID that marks a name as a Kerberos principal: 1.2.840.113554.1.2.2.1, GSS_KRB5_NT_PRINCIPAL_NAME (RFC 1964
+ * §2.1.1).
+ */
 const PRINCIPAL = Buffer.from("2a864886f71201020201", "hex");
 const KERBEROS = Buffer.from("2a864886f712010202", "hex");
 
 /** The context flags for mutual authentication, confidentiality and integrity. RFC 2203 §5.2.2 needs no others. */
 const REQUESTED_FLAGS = 2 | 16 | 32;
-/** Errors are in the upper half of a status; GSS_S_CONTINUE_NEEDED is in the lower (RFC 2744 §3.9.1). */
+/** The mask for the error bits of a GSS-API major status. It excludes GSS_S_CONTINUE_NEEDED (RFC 2744 §3.9.1). */
 const ERRORS = 0xffff_0000;
 const CONTINUE_NEEDED = 1;
 /** GSS_C_INDEFINITE: the lifetime of a context that never expires. */

@@ -5,7 +5,7 @@ import type { Credential } from "./procedure.ts";
 /** The fields of an AUTH_SYS credential (RFC 5531 appendix A). */
 export type AuthSysCredential = Credential & { readonly flavor: "sys" };
 
-/** The conventional ID of the user `nobody` and of its group. */
+/** The ID of the user and group `nobody`, which is used on platforms where a process has no uid or gid. */
 const NOBODY = 65_534;
 
 /**

@@ -3,9 +3,12 @@
  * call, or producing and writing a reply.
  */
 export interface ConnectionBudget {
-  /** Starts a step. If it returns false, the step must wait until the budget resumes the connection. */
+  /**
+   * Asks to do one step of work, such as a call or a reply. If it returns false, the work must wait until the budget
+   * resumes the connection.
+   */
   takeStep(): boolean;
-  /** Marks the end of a series of steps. */
+  /** Tells the budget that the work allowed by `takeStep` has finished for now. */
   endSteps(): void;
   /** True from when `takeStep` returns false until the budget resumes the connection. */
   readonly isThrottled: boolean;

@@ -98,7 +98,7 @@ const TELLING_VALUES: ReadonlyMap<string, RegExp> = new Map([
   ["maxVersion", /^TLS/],
 ]);
 
-/** What other libraries call an option, in lower case. */
+/** Other libraries' names for each option, in lower case. They let a warning suggest the right option. */
 const OTHER_NAMES: Readonly<Record<string, readonly string[]>> = {
   authenticate: ["auth", "authentication", "authenticator", "authorize"],
   ca: ["cas", "cacert", "cacerts", "cafile", "rootcas"],

@@ -57,7 +57,7 @@ export const ALPN_SUNRPC = "sunrpc";
  */
 export type AlpnRule = "required" | "optional";
 
-/** RFC 9289 §5: no older version may be negotiated. */
+/** The oldest TLS version that may be negotiated (RFC 9289 §5). */
 export const TLS_VERSION_MIN = "TLSv1.3";
 
 /** Describes the session of a socket whose handshake is done. A certificate that failed verification is left out. */

@@ -25,7 +25,7 @@ export class Election {
   private patience = FIRST_PATIENCE;
   private readonly granted = new Set<ServerId>();
   private readonly refused = new Set<ServerId>();
-  /** The batch with this candidate's vote for itself, which counts when it is on disk like any other vote. */
+  /** The number of the disk write that stores this candidate's own vote. The vote counts once that write is durable. */
   private ownVoteBatch = 0;
 
   /** @param won  called when a majority has voted for this server in the current term */

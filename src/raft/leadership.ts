@@ -21,9 +21,9 @@ export class Leadership {
   private readonly termStart: LogIndex;
   /** The data size of this term's uncommitted entries. */
   private uncommittedBytes = 0;
-  /** The commit index when the quorum was checked last. */
+  /** The commit index at the last quorum check. It becomes `overdueCommitIndex` at the next check. */
   private checkedCommitIndex: LogIndex = 0;
-  /** The commit index at the check before the last. */
+  /** The commit index two quorum checks ago. If the leader has not yet persisted it, its disk counts as stuck. */
   private overdueCommitIndex: LogIndex = 0;
   private heartbeatElapsed = 0;
   private heartbeatDue = false;
@@ -94,7 +94,7 @@ export class Leadership {
     return { outcome: "accepted", firstIndex, term: currentTerm };
   }
 
-  /** The leader's removal from the voters is committed: another server has to lead. */
+  /** Whether this leader's removal from the voters is committed, so that another server has to lead. */
   get isDismissed(): boolean {
     const { configurations, commitIndex, config } = this.state;
     return !this.votes && !configurations.committed(commitIndex).voters.includes(config.id);

@@ -8,7 +8,7 @@ interface TermRun {
   readonly firstIndex: LogIndex;
 }
 
-/** For fewer discarded sizes than this, freeing their memory is not worth the copy. */
+/** How many slots of discarded entries `sizes` may keep before it is worth copying the array to free them. */
 const DISCARD_SLACK = 4096;
 
 /**

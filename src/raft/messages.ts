@@ -41,7 +41,7 @@ interface AppendHeader extends Envelope {
   readonly prevIndex: LogIndex;
   readonly prevTerm: Term;
   readonly commitIndex: LogIndex;
-  /** All members have the log on disk up to here. */
+  /** The index up to which all members have the log on disk, so that those entries need not be kept for replication. */
   readonly discardIndex: LogIndex;
   /** The number of the leader's heartbeat round in this term. Responses echo it, to confirm leadership for reads. */
   readonly round: number;

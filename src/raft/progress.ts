@@ -44,7 +44,7 @@ export class Progress {
   private awaits: "nothing" | "answer" | "signOfLife" = "nothing";
   private readonly inflights: Inflight[] = [];
   private inflightBytes = 0;
-  /** A tick has passed since the last message left. */
+  /** Whether a tick has passed since the last message to this follower, after which entries are no longer held back. */
   private hasWaited = false;
   private readonly limits: InflightLimits;
 
@@ -64,7 +64,7 @@ export class Progress {
     );
   }
 
-  /** The follower seems able to catch up: it is not stranded, and has answered since any lost message. */
+  /** Whether the follower can probably catch up: it needs no snapshot, and has responded since any lost message. */
   get isWithinReach(): boolean {
     return this.state !== "stranded" && this.awaits !== "signOfLife";
   }
@@ -87,7 +87,7 @@ export class Progress {
     this.hasWaited = true;
   }
 
-  /** Entries up to `lastIndex` were sent, `bytes` in all. */
+  /** Records that a message with the entries up to `lastIndex`, of `bytes` in total, was sent to the follower. */
   sent(lastIndex: LogIndex, bytes: number): void {
     if (this.state === "probe") {
       this.awaits = "answer";

@@ -24,9 +24,9 @@ export class ReadIndexQueue {
   private readonly state: ServerState;
   private readonly ackedRounds: (id: ServerId) => number;
   private currentRound = 0;
-  /** Reads waiting for the round in flight. */
+  /** The reads that wait for the current round of heartbeats to confirm that this server is still the leader. */
   private confirming: ConfirmedRead[] = [];
-  /** Reads waiting for the next round. */
+  /** The reads that wait for the next round of heartbeats to begin. */
   private waiting: number[] = [];
   private confirmed: ConfirmedRead[] = [];
   private refused: number[] = [];
@@ -37,7 +37,7 @@ export class ReadIndexQueue {
     this.ackedRounds = ackedRounds;
   }
 
-  /** The round that heartbeats carry. */
+  /** The current heartbeat sequence number. Followers echo it, which confirms leadership for pending reads. */
   get round(): number {
     return this.currentRound;
   }
@@ -48,7 +48,7 @@ export class ReadIndexQueue {
     else this.waiting.push(id);
   }
 
-  /** A leader knows the commit index only after it has committed an entry of its own term (§8). */
+  /** Whether the leader has committed an entry of its own term. Only then is its commit index safe for reads (§8). */
   private get knowsCommitIndex(): boolean {
     const { log, commitIndex, currentTerm } = this.state;
     return log.termAt(commitIndex) === currentTerm;

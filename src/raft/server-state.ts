@@ -32,7 +32,7 @@ export class ServerState {
   /** The leader's id, or 0 if it is not known. */
   leader: ServerId = 0;
   commitIndex: LogIndex;
-  /** All members have the log on disk up to here, as far as this server has heard. */
+  /** The highest index up to which all members are known to have the log on disk. */
   discardIndex: LogIndex = 0;
   /**
    * Ticks since the last sign of a leader (follower), since the election began (candidate) or since the last

@@ -3,7 +3,7 @@ import type { Source, Span } from "./source.ts";
 /** How many errors a report shows. The others can wait until these are repaired. */
 const SHOWN_MAX = 100;
 
-/** How much of a line a report quotes. */
+/** The most characters of a source line that an error message quotes. */
 const COLUMNS_MAX = 120;
 const CUT = "…";
 

@@ -51,7 +51,7 @@ export function quadrupleToNumber(bytes: Uint8Array): number {
   return sign * scale(significand, Number(exponent - QUADRUPLE_BIAS) - 112);
 }
 
-/** significand × 2^exponent, rounded once. */
+/** Returns significand × 2^exponent as the nearest number, avoiding double rounding. */
 function scale(significand: bigint, exponent: number): number {
   const leastExponent = -1074;
   const topBit = exponent + 112;

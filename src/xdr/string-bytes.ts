@@ -10,7 +10,7 @@ const BYTES = 0xdc00;
 /** The maximum number of code units per call of `String.fromCharCode`, whose arguments use stack space. */
 const UNITS_MAX = 8192;
 
-/** The decoder substitutes this character for invalid UTF-8, which costs far less than an error. */
+/** The character that TextDecoder substitutes for invalid UTF-8. Searching for it is cheaper than catching an error. */
 const REPLACEMENT = "\ufffd";
 const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
 

@@ -136,7 +136,7 @@ function interrupts(): ProcessIo["orInterrupted"] {
     });
 }
 
-/** Control characters that JSON.stringify leaves as they are. */
+/** Matches the control characters that JSON.stringify does not escape, so that they can be escaped for a terminal. */
 const LEFT_BY_JSON = /[\x7f-\x9f]/g;
 
 function jsonEscape(character: string): string {

@@ -56,7 +56,7 @@ export class AuditFile {
     if (standard === undefined && endsInPartialLine(path)) this.add("");
   }
 
-  /** All lines are written. */
+  /** Whether all queued lines have been written to the audit log. */
   get isFlushed(): boolean {
     return this.begun.length === 0 && this.waiting === "";
   }

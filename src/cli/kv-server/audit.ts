@@ -21,7 +21,7 @@ import {
 } from "./audit-details.ts";
 import { AuditFile } from "./audit-file.ts";
 
-/** How long a server that stops waits for the last lines. */
+/** How long a stopping server waits for pending audit log lines to be written. */
 const CLOSING_MS = 1_000;
 const STATUS_NAMES = new Map(
   Object.entries(KvStatus).map(([name, status]) => [status, name.slice("KV_".length)]),
@@ -40,7 +40,7 @@ export class Audit implements Guard {
   /** Finds the keys that a call has deleted without naming them. */
   port: Pick<ClientPort, "changesIn"> | undefined;
   private readonly file: AuditFile;
-  /** Lines whose keys are being looked up. */
+  /** The audit log lines that are held back until their changed keys have been looked up. */
   private readonly unfinished = new Set<Fields>();
 
   /**

@@ -20,7 +20,7 @@ import { usageText } from "../usage-text.ts";
 const NAME = "rpcbind-ts";
 /** The well-known port of rpcbind. */
 const PORT = 111;
-/** Where Debian's rpcbind keeps its registrations. */
+/** The default of `--state-file`, which is where Debian's rpcbind keeps its registrations. */
 const STATE_FILE = "/run/rpcbind/rpcbind.xdr";
 /** The user that rpcbind switches to with `-s`. */
 const DEFAULT_USER = "daemon";

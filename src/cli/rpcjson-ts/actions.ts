@@ -30,7 +30,7 @@ const LENIENT: XdrReaderOptions = {
   allowTrailingBytes: true,
   allowUnknownEnums: true,
 };
-/** JSON takes about this many times the bytes of its XDR form, at most. */
+/** The factor by which JSON input may exceed `--limit-mib`, because JSON is larger than the same value in XDR. */
 const JSON_GROWTH = 4;
 
 function readerOptions({ lenient, depthLimit }: Flags): XdrReaderOptions {

@@ -33,9 +33,12 @@ const QUICK_SEARCH_ENTRIES = 1_000;
 const REMOVED_KEPT = 10_000;
 const PLACES_KEPT = 16;
 const HANDLE_BYTES = 28;
-/** Marks a file that a search has failed to find. */
+/** The value of an inode's `seenAt` after a search of the export has failed to find the file. */
 const LOST = -1;
-/** The clock for file times advances in ticks of up to 10 ms, and can be one tick behind. */
+/**
+ * How long to wait until file timestamps are sure to advance. Their clock has ticks of up to 10 ms, and can be one tick
+ * behind.
+ */
 export const CLOCK_TICK_MS = 20;
 
 const ifUnreachable = ignoring("ENOENT", "ENOTDIR", "ELOOP", "EACCES", "ENAMETOOLONG");
@@ -53,7 +56,7 @@ export class Inodes {
   /** A Bloom filter of all files that were ever in the `known` cache. */
   private readonly everKnown = new KeyFilter();
   private readonly known = new LruCache<bigint, Inode>(INODES_KEPT);
-  /** The files that have an `owner`. They are never evicted, because a search could not recover the owner. */
+  /** The files whose owner is recorded only in memory. They are never evicted, because the owner would be lost. */
   private readonly owned = new Map<bigint, Inode>();
   /** The files that the server has removed. */
   private readonly removed = new LruCache<bigint, Inode>(REMOVED_KEPT);

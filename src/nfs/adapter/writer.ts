@@ -36,7 +36,7 @@ const HOLE_MAX_BYTES = 256 * 1024 * 1024;
  * value only as a string.
  */
 const UTIME_NOW = "Infinity" as unknown as number;
-/** The errors of platforms and file systems that cannot sync a directory. */
+/** A `catch` handler that ignores the errors from platforms and file systems that cannot sync a directory. */
 const ifUnsupported = ignoring("EINVAL", "EISDIR", "EPERM", "ENOTSUP", "ENOSYS");
 
 export function writerOf(volume: Volume): FileWriter<PathFile> {

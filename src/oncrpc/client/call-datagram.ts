@@ -11,7 +11,7 @@ export interface CallDatagram {
   readonly onSent: (error: Error | null) => void;
   /** The number of times that the message has been sent. */
   sends: number;
-  /** How many of the sends met a closed port. They do not lengthen the retransmission delay. */
+  /** How many sends failed with "port unreachable". They do not lengthen the retransmission delay. */
   refusals: number;
   /** The time of the next retransmission, from `performance.now()`. */
   nextMs: number;

@@ -52,7 +52,7 @@ type Header = Pick<CallHeader, "xid" | "prog" | "vers" | "proc" | "credStart" | 
 
 const DEFAULT_CONTEXTS_LIMIT = 4096;
 const NO_BYTES = new Uint8Array(0);
-/** GSS_S_FAILURE and GSS_S_CONTINUE_NEEDED (RFC 2744 §3.9.1). */
+/** The GSS-API statuses that context creation returns: GSS_S_FAILURE and GSS_S_CONTINUE_NEEDED (RFC 2744 §3.9.1). */
 const FAILURE = 13 << 16;
 const CONTINUE_NEEDED = 1;
 

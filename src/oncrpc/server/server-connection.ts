@@ -57,7 +57,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   readonly kind: TransportKind;
   readonly peer: string;
   readonly credentials: CredentialReader = new CredentialReader();
-  /** Record marking (RFC 5531 §11) does not limit the size of a reply. */
+  /** The maximum size of a reply. It is unlimited, because record marking (RFC 5531 §11) can carry any size. */
   readonly replyLimitBytes: number = Number.POSITIVE_INFINITY;
   private readonly stream: ByteStream;
   private readonly owner: ServerConnectionOwner<ServerConnection>;

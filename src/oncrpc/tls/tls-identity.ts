@@ -103,7 +103,10 @@ function authoritiesOf(ca: Pem | readonly Pem[]): string[] {
   return texts.map((text) => text.toString());
 }
 
-/** Untyped callers pass null or false for "no list". But "" is an empty file, which must not turn the check off. */
+/**
+ * Whether the `crl` option is set. Null and false mean no revocation list, but "" is an empty file, which must not turn
+ * the check off.
+ */
 export function isCrlGiven(crl: TlsIdentity["crl"]): crl is Pem | readonly Pem[] {
   return Boolean(crl) || crl === "";
 }

@@ -95,7 +95,7 @@ const OPTION_NAMES: readonly (keyof TlsClientOptions)[] = [
   "rejectUnauthorized",
   "requestCert",
 ];
-/** The options with which `tls.connect` opens its socket. */
+/** The socket options of `tls.connect`. This transport does not support them, and warns if they are set. */
 const SOCKET_OPTION_NAMES = ["host", "port", "path", "socket", "lookup", "timeout"];
 
 /** The size limit for the reply to the AUTH_TLS probe. A reply without results has at most 436 bytes (RFC 5531 §9). */

@@ -4,7 +4,7 @@
  */
 export class ByteRing {
   private readonly bytes: Uint8Array;
-  /** The offset just after the newest piece. */
+  /** The offset just after the most recently stored bytes, where the next write goes if it fits. */
   private head = 0;
 
   constructor(sizeBytes: number) {
@@ -30,7 +30,7 @@ export class ByteRing {
     return start;
   }
 
-  /** How many bytes were put in after the piece that ends at `end`. */
+  /** Returns the distance from offset `end` to the ring's write position, allowing for wrap-around. */
   bytesSince(end: number): number {
     return this.head >= end ? this.head - end : this.head - end + this.bytes.length;
   }

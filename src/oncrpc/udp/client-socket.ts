@@ -10,9 +10,9 @@ import type { UdpOrigin } from "./udp-target.ts";
  */
 const PROBE_DELAY_MIN_MS = 100;
 const PROBE_DELAY_MAX_MS = 10_000;
-/** The start of every call: xid, mtype, rpcvers, prog and vers (RFC 5531 §9). */
+/** How many bytes a NULL probe copies from the real call: xid, mtype, rpcvers, prog and vers (RFC 5531 §9). */
 const CALL_PREFIX_BYTES = 20;
-/** A call of procedure 0 with AUTH_NONE. All its words after the prefix are 0. */
+/** The size of the NULL call (procedure 0, AUTH_NONE) that probes the server. All words after `vers` are 0. */
 const NULL_CALL_BYTES = 40;
 
 /** Receives the events of a {@link ClientSocket}. */
@@ -117,7 +117,7 @@ export class ClientSocket {
     return createUdpSocket(this.server.host).unref();
   }
 
-  /** Checks the source even on a connected socket, because datagrams may have been queued before it connected. */
+  /** Handles a datagram. Its source is checked even on a connected socket, as it may have arrived before `connect`. */
   private receive(message: Uint8Array, from: RemoteInfo): void {
     if (from.port !== this.server.port && !this.acceptsAnyPort) return;
     if (from.address === this.server.host) {

@@ -51,7 +51,7 @@ const E_REPLY_BYTES = 8;
 const E_REPLIED_MS = 9;
 
 const NEXT_MAX = 0x7fff_ffff;
-/** Only an attacker makes a bucket longer than this. Look-ups ignore further entries. */
+/** The most entries that a lookup examines in a hash bucket. It limits the cost of deliberate collisions. */
 const BUCKET_ENTRIES_LIMIT = 16;
 const NO_BYTES = new Uint8Array(0);
 const NO_CALLS: CallKey[] = [];

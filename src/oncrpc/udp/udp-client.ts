@@ -44,7 +44,7 @@ const GRAIN_MS = 10;
 const SLAB_BYTES = 16 * 1024;
 const SLAB_FULL_BYTES = 12 * 1024;
 
-/** Transient errors: the datagram is lost, and will be sent again. */
+/** The send errors that do not fail a call. The datagram counts as lost, and is retransmitted. */
 const TRANSIENT_ERRORS: ReadonlySet<string | undefined> = new Set(["EAGAIN", "ENOBUFS", "ENOMEM"]);
 
 /** Counters for events that are otherwise invisible. */

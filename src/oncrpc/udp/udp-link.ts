@@ -9,7 +9,10 @@ import type { UdpOrigin, UdpTarget } from "./udp-target.ts";
 
 const log = logFor("oncrpc:client");
 
-/** How long the port of a server that has replied may stay closed, as it is while another cluster worker takes over. */
+/**
+ * How long to tolerate "port unreachable" from a server that has replied before, so that another cluster worker can
+ * take over its port.
+ */
 const CLOSED_PORT_GRACE_MS = 500;
 const CLOSED_PORT_RETRY_MIN_MS = 10;
 
@@ -200,7 +203,10 @@ export class UdpLink {
     }
   }
 
-  /** Schedules a retry if the error may come from a takeover. Returns whether it has done so. */
+  /**
+   * Schedules a retry after "port unreachable", in case another worker of the server is about to reopen the port.
+   * Returns whether it has done so.
+   */
   private retryClosedPort(error: Error): boolean {
     if (!this.hasHeard || errnoOf(error) !== "ECONNREFUSED") return false;
     this.portClosedSinceMs ??= performance.now();

@@ -51,7 +51,9 @@ class KeyServer extends Server {
     this.on("connection", (socket) => socket.destroy());
   }
 
-  /** Renames `listening`, because the primary would report it to the program as one of the program's own listeners. */
+  /**
+   * Emits `listening` as `keys`, so that the cluster primary does not report this internal server to the application.
+   */
   override emit(event: string, ...args: unknown[]): boolean {
     return super.emit(event === "listening" ? "keys" : event, ...args);
   }

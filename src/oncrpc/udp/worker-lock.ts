@@ -16,7 +16,7 @@ const CHALLENGE_BYTES = 16;
 
 /** The lock, in the worker that has acquired it. */
 export interface HeldLock {
-  /** Sets the text that the waiting workers receive. They wait for it, or for the release. */
+  /** Sends `text` to the workers that are waiting for the lock. */
   announce(text: string): void;
   release(): void;
 }

@@ -10,7 +10,7 @@ import { listenUdp, type UdpListener, type UdpListenerOwner, type UdpPort } from
 import { reportListening, type WorkerGroup, workerGroup } from "./worker-group.ts";
 import { type AwaitedLock, type HeldLock, WorkerLock } from "./worker-lock.ts";
 
-/** The pause after a failed takeover. It doubles, and the program gets a warning when it reaches the maximum. */
+/** The first delay before retrying to take over another worker's port. It doubles, with a warning at the maximum. */
 const RETRY_MIN_MS = 2;
 const RETRY_MAX_MS = 512;
 
@@ -23,7 +23,7 @@ export interface WorkerPortOwner extends UdpListenerOwner {
   readonly closeTimeoutMs: number;
 }
 
-/** The names of the open ports of this worker. */
+/** The lock names of this worker's open UDP ports, kept so that each new port gets a distinct name. */
 const namesInUse = new Set<string>();
 
 /**
@@ -55,7 +55,7 @@ class WorkerPort implements UdpPort {
   /** The address to listen on. After `open`, port 0 is replaced by the assigned port. */
   private place: Place;
   private lock: WorkerLock;
-  /** Defined while this worker serves the port. */
+  /** The UDP listener, or undefined while this worker is not the one that serves the port. */
   private listener: UdpListener | undefined;
 
   constructor(group: WorkerGroup, place: Place, settings: UdpSettings, owner: WorkerPortOwner) {

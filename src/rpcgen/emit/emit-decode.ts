@@ -94,7 +94,7 @@ interface KnownEntries {
   readonly behind?: readonly Printable[];
 }
 
-/** The statements that read `fields` and return them in an object, between the known entries. */
+/** Generates the statements that decode `fields` and return them in an object, with the extra properties in `known`. */
 export function decodeFields(
   owner: string,
   fields: readonly FieldModel[],

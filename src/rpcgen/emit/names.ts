@@ -23,10 +23,10 @@ const RESERVED_WORDS =
   "false finally for function if implements import in instanceof interface let new null package private protected " +
   "public return static super switch this throw true try typeof var void while with yield undefined NaN Infinity";
 
-/** Globals that generated code relies on. */
+/** The globals that generated code uses, and that names from the `.x` file must therefore not shadow. */
 const GLOBALS = "Exclude Map NonNullable Promise ReturnType Uint8Array";
 
-/** The parameter and variable names in generated functions. */
+/** The parameter and variable names in generated functions, which names from the `.x` file must avoid. */
 const LOCALS = "args context handlers head item items left link next options reader tail value writer";
 
 /** The names of the helper types and functions that a generated file declares if it needs them. */
@@ -41,7 +41,7 @@ const UNSAFE: readonly string[] = [
   ...ONCRPC_TYPES,
 ];
 
-/** Names that a field must not have: this one would set the prototype of the object. */
+/** Names that a generated field must not have. `__proto__` would set the object's prototype. */
 const UNSAFE_FIELDS: readonly string[] = ["__proto__"];
 
 /** Names that every object has. A field must avoid them if its presence distinguishes the arms of a union. */

@@ -103,7 +103,7 @@ class RpcParser extends XdrParser {
     return { name, number, result, args, doc: paragraphs(leadingDoc, cursor.trailingDoc()) };
   }
 
-  /** proc-return: "void" | type-specifier; rpcgen also takes "string". */
+  /** Parses a procedure's result type: "void" | type-specifier. Like rpcgen, it also accepts "string". */
   private procReturn(): ArgumentDeclaration | undefined {
     const { cursor } = this;
     if (cursor.take("void")) return undefined;

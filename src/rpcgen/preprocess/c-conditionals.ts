@@ -120,7 +120,7 @@ export class CConditionals {
     return this.hasHeaders && !missingName.startsWith("_") ? CBranch.POSSIBLE : CBranch.UNLIKELY;
   }
 
-  /** @returns whether the directive was understood */
+  /** Executes the preprocessor directive on a `%` line, and returns whether it had no errors. */
   private run(line: Span, conditionals: Conditionals): boolean {
     const report = new Report();
     new Directives(this.macros, NO_FILES, new Limits(), report).read(line, [], conditionals);

@@ -14,7 +14,7 @@ import { valueOfPlainName } from "./predefined.ts";
 
 const LINE_MAX = 0x7fff_ffff;
 
-/** Directives that only matter to C compilers. */
+/** The preprocessor directives that are ignored, because they matter only to C compilers. */
 const IGNORED: ReadonlySet<string> = new Set(["ident", "sccs", "warning"]);
 
 /** The directive being processed. */

@@ -10,7 +10,7 @@ const NESTING_MAX = 200;
 const BITS_MAX = 128n;
 const VALUE_MAX = 1n << BITS_MAX;
 
-/** The preprocessor computes in intmax_t and uintmax_t (C17 §6.10.1 (4)). */
+/** The integer width for `#if` conditions, which C evaluates in intmax_t and uintmax_t (C17 §6.10.1 (4)). */
 const CONDITION_BITS = 64;
 
 /** The precedence of binary operators, as in C. */

@@ -6,7 +6,7 @@ import { CConditionals } from "./c-conditionals.ts";
 import type { Macros } from "./macros.ts";
 
 const DEFINE = /^%\s*#\s*define\s/;
-/** A typedef that only renames a type spelled in plain words. */
+/** Matches a `%` line with a simple C typedef, such as `%typedef unsigned int count;`. */
 const TYPEDEF = /^%\s*typedef\s[\w\s]+;\s*$/;
 const INCLUDE = /^%\s*#\s*include\s/;
 /**

@@ -5,7 +5,7 @@ import { EncodedSizes } from "./encoded-size.ts";
 import type { NamedType } from "./model.ts";
 import type { Scope } from "./scope.ts";
 
-/** How many types of a cycle an error names, beside the one that it begins and ends with. */
+/** The most types that the error about a self-containing type lists, in addition to that type itself. */
 const NAMES_MAX = 20;
 
 /**

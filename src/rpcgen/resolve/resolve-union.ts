@@ -164,7 +164,7 @@ class Labels {
     return { value: member.value, constant: constant?.kind === "member" && !isForeign ? constant : member };
   }
 
-  /** bool is the enum { FALSE = 0, TRUE = 1 } (RFC 4506 §4.4). */
+  /** Resolves a case label of a bool union, which must be FALSE (0) or TRUE (1) (RFC 4506 §4.4). */
   private boolLabel(value: Value): LabelModel | undefined {
     if (value.text === "TRUE") return { value: 1, constant: undefined };
     if (value.text === "FALSE") return { value: 0, constant: undefined };

@@ -37,7 +37,7 @@ export class Lexer {
   private mode: LexerMode;
   private readonly end: number;
   private offset: number;
-  /** Where the last token ended. */
+  /** The offset at which the last token ended, used to tell whether the next token follows without a space. */
   private tokenEnd = -1;
   private comments: Comment[] = [];
   /** Whether an invalid token was reported since the last valid one. */

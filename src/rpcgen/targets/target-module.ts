@@ -209,12 +209,12 @@ export function armsOf(union: UnionModel): Arm[] {
   return otherwise === undefined ? union.arms : [...union.arms, { ...otherwise, labels: [] }];
 }
 
-/** `kv_put_args` → `KvPutArgs`; it begins with a capital whatever the name begins with. */
+/** Converts a name to PascalCase, as in `kv_put_args` → `KvPutArgs`. The result always begins with a capital. */
 export function typeName(name: string): string {
   return pascalCase(name).replace(/^_/, "X");
 }
 
-/** `KvPutArgs` → `kv_put_args`; it begins with a letter. */
+/** Converts a name to snake case, as in `KvPutArgs` → `kv_put_args`. The result always begins with a letter. */
 export function snakeCase(name: string): string {
   const words = name.replace(/([a-z0-9])([A-Z])/g, "$1_$2").replace(/\W+/g, "_");
   return words.toLowerCase().replace(/^(?![a-z])/, "x");

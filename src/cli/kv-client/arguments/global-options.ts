@@ -9,7 +9,7 @@ import { OUTPUT_FORMATS } from "../output/output-format.ts";
 import type { NamedContext } from "./contexts.ts";
 import { durationParser, parseServersOrRelay } from "./option-values.ts";
 
-/** The servers of `npm start`. */
+/** The servers to use if none are configured. These are the addresses on which `npm start` listens. */
 const DEFAULT_SERVERS = ["localhost:9001", "localhost:9002", "localhost:9003"];
 const DEFAULT_TIMEOUT_MS = 5_000;
 const TIMEOUT_MAX_MS = 240_000;

@@ -22,7 +22,7 @@ export function expiryOf({ key, lease, isExpiryUnknown, isLock }: KvEntry): Expi
   return isExpiryUnknown ? unlessLock(key, "unknown") : "permanent";
 }
 
-/** Classifies a key whose lease an old server or a file did not record. Only its form can show that it is data. */
+/** Returns "possibleLock" if a key without lease information is named like a lock key, and otherwise `expiry`. */
 export function unlessLock(key: Uint8Array, expiry: "unknown" | "unrecorded"): Expiry {
   return looksLikePlace(key) ? "possibleLock" : expiry;
 }

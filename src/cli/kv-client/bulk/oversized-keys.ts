@@ -18,7 +18,7 @@ import { hasCode } from "./store-reader.ts";
  */
 const ADJACENT_MAX = 100;
 
-/** Deletes only the oversized keys of a range. They cannot be named, so it deletes the gaps between the other keys. */
+/** Deletes the keys of a range that are too large to read, by deleting the gaps between the readable keys. */
 export async function* deleteOversized(
   kv: KvClient,
   range: KvSpanOptions,

@@ -44,7 +44,10 @@ export class StepWriter {
   private readonly running: Promise<void>[] = [];
   private batch: Step[] = [];
   private batchBytes = 0;
-  /** The batch size shrinks to the server's limit. By default, etcd accepts 128 operations in a transaction. */
+  /**
+   * The most steps in a batch. It is lowered if the server rejects a batch as too large; etcd's default limit is 128
+   * operations.
+   */
   private stepsMax = BATCH_STEPS;
   private tooLarge: SkipReason | undefined;
   private concurrency = 1;
@@ -155,7 +158,10 @@ export class StepWriter {
     }
   }
 
-  /** Skips the steps whose keys have changed, and writes the others. Halving ends the retries even if keys keep changing. */
+  /**
+   * Handles a batch that had a conflict: skips the steps whose keys have changed, and retries the rest in halves, so
+   * that the retries end even if keys keep changing.
+   */
   private async resolveConflict(steps: readonly Step[]): Promise<void> {
     const checks = steps.flatMap((step) => step.checks);
     const current = await this.reader.lookUp(checks.map(({ key }) => key));

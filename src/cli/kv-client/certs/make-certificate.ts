@@ -8,7 +8,7 @@ const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
 const DAY_MS = 86_400_000;
 /** The maximum length of a name in a certificate (RFC 5280, ub-common-name and ub-organization-name). */
 export const NAME_MAX = 64;
-/** A certificate becomes valid this long before it was made: the clocks of its users may be slow. */
+/** How far a new certificate's validity is backdated, so that machines with slow clocks accept it. */
 const SLOW_CLOCK_MS = 10 * 60_000;
 
 /** A certificate and its private key, both in PEM format. */

@@ -114,7 +114,7 @@ class Copy {
     return result;
   }
 
-  /** Returns true if a target would be under the source prefix, where a second run would take it for a source. */
+  /** Whether a copied key would land under the source prefix, where a second run would copy it again. */
   private async overlaps(): Promise<boolean> {
     const { from, to } = this.rename;
     if (!startsWith(from, to)) return startsWith(to, from);

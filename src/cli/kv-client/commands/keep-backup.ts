@@ -34,7 +34,7 @@ export async function keepBackup(file: string, replacement: SnapshotAbout): Prom
   return keepCopy(file, suffix, "newer than this snapshot");
 }
 
-/** Returns undefined if the file is not a backup. */
+/** Reads a backup file's header. Returns undefined if the file is not a backup. */
 async function readHeader(file: string): Promise<SnapshotAbout | undefined> {
   for await (const chunk of snapshotFileAt(file).read())
     return hasMagic(chunk) ? decodeHeader(chunk.subarray(0, HEADER_BYTES)) : undefined;

@@ -18,7 +18,10 @@ export interface RegisteredKey {
 
 const CHECK_EVERY_MAX_MS = 60_000;
 
-/** Unlike `KvRegistration`, this needs no read permission, and gives up a key that another client deletes or writes. */
+/**
+ * Keeps a leased key alive while a command runs. Unlike `KvRegistration`, it needs no read permission, and gives up a
+ * key that another client deletes or writes.
+ */
 class Registration {
   private readonly kv: KvClient;
   private readonly target: RegisteredKey;

@@ -29,7 +29,7 @@ export interface PutOptions {
 
 /** The timeout of the request that counts a write's replicas, in addition to `--wait`. */
 const REPLICAS_TIMEOUT_MS = 1_000;
-/** The most time that is added to `REPLICAS_TIMEOUT_MS` for network latency. A slower write had some other cause. */
+/** The cap on the time that is added to `REPLICAS_TIMEOUT_MS` to allow for network latency. */
 const DISTANCE_MAX_MS = 5_000;
 const CANNOT_CREATE = "the lease has expired, and --if-exists prevents creating the key again";
 

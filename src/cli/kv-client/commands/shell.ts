@@ -12,7 +12,7 @@ import { shellLine, shellText } from "../shell/shell-words.ts";
 import { completionState, suggest } from "../shell/suggestions.ts";
 import { textOfFile } from "../txn/words.ts";
 
-/** The commands that store a value from their command line. */
+/** The commands that store a value from their command line, and are therefore checked for ambiguous quoting. */
 const STORING_COMMANDS = ["put", "elect"];
 
 export async function shell(context: CommandContext, _options: object, command: Command): Promise<void> {

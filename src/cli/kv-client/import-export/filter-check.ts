@@ -14,7 +14,7 @@ export class FilterCheck {
   private keys = 0;
   private firstLines = 0;
   private lastLines = 0;
-  /** The number of keys that the marks record, or undefined if one of the exports does not record it. */
+  /** The total key count that the input's exports declare in their metadata, or undefined if any export omits it. */
   private exportedKeys: number | undefined = 0;
 
   add({ key, marker, hasExportFormat }: InputPair): void {

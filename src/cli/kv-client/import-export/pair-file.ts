@@ -47,7 +47,7 @@ const SPLITTING: SplitOptions = {
   limit: { length: 16 << 20, message: "a } is missing, or the value is too large" },
   objects: { fields: ["kvs", "prev_kvs", "pairs"], advice: FORMATS },
 };
-/** The fields that export and `range --output json` write. */
+/** The JSON fields that import accepts in a key-value pair, as written by export and `range --output json`. */
 const PAIR_FIELDS = new Set([
   "key",
   "value",
@@ -62,13 +62,13 @@ const PAIR_FIELDS = new Set([
   "modRevision",
   "keyVersion",
 ]);
-/** The fields of the object that encloses a list of pairs. */
+/** The JSON fields that import accepts in the object that encloses a list of key-value pairs. */
 const LIST_FIELDS = new Set(["header", "kvs", "prev_kvs", "deleted", "count", "more", "revision", "pairs"]);
 /** Matches the name of a key or value field. It cannot match inside a string, where quotes are escaped. */
 const DATA_FIELD = /[{,]\s*"(?:key|value)(?:Hex)?"\s*:/g;
 const BASE64 = /^[A-Za-z0-9+/]*={0,2}$/;
 
-/** Binary files that are easily mistaken for an export, by the bytes at an offset. */
+/** The magic bytes by which import recognises binary files that are easily mistaken for an export. */
 const BINARY_FORMATS = [
   {
     at: 0,

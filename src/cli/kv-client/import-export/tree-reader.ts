@@ -117,7 +117,7 @@ export class TreeReader {
   }
 }
 
-/** Returns undefined if the file is damaged, as it can be after an interruption. */
+/** Parses the metadata file of a directory export. Returns undefined if it is damaged, as after an interruption. */
 function parseMarker(text: string): ExportMarker | undefined {
   try {
     return markerOf(JSON.parse(text), 1);

@@ -76,7 +76,7 @@ export class TreeWriter {
     if (lstatSync(path, { throwIfNoEntry: false }) !== undefined) unlinkSync(path);
   }
 
-  /** Returns the reason if the key cannot be written. */
+  /** Writes a key as a file or directory. Returns the reason if the key has to be skipped. */
   private write({ key, value }: KvEntry): SkipReason | undefined {
     const rest = key.subarray(this.range.prefix.length);
     const isFolder = key.at(-1) === SLASH && value.length === 0;

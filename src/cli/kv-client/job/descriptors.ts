@@ -13,9 +13,9 @@ const FIRST_MARK_DESCRIPTOR = 150;
 const OPEN_FILES_NEEDED = 256;
 
 export interface MarkFile {
-  /** The descriptor in this process. The caller closes it. */
+  /** The file's descriptor number in this process. The caller must close it. */
   readonly own: number;
-  /** The descriptor in the job. */
+  /** The descriptor number under which the job's processes inherit the file. */
   readonly inJob: number;
 }
 

@@ -2,7 +2,10 @@
 
 import { looksLikePlace } from "../../../kv/protocol/lease.ts";
 
-/** The keys of the locks, in hex and separated by commas. SUNDIAL_PLACE has only the innermost lock, as display text. */
+/**
+ * The environment variable that lists the keys of all locks that a job runs under, in hex and separated by commas.
+ * SUNDIAL_PLACE has only the innermost lock, as display text.
+ */
 const VARIABLE = "SUNDIAL_JOB_LOCKS";
 
 /** Returns the holder's key (its place) for each lock that this process runs under. */
@@ -11,7 +14,7 @@ export function heldPlaces(): Buffer[] {
   return words.map((word) => Buffer.from(word, "hex")).filter(looksLikePlace);
 }
 
-/** Returns the variable for a job that runs under one more lock. */
+/** Returns the environment variable that tells a job its locks: those of this process, plus the lock key `place`. */
 export function heldLocksVariable(place: Buffer): Record<string, string> {
   return { [VARIABLE]: [...heldPlaces(), place].map((key) => key.toString("hex")).join(",") };
 }

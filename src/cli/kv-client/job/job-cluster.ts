@@ -14,7 +14,7 @@ import {
   userServers,
 } from "./cluster-variables.ts";
 
-/** The addresses that `localhost` stands for, at the start of `host:port`. */
+/** Matches a loopback IP address at the start of `host:port`, so that it can be normalised to `localhost`. */
 const LOCALHOST_ADDRESS = /^(127\.0\.0\.1|\[::1\]):/;
 
 export interface JobCluster {
@@ -84,7 +84,7 @@ function exportedChoices(): { readonly servers: readonly string[]; readonly sour
   return choices;
 }
 
-/** Returns no servers if the list is invalid. Only a `kv_client` that needs the list reports that. */
+/** Parses a list of servers. An invalid list counts as empty, and is reported only by a command that needs it. */
 function serversIn(list: string): readonly string[] {
   try {
     return parseServersOrRelay(list, undefined);

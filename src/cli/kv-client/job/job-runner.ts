@@ -89,7 +89,7 @@ export class JobRunner {
     this.guardian = (child.stdin as Socket).on("error", () => {}).unref();
   }
 
-  /** Rejects with a `CommandFailure` if the command cannot be started. */
+  /** Runs the command once, and waits for the job to end. Rejects with a `CommandFailure` if it cannot be started. */
   async run(options: JobOptions): Promise<JobEnd> {
     const { lock } = options;
     const mark = randomBytes(8).toString("hex");

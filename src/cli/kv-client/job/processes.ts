@@ -168,7 +168,7 @@ export function isProtected(pid: number): boolean {
   return !signal(pid, 0) && entryOf(pid) !== undefined;
 }
 
-/** Returns false if the process does not exist or belongs to another user. */
+/** Sends a signal. Returns false if the process does not exist or belongs to another user. */
 function signal(pid: number, name: NodeJS.Signals | 0): boolean {
   try {
     return process.kill(pid, name);
@@ -177,7 +177,7 @@ function signal(pid: number, name: NodeJS.Signals | 0): boolean {
   }
 }
 
-/** Returns undefined if the process has exited. See proc_pid_stat(5). */
+/** Reads a process's details from /proc/PID/stat (proc_pid_stat(5)). Returns undefined if the process has exited. */
 function entryOf(pid: number): ProcessEntry | undefined {
   const stat = readProcessFile(pid, "stat");
   const nameEnd = stat.lastIndexOf(")");

@@ -49,7 +49,9 @@ const EPOCH_US = Date.UTC(2000, 0) * 1000;
 const POSITIONS = 2n ** 28n;
 const REVISIONS = 2 ** 34;
 const SLASH = "/";
-/** The revision of a store without changes. Reading at it would return the latest keys. */
+/**
+ * The revision of a store that was never written to. It needs special cases, as a read at 0 returns the latest keys.
+ */
 const EMPTY_STORE = 0;
 
 /** A read-only file system that presents keys as files (docs/nfs.md#mounting-the-store). */

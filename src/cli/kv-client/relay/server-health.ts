@@ -19,7 +19,7 @@ export interface HealthListener {
 
 interface PolledServer {
   readonly link: RpcCaller;
-  /** The cluster that the server could serve at its last poll. */
+  /** The cluster id from the server's last poll, or undefined if the server could not serve requests. */
   cluster?: number | undefined;
   /** The number of consecutive bad polls, or undefined until the first poll has ended. */
   badPolls?: number;
@@ -52,7 +52,7 @@ export class ServerHealth {
     );
   }
 
-  /** Returns the cluster that the server can serve, if any. */
+  /** Queries a server's status. Returns its cluster id, or undefined if it cannot serve requests. */
   private async poll(index: number): Promise<number | undefined> {
     try {
       const report = await this.servers[index]!.link.call(KV_STATUS, undefined);

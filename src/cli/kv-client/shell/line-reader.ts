@@ -14,7 +14,7 @@ export class LineReader {
   private readonly file = userFile("XDG_STATE_HOME", ".local/state", "history");
   /** The command history, newest line first. */
   private readonly history: string[];
-  /** Lines that were pasted or typed ahead, and the beginning of the next one. */
+  /** Lines that were pasted or typed ahead, which `read` returns before it prompts again. */
   private readonly waiting: string[] = [];
   private begun = "";
 

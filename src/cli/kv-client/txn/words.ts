@@ -28,7 +28,7 @@ export class TextError extends CommandFailure {
 }
 
 const ESCAPED: Readonly<Record<string, string>> = { n: "\n", r: "\r", t: "\t", "\\": "\\", '"': '"' };
-/** Word processors substitute these for straight quotes. */
+/** Matches a leading curly quote, which word processors substitute for a straight quote. */
 export const STARTS_WITH_CURLY_QUOTE: RegExp = /^[\u2018-\u201f]/;
 const UTF_16 = Buffer.of(0xff, 0xfe);
 
