@@ -14,6 +14,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"sync"
@@ -305,6 +306,10 @@ func (c *Client) Delete(ctx context.Context, key string, condition ...IfRevision
 		deletion.applied(key, err == nil)
 	}
 	deletion.finish(err)
+	if err == nil && len(deletion) > 0 {
+		slog.Warn("sundial: a deletion has released this client's lock; if the key came from a listing, "+
+			"pass WithoutLocks to that listing, and otherwise call Release", "key", key)
+	}
 	if errors.Is(err, ErrConflict) {
 		return false, &ConflictError{ModRevision: res.Result.ModRevision}
 	} else if errors.Is(err, ErrNotFound) {

@@ -200,9 +200,14 @@ export class KvClient {
       key: bytes,
       condition: conditionOf(DELETE_OPTIONS.check(options)),
     }));
-    this.core.locks
-      .entryAt(bytes)
-      ?.followDeletion(deletion, (ok) => (ok === undefined ? "missing" : "deleted"));
+    this.core.locks.entryAt(bytes)?.followDeletion(deletion, (ok) => {
+      if (ok === undefined) return "missing";
+      this.core.world.warn?.(
+        `deleting ${Buffer.from(bytes)} has released this client's lock; if the key came from a listing, pass withoutLocks to that listing, and otherwise call release()`,
+        "SUNDIAL_LOCK_DELETED",
+      );
+      return "deleted";
+    });
     return deletion;
   }
 

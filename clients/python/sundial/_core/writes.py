@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import logging
 from collections.abc import Awaitable, Callable
 from dataclasses import replace
 from typing import TypeVar
@@ -39,6 +40,12 @@ async def delete(operation: Operation, key: bytes, if_revision: int | None) -> b
             raise refusal(result) if result.mod_revision is None else conflict(result.mod_revision)
         for hold in holds.values():
             hold.note_deleted(existed=result.ok is not None)
+    if holds and result.ok is not None:
+        logging.getLogger("sundial").warning(
+            "deleting %r has released this client's lock; if the key came from a listing, "
+            "pass without_locks to that listing, and otherwise call release()",
+            key,
+        )
     return result.ok is not None
 
 

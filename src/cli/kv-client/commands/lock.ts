@@ -77,7 +77,7 @@ async function warnIfPrefixHasData(
   const key = page?.entries[0]?.key;
   if (key === undefined) return;
   await note(
-    `warning: the lock's prefix ${quoteData(prefix, options.hex)} holds ordinary keys such as ${quoteData(key, options.hex)}, so their readers and watchers also see the lock's keys; give locks a prefix of their own, such as locks/`,
+    `warning: the lock's prefix ${quoteData(prefix, options.hex)} holds ordinary keys such as ${quoteData(key, options.hex)}, so their readers and watchers also see the lock's keys, and a program that clears the prefix can break the lock; give locks a prefix of their own, such as locks/`,
   );
 }
 

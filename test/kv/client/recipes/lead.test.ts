@@ -57,4 +57,15 @@ simulated(
   },
 );
 
+simulated(
+  "a leader that deletes every listed key is warned that it has released its lock",
+  async ({ kv, warnings }) => {
+    await kv.lead("cache", async (lock) => {
+      for await (const { key } of kv.scan({ prefix: "cache/" })) await kv.delete(key);
+      assert.not.ok(lock.isHeld);
+    });
+    assert.equal(warnings, ["SUNDIAL_LOCK_DELETED"]);
+  },
+);
+
 test.run();
