@@ -61,8 +61,8 @@ export class IncomingSnapshot {
     const { missing, chain } = this;
     const hasDeletions = knowsDeletions(missing, chain.revision, other);
     const hasRecords = gapsUntil === missing.gapsUntil || !(chain.isInGaps || gapsUntil > chain.revision);
-    // Do not resume from a snapshot that is less compacted. A transaction's outcome can depend on the compacted
-    // revision, so that must match the snapshot that is installed.
+    // Do not resume from a snapshot that is less compacted than the part received so far. A transaction's outcome can
+    // depend on the compacted revision, so the store must end up with that of the installed snapshot.
     const isEarlier = compacted < this.compacted;
     if (!hasDeletions || !hasRecords || isEarlier) return false;
     this.compacted = compacted;
@@ -124,7 +124,8 @@ export class IncomingSnapshot {
   }
 
   /**
-   * Adds a batch of the snapshot's sessions, in any order. They stay in memory until the snapshot is installed.
+   * Adds a batch of the snapshot's non-key items (client sessions, leases, permissions and so on), in any order. They
+   * stay in memory until the snapshot is installed.
    * @returns each session's id in latin1, and its opaque state
    * @throws SnapshotError
    */

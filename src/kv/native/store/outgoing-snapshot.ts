@@ -13,7 +13,7 @@ export type SnapshotPosition = Pick<
   StoreMeta,
   "appliedIndex" | "appliedTerm" | "revision" | "logTimeMs" | "storeHash" | "sessionsSum"
 > & {
-  /** The number of sessions in the snapshot. */
+  /** The number of non-key items in the snapshot: client sessions, leases, permissions and so on. */
   readonly sessions: number;
 };
 

@@ -85,7 +85,7 @@ export class SortedRefs {
     return at;
   }
 
-  /** Recomputes `newest`. `most` is a known upper bound, at which the scan can stop early. */
+  /** Recomputes the highest mod_revision of these keys. `most` is a known upper bound, at which the scan can stop early. */
   updateNewest(most: number = Number.POSITIVE_INFINITY): void {
     if (!this.tracksNewest) return;
     const { entries, refs, count } = this;
