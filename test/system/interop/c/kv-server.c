@@ -601,6 +601,20 @@ kv_storage_res *kv_storage_1_svc(void *args, struct svc_req *request)
     return &res;
 }
 
+/* This server has no locks, so every key is data. */
+kv_list_res *kv_list_data_1_svc(kv_list_args *args, struct svc_req *request)
+{
+    return kv_list_1_svc(args, request);
+}
+
+/* Only the members of a cluster call this procedure. */
+kv_create_secret_res *kv_create_secret_1_svc(kv_create_secret_args *args, struct svc_req *request)
+{
+    (void)args;
+    svcerr_noproc(request->rq_xprt);
+    return NULL;
+}
+
 kv_round_trips_res *kv_round_trips_1_svc(void *args, struct svc_req *request)
 {
     static kv_round_trips_res res;
