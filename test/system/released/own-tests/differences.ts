@@ -98,4 +98,13 @@ export const DIFFERENCES: readonly Difference[] = [
     released: "client.Delete(ctx, lock.Place)",
     today: 'connect(t, os.Getenv("SUNDIAL_SERVERS")).Delete(ctx, lock.Place)',
   },
+  {
+    reason: "the test mocks private methods, which have changed; it checks the same host name",
+    file: "test/clients/python/test_names.py",
+    released: `await endpoint.attach(mock.Mock(), asyncio.Protocol(), lambda: None)
+        self.assertEqual(tls.call_args.kwargs["server_hostname"], "fe80::1")`,
+    today: `with mock.patch("sundial._core.tls.Tls.shake_hands"), mock.patch("sundial._core.tls.Tls.__init__", return_value=None) as tls:
+                await endpoint.secure(mock.Mock(), lambda: None)
+        self.assertEqual(tls.call_args.args[1], "fe80::1")`,
+  },
 ];
