@@ -62,6 +62,31 @@ onBothEngines({
     assert.is((await site.command("lock", "left", "--wait=0", "-E", "75", "--", "false").ended).code, 1);
   },
 
+  async "--min-hold keeps a second cron job out after the first has ended, until an interruption"(site) {
+    const cron = ["lock", "cron", "--wait=0", "-E", "0", "--quiet", "--min-hold=10m", "--", "sh", "-c"];
+    const first = site.command(...cron, "echo pid $$; exit 7");
+    await gone(await pidsOf(first, 1));
+    const { code, stdout, stderr } = await site.command(...cron, "echo ran twice").ended;
+    assert.equal([code, stdout, stderr], [0, "", ""]);
+    first.process.kill("SIGTERM");
+    assert.is((await first.ended).code, 7);
+    assert.is(
+      (await site.command("lock", "cron", "--wait=0", "--min-hold=300ms", "--", "true").ended).code,
+      0,
+    );
+    assert.is(await site.client().count({ prefix: "cron/" }), 0);
+  },
+
+  async "--leave-background releases the lock while a daemon keeps running"(site) {
+    const script = "sleep 600 >/dev/null 2>&1 & echo pid $!";
+    const holder = site.command("lock", "daemon", "--leave-background", "--", "sh", "-c", script);
+    const pids = await pidsOf(holder, 1);
+    assert.is((await holder.ended).code, 0);
+    assert.is(await site.client().count({ prefix: "daemon/" }), 0);
+    assert.is(alive(pids).length, 1);
+    process.kill(pids[0]!);
+  },
+
   async "lock exits with 5 if its lock was deleted after the last renewal"(site) {
     const deletion = [
       "sh",

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Command } from "commander";
 import { KvTakenError } from "../../../kv/client/errors.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
@@ -9,12 +10,19 @@ import { formatData, parseData, quoteData } from "../data-text.ts";
 import { heldLocksVariable } from "../job/held-locks.ts";
 import { runJob } from "../job/job-runner.ts";
 
-export interface LockCommandOptions {
+interface HoldOptions {
+  /** The least time for which to hold the lock, in milliseconds from its acquisition. */
+  readonly minHold?: number;
+  readonly leaveBackground?: boolean;
+}
+
+export interface LockCommandOptions extends HoldOptions {
   readonly ttl: number;
   /** How long to wait for the lock, in milliseconds. Default: no limit. */
   readonly wait?: number;
   /** The exit code if another client still holds the lock after the wait. Default: 1. */
   readonly conflictExitCode?: number;
+  readonly quiet?: boolean;
 }
 
 /** Runs a command while holding a lock, and exits with the command's exit code. */
@@ -22,7 +30,7 @@ export async function lock(
   context: CommandContext,
   first: string,
   words: readonly string[],
-  { ttl: ttlMs, wait: waitMs, conflictExitCode }: LockCommandOptions,
+  { ttl: ttlMs, wait: waitMs, conflictExitCode = ExitCode.NO, quiet, ...hold }: LockCommandOptions,
   command: Command,
 ): Promise<void> {
   const { keys: names, toRun } = atDashes([first, ...words], typedWords(command), false);
@@ -34,12 +42,13 @@ export async function lock(
     );
   const held = await acquireLock(context, name, { ttlMs, ...(waitMs !== undefined && { waitMs }) }).catch(
     (error: unknown) => {
-      if (!(error instanceof KvTakenError) || conflictExitCode === undefined) throw error;
+      if (!(error instanceof KvTakenError)) throw error;
+      if (quiet) throw new CommandEnd(conflictExitCode);
       throw new CommandFailure(conflictExitCode as ExitCode, error.message, error.code);
     },
   );
   if (held === undefined) throw new CommandEnd(EXIT_INTERRUPTED);
-  await runHeld(context, toRun, held);
+  await runHeld(context, toRun, held, hold);
 }
 
 /** Acquires a lock. Resolves with undefined if the user interrupts the wait. */
@@ -86,7 +95,9 @@ export async function runHeld(
   context: CommandContext,
   toRun: readonly string[],
   held: KvLock,
+  { minHold = 0, leaveBackground = false }: HoldOptions = {},
 ): Promise<void> {
+  const releaseAtMs = performance.now() + minHold;
   const env = {
     SUNDIAL_TICKET: String(held.ticket),
     SUNDIAL_PLACE: formatData(held.place, context.options.hex),
@@ -94,11 +105,27 @@ export async function runHeld(
   };
   // Run the command inside `guard`, which also detects a lock that was deleted after its last renewal.
   const exitCode = await held.guard(async () => {
-    const { code } = await runJob(context, toRun, { env, lock: held });
+    const { code, how, wasInterrupted } = await runJob(context, toRun, { env, lock: held, leaveBackground });
     const why = (held.signal.reason as Error | undefined)?.message ?? `the lock ${held.renewalProblem}`;
     if (held.warning.aborted || !held.isHeld)
       throw new CommandFailure(ExitCode.LOCK_LOST, `${why}; ${toRun[0]} was terminated`);
+    const leftMs = releaseAtMs - performance.now();
+    if (leftMs > 0 && !wasInterrupted && (await isLostWithin(context, held, leftMs)))
+      throw new CommandFailure(
+        ExitCode.LOCK_LOST,
+        `${(held.signal.reason as Error).message}; ${toRun[0]} had already ended with ${how}, but --min-hold had not passed`,
+      );
     return code;
   });
   if (exitCode !== 0) throw new CommandEnd(exitCode);
+}
+
+/** Waits until the time has passed, the lock is lost or the user interrupts. Returns true if the lock is lost. */
+async function isLostWithin({ io }: CommandContext, held: KvLock, ms: number): Promise<boolean> {
+  const timer = new AbortController();
+  const stop = (): void => timer.abort();
+  held.signal.addEventListener("abort", stop, { signal: timer.signal });
+  await io.orInterrupted(sleep(ms, undefined, { signal: timer.signal }).catch(() => {}));
+  stop();
+  return held.signal.aborted;
 }

@@ -4,6 +4,8 @@ import type { Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
 import { ttlOption } from "./shared-options.ts";
 
+const MIN_HOLD_MAX_MS = 86_400_000;
+
 export function addLock(program: Command, run: Runner): void {
   program
     .command("lock <name> [words...]")
@@ -22,6 +24,16 @@ export function addLock(program: Command, run: Runner): void {
       "-E, --conflict-exit-code <code>",
       "exit code if the lock was not acquired within --wait (default: 1)",
       integerParser(0, 255),
+    )
+    .option("-q, --quiet", "print no message if the lock was not acquired within --wait")
+    .option(
+      "--min-hold <time>",
+      "keep the lock for at least this long, so that a short cron job runs on only one machine",
+      durationParser(0, MIN_HOLD_MAX_MS),
+    )
+    .option(
+      "--leave-background",
+      "do not wait for the command's background processes, such as a daemon; they continue without the lock",
     )
     .action(run(() => import("../commands/lock.ts"), "lock"));
 }

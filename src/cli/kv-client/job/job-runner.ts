@@ -36,6 +36,8 @@ export interface JobOptions {
   readonly input?: Uint8Array | string;
   /** The lock that the job runs under. If set, the job lasts until the command's descendants have exited too. */
   readonly lock?: JobLock;
+  /** If true, a job under a lock ends with its command, and background processes keep running. */
+  readonly leaveBackground?: boolean;
   /** Aborted when the job is to get SIGTERM. */
   readonly stop?: AbortSignal;
 }
@@ -131,7 +133,7 @@ export class JobRunner {
   private async supervise(
     job: JobProcesses,
     child: ChildProcess,
-    { input, lock, stop }: JobOptions,
+    { input, lock, leaveBackground, stop }: JobOptions,
   ): Promise<JobEnd> {
     let isTerminating = false;
     const terminate = (): void => {
@@ -153,7 +155,7 @@ export class JobRunner {
       const ended = this.endOf(child).then(async (end) => {
         // After Ctrl-C, send SIGTERM too, because a script's background processes ignore SIGINT.
         if (gotCtrlC) terminate();
-        if (lock !== undefined || isTerminating) await this.waitForRest(job);
+        if ((lock !== undefined && !leaveBackground) || isTerminating) await this.waitForRest(job);
         return end;
       });
       const end = await this.context.io.orInterrupted(ended, leaveCtrlCToCommand);
