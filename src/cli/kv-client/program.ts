@@ -5,6 +5,7 @@
  */
 import { Command } from "commander";
 import { SOFTWARE } from "../../base/version.ts";
+import { KvDeniedError } from "../../kv/client/errors.ts";
 import { parseCommandLine } from "../command-line.ts";
 import { CommandEnd, ExitCode } from "../exit-codes.ts";
 import { rejectJoinedVersionFlag, rejectLostOptions } from "./arguments/dashes.ts";
@@ -99,7 +100,11 @@ export function buildProgram(
         });
       return runCommand(environment, globalOptionsOf(command), again, async (context) => {
         for (const warning of warnings) await context.note(warning);
-        await action(context, ...args);
+        await action(context, ...args).catch(async (error: unknown) => {
+          if (!(error instanceof KvDeniedError)) throw error;
+          const { withDeniedRange } = await import("./output/denied-range.ts");
+          throw await withDeniedRange(context, command, error);
+        });
       });
     };
   const program = new Command("kv_client")
@@ -205,7 +210,7 @@ error as a JSON object with a status and a message.
 Exit codes:
     0  success
     1  the key does not exist, a condition failed, a snapshot file is damaged,
-       the command of a watch failed, or status --check found a problem
+       the command of a watch failed, or --check or --exit-code found a problem
     2  invalid usage
     3  unavailable: no server, no quorum, or a timeout; the message states
        whether a write may have been applied

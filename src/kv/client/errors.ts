@@ -1,4 +1,5 @@
 import { KvStatus } from "../gen/kv.ts";
+import type { Touched } from "../protocol/procedures.ts";
 
 /**
  * The base class of the errors that `KvClient` throws, other than errors for invalid arguments.
@@ -136,6 +137,8 @@ export class KvCancelledError extends KvError {
 export class KvDeniedError extends KvError {
   override readonly name: string = "KvDeniedError";
   override readonly code = "DENIED";
+  /** @internal The key ranges that the denied call reads and writes, if they are known. */
+  needed: Pick<Touched, "reads" | "writes"> | undefined;
 
   /** @param missing  a description of the required permission */
   constructor(missing: string, cause: unknown) {

@@ -233,7 +233,7 @@ test("lease calls need the right to write some key, and the client names that ri
   ] as const)
     for (const name of ["leaseGrant", "leaseRenew", "leaseRevoke"] as const)
       assert.is(await new Bench(OPERATION_MEMBERS, ...rights).call(name, ANN), expected, name);
-  assert.match(missingRight(PROCEDURES.leaseRenew.call, CALLS.leaseRenew), "write at least one key;");
+  assert.match(missingRight(PROCEDURES.leaseRenew.call, CALLS.leaseRenew).text, "write at least one key;");
 });
 
 test("a procedure that declares nothing is denied, even to an administrator", async () => {

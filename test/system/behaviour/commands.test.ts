@@ -11,6 +11,7 @@ import { EXPORT } from "./commands/export.ts";
 import { IMPORT } from "./commands/import.ts";
 import { LOCK_KEYS } from "./commands/lock-keys.ts";
 import { READING } from "./commands/reading.ts";
+import { REVIEW } from "./commands/review.ts";
 import { ROLLBACK } from "./commands/rollback.ts";
 import { TTL } from "./commands/ttl.ts";
 import { onBothEngines } from "./site.ts";
@@ -25,6 +26,7 @@ onBothEngines({
   ...IMPORT,
   ...DIRECTORIES,
   ...ROLLBACK,
+  ...REVIEW,
   ...LOCK_KEYS,
   ...BULK_MODEL,
 });

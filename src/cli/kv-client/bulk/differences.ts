@@ -102,7 +102,8 @@ export async function* changesAround(
   try {
     yield* changesBetween(kv, spanAround(keys), first, last);
   } catch (error) {
-    if (!hasCode(error, "TOO_LARGE") || keys.length === 1) throw error;
+    // The keys in between may be too large or forbidden.
+    if (!hasCode(error, "TOO_LARGE", "DENIED") || keys.length === 1) throw error;
     const half = Math.floor(keys.length / 2);
     yield* changesAround(kv, keys.slice(0, half), first, last);
     yield* changesAround(kv, keys.slice(half), first, last);

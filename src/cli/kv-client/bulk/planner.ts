@@ -11,13 +11,16 @@ import { KV_ITEM_MAX, KV_OPS_MAX } from "../../../kv/gen/kv.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { Progress } from "../output/progress.ts";
+import { printDiffs, printWrites } from "./dry-run.ts";
 import { CHANGED, type ExpiryPolicy, Plan, type Step, UNKNOWN_EXPIRY } from "./plan.ts";
 import { bytesOf, isConflict, isTooLarge, StepWriter } from "./step-writer.ts";
 import { hasCode, type StoreReader } from "./store-reader.ts";
-import { type BulkResult, printSteps } from "./summary.ts";
+import type { BulkResult } from "./summary.ts";
 
 export interface BulkChange {
   readonly dryRun: boolean;
+  /** Set if a dry run prints the old and new values. */
+  readonly diff?: boolean | undefined;
   readonly policy: ExpiryPolicy;
   /** Set if a key of unknown expiry stops the change before its first write. `describe` may then run twice. */
   readonly needsKnownExpiry?: boolean;
@@ -53,7 +56,7 @@ export async function applyChange(
   for (let attempt = 0; attempt < (change.attempts ?? ATTEMPTS); attempt++) {
     const plan = new Plan(await change.revision(), change.policy);
     try {
-      const result = await new Attempt(context, change, plan, new StepWriter(reader, plan)).run();
+      const result = await new Attempt(context, reader, change, plan).run();
       const mayNotFit = result.dryRun && result.isAtomic && result.written + result.deleted > ETCD_WRITES_MAX;
       if (mayNotFit && (await reader.isGateway()))
         await context.note(
@@ -83,6 +86,7 @@ export function adviceToFinish(error: unknown): string {
 /** One attempt to apply a change. It buffers steps while they fit in one transaction, then switches to batches. */
 class Attempt {
   private readonly context: CommandContext;
+  private readonly reader: StoreReader;
   private readonly change: BulkChange;
   private readonly plan: Plan;
   private readonly writer: StepWriter;
@@ -91,11 +95,12 @@ class Attempt {
   private heldBytes = 0;
   private isAtomic = true;
 
-  constructor(context: CommandContext, change: BulkChange, plan: Plan, writer: StepWriter) {
+  constructor(context: CommandContext, reader: StoreReader, change: BulkChange, plan: Plan) {
     this.context = context;
+    this.reader = reader;
     this.change = change;
     this.plan = plan;
-    this.writer = writer;
+    this.writer = new StepWriter(reader, plan);
   }
 
   async run(): Promise<BulkResult> {
@@ -118,6 +123,7 @@ class Attempt {
     await plan.skipped.print(context);
     return {
       ...writer.counts,
+      startRevision: plan.revision,
       unchanged: plan.unchanged,
       skipped: plan.skipped,
       isAtomic: this.isAtomic,
@@ -196,6 +202,9 @@ class Attempt {
   private stream(steps: readonly Step[]): Promise<void> {
     if (!this.change.dryRun) return this.writer.add(steps);
     this.writer.count(steps);
-    return printSteps(this.context, steps);
+    const writes = steps.flatMap((step) => step.writes);
+    return this.change.diff
+      ? printDiffs(this.context, this.reader, writes, this.plan.revision)
+      : printWrites(this.context, writes);
   }
 }

@@ -24,6 +24,8 @@ interface LookUpOptions {
   readonly revision?: number;
 }
 
+export type PageOptions = KvRangeOptions & LookUpOptions;
+
 const NO_VALUE = Buffer.alloc(0);
 
 export function hasValue(entry: KvEntry | undefined, value: Buffer): boolean {
@@ -72,10 +74,7 @@ export class StoreReader {
   }
 
   /** Reads a key range at one revision. */
-  async *pages({
-    values = false,
-    ...range
-  }: KvRangeOptions & LookUpOptions): AsyncGenerator<EntryPage, void> {
+  async *pages({ values = false, ...range }: PageOptions): AsyncGenerator<EntryPage, void> {
     let hasBegun = false;
     try {
       if (!this.areServersOld) {
@@ -200,7 +199,7 @@ export class StoreReader {
     return (await this.firstPage({ ...options, ...spanAround([key]) })).entries[0];
   }
 
-  private async firstPage(options: KvRangeOptions & LookUpOptions): Promise<EntryPage> {
+  private async firstPage(options: PageOptions): Promise<EntryPage> {
     return (await this.pages(options).next()).value!;
   }
 }

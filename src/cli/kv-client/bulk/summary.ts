@@ -1,11 +1,11 @@
 import type { CommandContext } from "../command-context.ts";
-import { formatData, jsonData } from "../data-text.ts";
 import { render, type Views } from "../output/output-format.ts";
-import type { Step } from "./plan.ts";
 import type { SkippedKeys } from "./skipped-keys.ts";
 import type { WriteCounts } from "./step-writer.ts";
 
 export interface BulkResult extends Readonly<WriteCounts> {
+  /** The revision against which the change was planned. */
+  readonly startRevision: number;
   readonly unchanged: number;
   readonly skipped: SkippedKeys;
   readonly isAtomic: boolean;
@@ -13,19 +13,6 @@ export interface BulkResult extends Readonly<WriteCounts> {
 }
 
 export type Status = "OK" | "INCOMPLETE";
-
-/** Prints a line for each write of a dry run. */
-export async function printSteps({ io, options }: CommandContext, steps: readonly Step[]): Promise<void> {
-  const lines = steps
-    .flatMap(({ writes }) => writes)
-    .map(({ key, value }) => {
-      const change = value === undefined ? "delete" : "put";
-      return options.output === "json"
-        ? JSON.stringify({ change, ...jsonData("key", key, options.hex) })
-        : `${change}\t${formatData(key, options.hex)}`;
-    });
-  if (lines.length > 0) await io.stdout.write(`${lines.join("\n")}\n`);
-}
 
 export function statusOf({ skipped }: BulkResult): Status {
   return skipped.failures === 0 ? "OK" : "INCOMPLETE";
@@ -52,6 +39,12 @@ export function countViews(
       rows: [[written, unchanged, deleted].map(String)],
     }),
   };
+}
+
+/** Returns the advice for reversing a change that has written keys. */
+export function reversalAdvice({ isAtomic, revision, startRevision }: BulkResult): string {
+  const option = isAtomic ? `--undo ${revision}` : `--to ${startRevision}`;
+  return `to reverse the writes of this run, roll the same keys back with ${option}`;
 }
 
 /** @throws CommandFailure INCOMPLETE after printing, if part of the job was not done */

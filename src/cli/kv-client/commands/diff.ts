@@ -1,34 +1,24 @@
-import { structuredPatch } from "diff";
 import { keyAfter } from "../../../kv/client/arguments/key-value-bytes.ts";
 import type { KvPair } from "../../../kv/client/keys/results.ts";
-import type { KvSpanOptions } from "../../../kv/client/keys/transaction.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
+import type { KeySpan } from "../../../kv/protocol/arguments.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
-import { formatData, isPrintable, jsonData, keyNotFound, parseData } from "../data-text.ts";
-import { paint, type Style } from "../output/paint.ts";
+import { keyNotFound, parseData } from "../data-text.ts";
+import { Exclusions } from "../import-export/exclusions.ts";
+import { type Difference, differenceJson, unifiedDiff } from "../output/unified-diff.ts";
 
-interface Difference {
-  readonly key: Buffer;
-  readonly before: KvPair | undefined;
-  readonly after: KvPair | undefined;
+export interface DiffOptions {
+  readonly prefix?: boolean;
+  readonly exclude?: readonly string[];
 }
-
-type Line = readonly [style: Style | undefined, text: string];
-
-/**
- * The most differing lines for which a minimal diff is computed, at quadratic cost. Beyond it, both values are shown in
- * full.
- */
-const EDITS_MAX = 2_000;
-const STYLES: Readonly<Record<string, Style>> = { "-": "red", "+": "green" };
 
 export async function diff(
   { io: { stdout }, options: { hex, output }, connect }: CommandContext,
   keyText: string,
   given: number | undefined,
   to: number | undefined,
-  { prefix = false }: { readonly prefix?: boolean },
+  { prefix = false, exclude }: DiffOptions,
 ): Promise<void> {
   if (prefix && given === undefined)
     throw new CommandFailure(
@@ -39,10 +29,15 @@ export async function diff(
   const kv = connect();
   const from = given ?? (await beforeLastChange(kv, start, hex));
   const span = prefix ? { prefix: start } : { start, end: keyAfter(start) };
-  for await (const difference of differences(kv, span, from, to)) {
-    const lines: Line[] =
-      output === "json" ? [[undefined, JSON.stringify(jsonOf(difference, hex))]] : unified(difference, hex);
-    await stdout.write(lines.map(([style, text]) => `${paint(stdout, style, text)}\n`).join(""));
+  const exclusions = new Exclusions(exclude);
+  const ranges = await exclusions.rangesToRead(kv, span);
+  for await (const difference of differences(kv, ranges, from, to)) {
+    if (exclusions.has(difference.key)) continue;
+    await stdout.write(
+      output === "json"
+        ? `${JSON.stringify(differenceJson(difference, hex))}\n`
+        : unifiedDiff(stdout, difference, hex),
+    );
     if (stdout.isClosed) return;
   }
 }
@@ -53,15 +48,15 @@ async function beforeLastChange(kv: KvClient, key: Uint8Array, isHex: boolean): 
   throw keyNotFound([key], isHex);
 }
 
-/** Yields each key in `span` whose value differs between the revisions `from` and `to`. */
+/** Yields each key in `ranges` whose value differs between the revisions `from` and `to`. */
 async function* differences(
   kv: KvClient,
-  span: KvSpanOptions,
+  ranges: readonly KeySpan[],
   from: number,
   to: number | undefined,
 ): AsyncGenerator<Difference> {
-  const olds = from === 0 ? undefined : kv.scan({ ...span, revision: from });
-  const news = kv.scan({ ...span, revision: to ?? 0 });
+  const olds = from === 0 ? undefined : pairsIn(kv, ranges, from);
+  const news = pairsIn(kv, ranges, to ?? 0);
   const next = async (pairs: typeof olds): Promise<KvPair | undefined> =>
     (await pairs?.next())?.value ?? undefined;
   let old = await next(olds);
@@ -76,39 +71,16 @@ async function* differences(
   }
 }
 
-function jsonOf({ key, before, after }: Difference, isHex: boolean): object {
-  const side = (pair: KvPair | undefined): object | null =>
-    pair === undefined ? null : { ...jsonData("value", pair.value, isHex), modRevision: pair.modRevision };
-  return { ...jsonData("key", key, isHex), before: side(before), after: side(after) };
-}
-
-function unified({ key, before, after }: Difference, isHex: boolean): Line[] {
-  const name = (pair: KvPair | undefined): string =>
-    `${formatData(key, isHex)}\t${pair === undefined ? "(no such key)" : `(revision ${pair.modRevision})`}`;
-  const old = linesOf(before, isHex);
-  const now = linesOf(after, isHex);
-  const text = (lines: readonly string[]): string => lines.map((line) => `${line}\n`).join("");
-  const whole = { oldStart: 1, oldLines: old.length, newStart: 1, newLines: now.length };
-  const hunks = structuredPatch("", "", text(old), text(now), "", "", {
-    context: 3,
-    maxEditLength: EDITS_MAX,
-  })?.hunks ?? [{ ...whole, lines: [...old.map((line) => `-${line}`), ...now.map((line) => `+${line}`)] }];
-  const span = (start: number, count: number): string => `${count === 0 ? start - 1 : start},${count}`;
-  return [
-    ["bold", `--- ${name(before)}`],
-    ["bold", `+++ ${name(after)}`],
-    ...hunks.flatMap(({ oldStart, oldLines, newStart, newLines, lines }): Line[] => [
-      ["cyan", `@@ -${span(oldStart, oldLines)} +${span(newStart, newLines)} @@`],
-      ...lines.map((line): Line => [STYLES[line[0]!], line]),
-    ]),
-  ];
-}
-
-/** Splits a value into lines, and escapes it if it is not plain text. A final newline gives an empty last line. */
-function linesOf(pair: KvPair | undefined, isHex: boolean): string[] {
-  if (pair === undefined) return [];
-  if (isHex) return [formatData(pair.value, true)];
-  if (isPrintable(pair.value)) return pair.value.toString().split("\n");
-  const lines = pair.value.toString("latin1").split("\n");
-  return lines.map((line) => formatData(Buffer.from(line, "latin1"), false));
+/** Yields the pairs of sorted key ranges, all at one revision. Revision 0 means the latest revision. */
+async function* pairsIn(
+  kv: KvClient,
+  ranges: readonly KeySpan[],
+  wanted: number,
+): AsyncGenerator<KvPair, void> {
+  let revision = wanted;
+  for (const range of ranges)
+    for await (const page of kv.pages({ ...range, revision })) {
+      revision ||= page.revision;
+      yield* page.pairs;
+    }
 }

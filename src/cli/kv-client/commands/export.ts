@@ -4,6 +4,7 @@ import { describeSystemError } from "../../../base/system-error.ts";
 import type { KvEntry } from "../../../kv/client/keys/entries.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { writeOutputFile } from "../../replace-file.ts";
+import { pagesOfRanges } from "../bulk/included-ranges.ts";
 import { keysText, SkippedKeys } from "../bulk/skipped-keys.ts";
 import { StoreReader } from "../bulk/store-reader.ts";
 import { readAhead } from "../bulk/streams.ts";
@@ -152,21 +153,24 @@ class Export {
       );
   }
 
-  private read(showsProgress: boolean, take: (entries: readonly KvEntry[]) => Promise<void>): Promise<void> {
+  private async read(
+    showsProgress: boolean,
+    take: (entries: readonly KvEntry[]) => Promise<void>,
+  ): Promise<void> {
     const { revision = 0, serializable = false, withoutLocks = false } = this.options;
     const reader = new StoreReader(this.context, true);
-    const pages = reader.pages({
-      prefix: this.range.prefix,
-      revision,
-      serializable,
-      withoutLocks,
-      values: true,
-    });
+    const { exclusions } = this;
+    const pages = pagesOfRanges(
+      reader,
+      await exclusions.rangesToRead(reader.kv, { prefix: this.range.prefix }),
+      { revision, serializable, withoutLocks, values: true },
+      (level) => exclusions.hasAll(level),
+    );
     return Progress.of(this.context.io.stderr, "keys exported", async (progress) => {
       for await (const page of readAhead(pages)) {
         const included: KvEntry[] = [];
         for (const entry of page.entries) {
-          if (this.exclusions.has(entry.key)) this.skipped.add(EXCLUDED, entry.key);
+          if (exclusions.has(entry.key)) this.skipped.add(EXCLUDED, entry.key);
           else included.push(entry);
         }
         await take(revision === 0 ? await withCurrentExpiry(reader, included) : included);

@@ -1,12 +1,14 @@
 import { describeSystemError } from "../../../base/system-error.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { LineError } from "../../json-splitter.ts";
+import { checkDryRunOptions, checkForDrift, type DryRunOptions } from "../bulk/dry-run.ts";
+import { includedRanges, pagesOfRanges } from "../bulk/included-ranges.ts";
 import type { Plan } from "../bulk/plan.ts";
 import { applyChange } from "../bulk/planner.ts";
 import type { SkipReason } from "../bulk/skipped-keys.ts";
 import { StoreReader, spanAround } from "../bulk/store-reader.ts";
 import { mapAhead } from "../bulk/streams.ts";
-import { countViews, printSummary, statusOf } from "../bulk/summary.ts";
+import { type BulkResult, countViews, printSummary, reversalAdvice, statusOf } from "../bulk/summary.ts";
 import type { CommandContext } from "../command-context.ts";
 import { parseData, quoteData } from "../data-text.ts";
 import { Exclusions } from "../import-export/exclusions.ts";
@@ -15,7 +17,7 @@ import { type ImportSource, openSource } from "../import-export/import-source.ts
 import { CONSUL_FLAGS } from "../import-export/pair-file.ts";
 import { Progress } from "../output/progress.ts";
 
-export interface ImportOptions {
+export interface ImportOptions extends DryRunOptions {
   readonly prefix?: string;
   readonly stripPrefix?: string;
   readonly addPrefix?: string;
@@ -28,7 +30,6 @@ export interface ImportOptions {
   readonly assumeNoLocks?: boolean;
   readonly emptyValues?: boolean;
   readonly trimNewline?: boolean;
-  readonly dryRun?: boolean;
 }
 
 const WRITTEN_SINCE_START: SkipReason = {
@@ -45,6 +46,7 @@ export async function importPairs(
   file: string | undefined,
   options: ImportOptions,
 ): Promise<void> {
+  checkDryRunOptions(options);
   const path = file === "-" ? undefined : file;
   const name = path ?? "standard input";
   const selection = selectionOf(options, context.options.hex);
@@ -172,6 +174,7 @@ async function importInput(
   if (filterWarning !== undefined) await context.note(`warning: ${filterWarning}`);
   const result = await applyChange(context, reader, {
     dryRun,
+    diff: options.diff,
     policy: selection.policy,
     total: input.total,
     revision: () => startRevision,
@@ -182,14 +185,32 @@ async function importInput(
   });
   await input.warnings.print(context);
   await selection.exclusions.warnOfUnmatched(context);
-  const isCutShort = input.isCutShort && !assumeComplete;
-  const leftOut = result.skipped.count + input.warnings.countOf(CONSUL_FLAGS);
+  await report(context, input, result, options);
+}
+
+async function report(
+  context: CommandContext,
+  input: ImportInput,
+  result: BulkResult,
+  options: ImportOptions,
+): Promise<void> {
+  const isCutShort = input.isCutShort && !options.assumeComplete;
+  const hasWritten = result.transactions > 0;
+  if (hasWritten) await context.note(reversalAdvice(result));
+  const fields = {
+    leftOut: result.skipped.count + input.warnings.countOf(CONSUL_FLAGS),
+    // Without a write, the latest revision belongs to another client, and a script must not undo it.
+    revision: hasWritten ? result.revision : null,
+    startRevision: result.startRevision,
+    atomic: result.isAtomic,
+  };
   await printSummary(
     context,
     result,
-    countViews(result, isCutShort ? "INCOMPLETE" : statusOf(result), { leftOut }),
+    countViews(result, isCutShort ? "INCOMPLETE" : statusOf(result), fields),
   );
   if (isCutShort) throw new CommandFailure(ExitCode.INCOMPLETE, CUT_SHORT);
+  checkForDrift(result, options);
 }
 
 /** Returns the prefixes in which `--delete-others` may delete. */
@@ -248,7 +269,8 @@ async function* planDeletions(
   input: ImportInput,
   prefix: Buffer,
 ): AsyncGenerator<number> {
-  for await (const { entries } of reader.pages({ prefix })) {
+  const ranges = await includedRanges(reader.kv, { prefix }, (denied) => input.excludesAll(denied));
+  for await (const { entries } of pagesOfRanges(reader, ranges, {})) {
     for (const entry of entries)
       if (input.provesAbsent(entry.key, plan.skipped)) plan.delete(entry, WRITTEN_SINCE_START);
     yield entries.length;

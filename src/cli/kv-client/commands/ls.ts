@@ -11,10 +11,12 @@ import { type ListFormat, printList } from "../output/listing.ts";
 import type { Page } from "../output/page-json.ts";
 import { leftText } from "../output/pair-views.ts";
 import { matches } from "../wildcard.ts";
+import type { Lister } from "./ls-excluding.ts";
 
 export interface LsOptions {
   readonly separator?: string;
   readonly withoutLocks?: boolean;
+  readonly exclude?: readonly string[];
   readonly long?: boolean;
   readonly recursive?: boolean;
   readonly reverse?: boolean;
@@ -26,7 +28,7 @@ export interface LsOptions {
 export async function ls(
   context: CommandContext,
   text: string | undefined,
-  { long = false, ...options }: LsOptions,
+  { long = false, exclude, ...options }: LsOptions,
   command: Command,
 ): Promise<void> {
   const { hex } = context.options;
@@ -37,10 +39,16 @@ export async function ls(
   // Keys can contain * and ?, so the text is a pattern only if no key has it as a literal prefix.
   const isPattern = star !== -1 && (await kv.count({ ...request, limit: 1 })) === 0;
   const isRedisPattern = isPattern && command.parent!.args[0] === "keys" && !long;
-  if (long) await printList(context, entryPages(kv, request), longFormat(hex));
-  else if (isRedisPattern)
-    await printList(context, matching(context, kv, text!, star, options), keyFormat(hex));
-  else await printKeys(context, kv, request);
+  const filtered = async <Item extends KvKeyEntry>(list: Lister<Item>): Promise<Lister<Item>> =>
+    exclude === undefined ? list : (await import("./ls-excluding.ts")).excluding(kv, exclude, list);
+  if (long) {
+    const entries = await filtered((asked) => entryPages(kv, asked));
+    await printList(context, entries(request), longFormat(hex));
+  } else {
+    const keys = await filtered((asked) => keyPages(context, kv, asked));
+    const pages = isRedisPattern ? matching(keys, text!, star, options) : keys(request);
+    await printList(context, pages, keyFormat(hex));
+  }
   if (isPattern && !isRedisPattern)
     await context.note("no key has this prefix; to match a pattern with * and ?, use kv_client keys");
 }
@@ -94,15 +102,14 @@ async function* entryPages(kv: KvClient, request: KvListOptions): AsyncGenerator
 
 /** Yields the keys that match a pattern, like KEYS in Redis. Reads only keys with the pattern's literal prefix. */
 async function* matching(
-  context: CommandContext,
-  kv: KvClient,
+  list: Lister<KvKeyEntry>,
   pattern: string,
   star: number,
   { limit = Number.POSITIVE_INFINITY, ...options }: LsOptions,
 ): AsyncGenerator<Page<KvKeyEntry>> {
   const request = listOptions(Buffer.from(pattern.slice(0, star)), { ...options, recursive: true }, false);
   let left = limit;
-  for await (const page of keyPages(context, kv, request)) {
+  for await (const page of list(request)) {
     const found = page.items.filter(({ key }) => matches([...pattern], [...key.toString()]));
     yield { ...page, items: found.slice(0, left), more: page.more || found.length > left };
     left -= found.length;

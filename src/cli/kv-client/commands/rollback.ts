@@ -1,20 +1,24 @@
 import { KvError } from "../../../kv/client/errors.ts";
 import type { KvEntry } from "../../../kv/client/keys/entries.ts";
 import type { KvSpanOptions } from "../../../kv/client/keys/transaction.ts";
+import type { KeySpan } from "../../../kv/protocol/arguments.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { changesAround, joinByKey, type KeyVersions, keysChangedAt } from "../bulk/differences.ts";
+import { checkDryRunOptions, checkForDrift, type DryRunOptions } from "../bulk/dry-run.ts";
 import { expiryOf } from "../bulk/expiry.ts";
+import { pagesOfRanges } from "../bulk/included-ranges.ts";
 import { KeySet } from "../bulk/key-set.ts";
 import type { Plan } from "../bulk/plan.ts";
 import { applyChange, conflict } from "../bulk/planner.ts";
 import { keysText, type SkipReason } from "../bulk/skipped-keys.ts";
 import { type EntryPage, hasCode, hasValue, StoreReader, spanAround } from "../bulk/store-reader.ts";
 import { readAhead } from "../bulk/streams.ts";
-import { type BulkResult, countViews, printSummary, statusOf } from "../bulk/summary.ts";
+import { type BulkResult, countViews, printSummary, reversalAdvice, statusOf } from "../bulk/summary.ts";
 import type { CommandContext } from "../command-context.ts";
 import { parseData, quoteData } from "../data-text.ts";
+import { EXCLUDED, Exclusions } from "../import-export/exclusions.ts";
 
-export interface RollbackOptions {
+export interface RollbackOptions extends DryRunOptions {
   readonly prefix?: string;
   readonly wholeStore?: boolean;
   readonly to?: number;
@@ -23,7 +27,7 @@ export interface RollbackOptions {
   readonly replaceExpiring?: boolean;
   readonly assumePermanent?: boolean;
   readonly assumeNoLocks?: boolean;
-  readonly dryRun?: boolean;
+  readonly exclude?: readonly string[];
 }
 
 /** Returns the keys to restore, page by page. */
@@ -44,9 +48,12 @@ export async function rollback(
   options: RollbackOptions,
 ): Promise<void> {
   const { to, undo, replaceExpiring, dryRun = false } = options;
+  checkDryRunOptions(options);
   const span = spanOf(keyText, options, context.options.hex);
+  const exclusions = new Exclusions(options.exclude);
   const reader = new StoreReader(context, false);
-  const before = await reader.revision(span).catch(async (error: unknown) => {
+  const ranges = await exclusions.rangesToRead(reader.kv, span);
+  const before = await reader.revision(ranges[0]!).catch(async (error: unknown) => {
     if (hasCode(error, "DENIED") && (keyText ?? options.prefix) === undefined)
       await context.note("use --prefix to limit the rollback to keys that you may read");
     throw error;
@@ -58,12 +65,20 @@ export async function rollback(
       `revision ${named} does not exist yet; the current revision is ${before}`,
       "FUTURE_REVISION",
     );
+  const pagesOf = (revision: number): AsyncIterator<EntryPage> =>
+    readAhead(pagesAt(reader, ranges, revision));
   const versions: Versions =
     undo === undefined
-      ? () => joinByKey(readAhead(pagesAt(reader, span, named)), readAhead(pagesAt(reader, span, before)))
-      : await versionsToUndo(context, reader, span, { undo, before, resumes: options.batches === true });
+      ? () => joinByKey(pagesOf(named), pagesOf(before))
+      : await versionsToUndo(context, reader, ranges, {
+          undo,
+          before,
+          exclusions,
+          resumes: options.batches === true,
+        });
   const result = await applyChange(context, reader, {
     dryRun,
+    diff: options.diff,
     policy: {
       writesPossibleLocks: options.assumeNoLocks,
       writesUnknown: options.assumePermanent,
@@ -76,11 +91,22 @@ export async function rollback(
     attempts: 1,
     needsKnownExpiry: !options.assumePermanent,
     revision: async () => before,
-    describe: (plan) => restore(plan, versions, replaceExpiring === true),
+    describe: (plan) => restore(plan, versions, exclusions, replaceExpiring === true),
   });
   if (undo !== undefined && (keyText ?? options.prefix) !== undefined)
     await warnOfPartialUndo(context, reader, span, undo);
-  const { revision, transactions, unchanged, skipped, isAtomic } = result;
+  await exclusions.warnOfUnmatched(context);
+  await report(context, result, named, options);
+}
+
+/** @param named  the revision that the user named with `--to` or `--undo` */
+async function report(
+  context: CommandContext,
+  result: BulkResult,
+  named: number,
+  options: RollbackOptions,
+): Promise<void> {
+  const { revision, startRevision, transactions, unchanged, skipped, isAtomic } = result;
   if (result.written + result.deleted + unchanged === 0)
     throw skipped.count > 0
       ? new CommandFailure(ExitCode.NO, "nothing written: every key was skipped")
@@ -89,32 +115,29 @@ export async function rollback(
           `nothing to roll back: no such key exists now or existed at revision ${named}`,
           "NOT_FOUND",
         );
-  if (transactions > 0) await context.note(reversalAdvice(result, before, options));
-  const fields = { revision, startRevision: before, atomic: isAtomic };
+  if (transactions > 0) await context.note(adviceToReverse(result, options));
+  const fields = { revision, startRevision, atomic: isAtomic };
   await printSummary(context, result, countViews(result, statusOf(result), fields));
+  checkForDrift(result, options);
 }
 
 /**
- * Reads a key range at a revision. Revision 0 is the empty store. It cannot be read, and counts as compacted when
+ * Reads key ranges at a revision. Revision 0 is the empty store. It cannot be read, and counts as compacted when
  * revision 1 is.
  */
 async function* pagesAt(
   reader: StoreReader,
-  span: KvSpanOptions,
+  ranges: readonly KeySpan[],
   revision: number,
 ): AsyncGenerator<EntryPage, void> {
-  if (revision > 0) return yield* reader.pages({ ...span, revision, values: true });
-  await reader.kv.count({ ...span, revision: 1, limit: 1 });
+  if (revision > 0) return yield* pagesOfRanges(reader, ranges, { revision, values: true });
+  await reader.kv.count({ ...ranges[0]!, revision: 1, limit: 1 });
   yield { entries: [], more: false, revision };
 }
 
-function reversalAdvice(
-  { isAtomic, revision }: BulkResult,
-  before: number,
-  options: RollbackOptions,
-): string {
+function adviceToReverse(result: BulkResult, options: RollbackOptions): string {
   const { undo, batches, prefix, wholeStore, replaceExpiring } = options;
-  let advice = `to reverse the writes of this run, roll the same keys back with ${isAtomic ? `--undo ${revision}` : `--to ${before}`}`;
+  let advice = reversalAdvice(result);
   if (replaceExpiring) advice += ", which does not restore values that had a lease";
   const mayBeResumed = undo === undefined ? prefix !== undefined || wholeStore : batches;
   if (mayBeResumed)
@@ -138,13 +161,20 @@ function spanOf(keyText: string | undefined, options: RollbackOptions, isHex: bo
     : spanAround([parseData(keyText, isHex)]);
 }
 
-async function* restore(plan: Plan, versions: Versions, removesExpiring: boolean): AsyncGenerator<number> {
+async function* restore(
+  plan: Plan,
+  versions: Versions,
+  exclusions: Exclusions,
+  removesExpiring: boolean,
+): AsyncGenerator<number> {
   const vanished = removesExpiring ? await vanishedExpiringValues(versions) : undefined;
   const mayHaveMoved = (entry: KvEntry): boolean =>
     expiryOf(entry) === "expiring" && vanished?.has(entry.value) === true;
   for await (const page of versions()) {
     for (const { past, current } of page) {
-      if (past?.modRevision === current?.modRevision) plan.unchanged += 1;
+      const key = (past ?? current)?.key;
+      if (key !== undefined && exclusions.has(key)) plan.skipped.add(EXCLUDED, key);
+      else if (past?.modRevision === current?.modRevision) plan.unchanged += 1;
       else if (current !== undefined && mayHaveMoved(current))
         plan.skipped.add(MOVED_WITH_LEASE, current.key);
       else if (past === undefined) plan.delete(current!);
@@ -191,18 +221,20 @@ interface Undo {
   readonly undo: number;
   /** The store's revision when the command started. */
   readonly before: number;
+  readonly exclusions: Exclusions;
   /** Whether to accept keys that an interrupted run has already restored. */
   readonly resumes: boolean;
 }
 
-/** @throws CommandFailure if the revision changed no key in `span`, or if one of its keys has changed again */
+/** @throws CommandFailure if the revision changed no key in `ranges`, or if one of its keys has changed again */
 async function versionsToUndo(
   { options: { hex } }: CommandContext,
   reader: StoreReader,
-  span: KvSpanOptions,
-  { undo, before, resumes }: Undo,
+  ranges: readonly KeySpan[],
+  { undo, before, exclusions, resumes }: Undo,
 ): Promise<Versions> {
-  const keys = await keysChangedAt(reader, span, undo);
+  const changed = await Promise.all(ranges.map((range) => keysChangedAt(reader, range, undo)));
+  const keys = changed.flat().filter((key) => !exclusions.has(key));
   if (keys.length === 0)
     throw new CommandFailure(
       ExitCode.NO,

@@ -1,6 +1,7 @@
 import { integerParser } from "../arguments/option-values.ts";
 import type { Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
+import { excludeOption } from "./shared-options.ts";
 
 export function addDiff(program: Command, run: Runner): void {
   program
@@ -16,5 +17,6 @@ export function addDiff(program: Command, run: Runner): void {
     )
     .argument("[to]", "the newer revision (default: the current revision)", integerParser(1))
     .option("--prefix", "treat KEY as a prefix")
+    .addOption(excludeOption("leave out matching keys"))
     .action(run(() => import("../commands/diff.ts"), "diff"));
 }

@@ -1,16 +1,6 @@
-import { InvalidArgumentError } from "commander";
 import type { Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
-import { revisionOption, serializableOption, withoutLocksOption } from "./shared-options.ts";
-
-export function collectPatterns(pattern: string, earlier: readonly string[] = []): readonly string[] {
-  // Reject `[abc]` and `{a,b}`. They would be matched literally, and so not exclude the keys that the user meant.
-  if (/\[.+\]|\{.*,.*\}/.test(pattern))
-    throw new InvalidArgumentError(
-      "The only wildcards are * and ?. Repeat --exclude for alternatives, or write ? to match a bracket or a brace.",
-    );
-  return [...earlier, pattern];
-}
+import { excludeOption, revisionOption, serializableOption, withoutLocksOption } from "./shared-options.ts";
 
 export function addExport(program: Command, run: Runner): void {
   program
@@ -20,11 +10,7 @@ export function addExport(program: Command, run: Runner): void {
       'Write the keys of one revision to FILE or standard output, with one JSON object per line: {"key":…,"value":…}. Bytes that are not UTF-8 use keyHex and valueHex. An expiring key also has ttlMs. The first and last lines have a field "export", which records the prefix and shows that the file is complete.',
     )
     .option("--prefix <prefix>", "export only keys with this prefix")
-    .option(
-      "--exclude <pattern>",
-      "skip matching keys, such as '*.bak' or tmp/; can be repeated",
-      collectPatterns,
-    )
+    .addOption(excludeOption("skip matching keys"))
     .option(
       "--dir <directory>",
       "write one file per key, named without the prefix, into this empty directory",

@@ -1,6 +1,6 @@
 import type { Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
-import { collectPatterns } from "./export.ts";
+import { diffOption, excludeOption, exitCodeOption } from "./shared-options.ts";
 
 export function addImport(program: Command, run: Runner): void {
   program
@@ -15,11 +15,7 @@ export function addImport(program: Command, run: Runner): void {
       "--add-prefix <prefix>",
       "prepend this to each key, after --strip-prefix and before --prefix is checked",
     )
-    .option(
-      "--exclude <pattern>",
-      "neither write nor delete matching keys, such as '*.bak' or tmp/; can be repeated",
-      collectPatterns,
-    )
+    .addOption(excludeOption("neither write nor delete matching keys"))
     .option(
       "--delete-others",
       "delete permanent keys that are missing from the input, within the prefix that it covers",
@@ -35,5 +31,7 @@ export function addImport(program: Command, run: Runner): void {
       "treat keys of unknown expiry that look like lock keys as permanent numbered keys",
     )
     .option("--dry-run", "print the changes without making them")
+    .addOption(diffOption())
+    .addOption(exitCodeOption())
     .action(run(() => import("../commands/import.ts"), "importPairs"));
 }

@@ -1,6 +1,7 @@
 import { integerParser } from "../arguments/option-values.ts";
 import type { Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
+import { diffOption, excludeOption, exitCodeOption } from "./shared-options.ts";
 
 export function addRollback(program: Command, run: Runner): void {
   program
@@ -21,6 +22,7 @@ export function addRollback(program: Command, run: Runner): void {
     )
     .option("--prefix <prefix>", "roll back all keys with this prefix")
     .option("--whole-store", "roll back every key in the store")
+    .addOption(excludeOption("leave matching keys as they are"))
     .option("--batches", "allow --undo to use several transactions, as --to always may")
     .option("--replace-expiring", "also overwrite or delete keys that now have a lease")
     .option("--assume-permanent", "restore values whose expiry an older server did not record")
@@ -29,5 +31,7 @@ export function addRollback(program: Command, run: Runner): void {
       "treat keys of unknown expiry that look like lock keys as permanent numbered keys",
     )
     .option("--dry-run", "print the changes without making them")
+    .addOption(diffOption())
+    .addOption(exitCodeOption())
     .action(run(() => import("../commands/rollback.ts"), "rollback"));
 }

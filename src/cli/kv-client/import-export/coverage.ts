@@ -70,6 +70,13 @@ export class Coverage {
     return !this.isRecorded;
   }
 
+  /** Whether the export would have included no key that starts with `start`. */
+  excludesAll(start: Buffer): boolean {
+    for (const { prefix, exclusions, hasKeys } of this.ranges.values())
+      if (hasKeys && intersection(start, prefix).length > 0 && !exclusions.hasAll(start)) return false;
+    return this.isRecorded;
+  }
+
   /** Returns the covered prefixes after `rename`, limited to `within`. They do not overlap. */
   prefixes(rename: PrefixChange, within: Buffer): Buffer[] {
     const recorded = this.isRecorded

@@ -1,5 +1,10 @@
 import { resolve } from "node:path";
+import { boundsOf } from "../../../kv/client/arguments/read-arguments.ts";
+import type { KvSpanOptions } from "../../../kv/client/keys/transaction.ts";
+import type { KvClient } from "../../../kv/client/kv-client.ts";
+import type { KeySpan } from "../../../kv/protocol/arguments.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
+import { includedRanges } from "../bulk/included-ranges.ts";
 import type { SkipReason } from "../bulk/skipped-keys.ts";
 import type { CommandContext } from "../command-context.ts";
 import { quoteData } from "../data-text.ts";
@@ -38,8 +43,18 @@ export class Exclusions {
     return this.matchesAny(this.patterns, key);
   }
 
-  /** Returns a test for paths relative to `directory`. As in tar, a pattern may start with the directory's own path. */
-  inDirectory(directory: string): (path: Buffer) => boolean {
+  /** Whether every key that starts with `prefix` is excluded. */
+  hasAll(prefix: Buffer): boolean {
+    return this.matchesAll(this.patterns, prefix);
+  }
+
+  /** Returns the parts of a key range that must be read. See `includedRanges`. */
+  async rangesToRead(kv: KvClient, span: KvSpanOptions): Promise<KeySpan[]> {
+    return this.isEmpty ? [boundsOf(span)] : includedRanges(kv, span, (prefix) => this.hasAll(prefix));
+  }
+
+  /** Returns the tests for paths relative to `directory`. As in tar, a pattern may start with the directory's own path. */
+  inDirectory(directory: string): Pick<Exclusions, "has" | "hasAll"> {
     const root = resolve(directory);
     const patterns = [...this.patterns];
     for (const { text } of this.patterns)
@@ -48,7 +63,10 @@ export class Exclusions {
         if (resolve(start) === root || root.endsWith(`/${start}`))
           patterns.push({ text, elements: elementsOf(text.slice(index + 1)) });
       }
-    return (path) => this.matchesAny(patterns, path);
+    return {
+      has: (path) => this.matchesAny(patterns, path),
+      hasAll: (path) => this.matchesAll(patterns, path),
+    };
   }
 
   async warnOfUnmatched({ note }: CommandContext): Promise<void> {
@@ -59,7 +77,18 @@ export class Exclusions {
   private matchesAny(patterns: readonly Pattern[], key: Buffer): boolean {
     if (this.isEmpty) return false;
     const characters = [...`/${key}/`];
-    const matching = patterns.filter(({ elements }) => matches(elements, characters));
+    return this.recordMatches(patterns.filter(({ elements }) => matches(elements, characters)));
+  }
+
+  private matchesAll(patterns: readonly Pattern[], prefix: Buffer): boolean {
+    const characters = [...`/${prefix}`];
+    // A pattern that ends with a star also matches the rest of an unfinished segment, so it needs no final slash.
+    const openEnded = ({ elements }: Pattern): readonly string[] =>
+      elements.at(-3) === "*" ? elements.slice(0, -2) : elements;
+    return this.recordMatches(patterns.filter((pattern) => matches(openEnded(pattern), characters)));
+  }
+
+  private recordMatches(matching: readonly Pattern[]): boolean {
     for (const { text } of matching) this.unmatched.delete(text);
     return matching.length > 0;
   }

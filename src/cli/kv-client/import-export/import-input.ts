@@ -154,6 +154,19 @@ export class ImportInput {
     return false;
   }
 
+  /** Whether the input says nothing about any key of the store that starts with `prefix`, because all are excluded. */
+  excludesAll(prefix: Buffer): boolean {
+    const { rename, exclusions } = this.selection;
+    if (exclusions.hasAll(prefix)) return true;
+    if (!startsWith(prefix, rename.to)) return false;
+    const inputPrefix = withPrefixChanged(prefix, { from: rename.to, to: rename.from });
+    return (
+      exclusions.hasAll(inputPrefix) ||
+      this.coverage.excludesAll(inputPrefix) ||
+      this.source.tree?.excludesAll(inputPrefix) === true
+    );
+  }
+
   /** @param key  the pair's key after it is renamed */
   private reasonToSkip(pair: InputPair, key: Buffer): SkipReason | undefined {
     const { rename, prefix, exclusions, policy } = this.selection;

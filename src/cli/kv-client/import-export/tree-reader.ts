@@ -1,5 +1,5 @@
 import { lstatSync, readdirSync, readFileSync, readlinkSync, realpathSync } from "node:fs";
-import { dirname, join, relative } from "node:path";
+import { dirname, join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { errnoOf } from "../../../base/system-error.ts";
 import { KV_VALUE_MAX } from "../../../kv/gen/kv.ts";
@@ -34,14 +34,14 @@ export class TreeReader {
   isCutShort = false;
   private readonly root: string;
   private readonly prefix: Buffer;
-  private readonly isPathExcluded: (path: Buffer) => boolean;
+  private readonly excludedPaths: Pick<Exclusions, "has" | "hasAll">;
   /** The finished exports that had exclusions, by the real path of their directory. */
   private readonly exports = new Map<string, { readonly prefix: Buffer; readonly exclusions: Exclusions }>();
 
   constructor(directory: string, prefix: Buffer, exclusions: Exclusions) {
     this.root = contentOf(realpathSync(directory));
     this.prefix = prefix;
-    this.isPathExcluded = exclusions.inDirectory(directory);
+    this.excludedPaths = exclusions.inDirectory(directory);
     for (let path = this.root; path !== dirname(path); path = dirname(path)) this.readMarker(dirname(path));
   }
 
@@ -58,7 +58,7 @@ export class TreeReader {
   provesAbsent(key: Buffer): boolean {
     if (!startsWith(key, this.prefix)) return false;
     const rest = key.subarray(this.prefix.length);
-    if (!isPath(rest) || this.isExcluded(key) || this.wasExcluded(join(this.root, rest.toString())))
+    if (!isPath(rest) || this.isExcluded(key) || this.wasExcluded(join(this.root, rest.toString()), "has"))
       return false;
     let path = this.root;
     try {
@@ -73,11 +73,20 @@ export class TreeReader {
     }
   }
 
-  private wasExcluded(path: string): boolean {
+  /** Whether the import, or the export that wrote the directory, excludes every key that starts with `prefix`. */
+  excludesAll(prefix: Buffer): boolean {
+    if (!startsWith(prefix, this.prefix)) return false;
+    const rest = prefix.subarray(this.prefix.length);
+    return this.excludedPaths.hasAll(rest) || this.wasExcluded(`${this.root}/${rest}`, "hasAll");
+  }
+
+  private wasExcluded(path: string, test: "has" | "hasAll"): boolean {
     return [...this.exports].some(
       ([directory, { prefix, exclusions }]) =>
         path.startsWith(directory) &&
-        exclusions.has(Buffer.concat([prefix, Buffer.from(relative(directory, path))])),
+        exclusions[test](
+          Buffer.concat([prefix, Buffer.from(path.slice(directory.length).replace(/^\//, ""))]),
+        ),
     );
   }
 
@@ -104,7 +113,7 @@ export class TreeReader {
   }
 
   private isExcluded(key: Buffer): boolean {
-    return this.isPathExcluded(key.subarray(this.prefix.length));
+    return this.excludedPaths.has(key.subarray(this.prefix.length));
   }
 
   private readMarker(directory: string): void {

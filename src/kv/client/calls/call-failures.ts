@@ -9,6 +9,7 @@ import {
   type ServerFailure,
 } from "../errors.ts";
 import type { Endpoint } from "./endpoint.ts";
+import type { MissingRight } from "./missing-right.ts";
 import {
   failuresText,
   HOPELESS,
@@ -26,7 +27,7 @@ export function mayBeApplied(error: unknown): boolean {
 /** The latest failure of one call on each server, and the error that they amount to. */
 export class CallFailures {
   /** The permission that the call lacks, if a server has denied it. */
-  missing: string | undefined;
+  missing: MissingRight | undefined;
   private readonly failures = new Map<Endpoint, TryFailure>();
   private readonly serverCount: number;
 
@@ -55,7 +56,7 @@ export class CallFailures {
       withError[0]
     )?.error;
     if (this.missing !== undefined && !mayBeApplied && isDenial(cause))
-      return new KvDeniedError(this.missing, cause);
+      return Object.assign(new KvDeniedError(this.missing.text, cause), { needed: this.missing.needed });
     if (!mayBeApplied && isRevokedError(cause)) return new KvDeniedError(REVOKED, cause);
     const stranger = failures.find(({ reason }) => reason === OTHER_CLUSTER);
     if (stranger !== undefined && status === undefined && !mayBeApplied)

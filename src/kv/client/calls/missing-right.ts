@@ -8,10 +8,20 @@ const SPANS_SHOWN = 3;
 const FOREIGN_LEASE =
   "; on etcd, a lease that Sundial did not grant also requires permission to write its keys";
 
+export interface MissingRight {
+  readonly text: string;
+  readonly needed: Touched;
+}
+
 /** Describes the rights that a call needs, since the server's denial carries no text. */
-export function missingRight<Args>({ proc }: Procedure<Args, unknown>, args: Args): string {
+export function missingRight<Args>({ proc }: Procedure<Args, unknown>, args: Args): MissingRight {
   const touches = PROCEDURES[nameOf(proc)!].touches as (args: unknown) => Touched;
-  const { reads = [], writes = [], forWriters, cluster } = touches(args);
+  const needed = touches(args);
+  const attachesLease = proc === KV_TXN.proc && leasesAttachedBy(args as KvTxnArgs).length > 0;
+  return { text: textOf(needed, attachesLease), needed };
+}
+
+function textOf({ reads = [], writes = [], forWriters, cluster }: Touched, attachesLease: boolean): string {
   const rights = [
     ...(reads.length > 0 ? [`read ${spansText(reads)}`] : []),
     ...(writes.length > 0 ? [`write ${spansText(writes)}`] : []),
@@ -20,8 +30,7 @@ export function missingRight<Args>({ proc }: Procedure<Args, unknown>, args: Arg
   ];
   if (rights.length === 0) return "the server requires a client certificate";
   const lack = rights.length > 1 ? ", and you lack at least one of these" : "";
-  const usesLease =
-    forWriters === true || (proc === KV_TXN.proc && leasesAttachedBy(args as KvTxnArgs).length > 0);
+  const usesLease = forWriters === true || attachesLease;
   return `this requires permission to ${rights.join(" and to ")}${lack}; kv_client whoami shows your permissions, and kv_client access grants them${usesLease ? FOREIGN_LEASE : ""}`;
 }
 

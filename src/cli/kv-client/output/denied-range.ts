@@ -1,0 +1,63 @@
+import type { Command } from "commander";
+import type { KvDeniedError } from "../../../kv/client/errors.ts";
+import { KV_MAY_READ, KV_MAY_WRITE, type KvRight } from "../../../kv/gen/kv.ts";
+import type { KeySpan } from "../../../kv/protocol/arguments.ts";
+import { Allowance, isBefore } from "../../../kv/protocol/model/allowance.ts";
+import { spanText } from "../../../kv/protocol/span-text.ts";
+import { CommandFailure, ExitCode } from "../../exit-codes.ts";
+import type { CommandContext } from "../command-context.ts";
+import { formatData } from "../data-text.ts";
+
+const DENIALS_SHOWN = 3;
+
+/**
+ * Adds to a permission error which part of the requested keys is forbidden. The server's response does not say, so this
+ * is derived from the user's permissions. Returns the error unchanged if there is nothing to add.
+ */
+export async function withDeniedRange(
+  context: CommandContext,
+  command: Command,
+  error: KvDeniedError,
+): Promise<Error> {
+  const { reads = [], writes = [] } = error.needed ?? {};
+  if (reads.length + writes.length === 0) return error;
+  const user = await context
+    .connect()
+    .access.whoami()
+    .catch(() => undefined);
+  if (user === undefined || user.unrestricted) return error;
+  const causes = [
+    ...causesOf(user.rights, reads, KV_MAY_READ, "read"),
+    ...causesOf(user.rights, writes, KV_MAY_WRITE, "write"),
+  ];
+  if (causes.length === 0) return error;
+  const canExclude = command.options.some(({ long }) => long === "--exclude");
+  const advice =
+    canExclude && user.rights.some(({ denied }) => denied) ? "; --exclude can leave out denied keys" : "";
+  return new CommandFailure(ExitCode.REFUSED, `${error.message}; ${causes.join("; ")}${advice}`, error.code);
+}
+
+function causesOf(
+  rights: readonly KvRight[],
+  spans: readonly KeySpan[],
+  may: number,
+  verb: string,
+): string[] {
+  const overlaps = (right: KvRight): boolean =>
+    (right.may & may) !== 0 &&
+    spans.some((span) => isBefore(right.start, span) && isBefore(span.start, right));
+  const relevant = rights.filter(overlaps);
+  const denials = relevant.filter(({ denied }) => denied);
+  if (denials.length > 0)
+    return denials
+      .slice(0, DENIALS_SHOWN)
+      .map(
+        (denial) =>
+          `a denial forbids ${formatData(Buffer.from(denial.who), false)} to ${verb} ${spanText(denial)}`,
+      );
+  // Without any relevant grant, the error already names the whole forbidden range.
+  if (relevant.length === 0) return [];
+  const allowance = new Allowance(rights);
+  const gap = spans.map((span) => allowance.gapIn(span, may)).find((found) => found !== undefined);
+  return gap === undefined ? [] : [`your grants do not let you ${verb} all of ${spanText(gap)}`];
+}

@@ -1,0 +1,68 @@
+import { structuredPatch } from "diff";
+import type { Output } from "../command-io.ts";
+import { formatData, isPrintable, jsonData } from "../data-text.ts";
+import { paint, type Style } from "./paint.ts";
+
+interface Side {
+  readonly value: Buffer;
+  /** The revision that wrote the value, or undefined if a dry run has only planned the write. */
+  readonly modRevision?: number;
+}
+
+/** A key before and after a change. A side is undefined if the key does not exist there. */
+export interface Difference {
+  readonly key: Buffer;
+  readonly before: Side | undefined;
+  readonly after: Side | undefined;
+}
+
+type Line = readonly [style: Style | undefined, text: string];
+
+/**
+ * The most differing lines for which a minimal diff is computed, at quadratic cost. Beyond it, both values are shown in
+ * full.
+ */
+const EDITS_MAX = 2_000;
+const STYLES: Readonly<Record<string, Style>> = { "-": "red", "+": "green" };
+
+export function differenceJson({ key, before, after }: Difference, isHex: boolean): object {
+  const sideJson = (side: Side | undefined): object | null =>
+    side === undefined ? null : { ...jsonData("value", side.value, isHex), modRevision: side.modRevision };
+  return { ...jsonData("key", key, isHex), before: sideJson(before), after: sideJson(after) };
+}
+
+/** Formats a difference as a unified diff, in colour if `output` supports it. */
+export function unifiedDiff(output: Output, { key, before, after }: Difference, isHex: boolean): string {
+  const old = linesOf(before, isHex);
+  const now = linesOf(after, isHex);
+  const text = (lines: readonly string[]): string => lines.map((line) => `${line}\n`).join("");
+  const whole = { oldStart: 1, oldLines: old.length, newStart: 1, newLines: now.length };
+  const hunks = structuredPatch("", "", text(old), text(now), "", "", {
+    context: 3,
+    maxEditLength: EDITS_MAX,
+  })?.hunks ?? [{ ...whole, lines: [...old.map((line) => `-${line}`), ...now.map((line) => `+${line}`)] }];
+  const span = (start: number, count: number): string => `${count === 0 ? start - 1 : start},${count}`;
+  const styled: Line[] = [
+    ["bold", `--- ${formatData(key, isHex)}\t(${labelOf(before)})`],
+    ["bold", `+++ ${formatData(key, isHex)}\t(${labelOf(after)})`],
+    ...hunks.flatMap(({ oldStart, oldLines, newStart, newLines, lines }): Line[] => [
+      ["cyan", `@@ -${span(oldStart, oldLines)} +${span(newStart, newLines)} @@`],
+      ...lines.map((line): Line => [STYLES[line[0]!], line]),
+    ]),
+  ];
+  return text(styled.map(([style, line]) => paint(output, style, line)));
+}
+
+function labelOf(side: Side | undefined): string {
+  if (side === undefined) return "no such key";
+  return side.modRevision === undefined ? "planned" : `revision ${side.modRevision}`;
+}
+
+/** Splits a value into lines, and escapes it if it is not plain text. A final newline gives an empty last line. */
+function linesOf(side: Side | undefined, isHex: boolean): string[] {
+  if (side === undefined) return [];
+  if (isHex) return [formatData(side.value, true)];
+  if (isPrintable(side.value)) return side.value.toString().split("\n");
+  const lines = side.value.toString("latin1").split("\n");
+  return lines.map((line) => formatData(Buffer.from(line, "latin1"), false));
+}

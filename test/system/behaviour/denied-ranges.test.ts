@@ -1,0 +1,106 @@
+/** The commands of a user who may use `ann/`, except for some levels below it. */
+import { mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { PATIENT, startHttpCluster } from "../../support/http-cluster.ts";
+import type { RealCluster } from "../../support/real-cluster.ts";
+import { type CommandResult, runKvClient } from "../../support/run-kv-client.ts";
+import { scratchDirectory } from "../../support/scratch-directory.ts";
+import { tenantCerts } from "../../support/tenants.ts";
+
+let cluster: RealCluster;
+
+async function as(user: "root" | "ann", line: string, exitCode = 0): Promise<CommandResult> {
+  const args = ["--timeout=60s", `--certs=${await tenantCerts(user)}`, ...line.split(" ")];
+  const result = await runKvClient({ addresses: cluster.addresses }, args);
+  assert.is(result.exitCode, exitCode, `${line}: ${result.stdout}${result.stderr}`);
+  return result;
+}
+
+async function lines(user: "root" | "ann", line: string): Promise<string[]> {
+  return (await as(user, line)).stdout.trimEnd().split("\n");
+}
+
+const KEYS = ["ann/a", "ann/db/host", "ann/db/secrets/pw", "ann/db/user", "ann/secrets/pw", "ann/z"];
+
+test.before(async () => {
+  const flags = [...PATIENT, `--certs=${await tenantCerts("localhost")}`];
+  ({ cluster } = await startHttpCluster(1, flags, await tenantCerts("root")));
+  for (const key of KEYS) await as("root", `put ${key} old`);
+  await as("root", "access grant user:root admin");
+  await as("root", "access grant user:ann read,write ann/");
+  await as("root", "access deny user:ann read,write ann/secrets/");
+  await as("root", "access deny user:ann read,write ann/db/secrets/");
+});
+
+test.after(async () => {
+  await cluster.stop();
+});
+
+test("a denial names the denied range", async () => {
+  const commands = [
+    "ls ann/",
+    "export --prefix ann/",
+    "count --prefix ann/",
+    "rollback --prefix ann/ --to 1",
+  ];
+  for (const line of commands)
+    assert.match((await as("ann", line, 4)).stderr, 'a denial forbids user:ann to read "ann/secrets/"...');
+  assert.match((await as("ann", "put ann/secrets/x 1", 4)).stderr, 'to write "ann/secrets/"...');
+  assert.match((await as("ann", "range ann/z bob", 4)).stderr, 'read all of "ann0" to "bob"');
+  const { stderr } = await as("ann", "-o json export --prefix ann/ --exclude db/secrets", 4);
+  assert.is(JSON.parse(stderr).status, "DENIED");
+  assert.not.match(stderr, 'ann/db/secrets/\\"...');
+});
+
+test("a pattern that excludes only a part of a denied range does not hide the denial", async () => {
+  for (const pattern of ["pw", "secrets?", "secret"])
+    await as("ann", `export --prefix ann/ --exclude ${pattern}`, 4);
+  await as("ann", "export --prefix ann/secrets/ --exclude secrets", 4);
+});
+
+test("ls --exclude lists the rest, and groups a level that a denial divides", async () => {
+  assert.equal(await lines("ann", "ls ann/ --exclude secrets"), ["ann/a", "ann/db/", "ann/z"]);
+  assert.equal(await lines("ann", "ls ann/ --exclude sec* --reverse --limit 2"), ["ann/z", "ann/db/"]);
+  assert.equal(await lines("ann", "ls -R ann/db/ --exclude secrets --exclude host"), ["ann/db/user"]);
+  assert.is((await lines("ann", "ls -l ann/ --exclude secrets"))[1], "-\t-\t-\t-\t-\tann/db/");
+});
+
+test("an import needs no permission for the keys that its export excluded", async () => {
+  const home = scratchDirectory();
+  await as("ann", `export --prefix ann/ --exclude secrets ${home}/file`);
+  await as("ann", `export --prefix ann/ --exclude secrets --dir ${home}/tree`);
+  for (const input of ["file", "tree"]) {
+    await as("ann", "put ann/extra 1");
+    const summary = await lines("ann", `import ${home}/${input} --prefix ann/ --delete-others`);
+    assert.equal(summary, ["OK 0 written, 4 unchanged, 1 deleted"]);
+  }
+});
+
+test("import, diff and rollback with --exclude leave the denied keys alone", async () => {
+  const directory = join(scratchDirectory(), "cfg");
+  mkdirSync(directory);
+  writeFileSync(join(directory, "a"), "new");
+  const sync = `-o json import ${directory} --prefix ann/ --exclude secrets --delete-others`;
+  const reversals = [
+    ({ revision }: Record<string, number>) => `--undo ${revision}`,
+    ({ startRevision }: Record<string, number>) => `--to ${startRevision}`,
+  ];
+  for (const reversal of reversals) {
+    const result = JSON.parse((await as("ann", sync)).stdout);
+    assert.equal(await lines("root", "ls -R ann/"), ["ann/a", "ann/db/secrets/pw", "ann/secrets/pw"]);
+    const differences = await lines(
+      "ann",
+      `-o json diff --prefix ann/ ${result.startRevision} --exclude secrets`,
+    );
+    assert.is(differences.length, 4);
+    await as("ann", `rollback --prefix ann/ --exclude secrets ${reversal(result)}`);
+    assert.equal(
+      await lines("root", "range --prefix ann/"),
+      KEYS.map((key) => `${key}\told`),
+    );
+  }
+});
+
+test.run();
