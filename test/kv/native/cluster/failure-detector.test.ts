@@ -79,6 +79,25 @@ test("pauses of 200 ms cause no election, and make the followers tolerate longer
   assert.is(await electionsAfterPauses(cluster, 1, 500), 0);
 });
 
+test("late heartbeats just after the start do not delay later elections", async () => {
+  const cluster = await start({}, 1_000);
+  assert.is(await electionsAfterPauses(cluster, 1, 450), 0);
+  await cluster.advance(4_000);
+  assert.is(await electionsAfterPauses(cluster, 1, 500), 1);
+});
+
+test("a ping that was answered only after an outage does not make the network seem distant", async () => {
+  const cluster = await start();
+  for (let round = 0; round < 8; round++) {
+    const lost = cluster.leader!;
+    lost.pause();
+    await cluster.until(() => cluster.leader !== lost, "another server leads", 500);
+    await cluster.advance(800);
+    lost.resume();
+    await cluster.advance(300 + 100 * round);
+  }
+});
+
 test("late heartbeats are forgotten after a minute", async () => {
   const cluster = await start();
   await electionsAfterPauses(cluster, 10, 200);

@@ -7,6 +7,12 @@ import { type HeartbeatTimes, SilenceLimit } from "./silence-limit.ts";
 
 const debug = logFor("kv:peer");
 
+/**
+ * For this many election timeouts after a start, an election or an outage, a member's messages are delayed by handshakes,
+ * compilation and TCP's backoff. Those gaps predict nothing.
+ */
+const SETTLING_TIMEOUTS = 3;
+
 export interface FailureDetectorParts extends HeartbeatTimes {
   readonly raft: Pick<Raft, "role" | "leader" | "suspectLeader">;
   readonly peers: Pick<Peers, "isReachable">;
@@ -19,6 +25,8 @@ export interface FailureDetectorParts extends HeartbeatTimes {
 interface Silence {
   readonly server: ServerId;
   sinceMs: number;
+  /** When the member's messages began, or resumed after an outage. */
+  contactMs: number;
   /** The part of the silence during which this process was running, and could have received a message. */
   ticks: number;
   isSuspected: boolean;
@@ -56,13 +64,12 @@ export class FailureDetector {
     const nowMs = this.parts.clock.nowMs();
     const silence = this.silenceOf(server);
     if (silence === undefined) {
-      if (this.expectsMessages(server))
-        this.silences.push({ server, sinceMs: nowMs, ticks: 0, isSuspected: false });
+      if (!this.expectsMessages(server)) return;
+      this.silences.push({ server, sinceMs: nowMs, contactMs: nowMs, ticks: 0, isSuspected: false });
+      this.limit.noteContact(nowMs);
       return;
     }
-    // Record the whole time since the member's last message, including stalls of this process. If this machine is
-    // overloaded, the other servers may be too.
-    this.limit.addGap(nowMs - silence.sinceMs, nowMs);
+    this.learnFromGap(silence, nowMs);
     silence.sinceMs = nowMs;
     silence.ticks = 0;
     silence.isSuspected = false;
@@ -94,6 +101,19 @@ export class FailureDetector {
       const mayProveFalse = isSuspected && nowMs - sinceMs < electionTimeoutMs;
       return peers.isReachable(server) && (this.expectsMessages(server) || mayProveFalse);
     });
+  }
+
+  /**
+   * Learns from the whole time since a member's last message, including stalls of this process. If this machine is
+   * overloaded, the other servers may be too.
+   */
+  private learnFromGap(silence: Silence, nowMs: number): void {
+    const { electionTimeoutMs } = this.parts;
+    const gapMs = nowMs - silence.sinceMs;
+    const isSettled = nowMs - silence.contactMs >= SETTLING_TIMEOUTS * electionTimeoutMs;
+    // A gap of an election timeout or more was a real outage, and must not delay the detection of the next one.
+    if (gapMs >= electionTimeoutMs) silence.contactMs = nowMs;
+    else if (isSettled || silence.isSuspected) this.limit.addGap(gapMs, nowMs);
   }
 
   private silenceOf(server: ServerId): Silence | undefined {

@@ -1,14 +1,13 @@
 import { TICK_MS } from "../ticker.ts";
+import { NetworkDistance } from "./network-distance.ts";
 
 /**
  * The share of the election timeout by which a heartbeat may always be late. By default that is 250 ms, which covers
  * one TCP retransmission or a long garbage collection.
  */
 const LATENESS_SHARE = 1 / 4;
-/**
- * A member may be silent for at least this multiple of the longest recent gap between messages before it is suspected.
- */
-const GAP_FACTOR = 2.5;
+/** A heartbeat may be late by this multiple of the greatest recent lateness. */
+const LATENESS_FACTOR = 2.5;
 /**
  * The round trips that are added to the time for which a member may be silent. A distant network has longer queues, and
  * repairs a loss more slowly.
@@ -25,15 +24,18 @@ export interface HeartbeatTimes {
 
 /** Derives from the observed gaps and round trips how long a member may be silent before it is suspected (ADR 41). */
 export class SilenceLimit {
+  private readonly heartbeatMs: number;
   private readonly electionTimeoutMs: number;
   private readonly shortestMs: number;
   /** The time until which each raised limit applies. Limits are whole ticks, which bounds the size of the map. */
   private readonly raisedUntilMs = new Map<number, number>();
   private baseMs = Number.POSITIVE_INFINITY;
+  private readonly distance = new NetworkDistance();
   private roundTripMs = 0;
-  private hasObserved = false;
+  private hasContact = false;
 
   constructor({ heartbeatMs, electionTimeoutMs }: HeartbeatTimes) {
+    this.heartbeatMs = heartbeatMs;
     this.electionTimeoutMs = electionTimeoutMs;
     this.shortestMs = heartbeatMs + LATENESS_SHARE * electionTimeoutMs;
   }
@@ -41,28 +43,29 @@ export class SilenceLimit {
   /** The ticks of silence after which a member is suspected, or infinity if only the election timeout applies. */
   get ticks(): number {
     const limitMs = this.baseMs + ROUND_TRIPS * this.roundTripMs;
-    const isUseful = this.hasObserved && limitMs < this.electionTimeoutMs;
+    const isUseful = this.hasContact && limitMs < this.electionTimeoutMs;
     return isUseful ? Math.round(limitMs / TICK_MS) : Number.POSITIVE_INFINITY;
   }
 
-  /** Records the time between two messages of a member. */
+  /** Records a member's first message. After the first of all, too few gaps are known to suspect anyone early. */
+  noteContact(nowMs: number): void {
+    if (this.hasContact) return;
+    this.hasContact = true;
+    this.raise(this.electionTimeoutMs, MEMORY.firstContact, nowMs);
+  }
+
+  /** Records the time between two messages of a member, which is less than the election timeout. */
   addGap(gapMs: number, nowMs: number): void {
-    if (!this.hasObserved) {
-      this.hasObserved = true;
-      this.raise(this.electionTimeoutMs, MEMORY.firstContact, nowMs);
-    }
-    // Ignore a gap of an election timeout or more. It was a real outage, and must not delay the detection of the next
-    // one.
-    if (gapMs >= this.electionTimeoutMs) return;
+    const limitMs = this.heartbeatMs + LATENESS_FACTOR * (gapMs - this.heartbeatMs);
     // Treat any gap that is long enough to cause a suspicion as a false suspicion. A leader that was deposed during its
     // own pause then raises its limit just as its followers do.
     const causesSuspicion = gapMs >= this.shortestMs;
-    this.raise(GAP_FACTOR * gapMs, causesSuspicion ? MEMORY.falseSuspicion : MEMORY.gap, nowMs);
+    this.raise(limitMs, causesSuspicion ? MEMORY.falseSuspicion : MEMORY.gap, nowMs);
   }
 
   /** Forgets old gaps, and sets the round-trip time to the most distant voter. */
   update(roundTripMs: number, nowMs: number): void {
-    this.roundTripMs = roundTripMs;
+    this.roundTripMs = this.distance.update(roundTripMs, nowMs);
     this.baseMs = this.shortestMs;
     for (const [limitMs, untilMs] of this.raisedUntilMs) {
       if (untilMs <= nowMs) this.raisedUntilMs.delete(limitMs);

@@ -1,0 +1,25 @@
+/** A round-trip time counts for between one and two of these periods. Members are pinged every two seconds. */
+const PERIOD_MS = 5_000;
+
+/**
+ * The shortest recent round-trip time to the most distant voter. A pause, an outage or a queue lengthens single round
+ * trips, but does not make the network longer.
+ */
+export class NetworkDistance {
+  private period = 0;
+  private shortestMs = Number.POSITIVE_INFINITY;
+  private previousShortestMs = Number.POSITIVE_INFINITY;
+
+  /** Adds the current estimate of the round-trip time, and returns the distance in milliseconds. */
+  update(roundTripMs: number, nowMs: number): number {
+    const period = Math.floor(nowMs / PERIOD_MS);
+    if (period !== this.period) {
+      this.period = period;
+      this.previousShortestMs = this.shortestMs;
+      this.shortestMs = Number.POSITIVE_INFINITY;
+    }
+    // An estimate of 0 means that nothing has been measured yet.
+    if (roundTripMs > 0) this.shortestMs = Math.min(this.shortestMs, roundTripMs);
+    return Math.min(roundTripMs, this.shortestMs, this.previousShortestMs);
+  }
+}
