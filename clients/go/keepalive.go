@@ -224,8 +224,7 @@ func (k *kept) renew(renew renewal) {
 			sleep(k.ctx, min(early, look))
 			continue
 		}
-		// If a server hangs, there must be time to ask another one.
-		ttl, err := renew(withoutAdmission(k.ctx), callOptions{traffic: renewalTraffic, failOverAfter: k.ttl / 5})
+		ttl, err := k.client.renewWithBackup(withoutAdmission(k.ctx), k.ttl, renew)
 		if errors.Is(err, ErrLost) {
 			k.isGone.Store(true)
 			k.left()

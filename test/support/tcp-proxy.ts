@@ -7,6 +7,8 @@ export interface PassedBytes {
   readonly bytes: Uint8Array;
 }
 
+const PING_REPLY_BYTES = 28;
+
 export interface TcpProxyOptions {
   /** Where it listens. Default: a free port of the loopback address. */
   readonly host?: string;
@@ -24,6 +26,8 @@ export class TcpProxy {
   connections = 0;
   /** The delay in each direction. Lowering it while bytes are in transit would reorder them. */
   delayMs: number;
+  /** An extra delay for all replies except those to pings, as slow disks cause. */
+  resultDelayMs = 0;
   /** The bandwidth of each connection, in each direction. */
   bytesPerSecond: number = Number.POSITIVE_INFINITY;
   /** If true, connections are accepted, but all bytes are discarded. */
@@ -114,6 +118,8 @@ export class TcpProxy {
       this.passed.push({ from, bytes });
       const deliver = (): void => this.later(() => sink.write(bytes));
       if (from === "server" && this.heldReplies !== undefined) this.heldReplies.push(deliver);
+      else if (from === "server" && this.resultDelayMs > 0 && bytes.length > PING_REPLY_BYTES)
+        setTimeout(deliver, this.resultDelayMs);
       else deliver();
       if (Number.isFinite(this.bytesPerSecond)) {
         source.pause();

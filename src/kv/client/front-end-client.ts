@@ -53,9 +53,8 @@ export class FrontEndClient extends KvClient {
   async renewPlace(place: Uint8Array): Promise<QueueEntry | undefined> {
     const { core } = this;
     const since = now(core.world);
-    // Pass an infinite TTL. A finite TTL would shorten each attempt to leave time for a failover, but this client has
-    // only one server.
-    const renewal = { place, waitMs: 0, ttlMs: Number.POSITIVE_INFINITY };
+    // This client has only one server, so an attempt need not leave time for a failover.
+    const renewal = { place, waitMs: 0, tryTimeoutMs: core.timeoutMs };
     const entry = await renewPlace(core, core.connections.control, renewal, {});
     return entry && { ...entry, since };
   }

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+import functools
 import logging
+import math
 import os
 import threading
 import time
@@ -19,7 +21,7 @@ from .tasks import call_later, running_task, spawn
 RENEW_SHARE = 1 / 3
 # A hold counts as lost a little before the servers may give it away, because clocks drift.
 _VALID_SHARE = 0.95
-#: The share of the TTL after which a renewal moves to the next server.
+#: The share of the TTL after which a renewal also goes to the next server.
 ATTEMPT_SHARE = 1 / 5
 # Timers stand still while the machine is suspended, so the clock is read at this interval instead.
 _TICK = 0.2
@@ -242,12 +244,36 @@ class Hold(ABC):
         age = max(lease_clock() - self._since, time.time() - self._renewed_at)
         if age + _TICK >= self._ttl * RENEW_SHARE and (self._renewing is None or self._renewing.done()):
             operation = Operation(self.engine, "cleanup", self.valid_until - lease_clock())
-            self._renewing = self.engine.start(operation, self._renew)
+            self._renewing = self.engine.start(operation, self._renew_with_backup)
 
-    async def _renew(self, operation: Operation) -> None:
+    async def _renew_with_backup(self, operation: Operation) -> None:
+        """Sends a backup call to the next server if the response is late, and takes the first result (rule 6.1).
+
+        The first call continues meanwhile. If the cluster's disks are slow, no other server responds sooner, and a
+        renewal that started again each time would never finish.
+        """
+        endpoint = self.engine.servers.preferred
+        try_timeout = self._ttl * ATTEMPT_SHARE + 2 * endpoint.rtt
+
+        def start_call(limit: float) -> asyncio.Task[None]:
+            call = Operation(self.engine, "cleanup", operation.time_left)
+            return self.engine.start(call, functools.partial(self._renew, try_timeout=limit))
+
+        calls = [start_call(math.inf)]
+        try:
+            done, _ = await asyncio.wait(calls, timeout=try_timeout)
+            if not done:
+                self.engine.servers.leave(endpoint)
+                calls.append(start_call(try_timeout))
+                await asyncio.wait(calls, return_when=asyncio.FIRST_COMPLETED)
+        finally:
+            for call in calls:
+                call.cancel()
+
+    async def _renew(self, operation: Operation, try_timeout: float) -> None:
         since = lease_clock()
         renewed_at = time.time()
-        ttl = await self.send_renewal(operation, self._ttl * ATTEMPT_SHARE + 2 * self.engine.servers.preferred.rtt)
+        ttl = await self.send_renewal(operation, try_timeout)
         if ttl == 0:
             self.note_gone()
         elif self.is_kept:

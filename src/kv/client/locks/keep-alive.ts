@@ -11,7 +11,7 @@ const WARNING_PART = 1 / 5;
 const TICK_MAX_MS = 500;
 /** The longest timeout of one renewal. After it, another renewal is started. */
 const RENEWAL_MAX_MS = 10_000;
-/** A renewal moves to the next server after this time, or after the following fraction of the TTL if that is less. */
+/** A renewal also goes to the next server after this time, or after the following fraction of the TTL if that is less. */
 const TRY_MAX_MS = 5_000;
 const TRY_PART = 1 / 5;
 /** A new lease or lock is used only if less than this fraction of its TTL has passed. See `isFresh`. */

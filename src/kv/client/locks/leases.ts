@@ -8,7 +8,8 @@ import { CLEANUP_WAIT_MS } from "../calls/lifecycle.ts";
 import type { ClientCore } from "../client-core.ts";
 import type { ClientWorld } from "../client-world.ts";
 import { KvUnavailableError } from "../errors.ts";
-import { type Held, isFresh, KeepAlive, now, renewalTryMs } from "./keep-alive.ts";
+import { renewWithBackup } from "./backup-renewal.ts";
+import { type Held, isFresh, KeepAlive, now } from "./keep-alive.ts";
 import { leaseBytes } from "./lease-id.ts";
 import { LeaseRenewals } from "./lease-renewals.ts";
 
@@ -49,11 +50,14 @@ export const RENEW_EVERY_MAX_MS = 60_000;
 export class KvLeases {
   private readonly core: ClientCore;
   private readonly renewals: LeaseRenewals;
+  /** Backup calls have their own batches, because a batch fails over as early as its least patient renewal. */
+  private readonly backups: LeaseRenewals;
 
   /** @internal */
   constructor(core: ClientCore) {
     this.core = core;
     this.renewals = new LeaseRenewals(core);
+    this.backups = new LeaseRenewals(core);
   }
 
   /**
@@ -190,10 +194,11 @@ export class KvLeases {
     return { leases, next: next.equals(NONE) ? undefined : next.toString("hex") };
   }
 
-  /** @internal Like `renew`, but moves to the next server early enough for a lease with this TTL. */
+  /** @internal Like `renew`, but asks the next server early enough for a lease with this TTL. */
   renewInTime(id: string, ttlMs: number, timeoutMs: number): Promise<number | undefined> {
-    const tryTimeoutMs = Math.min(this.core.tryTimeoutMs, renewalTryMs(ttlMs));
-    return this.renewals.add({ lease: leaseBytes(id), timeoutMs, tryTimeoutMs });
+    return renewWithBackup(this.core, { ttlMs, timeoutMs }, ({ isBackup, ...limits }) =>
+      (isBackup ? this.backups : this.renewals).add({ lease: leaseBytes(id), ...limits }),
+    );
   }
 
   /** @param isOwn  true if this client created the lease, and therefore revokes it at shutdown */

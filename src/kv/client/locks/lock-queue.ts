@@ -34,6 +34,12 @@ export interface LockWait extends KvCallOptions {
   readonly ttlMs: number;
 }
 
+interface PlaceRenewal {
+  readonly place: Uint8Array;
+  readonly waitMs: number;
+  readonly tryTimeoutMs: number;
+}
+
 /** The longest duration of one long poll for a lock. `WAIT_PART` may shorten it. */
 const WAIT_MS = 20_000;
 /** The fraction of the TTL that one long poll may last. It is small enough for the response to pass `isFresh`. */
@@ -109,7 +115,12 @@ export async function waitForTurn(
       since = now(world);
       const waitMs = Math.ceil(Math.max(0, Math.min(WAIT_MS, ttlMs * WAIT_PART, endMs - world.nowMs())));
       try {
-        return await renewPlace(core, line.servers, { place, waitMs, ttlMs }, wait);
+        return await renewPlace(
+          core,
+          line.servers,
+          { place, waitMs, tryTimeoutMs: renewalTryMs(ttlMs) },
+          wait,
+        );
       } catch (error) {
         // Retry through an outage, regardless of the call's timeout, until the queue entry's TTL has passed.
         if (!(error instanceof KvUnavailableError) || world.nowMs() - renewedMs > ttlMs) throw error;
@@ -143,12 +154,12 @@ export async function waitForTurn(
 export async function renewPlace(
   core: ClientCore,
   servers: ServerList,
-  { place, waitMs, ttlMs }: { readonly place: Uint8Array; readonly waitMs: number; readonly ttlMs: number },
+  { place, waitMs, tryTimeoutMs }: PlaceRenewal,
   options: KvCallOptions,
 ): Promise<KvLockOk | undefined> {
   const delivery = new Delivery(servers, {
     timeoutMs: core.timeoutOf(options),
-    tryTimeoutMs: renewalTryMs(ttlMs),
+    tryTimeoutMs,
     waitMs,
     // Exempt at most `waitMs` from the timeout. Otherwise, the slow responses of a server without a quorum would count
     // as waiting for the lock.

@@ -9,6 +9,7 @@ import { CLEANUP_WAIT_MS } from "../calls/lifecycle.ts";
 import type { ClientCore } from "../client-core.ts";
 import { KvLostError } from "../errors.ts";
 import type { KeyScope } from "../keys/scope.ts";
+import { renewWithBackup } from "./backup-renewal.ts";
 import { type Held, KeepAlive } from "./keep-alive.ts";
 import { leaveQueue, renewPlace } from "./lock-queue.ts";
 import { OwnEntry } from "./own-entry.ts";
@@ -57,9 +58,11 @@ export class KvLock {
     // Keep a private copy of the lock's key, because the application may modify the public buffer `this.place`.
     const ownPlace = Buffer.from(place);
     this.ticket = ticket;
-    const renewal = { place: ownPlace, waitMs: 0, ttlMs: held.validMs };
     this.alive = new KeepAlive(core, `the lock ${this.name}`, held, async (timeoutMs, signal) => {
-      const ok = await renewPlace(core, core.connections.control, renewal, { timeoutMs, signal });
+      const ok = await renewWithBackup(core, { ttlMs: held.validMs, timeoutMs }, (call) => {
+        const renewal = { place: ownPlace, waitMs: 0, tryTimeoutMs: call.tryTimeoutMs };
+        return renewPlace(core, core.connections.control, renewal, { timeoutMs: call.timeoutMs, signal });
+      });
       // The lock's key is gone. Wait for this client's pending deletions: if one of them removed it, the lock was
       // released and not lost.
       if (ok === undefined) await this.entry.deletions.idle();

@@ -1,6 +1,7 @@
 import * as assert from "uvu/assert";
 import { eventually } from "../../../support/eventually.ts";
-import { gone, LONG, leaseWithTtl, outliveLease, queueLength, type Scenarios } from "./stage.ts";
+import { TcpProxy } from "../../../support/tcp-proxy.ts";
+import { addressesOf, gone, LONG, leaseWithTtl, outliveLease, queueLength, type Scenarios } from "./stage.ts";
 
 export const LEASE_SCENARIOS: Scenarios = {
   async "6.1: keys go away with their lease"({ drive }) {
@@ -107,6 +108,24 @@ export const LEASE_SCENARIOS: Scenarios = {
     await client.says(`keep ${lease.id} → -`, "leased adopted → #");
     await outliveLease(kv, 3_500);
     await client.says("count adopted → 1", "lease-held → true", "end → -", "count adopted → 0");
+  },
+
+  async "6.1: a lock and a lease survive if every server needs more than a fifth of the TTL for a renewal"({
+    drive,
+    proxy,
+    port,
+    kv,
+  }) {
+    const other = await TcpProxy.listen(port);
+    try {
+      const client = drive({}, addressesOf(proxy.port, other.port));
+      await client.says("lock slow-disks 4000 me → #", "lease 4000 → -");
+      for (const server of [proxy, other]) server.resultDelayMs = 1_000;
+      await outliveLease(kv, 4_000);
+      await client.says("held → true", "lease-held → true");
+    } finally {
+      await other.close();
+    }
   },
 
   async "6.2: a lock and a lease survive the client's own uploads on a slow link"({ drive, proxy }) {
