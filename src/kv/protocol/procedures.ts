@@ -502,6 +502,7 @@ export function isForwarded(proc: number): boolean {
 }
 
 const RENEWALS = numbersOf((name) => PROCEDURES[name].priority === "renewal");
+const SESSION_WRITES = numbersOf((name) => PROCEDURES[name].again === "inSession");
 const LONG_POLLS = numbersOf((name) => PROCEDURES[name].waitMs !== undefined);
 
 function numbersOf(isChosen: (name: KvName) => boolean): ReadonlySet<number> {
@@ -511,6 +512,11 @@ function numbersOf(isChosen: (name: KvName) => boolean): ReadonlySet<number> {
 /** Whether a procedure keeps a lease or a lock alive. Its calls may overtake others. */
 export function renewsLease(proc: number): boolean {
   return RENEWALS.has(proc);
+}
+
+/** Whether a procedure's arguments begin with a session id and a sequence number. */
+export function usesSession(proc: number): boolean {
+  return SESSION_WRITES.has(proc);
 }
 
 /** Whether a procedure can wait at the server for something to happen. */

@@ -1,5 +1,6 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { KV_ALARM_BLOCKED } from "../../../src/kv/gen/kv.ts";
 import { FakeCluster } from "../../support/fake-kv-server.ts";
 import { runKvClient } from "../../support/run-kv-client.ts";
 
@@ -125,8 +126,11 @@ test("status --check is one line, and fails when anything is wrong", async () =>
   assert.equal([wrong.exitCode, wrong.stdout], [1, ""]);
   assert.is(
     wrong.stderr,
-    "kv_client: No write can succeed, because too few voters can store it; repair the disk of server 2 (full), or start any server that is down (and 2 other problems).\n",
+    "kv_client: Writes can fail at any moment, because too few voters have room for them; repair the disk of server 2 (full), or start any server that is down (and 2 other problems).\n",
   );
+  cluster.servers[1]!.alarms |= KV_ALARM_BLOCKED;
+  const blocked = await runKvClient(cluster, ["status", "--check"], { isAlone: true });
+  assert.match(blocked.stderr, "No write can succeed, because too few voters can store it;");
   for (const server of cluster.servers) server.leader = 0;
   const leaderless = await runKvClient(cluster, ["status", "--check"], { isAlone: true });
   assert.is(leaderless.exitCode, 3);

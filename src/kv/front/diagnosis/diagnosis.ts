@@ -13,6 +13,7 @@ import {
   KvStanding,
 } from "../../gen/kv.ts";
 import { isRevokedError } from "../../platform/liveness/failure-reason.ts";
+import { healthOf } from "../../protocol/health.ts";
 import { alarmProblems } from "./alarm-problems.ts";
 import { clusterOf, haveOtherData, isUnformed, type MemberView, mainCluster } from "./cluster-view.ts";
 import { diagnoseGateways } from "./gateway-diagnosis.ts";
@@ -137,7 +138,11 @@ function withoutStoringQuorum(views: readonly MemberView[], members: readonly Up
   if (voters.length === 1 || !isQuorum(active.length) || isQuorum(active.length - failing.length)) return [];
   const names = failing.map(({ header, status }) => `server ${header.server} (${diskFault(status.alarms)})`);
   const advice = `repair the disk of ${names.join(" and ")}, or start any server that is down`;
-  return [serious(0, "no write can succeed, because too few voters can store it", advice)];
+  const blocked = failing.filter(({ status }) => healthOf(status.alarms).state === "blocked");
+  const text = isQuorum(active.length - blocked.length)
+    ? "writes can fail at any moment, because too few voters have room for them"
+    : "no write can succeed, because too few voters can store it";
+  return [serious(0, text, advice)];
 }
 
 function diskFault(alarms: number): string {

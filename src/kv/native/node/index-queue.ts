@@ -35,6 +35,15 @@ export class IndexQueue<Item> {
     this.count += 1;
   }
 
+  get(index: number): Item | undefined {
+    return index < this.base ? undefined : this.slots[index - this.base];
+  }
+
+  /** @param index  an index that has an item */
+  replace(index: number, item: Item): void {
+    this.slots[index - this.base] = item;
+  }
+
   /** Removes and returns the item at `index`, or returns undefined if there is none. */
   delete(index: number): Item | undefined {
     const { slots } = this;

@@ -28,6 +28,7 @@ import {
   type WriteAnswer,
 } from "./pending-write.ts";
 import { ProposalWindow } from "./proposal-window.ts";
+import { ProposedWrites } from "./proposed-writes.ts";
 
 export type { WriteAnswer };
 
@@ -57,14 +58,14 @@ export interface WriteQueueOptions {
   readonly health: Pick<ServerHealth, "lackFor" | "writableBytes">;
   readonly followers: Pick<FollowerHealth, "quorumRefusal">;
   readonly log: Pick<Log, "pendingRoomFor">;
-  /** A client gets an answer within this time, unless bulk data is being replicated. */
+  /** A client gets an answer within this time, unless bulk data or slow disks delay its write. */
   readonly requestTimeoutMs: number;
   /** The size limit for queued and forwarded commands, above which new writes get KV_BUSY. Default: 64 MiB. */
   readonly waitingBytesLimit?: number;
 }
 
 const WAITING_BYTES = 64 << 20;
-/** How much longer than the request timeout a write may wait while entries cross a slow link. */
+/** How much longer than the request timeout a write may wait for a slow link or slow disks. */
 export const TRANSFER_WAIT_MS = 30_000;
 
 const unchanged = (answered: WriteAnswer): WriteAnswer => answered;
@@ -79,8 +80,7 @@ export class WriteQueue {
   private waiting: PendingWrite[] = [];
   private waitingBytes = 0;
   private reading = 0;
-  /** The writes proposed in the current term, by log index. */
-  private readonly proposed = new IndexQueue<PendingWrite>();
+  private readonly proposed = new ProposedWrites();
   /** Writes proposed in earlier terms that are unsafe to retry. Their outcome is known once their index is applied. */
   private undecided: ProposedWrite[] = [];
   /** Calls to the leader whose answers are awaited. */
@@ -102,6 +102,9 @@ export class WriteQueue {
   private readonly window: ProposalWindow;
   /** Until this time, writes may exceed their deadlines by `TRANSFER_WAIT_MS`. */
   private transferEndsMs = Number.NEGATIVE_INFINITY;
+  private hasAppliedSinceSweep = false;
+  /** Until this time, the log counts as advancing, and proposed writes may exceed their deadlines in the same way. */
+  private progressEndsMs = Number.NEGATIVE_INFINITY;
   /** Writes are waiting for the next log segment. */
   private awaitsRoom = false;
   private stopped = false;
@@ -179,7 +182,8 @@ export class WriteQueue {
 
   /** Completes the write whose entry at `index` was just applied. `result` is null if the entry was not a write. */
   applied(index: LogIndex, term: Term, result: WriteResult | null): void {
-    const write = this.proposed.delete(index);
+    this.hasAppliedSinceSweep = true;
+    const write = this.proposed.take(index);
     if (write !== undefined) this.decide(write, term, result);
     if (this.window.applied(index) && this.waiting.length > 0) this.options.wake();
     if (this.undecided.length > 0) this.decideEarlier(index, term, result);
@@ -192,14 +196,13 @@ export class WriteQueue {
    * another entry at that index in a later term.
    */
   leadershipLost(): void {
-    for (const [index, write] of this.proposed) {
+    for (const [index, write] of this.proposed.takeAll()) {
       if (write.exactlyOnce) {
         this.tryAgainUncertain(write);
       } else {
         this.undecided.push({ index, write });
       }
     }
-    this.proposed.clear();
     this.window.clear();
     this.transferEndsMs = Number.NEGATIVE_INFINITY;
     this.overdueIndex = 0;
@@ -213,7 +216,12 @@ export class WriteQueue {
   /** Fails the writes that have timed out. */
   sweep(nowMs: number): void {
     this.turn = null;
+    if (this.hasAppliedSinceSweep) this.progressEndsMs = nowMs + this.options.requestTimeoutMs;
+    this.hasAppliedSinceSweep = false;
+    const mayWait = nowMs < Math.max(this.transferEndsMs, this.progressEndsMs);
     this.expireOwn(nowMs < this.transferEndsMs ? nowMs - TRANSFER_WAIT_MS : nowMs);
+    const expiredIndex = this.proposed.expire(nowMs, mayWait ? TRANSFER_WAIT_MS : 0);
+    this.overdueIndex = Math.max(this.overdueIndex, expiredIndex);
     for (const [, forward] of this.forwards) {
       if (forward.leader === this.options.raft.leader && !this.stopped) continue;
       if (forward.write.deadlineMs <= nowMs && this.endForward(forward)) giveUpUncertain(forward.write);
@@ -232,12 +240,6 @@ export class WriteQueue {
       this.waitingBytes = kept.reduce((bytes, write) => bytes + write.command.length, 0);
     }
     for (const write of this.held) if (write.deadlineMs <= nowMs && this.release(write)) giveUp(write);
-    for (const [index, write] of this.proposed) {
-      if (write.deadlineMs > nowMs) continue;
-      this.overdueIndex = Math.max(this.overdueIndex, index);
-      this.proposed.delete(index);
-      giveUpUncertain(write);
-    }
     if (this.undecided.length === 0) return;
     for (const { write } of this.undecided) if (write.deadlineMs <= nowMs) giveUpUncertain(write);
     this.undecided = this.undecided.filter(({ write }) => write.deadlineMs > nowMs);
@@ -350,6 +352,9 @@ export class WriteQueue {
 
   private proposeWaiting(): void {
     const { raft, log, logTime } = this.options;
+    if (this.proposed.expectsRetries) {
+      for (const write of this.takeWaiting()) if (!this.proposed.attachRetry(write)) this.enqueue(write);
+    }
     const lack = this.describeLack();
     if (lack !== undefined) {
       for (const write of this.takeWaiting())
@@ -374,7 +379,7 @@ export class WriteQueue {
     let index = result.firstIndex;
     for (const write of batch) {
       write.term = result.term;
-      this.proposed.set(index++, write);
+      this.proposed.add(index++, write);
     }
     this.window.proposed(index - 1, batchBytes);
   }

@@ -52,9 +52,9 @@ export const CLIENT_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "checklist 27: a write whose time is over is told to have failed, though it is in the log",
-    file: "src/kv/native/node/write-queue.ts",
-    find: "      this.proposed.delete(index);\n      giveUpUncertain(write);",
-    replace: "      this.proposed.delete(index);\n      giveUp(write);",
+    file: "src/kv/native/node/pending-write.ts",
+    find: "  write.uncertain = true;\n  giveUp(write);",
+    replace: "  giveUp(write);",
   },
   {
     name: "a write is told what became of the entry that took its place",

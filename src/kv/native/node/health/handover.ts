@@ -37,7 +37,7 @@ export interface HandoverParts {
     Raft,
     "role" | "configuration" | "successors" | "isTransferring" | "transferLeadership"
   >;
-  readonly health: Pick<ServerHealth, "current">;
+  readonly health: Pick<ServerHealth, "current" | "trailsQuorum">;
   readonly followers: Pick<FollowerHealth, "of" | "keepsUp">;
   readonly peers: Pick<Peers, "isOneWay">;
   readonly preferredLeaders: () => readonly ServerId[];
@@ -64,7 +64,7 @@ export class Handover {
 
   /** Returns the healthiest voter for a leader that has to leave in any case, or 0 if no voter is reachable. */
   successor(): ServerId {
-    return this.parts.raft.successors.toSorted((a, b) => this.rankOf(a) - this.rankOf(b))[0] ?? 0;
+    return this.parts.raft.successors.toSorted(this.byHealth)[0] ?? 0;
   }
 
   sweep(): void {
@@ -90,10 +90,12 @@ export class Handover {
 
   /** Returns the voters that would be better leaders than this server, best first. */
   private candidates(own: Health): ServerId[] {
-    const { self, raft, followers, peers } = this.parts;
+    const { self, raft, health, followers, peers } = this.parts;
     const preferred = this.parts.preferredLeaders();
     if (own.state === "fit" && preferred.includes(self)) return [];
     if (DISABLING.has(own.cause) && !this.canOthersElect()) return [];
+    // If the quorum's disks are as slow as this one, another leader would be no faster, and the election would be slow.
+    if (own.cause === "disk_slow" && !health.trailsQuorum) return [];
     const { successors } = raft;
     const favourites = preferred.filter((server) => successors.includes(server));
     const others = own.state === "fit" ? [] : successors.filter((server) => !preferred.includes(server));
@@ -101,7 +103,7 @@ export class Handover {
       .filter((server) => followers.of(server) !== undefined && followers.keepsUp(server))
       .filter((server) => own.cause === "unreachable" || !peers.isOneWay(server))
       .filter((server) => this.rankOf(server) <= worstAcceptableRank(own))
-      .sort((a, b) => this.rankOf(a) - this.rankOf(b));
+      .sort(this.byHealth);
   }
 
   /** Whether a majority can vote without this server. Otherwise a handover would leave the cluster without a leader. */
@@ -137,6 +139,12 @@ export class Handover {
     this.lastPatient = { atMs: nowMs, preference, nextWaitMs: Math.min(2 * waitMs, LONGEST_WAIT_MS) };
     return target;
   }
+
+  /** Orders voters by their state. Within a state, a voter that is about to run out of space comes last. */
+  private readonly byHealth = (a: ServerId, b: ServerId): number => {
+    const isLow = (server: ServerId): boolean => this.parts.followers.of(server)?.cause === "disk_low";
+    return this.rankOf(a) - this.rankOf(b) || Number(isLow(a)) - Number(isLow(b));
+  };
 
   private rankOf(server: ServerId): number {
     return RANKS[this.parts.followers.of(server)?.state ?? "unreported"];

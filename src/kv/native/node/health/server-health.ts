@@ -27,6 +27,7 @@ import type { Peers } from "../peers/peers.ts";
 import { SWEEP_TICKS, TICK_MS } from "../ticker.ts";
 import { Backlog } from "./backlog.ts";
 import { Lag } from "./lag.ts";
+import { SyncDelays } from "./sync-delays.ts";
 
 /** A resource without which a server cannot store entries. */
 export type Resource = Shortage | "memory";
@@ -41,7 +42,7 @@ export interface DiskCondition {
 
 export interface ServerHealthParts {
   readonly raft: Pick<Raft, "role" | "commitIndex" | "configuration">;
-  readonly log: Pick<Log, "shortage" | "hasRoomFor" | "durableIndex">;
+  readonly log: Pick<Log, "shortage" | "hasRoomFor" | "durableIndex" | "lastIndex">;
   readonly machine: Pick<StateMachine, "appliedIndex" | "store">;
   readonly memory: Pick<KeyMemory, "isFull" | "isExhausted">;
   readonly peers: Pick<Peers, "isOneWay">;
@@ -59,7 +60,7 @@ export interface ServerHealthParts {
 export class ServerHealth {
   private readonly parts: ServerHealthParts;
   private readonly backlog: Backlog;
-  private readonly syncLag: Lag;
+  private readonly syncs: SyncDelays;
   private readonly applyLag: Lag;
   private leaderCommitIndex: LogIndex = 0;
   /** Whether entries were refused during the current shortage. */
@@ -70,7 +71,7 @@ export class ServerHealth {
     this.parts = parts;
     this.backlog = new Backlog(parts.machine.store, parts.backlogLimitBytes);
     const sweeps = Math.ceil(parts.electionTimeoutMs / (SWEEP_TICKS * TICK_MS));
-    this.syncLag = new Lag(sweeps);
+    this.syncs = new SyncDelays(sweeps);
     this.applyLag = new Lag(sweeps);
   }
 
@@ -97,6 +98,11 @@ export class ServerHealth {
   get isBehind(): boolean {
     const { raft, machine } = this.parts;
     return raft.role !== "leader" && this.applyLag.isLate(machine.appliedIndex);
+  }
+
+  /** Whether this server's disk lacks entries that a quorum had stored an election timeout ago. */
+  get trailsQuorum(): boolean {
+    return this.syncs.trailsQuorum;
   }
 
   /** Whether a follower must postpone entries until a checkpoint has ended. */
@@ -127,9 +133,13 @@ export class ServerHealth {
   }
 
   sweep(): void {
-    const { raft, onChange } = this.parts;
+    const { raft, log, onChange } = this.parts;
     this.backlog.sweep();
-    this.syncLag.sample(raft.commitIndex);
+    this.syncs.sweep({
+      durableIndex: log.durableIndex,
+      lastIndex: log.lastIndex,
+      commitIndex: raft.commitIndex,
+    });
     this.applyLag.sample(this.leaderCommitIndex);
     if (this.shortage === null) this.hasRefused = false;
     const { current } = this;
@@ -160,7 +170,7 @@ export class ServerHealth {
    * Each can cause the next.
    */
   private delayAlarms(): number {
-    if (this.syncLag.isLate(this.parts.log.durableIndex)) return KV_ALARM_DISK_SLOW;
+    if (this.syncs.isSlow) return KV_ALARM_DISK_SLOW;
     if (this.backlog.isHigh) return KV_ALARM_BACKLOG;
     return this.isBehind ? KV_ALARM_BEHIND : 0;
   }
