@@ -49,14 +49,22 @@ export function decoded(text) {
   return text.replace(/%([0-9a-f]{2})/gi, (_all, digits) => bytesOfHex(digits));
 }
 
-/** On one line: what cannot be seen, or would turn the text round, is written as `\xff`. @param {string} bytes */
+/** Matches a character that is invisible, looks like a space without being one, or changes the direction of text. */
+export const INVISIBLE = /(?! )[\p{Cc}\p{Cf}\p{Z}\p{Default_Ignorable_Code_Point}\u2800]/u;
+
+const ESCAPED = new RegExp(String.raw`${INVISIBLE.source}|\\(?=x[0-9a-fA-F]{2})`, "gu");
+
+/** Returns bytes as one line of text. Invisible characters, and spaces at either end, are written as `\xff`. @param {string} bytes */
 export function shown(bytes) {
-  const hidden = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]|\\(?=x[0-9a-fA-F]{2})/gu;
-  const text = textOf(bytes);
-  return (
-    text?.replace(hidden, (one) => hexOf(bytesOfText(one), "\\x")) ??
-    bytes.replace(/[^ -~]|\\/g, (one) => hexOf(one, "\\x"))
-  );
+  const line =
+    textOf(bytes)?.replace(ESCAPED, (one) => hexOf(bytesOfText(one), "\\x")) ??
+    bytes.replace(/[^ -~]|\\/g, (one) => hexOf(one, "\\x"));
+  return line.replace(/^ +|(?<! ) +$/g, (spaces) => hexOf(spaces, "\\x"));
+}
+
+/** Whether typed text has characters that `shown` would make visible. @param {string} text */
+export function hasInvisible(text) {
+  return INVISIBLE.test(text) || text !== text.trim();
 }
 
 /** The reverse of `shown`. @param {string} text */

@@ -14,7 +14,7 @@ const CHARTS = [
   {
     figure: "busy",
     title: "Main thread utilization",
-    format: (value) => `${Math.round(value * 100)} %`,
+    format: (value) => `${Math.round(value * 100)}%`,
     top: 0.5,
   },
 ];

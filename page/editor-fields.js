@@ -1,5 +1,6 @@
 import { bytesOfArray, bytesOfHex, bytesOfText, textOf } from "./bytes.js";
 import { button, element } from "./elements.js";
+import { formattedJson, isJsonDocument, jsonOnOneLine } from "./json-text.js";
 import { formsOf, inForm } from "./values.js";
 import { count } from "./words.js";
 
@@ -18,29 +19,68 @@ export function valueField(value) {
   // A text field turns each line end into a newline.
   const isCrLf = value.includes("\r\n") && !/\r(?!\n)|(?<!\r)\n/.test(value);
   const isHex = !formsOf(value).includes("Text") || (value.includes("\r") && !isCrLf);
-  const text = element("textarea", { spellcheck: "false" });
-  text.value = isHex ? inForm(value, "Hex") : (textOf(value) ?? "");
-  const textLabel = element("label", {}, isHex ? "Value, in hex" : "Value", text);
+  const input = element("textarea", { spellcheck: "false" });
+  const field = isHex ? hexField(input, value) : textField(input, textOf(value) ?? "", isCrLf);
+  const typing = element("div", { class: "stack" }, ...field.nodes);
   const upload = element("input", { type: "file" });
   const remove = button("Remove file", () => {
     upload.value = "";
     showSource();
-    text.focus();
+    input.focus();
   });
   const showSource = () => {
-    textLabel.hidden = upload.value !== "";
+    typing.hidden = upload.value !== "";
     remove.hidden = upload.value === "";
   };
   upload.addEventListener("change", showSource);
   showSource();
-  const read = async () => {
+  const read = () => {
     const file = upload.files?.[0];
-    if (file !== undefined) return readFile(file);
-    if (isHex) return parseHex(text.value);
-    return bytesOfText(isCrLf ? text.value.replaceAll("\n", "\r\n") : text.value);
+    return file === undefined ? field.read() : readFile(file);
   };
-  const notes = isCrLf && !isHex ? [element("p", {}, "This text is saved with CRLF line endings.")] : [];
-  return { nodes: [textLabel, ...notes, element("label", {}, "Upload a file", upload), remove], read };
+  return { nodes: [typing, element("label", {}, "Upload a file", upload), remove], read };
+}
+
+/** @param {HTMLTextAreaElement} input @param {string} value @returns {ValueField} */
+function hexField(input, value) {
+  input.value = inForm(value, "Hex");
+  return { nodes: [element("label", {}, "Value, in hex", input)], read: async () => parseHex(input.value) };
+}
+
+/**
+ * Edits text. JSON that is stored on one line is formatted for editing, and by default saved on one line again.
+ * @param {HTMLTextAreaElement} input @param {string} stored @param {boolean} isCrLf @returns {ValueField}
+ */
+function textField(input, stored, isCrLf) {
+  const formatted = stored.trim().includes("\n") ? undefined : formattedJson(stored);
+  input.value = formatted ?? stored;
+  const oneLine = element("input", { type: "checkbox" });
+  oneLine.checked = formatted !== undefined;
+  const format = button("Format JSON", () => {
+    const lineEnd = input.value.endsWith("\n") ? "\n" : "";
+    input.value = (formattedJson(input.value) ?? input.value) + lineEnd;
+    offerFormat();
+    input.focus();
+  });
+  const offerFormat = () => {
+    format.hidden = [undefined, input.value.trim()].includes(formattedJson(input.value));
+  };
+  input.addEventListener("input", offerFormat);
+  offerFormat();
+  const read = async () => {
+    if (oneLine.checked && input.value === formatted) return bytesOfText(stored);
+    if (oneLine.checked && isJsonDocument(input.value))
+      return bytesOfText(jsonOnOneLine(input.value, stored));
+    return bytesOfText(isCrLf ? input.value.replaceAll("\n", "\r\n") : input.value);
+  };
+  const choice = element("label", { class: "choice" }, oneLine, "Save JSON on one line, as it is stored now");
+  /** @type {HTMLElement[]} */
+  const nodes = [
+    element("label", {}, "Value", input),
+    element("div", { class: "row" }, oneLine.checked ? choice : "", format),
+  ];
+  if (isCrLf) nodes.push(element("p", {}, "This text is saved with CRLF line endings."));
+  return { nodes, read };
 }
 
 /** @param {File} file */

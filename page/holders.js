@@ -43,7 +43,7 @@ export async function drawLeases(signal) {
     page === undefined
       ? "Only administrators may list leases. Each key shows when it expires."
       : "There are no leases.";
-  draw("Leases", ["Lease", "Time to live", "Left", "Keys"], rows, rows.length === 0 ? none : all);
+  draw("Leases", ["Lease", "Time to live", "Expires in", "Keys"], rows, rows.length === 0 ? none : all);
 }
 
 /** @param {AbortSignal} signal */
@@ -55,7 +55,7 @@ export async function drawLocks(signal) {
       at === 0 ? shown(field(lock, "name")) : "",
       at === 0
         ? "holder"
-        : `waiter ${at}${lock.more && at === lock.queue.length - 1 ? " (more follow)" : ""}`,
+        : `waiter ${at}${lock.more && at === lock.queue.length - 1 ? " (more are waiting)" : ""}`,
       "value" in place || "valueHex" in place ? shown(field(place, "value")) : "(too long to show)",
       String(place.ticket),
       span(place.leftMs),
@@ -65,8 +65,8 @@ export async function drawLocks(signal) {
     ? rows.length === 0
       ? "No lock is held."
       : ""
-    : "There may be more: not all keys were searched.";
-  draw("Locks", ["Lock", "Queue", "Value", "Ticket", "Left"], rows, note);
+    : "There may be more locks, because not all keys were searched.";
+  draw("Locks", ["Lock", "Position", "Value", "Fencing token", "Expires in"], rows, note);
 }
 
 /** Finds the locks in the ranges that the user may read. @param {AbortSignal} signal */

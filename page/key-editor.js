@@ -1,5 +1,5 @@
 import { ask, newIdempotencyKey, Refusal, sentenceOf, unless } from "./api.js";
-import { arrayOf, field, shown, typed } from "./bytes.js";
+import { arrayOf, field, hasInvisible, shown, typed } from "./bytes.js";
 import { parseTtl, valueField } from "./editor-fields.js";
 import { button, element } from "./elements.js";
 import { breaksJson, differences } from "./values.js";
@@ -87,6 +87,13 @@ export class KeyEditor {
       this.seen = stateOf(key);
       this.conflict.replaceChildren();
       this.save.textContent = "Save";
+    }
+    if (this.hasNameField && hasInvisible(this.name.value)) {
+      this.name.value = shown(key);
+      this.save.textContent = "Save anyway";
+      throw new Error(
+        "not saved: the key has invisible characters, or a space at its start or end. They are now shown as \\x and two hex digits",
+      );
     }
     const ttlMs = parseTtl(this.ttl.value);
     const value = await this.value.read();

@@ -40,7 +40,7 @@ export class KeySearch {
     try {
       await this.fetchMatches(signal);
       if (this.cursor === undefined) this.report("Finished.", "Search again");
-      else this.report("There may be more.", "Continue");
+      else this.report("There may be more matches.", "Continue");
     } catch (error) {
       this.report(signal.aborted ? "Stopped." : sentenceOf(error), "Continue");
     }

@@ -3,7 +3,7 @@ import { arrayOf, shown } from "./bytes.js";
 import { button, byId, element, forget, show } from "./elements.js";
 import { KeyEditor, stateOf } from "./key-editor.js";
 import { KeyHistory } from "./key-history.js";
-import { formsOf, inForm } from "./values.js";
+import { formsOf, inForm, withMarks } from "./values.js";
 import { count, size, span } from "./words.js";
 
 /** @typedef {import("./key-editor.js").KeyState} KeyState */
@@ -97,7 +97,7 @@ export class KeyView {
   value(state, entry) {
     const { key, value = "" } = state;
     const head = element("div", { class: "row" }, element("h2", { class: "data" }, shown(key)));
-    if (entry === undefined) return [head, element("p", { class: "faint" }, "There is no such key now.")];
+    if (entry === undefined) return [head, element("p", { class: "faint" }, "This key does not exist.")];
     const { modRevision, createRevision, keyVersion, lease } = entry;
     const failure = element("p", { class: "failure", role: "alert" });
     head.append(button("Download", () => download(key, value)));
@@ -110,7 +110,7 @@ export class KeyView {
       element("div", {}, element("dt", {}, name), element("dd", attributes, text));
     const facts = [
       fact("Size", size(entry.size)),
-      fact("Revision", String(modRevision)),
+      fact("Changed in revision", String(modRevision)),
       fact("Created in revision", String(createRevision)),
       fact("Version", count(keyVersion)),
       fact("Expires", expiryText(lease), { id: "left" }),
@@ -125,7 +125,7 @@ export class KeyView {
     const choices = forms.map((form) =>
       button(form, choose(form), { "aria-pressed": String(form === chosen) }),
     );
-    const shownValue = element("pre", { id: "value", tabindex: "0" }, inForm(value, chosen));
+    const shownValue = element("pre", { id: "value", tabindex: "0" }, ...withMarks(inForm(value, chosen)));
     return [
       head,
       element("dl", { class: "facts" }, ...facts),

@@ -66,7 +66,7 @@ async function draw(signal) {
   const own = new Rights(await ask("whoami", {}, { signal }));
   signal.throwIfAborted();
   rights = Object.assign(rights ?? own, own);
-  byId("asked").textContent = rights.user === undefined ? "" : `as ${rights.user}`;
+  byId("asked").textContent = rights.user === undefined ? "" : `User: ${rights.user}`;
   byId("browser").hidden = tab !== "keys";
   byId("holders").hidden = tab === "keys";
   byId("create").hidden = !rights.mayWrite(undefined);
@@ -76,7 +76,7 @@ async function draw(signal) {
   byId("delete-prefix").hidden = prefix === "" || search !== "" || !rights.mayWrite(undefined);
   if (list?.prefix !== prefix) list = new KeyList(prefix, rights, redraw);
   show("levels", prefix, list.levels.bind(list));
-  if (view?.isEditing && view.key !== key && !confirm("Discard what you typed?"))
+  if (view?.isEditing && view.key !== key && !confirm("Discard your unsaved changes?"))
     history.replaceState(null, "", linkTo(prefix, view.key, search));
   else if (view?.key !== key) view = undefined;
   view ??= new KeyView(key, rights, redraw);

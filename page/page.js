@@ -1,7 +1,7 @@
 import { absoluteUrl, resultOf } from "./api.js";
 import { drawAnew, drawCharts, knownMs, resizeCharts } from "./charts.js";
 import { bar, byId, element, show } from "./elements.js";
-import { clock, count, memory, nameOf, size, span, time } from "./words.js";
+import { clock, count, counted, nameOf, size, span, time } from "./words.js";
 
 /** @typedef {import("../src/kv/front/monitor/page-data.ts").PageData} PageData */
 /** @typedef {import("../src/kv/front/monitor/page-data.ts").ServerData} ServerData */
@@ -19,9 +19,13 @@ function draw(data) {
     problems.length === 0 ? "well" : problems.some(({ isSerious }) => isSerious) ? "bad" : "worry";
   byId("health").className = state;
   document.title = `${{ well: "✓", worry: "!", bad: "✕" }[state]} Sundial`;
-  show("asked", data.self, () => [`as ${data.self === 0 ? "this gateway" : nameOf(data.self)} sees it`]);
-  // The first problem is what the sentence says.
-  const verdict = state === "worry" ? `${sentence} The cluster still serves reads and writes.` : sentence;
+  show("asked", data.self, () => [`Reported by ${data.self === 0 ? "this gateway" : nameOf(data.self)}`]);
+  // The server's sentence describes the first problem.
+  const verdict = {
+    well: healthySummary(servers),
+    worry: `${sentence} The cluster still serves reads and writes.`,
+    bad: sentence,
+  }[state];
   show("verdict", verdict, () => [verdict]);
   show("problems", problems.slice(1), () =>
     problems.slice(1).map(({ text, advice }) => element("li", {}, `${capital(text)}; ${advice}.`)),
@@ -30,6 +34,21 @@ function draw(data) {
   show("servers", servers.map(cardKey), () => servers.map((server) => card(server, data)));
   show("events", events, () => events.map(event));
   drawCharts(data);
+}
+
+/** @param {readonly ServerData[]} servers */
+function healthySummary(servers) {
+  if (servers.every(({ role }) => role === "gateway"))
+    return "Healthy. etcd has a leader, and all of its members are responding.";
+  if (servers.length === 1)
+    return "Healthy. This is the only server, so the store is unavailable if it fails.";
+  const voters = servers.filter(({ role }) => role !== "learner" && role !== "joining").length;
+  const tolerated = Math.floor((voters - 1) / 2);
+  const tolerance =
+    tolerated === 0
+      ? "The cluster needs three voters to tolerate a failure."
+      : `The cluster can tolerate the failure of ${counted(tolerated, "server")}.`;
+  return `Healthy. All ${servers.length} servers are responding. ${tolerance}`;
 }
 
 /** @typedef {{ label: string, value: string, note?: string, used?: number, limit?: number }} Total */
@@ -52,7 +71,7 @@ function totalsOf({ charts, servers }) {
     {
       label: "Write latency",
       value: rates === undefined || rates.writeMs === 0 ? "–" : time(rates.writeMs),
-      note: "p99",
+      note: "99th percentile",
     },
     { label: "Keys", value: count(values["keys"] ?? 0) },
     ...(leader?.role === "gateway"
@@ -86,7 +105,7 @@ function cardKey(server) {
   const { values, revision: _, startedMs: __, ...rest } = server;
   return [
     rest,
-    memory(values["memory_bytes"] ?? 0),
+    size(values["memory_bytes"] ?? 0),
     size(values["disk_free_bytes"] ?? 0),
     values["connections"],
     values["certificate_expiry_seconds"],
@@ -111,22 +130,28 @@ function card(server, { timeMs }) {
   );
   const place = element("p", { class: "address" }, address);
   if (role === "down") {
-    const since = element("p", {}, `Not answering since ${clock(server.downSinceMs ?? timeMs)}`);
+    const since = element("p", {}, `Not responding since ${clock(server.downSinceMs ?? timeMs)}`);
     return element("li", { class: "down" }, head, place, since, element("p", {}, reason ?? ""));
   }
   const disk = (values["file_bytes"] ?? 0) + (values["disk_free_bytes"] ?? 0);
   const rows = [
     ...(role === "gateway"
       ? []
-      : [row("Log", behind === 0 ? "up to date" : `${count(behind)} entries behind`)]),
+      : [row("Log", behind === 0 ? "up to date" : `${counted(behind, "entry", "entries")} behind`)]),
     ...healthRows(server),
-    row("Memory", memory(values["memory_bytes"] ?? 0)),
+    row("Memory", size(values["memory_bytes"] ?? 0)),
     ...(disk === 0
       ? []
-      : [row("Disk", `${size(values["file_bytes"] ?? 0)}, ${size(values["disk_free_bytes"] ?? 0)} free`)]),
+      : [
+          row(
+            "Disk",
+            `${size(values["file_bytes"] ?? 0)} used, ${size(values["disk_free_bytes"] ?? 0)} free`,
+          ),
+        ]),
     ...(values["connections"] === undefined ? [] : [row("Connections", count(values["connections"]))]),
     ...certificateRows(values["certificate_expiry_seconds"], timeMs),
-    row("Version", startedMs === undefined ? (version ?? "") : `${version}, up ${span(timeMs - startedMs)}`),
+    row("Version", version ?? "unknown"),
+    ...(startedMs === undefined ? [] : [row("Uptime", span(timeMs - startedMs))]),
   ];
   return element("li", {}, head, place, element("dl", {}, ...rows));
 }
@@ -136,7 +161,7 @@ function certificateRows(endSeconds, nowMs) {
   if (endSeconds === undefined) return [];
   const end = new Date(endSeconds * 1_000);
   return [
-    row("Certificate", `${end.getTime() < nowMs ? "expired" : "until"} ${end.toISOString().slice(0, 10)}`),
+    row("Certificate", `${end.getTime() < nowMs ? "expired" : "expires"} ${end.toISOString().slice(0, 10)}`),
   ];
 }
 

@@ -1,20 +1,21 @@
-import { hexOf, textOf } from "./bytes.js";
+import { hexOf, INVISIBLE, textOf } from "./bytes.js";
 import { element } from "./elements.js";
+import { formattedJson, isJsonDocument, jsonErrorIn } from "./json-text.js";
 
 /** @typedef {"Text" | "JSON" | "Hex"} Form */
 
 /** Beyond so many lines that differ, both values are shown whole. */
 const EDITS_MAX = 1_000;
-/** JSON that would have so many lines is shown as it is: a browser takes seconds to draw them. */
-const LINES_MAX = 20_000;
+/** The most invisible characters that are marked in one text. */
+const MARKS_MAX = 1_000;
+/** Whitespace at the end of a line, or an invisible character other than a tab or a line ending. */
+const MARKED = new RegExp(String.raw`(?<![ \t])[ \t]+(?=\r?$)|(?![\t\n]|\r\n)${INVISIBLE.source}`, "gmu");
 
 /** The forms in which a value can be shown, the best first. @param {string} bytes @returns {Form[]} */
 export function formsOf(bytes) {
   const text = textOf(bytes);
   if (text === undefined || /[^\P{Cc}\t\r\n]/u.test(text)) return ["Hex"];
-  return /^\s*[[{]/.test(text) && formattedJson(text) !== undefined
-    ? ["JSON", "Text", "Hex"]
-    : ["Text", "Hex"];
+  return formattedJson(text) === undefined ? ["Text", "Hex"] : ["JSON", "Text", "Hex"];
 }
 
 /** @param {string} bytes @param {Form} form */
@@ -27,45 +28,28 @@ export function inForm(bytes, form) {
   return form === "JSON" ? (formattedJson(text) ?? text) : text;
 }
 
-/** Only spaces change: `JSON.stringify` would round large numbers, and drop fields that are there twice. @param {string} text */
-function formattedJson(text) {
-  if (text.split(/[,[\]{}]/, LINES_MAX).length === LINES_MAX) return undefined;
-  try {
-    JSON.parse(text);
-  } catch {
-    return undefined;
+/** Returns the nodes for a text, with its invisible characters marked. Copying them gives the text unchanged. @param {string} text */
+export function withMarks(text) {
+  /** @type {(Node | string)[]} */
+  const nodes = [];
+  let end = 0;
+  for (const { 0: found, index } of text.matchAll(MARKED)) {
+    if (nodes.length === 2 * MARKS_MAX) break;
+    const code = (found.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, "0");
+    const attributes = /^[ \t]/.test(found)
+      ? { title: "Whitespace at the end of the line" }
+      : { title: "Invisible character", "data-code": found === "\r" ? "CR" : `U+${code}` };
+    nodes.push(text.slice(end, index), element("mark", attributes, found));
+    end = index + found.length;
   }
-  let depth = 0;
-  const newLine = () => `\n${"  ".repeat(Math.min(depth, 20))}`;
-  return text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|\s+|[[{]\s*[\]}]|[[\]{},:]/g, (token) => {
-    if (token === "{" || token === "[") depth += 1;
-    if (token === "}" || token === "]") depth -= 1;
-    if (["{", "[", ","].includes(token)) return token + newLine();
-    if (token === "}" || token === "]") return newLine() + token;
-    return token === ":" ? ": " : token.trim();
-  });
+  return [...nodes, text.slice(end)];
 }
 
-/**
- * Returns the syntax error in `after`, if it would replace a valid JSON object or array. Other values, such as 8080,
- * are often valid JSON only by chance.
- * @param {string} before @param {string} after
- */
+/** Returns the syntax error in `after`, if it would replace a JSON document. @param {string} before @param {string} after */
 export function breaksJson(before, after) {
-  const isDocument = /^\s*[[{]/.test(textOf(before) ?? "") && jsonErrorIn(before) === undefined;
-  return isDocument ? jsonErrorIn(after) : undefined;
-}
-
-/** @param {string} bytes */
-function jsonErrorIn(bytes) {
-  const text = textOf(bytes);
-  if (text === undefined) return "It is not UTF-8 text";
-  try {
-    JSON.parse(text.replace(/^\ufeff/, ""));
-    return undefined;
-  } catch (error) {
-    return /** @type {SyntaxError} */ (error).message;
-  }
+  if (!isJsonDocument(textOf(before) ?? "")) return undefined;
+  const text = textOf(after);
+  return text === undefined ? "It is not UTF-8 text" : jsonErrorIn(text);
 }
 
 /** The lines that differ, with some around them. @param {string | undefined} before @param {string | undefined} after */
@@ -84,8 +68,10 @@ export function differences(before, after) {
     `+${now}`,
   ];
   const made = element("pre", {});
-  for (const line of lines)
-    made.append(element(line[0] === "+" ? "ins" : line[0] === "-" ? "del" : "span", {}, line));
+  for (const line of lines) {
+    const tag = line[0] === "+" ? "ins" : line[0] === "-" ? "del" : "span";
+    made.append(element(tag, {}, ...(tag === "span" ? [line] : withMarks(line))));
+  }
   if (lines.length === 0)
     made.append(before === after ? "The value is the same." : "Only whitespace differs.");
   return made;

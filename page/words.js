@@ -20,15 +20,10 @@ export function scale(value) {
   return brief.format(value);
 }
 
-/** @param {number} bytes */
+/** All sizes on the page use binary units, as the quota and the other limits do. @param {number} bytes */
 export function size(bytes) {
   const power = Math.min(UNITS.length - 1, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
   return `${short.format(bytes / 1024 ** power)} ${UNITS[power]}`;
-}
-
-/** As `kv_client status` has it. @param {number} bytes */
-export function memory(bytes) {
-  return `${(bytes / 1e6).toFixed(1)} MB`;
 }
 
 /** @param {number} ms */

@@ -54,7 +54,7 @@ test("status exits 3 when no server answers, and when no server knows of a leade
   const leaderless = await runKvClient(cluster, ["status"]);
   assert.is(leaderless.exitCode, 3);
   assert.match(leaderless.stdout, "knows no leader");
-  assert.match(leaderless.stderr, "No server leads");
+  assert.match(leaderless.stderr, "The cluster has no leader");
   for (const server of cluster.servers) server.isDown = true;
   const down = await runKvClient(cluster, ["status"]);
   assert.is(down.exitCode, 3);
@@ -134,7 +134,7 @@ test("status --check is one line, and fails when anything is wrong", async () =>
   for (const server of cluster.servers) server.leader = 0;
   const leaderless = await runKvClient(cluster, ["status", "--check"], { isAlone: true });
   assert.is(leaderless.exitCode, 3);
-  assert.match(leaderless.stderr, "No server leads, though enough of them run");
+  assert.match(leaderless.stderr, "The cluster has no leader, although enough servers are running");
 });
 
 test("status --watch shows it again until the user has enough, on a terminal in the same place", async () => {

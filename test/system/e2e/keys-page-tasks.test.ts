@@ -1,4 +1,4 @@
-// test-budget-s: 45
+// test-budget-s: 55
 // test-limit-ms: 600000
 /** Finding and repairing keys in a real browser, on both engines, with the mouse and with the keyboard alone. */
 import { readFile } from "node:fs/promises";
@@ -45,7 +45,7 @@ const TASKS: Record<string, (user: PageUser, page: Page, kv: KvClient) => Promis
     await kv.put(`a/zürich${MARKUP}`, "found");
     await kv.put("other", "zürich");
     await user.fill("Search names", "ZÜR");
-    await user.sees("200 matches in 200 keys. There may be more.");
+    await user.sees("200 matches in 200 keys. There may be more matches.");
     const held = await holdNext(page, /v1\/search/);
     await user.press("Continue");
     await held();
@@ -125,7 +125,7 @@ const TASKS: Record<string, (user: PageUser, page: Page, kv: KvClient) => Promis
       const entry = await kv.entry("motd", { values: true });
       assert.equal([entry?.value, entry?.lease?.ttlMs], [BINARY, ttlMs]);
       await kv.delete("motd");
-      await user.sees("There is no such key now");
+      await user.sees("This key does not exist");
     }
   },
 
@@ -234,6 +234,60 @@ const TASKS: Record<string, (user: PageUser, page: Page, kv: KvClient) => Promis
 
 /** These tasks need no second run with the keyboard. */
 const MOUSE_TASKS: typeof TASKS = {
+  async "invisible characters are shown in keys, values and differences"(user, page, kv) {
+    for (const name of ["port", "port ", " port", "port\u00a0", "port\u3164", "po rt"])
+      await kv.put(`blank/${name}`, "80");
+    await kv.put("blank/port", "80 \n\u200b");
+    await user.fill("Prefix", "blank/");
+    await user.sees("po rt", "#entries");
+    assert.equal(await page.locator("#entries .data").allTextContents(), [
+      "\\x20port",
+      "po rt",
+      "port",
+      "port\\x20",
+      "port\\xc2\\xa0",
+      "port\\xe3\\x85\\xa4",
+    ]);
+    await openKey(user, page, "blank/port");
+    await page.locator("ins mark[data-code='U+200B']").waitFor();
+    assert.equal(await page.locator("#value mark").allTextContents(), [" ", "\u200b"]);
+    assert.is(await page.locator("#value").textContent(), "80 \n\u200b");
+
+    await user.press("New key");
+    await user.fill("Key", "blank/pasted ");
+    await user.press("Save");
+    await user.sees("the key has invisible characters");
+    assert.is(await page.getByLabel("Key", { exact: true }).inputValue(), "blank/pasted\\x20");
+    assert.is(await kv.get("blank/pasted "), undefined);
+    await user.press("Save anyway");
+    await user.sees("blank/pasted\\x20", "#key h2");
+    assert.ok(await kv.get("blank/pasted "));
+  },
+
+  async "JSON is edited formatted, and only the edited part changes"(user, page, kv) {
+    const input = page.getByLabel("Value", { exact: true });
+    const save = async (): Promise<string> => {
+      await user.press("Save");
+      await page.locator("#value").waitFor();
+      return (await kv.get("json"))!.value.toString();
+    };
+    const compact = '{"id":12345678901234567890,"2":1.0,"1":[1e400,-0,{}],"a, b":"\\u00e9: \\"","1":"old"}';
+    for (const stored of [compact, '\ufeff{"a": [1.10, 2], "b": "old"}\r\n']) {
+      await kv.put("json", stored);
+      await page.reload();
+      await openKey(user, page, "json");
+      await user.press("Edit");
+      assert.match(await input.inputValue(), /^\{\n {2}"/);
+      await input.fill((await input.inputValue()).replace("old", "new"));
+      assert.is(await save(), stored.replace("old", "new"));
+    }
+    await user.press("Edit");
+    await page.getByLabel("Save JSON on one line").uncheck();
+    await input.fill('{"n":9007199254740993}\n');
+    await user.press("Format JSON");
+    assert.is(await save(), '{\r\n  "n": 9007199254740993\r\n}\r\n');
+  },
+
   async "a lock key is not deleted without a warning, or created again after its release"(user, page, kv) {
     const lock = await kv.lock("edited", { ttlMs: 600_000 });
     await openKey(user, page, lock.place.toString());

@@ -74,7 +74,7 @@ testThatNeeds(
         const key = Buffer.from("cfg/\xc3\xbc\xff", "latin1");
         assert.is(await value(key), "new");
         await press(page, "Delete");
-        await page.getByText("There is no such key now").waitFor();
+        await page.getByText("This key does not exist").waitFor();
         assert.is(await value(key), undefined);
 
         await page.getByLabel("Prefix").fill("many/");
@@ -127,7 +127,7 @@ testThatNeeds(
         viewport: { width: 320, height: 600 },
       };
       await withPage(`${origin}/keys`, options, async (page) => {
-        await page.getByText("as ann").waitFor();
+        await page.getByText("User: ann").waitFor();
         await open(page, "app/");
         await open(page, "motto");
         await page.locator("#value").getByText("carpe diem").waitFor();

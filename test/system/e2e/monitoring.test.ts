@@ -59,7 +59,9 @@ testThatNeeds(
       await withPage(`${urls[0]}/`, { colorScheme: "dark" }, async (page) => {
         await page
           .getByRole("status")
-          .getByText(/^Healthy: server \d leads, all 3 servers answer/)
+          .getByText(
+            "Healthy. All 3 servers are responding. The cluster can tolerate the failure of 1 server.",
+          )
           .waitFor();
         for (const { id, address } of [first!, second!, third!])
           await page
@@ -77,7 +79,7 @@ testThatNeeds(
         await second!.kill("SIGKILL");
         const card = page.locator("#servers li.down", { hasText: "Server 2" });
         await card.getByText("connection refused").waitFor();
-        await card.getByText(/^Not answering since .*\d\d:\d\d/).waitFor();
+        await card.getByText(/^Not responding since .*\d\d:\d\d/).waitFor();
         await page.getByRole("status").getByText("The cluster still serves").waitFor();
         await page
           .getByRole("status")

@@ -106,7 +106,7 @@ function withoutLeader(
   if (active.length >= needed) {
     // Do not report the missing leader if a hung disk explains it. That alarm is reported separately.
     if (active.some(({ status }) => status.alarms & KV_ALARM_DISK_HUNG)) return [];
-    const text = "no server leads, though enough of them run";
+    const text = "the cluster has no leader, although enough servers are running";
     return [
       serious(
         0,
@@ -115,7 +115,7 @@ function withoutLeader(
       ),
     ];
   }
-  const text = `no server leads, since ${active.length} of ${voters.length} answer as members and ${needed} are needed`;
+  const text = `the cluster has no leader, because ${active.length} of ${voters.length} voters are active and a quorum is ${needed}`;
   const waiting = seatedAmong(voters, survivors.filter(isUnformed));
   // Do not advise a restore if the servers that are waiting to rejoin would complete a quorum. They
   // still have their data.
@@ -212,7 +212,7 @@ function cutOff(views: readonly MemberView[], members: readonly UpReport[]): Pro
       ),
     );
     return status.leader === 0 && members.some((other) => other.status.leader !== 0)
-      ? [...problems, minor(self, `server ${self} knows no leader`, "check again in a few seconds")]
+      ? [...problems, minor(self, `server ${self} has no leader`, "check again in a few seconds")]
       : problems;
   });
 }

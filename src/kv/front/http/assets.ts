@@ -38,6 +38,7 @@ const SCRIPTS = [
   "deletion-dialog",
   "address",
   "values",
+  "json-text",
   "holders",
 ].map((name) => `${name}.js`);
 
