@@ -1,10 +1,7 @@
-import { boundsOf } from "../../../kv/client/arguments/read-arguments.ts";
+import { changesBetween } from "../../../kv/client/keys/changes-between.ts";
 import type { KvEntry } from "../../../kv/client/keys/entries.ts";
 import type { KvSpanOptions } from "../../../kv/client/keys/transaction.ts";
-import type { KvClient } from "../../../kv/client/kv-client.ts";
-import { KV_WATCH, KV_WATCH_NO_VALUES, KvStatus } from "../../../kv/gen/kv.ts";
-import type { RevisionCheck } from "./plan.ts";
-import { type EntryPage, hasCode, type StoreReader, spanAround } from "./store-reader.ts";
+import { type EntryPage, hasCode, type StoreReader } from "./store-reader.ts";
 
 /** A key at an earlier revision and now. An entry is undefined if the key does not exist at that time. */
 export interface KeyVersions {
@@ -90,41 +87,4 @@ export async function keysChangedAt(
         if (past?.modRevision !== current?.modRevision) keys.push((past ?? current)!.key);
   }
   return keys.sort(Buffer.compare);
-}
-
-/** Yields each change of the sorted keys at least once. It may also yield changes of the keys between them. */
-export async function* changesAround(
-  kv: KvClient,
-  keys: readonly Buffer[],
-  first: number,
-  last: number,
-): AsyncGenerator<RevisionCheck, void> {
-  try {
-    yield* changesBetween(kv, spanAround(keys), first, last);
-  } catch (error) {
-    // The keys in between may be too large or forbidden.
-    if (!hasCode(error, "TOO_LARGE", "DENIED") || keys.length === 1) throw error;
-    const half = Math.floor(keys.length / 2);
-    yield* changesAround(kv, keys.slice(0, half), first, last);
-    yield* changesAround(kv, keys.slice(half), first, last);
-  }
-}
-
-/** Yields the key and revision of each change in `span`, from revision `first` through `last`, which must exist. */
-async function* changesBetween(
-  kv: KvClient,
-  span: KvSpanOptions,
-  first: number,
-  last: number,
-): AsyncGenerator<RevisionCheck, void> {
-  // Call KV_WATCH directly with `waitMs: 0`, because `KvClient.watch` would block if there is no further change.
-  const args = { cluster: 0, spans: [boundsOf(span)], flags: KV_WATCH_NO_VALUES, waitMs: 0, gatherMs: 0 };
-  for (let from = first; from <= last; ) {
-    const delivery = kv.delivery(KV_WATCH, {});
-    const { result } = await delivery.carryOut(KV_WATCH, { ...args, from });
-    if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
-    for (const { pair } of result.ok.events)
-      if (pair.modRevision <= last) yield { key: Buffer.from(pair.key), modRevision: pair.modRevision };
-    from = result.ok.next;
-  }
 }

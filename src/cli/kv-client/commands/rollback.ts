@@ -1,11 +1,12 @@
 import { KvError } from "../../../kv/client/errors.ts";
+import { changesAround } from "../../../kv/client/keys/changes-between.ts";
 import type { KvEntry } from "../../../kv/client/keys/entries.ts";
+import { expiryOf } from "../../../kv/client/keys/expiry.ts";
 import type { KvSpanOptions } from "../../../kv/client/keys/transaction.ts";
 import type { KeySpan } from "../../../kv/protocol/arguments.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
-import { changesAround, joinByKey, type KeyVersions, keysChangedAt } from "../bulk/differences.ts";
+import { joinByKey, type KeyVersions, keysChangedAt } from "../bulk/differences.ts";
 import { checkDryRunOptions, checkForDrift, type DryRunOptions } from "../bulk/dry-run.ts";
-import { expiryOf } from "../bulk/expiry.ts";
 import { pagesOfRanges } from "../bulk/included-ranges.ts";
 import { KeySet } from "../bulk/key-set.ts";
 import type { Plan } from "../bulk/plan.ts";

@@ -1,9 +1,9 @@
 /* Reads the JSON that export, range, etcdctl and consul print. The fields of each object identify its format. */
 import { encodingOf } from "../../../base/text-encoding.ts";
+import { type Expiry, unlessLock } from "../../../kv/client/keys/expiry.ts";
 import { KV_VALUE_MAX } from "../../../kv/gen/kv.ts";
 import { looksLikePlace } from "../../../kv/protocol/lease.ts";
 import { JsonSplitter, LineError, type SplitOptions, type SplitValue } from "../../json-splitter.ts";
-import { type Expiry, unlessLock } from "../bulk/expiry.ts";
 import { leaseIdInName } from "../bulk/lock-names.ts";
 import type { SkipReason } from "../bulk/skipped-keys.ts";
 import type { ExportMarker } from "./export-lines.ts";

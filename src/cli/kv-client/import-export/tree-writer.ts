@@ -1,8 +1,8 @@
 import { lstatSync, mkdirSync, readdirSync, unlinkSync, writeFileSync } from "node:fs";
 import { errnoOf } from "../../../base/system-error.ts";
 import type { KvEntry } from "../../../kv/client/keys/entries.ts";
+import { type Expiry, expiryOf } from "../../../kv/client/keys/expiry.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
-import { type Expiry, expiryOf } from "../bulk/expiry.ts";
 import { LOCK_KEY, type SkippedKeys, type SkipReason } from "../bulk/skipped-keys.ts";
 import { type ExportRange, markerText } from "./export-lines.ts";
 import { isGitDirectory, isPath, MARKER_FILE } from "./tree-paths.ts";

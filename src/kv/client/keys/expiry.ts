@@ -1,7 +1,7 @@
-import type { KvEntry } from "../../../kv/client/keys/entries.ts";
-import { looksLikePlace } from "../../../kv/protocol/lease.ts";
+import { looksLikePlace } from "../../protocol/lease.ts";
+import type { KvEntry } from "./entries.ts";
 
-/** Classifies a key by whether it expires, which decides how bulk commands treat it. */
+/** Classifies a key by whether it expires, which decides how bulk changes and undos treat it. */
 export type Expiry =
   | "permanent"
   | "expiring"
