@@ -30,6 +30,12 @@ export interface RaftConfig {
   readonly uncommittedBytesLimit: number;
 }
 
+/**
+ * For up to this many election timeouts, a server waits for a new term or vote to reach a disk, before its usual timeouts
+ * apply. An election needs several syncs in a row, and starting again would only queue more of them.
+ */
+export const SYNC_WAIT_TIMEOUTS = 8;
+
 export const DEFAULT_LIMITS: Pick<
   RaftConfig,
   | "messageBytesLimit"

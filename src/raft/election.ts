@@ -1,3 +1,4 @@
+import { SYNC_WAIT_TIMEOUTS } from "./config.ts";
 import type { VoteRequest, VoteResponse } from "./messages.ts";
 import { majorityOf } from "./quorum.ts";
 import type { ServerState } from "./server-state.ts";
@@ -7,8 +8,8 @@ type Phase = "preVote" | "vote";
 
 /**
  * A candidate retries after this fraction of a follower's time-out. Votes usually arrive within a round trip,
- * so a shorter wait resolves a split vote sooner. But a vote also takes a write on two disks, and if that
- * exceeds the wait no attempt would succeed (§5.6). So each retry doubles the wait, up to the full time-out.
+ * so a shorter wait resolves a split vote sooner. If the responses take longer, no attempt would succeed (§5.6). So
+ * each retry doubles the wait, up to the full time-out.
  */
 const FIRST_PATIENCE = 1 / 8;
 
@@ -25,6 +26,8 @@ export class Election {
   private patience = FIRST_PATIENCE;
   private readonly granted = new Set<ServerId>();
   private readonly refused = new Set<ServerId>();
+  /** The voters that are expected to grant the vote, but have not responded. They must first sync their disks. */
+  private readonly awaited = new Set<ServerId>();
   /** The number of the disk write that stores this candidate's own vote. The vote counts once that write is durable. */
   private ownVoteBatch = 0;
 
@@ -39,6 +42,24 @@ export class Election {
     this.patience = this.state.role === "candidate" ? Math.min(2 * this.patience, 1) : FIRST_PATIENCE;
     if (transfer) this.requestVotes(true);
     else this.requestPreVotes();
+  }
+
+  /** Counts one tick of a follower or candidate, and returns whether its election timeout has passed. */
+  tick(): boolean {
+    const { state } = this;
+    const awaitsSync =
+      state.durability.afterHardState !== 0 || (state.role === "candidate" && this.awaited.size > 0);
+    if (awaitsSync && state.syncWaitTicks < SYNC_WAIT_TIMEOUTS * state.config.electionTicks) {
+      state.syncWaitTicks += 1;
+      return false;
+    }
+    state.electionElapsed += 1;
+    return state.electionElapsed >= state.electionTimeout;
+  }
+
+  /** Stops waiting for the vote of a server that a request has failed to reach. */
+  unreachable(peer: ServerId): void {
+    this.awaited.delete(peer);
   }
 
   /**
@@ -71,6 +92,7 @@ export class Election {
   handleResponse(response: VoteResponse): void {
     const { state } = this;
     if (state.role !== "candidate" || response.preVote !== (this.phase === "preVote")) return;
+    this.awaited.delete(response.from);
     const electionTerm = response.preVote ? state.currentTerm + 1 : state.currentTerm;
     if (response.granted && response.term === electionTerm) this.granted.add(response.from);
     else if (!response.granted) this.refused.add(response.from);
@@ -94,7 +116,9 @@ export class Election {
 
   private requestVotes(transfer: boolean): void {
     const { state } = this;
+    const supporters = transfer ? state.voters : [...this.granted];
     this.begin("vote");
+    for (const voter of supporters) if (voter !== state.config.id) this.awaited.add(voter);
     this.transfer = transfer;
     state.enterTerm(Math.max(state.currentTerm + 1, state.config.firstTerm), state.config.id);
     this.ownVoteBatch = state.durability.afterHardState;
@@ -109,6 +133,7 @@ export class Election {
     this.transfer = false;
     this.granted.clear();
     this.refused.clear();
+    this.awaited.clear();
   }
 
   private sendRequests(term: number, after: number): void {

@@ -228,8 +228,8 @@ export class Leadership {
   private checkQuorum(): boolean {
     let active = this.votes ? 1 : 0;
     for (const progress of this.progress.values()) {
-      if (progress.votes && progress.recentlyActive) active += 1;
-      progress.recentlyActive = false;
+      const isActive = progress.checkActivity();
+      if (progress.votes && isActive) active += 1;
     }
     return active >= majorityOf(this.state.voters.length);
   }

@@ -1,3 +1,4 @@
+import { SYNC_WAIT_TIMEOUTS } from "./config.ts";
 import type { LogIndex } from "./types.ts";
 
 /** Entries on their way to a follower, as one message. */
@@ -33,7 +34,12 @@ export class Progress {
   /** Whether the follower is a voter. */
   votes: boolean;
   /** Whether the follower has responded since the last quorum check. */
-  recentlyActive = true;
+  private recentlyActive = true;
+  /**
+   * For how many more quorum checks the first response is awaited. A follower cannot respond to a new leader until it has
+   * synced the term. It is 0 once a request has been answered or has failed.
+   */
+  private firstResponseChecks: number = SYNC_WAIT_TIMEOUTS;
   /** The highest heartbeat round that was answered. */
   ackedRound = 0;
   /** The commit index that was sent last. */
@@ -81,6 +87,14 @@ export class Progress {
   isGathering(durableIndex: LogIndex): boolean {
     const isUnderWay = this.state === "replicate" && this.inflights.length > 0;
     return isUnderWay && !this.hasWaited && durableIndex + 1 < this.nextIndex;
+  }
+
+  /** Returns whether the follower counts as active in a quorum check, and begins the next period. */
+  checkActivity(): boolean {
+    const isActive = this.recentlyActive || this.firstResponseChecks > 0;
+    this.recentlyActive = false;
+    this.firstResponseChecks = Math.max(0, this.firstResponseChecks - 1);
+    return isActive;
   }
 
   tick(): void {
@@ -137,6 +151,7 @@ export class Progress {
    * entry, or repeats the probe if that is unknown.
    */
   lost(): void {
+    this.firstResponseChecks = 0;
     if (this.state === "stranded") return;
     if (this.state === "replicate") this.becomeProbe(this.matchIndex + 1);
     this.awaits = "signOfLife";
@@ -149,6 +164,7 @@ export class Progress {
 
   /** Records a response from the follower. Probing resumes if it was paused after a lost message. */
   heardFrom(): void {
+    this.firstResponseChecks = 0;
     this.recentlyActive = true;
     if (this.awaits === "signOfLife") this.awaits = "nothing";
   }

@@ -147,8 +147,7 @@ export class Raft {
       if (!this.leadership.tick()) this.stepDown(this.state.currentTerm, 0);
       return;
     }
-    this.state.electionElapsed += 1;
-    if (this.state.electionElapsed < this.state.electionTimeout) return;
+    if (!this.election.tick()) return;
     // A server that may not campaign, such as a learner, forgets the silent leader, so that clients are not sent there.
     if (!this.state.mayStandForElection) this.state.becomeFollower(this.state.currentTerm, 0);
     this.stand(false);
@@ -229,6 +228,7 @@ export class Raft {
   /** Reports that a request to `peer` has failed, and will get no response. */
   unreachable(peer: ServerId): void {
     this.leadership?.unreachable(peer);
+    this.election.unreachable(peer);
     if (this.transfer?.target === peer) this.transfer = null;
   }
 

@@ -41,6 +41,8 @@ export class ServerState {
   electionElapsed = 0;
   /** A follower or candidate stands for election after this many ticks; drawn again each time. */
   electionTimeout = 0;
+  /** The ticks that `electionElapsed` has left out because a sync was awaited. See `SYNC_WAIT_TIMEOUTS`. */
+  syncWaitTicks = 0;
   /** The round-trip time to the most distant voter. Timeouts that wait for a response grow with it. */
   roundTripTicks = 0;
   private outbox: HeldMessage[] = [];
@@ -125,6 +127,7 @@ export class ServerState {
   restartElectionTimer(part: number = 1): void {
     const ticks = Math.max(2, Math.ceil(this.config.electionTicks * part));
     this.electionElapsed = 0;
+    this.syncWaitTicks = 0;
     this.electionTimeout = ticks + this.random.below(ticks + this.roundTripTicks) + 2 * this.roundTripTicks;
   }
 

@@ -1,5 +1,6 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { SYNC_WAIT_TIMEOUTS } from "../../src/raft/config.ts";
 import { Cluster } from "./support/cluster.ts";
 import { Solo } from "./support/solo.ts";
 
@@ -37,6 +38,7 @@ test("checklist 15: a leader that steps down refuses the reads that wait", () =>
   leader.work();
   assert.ok(leader.raft.readIndex(7));
   leader.work();
+  for (const peer of [2, 3]) leader.raft.unreachable(peer);
   leader.tick(2 * ELECTION_TICKS);
   assert.is(leader.raft.role, "follower");
   assert.equal(leader.take().refusedReads, [7]);
@@ -45,11 +47,22 @@ test("checklist 15: a leader that steps down refuses the reads that wait", () =>
 test("checklist 15: a leader that is cut off steps down however often it is asked to hand over", () => {
   const leader = new Solo();
   leader.becomeLeader();
+  for (const peer of [2, 3]) leader.raft.unreachable(peer);
   for (let ticks = 0; ticks < 2 * ELECTION_TICKS; ticks++) {
     leader.raft.transferLeadership(2);
     leader.tick(1);
     leader.work();
   }
+  assert.is(leader.raft.role, "follower");
+});
+
+test("a new leader gives its followers a limited time to sync the term", () => {
+  const leader = new Solo();
+  leader.becomeLeader();
+  leader.work();
+  leader.tick(SYNC_WAIT_TIMEOUTS * ELECTION_TICKS);
+  assert.is(leader.raft.role, "leader");
+  leader.tick(ELECTION_TICKS);
   assert.is(leader.raft.role, "follower");
 });
 

@@ -143,6 +143,7 @@ test("checklist 14: who was taken out does not stand for election", () => {
 test("a learner that hears no leader knows none any more: nobody is sent to one that is gone", () => {
   const learner = new Solo({ id: 4, base: { index: 0, data: configurationData([1, 2, 3], [4]) } });
   learner.receive(learner.appendRequest(1, { term: 1 }));
+  learner.work();
   assert.is(learner.raft.leader, 1);
   learner.tick(9);
   assert.is(learner.raft.leader, 1);

@@ -103,6 +103,7 @@ test("dissertation §3.10: the leader's wish holds for one election, not for tho
   target.receive(target.appendRequest(1, { term: 1 }));
   target.receive({ kind: "timeoutNow", from: 1, to: 2, term: 1 });
   target.work();
+  for (const peer of [1, 3]) target.raft.unreachable(peer);
   target.tick(ELECTION_TICKS);
   const requests = target.work();
   assert.ok(requests.length > 0);

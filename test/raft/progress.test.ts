@@ -112,10 +112,10 @@ test("a stranded follower is sent nothing, and a loss does not change that", () 
 
 test("a follower counts as active until the quorum is checked, and again when it answers", () => {
   const progress = new Progress(1, true, LIMITS);
-  assert.ok(progress.recentlyActive);
-  progress.recentlyActive = false;
+  progress.lost();
+  assert.equal([progress.checkActivity(), progress.checkActivity()], [true, false]);
   progress.heardFrom();
-  assert.ok(progress.recentlyActive);
+  assert.equal([progress.checkActivity(), progress.checkActivity()], [true, false]);
 });
 
 test.run();

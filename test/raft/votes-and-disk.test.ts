@@ -1,5 +1,6 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { SYNC_WAIT_TIMEOUTS } from "../../src/raft/config.ts";
 import type { OutgoingMessage } from "../../src/raft/index.ts";
 import { entriesOf, Solo } from "./support/solo.ts";
 
@@ -52,10 +53,18 @@ test("checklist 1: a candidate's own vote counts when it is on disk", () => {
 test("§5.2: a vote that comes when the candidate asks for the next term is no promise for that one", () => {
   const solo = candidate();
   solo.work();
-  solo.tick(10);
+  solo.tick(10 * SYNC_WAIT_TIMEOUTS + 10);
   solo.work();
   solo.receive(solo.vote(2, { term: 1 }));
   assert.equal([solo.raft.role, solo.raft.term], ["candidate", 1]);
+});
+
+test("a candidate waits while a voter that granted the pre-vote syncs its vote", () => {
+  const solo = candidate();
+  solo.work();
+  solo.tick(10 * SYNC_WAIT_TIMEOUTS);
+  solo.receive(solo.vote(2, { term: 1 }));
+  assert.equal([solo.raft.role, solo.raft.term], ["leader", 1]);
 });
 
 test("a pre-vote promises nothing, and waits for nothing", () => {

@@ -95,7 +95,7 @@ const ALARMS: readonly Alarm[] = [
   {
     alarm: KV_ALARM_DISK_SLOW,
     text: "is slow to sync its log",
-    advice: "check its disk",
+    advice: "check its disk, and do not stop any other server",
   },
   {
     alarm: KV_ALARM_BACKLOG,

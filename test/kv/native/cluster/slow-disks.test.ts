@@ -95,4 +95,25 @@ test("a preferred server with a slow disk is not offered the leadership", async 
   assert.not(leader.isLeader);
 });
 
+for (const [slowServers, syncMs] of [
+  [3, 1_400],
+  [1, 1_700],
+  [1, 2_500],
+] as const) {
+  for (const end of ["crash", "stop"] as const) {
+    test(`one election replaces a leader after a ${end}, although ${slowServers} of 3 disks need ${syncMs} ms`, async () => {
+      const { cluster, leader, kv } = await start();
+      const { term } = leader.raft;
+      slowDown([...cluster.followers(), leader].slice(0, slowServers), syncMs);
+      await writeFor(cluster, 3_000);
+      if (end === "crash") leader.crash("process");
+      else void leader.stop();
+      await cluster.until(() => ![leader, undefined].includes(cluster.leader), "another leads", 4 * syncMs);
+      await cluster.complete(kv.put("key", "value"), "put");
+      await writeFor(cluster, 5_000);
+      assert.is(cluster.leader!.raft.term, term + 1);
+    });
+  }
+}
+
 test.run();

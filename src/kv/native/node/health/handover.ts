@@ -93,8 +93,8 @@ export class Handover {
     const { self, raft, health, followers, peers } = this.parts;
     const preferred = this.parts.preferredLeaders();
     if (own.state === "fit" && preferred.includes(self)) return [];
-    if (DISABLING.has(own.cause) && !this.canOthersElect()) return [];
-    // If the quorum's disks are as slow as this one, another leader would be no faster, and the election would be slow.
+    if (DISABLING.has(own.cause) && !this.canOthersElect(own)) return [];
+    // A disk that keeps up with the quorum delays no write, even if it is slow.
     if (own.cause === "disk_slow" && !health.trailsQuorum) return [];
     const { successors } = raft;
     const favourites = preferred.filter((server) => successors.includes(server));
@@ -106,13 +106,17 @@ export class Handover {
       .sort(this.byHealth);
   }
 
-  /** Whether a majority can vote without this server. Otherwise a handover would leave the cluster without a leader. */
-  private canOthersElect(): boolean {
+  /**
+   * Whether a majority can vote without this server. Otherwise a handover would leave the cluster without a leader. A
+   * slow disk is not replaced by a majority that includes another, which would make the election slow and gain nothing.
+   */
+  private canOthersElect(own: Health): boolean {
     const { raft, followers } = this.parts;
     const { voters } = raft.configuration;
     const able = voters
       .map((server) => followers.of(server))
-      .filter((health) => health !== undefined && health.cause !== "disk_hung");
+      .filter((health) => health !== undefined && health.cause !== "disk_hung")
+      .filter((health) => own.cause !== "disk_slow" || health?.cause !== "disk_slow");
     return able.length >= majorityOf(voters.length);
   }
 

@@ -30,7 +30,7 @@ export class SyncDelays {
     this.quorumLag = new Lag(timeoutSweeps);
   }
 
-  /** Whether entries have recently waited for the disk for more than an election timeout. */
+  /** Whether a recent sync took more than an election timeout, or the disk has recently trailed the quorum. */
   get isSlow(): boolean {
     return this.slowSweeps > 0;
   }
