@@ -2,10 +2,15 @@ import type { Clock } from "../../platform/ports.ts";
 import { THIS_SERVER } from "../../protocol/handlers.ts";
 import { RoundRobinQueue } from "../../protocol/model/round-robin-queue.ts";
 
-/** The maximum number of watch responses in one turn of the event loop. */
-const ANSWERS_PER_TURN = 10;
-/** For each millisecond that answers to watchers take, this many are left to other work. */
-const PAUSE_FACTOR = 9;
+/** The maximum number of small watch responses in one turn of the event loop. */
+const ANSWERS_PER_TURN = 100;
+/** A response whose changes exceed this size, or whose size is unknown, counts as several small responses. */
+const SMALL_BYTES = 4_096;
+const LARGE_ANSWER_WEIGHT = 10;
+/** The share of the server's time that watch responses may take in the long run. */
+const TIME_SHARE = 0.1;
+/** How much unused time watchers can save up, so that an occasional change reaches all of them without a pause. */
+const BURST_MS = 100;
 
 /**
  * Limits the rate of watch responses. Clients that watch busy keys call again as soon as they get an answer. Many such
@@ -15,20 +20,30 @@ const PAUSE_FACTOR = 9;
 export class WatchPace {
   private readonly clock: Clock;
   private readonly waiting = new RoundRobinQueue<string, () => void>();
-  /** The number of responses sent in this turn of the event loop. */
+  /** The weighted number of responses sent in this turn of the event loop. */
   private answers = 0;
   private isResting = false;
+  /** The time that responses may still take without a pause, as of `creditedAtMs`. */
+  private creditMs = BURST_MS;
+  private creditedAtMs: number;
 
   constructor(clock: Clock) {
     this.clock = clock;
+    this.creditedAtMs = clock.nowMs();
   }
 
-  /** Resolves when a watch response may be sent, which is usually at once. Waiting callers are served round-robin. */
-  turn(caller: string): Promise<void> {
+  /**
+   * Resolves when a watch response may be sent, which is usually at once. Waiting callers are served round-robin.
+   * @param bytes  the size of the response's keys and values, if it is known
+   */
+  turn(caller: string, bytes: number = Number.POSITIVE_INFINITY): Promise<void> {
     // The server's own watches are not throttled. The audit log uses them to find the keys of writes, and must keep up.
     if (caller === THIS_SERVER) return Promise.resolve();
     return new Promise((resolve) => {
-      this.waiting.add(caller, resolve);
+      this.waiting.add(caller, () => {
+        this.answers += bytes <= SMALL_BYTES ? 1 : LARGE_ANSWER_WEIGHT;
+        resolve();
+      });
       this.resume();
     });
   }
@@ -36,22 +51,31 @@ export class WatchPace {
   private resume(): void {
     while (!this.isResting && this.answers < ANSWERS_PER_TURN && !this.waiting.isEmpty) {
       if (this.answers === 0) this.measure();
-      this.answers += 1;
       this.waiting.take()();
     }
   }
 
-  /** Measures how long this turn's responses take to send, and then pauses responses for a multiple of that time. */
+  /** Measures how long this turn's responses take to send, and then pauses responses if the credit is used up. */
   private measure(): void {
     const { clock } = this;
     const beganMs = clock.nowMs();
+    this.creditMs = Math.min(BURST_MS, this.creditMs + TIME_SHARE * (beganMs - this.creditedAtMs));
+    this.creditedAtMs = beganMs;
     clock.endOfTurn(() => {
+      const tookMs = clock.nowMs() - beganMs;
       this.answers = 0;
-      this.isResting = true;
-      clock.after(PAUSE_FACTOR * (clock.nowMs() - beganMs), () => {
-        this.isResting = false;
-        this.resume();
-      });
+      this.creditMs -= tookMs;
+      const restMs = -this.creditMs / TIME_SHARE - tookMs;
+      if (restMs > 0) this.rest(restMs);
+      else this.resume();
+    });
+  }
+
+  private rest(durationMs: number): void {
+    this.isResting = true;
+    this.clock.after(durationMs, () => {
+      this.isResting = false;
+      this.resume();
     });
   }
 }

@@ -3,6 +3,7 @@ import { encodeXdr } from "../../../xdr/index.ts";
 import { WatcherSlots } from "../../front/watcher-slots.ts";
 import {
   KV_WATCH_NO_LOCKS,
+  KV_WATCH_PREVIOUS,
   KvStatus,
   type KvWatchArgs,
   type KvWatchRes,
@@ -157,7 +158,7 @@ async function changesFrom(
     const waited: Waited =
       leftMs > 0 ? await waiters.wait(interest, from, leftMs, onGone) : { kind: "timeIsUp", next };
     if (waited.kind === "found") {
-      await pace.turn(context.peer);
+      await pace.turn(context.peer, args.flags & KV_WATCH_PREVIOUS ? undefined : waited.found.bytes);
       return waited.found;
     }
     if (waited.kind === "stopping") return refusal(KvStatus.KV_UNAVAILABLE, STOPPING);

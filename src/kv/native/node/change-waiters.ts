@@ -29,6 +29,8 @@ export interface Interest {
 export interface Found {
   readonly revisions: readonly number[];
   readonly next: number;
+  /** The size of the changes' keys and values, if it is known. */
+  readonly bytes?: number;
 }
 
 /** Why a wait has ended. */
@@ -254,8 +256,9 @@ export class ChangeWaiters {
 
   /** Ends the group's wait if it has found changes. */
   private endWithFound(group: Group): void {
-    const { revisions } = group;
-    if (revisions.length > 0) this.end(group, { kind: "found", found: { revisions, next: this.seen + 1 } });
+    const { revisions, bytes } = group;
+    if (revisions.length > 0)
+      this.end(group, { kind: "found", found: { revisions, next: this.seen + 1, bytes } });
   }
 
   private endCompacted(oldestRevision: number): void {
