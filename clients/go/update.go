@@ -2,14 +2,22 @@ package kv
 
 import (
 	"context"
+	"log/slog"
 	"math/rand/v2"
 	"time"
 )
 
 const (
 	// The pause after a conflict is at most the attempt's duration doubled this often, and at most maxBackoff.
-	maxBackoffDoublings = 6
+	maxBackoffDoublings = 4
 	maxBackoff          = 2 * time.Second
+	// streakCommits is how many commits may each build on the previous commit's result. Other clients always lose
+	// against such a streak, so it ends with a pause. It ends sooner if a conflict has shown that they want the keys.
+	streakCommits          = 32
+	contendedStreakCommits = 4
+	// An update logs a warning when it has had this many conflicts and has taken this long.
+	warningConflicts     = 10
+	conflictWarningDelay = 10 * time.Second
 )
 
 // Update runs work, and commits its writes atomically unless something that it has read has changed. After a conflict,
@@ -28,6 +36,7 @@ func (c *Client) update(ctx context.Context, work func(*updateAttempt) error) er
 	// known has the keys that the next attempt need not read.
 	var known *snapshot
 	var turn *updateTurn
+	conflicts := conflictCounter{began: time.Now()}
 	defer func() {
 		if turn != nil {
 			turn.leave(known)
@@ -48,9 +57,17 @@ func (c *Client) update(ctx context.Context, work func(*updateAttempt) error) er
 		known = nil
 		if isComplete && !hasQueue {
 			var isApplied bool
-			if isApplied, known, err = attempt.commit(); isApplied || err != nil {
+			commitBegan := time.Now()
+			if isApplied, known, err = attempt.commit(); err != nil {
 				return err
 			}
+			if isApplied {
+				if known = attempt.extendStreak(known, conflicts.count > 0); known.commitsLeft == 0 {
+					sleep(ctx, min(time.Since(commitBegan), maxBackoff))
+				}
+				return nil
+			}
+			conflicts.add()
 		}
 		if len(contended) > 0 {
 			if !hasQueue {
@@ -66,6 +83,34 @@ func (c *Client) update(ctx context.Context, work func(*updateAttempt) error) er
 		}
 	}
 	return contextError(ctx)
+}
+
+// extendStreak returns the result of the attempt's commit, with the number of commits that may still follow it.
+func (a *updateAttempt) extendStreak(result *snapshot, isContended bool) *snapshot {
+	commits := streakCommits
+	if a.base != nil && a.base.commitsLeft > 0 {
+		commits = a.base.commitsLeft
+	} else if isContended {
+		commits = contendedStreakCommits
+	}
+	return &snapshot{result.revision, result.pairs, commits - 1}
+}
+
+// conflictCounter counts the conflicts of one update, and logs a warning if they do not end.
+type conflictCounter struct {
+	began     time.Time
+	count     int
+	hasWarned bool
+}
+
+func (c *conflictCounter) add() {
+	c.count++
+	if c.hasWarned || c.count < warningConflicts || time.Since(c.began) < conflictWarningDelay {
+		return
+	}
+	c.hasWarned = true
+	slog.Warn("an update keeps retrying; its keys change faster than its function runs. "+
+		"Shorten the function, or let all writers of these keys take a lock", "conflicts", c.count)
 }
 
 // Tx is the argument of an update's function, and is valid until that function returns. Its reads see one revision of

@@ -17,6 +17,8 @@ var errTxEnded = fmt.Errorf("%w: the update's function has returned; finish all 
 type snapshot struct {
 	revision uint64
 	pairs    map[string]*Pair
+	// If the snapshot is the result of a successful commit, commitsLeft more commits may follow it without a pause.
+	commitsLeft int
 }
 
 // updateAttempt records the reads and writes of one run of an update's function.

@@ -28,7 +28,7 @@ func (a *updateAttempt) commit() (isApplied bool, latest *snapshot, _ error) {
 	case done.Branch == 0:
 		return true, a.afterWrites(done.Revision), nil
 	}
-	latest = &snapshot{done.Revision, map[string]*Pair{}}
+	latest = &snapshot{revision: done.Revision, pairs: map[string]*Pair{}}
 	for index, key := range keys {
 		latest.pairs[key] = nil
 		if pairs := done.Results[index].Pairs; len(pairs) > 0 {
@@ -63,7 +63,7 @@ func (a *updateAttempt) afterWrites(revision uint64) *snapshot {
 		}
 		pairs[key] = pair
 	}
-	return &snapshot{revision, pairs}
+	return &snapshot{revision: revision, pairs: pairs}
 }
 
 func modRevisionOf(pair *Pair) uint64 {

@@ -56,6 +56,10 @@ class Span:
 EVERYTHING = Span()
 
 
+def contains(span: Span, key: bytes) -> bool:
+    return span.start <= key and (not span.end or key < span.end)
+
+
 def bounds(span: Span) -> tuple[bytes, bytes]:
     if not isinstance(span, Span):
         raise TypeError(f"expected a Span, such as Span.prefix({span!r}) or Span.key({span!r})")

@@ -40,7 +40,7 @@ interface HostNames {
 /**
  * A client's access to time, randomness and the network. The simulator supplies its own, and so runs the real client.
  */
-export interface ClientWorld extends Pick<Clock, "nowMs" | "timeOfDayMs" | "after"> {
+export interface ClientWorld extends Clock {
   /** Calls `look` periodically, without keeping the process alive. Returns a function that stops it. */
   every(periodMs: number, look: () => void): () => void;
   /** A monotonic clock like `nowMs`, which also runs while the machine sleeps. */
@@ -74,6 +74,7 @@ export function realWorld(transport: TransportFactory, clock: LivenessClock = pr
     every: clock.every,
     names: { pendingLookup, hasSeveralServers, avoidAddress, resolveAhead },
     timeOfDayMs: () => Date.now(),
+    endOfTurn: (callback) => void setImmediate(callback),
     bootMs: bootClock(),
     warn: (message, code) => process.emitWarning(message, { code }),
     random: () => Math.random(),

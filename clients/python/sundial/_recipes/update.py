@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import math
 import random
 import time
@@ -15,9 +16,17 @@ from .._errors import UnavailableError
 from .update_attempt import Snapshot, UpdateAttempt
 
 # The longest pause after a conflict, as a multiple of the attempt's duration and in seconds.
-_BACKOFF_FACTOR_MAX = 64
+_BACKOFF_FACTOR_MAX = 16
 _BACKOFF_MAX = 2
+# How many commits may each build on the previous commit's result. Other clients always lose against such a streak, so
+# it ends with a pause. It ends sooner if a conflict has shown that other clients want the keys.
+_STREAK_COMMITS = 32
+_CONTENDED_STREAK_COMMITS = 4
+# An update logs a warning when it has had this many conflicts and has taken this many seconds.
+_WARNING_CONFLICTS = 10
+_WARNING_DELAY = 10
 
+_logger = logging.getLogger("sundial")
 _random = random.SystemRandom()
 #: For each client and contended key, the updates that take turns. The first one is running.
 _queues: weakref.WeakKeyDictionary[Engine, dict[bytes, deque[Updater]]] = weakref.WeakKeyDictionary()
@@ -29,7 +38,12 @@ class Updater:
     def __init__(self, engine: Callable[[], Engine], timeout: float | None) -> None:
         self._engine = engine
         self._timeout = None if timeout is None else checked_timeout(timeout)
-        self._deadline = time.monotonic() + (self._timeout or math.inf)
+        self._began = time.monotonic()
+        self._deadline = self._began + (self._timeout or math.inf)
+        self._conflicts = 0
+        self._has_warned = False
+        #: The pause between this update and the next update in its queue.
+        self._handover_delay = 0.0
         self._attempt_began = 0.0
         self._backoff_factor = 1
         self._has_retried_at_once = False
@@ -45,7 +59,8 @@ class Updater:
     def __exit__(self, *_: object) -> None:
         if self._turn is not None:
             key, operation = self._turn
-            operation.engine.loop.call_soon_threadsafe(self._leave_queue, operation.engine, key)
+            loop = operation.engine.loop
+            loop.call_soon_threadsafe(loop.call_later, self._handover_delay, self._leave_queue, operation.engine, key)
 
     def attempt(self) -> UpdateAttempt:
         self._attempt_began = time.monotonic()
@@ -58,11 +73,10 @@ class Updater:
         queues = _queues.setdefault(self._engine(), {})
         contended = attempt.contended_keys() if self._turn is None else []
         queued = [key for key in contended if key in queues]
-        self._snapshot = None
-        if not attempt.is_void and not queued:
-            is_applied, self._snapshot = await attempt.commit()
-            if is_applied:
-                return True
+        if attempt.is_void or queued:
+            self._snapshot = None
+        elif await self._commit(attempt):
+            return True
         if contended:
             current = self._snapshot or Snapshot(attempt.revision or 0, attempt.reads)
             changed = [key for key in contended if current.keys.get(key) != attempt.reads.get(key)]
@@ -70,6 +84,31 @@ class Updater:
         else:
             await self._back_off()
         return False
+
+    async def _commit(self, attempt: UpdateAttempt) -> bool:
+        began = time.monotonic()
+        commits_left = 0 if self._snapshot is None else self._snapshot.commits_left
+        self._snapshot = None
+        is_applied, self._snapshot = await attempt.commit()
+        if not is_applied:
+            self._note_conflict()
+        elif commits_left == 1:
+            self._handover_delay = min(time.monotonic() - began, _BACKOFF_MAX)
+        elif self._snapshot is not None:
+            streak_commits = _CONTENDED_STREAK_COMMITS if self._conflicts else _STREAK_COMMITS
+            self._snapshot.commits_left = (commits_left or streak_commits) - 1
+        return is_applied
+
+    def _note_conflict(self) -> None:
+        self._conflicts += 1
+        is_starving = self._conflicts >= _WARNING_CONFLICTS and time.monotonic() - self._began >= _WARNING_DELAY
+        if is_starving and not self._has_warned:
+            self._has_warned = True
+            _logger.warning(
+                "an update has had %d conflicts, and keeps retrying; its keys change faster than its callback runs. "
+                "Shorten the callback, or let all writers of these keys take a lock",
+                self._conflicts,
+            )
 
     async def _wait_for_turn(self, key: bytes, seen_revision: int) -> None:
         with self._new_operation(Operation) as operation:

@@ -14,7 +14,7 @@ from .._core.engine import Operation, Write
 from .._core.lists import Entries
 from .._core.transactions import Branch, transact
 from .._errors import CompactedError, ConflictError, RefusedError, UncertainError
-from .._keys import Bytes, Span
+from .._keys import Bytes, Span, contains
 from ..gen import kv
 from .scope import Scope
 from .typed import KeyValue
@@ -32,14 +32,12 @@ class Snapshot:
 
     revision: int
     keys: dict[bytes, State]
+    #: If the snapshot is the result of a successful commit, how many more commits may follow it without a pause.
+    commits_left: int = 0
 
 
 def _state_of(pair: kv.KvPair | None) -> State:
     return _MISSING if pair is None else (pair.value, pair.mod_revision)
-
-
-def _contains(span: Span, key: bytes) -> bool:
-    return span.start <= key and (not span.end or key < span.end)
 
 
 class UpdateAttempt:
@@ -90,12 +88,12 @@ class UpdateAttempt:
                 values.update((entry.key, entry.value) for entry in entries if not entry.is_lock)
         self._require_running()
         self._spans.append(span)
-        values.update((key, value) for key, value in self.writes.items() if _contains(span, key))
+        values.update((key, value) for key, value in self.writes.items() if contains(span, key))
         return sorted((key, value) for key, value in values.items() if value is not None)
 
     def contended_keys(self) -> list[bytes]:
         """Returns the keys, and the starts of the ranges, that were both read and written."""
-        starts = [span.start for span in self._spans if any(_contains(span, key) for key in self.writes)]
+        starts = [span.start for span in self._spans if any(contains(span, key) for key in self.writes)]
         return starts + [key for key in self.writes if key in self.reads]
 
     async def commit(self, *, refetches: bool = True) -> tuple[bool, Snapshot | None]:

@@ -9,6 +9,7 @@ import { readPair } from "../keys/get-many.ts";
 import { type KvPair, ownBytes } from "../keys/results.ts";
 import type { Scope } from "../keys/scope.ts";
 import type { KvSpanOptions } from "../keys/transaction.ts";
+import type { LatestCommits } from "./latest-commits.ts";
 import type { Store } from "./store.ts";
 import { bytesOf, type Footprint, isInRange, type Snapshot } from "./update-commit.ts";
 
@@ -31,41 +32,48 @@ export class UpdateAttempt<Value> implements KvUpdate<Value> {
   readonly footprint: Footprint = { reads: new Map(), ranges: [], writes: new Map() };
   /** The revision of all reads, or undefined before the first response. */
   revision: number | undefined;
+  /** The keys that the attempt knows without reading them. */
+  known: Snapshot | undefined;
   private readonly store: Store;
   private readonly scope: Scope<Value>;
   private readonly limits: () => KvCallOptions;
-  private readonly known: Snapshot["keys"] | undefined;
+  private readonly commits: LatestCommits | undefined;
   private firstRead: Promise<unknown> | undefined;
   private isRevisionUnreadable = false;
   private hasEnded = false;
 
-  /** @param snapshot  keys that need not be read again */
+  /**
+   * @param snapshot  keys that need not be read again
+   * @param commits  if given, the first read may continue from one of these commits
+   */
   constructor(
     store: Store,
     scope: Scope<Value>,
     limits: () => KvCallOptions,
     snapshot: Snapshot | undefined,
+    commits: LatestCommits | undefined,
   ) {
     this.store = store;
     this.scope = scope;
     this.limits = limits;
     this.revision = snapshot?.revision;
-    this.known = snapshot?.keys;
+    this.known = snapshot;
+    this.commits = commits;
   }
 
   /**
-   * Runs the update's callback once. Returns undefined if the attempt's revision could not be read, even if `work` has
-   * caught that error. The attempt must then be repeated at a newer revision.
+   * Runs the update's callback once, and discards its writes if it fails. Returns undefined if the attempt's revision
+   * could not be read, even if `work` has caught that error. The attempt must then be repeated at a newer revision.
    */
   async run<Result>(
     work: (tx: KvUpdate<Value>) => Result | Promise<Result>,
-  ): Promise<{ result: Result } | undefined> {
+  ): Promise<PromiseSettledResult<Result> | undefined> {
     try {
-      const result = await work(this);
-      return this.isRevisionUnreadable ? undefined : { result };
-    } catch (error) {
-      if (this.isRevisionUnreadable) return undefined;
-      throw error;
+      const value = await work(this);
+      return this.isRevisionUnreadable ? undefined : { status: "fulfilled", value };
+    } catch (reason) {
+      this.footprint.writes.clear();
+      return this.isRevisionUnreadable ? undefined : { status: "rejected", reason };
     } finally {
       this.hasEnded = true;
     }
@@ -75,7 +83,8 @@ export class UpdateAttempt<Value> implements KvUpdate<Value> {
     const { reads, writes } = this.footprint;
     const name = this.nameOf(key);
     if (writes.has(name)) return this.pairOf(name, writes.get(name));
-    const source = reads.has(name) ? reads : this.known;
+    if (this.revision === undefined && this.firstRead === undefined) this.continueFromCommit(name);
+    const source = reads.has(name) ? reads : this.known?.keys;
     const version = source?.has(name)
       ? source.get(name)
       : (await this.read((options) => readPair(this.store.core, bytesOf(name), options)))?.pair;
@@ -110,6 +119,11 @@ export class UpdateAttempt<Value> implements KvUpdate<Value> {
 
   delete(key: KvBytes): void {
     this.footprint.writes.set(this.nameOf(key), undefined);
+  }
+
+  private continueFromCommit(name: string): void {
+    this.known = this.commits?.take(name);
+    this.revision = this.known?.revision;
   }
 
   /** Reads at the attempt's revision, which the first read selects. Returns undefined if the store was empty. */

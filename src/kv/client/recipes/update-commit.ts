@@ -19,6 +19,8 @@ interface KeyRange {
 export interface Snapshot {
   readonly revision: number;
   readonly keys: ReadonlyMap<string, Version>;
+  /** If the snapshot is the result of a successful commit, how many more commits may follow it without a pause. */
+  readonly commitsLeft?: number;
 }
 
 /** The reads and writes of one attempt. */

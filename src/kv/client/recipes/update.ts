@@ -1,80 +1,208 @@
 import { orTimeout } from "../../platform/or-timeout.ts";
 import type { KvCallOptions } from "../arguments/call-options.ts";
 import { throwIfAborted } from "../arguments/read-arguments.ts";
+import { AFTER_UNCERTAIN_ATTEMPT, hasCode } from "../calls/try-failure.ts";
+import type { ClientCore } from "../client-core.ts";
 import { KvUnavailableError } from "../errors.ts";
 import type { Scope } from "../keys/scope.ts";
+import { LatestCommits } from "./latest-commits.ts";
 import type { Store } from "./store.ts";
 import { type KvUpdate, UpdateAttempt } from "./update-attempt.ts";
 import { commit, type Footprint, isInRange, type Snapshot } from "./update-commit.ts";
 import { type Turn, UpdateQueues } from "./update-queues.ts";
 
 /** The longest pause after a conflict, as a multiple of the attempt's duration and in milliseconds. */
-const BACKOFF_MAX_ATTEMPTS = 64;
+const BACKOFF_MAX_ATTEMPTS = 16;
 const BACKOFF_MAX_MS = 2_000;
+/**
+ * How many commits may each build on the previous commit's result. Other clients always lose against such a streak, so
+ * it ends with a pause. It ends sooner if a conflict has shown that other clients want the keys.
+ */
+const STREAK_COMMITS = 32;
+const CONTENDED_STREAK_COMMITS = 4;
+/** An update logs a warning when it has had this many conflicts and has taken this long. */
+const WARNING_CONFLICTS = 10;
+const WARNING_MS = 10_000;
 
-const queuesOfClients = new WeakMap<Store, UpdateQueues>();
+/** The state that the updates of one client share. */
+interface SharedState {
+  readonly queues: UpdateQueues;
+  readonly commits: LatestCommits;
+}
+
+type Attempt = Pick<UpdateAttempt<unknown>, "footprint" | "revision" | "known">;
+
+const statesOfClients = new WeakMap<ClientCore, SharedState>();
 
 /** Implements `KvClient.update`. */
 export async function update<Value, Result>(
   store: Store,
   scope: Scope<Value>,
   work: (tx: KvUpdate<Value>) => Result | Promise<Result>,
-  { signal, timeoutMs }: KvCallOptions,
+  options: KvCallOptions,
 ): Promise<Result> {
-  const { core } = store;
-  const { world } = core;
-  const queues = queuesOf(store);
-  const endMs = world.nowMs() + (timeoutMs ?? Number.POSITIVE_INFINITY);
-  const limits = (): KvCallOptions => {
-    throwIfAborted({ signal });
-    core.lifecycle.requireOpen();
-    const leftMs = endMs - world.nowMs();
-    if (leftMs <= 0) throw new KvUnavailableError(`the update was not committed within ${timeoutMs} ms`, []);
-    return { signal, timeoutMs: timeoutMs && Math.min(leftMs, timeoutMs) };
-  };
-  let snapshot: Snapshot | undefined;
-  let turn: Turn | undefined;
+  const updater = new Updater(store, options);
   try {
-    for (let failures = 1; ; failures++) {
-      limits();
-      const startMs = world.nowMs();
-      const attempt: UpdateAttempt<Value> = new UpdateAttempt(store, scope, limits, snapshot);
+    for (;;) {
+      const attempt = updater.startAttempt(scope);
       const outcome = await attempt.run(work);
-      const { footprint, revision = 0 } = attempt;
-      if (outcome !== undefined && footprint.writes.size === 0) return outcome.result;
-      const contended = turn === undefined ? contendedKeys(footprint) : [];
-      const queued = contended.find((name) => queues.has(name));
-      snapshot = undefined;
-      if (outcome !== undefined && queued === undefined) {
-        const committed = await commit(core, footprint, revision, limits);
-        snapshot = committed.snapshot;
-        if (committed.isApplied) return outcome.result;
-      }
-      if (contended.length > 0) {
-        turn = queues.join(queued ?? changedKey(contended, footprint, snapshot));
-        // The wait is limited, so that a callback that hangs does not block other updates.
-        const inherited = await orTimeout(world, core.timeoutOf(limits()), turn.ready, signal);
-        // Reuse the keys that the previous update in the queue has read, unless they are older than this update's own
-        // reads. Older keys could lack writes that had completed before this update began.
-        if (inherited !== undefined && inherited.revision >= (snapshot?.revision ?? revision))
-          snapshot = inherited;
-      } else if (snapshot === undefined || failures % 2 === 0) {
-        // Back off before retrying. If the failed commit returned the current values, do so only after every second
-        // conflict, because those values become outdated during a pause.
-        const backoffMs = (world.nowMs() - startMs) * Math.min(2 ** failures, BACKOFF_MAX_ATTEMPTS);
-        const pauseMs = Math.min(backoffMs, BACKOFF_MAX_MS, core.timeoutOf(limits()));
-        await core.outages.pause(world.random() * pauseMs, signal);
-        snapshot = undefined;
-      }
+      const isDone = await updater.finishAttempt(attempt, outcome !== undefined);
+      if (isDone && outcome?.status === "fulfilled") return outcome.value;
+      if (isDone && outcome?.status === "rejected") throw outcome.reason;
     }
   } finally {
-    turn?.leave(snapshot);
+    updater.leaveQueue();
   }
 }
 
-function queuesOf(store: Store): UpdateQueues {
-  if (!queuesOfClients.has(store)) queuesOfClients.set(store, new UpdateQueues());
-  return queuesOfClients.get(store)!;
+/** Commits the attempts of one update, and decides when the next attempt starts (rule 16.2). */
+class Updater {
+  private readonly store: Store;
+  private readonly core: ClientCore;
+  private readonly shared: SharedState;
+  private readonly options: KvCallOptions;
+  private readonly startMs: number;
+  private attemptStartMs = 0;
+  private attempts = 0;
+  private conflicts = 0;
+  private hasWarned = false;
+  /** The keys that the next attempt need not read. */
+  private snapshot: Snapshot | undefined;
+  /**
+   * Whether a request of this update has shown the store's state. Until then, its snapshots come from other updates,
+   * and could lack writes that had completed before this update began.
+   */
+  private hasSeenStore = false;
+  private turn: Turn | undefined;
+
+  constructor(store: Store, options: KvCallOptions) {
+    this.store = store;
+    this.core = store.core;
+    this.shared = sharedStateOf(store.core);
+    this.options = options;
+    this.startMs = store.core.world.nowMs();
+  }
+
+  startAttempt<Value>(scope: Scope<Value>): UpdateAttempt<Value> {
+    this.limits();
+    this.attempts += 1;
+    this.attemptStartMs = this.core.world.nowMs();
+    const commits = this.attempts === 1 ? this.shared.commits : undefined;
+    return new UpdateAttempt(this.store, scope, this.limits, this.snapshot, commits);
+  }
+
+  /**
+   * Returns true if the attempt's outcome is the update's outcome. Otherwise, returns when the next attempt should start.
+   * @param isComplete  false if the attempt could not read its revision
+   */
+  async finishAttempt(attempt: Attempt, isComplete: boolean): Promise<boolean> {
+    const { footprint } = attempt;
+    this.hasSeenStore ||= attempt.known === undefined;
+    if (isComplete && footprint.writes.size === 0 && this.hasSeenStore) return true;
+    const contended = this.turn === undefined ? contendedKeys(footprint) : [];
+    const queued = contended.find((name) => this.shared.queues.has(name));
+    this.snapshot = undefined;
+    if (isComplete && queued === undefined && (await this.commit(attempt))) return true;
+    if (contended.length > 0)
+      await this.waitForTurn(queued ?? changedKey(contended, footprint, this.snapshot), attempt);
+    // Retry at once after every other conflict, because a pause makes the values from the failed commit outdated.
+    else if (this.snapshot === undefined || this.attempts % 2 === 0) await this.backOff();
+    return false;
+  }
+
+  leaveQueue(): void {
+    this.turn?.leave(this.snapshot);
+  }
+
+  /** Returns true if the commit succeeded. Without writes, it only confirms that the attempt's reads are current. */
+  private async commit({ footprint, revision = 0, known }: Attempt): Promise<boolean> {
+    const commitStartMs = this.core.world.nowMs();
+    const committed = await commit(this.core, footprint, revision, this.limits).catch((error: unknown) => {
+      // Outdated values may have led the callback to writes that it would not make otherwise.
+      if (this.hasSeenStore || !isRefusalOfWrites(error)) throw error;
+      return undefined;
+    });
+    this.snapshot = committed?.snapshot;
+    this.hasSeenStore ||= this.snapshot !== undefined;
+    if (committed?.isApplied !== true) {
+      this.noteConflict();
+      return false;
+    }
+    if (footprint.writes.size === 0) return true;
+    const streakCommits = this.conflicts > 0 ? CONTENDED_STREAK_COMMITS : STREAK_COMMITS;
+    const commitsLeft = (known?.commitsLeft ?? streakCommits) - 1;
+    if (commitsLeft > 0) {
+      this.snapshot = { ...committed.snapshot!, commitsLeft };
+      this.shared.commits.add(this.snapshot);
+    } else await this.pause(this.core.world.nowMs() - commitStartMs);
+    return true;
+  }
+
+  private async waitForTurn(name: string, { revision = 0 }: Attempt): Promise<void> {
+    const { core } = this;
+    this.turn = this.shared.queues.join(name);
+    // The wait is limited, so that a callback that hangs does not block other updates.
+    const timeoutMs = core.timeoutOf(this.limits());
+    const inherited = await orTimeout(core.world, timeoutMs, this.turn.ready, this.options.signal);
+    // Reuse the keys that the previous update in the queue has read, unless they are older than this update's own
+    // reads. Older keys could lack writes that had completed before this update began.
+    if (inherited !== undefined && inherited.revision >= (this.snapshot?.revision ?? revision))
+      this.snapshot = inherited;
+  }
+
+  private async backOff(): Promise<void> {
+    const { world } = this.core;
+    const factor = Math.min(2 ** this.attempts, BACKOFF_MAX_ATTEMPTS);
+    const longestMs = Math.min((world.nowMs() - this.attemptStartMs) * factor, BACKOFF_MAX_MS);
+    await this.pause(world.random() * longestMs);
+    this.snapshot = undefined;
+  }
+
+  /** Waits for `durationMs`, but not beyond the update's deadline. */
+  private pause(durationMs: number): Promise<void> {
+    const limitMs = Math.max(Math.min(this.leftMs, BACKOFF_MAX_MS), 0);
+    return this.core.outages.pause(Math.min(durationMs, limitMs), this.options.signal);
+  }
+
+  private noteConflict(): void {
+    const { world } = this.core;
+    this.conflicts += 1;
+    if (this.hasWarned || this.conflicts < WARNING_CONFLICTS || world.nowMs() - this.startMs < WARNING_MS)
+      return;
+    this.hasWarned = true;
+    world.warn?.(
+      `an update has had ${this.conflicts} conflicts, and keeps retrying; its keys change faster than its callback runs. Shorten the callback, or let all writers of these keys take a lock`,
+      "SUNDIAL_CONFLICTS",
+    );
+  }
+
+  private get leftMs(): number {
+    return this.startMs + (this.options.timeoutMs ?? Number.POSITIVE_INFINITY) - this.core.world.nowMs();
+  }
+
+  /** Returns the limits for the next request, or throws if the update must end. */
+  private readonly limits = (): KvCallOptions => {
+    const { signal, timeoutMs } = this.options;
+    const { leftMs } = this;
+    throwIfAborted({ signal });
+    this.core.lifecycle.requireOpen();
+    if (leftMs <= 0) throw new KvUnavailableError(`the update was not committed within ${timeoutMs} ms`, []);
+    return { signal, timeoutMs: timeoutMs && Math.min(leftMs, timeoutMs) };
+  };
+}
+
+function sharedStateOf(core: ClientCore): SharedState {
+  if (!statesOfClients.has(core))
+    statesOfClients.set(core, { queues: new UpdateQueues(), commits: new LatestCommits(core.world) });
+  return statesOfClients.get(core)!;
+}
+
+/** Whether a commit was certainly not applied, because of the keys or values in it. */
+function isRefusalOfWrites(error: unknown): boolean {
+  return (
+    hasCode(error, "OUT_OF_LIMITS", "TOO_LARGE", "INVALID", "NO_SPACE", "DENIED") &&
+    !AFTER_UNCERTAIN_ATTEMPT.has(error as Error)
+  );
 }
 
 /** Returns the keys, and the first keys of the ranges, that an attempt has both read and written. */

@@ -1,6 +1,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import type { KvUpdate } from "../../../../src/kv/index.ts";
+import { failureOfClass } from "../../../support/failure.ts";
 import { codeOf, simulated } from "../stage.ts";
 
 async function increment(tx: KvUpdate): Promise<number> {
@@ -25,6 +26,103 @@ simulated("contenders in separate clients all finish", async ({ connect }) => {
     Array.from({ length: 30 }, (_, at) => connect(`client${at}`).update(increment)),
   );
   assert.is(new Set(sums).size, 30);
+});
+
+simulated("updates in a loop need one request each", async ({ kv }) => {
+  const { core } = kv;
+  const delivery = core.delivery.bind(core);
+  let requests = 0;
+  core.delivery = (...args) => {
+    requests += 1;
+    return delivery(...args);
+  };
+  for (let sum = 1; sum <= 20; sum++) assert.is(await kv.update(increment), sum);
+  assert.is(requests, 21);
+});
+
+simulated("an update in a later turn never sees the previous commit's values", async ({ kv }) => {
+  await kv.update(increment);
+  await kv.put("n", "7");
+  const seen: string[] = [];
+  await kv.update(async (tx) => seen.push(String((await tx.get("n"))?.value)));
+  assert.equal(seen, ["7"]);
+});
+
+simulated(
+  "no result, error or refusal rests on the outdated values of a previous commit",
+  async ({ kv, other }) => {
+    const failures: ((tx: KvUpdate) => unknown)[] = [
+      () => {},
+      (tx) => tx.put("n", "outdated"),
+      (tx) => Array.from({ length: 1_000 }, (_, at) => tx.put(`too/many/${at}`, "")),
+      () => assert.unreachable("this error must not reach the caller"),
+    ];
+    for (const fail of failures) {
+      await kv.update(increment);
+      let runs = 0;
+      const seen = await kv.update(async (tx) => {
+        const { value } = (await tx.get("n"))!;
+        if (++runs === 1) {
+          await other.put("n", "0");
+          fail(tx);
+        }
+        return String(value);
+      });
+      assert.equal([seen, runs], ["0", 2]);
+    }
+  },
+);
+
+simulated("a callback that fails on a previous commit's current values runs once", async ({ kv }) => {
+  await kv.update(increment);
+  let runs = 0;
+  const failing = kv.update(async (tx) => {
+    runs += 1;
+    await increment(tx);
+    throw new SyntaxError();
+  });
+  await failureOfClass(SyntaxError, failing);
+  assert.equal([runs, String((await kv.get("n"))?.value)], [1, "1"]);
+});
+
+simulated("a client whose updates never stop lets another client commit", async ({ kv, other, sleep }) => {
+  for (const loops of [1, 3]) {
+    let isBusy = true;
+    const busy = Array.from({ length: loops }, async () => {
+      while (isBusy) await kv.update(increment);
+    });
+    await sleep(20);
+    await other.update(increment, { timeoutMs: 3_000 });
+    isBusy = false;
+    await Promise.all(busy);
+  }
+});
+
+simulated("a slow update gets its turn among the fast updates of its client", async ({ kv, sleep }) => {
+  let runs = 0;
+  let isBusy = true;
+  const keepBusy = async (): Promise<void> => {
+    while (isBusy) await kv.update(increment);
+  };
+  const busy = [keepBusy(), keepBusy()];
+  await kv.update(async (tx) => {
+    runs += 1;
+    await increment(tx);
+    await sleep(50);
+  });
+  isBusy = false;
+  await Promise.all(busy);
+  assert.is(runs, 2);
+});
+
+simulated("an update that keeps losing logs one warning", async ({ kv, other, sleep, warnings }) => {
+  const losing = async (tx: KvUpdate): Promise<void> => {
+    await increment(tx);
+    await other.add("n");
+    await sleep(100);
+  };
+  assert.is(await codeOf(kv.update(losing, { timeoutMs: 15_000 })), "UNAVAILABLE");
+  assert.equal(warnings, ["SUNDIAL_CONFLICTS"]);
 });
 
 simulated(
