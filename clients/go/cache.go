@@ -51,11 +51,16 @@ func (n *Namespace[T]) Cache(ctx context.Context, span Span, options CacheOption
 	return &Cache[T]{n, feed, state}, nil
 }
 
-// Get returns a copy of a key's value, without a request. It returns ErrNotFound if the key is not in the cache.
+// Get returns a copy of a key's value, without a request. It returns ErrNotFound if the key does not exist, and
+// ErrInvalid if the key is outside the cached range.
 func (c *Cache[T]) Get(key string) (value T, _ error) {
-	pair, err := c.state.get(c.namespace.prefix.key(key))
+	storedKey := c.namespace.prefix.key(key)
+	pair, err := c.state.get(storedKey)
 	if err != nil {
 		return value, err
+	}
+	if !c.feed.span.contains(storedKey) {
+		return value, fmt.Errorf("%w: the key %q is outside the cached range; pass the whole key, including the cache's prefix", ErrInvalid, key)
 	}
 	return c.namespace.valueOf(key, pair)
 }

@@ -14,9 +14,9 @@ type LeadOptions struct {
 	Value []byte
 }
 
-// Lead campaigns for a lock, also during outages, and runs work while it holds that lock. The context that work
-// receives ends when the lock is lost, ctx ends, or the client starts to shut down. The lock is released only after
-// work has returned.
+// Lead campaigns for a lock, also during outages and in a full store, and runs work while it holds that lock. The
+// context that work receives ends when the lock is lost, ctx ends, or the client starts to shut down. The lock is
+// released only after work has returned. Until then, work can make calls with another context, even during Shutdown.
 //
 // Lead campaigns again if the lock was lost, or if work failed with ErrUnavailable or ErrUncertain. Otherwise it
 // returns the result of work. It returns nil if it stops because of ctx, Shutdown or Close.
@@ -46,11 +46,15 @@ func (c *Client) serveTerm(
 ) (wasLost bool, _ error) {
 	section := &criticalSection{done: make(chan struct{}), isLeader: true}
 	defer close(section.done)
-	lock, err := retryWhile(ctx, c, isOutage, func() (*Lock, error) { return c.acquire(ctx, name, options, section) })
+	lock, err := retryWhile(ctx, c, isOutageOrFull, func() (*Lock, error) { return c.acquire(ctx, name, options, section) })
 	if err != nil {
 		return false, err
 	}
-	err = runAndRelease(ctx, lock, work)
+	err = runAndRelease(ctx, lock, func(ctx context.Context, lock *Lock) error {
+		c.runningLeaders.Add(1)
+		defer c.runningLeaders.Add(-1)
+		return work(ctx, lock)
+	})
 	return lock.loss() != nil || section.wasDeleted.Load(), err
 }
 

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -28,7 +29,10 @@ type lifecycle struct {
 	// admission prevents an operation from starting while a context above is being canceled.
 	admission  sync.RWMutex
 	operations sync.WaitGroup
-	releases   sync.WaitGroup
+	// releases also counts the calls that were admitted for a leader during Shutdown.
+	releases sync.WaitGroup
+	// runningLeaders counts the functions that run under Lead.
+	runningLeaders atomic.Int32
 	// slots holds one element for each ordinary call in flight.
 	slots chan struct{}
 
@@ -64,7 +68,7 @@ func (c *Client) Close() error {
 // on them first. If ctx ends before that is complete, Shutdown continues like Close and returns an error.
 //
 // A function that runs under WithLock or Lead has its context canceled, and its lock is released only after it has
-// returned.
+// returned. While a function runs under Lead, new calls are still accepted.
 func (c *Client) Shutdown(ctx context.Context) error {
 	defer c.Close()
 	stop := context.AfterFunc(ctx, func() { c.Close() })
@@ -144,6 +148,15 @@ func (l *lifecycle) admit(ctx, gate context.Context, group *sync.WaitGroup) erro
 	return nil
 }
 
+// admitCall admits a call until Shutdown starts, and after that while a leader is running (rule 15.3).
+func (l *lifecycle) admitCall(ctx context.Context) (end func(), _ error) {
+	err := l.admit(ctx, l.accepting, &l.operations)
+	if err != nil && l.runningLeaders.Load() > 0 {
+		return l.releases.Done, l.admit(ctx, l.open, &l.releases)
+	}
+	return l.operations.Done, err
+}
+
 // admitUntil admits an operation whose context is canceled when gate ends. The operation can then still clean up.
 func (l *lifecycle) admitUntil(ctx, gate context.Context, group *sync.WaitGroup) (context.Context, func(), error) {
 	if err := l.admit(ctx, gate, group); err != nil {
@@ -172,23 +185,27 @@ type seriesKey struct{}
 
 // beginSeries admits a series of calls that each have their own timeout. Shutdown lets all of them run.
 func (c *Client) beginSeries(ctx context.Context) (_ context.Context, end func(), _ error) {
-	if err := c.admit(ctx, c.accepting, &c.operations); err != nil {
+	end, err := c.admitCall(ctx)
+	if err != nil {
 		return nil, nil, err
 	}
-	return context.WithValue(ctx, seriesKey{}, true), c.operations.Done, nil
+	return context.WithValue(ctx, seriesKey{}, true), end, nil
 }
 
 // beginUnqueued admits an operation that has Config.Timeout for all of its requests. Shutdown lets it finish, and
 // Close cancels its requests.
-func (c *Client) beginUnqueued(ctx context.Context) (_ context.Context, end func(), _ error) {
-	gate := c.accepting
-	if ctx.Value(seriesKey{}) != nil {
-		gate = c.open
+func (c *Client) beginUnqueued(ctx context.Context) (_ context.Context, end func(), err error) {
+	// A series has been admitted as a whole.
+	end = func() {}
+	if ctx.Value(seriesKey{}) == nil {
+		end, err = c.admitCall(ctx)
+	} else if c.open.Err() != nil {
+		err = withContextError(ctx, ErrClosed)
 	}
-	if err := c.admit(ctx, gate, &c.operations); err != nil {
+	if err != nil {
 		return nil, nil, err
 	}
-	return &operation{ctx, time.Now().Add(c.config.Timeout)}, c.operations.Done, nil
+	return &operation{ctx, time.Now().Add(c.config.Timeout)}, end, nil
 }
 
 // beginCall is like beginUnqueued, but also waits until fewer than maxCallsInFlight calls are in flight. It does

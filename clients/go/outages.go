@@ -17,6 +17,8 @@ func isOutage(err error) bool {
 	return (errors.Is(err, ErrUnavailable) || errors.Is(err, ErrUncertain)) && !errors.Is(err, errLasting)
 }
 
+func isOutageOrFull(err error) bool { return isOutage(err) || errors.Is(err, ErrNoSpace) }
+
 // outlast repeats a call during an outage, but not before the first response, because the addresses may be wrong.
 func outlast[T any](ctx context.Context, c *Client, ask func() (T, error)) (T, error) {
 	return retryWhile(ctx, c, func(err error) bool { return isOutage(err) && c.cluster.Load() != 0 }, ask)

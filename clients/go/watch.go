@@ -185,6 +185,8 @@ func (w *watch) ask(ctx context.Context, wait time.Duration) (*wire.KvWatchOk, e
 	options := callOptions{wait: wait, withoutLocks: w.withoutLocks}
 	warn := w.client.outages.warnIfProlonged()
 	options.onFailure = func(err error) {
+		// Ask for an immediate response from now on, so that the end of an outage is noticed without delay.
+		args.WaitMs = 0
 		warn(err)
 		if w.onFailure != nil {
 			w.onFailure()
@@ -193,8 +195,11 @@ func (w *watch) ask(ctx context.Context, wait time.Duration) (*wire.KvWatchOk, e
 	if wait > 0 {
 		options.traffic = watchTraffic
 	}
+	poll := func(stub wire.KvV1Client, ctx context.Context, args *wire.KvWatchArgs) (wire.KvWatchRes, error) {
+		return stub.Watch(ctx, *args)
+	}
 	res, err := outlast(ctx, w.client, func() (wire.KvWatchRes, error) {
-		return call(ctx, w.client, wire.KvV1Client.Watch, args, options)
+		return call(ctx, w.client, poll, &args, options)
 	})
 	w.cluster = res.Header.Cluster
 	w.storeRevision = res.Header.Revision

@@ -51,4 +51,31 @@ for (const other of [undefined, "theirs"])
       assert.is(await read(), other);
     }));
 
+test("if its key expires in a full store, put keeps the command running and waits for space", () =>
+  withLocalServer(async (server) => {
+    const { kv } = server;
+    const { renewUntilGone } = LeasedKey.prototype;
+    LeasedKey.prototype.renewUntilGone = async function () {
+      LeasedKey.prototype.renewUntilGone = renewUntilGone;
+      await kv.put("large", "x".repeat(1_000));
+      await kv.changeSettings({ quotaBytes: 100 });
+      await kv.leases.revoke(this.lease!);
+    };
+    let stop = (): void => {};
+    const interrupt = new Promise<void>((resolve) => {
+      stop = resolve;
+    });
+    const values: (string | undefined)[] = [];
+    const write = async (note: string | Uint8Array): Promise<void> => {
+      values.push((await kv.get("k"))?.value.toString());
+      if (String(note).includes("when there is space")) await kv.delete("large");
+      else stop();
+    };
+    await runKvClient(server, ["put", "k", "mine", "--ttl=1h", "--", "sleep", "600"], {
+      interrupt,
+      stderr: { isTerminal: false, write },
+    });
+    assert.equal(values, [undefined, "mine"]);
+  }));
+
 test.run();

@@ -30,18 +30,24 @@ test("the client package depends only on debug, and loads with require", async (
   );
 });
 
-test("the README's example compiles and runs with the client package", async () => {
-  const [example] = /import \{ KvClient \}[\s\S]*?(?=```)/.exec(
-    readFileSync(join(ROOT, "README.md"), "utf8"),
-  )!;
+test("the README's examples compile and run with the client package", async () => {
+  const readme = readFileSync(join(ROOT, "README.md"), "utf8");
+  const outputs = {
+    hello: "Hello from TypeScript\n",
+    jobs: "web/1 is at 10.0.0.7:80\nann has 70\nbob has 130\n",
+  };
   await withCluster({ size: 1 }, async (cluster) => {
     const { address } = await cluster.leader();
-    const program = example
-      .replace("sundial-kv", "sundial-client")
-      .replace(/servers: \[.*?\]/, `servers: ["${address}"]`);
-    writeFileSync(join(cwd, "main.ts"), program);
+    for (const name of Object.keys(outputs)) {
+      const [example] = new RegExp(`// ${name}\\.mts\\n.*?(?=\`{3})`, "s").exec(readme)!;
+      const program = example
+        .replace("sundial-kv", "sundial-client")
+        .replace(/servers: \[.*?\]/, `servers: ["${address}"]`);
+      writeFileSync(join(cwd, `${name}.ts`), program);
+    }
     assert.is(await compileProject(cwd, { emit: true }), "");
-    assert.is(await succeed([process.execPath, "main.js"], { cwd }), "Hello from TypeScript\n");
+    for (const [name, output] of Object.entries(outputs))
+      assert.is(await succeed([process.execPath, `${name}.js`], { cwd }), output);
   });
 });
 

@@ -52,11 +52,18 @@ _random = random.SystemRandom()
 
 
 async def call(
-    operation: Operation, procedure: Procedure[Args, Res], args: Args, *, wait: float = 0, try_timeout: float = math.inf
+    operation: Operation,
+    procedure: Procedure[Args, Res],
+    args: Args,
+    *,
+    wait: float = 0,
+    try_timeout: float = math.inf,
+    args_without_wait: Args | None = None,
 ) -> Res:
     """Tries the servers in turn until one of them returns a result.
 
     `wait` is the time for which the arguments ask the server to wait. `try_timeout` limits the first attempts.
+    `args_without_wait` replaces the arguments after a failed attempt.
     If the task is cancelled after a write was sent, the cause of the CancelledError is an UncertainError.
     """
     data = _encode(procedure, args)
@@ -65,6 +72,7 @@ async def call(
             return response
         await direct.move_to_loop()
     delivery = _Delivery(operation, procedure, data, wait, try_timeout)
+    delivery.args_without_wait = args_without_wait
     try:
         return await delivery.run(None if loan is None else delivery.take_over(loan))
     except asyncio.CancelledError as cancelled:
@@ -117,6 +125,7 @@ class _Delivery(Generic[Args, Res]):
         self._adopted: tuple[Connection, Attempt, float] | None = None
         self._is_settled = False
         self.is_uncertain = False
+        self.args_without_wait: Args | None = None
 
     def take_over(self, loan: Loan) -> Endpoint | None:
         """Continues a call that began on the caller's thread. Returns the server that has its request, if any."""
@@ -244,6 +253,9 @@ class _Delivery(Generic[Args, Res]):
         self.is_uncertain |= self._procedure.is_write and failure.may_have_run
         if self._operation.on_failure is not None:
             self._operation.on_failure()
+        if self.args_without_wait is not None:
+            self._args = _encode(self._procedure, self.args_without_wait)
+            self._wait = 0
         if failure.code == "TIMEOUT" and time.monotonic() >= self._deadline:
             # An attempt that the deadline cut short reveals less about the server than an earlier failure.
             self._failures.setdefault(endpoint.address, failure)

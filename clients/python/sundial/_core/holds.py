@@ -310,6 +310,10 @@ class Keeper:
         if self._timer is None:
             self._timer = call_later(_TICK, self._tick)
 
+    @property
+    def has_running_leader(self) -> bool:
+        return any(hold.is_for_leader and not hold.has_exited for hold in self.valid_holds())
+
     def valid_holds(self) -> list[Hold]:
         return [hold for hold in list(self._holds) if hold.time_left() > 0]
 
@@ -355,7 +359,8 @@ class Keeper:
             await wait_until(lambda: self._drain(excluded=self._calling if own else ()), deadline)
             if own and time.monotonic() < deadline:
                 # The caller's own blocks can end only after this call, and need a connection for their releases.
-                self.engine.stop("call")
+                if not self.has_running_leader:
+                    self.engine.stop("call")
                 self._closing = self._closing or spawn(self._close_after_blocks(deadline))
                 closes_later = True
         finally:

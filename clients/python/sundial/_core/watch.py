@@ -58,7 +58,9 @@ async def poll(
     spans = [kv.KvSpan(span.start, span.start if is_one_key else span.end)]
     flags = kv.KV_WATCH_NO_LOCKS if without_locks else 0
     args = kv.KvWatchArgs(cluster, from_revision, spans, flags, math.ceil(wait * 1000), 0)
-    response = await call(operation, procedures.WATCH, args, wait=wait)
+    # After a failure, ask for an immediate response, so that the end of an outage is noticed without delay.
+    immediate = kv.KvWatchArgs(cluster, from_revision, spans, flags, 0, 0)
+    response = await call(operation, procedures.WATCH, args, wait=wait, args_without_wait=immediate)
     if response.result.ok is None:
         raise refusal(response.result, without_locks=without_locks)
     return response.header, response.result.ok

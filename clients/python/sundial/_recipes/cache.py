@@ -11,7 +11,7 @@ from .._core.engine import Engine, Operation
 from .._core.lists import Listing
 from .._core.watch import poll
 from .._errors import CompactedError, Error, LimitError, RefusedError, UnavailableError, WaitTimeoutError
-from .._keys import Bytes, Span
+from .._keys import Bytes, Span, contains
 from ..gen import kv
 from .cache_changes import Backlog, Difference
 from .scope import Scope
@@ -46,7 +46,7 @@ class CacheFeed(Service):
         #: The revision at which the cache has caught up. After a failure, it is infinite until a server responds.
         self.target_revision = math.inf
         self.backlogs: set[weakref.ref[Backlog[Any]]] = set()
-        self._span = span
+        self.span = span
         self._without_locks = without_locks
         self._bytes = 0
         self._max_bytes = max_bytes
@@ -84,7 +84,7 @@ class CacheFeed(Service):
         """Applies the next changes, or returns False if they are not available. Polls may overlap."""
         try:
             header, polled = await poll(
-                operation, self._span, self.revision + 1, wait, without_locks=self._without_locks
+                operation, self.span, self.revision + 1, wait, without_locks=self._without_locks
             )
         except RefusedError as error:
             # A gateway returns TOO_LARGE for a revision whose changes do not fit in one response.
@@ -112,7 +112,7 @@ class CacheFeed(Service):
         self.target_revision = revision
 
     async def _read_all(self, operation: Operation) -> tuple[int, Pairs]:
-        listing = Listing(self._span, kv.KvListWhat.KV_LIST_PAIRS, without_locks=self._without_locks)
+        listing = Listing(self.span, kv.KvListWhat.KV_LIST_PAIRS, without_locks=self._without_locks)
         loaded: Pairs = {}
         size = 0
         while not listing.is_done:
@@ -166,9 +166,17 @@ class CacheHandle(Generic[V]):
         return self._feed.is_running and self._feed.revision >= self._feed.target_revision
 
     def get(self, key: Bytes) -> TypedPair[V] | None:
-        """Returns a pair without making a request, or None if the cache does not have the key."""
-        pair = self._feed.pairs.get(self._scope.key(key))
+        """Returns a pair without making a request, or None if the key does not exist.
+
+        Raises ValueError if the key is outside the cached range.
+        """
+        stored_key = self._scope.key(key)
+        pair = self._feed.pairs.get(stored_key)
         self._feed.require_running()
+        if pair is None and not contains(self._feed.span, stored_key):
+            raise ValueError(
+                f"the key {key!r} is outside the cached range; pass the whole key, including the cache's prefix"
+            )
         return self._scope.optional_pair(pair)
 
     def entries(self) -> list[TypedPair[V]]:

@@ -25,7 +25,8 @@ class Candidate(Generic[L]):
         self._has_campaigned = False
 
     async def campaign(self) -> L | None:
-        """Waits for the lock through any outage. Returns None once the client is closed."""
+        """Waits for the lock, also during an outage or in a full store. Returns None once the client is closed."""
+        has_warned = False
         while True:
             if self._has_campaigned:
                 await asyncio.sleep(_PAUSE)
@@ -35,7 +36,11 @@ class Candidate(Generic[L]):
             except ClosedError:
                 return None
             except Error as error:
-                if not is_outage(error):
+                if error.code == "NO_SPACE":
+                    if not has_warned:
+                        _logger.warning("a candidate cannot join the lock's queue, and keeps retrying: %s", error)
+                    has_warned = True
+                elif not is_outage(error):
                     raise
             else:
                 lock._hold.is_for_leader = True

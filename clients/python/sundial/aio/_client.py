@@ -335,9 +335,10 @@ class Client:
         return self._keeper().engine
 
     def _keeper(self) -> Keeper:
-        if self._is_closed:
-            raise ClosedError("the client is closed")
         loop = asyncio.get_running_loop()
+        # A leader's callback can still make calls during a shutdown, so that it can save its work (rule 15.3).
+        if self._is_closed and not (loop in self._keepers and self._keepers[loop].has_running_leader):
+            raise ClosedError("the client is closed")
         if loop not in self._keepers:
             for other, keeper in list(self._keepers.items()):
                 if other.is_closed() and not keeper.valid_holds():

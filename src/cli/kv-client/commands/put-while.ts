@@ -2,7 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { isHopeless } from "../../../kv/client/calls/try-failure.ts";
 import { KvError } from "../../../kv/client/errors.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
-import { LeasedKey } from "../../../kv/client/recipes/leased-key.ts";
+import { FULL_STORE_PAUSE_MS, LeasedKey } from "../../../kv/client/recipes/leased-key.ts";
 import { CommandEnd, CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { runJob } from "../job/job-runner.ts";
@@ -42,17 +42,25 @@ class Registration {
   }
 
   async keep({ note }: CommandContext, signal: AbortSignal): Promise<void> {
-    for (;;) {
+    for (let isFull = false; ; ) {
       if (this.held === this.leased.lease) await this.leased.renewUntilGone(signal);
       if (signal.aborted) return;
       if (this.wasDeleted) return note("another client deleted the key, so it is not written again");
       try {
         await this.register(this.target.putAgain);
+        isFull = false;
         await note("the key had expired, and was written again");
       } catch (error) {
         if (!(error instanceof KvError)) throw error;
         if (error.code === "CONFLICT")
           return note("another client wrote the key, so it is not written again");
+        if (error.code === "NO_SPACE") {
+          if (!isFull)
+            await note(`the key has expired, and will be written when there is space: ${error.message}`);
+          isFull = true;
+          await this.kv.core.outages.pause(FULL_STORE_PAUSE_MS, signal);
+          continue;
+        }
         // The put is retried after a temporary failure.
         if (!["UNAVAILABLE", "UNCERTAIN", "GONE"].includes(error.code) || isHopeless(error)) throw error;
       }
@@ -85,7 +93,7 @@ class Registration {
 
 /**
  * Keeps a key for as long as a command runs, and exits with the command's exit code. A key that has expired
- * is put again; if that is refused, the command is ended.
+ * is put again; if that is refused permanently, the command is ended.
  */
 export async function runRegistered(
   context: CommandContext,

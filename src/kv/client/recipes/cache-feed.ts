@@ -52,10 +52,15 @@ export class CacheFeed {
 
   /** Applies changes until the feed ends, and then rejects with the reason. */
   async follow(): Promise<never> {
-    const { watches } = this.store.core.connections;
+    const { connections, world } = this.store.core;
+    const { watches } = connections;
     this.line = watches.take();
     try {
-      for (;;) await this.poll(WAIT_MS);
+      for (;;) {
+        await this.poll(WAIT_MS);
+        // Let the process's other caches apply their responses first. Sending a request takes longer than that.
+        await new Promise<void>((resolve) => world.endOfTurn(resolve));
+      }
     } finally {
       noteCancelled(this.line, WAIT_MS);
       watches.giveBack(this.line);

@@ -1,4 +1,7 @@
+import { Buffer } from "node:buffer";
 import { onAbort } from "../../../oncrpc/client/abort-watch.ts";
+import type { KeySpan } from "../../protocol/procedures.ts";
+import { ArgumentError } from "../arguments/argument-error.ts";
 import type { KvCallOptions, KvRangeOptions } from "../arguments/call-options.ts";
 import { type KvBytes, keyBytes } from "../arguments/key-value-bytes.ts";
 import { CALL_OPTIONS } from "../arguments/known-options.ts";
@@ -39,6 +42,7 @@ const POLL_PAUSE_MS = 100;
 export class KvCache<Value = Buffer> {
   private readonly store: Store;
   private readonly scope: Scope<Value>;
+  private readonly bounds: KeySpan;
   private readonly feed: CacheFeed;
   private readonly stop = new AbortController();
   private readonly backlogs = new Set<ChangeBacklog>();
@@ -62,8 +66,9 @@ export class KvCache<Value = Buffer> {
     this.store = store;
     this.scope = scope;
     this.waits = new Pauses(store.core.world);
+    this.bounds = boundsOf(options);
     this.feed = new CacheFeed(store, {
-      range: { ...boundsOf(options), withoutLocks: options.withoutLocks },
+      range: { ...this.bounds, withoutLocks: options.withoutLocks },
       maxBytes: checkedInteger("maxBytes", options.maxBytes ?? DEFAULT_MAX_BYTES),
       signal: this.stop.signal,
       onRevision: (revision, changes) => this.publish(revision, changes),
@@ -80,11 +85,21 @@ export class KvCache<Value = Buffer> {
     return this.feed.isCurrent && !this.stop.signal.aborted;
   }
 
-  /** Returns a copy of the pair, or undefined if the cached range has no such key. It makes no request. */
+  /**
+   * Returns a copy of the pair, or undefined if the key does not exist. It makes no request.
+   * @throws RangeError if the key is outside the cached range
+   */
   get(key: KvBytes): KvPair<Value> | undefined {
     this.stop.signal.throwIfAborted();
-    const pair = this.feed.pairs.get(keyBytes(this.scope.key(key)));
-    return pair && this.scope.pair(fromCached(pair));
+    const bytes = keyBytes(this.scope.key(key));
+    const pair = this.feed.pairs.get(bytes);
+    if (pair !== undefined) return this.scope.pair(fromCached(pair));
+    const { start, end } = this.bounds;
+    if (Buffer.compare(bytes, start) >= 0 && (end.length === 0 || Buffer.compare(bytes, end) < 0))
+      return undefined;
+    throw new ArgumentError(
+      `the key ${JSON.stringify(Buffer.from(key).toString())} is outside the cached range; pass the whole key, including the cache's prefix`,
+    );
   }
 
   /** Returns copies of all pairs, in key order. It makes no request. */

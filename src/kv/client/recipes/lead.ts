@@ -2,6 +2,7 @@ import { onAbort } from "../../../oncrpc/client/abort-watch.ts";
 import { LEAD_OPTIONS } from "../arguments/known-options.ts";
 import { signalOf } from "../arguments/read-arguments.ts";
 import { isOutage } from "../calls/outages.ts";
+import { hasCode } from "../calls/try-failure.ts";
 import type { ClientCore } from "../client-core.ts";
 import { KvCancelledError } from "../errors.ts";
 import type { KvLock, KvLockOptions } from "../locks/locks.ts";
@@ -28,9 +29,7 @@ export async function lead<Result>(
   const { signal } = stop;
   try {
     while (!signal.aborted) {
-      const lock = await outages.outlast({ signal, beforeFirstContact: true }, () =>
-        acquire({ ttlMs, value, signal }),
-      );
+      const lock = await campaign(core, () => acquire({ ttlMs, value, signal }), signal);
       const outcome = await lifecycle.criticalSections.track(serveTerm(lock, work, signal));
       if (outcome?.status === "fulfilled") return outcome.value;
       if (outcome !== undefined && !isOutage(outcome.reason)) throw outcome.reason;
@@ -42,6 +41,24 @@ export async function lead<Result>(
     stop.abort();
   }
   return undefined;
+}
+
+/** Waits for the lock, also during an outage or in a full store. */
+async function campaign(
+  { outages, world }: ClientCore,
+  acquire: () => Promise<KvLock>,
+  signal: AbortSignal,
+): Promise<KvLock> {
+  for (let hasWarned = false; ; hasWarned = true) {
+    try {
+      return await outages.outlast({ signal, beforeFirstContact: true }, acquire);
+    } catch (error) {
+      if (!hasCode(error, "NO_SPACE")) throw error;
+      const message = `a candidate cannot join the lock's queue, and keeps retrying: ${(error as Error).message}`;
+      if (!hasWarned) world.warn?.(message, "SUNDIAL_NO_SPACE");
+      await outages.pause(PAUSE_MS, signal);
+    }
+  }
 }
 
 /** Runs `work`, and then releases the lock. Returns undefined if the lock was lost, because the outcome is then void. */

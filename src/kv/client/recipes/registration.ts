@@ -7,7 +7,7 @@ import { hasCode } from "../calls/try-failure.ts";
 import { KvCancelledError, type KvError, KvLostError, KvTakenError } from "../errors.ts";
 import { readPair } from "../keys/get-many.ts";
 import { DEFAULT_TTL_MS, TIMER_MAX_MS } from "../locks/lock-waiter.ts";
-import { LeasedKey } from "./leased-key.ts";
+import { FULL_STORE_PAUSE_MS, LeasedKey } from "./leased-key.ts";
 import type { Store } from "./store.ts";
 
 /** `timeoutMs` and `signal` apply only until the key is registered for the first time. */
@@ -28,7 +28,6 @@ interface Pair {
 
 /** How long to wait for an earlier owner's key beyond the TTL, because leases can expire late. */
 const EXPIRY_MARGIN_MS = 3_000;
-const FULL_STORE_PAUSE_MS = 1_000;
 
 /** A key that exists while the program runs. After a loss, it is put again as soon as no other owner has it. */
 export class KvRegistration {

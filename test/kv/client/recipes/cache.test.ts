@@ -18,6 +18,13 @@ simulated("changing a result does not change the cache", async ({ kv }) => {
   assert.equal(lists.get("k")!.value, [1]);
 });
 
+simulated("a key outside the cached range is an error, and not a missing key", async ({ kv }) => {
+  const cache = await kv.namespace("n/").cache({ start: "b", end: "d" });
+  for (const key of ["b", "c/missing"]) assert.is(cache.get(key), undefined);
+  for (const key of ["a", "d", "n/b"]) assert.throws(() => cache.get(key), /outside the cached range/);
+  assert.is((await kv.cache()).get("anything"), undefined);
+});
+
 simulated(
   "waitFor is prompt on a quiet prefix, and overlapping polls report each revision once",
   async ({ kv }) => {

@@ -68,4 +68,17 @@ simulated(
   },
 );
 
+simulated(
+  "a full store delays only a candidate with a large value",
+  async ({ kv, other, sleep, warnings }) => {
+    await other.put("large", "x".repeat(5_000));
+    await other.changeSettings({ quotaBytes: 4_000 });
+    assert.is(await kv.lead("locks/cron", async () => "small"), "small");
+    const leading = kv.lead("locks/cron", () => kv.get("large"), { value: "v".repeat(1_000) });
+    await sleep(2_000);
+    await other.delete("large");
+    assert.equal([await leading, warnings], [undefined, ["SUNDIAL_NO_SPACE"]]);
+  },
+);
+
 test.run();

@@ -32,7 +32,14 @@ export const recipeCommands = (kv: () => KvClient, limits: () => KvCallOptions):
     cache = await kv().cache({ prefix, ...limits(), maxBytes: Number(maxBytes) || undefined });
     changes = cache.changes();
   },
-  cached: async (key) => cache.get(key)?.value,
+  async cached(key) {
+    try {
+      return cache.get(key)?.value;
+    } catch (error) {
+      if (error instanceof RangeError) return "error INVALID";
+      throw error;
+    }
+  },
   "cache-entries": async () =>
     cache
       .entries()

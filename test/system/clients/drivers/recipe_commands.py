@@ -46,7 +46,10 @@ class RecipeCommands:
                 self.cache = await call(kv.cache, Span.prefix(prefix), **options)
                 self.changes = self.cache.changes()
             case ["cached", key]:
-                return value_of(self.cache.get(key))
+                try:
+                    return value_of(self.cache.get(key))
+                except ValueError:
+                    return "error INVALID"
             case ["cache-entries"]:
                 return " ".join(listed(self.cache.entries()))
             case ["cache-current"]:

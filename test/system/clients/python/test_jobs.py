@@ -15,6 +15,7 @@ from sundial._blocking import run
 from sundial._core import leases, outages, reads
 from sundial._core.engine import Operation
 from sundial._errors import refused
+from sundial._recipes import update
 from sundial.gen import kv
 
 
@@ -120,9 +121,11 @@ class Leaders(WithClient):
             leader.shutdown()
             self.assertEqual((lock.held, lock._hold.is_kept), (False, True))
             self.assertIsNotNone(self.kv.get(lock.place))
-            leader.get("k")
+            leader.put("saved-at-shutdown", "")
 
         leader.lead("locks/signalled", work, ttl=LONG)
+        self.assertIsNotNone(self.kv.get("saved-at-shutdown"))
+        self.assertRaises(sundial.ClosedError, leader.get, "k")
         self.assertIn(None, self.kv.holders("locks/signalled", timeout=60))
 
     def test_an_outage_in_the_callback_starts_another_term(self) -> None:
@@ -159,6 +162,17 @@ class Updates(WithClient):
             self.kv.add("endless", 1)
 
         self.assertRaises((sundial.UnavailableError, sundial.UncertainError), self.kv.update, work, timeout=0.1)
+
+    def test_a_long_series_of_conflicts_logs_one_warning(self) -> None:
+        def work(tx: sundial.Update[bytes]) -> None:
+            tx.put("losing-copy", "")
+            pair = tx.get("losing")
+            if pair is None or int(pair.value) < 4:
+                self.kv.add("losing", 1)
+
+        with mock.patch.multiple(update, _WARNING_DELAY=0, _WARNING_CONFLICTS=2), self.assertLogs("sundial") as logs:
+            self.kv.update(work)
+        self.assertEqual([record.getMessage()[:29] for record in logs.records], ["an update has had 2 conflicts"])
 
     def test_an_update_can_read_as_many_keys_as_a_transaction_can_check(self) -> None:
         async def work(tx: sundial.aio.Update[bytes]) -> None:

@@ -1,3 +1,4 @@
+import * as assert from "uvu/assert";
 import { withLocalServer } from "../../../support/local-server.ts";
 import { repeatUntil, type Scenarios } from "./stage.ts";
 
@@ -9,6 +10,7 @@ export const CACHE_SCENARIOS: Scenarios = {
     const client = drive();
     await kv.txn().put("flags/b", "1").put("flags/c", "1").commit();
     await client.says("cache flags/ → -", "cached flags/b → 1", "cached flags/a → -", "cache-current → true");
+    await client.says("cached b → error INVALID", "cached flags0 → error INVALID");
     await kv.txn().put("flags/a", "2").delete("flags/b").commit();
     await client.says("cache-next → delete,flags/b put,flags/a", "cache-entries → flags/a=2 flags/c=1");
     await kv.put("flags/c", "3");
@@ -37,6 +39,24 @@ export const CACHE_SCENARIOS: Scenarios = {
     proxy.redirect(port);
     await client.says("cache-next → delete,stale/a put,stale/b", "cache-entries → stale/b=2 stale/c=1");
     await repeatUntil(client, "cache-current", /true/);
+  },
+
+  async "13.3: the first poll after a failure does not wait, so an unchanged cache is current at once"({
+    drive,
+    proxy,
+    port,
+  }) {
+    const client = drive();
+    await client.says("cache resumed/ → -");
+    proxy.redirect(undefined);
+    await repeatUntil(client, "cache-current", /false/);
+    proxy.passed.length = 0;
+    proxy.redirect(port);
+    await repeatUntil(client, "cache-current", /true/);
+    // In kv_watch_args, the end of the range is followed by the flags and then by wait_ms.
+    const end = "resumed0";
+    const bytes = proxy.passed.map(({ bytes }) => Buffer.from(bytes)).find((sent) => sent.includes(end))!;
+    assert.is(bytes.readUInt32BE(bytes.indexOf(end) + end.length + 4), 0);
   },
 
   async "13.4: a cache ends visibly beyond its size limit, and in another cluster"({ drive, proxy, kv }) {

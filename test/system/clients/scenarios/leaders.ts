@@ -1,6 +1,6 @@
 import * as assert from "uvu/assert";
 import { eventually } from "../../../support/eventually.ts";
-import { LONG, queueLength, repeatUntil, type Scenarios } from "./stage.ts";
+import { LONG, queueLength, repeatUntil, type Scenarios, timesSent } from "./stage.ts";
 
 export const LEADER_SCENARIOS: Scenarios = {
   async "15.1: a candidate outlasts an outage at its start, and campaigns again after a loss"({
@@ -22,6 +22,23 @@ export const LEADER_SCENARIOS: Scenarios = {
     await repeatUntil(client, "runs", /^2$/);
   },
 
+  async "15.1: a candidate waits while a full store refuses its lock"({ drive, proxy, kv }) {
+    // A full store accepts only small lock entries.
+    const name = `locks/${"long".repeat(200)}`;
+    const client = drive();
+    const { quotaBytes } = await kv.settings();
+    await kv.put("filler", "x".repeat(1_000));
+    await kv.changeSettings({ quotaBytes: 100 });
+    try {
+      await client.says(`start lead ${name} ${LONG} → -`);
+      await eventually("it tries again", () => timesSent(proxy, name) > 1 || undefined);
+      await client.says("runs → 0");
+    } finally {
+      await kv.changeSettings({ quotaBytes: quotaBytes.limit });
+    }
+    await repeatUntil(client, "runs", /^1$/);
+  },
+
   async "15.2: a leader ends with the outcome of its callback"({ drive }) {
     await drive().says(
       "lead-add locks/once led → 1",
@@ -31,7 +48,7 @@ export const LEADER_SCENARIOS: Scenarios = {
     );
   },
 
-  async "15.3: cancellation and shutdown signal a leader, which keeps the lock until its callback ends"({
+  async "15.3: cancellation and shutdown signal a leader, which can write until its callback ends"({
     drive,
     kv,
   }) {
@@ -42,7 +59,7 @@ export const LEADER_SCENARIOS: Scenarios = {
       await client.says(`${stop} → -`);
       await repeatUntil(client, "paused", /true/);
       assert.is(await kv.count({ prefix: "locks/stopped/" }), 1);
-      await client.says("resume → -", "result → -");
+      await client.says("put saved v → #", "resume → -", "result → -");
       await queueLength(kv, "locks/stopped", 0);
     }
   },
