@@ -48,6 +48,8 @@ class RecipeCommands:
             case ["cached", key]:
                 try:
                     return value_of(self.cache.get(key))
+                except sundial.Error:
+                    raise
                 except ValueError:
                     return "error INVALID"
             case ["cache-entries"]:

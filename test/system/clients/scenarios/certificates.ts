@@ -33,6 +33,16 @@ export const CERTIFICATE_SCENARIOS: Scenarios = {
     await as(admin).says("get k → secret");
   },
 
+  async "9.1: values that span several TLS records arrive whole"({ drive, secureServer }) {
+    const { cluster, folder } = await secureServer();
+    const client = drive({ certs: folder("admin") }, cluster.addresses);
+    for (const words of [1, 4_000, 10_000]) {
+      const value = Array.from({ length: words }, (_, at) => `v${at}`).join("");
+      await client.says(`put records ${value} → #`);
+      assert.ok((await client.ask("get records")) === value, `the value of ${value.length} bytes differs`);
+    }
+  },
+
   async "9.1: a host name in the common name does not identify a server"({ drive }) {
     const authority = new Authority("cluster");
     const { cert, key } = authority.issue({ commonName: "localhost" });
