@@ -21,6 +21,7 @@
  *                        KV_LIST_DATA (KV_LIST without lock entries)
  *     Transactions       KV_TXN
  *     Watches            KV_WATCH
+ *     Times and authors  KV_STAMPS (of keys), KV_REVISION_AT (the revision for a time), KV_LOG (recent revisions)
  *     Leases             KV_LEASE_GRANT, KV_LEASE_RENEW, KV_LEASE_REVOKE, KV_LEASES
  *     Locks              KV_LOCK, KV_LOCK_WAIT
  *     Servers            KV_STATUS, KV_REPLICAS (replica count), KV_METRICS, KV_JOURNAL (recent events),
@@ -86,7 +87,8 @@ enum kv_status {
     KV_COMPACTED = 13,          /* the revision was compacted, or was skipped by a restore. After a compaction, the
                                    message gives the oldest readable revision */
     KV_GONE = 14,               /* the lease or the lock queue entry has expired, was removed, or never existed */
-    KV_OTHER_CLUSTER = 15       /* the server does not belong to the cluster named in the call */
+    KV_OTHER_CLUSTER = 15,      /* the server does not belong to the cluster named in the call */
+    KV_NO_STAMPS = 16           /* the call needs the times or authors of changes, and the server records none */
 };
 
 /* Identifies the server that answered, and how up to date it was. */
@@ -611,6 +613,139 @@ struct kv_watch_res {
     kv_watch_result result;
 };
 
+/* --- Times and authors -------------------------------------------------------------------------------------------- */
+
+/*
+ * A cluster records the time and the author of each change, which together are called its stamp. All changes of one
+ * revision have the same stamp, and a later revision never has an earlier time. Any client that may read a key may read
+ * its stamps.
+ *
+ * Stamps are unknown on a gateway, and for changes that were made before KV_TIME_AND_AUTHOR was turned on. Releases up
+ * to 0.4.0 do not have these procedures.
+ */
+const KV_USER_MAX = 256;            /* bytes in a user name; the end of a longer name is replaced with "..." */
+
+enum kv_author_kind {
+    KV_AUTHOR_UNKNOWN = 0,          /* the client had no certificate, or no author was recorded */
+    KV_AUTHOR_USER = 1,
+    KV_AUTHOR_EXPIRY = 2            /* the cluster deleted the keys because their lease had expired */
+};
+
+union kv_author switch (kv_author_kind kind) {
+case KV_AUTHOR_USER:
+    string user<KV_USER_MAX>;       /* the common name of the client's certificate */
+default:
+    void;
+};
+
+struct kv_stamp {
+    unsigned hyper *time_ms;        /* UTC, in milliseconds since 1970; NULL if the time is unknown */
+    kv_author author;
+};
+
+/*
+ * KV_STAMPS returns the stamps of many keys at once. To learn when a write happened, pass one of its keys and its
+ * revision. A current key keeps its stamp after compaction. The stamp is unknown if the key has no change up to the
+ * revision, or if that change was compacted.
+ */
+const KV_STAMPS_MAX = 256;
+
+struct kv_key_at {
+    kv_key key;
+    kv_revision revision;           /* selects the key's last put or deletion up to this revision; 0: its latest */
+};
+
+struct kv_stamps_args {
+    kv_key_at keys<KV_STAMPS_MAX>;
+    kv_consistency consistency;
+};
+
+union kv_stamps_result switch (kv_status status) {
+case KV_OK:
+    kv_stamp stamps<KV_STAMPS_MAX>;     /* one for each key */
+default:
+    string message<KV_TEXT_MAX>;
+};
+
+struct kv_stamps_res {
+    kv_header header;
+    kv_stamps_result result;
+};
+
+/*
+ * KV_REVISION_AT returns the revision that was current at a time. It includes the changes made in that millisecond, and
+ * is never 0. The call needs no permission. It can return these errors:
+ *
+ *     KV_FUTURE_REVISION   the time is more than two seconds in the future
+ *     KV_COMPACTED         the time is before the oldest readable revision, the first change, or the first stamp
+ *     KV_NO_STAMPS         the server is a gateway, or KV_TIME_AND_AUTHOR is off
+ */
+struct kv_revision_at_args {
+    unsigned hyper time_ms;         /* UTC, in milliseconds since 1970 */
+    kv_consistency consistency;
+};
+
+union kv_revision_at_result switch (kv_status status) {
+case KV_OK:
+    kv_revision revision;
+default:
+    string message<KV_TEXT_MAX>;
+};
+
+struct kv_revision_at_res {
+    kv_header header;
+    kv_revision_at_result result;
+};
+
+/*
+ * KV_LOG lists the revisions that changed a key range, newest first, each with its stamp and its changes in that range.
+ * Keys that the caller may not read are left out. The call is denied only if the caller may read no part of the spans.
+ *
+ * A call examines a limited number of changes, so a response can be short, or even empty, although there is more. The
+ * filters since_ms, until_ms and user match no change with an unknown stamp. They cause KV_NO_STAMPS if the server
+ * records none.
+ */
+const KV_LOG_VALUES = 1;            /* return values and previous pairs; by default, values are empty */
+const KV_LOG_LOCKS = 2;             /* include the changes of lock entries */
+
+struct kv_log_args {
+    kv_span spans<KV_SPANS_MAX>;    /* as in KV_WATCH */
+    unsigned int flags;             /* bitwise OR of KV_LOG_ flags */
+    unsigned int limit;             /* maximum number of revisions; 0: KV_EVENTS_MAX */
+    kv_revision revision;           /* the newest revision to report, or 0 for the current revision. To continue,
+                                       pass the previous response's next */
+    kv_revision after;              /* report only revisions greater than this */
+    unsigned hyper *since_ms;       /* report only changes at or after this time */
+    unsigned hyper *until_ms;       /* report only changes at or before this time */
+    string user<KV_USER_MAX>;       /* report only this user's changes; empty: all changes */
+    kv_consistency consistency;
+};
+
+struct kv_log_entry {
+    kv_revision revision;
+    kv_stamp stamp;
+    kv_event events<>;              /* at least one; a revision is never split across responses */
+};
+
+struct kv_log_ok {
+    kv_log_entry entries<KV_EVENTS_MAX>;
+    kv_revision next;               /* the revision to continue at, or 0 if there are no older changes */
+    bool cut_off;                   /* set with next = 0 if older matching changes may exist, but were compacted or
+                                       have no stamp to compare with the filters */
+};
+
+union kv_log_result switch (kv_status status) {
+case KV_OK:
+    kv_log_ok ok;
+default:
+    string message<KV_TEXT_MAX>;
+};
+
+struct kv_log_res {
+    kv_header header;
+    kv_log_result result;
+};
+
 /* --- Leases ------------------------------------------------------------------------------------------------------- */
 
 /*
@@ -1093,6 +1228,12 @@ const KV_SETTINGS_MAX = 64;
 const KV_PREFERRED_LEADER = 5;
 const KV_PREFERRED_LEADERS_MAX = 16;
 
+/*
+ * Another setting that is not a limit: its value is 1 if the cluster records the time and author of changes, and otherwise
+ * 0. It is on in a new cluster. Once it is on, it cannot be turned off, and releases up to 0.4.0 cannot be members.
+ */
+const KV_TIME_AND_AUTHOR = 6;
+
 struct kv_setting {
     unsigned int name;              /* such as KV_HISTORY_BYTES; ignore unknown names, which later versions may add */
     unsigned hyper limit;           /* 0 means no limit */
@@ -1400,5 +1541,8 @@ program KV_PROGRAM {
         kv_round_trips_res KV_ROUND_TRIPS(void) = 38;
         kv_list_res KV_LIST_DATA(kv_list_args) = 39;
         kv_create_secret_res KV_CREATE_SECRET(kv_create_secret_args) = 40;
+        kv_stamps_res KV_STAMPS(kv_stamps_args) = 41;
+        kv_revision_at_res KV_REVISION_AT(kv_revision_at_args) = 42;
+        kv_log_res KV_LOG(kv_log_args) = 43;
     } = 1;
 } = 0x20004B56;

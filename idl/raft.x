@@ -215,6 +215,17 @@ struct raft_forward_checked_args {
     opaque args<RAFT_ENTRY_MAX>;
 };
 
+/* The same, from level 12, for a write whose client has a certificate. */
+const RAFT_USER_MAX = 256;
+
+struct raft_forward_authored_args {
+    raft_header header;
+    unsigned int proc;
+    unsigned hyper rights_version;
+    string user<RAFT_USER_MAX>;         /* as in kv_author */
+    opaque args<RAFT_ENTRY_MAX>;
+};
+
 struct raft_forward_ok {
     bool leads;                 /* false: the receiver does not lead, and did nothing */
     opaque result<RAFT_RESULT_MAX>;
@@ -381,7 +392,7 @@ default:
  * also compare what clients would read. Releases 0.1.0 and 0.2.0 do not have these two procedures.
  *
  * RAFT_STATE_HASH returns, as of an entry of the log: the number of keys; a hash of the revisions of their records; one
- * of the leases; one of rights and settings (src/kv/native/state/recent-states.ts). Later versions may append more.
+ * of the leases; one of rights, settings and stamps (src/kv/native/state/recent-states.ts). Later versions may append more.
  */
 const RAFT_HASHES_MAX = 16;
 
@@ -426,6 +437,18 @@ default:
     raft_refusal refusal;
 };
 
+/* RAFT_CLOCK, from level 12: servers compare their wall clocks, so that a majority can overrule a wrong one. */
+struct raft_clock_args {
+    raft_header header;
+};
+
+union raft_clock_res switch (raft_status status) {
+case RAFT_OK:
+    unsigned hyper time_ms;             /* since 1970, by the receiver's own clock */
+default:
+    raft_refusal refusal;
+};
+
 program RAFT_PROGRAM {
     version RAFT_V1 {
         void RAFT_NULL(void) = 0;
@@ -446,5 +469,7 @@ program RAFT_PROGRAM {
         raft_hashes_res RAFT_RECORDS_HASH(raft_records_hash_args) = 15;
         raft_read_index_res RAFT_READ_INDEX_IN_TERM(raft_read_index_in_term_args) = 16;
         raft_health_res RAFT_HEALTH(raft_health_args) = 17;
+        raft_forward_res RAFT_FORWARD_AUTHORED(raft_forward_authored_args) = 18;
+        raft_clock_res RAFT_CLOCK(raft_clock_args) = 19;
     } = 1;
 } = 0x20005246;

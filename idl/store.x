@@ -133,6 +133,53 @@ struct store_lease_history {
     unsigned hyper last;                /* differs from store_meta's revision if an older release has written since */
 };
 
+/*
+ * The times and authors of changes (stamps), from level 12. A run is a series of consecutive records with the same stamp,
+ * and lasts until the next run begins. The session "stamps from N" holds a page of runs, the first of which begins at
+ * record N. After a compaction, each server removes the runs whose records are all gone.
+ *
+ * A run is three numbers in unsigned LEB128:
+ *
+ *     its first record, less that of the previous run
+ *     its time, less that of the previous run: twice the difference, or -1 - twice the difference if that is negative
+ *     its author: 0 is unknown, 1 is an expiry, and 2 + i is users[i]
+ *
+ * The first run of a page has no predecessor, so its record and time are complete.
+ */
+const STORE_USER_MAX = 256;
+const STORE_RUNS_MAX = 1024;
+
+typedef string store_user<STORE_USER_MAX>;
+
+struct store_stamp_page {
+    store_user users<STORE_RUNS_MAX>;
+    opaque runs<STORE_SESSION_STATE_MAX>;
+};
+
+/* The session "stamp clock" holds the state from which the next change gets its time. Times count from 1970. */
+const STORE_CORRECTIONS_MAX = 256;
+
+/* The clock has moved far ahead of log time, and may turn out to be wrong. */
+struct store_clock_jump {
+    unsigned hyper from_ms;             /* the time that was expected */
+    unsigned hyper log_time_ms;
+};
+
+/* The clock came back after a jump. The records up to this revision have at most this time, whatever their runs say. */
+struct store_correction {
+    unsigned hyper revision;
+    unsigned hyper time_ms;
+};
+
+struct store_stamp_clock {
+    unsigned hyper start_revision;      /* the last revision without a stamp */
+    unsigned hyper start_ms;            /* when that revision was current */
+    unsigned hyper latest_ms;           /* the time of the last write */
+    unsigned hyper latest_log_time_ms;
+    store_clock_jump *jump;
+    store_correction corrections<STORE_CORRECTIONS_MAX>;    /* both fields increase */
+};
+
 /* For a checkpoint that came from another server. The local log holds applied_index, or restarts after it. */
 struct store_origin {
     unsigned hyper term;                /* of the other server, at that time or later */

@@ -41,7 +41,14 @@ const CLIENT = [
 ];
 const STORE = ["native/store", "native/store/format", "native/store/index", "native/store/lmdb"];
 const NODE = ["native/node", "native/node/peers", "native/node/health", "native/node/background"];
-const BELOW_NODE = [...SHARED, ...STORE, "native/log", "native/state", "native/members"];
+const BELOW_NODE = [
+  ...SHARED,
+  ...STORE,
+  "native/log",
+  "native/state",
+  "native/state/stamps",
+  "native/members",
+];
 const BELOW_HANDLERS = [...BELOW_NODE, ...NODE, "native/snapshots", "front"];
 
 const each = (folders: readonly string[], imports: readonly string[]): Record<string, readonly string[]> =>
@@ -77,7 +84,15 @@ const FOLDERS: Readonly<Record<string, Readonly<Record<string, readonly string[]
       "native/store/format",
       "native/store/index",
     ],
-    "native/state": ["platform", ...PROTOCOL, "native/store", "native/store/format", "native/store/index"],
+    "native/state": [
+      "platform",
+      ...PROTOCOL,
+      "native/store",
+      "native/store/format",
+      "native/store/index",
+      "native/state/stamps",
+    ],
+    "native/state/stamps": ["native/state", "native/store", "native/store/format"],
     "native/members": [...SHARED, "native/log"],
     ...each(NODE, [...BELOW_NODE, ...NODE]),
     "native/snapshots": [...BELOW_NODE, ...NODE],
@@ -229,13 +244,14 @@ test("the consensus core has no clock, no chance, no promise and no I/O", () => 
   assert.equal(wrong, []);
 });
 
+// `new Date(ms)` only converts a time, so it is allowed.
 test("under src/kv only the real ports call fs, timers, clocks and random sources", () => {
   const wrong = SOURCES.filter(
     ({ path }) => path.startsWith("src/kv/") && !MAY_TOUCH_THE_WORLD.includes(path),
   ).flatMap(({ path, text }) =>
     [
       ...code(text).matchAll(
-        /"node:(?:fs|net|timers)[^"]*"|\bDate\b|\bperformance\.|\bset(?:Timeout|Interval|Immediate)\(|\bMath\.random\b|\brandomBytes\b/g,
+        /"node:(?:fs|net|timers)[^"]*"|\bDate\.now\b|\bnew Date\b(?!\(\w)|(?<!new )\bDate\(|\bperformance\.|\bset(?:Timeout|Interval|Immediate)\(|\bMath\.random\b|\brandomBytes\b/g,
       ),
     ].map((match) => `${path}: ${match[0]}`),
   );

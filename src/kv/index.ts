@@ -52,7 +52,9 @@ export type {
   KvVersion,
 } from "./client/keys/entries.ts";
 export type { KvKeyEntry, KvKeyList, KvPair, KvRange, KvServerReport } from "./client/keys/results.ts";
+export type { KvLogChange, KvLogEntry, KvLogOptions, KvLogPage } from "./client/keys/revision-log.ts";
 export type { KvTypedChange } from "./client/keys/scope.ts";
+export type { KvChangeRef, KvChangeStamp, KvStampOptions } from "./client/keys/stamps.ts";
 export type {
   KvDeleteRangeOptions,
   KvSpanOptions,

@@ -20,6 +20,7 @@ export async function startHttpCluster(
   size: number,
   flags: readonly string[] = PATIENT,
   certs?: string,
+  executable?: string,
 ): Promise<HttpCluster> {
   const all = await freePorts(2 * size);
   const [directory, ports] = [scratchDirectory(), all.slice(size)];
@@ -31,6 +32,7 @@ export async function startHttpCluster(
   const cluster = await RealCluster.prepare({ seats, flags });
   for (const server of cluster.servers) {
     if (certs !== undefined) server.certs = certs;
+    if (executable !== undefined) server.executable = executable;
     server.start();
   }
   await cluster.leader();

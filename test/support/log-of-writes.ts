@@ -16,16 +16,19 @@ export class LogOfWrites {
   readonly records: MemoryRecordStore;
   machine: StateMachine;
   nowMs = 1000;
+  /** The leader's wall clock, which a write carries if it has a `user`. */
+  clockMs = 0;
 
   constructor(records: MemoryRecordStore = new MemoryRecordStore()) {
     this.records = records;
     this.machine = openStateMachine(records);
   }
 
-  apply(name: WriteName, args: object): AnyResult {
+  /** @param user  see `encodeCommand` */
+  apply(name: WriteName, args: object, user?: string): AnyResult {
     const { call } = PROCEDURES[name as KvName];
-    const data = encodeCommand(call, encodeXdr(call.args as never, args), this.machine.access.version);
-    stampCommand(data, this.nowMs);
+    const data = encodeCommand(call, encodeXdr(call.args as never, args), this.machine.access.version, user);
+    stampCommand(data, this.nowMs, this.clockMs);
     const index = this.machine.appliedIndex + 1;
     return applyEntry(this.machine, { index, term: 1, kind: EntryKind.COMMAND, data });
   }

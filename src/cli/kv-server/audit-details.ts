@@ -4,6 +4,7 @@ import {
   KV_HISTORY_CHANGES,
   KV_HISTORY_MS,
   KV_QUOTA_BYTES,
+  KV_TIME_AND_AUTHOR,
   type KvHeader,
   KvOpKind,
   type KvRight,
@@ -40,6 +41,7 @@ const SETTING_NAMES: Readonly<Record<number, string>> = {
   [KV_HISTORY_MS]: "history-age",
   [KV_HISTORY_CHANGES]: "history-changes",
   [KV_QUOTA_BYTES]: "quota",
+  [KV_TIME_AND_AUTHOR]: "time-and-author",
 };
 
 /** For each procedure, the audit fields that describe its request. They are logged whatever the outcome. */

@@ -3,6 +3,7 @@
  * and failover happen. `arguments/` validates input, and `keys/`, `locks/`, `watches/` and `admin/` implement the
  * methods. `recipes/` builds whole jobs from them.
  */
+
 import {
   KV_CHANGE_SETTINGS,
   KV_COMPACT,
@@ -11,9 +12,11 @@ import {
   KV_GET,
   KV_HISTORY,
   KV_LIST,
+  KV_LOG,
   KV_PUT,
   KV_RANGE,
   KV_REPLICAS,
+  KV_REVISION_AT,
   KV_SETTINGS,
   KV_SNAPSHOT_OPEN,
   KV_WAIT_MAX_MS,
@@ -53,8 +56,10 @@ import {
   GET_OPTIONS,
   HISTORY_OPTIONS,
   isPlainPut,
+  LOG_OPTIONS,
   RANGE_OPTIONS,
   REPLICAS_OPTIONS,
+  STAMP_OPTIONS,
   TRANSACTION_OPTIONS,
   WATCH_OPTIONS,
 } from "./arguments/known-options.ts";
@@ -89,7 +94,9 @@ import {
 import { countKeys, listedPages, listKeys, needsListing, pagesForwards, pairsOf } from "./keys/lists.ts";
 import { PairRecipient } from "./keys/pair-recipient.ts";
 import { type KvKeyList, type KvPair, type KvRange, type KvServerReport, ownPair } from "./keys/results.ts";
+import { type KvLogOptions, type KvLogPage, listLog } from "./keys/revision-log.ts";
 import { WHOLE_STORE } from "./keys/scope.ts";
+import { type KvChangeRef, type KvChangeStamp, type KvStampOptions, readRevisionAt } from "./keys/stamps.ts";
 import { type KvDeleteRangeOptions, type KvKeysDeleted, KvTransaction } from "./keys/transaction.ts";
 import { type HolderParts, holdersOf, type KvHolder } from "./locks/holders.ts";
 import { addExpiring, putWithOptions } from "./locks/leased-put.ts";
@@ -347,6 +354,38 @@ export class KvClient {
   history(key: KvBytes, options: KvHistoryOptions = NO_OPTIONS): AsyncGenerator<KvHistoryPage, void> {
     const copy = HISTORY_OPTIONS.copy(options);
     return listHistory(() => this.delivery(KV_HISTORY, copy), copyKey(key), copy);
+  }
+
+  /**
+   * Lists revisions with their time, author and changes, page by page and newest first. Keys that you may not read are
+   * left out. Throws `KvRefusedError` (code `NO_STAMPS`) for `since`, `until` or `user` if the servers record no times
+   * and authors.
+   *
+   * ```ts
+   * for await (const { entries } of kv.log({ prefix: "app/", since: Date.now() - 3_600_000 }))
+   *   for (const { revision, time, author } of entries) console.log(revision, time, author);
+   * ```
+   */
+  log(options: KvLogOptions = NO_OPTIONS): AsyncGenerator<KvLogPage, void> {
+    const copy = LOG_OPTIONS.copy(options);
+    return listLog(() => this.delivery(KV_LOG, copy), copy);
+  }
+
+  /**
+   * Returns the time and author of each change, in the same order. A key stands for its latest change. Pairs, entries
+   * and the changes of a history or a watch stand for their own. For a write, pass `{ key, modRevision: revision }`.
+   */
+  stamps(changes: readonly KvChangeRef[], options: KvStampOptions = NO_OPTIONS): Promise<KvChangeStamp[]> {
+    return this.rootNamespace.stamps(changes, options);
+  }
+
+  /**
+   * Returns the revision that was current at a time, which is a `Date` or milliseconds since 1970.
+   * @throws KvRefusedError with the code `FUTURE_REVISION` for a future time, `COMPACTED` for a time before the retained
+   *   history, or `NO_STAMPS` if the servers record no times
+   */
+  async revisionAt(time: Date | number, options: KvStampOptions = NO_OPTIONS): Promise<number> {
+    return readRevisionAt(this.delivery(KV_REVISION_AT, STAMP_OPTIONS.check(options)), time, options);
   }
 
   /**

@@ -4,6 +4,7 @@
  * Start reading at `EtcdEngine` below, which assembles the handlers. Reads go through `reader.ts`, writes through
  * `writer.ts` and watches through `watchers.ts`. `client.ts` sends the gRPC requests and fails over between members.
  */
+
 import { type Reports, reportAnswers } from "../front/reports.ts";
 import type { KnownRights } from "../front/rights-guard.ts";
 import { type KvHeader, KvStatus } from "../gen/kv.ts";
@@ -30,6 +31,7 @@ import { OwnLeases } from "./own-leases.ts";
 import { pairWriteAnswers } from "./pair-writes.ts";
 import { partsFor } from "./reader.ts";
 import { readAnswers } from "./reads.ts";
+import { logAnswers } from "./revision-log.ts";
 import { GatewaySecrets } from "./secrets.ts";
 import { transactionAnswers } from "./transactions.ts";
 import { Waits } from "./waits.ts";
@@ -90,6 +92,7 @@ export class EtcdEngine implements KnownRights {
       ...lockWaitAnswers(forRenewals, parts.lockWaiters, waits),
       ...etcdAccessAnswers(parts),
       ...clusterAnswers(parts),
+      ...logAnswers(parts, limits),
       ...LEFT_TO_ETCD,
       createSecret: async () => refusal(KvStatus.KV_INVALID, "a gateway creates its secret itself"),
       watch: (args, call, context) => watchers.watch(args, call, context),

@@ -114,8 +114,9 @@ export function withRights(
     const answerWhenCurrent: typeof answer = async (member, args, context) => {
       if (!(await member.catchUp()) && problem(member, args, context) !== REVOKED)
         return { header: member.header, result: refusal(KvStatus.KV_UNAVAILABLE) };
-      require(member, args, context);
-      return answer(member, args, context);
+      const allowed = narrowed(procedure, args, member.access, namesOf(context));
+      require(member, allowed, context);
+      return answer(member, allowed, context);
     };
     return (args, context) => {
       const member = known();
@@ -125,6 +126,19 @@ export function withRights(
       return isAllowed ? answer(member, args, context) : answerWhenCurrent(member, args, context);
     };
   });
+}
+
+/** Limits a call to the keys that its caller may read, if the procedure supports that and there are such keys. */
+function narrowed(
+  { narrowedTo, touches }: AnyProcedure,
+  args: unknown,
+  access: Access,
+  caller: Names,
+): unknown {
+  if (narrowedTo === undefined || access.isOpen) return args;
+  const { reads = [] } = touches(args);
+  const readable = reads.flatMap((span) => access.readableParts(span, caller));
+  return readable.length === 0 ? args : narrowedTo(args, readable);
 }
 
 /** Whether the call must be checked against the latest rights, even if those that this server knows allow it. */

@@ -26,6 +26,8 @@
  *                        KV_LIST_DATA (KV_LIST without lock entries)
  *     Transactions       KV_TXN
  *     Watches            KV_WATCH
+ *     Times and authors  KV_STAMPS (of keys), KV_REVISION_AT (the revision for a time), KV_LOG (recent
+ *     revisions)
  *     Leases             KV_LEASE_GRANT, KV_LEASE_RENEW, KV_LEASE_REVOKE, KV_LEASES
  *     Locks              KV_LOCK, KV_LOCK_WAIT
  *     Servers            KV_STATUS, KV_REPLICAS (replica count), KV_METRICS, KV_JOURNAL (recent events),
@@ -44,7 +46,7 @@ import type {
   RpcCaller,
   RpcService,
 } from "../../oncrpc/procedure.ts";
-import { type Codec, voidCodec, XdrError } from "../../xdr/index.ts";
+import { type Codec, UNBOUNDED, voidCodec, XdrError } from "../../xdr/index.ts";
 
 /** bytes in a key; a key has at least 1 */
 export const KV_KEY_MAX = 4096;
@@ -190,6 +192,8 @@ export const KvStatus = {
   KV_GONE: 14,
   /** the server does not belong to the cluster named in the call */
   KV_OTHER_CLUSTER: 15,
+  /** the call needs the times or authors of changes, and the server records none */
+  KV_NO_STAMPS: 16,
 } as const;
 export type KvStatus = (typeof KvStatus)[keyof typeof KvStatus];
 export const kvStatusCodec: Codec<KvStatus> = {
@@ -219,6 +223,7 @@ function checkKvStatus(value: number): KvStatus {
     case KvStatus.KV_COMPACTED:
     case KvStatus.KV_GONE:
     case KvStatus.KV_OTHER_CLUSTER:
+    case KvStatus.KV_NO_STAMPS:
       return value;
     default:
       throw new XdrError("XDR_BAD_ENUM", `${value} is not a member of the enum`, "kv_status");
@@ -1838,6 +1843,431 @@ export const kvWatchResCodec: Codec<KvWatchRes> = {
 };
 
 /**
+ * A cluster records the time and the author of each change, which together are called its stamp. All changes
+ * of one
+ * revision have the same stamp, and a later revision never has an earlier time. Any client that may read a
+ * key may read
+ * its stamps.
+ *
+ * Stamps are unknown on a gateway, and for changes that were made before KV_TIME_AND_AUTHOR was turned on.
+ * Releases up
+ * to 0.4.0 do not have these procedures.
+ *
+ * bytes in a user name; the end of a longer name is replaced with "..."
+ */
+export const KV_USER_MAX = 256;
+
+/** enum kv_author_kind */
+export const KvAuthorKind = {
+  /** the client had no certificate, or no author was recorded */
+  KV_AUTHOR_UNKNOWN: 0,
+  KV_AUTHOR_USER: 1,
+  /** the cluster deleted the keys because their lease had expired */
+  KV_AUTHOR_EXPIRY: 2,
+} as const;
+export type KvAuthorKind = (typeof KvAuthorKind)[keyof typeof KvAuthorKind];
+export const kvAuthorKindCodec: Codec<KvAuthorKind> = {
+  encode(writer, value) {
+    writer.int32(checkKvAuthorKind(value), "kv_author_kind");
+  },
+  decode(reader) {
+    return reader.enumValue(checkKvAuthorKind, "kv_author_kind");
+  },
+};
+
+function checkKvAuthorKind(value: number): KvAuthorKind {
+  switch (value) {
+    case KvAuthorKind.KV_AUTHOR_UNKNOWN:
+    case KvAuthorKind.KV_AUTHOR_USER:
+    case KvAuthorKind.KV_AUTHOR_EXPIRY:
+      return value;
+    default:
+      throw new XdrError("XDR_BAD_ENUM", `${value} is not a member of the enum`, "kv_author_kind");
+  }
+}
+
+/** union kv_author */
+export type KvAuthor =
+  | {
+      readonly kind: typeof KvAuthorKind.KV_AUTHOR_USER;
+      /** the common name of the client's certificate */
+      readonly user: string;
+    }
+  | { readonly kind: Exclude<KvAuthorKind, typeof KvAuthorKind.KV_AUTHOR_USER> };
+export const kvAuthorCodec: Codec<KvAuthor> = {
+  encode(writer, value) {
+    kvAuthorKindCodec.encode(writer, value.kind);
+    switch (value.kind) {
+      case KvAuthorKind.KV_AUTHOR_USER:
+        writer.string(value.user, KV_USER_MAX, "kv_author.user");
+        break;
+      default:
+        break;
+    }
+  },
+  decode(reader) {
+    const kind = kvAuthorKindCodec.decode(reader);
+    switch (kind) {
+      case KvAuthorKind.KV_AUTHOR_USER:
+        return { kind, user: reader.string(KV_USER_MAX, "kv_author.user") };
+      default:
+        return { kind };
+    }
+  },
+};
+
+/** struct kv_stamp */
+export interface KvStamp {
+  /** UTC, in milliseconds since 1970; NULL if the time is unknown */
+  readonly timeMs: number | null;
+  readonly author: KvAuthor;
+}
+export const kvStampCodec: Codec<KvStamp> = {
+  encode(writer, value) {
+    writer.bool(value.timeMs !== null, "kv_stamp.time_ms");
+    if (value.timeMs !== null) writer.uhyperNumber(value.timeMs, "kv_stamp.time_ms");
+    kvAuthorCodec.encode(writer, value.author);
+  },
+  decode(reader) {
+    return {
+      timeMs: reader.bool("kv_stamp.time_ms") ? reader.uhyperNumber("kv_stamp.time_ms") : null,
+      author: kvAuthorCodec.decode(reader),
+    };
+  },
+};
+
+/**
+ * KV_STAMPS returns the stamps of many keys at once. To learn when a write happened, pass one of its keys and
+ * its
+ * revision. A current key keeps its stamp after compaction. The stamp is unknown if the key has no change up
+ * to the
+ * revision, or if that change was compacted.
+ */
+export const KV_STAMPS_MAX = 256;
+
+/** struct kv_key_at */
+export interface KvKeyAt {
+  readonly key: KvKey;
+  /** selects the key's last put or deletion up to this revision; 0: its latest */
+  readonly revision: KvRevision;
+}
+export const kvKeyAtCodec: Codec<KvKeyAt> = {
+  encode(writer, value) {
+    writer.varOpaque(value.key, KV_KEY_MAX, "kv_key_at.key");
+    writer.uhyperNumber(value.revision, "kv_key_at.revision");
+  },
+  decode(reader) {
+    return {
+      key: reader.varOpaque(KV_KEY_MAX, "kv_key_at.key"),
+      revision: reader.uhyperNumber("kv_key_at.revision"),
+    };
+  },
+};
+
+/** struct kv_stamps_args */
+export interface KvStampsArgs {
+  readonly keys: readonly KvKeyAt[];
+  readonly consistency: KvConsistency;
+}
+export const kvStampsArgsCodec: Codec<KvStampsArgs> = {
+  encode(writer, value) {
+    writer.arrayLength(value.keys, KV_STAMPS_MAX, "kv_stamps_args.keys");
+    for (const item of value.keys) kvKeyAtCodec.encode(writer, item);
+    kvConsistencyCodec.encode(writer, value.consistency);
+  },
+  decode(reader) {
+    const keys: KvKeyAt[] = [];
+    for (let left = reader.arrayLength(KV_STAMPS_MAX, 12, "kv_stamps_args.keys"); left > 0; left--)
+      keys.push(kvKeyAtCodec.decode(reader));
+    return { keys, consistency: kvConsistencyCodec.decode(reader) };
+  },
+};
+
+/** union kv_stamps_result */
+export type KvStampsResult =
+  | {
+      readonly status: typeof KvStatus.KV_OK;
+      /** one for each key */
+      readonly stamps: readonly KvStamp[];
+    }
+  | { readonly status: Exclude<KvStatus, typeof KvStatus.KV_OK>; readonly message: string };
+export const kvStampsResultCodec: Codec<KvStampsResult> = {
+  encode(writer, value) {
+    kvStatusCodec.encode(writer, value.status);
+    switch (value.status) {
+      case KvStatus.KV_OK:
+        writer.arrayLength(value.stamps, KV_STAMPS_MAX, "kv_stamps_result.stamps");
+        for (const item of value.stamps) kvStampCodec.encode(writer, item);
+        break;
+      default:
+        writer.string(value.message, KV_TEXT_MAX, "kv_stamps_result.message");
+    }
+  },
+  decode(reader) {
+    const status = kvStatusCodec.decode(reader);
+    switch (status) {
+      case KvStatus.KV_OK: {
+        const stamps: KvStamp[] = [];
+        for (let left = reader.arrayLength(KV_STAMPS_MAX, 8, "kv_stamps_result.stamps"); left > 0; left--)
+          stamps.push(kvStampCodec.decode(reader));
+        return { status, stamps };
+      }
+      default:
+        return { status, message: reader.string(KV_TEXT_MAX, "kv_stamps_result.message") };
+    }
+  },
+};
+
+/** struct kv_stamps_res */
+export interface KvStampsRes {
+  readonly header: KvHeader;
+  readonly result: KvStampsResult;
+}
+export const kvStampsResCodec: Codec<KvStampsRes> = {
+  encode(writer, value) {
+    kvHeaderCodec.encode(writer, value.header);
+    kvStampsResultCodec.encode(writer, value.result);
+  },
+  decode(reader) {
+    return { header: kvHeaderCodec.decode(reader), result: kvStampsResultCodec.decode(reader) };
+  },
+};
+
+/**
+ * KV_REVISION_AT returns the revision that was current at a time. It includes the changes made in that
+ * millisecond, and
+ * is never 0. The call needs no permission. It can return these errors:
+ *
+ *     KV_FUTURE_REVISION   the time is more than two seconds in the future
+ *     KV_COMPACTED         the time is before the oldest readable revision, the first change, or the first
+ *     stamp
+ *     KV_NO_STAMPS         the server is a gateway, or KV_TIME_AND_AUTHOR is off
+ */
+export interface KvRevisionAtArgs {
+  /** UTC, in milliseconds since 1970 */
+  readonly timeMs: number;
+  readonly consistency: KvConsistency;
+}
+export const kvRevisionAtArgsCodec: Codec<KvRevisionAtArgs> = {
+  encode(writer, value) {
+    writer.uhyperNumber(value.timeMs, "kv_revision_at_args.time_ms");
+    kvConsistencyCodec.encode(writer, value.consistency);
+  },
+  decode(reader) {
+    return {
+      timeMs: reader.uhyperNumber("kv_revision_at_args.time_ms"),
+      consistency: kvConsistencyCodec.decode(reader),
+    };
+  },
+};
+
+/** union kv_revision_at_result */
+export type KvRevisionAtResult =
+  | { readonly status: typeof KvStatus.KV_OK; readonly revision: KvRevision }
+  | { readonly status: Exclude<KvStatus, typeof KvStatus.KV_OK>; readonly message: string };
+export const kvRevisionAtResultCodec: Codec<KvRevisionAtResult> = {
+  encode(writer, value) {
+    kvStatusCodec.encode(writer, value.status);
+    switch (value.status) {
+      case KvStatus.KV_OK:
+        writer.uhyperNumber(value.revision, "kv_revision_at_result.revision");
+        break;
+      default:
+        writer.string(value.message, KV_TEXT_MAX, "kv_revision_at_result.message");
+    }
+  },
+  decode(reader) {
+    const status = kvStatusCodec.decode(reader);
+    switch (status) {
+      case KvStatus.KV_OK:
+        return { status, revision: reader.uhyperNumber("kv_revision_at_result.revision") };
+      default:
+        return { status, message: reader.string(KV_TEXT_MAX, "kv_revision_at_result.message") };
+    }
+  },
+};
+
+/** struct kv_revision_at_res */
+export interface KvRevisionAtRes {
+  readonly header: KvHeader;
+  readonly result: KvRevisionAtResult;
+}
+export const kvRevisionAtResCodec: Codec<KvRevisionAtRes> = {
+  encode(writer, value) {
+    kvHeaderCodec.encode(writer, value.header);
+    kvRevisionAtResultCodec.encode(writer, value.result);
+  },
+  decode(reader) {
+    return { header: kvHeaderCodec.decode(reader), result: kvRevisionAtResultCodec.decode(reader) };
+  },
+};
+
+/**
+ * KV_LOG lists the revisions that changed a key range, newest first, each with its stamp and its changes in
+ * that range.
+ * Keys that the caller may not read are left out. The call is denied only if the caller may read no part of
+ * the spans.
+ *
+ * A call examines a limited number of changes, so a response can be short, or even empty, although there is
+ * more. The
+ * filters since_ms, until_ms and user match no change with an unknown stamp. They cause KV_NO_STAMPS if the
+ * server
+ * records none.
+ *
+ * return values and previous pairs; by default, values are empty
+ */
+export const KV_LOG_VALUES = 1;
+/** include the changes of lock entries */
+export const KV_LOG_LOCKS = 2;
+
+/** struct kv_log_args */
+export interface KvLogArgs {
+  /** as in KV_WATCH */
+  readonly spans: readonly KvSpan[];
+  /** bitwise OR of KV_LOG_ flags */
+  readonly flags: number;
+  /** maximum number of revisions; 0: KV_EVENTS_MAX */
+  readonly limit: number;
+  /**
+   * the newest revision to report, or 0 for the current revision. To continue,
+   * pass the previous response's next
+   */
+  readonly revision: KvRevision;
+  /** report only revisions greater than this */
+  readonly after: KvRevision;
+  /** report only changes at or after this time */
+  readonly sinceMs: number | null;
+  /** report only changes at or before this time */
+  readonly untilMs: number | null;
+  /** report only this user's changes; empty: all changes */
+  readonly user: string;
+  readonly consistency: KvConsistency;
+}
+export const kvLogArgsCodec: Codec<KvLogArgs> = {
+  encode(writer, value) {
+    writer.arrayLength(value.spans, KV_SPANS_MAX, "kv_log_args.spans");
+    for (const item of value.spans) kvSpanCodec.encode(writer, item);
+    writer.uint32(value.flags, "kv_log_args.flags");
+    writer.uint32(value.limit, "kv_log_args.limit");
+    writer.uhyperNumber(value.revision, "kv_log_args.revision");
+    writer.uhyperNumber(value.after, "kv_log_args.after");
+    writer.bool(value.sinceMs !== null, "kv_log_args.since_ms");
+    if (value.sinceMs !== null) writer.uhyperNumber(value.sinceMs, "kv_log_args.since_ms");
+    writer.bool(value.untilMs !== null, "kv_log_args.until_ms");
+    if (value.untilMs !== null) writer.uhyperNumber(value.untilMs, "kv_log_args.until_ms");
+    writer.string(value.user, KV_USER_MAX, "kv_log_args.user");
+    kvConsistencyCodec.encode(writer, value.consistency);
+  },
+  decode(reader) {
+    const spans: KvSpan[] = [];
+    for (let left = reader.arrayLength(KV_SPANS_MAX, 8, "kv_log_args.spans"); left > 0; left--)
+      spans.push(kvSpanCodec.decode(reader));
+    return {
+      spans,
+      flags: reader.uint32("kv_log_args.flags"),
+      limit: reader.uint32("kv_log_args.limit"),
+      revision: reader.uhyperNumber("kv_log_args.revision"),
+      after: reader.uhyperNumber("kv_log_args.after"),
+      sinceMs: reader.bool("kv_log_args.since_ms") ? reader.uhyperNumber("kv_log_args.since_ms") : null,
+      untilMs: reader.bool("kv_log_args.until_ms") ? reader.uhyperNumber("kv_log_args.until_ms") : null,
+      user: reader.string(KV_USER_MAX, "kv_log_args.user"),
+      consistency: kvConsistencyCodec.decode(reader),
+    };
+  },
+};
+
+/** struct kv_log_entry */
+export interface KvLogEntry {
+  readonly revision: KvRevision;
+  readonly stamp: KvStamp;
+  /** at least one; a revision is never split across responses */
+  readonly events: readonly KvEvent[];
+}
+export const kvLogEntryCodec: Codec<KvLogEntry> = {
+  encode(writer, value) {
+    writer.uhyperNumber(value.revision, "kv_log_entry.revision");
+    kvStampCodec.encode(writer, value.stamp);
+    writer.arrayLength(value.events, UNBOUNDED, "kv_log_entry.events");
+    for (const item of value.events) kvEventCodec.encode(writer, item);
+  },
+  decode(reader) {
+    const revision = reader.uhyperNumber("kv_log_entry.revision");
+    const stamp = kvStampCodec.decode(reader);
+    const events: KvEvent[] = [];
+    for (let left = reader.arrayLength(UNBOUNDED, 40, "kv_log_entry.events"); left > 0; left--)
+      events.push(kvEventCodec.decode(reader));
+    return { revision, stamp, events };
+  },
+};
+
+/** struct kv_log_ok */
+export interface KvLogOk {
+  readonly entries: readonly KvLogEntry[];
+  /** the revision to continue at, or 0 if there are no older changes */
+  readonly next: KvRevision;
+  /**
+   * set with next = 0 if older matching changes may exist, but were compacted or
+   * have no stamp to compare with the filters
+   */
+  readonly cutOff: boolean;
+}
+export const kvLogOkCodec: Codec<KvLogOk> = {
+  encode(writer, value) {
+    writer.arrayLength(value.entries, KV_EVENTS_MAX, "kv_log_ok.entries");
+    for (const item of value.entries) kvLogEntryCodec.encode(writer, item);
+    writer.uhyperNumber(value.next, "kv_log_ok.next");
+    writer.bool(value.cutOff, "kv_log_ok.cut_off");
+  },
+  decode(reader) {
+    const entries: KvLogEntry[] = [];
+    for (let left = reader.arrayLength(KV_EVENTS_MAX, 20, "kv_log_ok.entries"); left > 0; left--)
+      entries.push(kvLogEntryCodec.decode(reader));
+    return { entries, next: reader.uhyperNumber("kv_log_ok.next"), cutOff: reader.bool("kv_log_ok.cut_off") };
+  },
+};
+
+/** union kv_log_result */
+export type KvLogResult =
+  | { readonly status: typeof KvStatus.KV_OK; readonly ok: KvLogOk }
+  | { readonly status: Exclude<KvStatus, typeof KvStatus.KV_OK>; readonly message: string };
+export const kvLogResultCodec: Codec<KvLogResult> = {
+  encode(writer, value) {
+    kvStatusCodec.encode(writer, value.status);
+    switch (value.status) {
+      case KvStatus.KV_OK:
+        kvLogOkCodec.encode(writer, value.ok);
+        break;
+      default:
+        writer.string(value.message, KV_TEXT_MAX, "kv_log_result.message");
+    }
+  },
+  decode(reader) {
+    const status = kvStatusCodec.decode(reader);
+    switch (status) {
+      case KvStatus.KV_OK:
+        return { status, ok: kvLogOkCodec.decode(reader) };
+      default:
+        return { status, message: reader.string(KV_TEXT_MAX, "kv_log_result.message") };
+    }
+  },
+};
+
+/** struct kv_log_res */
+export interface KvLogRes {
+  readonly header: KvHeader;
+  readonly result: KvLogResult;
+}
+export const kvLogResCodec: Codec<KvLogRes> = {
+  encode(writer, value) {
+    kvHeaderCodec.encode(writer, value.header);
+    kvLogResultCodec.encode(writer, value.result);
+  },
+  decode(reader) {
+    return { header: kvHeaderCodec.decode(reader), result: kvLogResultCodec.decode(reader) };
+  },
+};
+
+/**
  * A lease ties keys to the lifetime of their owner, for example to register the address of a service.
  * KV_LEASE_GRANT
  * creates a lease, a put in KV_TXN attaches a key to it, and KV_LEASE_RENEW restarts its timer. When the
@@ -3328,6 +3758,13 @@ export const KV_SETTINGS_MAX = 64;
  */
 export const KV_PREFERRED_LEADER = 5;
 export const KV_PREFERRED_LEADERS_MAX = 16;
+/**
+ * Another setting that is not a limit: its value is 1 if the cluster records the time and author of changes,
+ * and otherwise
+ * 0. It is on in a new cluster. Once it is on, it cannot be turned off, and releases up to 0.4.0 cannot be
+ * members.
+ */
+export const KV_TIME_AND_AUTHOR = 6;
 
 /** struct kv_setting */
 export interface KvSetting {
@@ -4498,6 +4935,33 @@ export const KV_CREATE_SECRET: Procedure<KvCreateSecretArgs, KvCreateSecretRes> 
   result: kvCreateSecretResCodec,
 };
 
+export const KV_STAMPS: Procedure<KvStampsArgs, KvStampsRes> = {
+  name: "KV_STAMPS",
+  prog: KV_PROGRAM,
+  vers: KV_V1,
+  proc: 41,
+  args: kvStampsArgsCodec,
+  result: kvStampsResCodec,
+};
+
+export const KV_REVISION_AT: Procedure<KvRevisionAtArgs, KvRevisionAtRes> = {
+  name: "KV_REVISION_AT",
+  prog: KV_PROGRAM,
+  vers: KV_V1,
+  proc: 42,
+  args: kvRevisionAtArgsCodec,
+  result: kvRevisionAtResCodec,
+};
+
+export const KV_LOG: Procedure<KvLogArgs, KvLogRes> = {
+  name: "KV_LOG",
+  prog: KV_PROGRAM,
+  vers: KV_V1,
+  proc: 43,
+  args: kvLogArgsCodec,
+  result: kvLogResCodec,
+};
+
 /** Calls version KV_V1 of KV_PROGRAM. */
 export class KvV1Client {
   readonly #caller: RpcCaller;
@@ -4649,6 +5113,18 @@ export class KvV1Client {
   createSecret(args: KvCreateSecretArgs, options?: CallOptions): Promise<KvCreateSecretRes> {
     return this.#caller.call(KV_CREATE_SECRET, args, options);
   }
+
+  stamps(args: KvStampsArgs, options?: CallOptions): Promise<KvStampsRes> {
+    return this.#caller.call(KV_STAMPS, args, options);
+  }
+
+  revisionAt(args: KvRevisionAtArgs, options?: CallOptions): Promise<KvRevisionAtRes> {
+    return this.#caller.call(KV_REVISION_AT, args, options);
+  }
+
+  log(args: KvLogArgs, options?: CallOptions): Promise<KvLogRes> {
+    return this.#caller.call(KV_LOG, args, options);
+  }
 }
 
 /** What a server of version KV_V1 of KV_PROGRAM answers. */
@@ -4710,6 +5186,9 @@ export interface KvV1Handlers {
     args: KvCreateSecretArgs,
     context: CallContext,
   ): KvCreateSecretRes | Promise<KvCreateSecretRes>;
+  stamps(args: KvStampsArgs, context: CallContext): KvStampsRes | Promise<KvStampsRes>;
+  revisionAt(args: KvRevisionAtArgs, context: CallContext): KvRevisionAtRes | Promise<KvRevisionAtRes>;
+  log(args: KvLogArgs, context: CallContext): KvLogRes | Promise<KvLogRes>;
 }
 
 /**
@@ -4763,6 +5242,9 @@ export function kvV1Service(handlers: Partial<KvV1Handlers>): RpcService {
       dispatch(KV_ROUND_TRIPS, "roundTrips", (_args, context) => handlers.roundTrips!(context)),
       dispatch(KV_LIST_DATA, "listData", (args, context) => handlers.listData!(args, context)),
       dispatch(KV_CREATE_SECRET, "createSecret", (args, context) => handlers.createSecret!(args, context)),
+      dispatch(KV_STAMPS, "stamps", (args, context) => handlers.stamps!(args, context)),
+      dispatch(KV_REVISION_AT, "revisionAt", (args, context) => handlers.revisionAt!(args, context)),
+      dispatch(KV_LOG, "log", (args, context) => handlers.log!(args, context)),
     ]),
   };
 }

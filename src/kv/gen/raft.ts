@@ -719,6 +719,37 @@ export const raftForwardCheckedArgsCodec: Codec<RaftForwardCheckedArgs> = {
   },
 };
 
+/** The same, from level 12, for a write whose client has a certificate. */
+export const RAFT_USER_MAX = 256;
+
+/** struct raft_forward_authored_args */
+export interface RaftForwardAuthoredArgs {
+  readonly header: RaftHeader;
+  readonly proc: number;
+  readonly rightsVersion: number;
+  /** as in kv_author */
+  readonly user: string;
+  readonly args: Uint8Array;
+}
+export const raftForwardAuthoredArgsCodec: Codec<RaftForwardAuthoredArgs> = {
+  encode(writer, value) {
+    raftHeaderCodec.encode(writer, value.header);
+    writer.uint32(value.proc, "raft_forward_authored_args.proc");
+    writer.uhyperNumber(value.rightsVersion, "raft_forward_authored_args.rights_version");
+    writer.string(value.user, RAFT_USER_MAX, "raft_forward_authored_args.user");
+    writer.varOpaque(value.args, RAFT_ENTRY_MAX, "raft_forward_authored_args.args");
+  },
+  decode(reader) {
+    return {
+      header: raftHeaderCodec.decode(reader),
+      proc: reader.uint32("raft_forward_authored_args.proc"),
+      rightsVersion: reader.uhyperNumber("raft_forward_authored_args.rights_version"),
+      user: reader.string(RAFT_USER_MAX, "raft_forward_authored_args.user"),
+      args: reader.varOpaque(RAFT_ENTRY_MAX, "raft_forward_authored_args.args"),
+    };
+  },
+};
+
 /** struct raft_forward_ok */
 export interface RaftForwardOk {
   /** false: the receiver does not lead, and did nothing */
@@ -1267,8 +1298,9 @@ export const raftStoreHashResCodec: Codec<RaftStoreHashRes> = {
  *
  * RAFT_STATE_HASH returns, as of an entry of the log: the number of keys; a hash of the revisions of their
  * records; one
- * of the leases; one of rights and settings (src/kv/native/state/recent-states.ts). Later versions may append
- * more.
+ * of the leases; one of rights and settings; from level 12, one of the stamps
+ * (src/kv/native/state/recent-states.ts).
+ * Later versions may append more.
  */
 export const RAFT_HASHES_MAX = 16;
 
@@ -1413,6 +1445,51 @@ export const raftHealthResCodec: Codec<RaftHealthRes> = {
     switch (status) {
       case RaftStatus.RAFT_OK:
         return { status, alarms: reader.uint32("raft_health_res.alarms") };
+      default:
+        return { status, refusal: raftRefusalCodec.decode(reader) };
+    }
+  },
+};
+
+/**
+ * RAFT_CLOCK, from level 12: servers compare their wall clocks, so that a majority can overrule a wrong one.
+ */
+export interface RaftClockArgs {
+  readonly header: RaftHeader;
+}
+export const raftClockArgsCodec: Codec<RaftClockArgs> = {
+  encode(writer, value) {
+    raftHeaderCodec.encode(writer, value.header);
+  },
+  decode(reader) {
+    return { header: raftHeaderCodec.decode(reader) };
+  },
+};
+
+/** union raft_clock_res */
+export type RaftClockRes =
+  | {
+      readonly status: typeof RaftStatus.RAFT_OK;
+      /** since 1970, by the receiver's own clock */
+      readonly timeMs: number;
+    }
+  | { readonly status: Exclude<RaftStatus, typeof RaftStatus.RAFT_OK>; readonly refusal: RaftRefusal };
+export const raftClockResCodec: Codec<RaftClockRes> = {
+  encode(writer, value) {
+    raftStatusCodec.encode(writer, value.status);
+    switch (value.status) {
+      case RaftStatus.RAFT_OK:
+        writer.uhyperNumber(value.timeMs, "raft_clock_res.time_ms");
+        break;
+      default:
+        raftRefusalCodec.encode(writer, value.refusal);
+    }
+  },
+  decode(reader) {
+    const status = raftStatusCodec.decode(reader);
+    switch (status) {
+      case RaftStatus.RAFT_OK:
+        return { status, timeMs: reader.uhyperNumber("raft_clock_res.time_ms") };
       default:
         return { status, refusal: raftRefusalCodec.decode(reader) };
     }
@@ -1584,6 +1661,24 @@ export const RAFT_HEALTH: Procedure<RaftHealthArgs, RaftHealthRes> = {
   result: raftHealthResCodec,
 };
 
+export const RAFT_FORWARD_AUTHORED: Procedure<RaftForwardAuthoredArgs, RaftForwardRes> = {
+  name: "RAFT_FORWARD_AUTHORED",
+  prog: RAFT_PROGRAM,
+  vers: RAFT_V1,
+  proc: 18,
+  args: raftForwardAuthoredArgsCodec,
+  result: raftForwardResCodec,
+};
+
+export const RAFT_CLOCK: Procedure<RaftClockArgs, RaftClockRes> = {
+  name: "RAFT_CLOCK",
+  prog: RAFT_PROGRAM,
+  vers: RAFT_V1,
+  proc: 19,
+  args: raftClockArgsCodec,
+  result: raftClockResCodec,
+};
+
 /** Calls version RAFT_V1 of RAFT_PROGRAM. */
 export class RaftV1Client {
   readonly #caller: RpcCaller;
@@ -1663,6 +1758,14 @@ export class RaftV1Client {
   health(args: RaftHealthArgs, options?: CallOptions): Promise<RaftHealthRes> {
     return this.#caller.call(RAFT_HEALTH, args, options);
   }
+
+  forwardAuthored(args: RaftForwardAuthoredArgs, options?: CallOptions): Promise<RaftForwardRes> {
+    return this.#caller.call(RAFT_FORWARD_AUTHORED, args, options);
+  }
+
+  clock(args: RaftClockArgs, options?: CallOptions): Promise<RaftClockRes> {
+    return this.#caller.call(RAFT_CLOCK, args, options);
+  }
 }
 
 /** What a server of version RAFT_V1 of RAFT_PROGRAM answers. */
@@ -1700,6 +1803,11 @@ export interface RaftV1Handlers {
     context: CallContext,
   ): RaftReadIndexRes | Promise<RaftReadIndexRes>;
   health(args: RaftHealthArgs, context: CallContext): RaftHealthRes | Promise<RaftHealthRes>;
+  forwardAuthored(
+    args: RaftForwardAuthoredArgs,
+    context: CallContext,
+  ): RaftForwardRes | Promise<RaftForwardRes>;
+  clock(args: RaftClockArgs, context: CallContext): RaftClockRes | Promise<RaftClockRes>;
 }
 
 /**
@@ -1737,6 +1845,10 @@ export function raftV1Service(handlers: Partial<RaftV1Handlers>): RpcService {
         handlers.readIndexInTerm!(args, context),
       ),
       dispatch(RAFT_HEALTH, "health", (args, context) => handlers.health!(args, context)),
+      dispatch(RAFT_FORWARD_AUTHORED, "forwardAuthored", (args, context) =>
+        handlers.forwardAuthored!(args, context),
+      ),
+      dispatch(RAFT_CLOCK, "clock", (args, context) => handlers.clock!(args, context)),
     ]),
   };
 }

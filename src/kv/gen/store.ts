@@ -368,6 +368,141 @@ export const storeLeaseHistoryCodec: Codec<StoreLeaseHistory> = {
 };
 
 /**
+ * The times and authors of changes (stamps), from level 12. A run is a series of consecutive records with the
+ * same stamp,
+ * and lasts until the next run begins. The session "stamps from N" holds a page of runs, the first of which
+ * begins at
+ * record N. After a compaction, each server removes the runs whose records are all gone.
+ *
+ * A run is three numbers in unsigned LEB128:
+ *
+ *     its first record, less that of the previous run
+ *     its time, less that of the previous run: twice the difference, or -1 - twice the difference if that is
+ *     negative
+ *     its author: 0 is unknown, 1 is an expiry, and 2 + i is users[i]
+ *
+ * The first run of a page has no predecessor, so its record and time are complete.
+ */
+export const STORE_USER_MAX = 256;
+export const STORE_RUNS_MAX = 1024;
+
+/** `typedef string store_user<STORE_USER_MAX>` */
+export type StoreUser = string;
+export const storeUserCodec: Codec<StoreUser> = {
+  encode(writer, value) {
+    writer.string(value, STORE_USER_MAX, "store_user");
+  },
+  decode(reader) {
+    return reader.string(STORE_USER_MAX, "store_user");
+  },
+};
+
+/** struct store_stamp_page */
+export interface StoreStampPage {
+  readonly users: readonly StoreUser[];
+  readonly runs: Uint8Array;
+}
+export const storeStampPageCodec: Codec<StoreStampPage> = {
+  encode(writer, value) {
+    writer.arrayLength(value.users, STORE_RUNS_MAX, "store_stamp_page.users");
+    for (const item of value.users) writer.string(item, STORE_USER_MAX, "store_stamp_page.users");
+    writer.varOpaque(value.runs, STORE_SESSION_STATE_MAX, "store_stamp_page.runs");
+  },
+  decode(reader) {
+    const users: StoreUser[] = [];
+    for (let left = reader.arrayLength(STORE_RUNS_MAX, 4, "store_stamp_page.users"); left > 0; left--)
+      users.push(reader.string(STORE_USER_MAX, "store_stamp_page.users"));
+    return { users, runs: reader.varOpaque(STORE_SESSION_STATE_MAX, "store_stamp_page.runs") };
+  },
+};
+
+/**
+ * The session "stamp clock" holds the state from which the next change gets its time. Times count from 1970.
+ */
+export const STORE_CORRECTIONS_MAX = 256;
+
+/** The clock has moved far ahead of log time, and may turn out to be wrong. */
+export interface StoreClockJump {
+  /** the time that was expected */
+  readonly fromMs: number;
+  readonly logTimeMs: number;
+}
+export const storeClockJumpCodec: Codec<StoreClockJump> = {
+  encode(writer, value) {
+    writer.uhyperNumber(value.fromMs, "store_clock_jump.from_ms");
+    writer.uhyperNumber(value.logTimeMs, "store_clock_jump.log_time_ms");
+  },
+  decode(reader) {
+    return {
+      fromMs: reader.uhyperNumber("store_clock_jump.from_ms"),
+      logTimeMs: reader.uhyperNumber("store_clock_jump.log_time_ms"),
+    };
+  },
+};
+
+/**
+ * The clock came back after a jump. The records up to this revision have at most this time, whatever their
+ * runs say.
+ */
+export interface StoreCorrection {
+  readonly revision: number;
+  readonly timeMs: number;
+}
+export const storeCorrectionCodec: Codec<StoreCorrection> = {
+  encode(writer, value) {
+    writer.uhyperNumber(value.revision, "store_correction.revision");
+    writer.uhyperNumber(value.timeMs, "store_correction.time_ms");
+  },
+  decode(reader) {
+    return {
+      revision: reader.uhyperNumber("store_correction.revision"),
+      timeMs: reader.uhyperNumber("store_correction.time_ms"),
+    };
+  },
+};
+
+/** struct store_stamp_clock */
+export interface StoreStampClock {
+  /** the last revision without a stamp */
+  readonly startRevision: number;
+  /** when that revision was current */
+  readonly startMs: number;
+  /** the time of the last write */
+  readonly latestMs: number;
+  readonly latestLogTimeMs: number;
+  readonly jump: StoreClockJump | null;
+  /** both fields increase */
+  readonly corrections: readonly StoreCorrection[];
+}
+export const storeStampClockCodec: Codec<StoreStampClock> = {
+  encode(writer, value) {
+    writer.uhyperNumber(value.startRevision, "store_stamp_clock.start_revision");
+    writer.uhyperNumber(value.startMs, "store_stamp_clock.start_ms");
+    writer.uhyperNumber(value.latestMs, "store_stamp_clock.latest_ms");
+    writer.uhyperNumber(value.latestLogTimeMs, "store_stamp_clock.latest_log_time_ms");
+    writer.bool(value.jump !== null, "store_stamp_clock.jump");
+    if (value.jump !== null) storeClockJumpCodec.encode(writer, value.jump);
+    writer.arrayLength(value.corrections, STORE_CORRECTIONS_MAX, "store_stamp_clock.corrections");
+    for (const item of value.corrections) storeCorrectionCodec.encode(writer, item);
+  },
+  decode(reader) {
+    const startRevision = reader.uhyperNumber("store_stamp_clock.start_revision");
+    const startMs = reader.uhyperNumber("store_stamp_clock.start_ms");
+    const latestMs = reader.uhyperNumber("store_stamp_clock.latest_ms");
+    const latestLogTimeMs = reader.uhyperNumber("store_stamp_clock.latest_log_time_ms");
+    const jump = reader.bool("store_stamp_clock.jump") ? storeClockJumpCodec.decode(reader) : null;
+    const corrections: StoreCorrection[] = [];
+    for (let left = reader.arrayLength(
+      STORE_CORRECTIONS_MAX,
+      16,
+      "store_stamp_clock.corrections",
+    ); left > 0; left--)
+      corrections.push(storeCorrectionCodec.decode(reader));
+    return { startRevision, startMs, latestMs, latestLogTimeMs, jump, corrections };
+  },
+};
+
+/**
  * For a checkpoint that came from another server. The local log holds applied_index, or restarts after it.
  */
 export interface StoreOrigin {

@@ -2,6 +2,8 @@ import {
   KV_HISTORY_BYTES,
   KV_HISTORY_CHANGES,
   KV_HISTORY_MS,
+  KV_LOG_LOCKS,
+  KV_LOG_VALUES,
   KV_MAY_ADMINISTER,
   KV_MAY_READ,
   KV_MAY_WRITE,
@@ -9,6 +11,7 @@ import {
   KV_PREFERRED_LEADERS_MAX,
   KV_QUOTA_BYTES,
   KV_SESSION_MIN_MS,
+  KV_TIME_AND_AUTHOR,
   KV_WATCH_NO_DELETES,
   KV_WATCH_NO_LOCKS,
   KV_WATCH_NO_PUTS,
@@ -16,6 +19,7 @@ import {
   KV_WATCH_PREVIOUS,
   type KvChangeAccessArgs,
   type KvChangeSettingsArgs,
+  type KvLogArgs,
   type KvPutArgs,
   KvStatus,
   type KvWatchArgs,
@@ -49,7 +53,9 @@ export function unfitSetting({ changes }: KvChangeSettingsArgs): Problem | undef
       `at most ${KV_PREFERRED_LEADERS_MAX} servers can be preferred leaders`,
     );
   for (const { name, limit } of changes) {
-    if (!SETTINGS.includes(name) && name !== KV_PREFERRED_LEADER)
+    if (name === KV_TIME_AND_AUTHOR && limit !== 1)
+      return refusal(KvStatus.KV_INVALID, "recording the time and author of changes can only be turned on");
+    if (!SETTINGS.includes(name) && name !== KV_PREFERRED_LEADER && name !== KV_TIME_AND_AUTHOR)
       return refusal(KvStatus.KV_INVALID, `unknown setting ${name}`);
     if (name === KV_HISTORY_MS && limit > 0 && limit < KV_SESSION_MIN_MS)
       return refusal(KvStatus.KV_INVALID, "the history retention time must be at least 5 minutes");
@@ -80,6 +86,11 @@ const WATCH_FLAGS =
 export function unfitWatch({ spans, flags }: KvWatchArgs): Problem | undefined {
   if (spans.length === 0) return refusal(KvStatus.KV_INVALID, "a watch needs at least one key range");
   return unknownFlags(flags & ~WATCH_FLAGS);
+}
+
+export function unfitLog({ spans, flags }: KvLogArgs): Problem | undefined {
+  if (spans.length === 0) return refusal(KvStatus.KV_INVALID, "a log needs at least one key range");
+  return unknownFlags(flags & ~(KV_LOG_VALUES | KV_LOG_LOCKS));
 }
 
 export function unknownFlags(flags: number): Problem | undefined {

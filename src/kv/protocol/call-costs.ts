@@ -5,6 +5,7 @@ import {
   type KvLeaseRevokeArgs,
   type KvOp,
   KvOpKind,
+  type KvStampsArgs,
   type KvTxnArgs,
   type KvWatchArgs,
 } from "../gen/kv.ts";
@@ -45,6 +46,7 @@ export const poll = (): number => POLL_BYTES;
 export const lock = (): number => LOCK_BYTES;
 export const lockWait = (): number => POLL_BYTES + WATCHED_RANGE_BYTES;
 export const renewal = ({ leases }: KvLeaseRenewArgs): number => leases.length * POSITION_BYTES;
+export const stamps = ({ keys }: KvStampsArgs): number => keys.length * POSITION_BYTES;
 export const revocation = ({ leases }: KvLeaseRevokeArgs): number => leases.length * ITEM_BYTES;
 
 const keysUpTo = (limit: number): number => (limit > 0 ? Math.min(limit, ASSUMED_KEYS) : ASSUMED_KEYS);

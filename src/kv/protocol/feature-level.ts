@@ -16,12 +16,13 @@ import { KvStatus } from "../gen/kv.ts";
  *     9   a put keeps the lease of its key (KV_OP_PUT_KEEP_LEASE)
  *    10   preferred leaders (KV_PREFERRED_LEADER), and RAFT_READ_INDEX_IN_TERM
  *    11   a range deletion spares lock entries (KV_SPARE_LOCKS); the cluster has a secret (KV_CREATE_SECRET)
+ *    12   every write carries a time and an author, which are recorded (KV_TIME_AND_AUTHOR, `native/state/stamps/`)
  *
  * To add a feature, raise `FEATURE_LEVEL`, add a line here, and set `since` on the procedures that need it. A cluster
  * moves to a level when one of its features is first requested, provided that every member supports the level
  * (`native/node/feature-levels.ts`).
  */
-export const FEATURE_LEVEL = 11;
+export const FEATURE_LEVEL = 12;
 
 export const ARCHIVE_LEVEL = 2;
 export const COMPACTION_LEVEL = 3;
@@ -35,6 +36,7 @@ export const KEEP_LEASE_LEVEL = 9;
 export const SITES_LEVEL = 10;
 export const SPARE_LOCKS_LEVEL = 11;
 export const SECRET_LEVEL = 11;
+export const STAMP_LEVEL = 12;
 
 /**
  * Returns the status of a write that needs a level which some member does not support. Clients have a fallback for

@@ -15,6 +15,8 @@ export interface KvContext extends Pick<CallContext, "peer" | "onGone" | "argByt
    * if this server received and authorized the call itself.
    */
   readonly rightsVersion?: number;
+  /** The user of a forwarded write's client certificate. */
+  readonly user?: string | undefined;
   /** A long poll that writes calls `executed` before it starts to wait, so that other calls can enter the engine. */
   readonly reservation?: { executed(): void } | undefined;
 }

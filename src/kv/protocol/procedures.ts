@@ -28,6 +28,7 @@ import {
   KV_LIST_DATA,
   KV_LOCK,
   KV_LOCK_WAIT,
+  KV_LOG,
   KV_MEMBERS,
   KV_METRICS,
   KV_MOVE_LEADER,
@@ -36,13 +37,16 @@ import {
   KV_PUT,
   KV_RANGE,
   KV_REPLICAS,
+  KV_REVISION_AT,
   KV_ROUND_TRIPS,
   KV_SETTINGS,
   KV_SNAPSHOT_HISTORY,
   KV_SNAPSHOT_OPEN,
   KV_SNAPSHOT_READ,
+  KV_STAMPS,
   KV_STATUS,
   KV_STORAGE,
+  KV_TIME_AND_AUTHOR,
   KV_TXN,
   KV_WAIT_MAX_MS,
   KV_WATCH,
@@ -54,6 +58,7 @@ import {
 import {
   emptyKey,
   unfitList,
+  unfitLog,
   unfitPair,
   unfitRights,
   unfitSetting,
@@ -69,6 +74,7 @@ import {
   REVOCATION_LEVEL,
   SECRET_LEVEL,
   SITES_LEVEL,
+  STAMP_LEVEL,
   TRANSACTION_LEVEL,
 } from "./feature-level.ts";
 import { keyAfter, keyOrSpan } from "./key-prefix.ts";
@@ -159,6 +165,11 @@ export interface KvProcedure<Args, Res, R extends Route = Route> {
   readonly permissions?: (args: Args) => Touched;
   /** Returns the arguments that apply to a caller without the admin permission. Default: the caller's own. */
   readonly withoutAdmin?: (args: Args) => Args;
+  /**
+   * Returns the arguments for a caller who may read only some parts of the call's key ranges. Default: such a caller is
+   * denied.
+   */
+  readonly narrowedTo?: (args: Args, readable: readonly KeySpan[]) => Args;
   /** Set if the call changes the cluster's permissions, or reports those of the caller. */
   readonly accessControl?: "changes" | "reportsCaller";
   readonly again: Again;
@@ -336,8 +347,10 @@ export const PROCEDURES: {
     again: "inSession",
     cost: costs.none,
     since: COMPACTION_LEVEL,
-    sinceWith: ({ changes }) =>
-      changes.some(({ name }) => name === KV_PREFERRED_LEADER) ? SITES_LEVEL : undefined,
+    sinceWith: ({ changes }) => {
+      if (changes.some(({ name }) => name === KV_TIME_AND_AUTHOR)) return STAMP_LEVEL;
+      return changes.some(({ name }) => name === KV_PREFERRED_LEADER) ? SITES_LEVEL : undefined;
+    },
     problem: unfitSetting,
   },
   list: LIST,
@@ -360,6 +373,25 @@ export const PROCEDURES: {
     cost: costs.listing,
     holdsData: ifEager,
     problem: emptyKey,
+  },
+  stamps: {
+    call: KV_STAMPS,
+    route: "read",
+    touches: ({ keys }) => ({ reads: keys.map(oneKey) }),
+    again: "nothing",
+    cost: costs.stamps,
+    problem: ({ keys }) => keys.map(emptyKey).find((problem) => problem !== undefined),
+  },
+  revisionAt: { call: KV_REVISION_AT, route: "read", touches: nothing, again: "nothing", cost: costs.none },
+  log: {
+    call: KV_LOG,
+    route: "read",
+    touches: ({ spans }) => ({ reads: spans.map(keyOrSpan) }),
+    narrowedTo: (args, spans) => ({ ...args, spans }),
+    again: "nothing",
+    cost: costs.listing,
+    holdsData: ifEager,
+    problem: unfitLog,
   },
   watch: {
     call: KV_WATCH,

@@ -57,6 +57,8 @@ export function statusText(status: KvStatus): string {
       return "there is no such lease; it may have expired or been revoked";
     case KvStatus.KV_OTHER_CLUSTER:
       return "this server belongs to another cluster";
+    case KvStatus.KV_NO_STAMPS:
+      return "this cluster does not record the time and author of changes; once all servers are upgraded, turn that on with kv_client settings time-and-author=on";
   }
 }
 

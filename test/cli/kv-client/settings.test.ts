@@ -33,6 +33,12 @@ test("settings prints each limit, with what is used of it, and changes those tha
   ]);
 });
 
+test("time-and-author is reported while it is off, and can only be turned on", async () => {
+  assert.match((await runKvClient(new FakeCluster(1), ["settings"])).stderr, "time-and-author=on");
+  assert.equal(await set("Time_And_Author", "=", "ON"), { 6: 1 });
+  assert.match((await set("time-and-author=off")) as string, "cannot be turned off");
+});
+
 test("sizes, times and numbers are taken as people write them", async () => {
   const quota = { 4: 8 * GIB };
   for (const words of [
@@ -53,7 +59,8 @@ test("sizes, times and numbers are taken as people write them", async () => {
 });
 
 test("what is wrong is named, with the right form, and nothing is changed", async () => {
-  const names = "the settings are history-size, history-age, history-changes, quota, preferred-leaders";
+  const names =
+    "the settings are history-size, history-age, history-changes, quota, preferred-leaders, time-and-author";
   const size = "write a size with its unit, such as 500MB or 8GiB, or none for no limit";
   const time = "write a time with its unit, such as 90m, 24h or 7d, or none for no limit";
   const number = "write a whole number, such as 1000000, or none for no limit";

@@ -76,6 +76,9 @@ const CALLS: { readonly [N in KvName]: ArgsOf<N> } = {
   roundTrips: undefined,
   entries: { span: { start: KEY, end: KEY }, flags: KV_WITH_LEASE_NAMES } as unknown as ArgsOf<"entries">,
   history: { key: KEY, limit: 0, revision: 0, consistency },
+  stamps: { keys: [{ key: KEY, revision: 0 }], consistency },
+  revisionAt: { timeMs: 1, consistency },
+  log: { spans: [{ start: KEY, end: KEY }] } as unknown as ArgsOf<"log">,
   whoami: { consistency },
 };
 const ANSWERED_AS_THEY_ARE = (Object.keys(PROCEDURES) as KvName[]).filter(
@@ -88,6 +91,7 @@ const OPEN: readonly KvName[] = [
   "replicas",
   "members",
   "settings",
+  "revisionAt",
   "metrics",
   "journal",
   "storage",

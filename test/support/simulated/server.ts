@@ -299,6 +299,11 @@ export class SimulatedServer {
     return settled;
   }
 
+  /** Sets the wall clock of the running process. Each new process starts with a random time. */
+  setTimeOfDay(timeMs: number): void {
+    this.process!.sleptMs += timeMs - this.process!.timeOfDayMs();
+  }
+
   /** With which its data are opened. */
   get stateLimits(): StateLimits {
     const { sessionLimits } = this.options;

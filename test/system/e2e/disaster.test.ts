@@ -103,6 +103,10 @@ test("a new cluster begins with all that is in the log of a survivor, running or
     // The write needs the survivor's disk, and the survivor does not hear that it is committed.
     await cluster.client({ servers: [leader.address] }).put("last", "acknowledged");
     survivor.signal("SIGKILL");
+    const stamps = await cluster
+      .client({ servers: [leader.address] })
+      .stamps(["last"], { serializable: true });
+    assert.ok(stamps[0]!.time);
     await Promise.all([leader.kill("SIGKILL"), survivor.ended()]);
     for (const isRunning of [false, true]) {
       if (isRunning) {
@@ -122,6 +126,7 @@ test("a new cluster begins with all that is in the log of a survivor, running or
         await heir.line(said);
         const pair = await cluster.client({ servers: [heir.address] }).get("last");
         assert.is(pair?.value.toString(), "acknowledged");
+        assert.equal(await cluster.client({ servers: [heir.address] }).stamps(["last"]), stamps);
         await heir.kill("SIGKILL");
       }
       heir.flags = [`--restore=${third.dataDir}`];

@@ -4,6 +4,7 @@
  * What a release has written opens whole: with all keys as they can be read, sessions, members and hash; and with its
  * leases, locks, rights and settings.
  */
+
 import { existsSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { test } from "uvu";
@@ -22,6 +23,7 @@ import { failureOfClass } from "../../support/failure.ts";
 import { enterNamespaces } from "../../support/namespaces.ts";
 import { testThatNeeds } from "../../support/needs.ts";
 import { type RealCluster, type Seat, withServers } from "../../support/real-cluster.ts";
+import { entriesOf } from "../../support/revision-log.ts";
 import { certify, certsOf, clientOf } from "./certified.ts";
 import { RELEASED } from "./release.ts";
 import {
@@ -147,6 +149,18 @@ async function requireSameStore(cluster: RealCluster, truth: Truth): Promise<voi
   leader.close();
 }
 
+/** The old changes have no time, and new ones get a time once that is turned on. */
+async function requireStampsFromNowOn(kv: KvClient): Promise<void> {
+  assert.is(await kv.cluster.recordsStamps(), false);
+  const old = await entriesOf(kv.log());
+  assert.ok(old.length > 1 && old.every(({ time }) => time === undefined));
+  await kv.cluster.recordStamps();
+  const { revision } = await kv.put("stamped", "value");
+  const [latest, ...earlier] = await entriesOf(kv.log());
+  assert.is(await kv.revisionAt(latest!.time!), revision);
+  assert.equal(earlier, old);
+}
+
 async function startAll(cluster: RealCluster, { holdings }: Truth): Promise<void> {
   for (const server of cluster.servers) {
     if (holdings !== undefined) await certify(server);
@@ -181,6 +195,7 @@ for (const release of RELEASED) {
           images.every((image, i) => now[i]?.equals(image)),
           "the key image is used",
         );
+        await requireStampsFromNowOn(clientOf(cluster));
       });
     });
   }

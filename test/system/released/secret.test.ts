@@ -45,27 +45,32 @@ async function usesSecret(tenants: Tenants, key: string): Promise<boolean> {
 
 test("a cluster gets its secret only when it needs one, and retries apply once throughout an upgrade", async () => {
   const flags = [`--certs=${await tenantCerts("localhost")}`];
-  const { cluster, ports } = await startHttpCluster(2, flags, await tenantCerts("root"));
+  // A cluster that today's version creates cannot be downgraded, so the release creates this one.
+  const older = await RELEASE.program("kv_server");
+  const { cluster, ports } = await startHttpCluster(2, flags, await tenantCerts("root"), older);
   const first = await tenantsAt(cluster.addresses[0]!, ports[0]!);
   const second = await tenantsAt(cluster.addresses[1]!, ports[1]!);
-  const restartSecond = async (executable: string): Promise<void> => {
-    const server = cluster.server(2);
+  const restart = async (id: 1 | 2, executable: string): Promise<void> => {
+    const server = cluster.server(id);
     await server.kill("SIGTERM");
     server.executable = executable;
     server.start();
-    await second.ann.http.ready();
+    await (id === 1 ? first : second).ann.http.ready();
   };
   try {
+    await first.root.kv.put("created", "");
+    await restart(1, KV_SERVER);
+    await restart(2, KV_SERVER);
     assert.not.ok(await usesSecret(first, "without permissions"));
     await grantPrefixes(first);
     await send(first, "GET keys/ann/none", "a read");
     await send(first, "POST leases/0000000000000001", "a renewal");
 
-    await restartSecond(await RELEASE.program("kv_server"));
+    await restart(2, older);
     await assertAppliedOnce("new-old", first, second);
     await assertAppliedOnce("old-new", second, first);
 
-    await restartSecond(KV_SERVER);
+    await restart(2, KV_SERVER);
     let attempt = 0;
     await eventually(
       "the secret is used",

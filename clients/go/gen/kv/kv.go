@@ -22,6 +22,7 @@
 //                        KV_LIST_DATA (KV_LIST without lock entries)
 //     Transactions       KV_TXN
 //     Watches            KV_WATCH
+//     Times and authors  KV_STAMPS (of keys), KV_REVISION_AT (the revision for a time), KV_LOG (recent revisions)
 //     Leases             KV_LEASE_GRANT, KV_LEASE_RENEW, KV_LEASE_REVOKE, KV_LEASES
 //     Locks              KV_LOCK, KV_LOCK_WAIT
 //     Servers            KV_STATUS, KV_REPLICAS (replica count), KV_METRICS, KV_JOURNAL (recent events),
@@ -179,6 +180,8 @@ const (
 	KV_GONE KvStatus = 14
 	// the server does not belong to the cluster named in the call
 	KV_OTHER_CLUSTER KvStatus = 15
+	// the call needs the times or authors of changes, and the server records none
+	KV_NO_STAMPS KvStatus = 16
 )
 
 func (v KvStatus) name() string {
@@ -215,6 +218,8 @@ func (v KvStatus) name() string {
 		return "KV_GONE"
 	case KV_OTHER_CLUSTER:
 		return "KV_OTHER_CLUSTER"
+	case KV_NO_STAMPS:
+		return "KV_NO_STAMPS"
 	}
 	return ""
 }
@@ -1807,6 +1812,392 @@ func WriteKvWatchRes(w *xdr.Writer, v KvWatchRes) {
 	WriteKvWatchResult(w, v.Result)
 }
 
+// A cluster records the time and the author of each change, which together are called its stamp. All changes of one
+// revision have the same stamp, and a later revision never has an earlier time. Any client that may read a key may read
+// its stamps.
+//
+// Stamps are unknown on a gateway, and for changes that were made before KV_TIME_AND_AUTHOR was turned on. Releases up
+// to 0.4.0 do not have these procedures.
+//
+// bytes in a user name; the end of a longer name is replaced with "..."
+const KV_USER_MAX = 256
+
+type KvAuthorKind int32
+
+const (
+	// the client had no certificate, or no author was recorded
+	KV_AUTHOR_UNKNOWN KvAuthorKind = 0
+	KV_AUTHOR_USER    KvAuthorKind = 1
+	// the cluster deleted the keys because their lease had expired
+	KV_AUTHOR_EXPIRY KvAuthorKind = 2
+)
+
+func (v KvAuthorKind) name() string {
+	switch v {
+	case KV_AUTHOR_UNKNOWN:
+		return "KV_AUTHOR_UNKNOWN"
+	case KV_AUTHOR_USER:
+		return "KV_AUTHOR_USER"
+	case KV_AUTHOR_EXPIRY:
+		return "KV_AUTHOR_EXPIRY"
+	}
+	return ""
+}
+
+func (v KvAuthorKind) String() string {
+	return xdr.EnumText(v.name(), int32(v))
+}
+
+func ReadKvAuthorKind(r *xdr.Reader) (v KvAuthorKind) {
+	v = KvAuthorKind(r.Int32())
+	r.Member(v.name() != "", int32(v), "kv_author_kind")
+	return v
+}
+
+func WriteKvAuthorKind(w *xdr.Writer, v KvAuthorKind) {
+	w.Member(v.name() != "", int32(v), "kv_author_kind")
+	w.Int32(int32(v))
+}
+
+type KvAuthor struct {
+	Kind KvAuthorKind
+	// the common name of the client's certificate
+	User string
+}
+
+func ReadKvAuthor(r *xdr.Reader) (v KvAuthor) {
+	v.Kind = ReadKvAuthorKind(r)
+	switch v.Kind {
+	case KV_AUTHOR_USER:
+		v.User = r.Text(KV_USER_MAX, "kv_author.user")
+	default:
+	}
+	return v
+}
+
+func WriteKvAuthor(w *xdr.Writer, v KvAuthor) {
+	WriteKvAuthorKind(w, v.Kind)
+	switch v.Kind {
+	case KV_AUTHOR_USER:
+		w.Text(v.User, KV_USER_MAX, "kv_author.user")
+	default:
+	}
+}
+
+type KvStamp struct {
+	// UTC, in milliseconds since 1970; NULL if the time is unknown
+	TimeMs *uint64
+	Author KvAuthor
+}
+
+func ReadKvStamp(r *xdr.Reader) (v KvStamp) {
+	v.TimeMs = xdr.ReadOptional(r, 8, (*xdr.Reader).Uint64, "kv_stamp.time_ms")
+	v.Author = ReadKvAuthor(r)
+	return v
+}
+
+func WriteKvStamp(w *xdr.Writer, v KvStamp) {
+	xdr.WriteOptional(w, v.TimeMs, (*xdr.Writer).Uint64)
+	WriteKvAuthor(w, v.Author)
+}
+
+// KV_STAMPS returns the stamps of many keys at once. To learn when a write happened, pass one of its keys and its
+// revision. A current key keeps its stamp after compaction. The stamp is unknown if the key has no change up to the
+// revision, or if that change was compacted.
+const KV_STAMPS_MAX = 256
+
+type KvKeyAt struct {
+	Key KvKey
+	// selects the key's last put or deletion up to this revision; 0: its latest
+	Revision KvRevision
+}
+
+func ReadKvKeyAt(r *xdr.Reader) (v KvKeyAt) {
+	v.Key = ReadKvKey(r)
+	v.Revision = ReadKvRevision(r)
+	return v
+}
+
+func WriteKvKeyAt(w *xdr.Writer, v KvKeyAt) {
+	WriteKvKey(w, v.Key)
+	WriteKvRevision(w, v.Revision)
+}
+
+type KvStampsArgs struct {
+	Keys        []KvKeyAt
+	Consistency KvConsistency
+}
+
+func ReadKvStampsArgs(r *xdr.Reader) (v KvStampsArgs) {
+	v.Keys = xdr.ReadArray(r, KV_STAMPS_MAX, 12, ReadKvKeyAt, "kv_stamps_args.keys")
+	v.Consistency = ReadKvConsistency(r)
+	return v
+}
+
+func WriteKvStampsArgs(w *xdr.Writer, v KvStampsArgs) {
+	xdr.WriteArray(w, v.Keys, KV_STAMPS_MAX, WriteKvKeyAt, "kv_stamps_args.keys")
+	WriteKvConsistency(w, v.Consistency)
+}
+
+type KvStampsResult struct {
+	Status KvStatus
+	// one for each key
+	Stamps  []KvStamp
+	Message string
+}
+
+func ReadKvStampsResult(r *xdr.Reader) (v KvStampsResult) {
+	v.Status = ReadKvStatus(r)
+	switch v.Status {
+	case KV_OK:
+		v.Stamps = xdr.ReadArray(r, KV_STAMPS_MAX, 8, ReadKvStamp, "kv_stamps_result.stamps")
+	default:
+		v.Message = r.Text(KV_TEXT_MAX, "kv_stamps_result.message")
+	}
+	return v
+}
+
+func WriteKvStampsResult(w *xdr.Writer, v KvStampsResult) {
+	WriteKvStatus(w, v.Status)
+	switch v.Status {
+	case KV_OK:
+		xdr.WriteArray(w, v.Stamps, KV_STAMPS_MAX, WriteKvStamp, "kv_stamps_result.stamps")
+	default:
+		w.Text(v.Message, KV_TEXT_MAX, "kv_stamps_result.message")
+	}
+}
+
+type KvStampsRes struct {
+	Header KvHeader
+	Result KvStampsResult
+}
+
+func ReadKvStampsRes(r *xdr.Reader) (v KvStampsRes) {
+	v.Header = ReadKvHeader(r)
+	v.Result = ReadKvStampsResult(r)
+	return v
+}
+
+func WriteKvStampsRes(w *xdr.Writer, v KvStampsRes) {
+	WriteKvHeader(w, v.Header)
+	WriteKvStampsResult(w, v.Result)
+}
+
+// KV_REVISION_AT returns the revision that was current at a time. It includes the changes made in that millisecond, and
+// is never 0. The call needs no permission. It can return these errors:
+//
+//	KV_FUTURE_REVISION   the time is more than two seconds in the future
+//	KV_COMPACTED         the time is before the oldest readable revision, the first change, or the first stamp
+//	KV_NO_STAMPS         the server is a gateway, or KV_TIME_AND_AUTHOR is off
+type KvRevisionAtArgs struct {
+	// UTC, in milliseconds since 1970
+	TimeMs      uint64
+	Consistency KvConsistency
+}
+
+func ReadKvRevisionAtArgs(r *xdr.Reader) (v KvRevisionAtArgs) {
+	v.TimeMs = r.Uint64()
+	v.Consistency = ReadKvConsistency(r)
+	return v
+}
+
+func WriteKvRevisionAtArgs(w *xdr.Writer, v KvRevisionAtArgs) {
+	w.Uint64(v.TimeMs)
+	WriteKvConsistency(w, v.Consistency)
+}
+
+type KvRevisionAtResult struct {
+	Status   KvStatus
+	Revision KvRevision
+	Message  string
+}
+
+func ReadKvRevisionAtResult(r *xdr.Reader) (v KvRevisionAtResult) {
+	v.Status = ReadKvStatus(r)
+	switch v.Status {
+	case KV_OK:
+		v.Revision = ReadKvRevision(r)
+	default:
+		v.Message = r.Text(KV_TEXT_MAX, "kv_revision_at_result.message")
+	}
+	return v
+}
+
+func WriteKvRevisionAtResult(w *xdr.Writer, v KvRevisionAtResult) {
+	WriteKvStatus(w, v.Status)
+	switch v.Status {
+	case KV_OK:
+		WriteKvRevision(w, v.Revision)
+	default:
+		w.Text(v.Message, KV_TEXT_MAX, "kv_revision_at_result.message")
+	}
+}
+
+type KvRevisionAtRes struct {
+	Header KvHeader
+	Result KvRevisionAtResult
+}
+
+func ReadKvRevisionAtRes(r *xdr.Reader) (v KvRevisionAtRes) {
+	v.Header = ReadKvHeader(r)
+	v.Result = ReadKvRevisionAtResult(r)
+	return v
+}
+
+func WriteKvRevisionAtRes(w *xdr.Writer, v KvRevisionAtRes) {
+	WriteKvHeader(w, v.Header)
+	WriteKvRevisionAtResult(w, v.Result)
+}
+
+// KV_LOG lists the revisions that changed a key range, newest first, each with its stamp and its changes in that range.
+// Keys that the caller may not read are left out. The call is denied only if the caller may read no part of the spans.
+//
+// A call examines a limited number of changes, so a response can be short, or even empty, although there is more. The
+// filters since_ms, until_ms and user match no change with an unknown stamp. They cause KV_NO_STAMPS if the server
+// records none.
+//
+// return values and previous pairs; by default, values are empty
+const KV_LOG_VALUES = 1
+
+// include the changes of lock entries
+const KV_LOG_LOCKS = 2
+
+type KvLogArgs struct {
+	// as in KV_WATCH
+	Spans []KvSpan
+	// bitwise OR of KV_LOG_ flags
+	Flags uint32
+	// maximum number of revisions; 0: KV_EVENTS_MAX
+	Limit uint32
+	// the newest revision to report, or 0 for the current revision. To continue,
+	// pass the previous response's next
+	Revision KvRevision
+	// report only revisions greater than this
+	After KvRevision
+	// report only changes at or after this time
+	SinceMs *uint64
+	// report only changes at or before this time
+	UntilMs *uint64
+	// report only this user's changes; empty: all changes
+	User        string
+	Consistency KvConsistency
+}
+
+func ReadKvLogArgs(r *xdr.Reader) (v KvLogArgs) {
+	v.Spans = xdr.ReadArray(r, KV_SPANS_MAX, 8, ReadKvSpan, "kv_log_args.spans")
+	v.Flags = r.Uint32()
+	v.Limit = r.Uint32()
+	v.Revision = ReadKvRevision(r)
+	v.After = ReadKvRevision(r)
+	v.SinceMs = xdr.ReadOptional(r, 8, (*xdr.Reader).Uint64, "kv_log_args.since_ms")
+	v.UntilMs = xdr.ReadOptional(r, 8, (*xdr.Reader).Uint64, "kv_log_args.until_ms")
+	v.User = r.Text(KV_USER_MAX, "kv_log_args.user")
+	v.Consistency = ReadKvConsistency(r)
+	return v
+}
+
+func WriteKvLogArgs(w *xdr.Writer, v KvLogArgs) {
+	xdr.WriteArray(w, v.Spans, KV_SPANS_MAX, WriteKvSpan, "kv_log_args.spans")
+	w.Uint32(v.Flags)
+	w.Uint32(v.Limit)
+	WriteKvRevision(w, v.Revision)
+	WriteKvRevision(w, v.After)
+	xdr.WriteOptional(w, v.SinceMs, (*xdr.Writer).Uint64)
+	xdr.WriteOptional(w, v.UntilMs, (*xdr.Writer).Uint64)
+	w.Text(v.User, KV_USER_MAX, "kv_log_args.user")
+	WriteKvConsistency(w, v.Consistency)
+}
+
+type KvLogEntry struct {
+	Revision KvRevision
+	Stamp    KvStamp
+	// at least one; a revision is never split across responses
+	Events []KvEvent
+}
+
+func ReadKvLogEntry(r *xdr.Reader) (v KvLogEntry) {
+	v.Revision = ReadKvRevision(r)
+	v.Stamp = ReadKvStamp(r)
+	v.Events = xdr.ReadArray(r, 0xFFFFFFFF, 40, ReadKvEvent, "kv_log_entry.events")
+	return v
+}
+
+func WriteKvLogEntry(w *xdr.Writer, v KvLogEntry) {
+	WriteKvRevision(w, v.Revision)
+	WriteKvStamp(w, v.Stamp)
+	xdr.WriteArray(w, v.Events, 0xFFFFFFFF, WriteKvEvent, "kv_log_entry.events")
+}
+
+type KvLogOk struct {
+	Entries []KvLogEntry
+	// the revision to continue at, or 0 if there are no older changes
+	Next KvRevision
+	// set with next = 0 if older matching changes may exist, but were compacted or
+	// have no stamp to compare with the filters
+	CutOff bool
+}
+
+func ReadKvLogOk(r *xdr.Reader) (v KvLogOk) {
+	v.Entries = xdr.ReadArray(r, KV_EVENTS_MAX, 20, ReadKvLogEntry, "kv_log_ok.entries")
+	v.Next = ReadKvRevision(r)
+	v.CutOff = r.Bool()
+	return v
+}
+
+func WriteKvLogOk(w *xdr.Writer, v KvLogOk) {
+	xdr.WriteArray(w, v.Entries, KV_EVENTS_MAX, WriteKvLogEntry, "kv_log_ok.entries")
+	WriteKvRevision(w, v.Next)
+	w.Bool(v.CutOff)
+}
+
+type KvLogResult struct {
+	Status  KvStatus
+	Ok      *KvLogOk
+	Message string
+}
+
+func ReadKvLogResult(r *xdr.Reader) (v KvLogResult) {
+	v.Status = ReadKvStatus(r)
+	switch v.Status {
+	case KV_OK:
+		if r.Has(16, "kv_log_result.ok") {
+			v.Ok = new(KvLogOk)
+			*v.Ok = ReadKvLogOk(r)
+		}
+	default:
+		v.Message = r.Text(KV_TEXT_MAX, "kv_log_result.message")
+	}
+	return v
+}
+
+func WriteKvLogResult(w *xdr.Writer, v KvLogResult) {
+	WriteKvStatus(w, v.Status)
+	switch v.Status {
+	case KV_OK:
+		if w.Chosen(v.Ok != nil, "kv_log_result.ok") {
+			WriteKvLogOk(w, *v.Ok)
+		}
+	default:
+		w.Text(v.Message, KV_TEXT_MAX, "kv_log_result.message")
+	}
+}
+
+type KvLogRes struct {
+	Header KvHeader
+	Result KvLogResult
+}
+
+func ReadKvLogRes(r *xdr.Reader) (v KvLogRes) {
+	v.Header = ReadKvHeader(r)
+	v.Result = ReadKvLogResult(r)
+	return v
+}
+
+func WriteKvLogRes(w *xdr.Writer, v KvLogRes) {
+	WriteKvHeader(w, v.Header)
+	WriteKvLogResult(w, v.Result)
+}
+
 // A lease ties keys to the lifetime of their owner, for example to register the address of a service. KV_LEASE_GRANT
 // creates a lease, a put in KV_TXN attaches a key to it, and KV_LEASE_RENEW restarts its timer. When the lease
 // expires or is revoked with KV_LEASE_REVOKE, all of its keys are deleted atomically.
@@ -3303,6 +3694,10 @@ const KV_PREFERRED_LEADER = 5
 
 const KV_PREFERRED_LEADERS_MAX = 16
 
+// Another setting that is not a limit: its value is 1 if the cluster records the time and author of changes, and otherwise
+// 0. It is on in a new cluster. Once it is on, it cannot be turned off, and releases up to 0.4.0 cannot be members.
+const KV_TIME_AND_AUTHOR = 6
+
 type KvSetting struct {
 	// such as KV_HISTORY_BYTES; ignore unknown names, which later versions may add
 	Name uint32
@@ -4331,4 +4726,22 @@ func (c KvV1Client) CreateSecret(ctx context.Context, args KvCreateSecretArgs) (
 	return oncrpc.Call(ctx, c.RPC, KV_PROGRAM, KV_V1, 40, func(w *xdr.Writer) {
 		WriteKvCreateSecretArgs(w, args)
 	}, ReadKvCreateSecretRes)
+}
+
+func (c KvV1Client) Stamps(ctx context.Context, args KvStampsArgs) (KvStampsRes, error) {
+	return oncrpc.Call(ctx, c.RPC, KV_PROGRAM, KV_V1, 41, func(w *xdr.Writer) {
+		WriteKvStampsArgs(w, args)
+	}, ReadKvStampsRes)
+}
+
+func (c KvV1Client) RevisionAt(ctx context.Context, args KvRevisionAtArgs) (KvRevisionAtRes, error) {
+	return oncrpc.Call(ctx, c.RPC, KV_PROGRAM, KV_V1, 42, func(w *xdr.Writer) {
+		WriteKvRevisionAtArgs(w, args)
+	}, ReadKvRevisionAtRes)
+}
+
+func (c KvV1Client) Log(ctx context.Context, args KvLogArgs) (KvLogRes, error) {
+	return oncrpc.Call(ctx, c.RPC, KV_PROGRAM, KV_V1, 43, func(w *xdr.Writer) {
+		WriteKvLogArgs(w, args)
+	}, ReadKvLogRes)
 }

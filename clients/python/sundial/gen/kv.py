@@ -21,6 +21,7 @@ PROC_UNAVAIL for a procedure that it does not support (docs/upgrading.md).
                        KV_LIST_DATA (KV_LIST without lock entries)
     Transactions       KV_TXN
     Watches            KV_WATCH
+    Times and authors  KV_STAMPS (of keys), KV_REVISION_AT (the revision for a time), KV_LOG (recent revisions)
     Leases             KV_LEASE_GRANT, KV_LEASE_RENEW, KV_LEASE_REVOKE, KV_LEASES
     Locks              KV_LOCK, KV_LOCK_WAIT
     Servers            KV_STATUS, KV_REPLICAS (replica count), KV_METRICS, KV_JOURNAL (recent events),
@@ -169,6 +170,8 @@ class KvStatus(IntEnum):
     KV_GONE = 14
     # the server does not belong to the cluster named in the call
     KV_OTHER_CLUSTER = 15
+    # the call needs the times or authors of changes, and the server records none
+    KV_NO_STAMPS = 16
 
 
 _KvStatus_members = xdr.Members(KvStatus)
@@ -1556,6 +1559,370 @@ def write_kv_watch_res(w: xdr.Writer, v: KvWatchRes) -> None:
     write_kv_watch_result(w, v.result)
 
 
+# A cluster records the time and the author of each change, which together are called its stamp. All changes of one
+# revision have the same stamp, and a later revision never has an earlier time. Any client that may read a key may read
+# its stamps.
+#
+# Stamps are unknown on a gateway, and for changes that were made before KV_TIME_AND_AUTHOR was turned on. Releases up
+# to 0.4.0 do not have these procedures.
+#
+# bytes in a user name; the end of a longer name is replaced with "..."
+KV_USER_MAX: Final = 256
+
+
+class KvAuthorKind(IntEnum):
+    # the client had no certificate, or no author was recorded
+    KV_AUTHOR_UNKNOWN = 0
+    KV_AUTHOR_USER = 1
+    # the cluster deleted the keys because their lease had expired
+    KV_AUTHOR_EXPIRY = 2
+
+
+_KvAuthorKind_members = xdr.Members(KvAuthorKind)
+
+
+def read_kv_author_kind(r: xdr.Reader) -> KvAuthorKind:
+    return _KvAuthorKind_members[r.int32()]
+
+
+def write_kv_author_kind(w: xdr.Writer, v: KvAuthorKind) -> None:
+    w.int32(_KvAuthorKind_members[v])
+
+
+@dataclass(slots=True)
+class KvAuthor:
+    kind: KvAuthorKind
+    # the common name of the client's certificate
+    user: str | None = None
+
+
+def read_kv_author(r: xdr.Reader) -> KvAuthor:
+    tag = read_kv_author_kind(r)
+    if tag == 1:  # KV_AUTHOR_USER
+        return KvAuthor(tag, user=r.string(KV_USER_MAX, "kv_author.user"))
+    return KvAuthor(tag)
+
+
+def write_kv_author(w: xdr.Writer, v: KvAuthor) -> None:
+    tag = v.kind
+    write_kv_author_kind(w, tag)
+    if tag == 1:  # KV_AUTHOR_USER
+        w.string(xdr.chosen(v.user, "kv_author.user"), KV_USER_MAX, "kv_author.user")
+        return
+
+
+@dataclass(slots=True)
+class KvStamp:
+    # UTC, in milliseconds since 1970; NULL if the time is unknown
+    time_ms: int | None
+    author: KvAuthor
+
+
+def read_kv_stamp(r: xdr.Reader) -> KvStamp:
+    return KvStamp(r.uint64() if r.boolean() else None, read_kv_author(r))
+
+
+def write_kv_stamp(w: xdr.Writer, v: KvStamp) -> None:
+    w.boolean(v.time_ms is not None)
+    if v.time_ms is not None:
+        w.uint64(v.time_ms)
+    write_kv_author(w, v.author)
+
+
+# KV_STAMPS returns the stamps of many keys at once. To learn when a write happened, pass one of its keys and its
+# revision. A current key keeps its stamp after compaction. The stamp is unknown if the key has no change up to the
+# revision, or if that change was compacted.
+KV_STAMPS_MAX: Final = 256
+
+
+@dataclass(slots=True)
+class KvKeyAt:
+    key: KvKey
+    # selects the key's last put or deletion up to this revision; 0: its latest
+    revision: KvRevision
+
+
+def read_kv_key_at(r: xdr.Reader) -> KvKeyAt:
+    return KvKeyAt(r.opaque(KV_KEY_MAX, "kv_key_at.key"), r.uint64())
+
+
+def write_kv_key_at(w: xdr.Writer, v: KvKeyAt) -> None:
+    w.opaque(v.key, KV_KEY_MAX, "kv_key_at.key")
+    w.uint64(v.revision)
+
+
+@dataclass(slots=True)
+class KvStampsArgs:
+    keys: list[KvKeyAt]
+    consistency: KvConsistency
+
+
+def read_kv_stamps_args(r: xdr.Reader) -> KvStampsArgs:
+    return KvStampsArgs(
+        [read_kv_key_at(r) for _ in range(r.count(KV_STAMPS_MAX, 12, "kv_stamps_args.keys"))],
+        read_kv_consistency(r),
+    )
+
+
+def write_kv_stamps_args(w: xdr.Writer, v: KvStampsArgs) -> None:
+    for _item_keys in w.array(v.keys, KV_STAMPS_MAX, "kv_stamps_args.keys"):
+        write_kv_key_at(w, _item_keys)
+    write_kv_consistency(w, v.consistency)
+
+
+@dataclass(slots=True)
+class KvStampsResult:
+    status: KvStatus
+    # one for each key
+    stamps: list[KvStamp] | None = None
+    message: str | None = None
+
+
+def read_kv_stamps_result(r: xdr.Reader) -> KvStampsResult:
+    tag = read_kv_status(r)
+    if tag == 0:  # KV_OK
+        return KvStampsResult(tag, stamps=[read_kv_stamp(r) for _ in range(r.count(KV_STAMPS_MAX, 8, "kv_stamps_result.stamps"))])
+    return KvStampsResult(tag, message=r.string(KV_TEXT_MAX, "kv_stamps_result.message"))
+
+
+def write_kv_stamps_result(w: xdr.Writer, v: KvStampsResult) -> None:
+    tag = v.status
+    write_kv_status(w, tag)
+    if tag == 0:  # KV_OK
+        for _item_stamps in w.array(xdr.chosen(v.stamps, "kv_stamps_result.stamps"), KV_STAMPS_MAX, "kv_stamps_result.stamps"):
+            write_kv_stamp(w, _item_stamps)
+        return
+    w.string(xdr.chosen(v.message, "kv_stamps_result.message"), KV_TEXT_MAX, "kv_stamps_result.message")
+
+
+@dataclass(slots=True)
+class KvStampsRes:
+    header: KvHeader
+    result: KvStampsResult
+
+
+def read_kv_stamps_res(r: xdr.Reader) -> KvStampsRes:
+    return KvStampsRes(read_kv_header(r), read_kv_stamps_result(r))
+
+
+def write_kv_stamps_res(w: xdr.Writer, v: KvStampsRes) -> None:
+    write_kv_header(w, v.header)
+    write_kv_stamps_result(w, v.result)
+
+
+@dataclass(slots=True)
+class KvRevisionAtArgs:
+    """KV_REVISION_AT returns the revision that was current at a time. It includes the changes made in that millisecond, and
+    is never 0. The call needs no permission. It can return these errors:
+
+        KV_FUTURE_REVISION   the time is more than two seconds in the future
+        KV_COMPACTED         the time is before the oldest readable revision, the first change, or the first stamp
+        KV_NO_STAMPS         the server is a gateway, or KV_TIME_AND_AUTHOR is off
+    """
+    # UTC, in milliseconds since 1970
+    time_ms: int
+    consistency: KvConsistency
+
+
+def read_kv_revision_at_args(r: xdr.Reader) -> KvRevisionAtArgs:
+    return KvRevisionAtArgs(r.uint64(), read_kv_consistency(r))
+
+
+def write_kv_revision_at_args(w: xdr.Writer, v: KvRevisionAtArgs) -> None:
+    w.uint64(v.time_ms)
+    write_kv_consistency(w, v.consistency)
+
+
+@dataclass(slots=True)
+class KvRevisionAtResult:
+    status: KvStatus
+    revision: KvRevision | None = None
+    message: str | None = None
+
+
+def read_kv_revision_at_result(r: xdr.Reader) -> KvRevisionAtResult:
+    tag = read_kv_status(r)
+    if tag == 0:  # KV_OK
+        return KvRevisionAtResult(tag, revision=r.uint64())
+    return KvRevisionAtResult(tag, message=r.string(KV_TEXT_MAX, "kv_revision_at_result.message"))
+
+
+def write_kv_revision_at_result(w: xdr.Writer, v: KvRevisionAtResult) -> None:
+    tag = v.status
+    write_kv_status(w, tag)
+    if tag == 0:  # KV_OK
+        w.uint64(xdr.chosen(v.revision, "kv_revision_at_result.revision"))
+        return
+    w.string(xdr.chosen(v.message, "kv_revision_at_result.message"), KV_TEXT_MAX, "kv_revision_at_result.message")
+
+
+@dataclass(slots=True)
+class KvRevisionAtRes:
+    header: KvHeader
+    result: KvRevisionAtResult
+
+
+def read_kv_revision_at_res(r: xdr.Reader) -> KvRevisionAtRes:
+    return KvRevisionAtRes(read_kv_header(r), read_kv_revision_at_result(r))
+
+
+def write_kv_revision_at_res(w: xdr.Writer, v: KvRevisionAtRes) -> None:
+    write_kv_header(w, v.header)
+    write_kv_revision_at_result(w, v.result)
+
+
+# KV_LOG lists the revisions that changed a key range, newest first, each with its stamp and its changes in that range.
+# Keys that the caller may not read are left out. The call is denied only if the caller may read no part of the spans.
+#
+# A call examines a limited number of changes, so a response can be short, or even empty, although there is more. The
+# filters since_ms, until_ms and user match no change with an unknown stamp. They cause KV_NO_STAMPS if the server
+# records none.
+#
+# return values and previous pairs; by default, values are empty
+KV_LOG_VALUES: Final = 1
+# include the changes of lock entries
+KV_LOG_LOCKS: Final = 2
+
+
+@dataclass(slots=True)
+class KvLogArgs:
+    # as in KV_WATCH
+    spans: list[KvSpan]
+    # bitwise OR of KV_LOG_ flags
+    flags: int
+    # maximum number of revisions; 0: KV_EVENTS_MAX
+    limit: int
+    # the newest revision to report, or 0 for the current revision. To continue,
+    # pass the previous response's next
+    revision: KvRevision
+    # report only revisions greater than this
+    after: KvRevision
+    # report only changes at or after this time
+    since_ms: int | None
+    # report only changes at or before this time
+    until_ms: int | None
+    # report only this user's changes; empty: all changes
+    user: str
+    consistency: KvConsistency
+
+
+def read_kv_log_args(r: xdr.Reader) -> KvLogArgs:
+    return KvLogArgs(
+        [read_kv_span(r) for _ in range(r.count(KV_SPANS_MAX, 8, "kv_log_args.spans"))],
+        r.uint32(),
+        r.uint32(),
+        r.uint64(),
+        r.uint64(),
+        r.uint64() if r.boolean() else None,
+        r.uint64() if r.boolean() else None,
+        r.string(KV_USER_MAX, "kv_log_args.user"),
+        read_kv_consistency(r),
+    )
+
+
+def write_kv_log_args(w: xdr.Writer, v: KvLogArgs) -> None:
+    for _item_spans in w.array(v.spans, KV_SPANS_MAX, "kv_log_args.spans"):
+        write_kv_span(w, _item_spans)
+    w.uint32(v.flags)
+    w.uint32(v.limit)
+    w.uint64(v.revision)
+    w.uint64(v.after)
+    w.boolean(v.since_ms is not None)
+    if v.since_ms is not None:
+        w.uint64(v.since_ms)
+    w.boolean(v.until_ms is not None)
+    if v.until_ms is not None:
+        w.uint64(v.until_ms)
+    w.string(v.user, KV_USER_MAX, "kv_log_args.user")
+    write_kv_consistency(w, v.consistency)
+
+
+@dataclass(slots=True)
+class KvLogEntry:
+    revision: KvRevision
+    stamp: KvStamp
+    # at least one; a revision is never split across responses
+    events: list[KvEvent]
+
+
+def read_kv_log_entry(r: xdr.Reader) -> KvLogEntry:
+    return KvLogEntry(
+        r.uint64(),
+        read_kv_stamp(r),
+        [read_kv_event(r) for _ in range(r.count(0xFFFFFFFF, 40, "kv_log_entry.events"))],
+    )
+
+
+def write_kv_log_entry(w: xdr.Writer, v: KvLogEntry) -> None:
+    w.uint64(v.revision)
+    write_kv_stamp(w, v.stamp)
+    for _item_events in w.array(v.events, 0xFFFFFFFF, "kv_log_entry.events"):
+        write_kv_event(w, _item_events)
+
+
+@dataclass(slots=True)
+class KvLogOk:
+    entries: list[KvLogEntry]
+    # the revision to continue at, or 0 if there are no older changes
+    next: KvRevision
+    # set with next = 0 if older matching changes may exist, but were compacted or
+    # have no stamp to compare with the filters
+    cut_off: bool
+
+
+def read_kv_log_ok(r: xdr.Reader) -> KvLogOk:
+    return KvLogOk(
+        [read_kv_log_entry(r) for _ in range(r.count(KV_EVENTS_MAX, 20, "kv_log_ok.entries"))],
+        r.uint64(),
+        r.boolean(),
+    )
+
+
+def write_kv_log_ok(w: xdr.Writer, v: KvLogOk) -> None:
+    for _item_entries in w.array(v.entries, KV_EVENTS_MAX, "kv_log_ok.entries"):
+        write_kv_log_entry(w, _item_entries)
+    w.uint64(v.next)
+    w.boolean(v.cut_off)
+
+
+@dataclass(slots=True)
+class KvLogResult:
+    status: KvStatus
+    ok: KvLogOk | None = None
+    message: str | None = None
+
+
+def read_kv_log_result(r: xdr.Reader) -> KvLogResult:
+    tag = read_kv_status(r)
+    if tag == 0:  # KV_OK
+        return KvLogResult(tag, ok=read_kv_log_ok(r))
+    return KvLogResult(tag, message=r.string(KV_TEXT_MAX, "kv_log_result.message"))
+
+
+def write_kv_log_result(w: xdr.Writer, v: KvLogResult) -> None:
+    tag = v.status
+    write_kv_status(w, tag)
+    if tag == 0:  # KV_OK
+        write_kv_log_ok(w, xdr.chosen(v.ok, "kv_log_result.ok"))
+        return
+    w.string(xdr.chosen(v.message, "kv_log_result.message"), KV_TEXT_MAX, "kv_log_result.message")
+
+
+@dataclass(slots=True)
+class KvLogRes:
+    header: KvHeader
+    result: KvLogResult
+
+
+def read_kv_log_res(r: xdr.Reader) -> KvLogRes:
+    return KvLogRes(read_kv_header(r), read_kv_log_result(r))
+
+
+def write_kv_log_res(w: xdr.Writer, v: KvLogRes) -> None:
+    write_kv_header(w, v.header)
+    write_kv_log_result(w, v.result)
+
+
 # A lease ties keys to the lifetime of their owner, for example to register the address of a service. KV_LEASE_GRANT
 # creates a lease, a put in KV_TXN attaches a key to it, and KV_LEASE_RENEW restarts its timer. When the lease
 # expires or is revoked with KV_LEASE_REVOKE, all of its keys are deleted atomically.
@@ -2864,6 +3231,9 @@ KV_SETTINGS_MAX: Final = 64
 # A change replaces the whole list, and the value 0 alone empties it.
 KV_PREFERRED_LEADER: Final = 5
 KV_PREFERRED_LEADERS_MAX: Final = 16
+# Another setting that is not a limit: its value is 1 if the cluster records the time and author of changes, and otherwise
+# 0. It is on in a new cluster. Once it is on, it cannot be turned off, and releases up to 0.4.0 cannot be members.
+KV_TIME_AND_AUTHOR: Final = 6
 
 
 @dataclass(slots=True)
@@ -3803,3 +4173,18 @@ class KvV1Client:
         w = xdr.Writer()
         write_kv_create_secret_args(w, args)
         return self._rpc.call(KV_PROGRAM, KV_V1, 40, w, read_kv_create_secret_res, timeout)
+
+    def stamps(self, args: KvStampsArgs, timeout: float | None = None) -> KvStampsRes:
+        w = xdr.Writer()
+        write_kv_stamps_args(w, args)
+        return self._rpc.call(KV_PROGRAM, KV_V1, 41, w, read_kv_stamps_res, timeout)
+
+    def revision_at(self, args: KvRevisionAtArgs, timeout: float | None = None) -> KvRevisionAtRes:
+        w = xdr.Writer()
+        write_kv_revision_at_args(w, args)
+        return self._rpc.call(KV_PROGRAM, KV_V1, 42, w, read_kv_revision_at_res, timeout)
+
+    def log(self, args: KvLogArgs, timeout: float | None = None) -> KvLogRes:
+        w = xdr.Writer()
+        write_kv_log_args(w, args)
+        return self._rpc.call(KV_PROGRAM, KV_V1, 43, w, read_kv_log_res, timeout)

@@ -19,9 +19,11 @@ export const SETTING_NAMES: readonly SettingName[] = [
 ];
 
 export const PREFERRED_LEADERS = "preferred-leaders";
+export const TIME_AND_AUTHOR = "time-and-author";
 
 export interface ParsedSettings extends Partial<Record<keyof KvSettings, number | null>> {
   preferredLeaders?: number[];
+  timeAndAuthor?: true;
 }
 
 const UNITS: Readonly<Record<Kind, Readonly<Record<string, number>>>> = {
@@ -61,6 +63,12 @@ export function parseSettings(words: readonly string[]): ParsedSettings {
       changes.preferredLeaders = serverIdsOf(value ?? "");
       continue;
     }
+    if (plainName === TIME_AND_AUTHOR) {
+      if (value?.toLowerCase() !== "on")
+        throw usage(`${pair}: write ${TIME_AND_AUTHOR}=on; it cannot be turned off`);
+      changes.timeAndAuthor = true;
+      continue;
+    }
     const found = SETTING_NAMES.find((one) => one.name === plainName);
     if (found === undefined) throw usage(`there is no setting "${name}"; ${NAMES_TEXT}`);
     if (value === undefined) throw usage(`write a value after ${found.name}, as in ${found.name}=none`);
@@ -84,7 +92,7 @@ function pairsIn(text: string): string[] {
   return pairs;
 }
 
-const NAMES_TEXT = `the settings are ${SETTING_NAMES.map(({ name }) => name).join(", ")}, ${PREFERRED_LEADERS}`;
+const NAMES_TEXT = `the settings are ${SETTING_NAMES.map(({ name }) => name).join(", ")}, ${PREFERRED_LEADERS}, ${TIME_AND_AUTHOR}`;
 
 function limitOf({ name, key, kind }: SettingName, text: string): number | null {
   if (text.toLowerCase() === "none") return null;

@@ -1,9 +1,12 @@
 import { sizeText } from "../../../base/size-text.ts";
+import { KvStatus } from "../../../kv/gen/kv.ts";
+import { statusText } from "../../../kv/protocol/refusal.ts";
 import {
   PREFERRED_LEADERS,
   parseSettings,
   SETTING_NAMES,
   type SettingName,
+  TIME_AND_AUTHOR,
 } from "../arguments/setting-values.ts";
 import type { CommandContext } from "../command-context.ts";
 import { render } from "../output/output-format.ts";
@@ -14,10 +17,14 @@ import type { Table } from "../output/table.ts";
  * @param words  the changes, each as `name=value`. If there are none, the settings are only printed.
  */
 export async function settings(context: CommandContext, words: readonly string[]): Promise<void> {
-  const { preferredLeaders, ...changes } = parseSettings(words);
+  const { preferredLeaders, timeAndAuthor, ...changes } = parseSettings(words);
   const client = context.connect();
   if (preferredLeaders !== undefined) {
     await client.cluster.preferLeaders(preferredLeaders);
+    context.io.stdout.reportWrite();
+  }
+  if (timeAndAuthor) {
+    await client.cluster.recordStamps();
     context.io.stdout.reportWrite();
   }
   if (Object.keys(changes).length > 0) {
@@ -25,20 +32,28 @@ export async function settings(context: CommandContext, words: readonly string[]
     context.io.stdout.reportWrite();
   }
   const [now, leaders] = await Promise.all([client.settings(), client.cluster.preferredLeaders()]);
+  const stampRows = timeAndAuthor ? [[TIME_AND_AUTHOR, "on", "-", ""]] : [];
   const leaderRows = leaders.length === 0 ? [] : [[PREFERRED_LEADERS, leaders.join(), "-", ""]];
-  const json = (): unknown => (leaders.length === 0 ? now : { ...now, preferredLeaders: leaders });
+  const json = (): unknown => ({
+    ...now,
+    ...(leaders.length > 0 && { preferredLeaders: leaders }),
+    ...(timeAndAuthor && { timeAndAuthor }),
+  });
   const table = (): Table => ({
     titles: ["SETTING", ">LIMIT", ">USED", "NOTE"],
     rows: SETTING_NAMES.map((setting) => {
       const { limit, used, isDefault } = now[setting.key];
       const text = limit === null ? "none" : valueText(setting, limit);
       return [setting.name, text, valueText(setting, used), isDefault ? "default" : ""];
-    }).concat(leaderRows),
+    }).concat(leaderRows, stampRows),
   });
   const { output } = context.options;
   await context.io.stdout.write(
     await render(output === "json" ? "json" : "table", { simple: () => "", json, table }),
   );
+  // This is a note and not a row, because scripts expect the output to consist of limits.
+  if (words.length === 0 && !(await client.cluster.recordsStamps()))
+    await context.note(statusText(KvStatus.KV_NO_STAMPS));
 }
 
 function valueText({ kind }: SettingName, value: number): string {

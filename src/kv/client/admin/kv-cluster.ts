@@ -10,11 +10,13 @@ import {
   KV_PREFERRED_LEADER,
   KV_SESSION_SIZE,
   KV_SETTINGS,
+  KV_TIME_AND_AUTHOR,
   type KvChange,
   KvChangeKind,
   type KvChangeMembersOk,
   KvConsistency,
   type KvMembersOk,
+  type KvSetting,
   KvStatus,
 } from "../../gen/kv.ts";
 import type { KvCall } from "../../protocol/procedures.ts";
@@ -104,12 +106,7 @@ export class KvCluster {
 
   /** Returns the ids of the servers that should lead, or an empty list if any server may. */
   async preferredLeaders(options: KvCallOptions = {}): Promise<number[]> {
-    const delivery = this.deliver(KV_SETTINGS, options);
-    const { result } = await delivery.carryOut(KV_SETTINGS, { consistency: KvConsistency.KV_LINEARIZABLE });
-    if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
-    return result.ok.settings
-      .filter(({ setting }) => setting.name === KV_PREFERRED_LEADER)
-      .map(({ setting }) => setting.limit);
+    return this.valuesOf(KV_PREFERRED_LEADER, options);
   }
 
   /**
@@ -123,6 +120,20 @@ export class KvCluster {
     await this.run(() => this.sendPreference(ids, options));
   }
 
+  /** Returns whether the cluster records the time and author of changes. A new cluster does. */
+  async recordsStamps(options: KvCallOptions = {}): Promise<boolean> {
+    return (await this.valuesOf(KV_TIME_AND_AUTHOR, options)).includes(1);
+  }
+
+  /**
+   * Makes an upgraded cluster record the time and author of changes. This cannot be undone, and the servers can then no
+   * longer be downgraded to release 0.4.0.
+   */
+  async recordStamps(options: KvCallOptions = {}): Promise<void> {
+    const delivery = this.deliver(KV_CHANGE_SETTINGS, options);
+    await sendSettings(delivery, [{ name: KV_TIME_AND_AUTHOR, limit: 1 }], "times and authors");
+  }
+
   private async sendPreference(ids: readonly number[], options: KvCallOptions): Promise<void> {
     const { members } = await this.members(options);
     const delivery = this.deliver(KV_CHANGE_SETTINGS, options);
@@ -133,17 +144,16 @@ export class KvCluster {
         message: `there is no server ${unknown} in the cluster`,
       });
     const changes = (ids.length === 0 ? [0] : ids).map((limit) => ({ name: KV_PREFERRED_LEADER, limit }));
-    const { result } = await delivery.carryOut(KV_CHANGE_SETTINGS, {
-      session: new Uint8Array(KV_SESSION_SIZE),
-      sequence: 0,
-      changes,
-    });
-    if (result.status === KvStatus.KV_INVALID && result.message.includes(`setting ${KV_PREFERRED_LEADER}`))
-      throw delivery.refusal({
-        ...result,
-        message: "the server is too old for preferred leaders: upgrade it",
-      });
+    await sendSettings(delivery, changes, "preferred leaders");
+  }
+
+  private async valuesOf(name: number, options: KvCallOptions): Promise<number[]> {
+    const delivery = this.deliver(KV_SETTINGS, options);
+    const { result } = await delivery.carryOut(KV_SETTINGS, { consistency: KvConsistency.KV_LINEARIZABLE });
     if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
+    return result.ok.settings
+      .filter(({ setting }) => setting.name === name)
+      .map(({ setting }) => setting.limit);
   }
 
   private async change(change: KvChange, options: KvCallOptions): Promise<KvChangeMembersOk> {
@@ -152,4 +162,20 @@ export class KvCluster {
     if (result.status === KvStatus.KV_OK) return result.ok;
     throw delivery.refusal(result);
   }
+}
+
+/**
+ * Changes one setting, which an older server may not know.
+ * @param feature  names the setting in the error for such a server
+ */
+async function sendSettings(
+  delivery: Delivery,
+  changes: readonly KvSetting[],
+  feature: string,
+): Promise<void> {
+  const args = { session: new Uint8Array(KV_SESSION_SIZE), sequence: 0, changes };
+  const { result } = await delivery.carryOut(KV_CHANGE_SETTINGS, args);
+  if (result.status === KvStatus.KV_INVALID && result.message.includes(`setting ${changes[0]!.name}`))
+    throw delivery.refusal({ ...result, message: `the server is too old for ${feature}: upgrade it` });
+  if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
 }

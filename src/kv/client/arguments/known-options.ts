@@ -23,6 +23,7 @@ const FLAGS: ReadonlySet<string> = new Set([
   "values",
   "withState",
   "withoutLocks",
+  "withLocks",
   "keepAlive",
   "endsWithKeys",
   "learner",
@@ -46,13 +47,14 @@ const OTHER_NAMES: Readonly<Record<string, readonly string[]>> = {
   ttlMs: ["ex", "px", "expiresin", "expireafter", "ttlseconds"],
   lease: ["leaseid"],
   keepLease: ["keepttl", "ignorelease"],
-  values: ["value", "withvalues"],
   prefix: ["startswith", "withprefix", "keyprefix", "match", "pattern", "prefixes"],
   key: ["keys"],
   start: ["gt", "gte", "startkey", "from"],
   end: ["lt", "lte", "endkey", "rangeend", "to", "stop"],
   revision: ["rev", "atrevision"],
   from: ["revision", "rev", "since", "fromrevision", "startrevision"],
+  user: ["author", "by"],
+  values: ["value", "withvalues"],
   servers: ["server", "endpoints", "hosts"],
   quotaBytes: ["quota"],
   historyBytes: ["historysize"],
@@ -193,6 +195,21 @@ export const ENTRIES_OPTIONS: KnownOptions = new KnownOptions(
   NO_KEY,
 );
 export const HISTORY_OPTIONS: KnownOptions = new KnownOptions(["limit", ...READ_OPTION_NAMES]);
+export const LOG_OPTIONS: KnownOptions = new KnownOptions([
+  ...SPAN_OPTION_NAMES,
+  "key",
+  "after",
+  "since",
+  "until",
+  "user",
+  "values",
+  "withLocks",
+  "limit",
+  ...READ_OPTION_NAMES,
+]);
+export const STAMP_OPTIONS: KnownOptions = new KnownOptions([...CALL_OPTION_NAMES, "serializable"], {
+  revision: "not supported; to select a change, pass it as { key, modRevision }",
+});
 export const SPAN_OPTIONS: KnownOptions = new KnownOptions([...SPAN_OPTION_NAMES, "limit"], {
   ...NO_KEY,
   withoutLocks: "not supported in a condition",

@@ -3,8 +3,9 @@
  * namespaces. Start reading at `KvNamespace`, through which `KvClient` reaches the other recipes too. The larger
  * recipes are loaded on first use, so that one-shot commands start quickly.
  */
+
 import type { Codec } from "../../../xdr/codec.ts";
-import type { KvDeleteOk, KvPutOk } from "../../gen/kv.ts";
+import { KV_STAMPS, type KvDeleteOk, type KvPutOk } from "../../gen/kv.ts";
 import type {
   KvAddOptions,
   KvCallOptions,
@@ -21,9 +22,11 @@ import {
   ENTRIES_OPTIONS,
   GET_OPTIONS,
   LOCK_OPTIONS,
+  LOG_OPTIONS,
   NAMESPACE_OPTIONS,
   RANGE_OPTIONS,
   REGISTER_OPTIONS,
+  STAMP_OPTIONS,
   TRANSACTION_OPTIONS,
   WATCH_OPTIONS,
 } from "../arguments/known-options.ts";
@@ -39,7 +42,15 @@ import type {
 } from "../keys/entries.ts";
 import { getMany } from "../keys/get-many.ts";
 import type { KvKeyList, KvPair, KvRange } from "../keys/results.ts";
+import type { KvLogChange, KvLogOptions, KvLogPage } from "../keys/revision-log.ts";
 import type { KvTypedChange, Scope } from "../keys/scope.ts";
+import {
+  type KvChangeRef,
+  type KvChangeStamp,
+  type KvStampOptions,
+  keysAt,
+  readStamps,
+} from "../keys/stamps.ts";
 import { deletedRangeIn, type KvDeleteRangeOptions, type KvTransaction } from "../keys/transaction.ts";
 import type { KvHolder } from "../locks/holders.ts";
 import { LockWaiter } from "../locks/lock-waiter.ts";
@@ -186,6 +197,30 @@ export class KvNamespace<Value = Buffer> {
     }));
   }
 
+  /** Lists revisions, newest first. A value is undefined for a deletion, and unless `values` is set. */
+  log(options: KvLogOptions = {}): AsyncGenerator<KvLogPage<Value | undefined>, void> {
+    const copy = LOG_OPTIONS.copy(options);
+    const stored =
+      copy.key === undefined
+        ? this.scope.range(LOG_OPTIONS, copy)
+        : { ...copy, key: this.scope.key(copy.key) };
+    return mapped(this.store.log(stored), (page) => ({
+      ...page,
+      entries: page.entries.map((entry) => ({
+        ...entry,
+        changes: entry.changes.map((change) => this.logChangeOf(change, copy.values)),
+      })),
+    }));
+  }
+
+  /** Returns the time and author of each change. */
+  async stamps(changes: readonly KvChangeRef[], options: KvStampOptions = {}): Promise<KvChangeStamp[]> {
+    const { core } = this.store;
+    const stored = keysAt(changes, (key) => this.scope.key(key));
+    const copy = STAMP_OPTIONS.check(STAMP_OPTIONS.copy(options));
+    return core.lifecycle.run(() => readStamps(() => core.delivery(KV_STAMPS, copy), stored, copy));
+  }
+
   /** Counts the keys in a range. */
   async count(options: KvCountOptions = {}): Promise<number> {
     return this.store.count(this.scope.range(RANGE_OPTIONS, options));
@@ -274,6 +309,13 @@ export class KvNamespace<Value = Buffer> {
 
   private entryOf(entry: KvEntry, hasValue: boolean | undefined): KvEntry<Value | undefined> {
     return hasValue && !entry.isLevel ? this.scope.pair(entry) : this.scope.withoutValue(entry);
+  }
+
+  private logChangeOf(change: KvLogChange, hasValue: boolean | undefined): KvLogChange<Value | undefined> {
+    const withPrevious = { ...change, previous: change.previous && this.scope.pair(change.previous) };
+    return hasValue && change.kind === "put"
+      ? this.scope.pair(withPrevious)
+      : this.scope.withoutValue(withPrevious);
   }
 
   private watched(options: KvWatchOptions): KvWatchOptions {

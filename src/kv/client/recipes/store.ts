@@ -20,6 +20,7 @@ import type {
   KvHistoryPage,
 } from "../keys/entries.ts";
 import type { KvKeyList, KvPair, KvRange } from "../keys/results.ts";
+import type { KvLogOptions, KvLogPage } from "../keys/revision-log.ts";
 import type { KvDeleteRangeOptions, KvTransaction } from "../keys/transaction.ts";
 import type { KvHolder } from "../locks/holders.ts";
 import type { KvLeases } from "../locks/leases.ts";
@@ -42,6 +43,7 @@ export interface Store {
   entry(key: KvBytes, options: KvEntryOptions): Promise<KvEntry | undefined>;
   entries(options: KvEntriesOptions): AsyncGenerator<KvEntryList, void>;
   history(key: KvBytes, options?: KvHistoryOptions): AsyncGenerator<KvHistoryPage, void>;
+  log(options: KvLogOptions): AsyncGenerator<KvLogPage, void>;
   count(options: KvCountOptions): Promise<number>;
   watch(options: KvWatchOptions): AsyncGenerator<KvChange, void>;
   watchBatches(options: KvWatchOptions): AsyncGenerator<KvBatch, void>;

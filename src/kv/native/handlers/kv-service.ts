@@ -3,6 +3,7 @@
  * (`raft-service.ts`). Start reading at `kvHandlers` below, then `routes.ts`, which sends writes to the log and makes
  * reads linearizable.
  */
+
 import { NO_REPORTS, type Reports, reportAnswers } from "../../front/reports.ts";
 import type { KvHandlers } from "../../protocol/handlers.ts";
 import { type AccessAnswerParts, accessAnswers } from "./access.ts";
@@ -14,10 +15,12 @@ import { waitForTurn } from "./lock-turns.ts";
 import { type MemberAnswerParts, memberAnswers } from "./members.ts";
 import { type PairAnswerParts, pairAnswers } from "./pairs.ts";
 import { type ReplicaAnswerParts, replicaAnswers } from "./replicas.ts";
+import { logAnswers } from "./revision-log.ts";
 import { type RouteParts, routed } from "./routes.ts";
 import { type ServerStatusParts, serverStatus } from "./server-status.ts";
 import { type SettingsAnswerParts, settingsAnswers } from "./settings.ts";
 import { type SnapshotAnswerParts, snapshotAnswers } from "./snapshots.ts";
+import { type StampAnswerParts, stampAnswers } from "./stamps.ts";
 import { type WatchAnswerParts, watchAnswers } from "./watch.ts";
 
 export type KvServiceParts = RouteParts &
@@ -27,6 +30,7 @@ export type KvServiceParts = RouteParts &
   MemberAnswerParts &
   SnapshotAnswerParts &
   SettingsAnswerParts &
+  StampAnswerParts &
   WatchAnswerParts &
   LeaseAnswerParts &
   ServerStatusParts & {
@@ -43,6 +47,8 @@ export function kvHandlers(parts: KvServiceParts): KvHandlers {
       ...pairAnswers(parts),
       ...listAnswers(parts),
       ...historyAnswers(parts),
+      ...stampAnswers(parts),
+      ...logAnswers(parts),
       ...replicaAnswers(parts),
       ...memberAnswers(parts),
       ...snapshotAnswers(parts),

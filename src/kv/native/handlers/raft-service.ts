@@ -8,6 +8,8 @@ import type { ReadRequester } from "../../../raft/read-index.ts";
 import { decodeXdr } from "../../../xdr/index.ts";
 import {
   type RaftAppendRes,
+  type RaftForwardArgs,
+  type RaftForwardAuthoredArgs,
   type RaftForwardRes,
   type RaftHashesRes,
   type RaftHeader,
@@ -15,6 +17,7 @@ import {
   type RaftRefusal,
   RaftStatus,
 } from "../../gen/raft.ts";
+import type { Clock } from "../../platform/ports.ts";
 import type { AnyHandler, KvContext, KvHandlers } from "../../protocol/handlers.ts";
 import { isForwarded, nameOf, PROCEDURES } from "../../protocol/procedures.ts";
 import { fitting } from "../../protocol/refusal.ts";
@@ -25,6 +28,7 @@ import type { Membership } from "../members/membership.ts";
 import type { HashCheck } from "../node/background/hash-check.ts";
 import { followerLacks } from "../node/health/refusal-text.ts";
 import type { ServerHealth } from "../node/health/server-health.ts";
+import { ownTimeMs } from "../node/majority-clock.ts";
 import type { Node } from "../node/node.ts";
 import type { RaftHandlers } from "../node/peers/append-call.ts";
 import type { Peers } from "../node/peers/peers.ts";
@@ -48,6 +52,7 @@ export interface RaftServiceParts {
   readonly machine: Pick<StateMachine, "store" | "states">;
   readonly hashCheck: Pick<HashCheck, "confirm">;
   readonly changes: Pick<MemberChanges, "readmit">;
+  readonly clock: Clock;
   /** The highest feature level that this server supports. See `kv/protocol/feature-level.ts`. */
   readonly level: number;
 }
@@ -188,7 +193,7 @@ function consensusHandlers(
   };
 }
 
-/** Returns the handlers that are not part of consensus: health, forwarded calls, snapshots and hash comparisons. */
+/** Returns the handlers that are not part of consensus: health, clocks, forwarded calls, snapshots and hash comparisons. */
 function auxiliaryHandlers(
   parts: RaftServiceParts,
 ): Omit<RaftHandlers, "null" | "hello" | "readmit" | keyof ReturnType<typeof consensusHandlers>> {
@@ -197,11 +202,11 @@ function auxiliaryHandlers(
   return {
     health: forMembers(parts, () => ({ status: RAFT_OK, alarms: parts.health.alarms })),
 
-    forward: forMembers(parts, ({ proc, args }, context) => answerForwarded(parts, proc, args, 0, context)),
+    clock: forMembers(parts, () => ({ status: RAFT_OK, timeMs: ownTimeMs(parts.clock) })),
 
-    forwardChecked: forMembers(parts, ({ proc, args, rightsVersion }, context) =>
-      answerForwarded(parts, proc, args, rightsVersion, context),
-    ),
+    forward: forMembers(parts, (call, context) => answerForwarded(parts, call, context)),
+    forwardChecked: forMembers(parts, (call, context) => answerForwarded(parts, call, context)),
+    forwardAuthored: forMembers(parts, (call, context) => answerForwarded(parts, call, context)),
 
     // Never send a store that may be damaged: with a second copy, the damaged version could become the majority.
     snapshotOpen: forMembers(parts, async ({ header }) => {
@@ -245,15 +250,10 @@ function hashesAt(at: number, hashes: readonly number[] | undefined): RaftHashes
   return { status: RAFT_OK, ok: { known: hashes !== undefined, at, hashes: hashes ?? [] } };
 }
 
-/**
- * Runs a client's call that a follower has forwarded, if this server is the leader.
- * @param rightsVersion  the version of the permissions against which the follower checked the client
- */
+/** Runs a client's call that a follower has forwarded, if this server is the leader. */
 function answerForwarded(
   { raft, kv }: RaftServiceParts,
-  proc: number,
-  args: Uint8Array,
-  rightsVersion: number,
+  { proc, args, rightsVersion = 0, user }: RaftForwardArgs & Partial<RaftForwardAuthoredArgs>,
   context: CallContext,
 ): RaftForwardRes | Promise<RaftForwardRes> {
   const name = nameOf(proc);
@@ -262,7 +262,7 @@ function answerForwarded(
   const call = PROCEDURES[name].call as Procedure<unknown, unknown>;
   const handler: AnyHandler = kv[name];
   const onGone: KvContext["onGone"] = (listener) => context.onGone(listener);
-  const forwarded = { peer: context.peer, onGone, argBytes: args, rightsVersion };
+  const forwarded = { peer: context.peer, onGone, argBytes: args, rightsVersion, user };
   return madeOf(handler(decodeXdr(call.args, args), forwarded), (returned) => ({
     status: RAFT_OK,
     ok: { leads: true, result: encodeResult(call.result, returned) },

@@ -22,6 +22,7 @@ import { isWayOut } from "../state/growth.ts";
 import { lockAmongPlaces, numberedAmongPlaces } from "../state/locks.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
+import { userOf } from "./caller.ts";
 
 /** The handlers of all procedures except writes, whose results come from applying the log. */
 export type KvAnswers = Omit<KvHandlers, WriteName>;
@@ -67,12 +68,13 @@ function handlerFor(name: KvName, answers: KvAnswers, parts: RouteParts): AnyHan
       | ((args: ArgsOf<WriteName>) => number | undefined)
       | undefined;
     const written = { proc: call.proc, since };
-    return (args, { argBytes, rightsVersion = parts.machine.access.version }) => {
+    return (args, context) => {
+      const { argBytes, rightsVersion = parts.machine.access.version } = context;
       const obstacle = obstacleTo(name, args, { adds: adds?.(args) ?? false, frees }, parts);
       if (obstacle !== undefined) return answered(obstacle);
       const exactlyOnce = again === "sameEnd" || hasSession(args);
       const procedure = sinceWith === undefined ? written : { ...written, since: sinceWith(args) ?? since };
-      return writes.submitFor(answered, procedure, argBytes, exactlyOnce, rightsVersion);
+      return writes.submitFor(answered, procedure, argBytes, exactlyOnce, rightsVersion, userOf(context));
     };
   }
   const answer = answers[name] as AnyHandler;

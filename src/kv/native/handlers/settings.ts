@@ -4,9 +4,11 @@ import {
   KV_HISTORY_MS,
   KV_PREFERRED_LEADER,
   KV_QUOTA_BYTES,
+  KV_TIME_AND_AUTHOR,
   KvStatus,
 } from "../../gen/kv.ts";
 import { SETTINGS } from "../../protocol/argument-checks.ts";
+import { STAMP_LEVEL } from "../../protocol/feature-level.ts";
 import type { KvHandlers } from "../../protocol/handlers.ts";
 import { BEGINNING_MS, limitOf } from "../state/limits.ts";
 import type { StateMachine } from "../state/state-machine.ts";
@@ -33,6 +35,11 @@ export function settingsAnswers(parts: SettingsAnswerParts): Pick<KvHandlers, "s
       });
       for (const server of machine.settings.preferredLeaders)
         settings.push({ setting: { name: KV_PREFERRED_LEADER, limit: server }, isDefault: false, used: 0 });
+      settings.push({
+        setting: { name: KV_TIME_AND_AUTHOR, limit: Number(machine.featureLevel >= STAMP_LEVEL) },
+        isDefault: machine.settings.limitOf(KV_TIME_AND_AUTHOR) === undefined,
+        used: 0,
+      });
       return { header: answerHeader(parts), result: { status: KvStatus.KV_OK, ok: { settings } } };
     },
   };

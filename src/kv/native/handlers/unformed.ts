@@ -59,6 +59,8 @@ export function unformedRaftHandlers(hello: (args: RaftHelloArgs) => RaftHelloRe
     readIndexInTerm: refused,
     forward: refused,
     forwardChecked: refused,
+    forwardAuthored: refused,
+    clock: refused,
     snapshotOpen: refused,
     snapshotRead: refused,
     snapshotHistory: refused,

@@ -57,6 +57,19 @@ export class FeatureLevels {
 
   /** Returns a message that explains why the cluster cannot rise to `level`, or undefined if no reason is known. */
   obstacleTo(level: number): string | undefined {
+    const { older, unknown } = this.membersBelow(level);
+    if (older.length > 0) return `${[...older, ...unknown].join(", ")}: upgrade all servers first`;
+    if (unknown.length > 0) return `${unknown.join(", ")}: start or remove the servers that are down`;
+    return undefined;
+  }
+
+  /** Whether a member is known not to support `level`. */
+  hasOlderMember(level: number): boolean {
+    return this.membersBelow(level).older.length > 0;
+  }
+
+  /** Describes the members that do not support `level`, and those whose version is unknown. */
+  private membersBelow(level: number): { readonly older: string[]; readonly unknown: string[] } {
     const { raft, membership, level: own } = this.parts;
     // A follower checks only the leader's version, because the leader may know versions that the follower does not.
     const asked =
@@ -74,9 +87,7 @@ export class FeatureLevels {
       if (version === undefined) unknown.push(`server ${server} (${address}) has not reported its version`);
       else if (version.level < level) older.push(`server ${server} (${address}) runs ${version.software}`);
     }
-    if (older.length > 0) return `${[...older, ...unknown].join(", ")}: upgrade all servers first`;
-    if (unknown.length > 0) return `${unknown.join(", ")}: start or remove the servers that are down`;
-    return undefined;
+    return { older, unknown };
   }
 
   /**

@@ -3,6 +3,7 @@
  * Start reading at `Node.pump` below. Writes enter through `write-queue.ts`, and linearizable reads through
  * `read-barriers.ts`.
  */
+
 import { AcceptStat, CallRefusal } from "../../../oncrpc/index.ts";
 import {
   type AppendRequest,
@@ -41,6 +42,7 @@ import type { Peers } from "./peers/peers.ts";
 import { appendRequestOf } from "./peers/raft-wire.ts";
 import type { ReadBarriers } from "./read-barriers.ts";
 import type { ReplicaCounter } from "./replica-counter.ts";
+import type { Stamper } from "./stamper.ts";
 import { SWEEP_TICKS, TICK_MS, Ticker } from "./ticker.ts";
 import type { WriteQueue } from "./write-queue.ts";
 
@@ -81,6 +83,7 @@ export interface NodeParts {
   readonly followers: Pick<FollowerHealth, "sweep">;
   readonly handover: Pick<Handover, "sweep" | "successor">;
   readonly logTime: LogTime;
+  readonly stamper: Pick<Stamper, "look" | "startIfNew">;
   readonly levels: Pick<FeatureLevels, "requireKnown">;
   /** Sends requests to other servers. The outcome of each comes back through `Node.receive` or `Node.lost`. */
   readonly peers: Pick<Peers, "send" | "longestRoundTripMs" | "areReceivingBulk">;
@@ -388,6 +391,7 @@ export class Node {
   private noticeApplied(): void {
     const { raft, machine, reads, waiters, logTime } = this.parts;
     if (this.seenRole === "leader" && logTime.follow(machine, raft.term)) this.wake();
+    this.parts.stamper.startIfNew();
     waiters.applied();
     reads.applied(machine.appliedIndex);
   }
@@ -445,6 +449,7 @@ export class Node {
     waiters.sweep(clock.nowMs());
     log.retry();
     membership.retry();
+    this.parts.stamper.look();
     housekeeper.look();
     this.parts.followers.sweep();
     this.parts.handover.sweep();

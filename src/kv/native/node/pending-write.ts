@@ -13,8 +13,10 @@ export interface PendingWrite {
   readonly procedure: KvCall;
   /** The version of the permissions against which the client was checked. See `Command`. */
   readonly rightsVersion: number;
+  /** The user of the client's certificate. See `Command`. */
+  readonly user: string;
   /** The encoded command. Each proposal overwrites its timestamp, which is safe because the log makes a copy. */
-  readonly command: Buffer;
+  command: Buffer;
   /** Whether the write is safe to retry after an attempt that may have been applied, as it is with a session. */
   readonly exactlyOnce: boolean;
   readonly deadlineMs: number;

@@ -3,11 +3,11 @@ import type { LogIndex, Raft, ServerId, Term } from "../../../raft/index.ts";
 import { KV_SESSION_MIN_MS, KvStatus } from "../../gen/kv.ts";
 import { LOG_ENTRY_MAX } from "../../gen/log.ts";
 import type { Clock } from "../../platform/ports.ts";
-import { statusBelowLevel } from "../../protocol/feature-level.ts";
+import { STAMP_LEVEL, statusBelowLevel } from "../../protocol/feature-level.ts";
 import { type KvCall, renewsLease } from "../../protocol/procedures.ts";
 import { refusal, statusOfReply } from "../../protocol/refusal.ts";
 import type { Log } from "../log/log.ts";
-import { commandArgs, encodeCommand, stampCommand } from "../state/command.ts";
+import { commandArgs, encodeCommand, isStamped, stampCommand } from "../state/command.ts";
 import type { UnreadResult } from "../state/transactions.ts";
 import type { WriteResult } from "../state/writes.ts";
 import type { FeatureLevels } from "./feature-levels.ts";
@@ -29,6 +29,7 @@ import {
 } from "./pending-write.ts";
 import { ProposalWindow } from "./proposal-window.ts";
 import { ProposedWrites } from "./proposed-writes.ts";
+import type { Stamper } from "./stamper.ts";
 
 export type { WriteAnswer };
 
@@ -53,6 +54,8 @@ export interface WriteQueueOptions {
   readonly levels: Pick<FeatureLevels, "reached" | "reach" | "obstacleTo">;
   /** The source of the commands' timestamps. No write is proposed until the log time is known. */
   readonly logTime: Pick<LogTime, "nowMs">;
+  /** The source of the commands' wall-clock times. */
+  readonly stamper: Pick<Stamper, "nowMs" | "isStarting">;
   /** Reads from history the results that were not collected when a transaction was applied. Never rejects. */
   readonly replay: (argBytes: Uint8Array, unread: UnreadResult) => Promise<WriteResult>;
   readonly health: Pick<ServerHealth, "lackFor" | "writableBytes">;
@@ -140,12 +143,13 @@ export class WriteQueue {
     argBytes: Uint8Array,
     exactlyOnce: boolean,
     rightsVersion: number,
+    user: string = "",
   ): PromiseLike<Reply> {
     const { clock, requestTimeoutMs, waitingBytesLimit = WAITING_BYTES, wake } = this.options;
     if (this.stopped) return Promise.resolve(reply(refusal(KvStatus.KV_UNAVAILABLE)));
     if (this.waitingBytes + this.forwardedBytes + this.heldBytes > waitingBytesLimit)
       return Promise.resolve(reply(refusal(KvStatus.KV_BUSY)));
-    const command = encodeCommand(procedure, argBytes, rightsVersion);
+    const command = encodeCommand(procedure, argBytes, rightsVersion, this.hasStamps ? user : undefined);
     if (command.length > LOG_ENTRY_MAX)
       return Promise.resolve(
         reply(refusal(KvStatus.KV_TOO_LARGE, "the request exceeds 2 MiB; split it into several requests")),
@@ -156,6 +160,7 @@ export class WriteQueue {
     this.enqueue({
       procedure,
       rightsVersion,
+      user,
       command,
       exactlyOnce,
       deadlineMs,
@@ -351,7 +356,7 @@ export class WriteQueue {
   }
 
   private proposeWaiting(): void {
-    const { raft, log, logTime } = this.options;
+    const { raft, log, logTime, stamper } = this.options;
     if (this.proposed.expectsRetries) {
       for (const write of this.takeWaiting()) if (!this.proposed.attachRetry(write)) this.enqueue(write);
     }
@@ -362,7 +367,8 @@ export class WriteQueue {
       return;
     }
     const nowMs = logTime.nowMs();
-    if (nowMs === undefined || this.overdueIndex !== 0) return;
+    if (nowMs === undefined || this.overdueIndex !== 0 || stamper.isStarting) return;
+    if (this.hasStamps) this.addMissingStamps();
     const { batch, batchBytes, rest } = this.nextBatch();
     if (batch.length === 0) return;
     const pendingRoom = log.pendingRoomFor(batchBytes, batch.length);
@@ -370,7 +376,8 @@ export class WriteQueue {
       if (!this.awaitsRoom) void this.awaitRoom(pendingRoom);
       return;
     }
-    for (const write of batch) stampCommand(write.command, nowMs);
+    const clockMs = stamper.nowMs();
+    for (const write of batch) stampCommand(write.command, nowMs, clockMs);
     const result = raft.propose(batch.map((write) => write.command));
     // Leave the writes queued if Raft declines them, as during a leadership transfer or while too much is uncommitted.
     if (result.outcome !== "accepted") return;
@@ -382,6 +389,22 @@ export class WriteQueue {
       this.proposed.add(index++, write);
     }
     this.window.proposed(index - 1, batchBytes);
+  }
+
+  private get hasStamps(): boolean {
+    return this.options.levels.reached >= STAMP_LEVEL;
+  }
+
+  /** Encodes the writes again that arrived before the cluster began to record times and authors. */
+  private addMissingStamps(): void {
+    for (const write of this.waiting) {
+      if (isStamped(write.command)) continue;
+      const { procedure, command, rightsVersion, user } = write;
+      const stamped = encodeCommand(procedure, commandArgs(command), rightsVersion, user);
+      if (stamped.length > LOG_ENTRY_MAX) continue;
+      this.waitingBytes += stamped.length - command.length;
+      write.command = stamped;
+    }
   }
 
   /** Returns the error message if this leader or a quorum cannot store the waiting writes. */
@@ -426,20 +449,22 @@ export class WriteQueue {
 
   private forward(write: PendingWrite, leader: ServerId, nowMs: number): void {
     const forward: Forward = { number: this.nextForward++, write, leader };
-    const { procedure, command, rightsVersion } = write;
+    const { procedure, command, rightsVersion, user } = write;
     this.forwards.set(forward.number, forward);
     this.forwardedBytes += command.length;
     // Give the forwarded call extra time, and let the leader enforce the deadline. Only the leader knows whether bulk
     // replication is delaying the write.
     const timeoutMs = Math.max(1, write.deadlineMs - nowMs) + TRANSFER_WAIT_MS;
-    this.options.line.forward(leader, procedure.proc, commandArgs(command), timeoutMs, rightsVersion).then(
-      (result) => {
-        if (this.endForward(forward)) this.forwarded(write, result);
-      },
-      () => {
-        if (this.endForward(forward)) this.unanswered(write);
-      },
-    );
+    this.options.line
+      .forward(leader, procedure.proc, commandArgs(command), timeoutMs, rightsVersion, user)
+      .then(
+        (result) => {
+          if (this.endForward(forward)) this.forwarded(write, result);
+        },
+        () => {
+          if (this.endForward(forward)) this.unanswered(write);
+        },
+      );
   }
 
   private unanswered(write: PendingWrite): void {

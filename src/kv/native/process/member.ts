@@ -28,6 +28,7 @@ import { Handover } from "../node/health/handover.ts";
 import { type DiskCondition, ServerHealth, type ServerHealthParts } from "../node/health/server-health.ts";
 import { KeyMemory } from "../node/key-memory.ts";
 import { LogTime } from "../node/log-time.ts";
+import { MajorityClock } from "../node/majority-clock.ts";
 import { Node, type NodeEvents } from "../node/node.ts";
 import type { RaftHandlers } from "../node/peers/append-call.ts";
 import { FailureDetector } from "../node/peers/failure-detector.ts";
@@ -37,6 +38,7 @@ import { Peers } from "../node/peers/peers.ts";
 import { Quota } from "../node/quota.ts";
 import { ReadBarriers } from "../node/read-barriers.ts";
 import { ReplicaCounter } from "../node/replica-counter.ts";
+import { Stamper } from "../node/stamper.ts";
 import { startRaft } from "../node/start-raft.ts";
 import { WriteQueue, type WriteQueueOptions } from "../node/write-queue.ts";
 import { type FetchedSnapshot, type SnapshotEvents, SnapshotFetcher } from "../snapshots/fetcher.ts";
@@ -113,6 +115,7 @@ export class MemberNode implements KnownRights {
   private readonly handover: Handover;
   private readonly line: LeaderLine;
   private readonly logTime: LogTime;
+  private readonly stamper: Stamper;
   private readonly writes: WriteQueue;
   private readonly reads: ReadBarriers;
   private readonly replicas: ReplicaCounter;
@@ -152,22 +155,14 @@ export class MemberNode implements KnownRights {
     this.logTime = new LogTime(clock);
     const { level = FEATURE_LEVEL } = options;
     this.levels = new FeatureLevels({ raft, machine, membership, clock, wake, level });
+    this.stamper = this.makeStamper();
     this.searches = new Searches(clock, requestTimeoutMs, options.searchPace);
     this.health = this.makeHealth();
     this.followers = this.makeFollowerHealth();
     this.handover = this.makeHandover();
     this.writes = this.makeWriteQueue();
-    const { writes, levels, logTime, memory, health } = this;
-    this.housekeeper = new Housekeeper({
-      raft,
-      machine,
-      writes,
-      levels,
-      logTime,
-      memory,
-      clock,
-      onExpired: options.onExpired,
-    });
+    const { memory, health } = this;
+    this.housekeeper = this.makeHousekeeper();
     this.reads = new ReadBarriers({ raft, line, clock, wake, machine, requestTimeoutMs });
     this.replicas = new ReplicaCounter(() => raft.status(), clock);
     const { rangeBytes: answerBytes } = options.limits;
@@ -294,6 +289,19 @@ export class MemberNode implements KnownRights {
     return this.options.snapshotPieceBytes ?? PIECE_BYTES;
   }
 
+  private makeStamper(): Stamper {
+    const { core: raft, levels, wake } = this;
+    const { machine, clock } = this.options;
+    const wallClock = new MajorityClock(clock, this.peers.byServer);
+    return new Stamper({ raft, machine, levels, wallClock, clock, wake });
+  }
+
+  private makeHousekeeper(): Housekeeper {
+    const { core: raft, writes, levels, logTime, stamper, memory } = this;
+    const { machine, clock, onExpired } = this.options;
+    return new Housekeeper({ raft, machine, writes, levels, logTime, stamper, memory, clock, onExpired });
+  }
+
   private makeWriteQueue(): WriteQueue {
     const { core: raft, line, wake, logTime, levels } = this;
     const { clock, requestTimeoutMs, machine, log } = this.options;
@@ -313,6 +321,7 @@ export class MemberNode implements KnownRights {
       clock,
       wake,
       logTime,
+      stamper: this.stamper,
       levels,
       health: this.health,
       followers: this.followers,
@@ -414,6 +423,7 @@ export class MemberNode implements KnownRights {
       snapshots: this.fetcher,
       housekeeper: this.housekeeper,
       logTime: this.logTime,
+      stamper: this.stamper,
       levels: this.levels,
       peers: this.peers,
       detector: this.detector,
@@ -450,6 +460,7 @@ export class MemberNode implements KnownRights {
       housekeeper: this.housekeeper,
       reports: this.options.reports,
       searches: this.searches,
+      stamper: this.stamper,
       checks: this.checks,
       followers: this.followers,
       snapshots: this.snapshots,
@@ -475,6 +486,7 @@ export class MemberNode implements KnownRights {
       machine: this.options.machine,
       hashCheck: this.checks.hashCheck,
       changes: this.changes,
+      clock: this.options.clock,
       level: this.options.level ?? FEATURE_LEVEL,
     });
   }

@@ -92,6 +92,7 @@ export class SnapshotInstaller {
     const origin = { term, logSequence: log.durableSequence };
     const pause = (): Promise<void> => this.pause();
     await machine.store.install(incoming, { logId: log.id, ...position }, origin, pause);
+    machine.isInstalling = true;
     const configuration = { index: membership.cluster.index, data: encodeConfiguration(membership.cluster) };
     raft.restore({ index: appliedIndex, term: appliedTerm }, configuration, term);
     node.wake();

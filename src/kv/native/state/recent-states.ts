@@ -13,6 +13,7 @@ interface State {
   readonly access: Hashed;
   readonly secret: Hashed;
   readonly settings: Hashed;
+  readonly stamps: Hashed;
 }
 
 /**
@@ -31,15 +32,15 @@ export class RecentStates {
     return this.keys.latest;
   }
 
-  note({ appliedIndex: index, store, leases, access, secret, settings }: State): void {
+  note({ appliedIndex: index, store, leases, access, secret, settings, stamps }: State): void {
     this.keys.note(index, store.keyCount);
     this.pairs.note(index, store.liveHash);
     this.leases.note(index, leases.hash);
-    // Combine the cluster secret's hash with XOR. Without a secret that hash is 0, so the result
+    // Combine the hashes of the secret and the stamps with XOR. They are 0 until these exist, so the result
     // matches older releases.
     this.rules.note(
       index,
-      (mixed(mixed(access.hash, settings.hash), store.oldestRevision) ^ secret.hash) >>> 0,
+      (mixed(mixed(access.hash, settings.hash), store.oldestRevision) ^ secret.hash ^ stamps.hash) >>> 0,
     );
   }
 
@@ -57,5 +58,7 @@ export class RecentStates {
 export function differenceOf(own: readonly number[], other: readonly number[]): string {
   if (own[0] !== other[0]) return `it has ${own[0]} keys, and they have ${other[0]}`;
   if (own[1] !== other[1]) return "its keys or values differ";
-  return own[2] !== other[2] ? "its leases differ" : "its permissions or settings differ";
+  return own[2] !== other[2]
+    ? "its leases differ"
+    : "its permissions, its settings or the times and authors of its changes differ";
 }

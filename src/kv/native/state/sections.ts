@@ -9,6 +9,7 @@ import { LeaseHistory } from "./lease-history.ts";
 import { LeaseTable } from "./leases.ts";
 import { type Item, itemCodec, lastingItem, type Section } from "./section.ts";
 import { type SessionLimits, SessionTable } from "./sessions.ts";
+import { Stamps } from "./stamps/stamps.ts";
 
 /** All replicated state other than keys. */
 export class Sections {
@@ -19,6 +20,7 @@ export class Sections {
   readonly leaseHistory: LeaseHistory = new LeaseHistory(this.featureLevel);
   readonly lockHistory: LeaseHistory = new LeaseHistory(this.featureLevel, "lock history");
   readonly leases: LeaseTable = new LeaseTable(this.leaseHistory, this.lockHistory);
+  readonly stamps: Stamps = new Stamps();
   readonly sessions: SessionTable;
   private readonly all: readonly Section[];
   private readonly limits: SessionLimits | undefined;
@@ -36,6 +38,8 @@ export class Sections {
       this.leases,
       this.leaseHistory,
       this.lockHistory,
+      this.stamps.clock,
+      this.stamps.runs,
     ];
   }
 

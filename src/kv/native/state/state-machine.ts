@@ -3,6 +3,7 @@
  * replicated state: client sessions, leases, locks and settings. Start reading at `StateMachine.apply`, and continue
  * with `writes.ts`, which defines each kind of write.
  */
+
 import { EntryKind, type EntryRun, type LogIndex, type Term } from "../../../raft/index.ts";
 import { decodeXdr, uint32Codec } from "../../../xdr/index.ts";
 import { KvStatus } from "../../gen/kv.ts";
@@ -21,6 +22,8 @@ import type { LeaseTable } from "./leases.ts";
 import { RecentStates } from "./recent-states.ts";
 import type { Sections } from "./sections.ts";
 import { APPLY, type SessionTable } from "./sessions.ts";
+import { type Author, EXPIRY, UNKNOWN_AUTHOR } from "./stamps/stamp-page.ts";
+import type { Stamps } from "./stamps/stamps.ts";
 import { rememberedBytes, retriedWriteResult, type WriteResult, writeOf } from "./writes.ts";
 
 /** The state machine's position in the log. A checkpoint saves it along with the records and sections. */
@@ -41,6 +44,8 @@ export class StateMachine {
   onFault: (error: unknown, name: WriteName) => void = () => {};
   /** Hashes of the client-visible state after each recent entry, for comparison with other servers. */
   readonly states: RecentStates = new RecentStates();
+  /** Set while the store has a snapshot's records, but `restore` has not yet supplied the sections that belong to them. */
+  isInstalling = false;
   private parts: Sections;
   private index: LogIndex;
   private term: Term;
@@ -55,6 +60,7 @@ export class StateMachine {
     this.timeMs = position.logTimeMs;
     sections.leaseHistory.attach(store);
     sections.lockHistory.attach(store);
+    sections.stamps.runs.attach();
     store.follow((record, next) => this.leases.replaced(record, next));
     this.states.note(this);
   }
@@ -97,6 +103,10 @@ export class StateMachine {
     return this.parts.secret;
   }
 
+  get stamps(): Stamps {
+    return this.parts.stamps;
+  }
+
   get access(): Access {
     return this.parts.access;
   }
@@ -121,6 +131,8 @@ export class StateMachine {
     this.timeMs = position.logTimeMs;
     sections.leaseHistory.attach(this.store);
     sections.lockHistory.attach(this.store);
+    sections.stamps.runs.attach();
+    this.isInstalling = false;
     this.states.forget();
     this.states.note(this);
   }
@@ -147,7 +159,11 @@ export class StateMachine {
     const timeMs = Math.max(this.timeMs, command.logTimeMs);
     if (this.featureLevel >= COMPACTION_LEVEL) this.settings.mark(this.timeMs, this.revision, timeMs);
     this.timeMs = timeMs;
-    return carryOut(this.decideOrRefuse(command, entries));
+    const { stamps, revision } = this;
+    if (command.clockMs !== undefined) stamps.clock.advance(command.clockMs, timeMs, revision);
+    const result = carryOut(this.decideOrRefuse(command, entries));
+    if (this.revision > revision) stamps.record(revision + 1, authorOf(command));
+    return result;
   }
 
   /** Evaluates a write. Evaluation changes no state, so a bug in it fails only this write (ADR 28). */
@@ -192,6 +208,11 @@ export class StateMachine {
   private argBytesIn(entries: EntryRun): Uint8Array {
     return commandArgs(entries.dataAt(this.index));
   }
+}
+
+function authorOf({ name, args, user }: Command): Author {
+  if (name === "leaseRevoke" && "onlyLate" in args && args.onlyLate) return EXPIRY;
+  return user === "" ? UNKNOWN_AUTHOR : user;
 }
 
 /** Returns whether this server's disk or memory caused the error. Other servers then still apply the write. */

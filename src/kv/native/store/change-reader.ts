@@ -182,6 +182,29 @@ export class ChangeReader {
     return leap;
   }
 
+  /** Returns the last revision before the gap that a restore has left around `revision`. See `leapOver`. */
+  lastBeforeGap(revision: number): number {
+    const leap = this.leapOver(revision);
+    let before = this.oldest();
+    let inGap = revision;
+    while (inGap - before > 1) {
+      const middle = before + Math.floor((inGap - before) / 2);
+      if (this.leapOver(middle) === leap) inGap = middle;
+      else before = middle;
+    }
+    return before;
+  }
+
+  /** Finds the first checkpointed record from `revision` on. If there is none, it returns `firstInMemory`. */
+  firstOnDisk(revision: number): { readonly revision: number; readonly bytes: number } {
+    let found = { revision: this.firstInMemory, bytes: 0 };
+    this.records.scan(revision, this.firstInMemory - 1, (next, item) => {
+      found = { revision: next, bytes: item.length };
+      return false;
+    });
+    return found;
+  }
+
   /**
    * Returns the revision of the first change in the transaction that contains `revision`.
    * @throws StoreDamagedError

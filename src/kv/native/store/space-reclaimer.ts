@@ -45,6 +45,11 @@ export class SpaceReclaimer {
     return this.checkpoints.otherWrites;
   }
 
+  /** The revision up to which the records that were superseded by then have been removed from the disk. */
+  get cleanedRevision(): number {
+    return this.checkpoints.history.cleaned;
+  }
+
   /** Compacted history is still on disk, and a checkpoint has recorded that it is not needed. */
   get isToBeCleaned(): boolean {
     return this.cleaner.isDue || (this.check.strays.size > 0 && !this.checkpoints.isForeign);

@@ -122,6 +122,11 @@ export class Access {
     return this.allowanceOf(names).gapIn(span, needed);
   }
 
+  /** Returns the parts of a span that the caller may read, in order. */
+  readableParts(span: KeySpan, names: Names): KeySpan[] {
+    return this.allowanceOf(names).readableParts(span);
+  }
+
   /** Whether the caller's denials leave at least one key of the caller's grants writable. */
   mayWriteSomeKey(names: Names): boolean {
     return this.allowanceOf(names).mayWriteSomeKey;

@@ -117,7 +117,8 @@ export class CallDrawer {
     const writes = all.filter((name) => PROCEDURES[name].route === "log");
     const kind = this.dice.weigh({ any: 1, read: 2, write: 4, basic: 4 });
     if (kind === "any") return this.dice.pick(all);
-    if (kind === "read") return this.dice.pick(["get", "range", "list", "watch", "watch"] as const);
+    if (kind === "read")
+      return this.dice.pick(["get", "range", "list", "watch", "watch", "log", "stamps"] as const);
     return kind === "write"
       ? this.of("write", writes)
       : this.of("basic", ["txn", "txn", "txn", "put", "leaseGrant", "lock"] as const);
@@ -258,6 +259,10 @@ export class CallDrawer {
     const { kind, field, may, name } = drawn as Partial<KvOp & KvCheck & KvRight & KvSetting>;
     const used =
       type === "kv_op" ? OPERATION_MEMBERS[kind!] : type === "kv_check" ? CHECK_MEMBERS[field!] : undefined;
+    if (type === "kv_log_args" && !this.dice.oneIn(4)) {
+      const flags = this.dice.between(0, 3);
+      return { ...drawn, flags, after: 0, sinceMs: null, untilMs: null, user: "" };
+    }
     if (this.dice.oneIn(500)) return type === "kv_setting" ? { ...drawn, name: 9 } : drawn;
     if (type === "kv_setting" && name === KV_QUOTA_BYTES)
       return { ...drawn, limit: this.dice.pick([0, 2 ** 40]) };

@@ -1,12 +1,16 @@
 /** Whether the answer to a read is what the model had at its revision. */
 import { isDeepStrictEqual } from "node:util";
 import {
+  KV_LOG_LOCKS,
+  KV_LOG_VALUES,
   KV_WATCH_NO_DELETES,
   KV_WATCH_NO_PUTS,
   KV_WATCH_NO_VALUES,
   KvEventKind,
   KvListWhat,
   type KvPair,
+  type KvSpan,
+  type KvStamp,
   KvStatus,
 } from "../../../../src/kv/gen/kv.ts";
 import type { ArgsOf, KvName, ResOf } from "../../../../src/kv/protocol/procedures.ts";
@@ -26,6 +30,21 @@ export function plain({ key, value, createRevision, modRevision, keyVersion }: K
 
 function samePairs(found: readonly KvPair[], expected: readonly KvPair[]): boolean {
   return isDeepStrictEqual(found.map(plain), expected.map(plain));
+}
+
+/** Returns a test for the keys in the spans of a watch or a log. */
+function matcherOf(spans: readonly KvSpan[]): (key: string) => boolean {
+  const bounds = spans.map(({ start, end }) => [text(start), text(end)] as const);
+  return (key) =>
+    bounds.some(
+      ([start, end]) =>
+        (end === "" ? key >= start : key === start && start === end) || (key >= start && key < end),
+    );
+}
+
+/** Compares the author, and whether there is a time. The times themselves are compared by `ModelWitness`. */
+function isStampOf(model: Model, revision: number, { timeMs, author }: KvStamp): boolean {
+  return (timeMs === null ? undefined : author.kind) === model.stamps.authorOf(revision);
 }
 
 /** Of other procedures it is only known that they are answered. */
@@ -86,19 +105,56 @@ export const IS_RIGHT: {
     );
   },
 
+  stamps(model, { keys }, { header, result }) {
+    if (result.status !== KvStatus.KV_OK) return true;
+    const { pairs } = model.upTo(header.revision);
+    return keys.every(({ key, revision }, at) => {
+      const modRevision = pairs.get(text(key))?.modRevision;
+      const isCurrent = modRevision !== undefined && (revision === 0 || revision >= modRevision);
+      return !isCurrent || isStampOf(model, modRevision, result.stamps[at]!);
+    });
+  },
+
+  log(model, args, { header, result }) {
+    if (result.status !== KvStatus.KV_OK) return true;
+    const { entries, next, cutOff } = result.ok;
+    const isInSpans = matcherOf(args.spans);
+    const newest = args.revision || header.revision;
+    const all = model.events.filter(
+      ({ revision, key }) => revision <= newest && revision > Math.max(args.after, next) && isInSpans(key),
+    );
+    const byName = new Map(all.map((event) => [`${event.revision} ${event.key}`, event]));
+    const found = entries.flatMap(({ events }) => events);
+    const isFiltered = args.sinceMs !== null || args.untilMs !== null || args.user !== "";
+    if (args.flags & KV_LOG_LOCKS && !isFiltered && !cutOff && found.length !== all.length) return false;
+    const isRight = ({ kind, pair, previous }: (typeof found)[number]): boolean => {
+      const event = byName.get(`${pair.modRevision} ${text(pair.key)}`);
+      if (event === undefined || (kind === KvEventKind.KV_EVENT_PUT) !== (event.pair !== undefined))
+        return false;
+      if (previous !== null && !(event.previous && samePairs([previous], [event.previous]))) return false;
+      return event.pair === undefined || !(args.flags & KV_LOG_VALUES) || samePairs([pair], [event.pair]);
+    };
+    const isInOrder = entries.every(({ revision, stamp }, at) => {
+      const newer = entries[at - 1];
+      return !newer || (revision < newer.revision && (stamp.timeMs ?? 0) <= (newer.stamp.timeMs ?? 0));
+    });
+    return (
+      isInOrder &&
+      found.every(isRight) &&
+      entries.every(({ revision, stamp }) => isStampOf(model, revision, stamp))
+    );
+  },
+
   watch(model, { from, spans, flags }, { result }) {
     if (result.status !== KvStatus.KV_OK || from === 0) return true;
     const { events, next } = result.ok;
-    const bounds = spans.map(({ start, end }) => [text(start), text(end)] as const);
+    const isInSpans = matcherOf(spans);
     const expected = model.events.filter(
       ({ revision, key, pair }) =>
         revision >= from &&
         revision < next &&
         (flags & (pair === undefined ? KV_WATCH_NO_DELETES : KV_WATCH_NO_PUTS)) === 0 &&
-        bounds.some(
-          ([start, end]) =>
-            (end === "" ? key >= start : key === start && start === end) || (key >= start && key < end),
-        ),
+        isInSpans(key),
     );
     const shown = (pair: KvPair): KvPair =>
       flags & KV_WATCH_NO_VALUES ? { ...pair, value: new Uint8Array(0) } : pair;

@@ -89,6 +89,12 @@ export class ModelWitness {
       pairs.map(({ key }) => nameOf(leases.ownerOf(store.recordAt(store.locate(key))))),
       pairs.map(({ lease }) => lease),
     );
+    const timeOf = this.model.stamps.timesAsOf(appliedIndex);
+    same(
+      "times of changes",
+      pairs.map(({ key }) => machine.stamps.runOf(store.recordAt(store.locate(key)))?.timeMs),
+      pairs.map(({ modRevision }) => timeOf(modRevision)),
+    );
     const times = [...leases.all()].map(
       (lease) =>
         [nameOf(lease), { kind: lease.kind, ttlMs: lease.ttlMs, deadlineMs: lease.deadlineMs }] as const,
@@ -128,6 +134,9 @@ export class ModelWitness {
       : AGAIN_STEPS_MAX;
     if (steps > stepsMax) complain(`(${name}) takes ${Math.round(steps)} steps, and may take ${stepsMax}`);
     const state = model.states[index]!;
+    const timeMs = machine.stamps.clock.latestMs;
+    model.stamps.add(command, model.states[index - 1]!.revision, { index, revision: state.revision, timeMs });
+    if (timeMs < (command.clockMs ?? 0)) complain(`(${name}) has an earlier time than the leader's clock`);
     // There can be any number of them, so that a few in a small store stand for millions.
     if (deletedVisits > 0) complain(`(${name}) visits ${deletedVisits} deleted keys`);
     if (machine.revision !== state.revision || machine.leases.size !== state.leases.size)

@@ -17,6 +17,7 @@ import type { WriteResult } from "../../../../src/kv/native/state/writes.ts";
 import { LATE_TWINS_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import type { ArgsOf, WriteName } from "../../../../src/kv/protocol/procedures.ts";
 import { encodeXdr } from "../../../../src/xdr/index.ts";
+import { ModelStamps } from "./model-stamps.ts";
 import {
   bytes,
   change,
@@ -50,6 +51,7 @@ export class Model {
   /** After each entry of the log. */
   readonly states: State[] = [emptyState()];
   readonly events: Event[] = [];
+  readonly stamps: ModelStamps = new ModelStamps();
   level = 1;
   /** The revisions that clients see, with their pairs. */
   private readonly revisions: { readonly revision: number; readonly pairs: Sorted<Pair> }[] = [emptyState()];

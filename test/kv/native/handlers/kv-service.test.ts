@@ -10,6 +10,7 @@ import {
   KV_HISTORY_MS,
   KV_PUT,
   KV_QUOTA_BYTES,
+  KV_TIME_AND_AUTHOR,
   KvConsistency,
   KvRole,
   KvStatus,
@@ -291,9 +292,11 @@ test("the settings of the cluster are told with what is used of them; a strange 
     { setting: { name: KV_HISTORY_MS, limit: 0 }, isDefault: true, used: 0 },
     { setting: { name: KV_HISTORY_CHANGES, limit: 70 }, isDefault: false, used: 2 },
     { setting: { name: KV_QUOTA_BYTES, limit: 2 ** 33 }, isDefault: true, used: liveBytes },
+    { setting: { name: KV_TIME_AND_AUTHOR, limit: 0 }, isDefault: true, used: 0 },
   ]);
   for (const [name, limit, message] of [
     [9, 1, "unknown setting 9"],
+    [KV_TIME_AND_AUTHOR, 0, "recording the time and author of changes can only be turned on"],
     [KV_HISTORY_MS, 299_999, "the history retention time must be at least 5 minutes"],
   ] as const) {
     const refusal = (

@@ -76,9 +76,27 @@ test("a put comes back as it was", () => {
       stampCommand(command, logTimeMs);
       assert.equal(
         plain(commandIn(command, decoder)),
-        plain({ logTimeMs, rightsVersion, name: "put", args }),
+        plain({ logTimeMs, rightsVersion, user: "", name: "put", args }),
       );
     }),
+  );
+});
+
+test("a command keeps its wall-clock time and its user, whatever the length of the name", () => {
+  const decoder = new CommandDecoder();
+  const users = fc.string({ unit: "binary", maxLength: 64 });
+  fc.assert(
+    fc.property(putArgs, fc.maxSafeNat(), fc.nat(1), users, (args, clockMs, rightsVersion, user) => {
+      const argBytes = encodeXdr(kvPutArgsCodec, args);
+      const command = encodeCommand(KV_PUT, argBytes, rightsVersion, user);
+      stampCommand(command, 7, clockMs);
+      assert.is(Buffer.compare(commandArgs(command), argBytes), 0);
+      assert.equal(
+        plain(commandIn(command, decoder)),
+        plain({ logTimeMs: 7, rightsVersion, clockMs, user, name: "put", args }),
+      );
+    }),
+    { seed: 12 },
   );
 });
 
@@ -91,7 +109,7 @@ test("a delete comes back as it was, also stamped for the second time", () => {
       stampCommand(command, logTimeMs);
       assert.equal(
         plain(commandIn(command, decoder)),
-        plain({ logTimeMs, rightsVersion: 0, name: "delete", args }),
+        plain({ logTimeMs, rightsVersion: 0, user: "", name: "delete", args }),
       );
     }),
   );

@@ -132,6 +132,7 @@ export class KvServiceBench {
       checks: { alarms: 0 },
       followers: { isAnyLagging: false },
       housekeeper: { isHeldUp: false },
+      stamper: { nowMs: () => 0 },
       searches: new Searches(new ProcessClock(this.clock, 0), 100),
       requestTimeoutMs: 100,
       limits,

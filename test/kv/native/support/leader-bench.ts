@@ -52,6 +52,7 @@ export class LeaderBench {
     this.logTime.follow(machine, 1);
     this.housekeeper = new Housekeeper({
       raft: { term: 1, role: "leader" },
+      stamper: { isCorrectionDue: false },
       memory: this.memory,
       machine,
       writes: {

@@ -607,6 +607,45 @@ kv_list_res *kv_list_data_1_svc(kv_list_args *args, struct svc_req *request)
     return kv_list_1_svc(args, request);
 }
 
+/* This server records no times or authors, so every stamp is unknown. */
+kv_stamps_res *kv_stamps_1_svc(kv_stamps_args *args, struct svc_req *request)
+{
+    static kv_stamps_res res;
+    static kv_stamp unknown[KV_STAMPS_MAX];
+
+    (void)request;
+    res.header = header();
+    res.result.status = KV_OK;
+    res.result.kv_stamps_result_u.stamps.stamps_len = args->keys.keys_len;
+    res.result.kv_stamps_result_u.stamps.stamps_val = unknown;
+    return &res;
+}
+
+kv_revision_at_res *kv_revision_at_1_svc(kv_revision_at_args *args, struct svc_req *request)
+{
+    static kv_revision_at_res res;
+
+    (void)args;
+    (void)request;
+    res.header = header();
+    res.result.status = KV_NO_STAMPS;
+    res.result.kv_revision_at_result_u.message = "this server records no times";
+    return &res;
+}
+
+/* This server keeps no history, so its log is empty and cut off. */
+kv_log_res *kv_log_1_svc(kv_log_args *args, struct svc_req *request)
+{
+    static kv_log_res res;
+
+    (void)args;
+    (void)request;
+    res.header = header();
+    res.result.status = KV_OK;
+    res.result.kv_log_result_u.ok.cut_off = TRUE;
+    return &res;
+}
+
 /* Only the members of a cluster call this procedure. */
 kv_create_secret_res *kv_create_secret_1_svc(kv_create_secret_args *args, struct svc_req *request)
 {

@@ -15,6 +15,7 @@ import type { StateMachine } from "../../state/state-machine.ts";
 import type { FeatureLevels } from "../feature-levels.ts";
 import type { KeyMemory } from "../key-memory.ts";
 import type { LogTime } from "../log-time.ts";
+import type { Stamper } from "../stamper.ts";
 import type { WriteQueue } from "../write-queue.ts";
 import { HistoryBudget } from "./history-budget.ts";
 import { LeaseKeeper, type LeaseKeeperParts } from "./lease-keeper.ts";
@@ -36,6 +37,7 @@ export interface HousekeeperParts extends Pick<LeaseKeeperParts, "onExpired"> {
   readonly writes: Pick<WriteQueue, "submit" | "submitFor">;
   readonly levels: Pick<FeatureLevels, "reach" | "obstacleTo">;
   readonly logTime: Pick<LogTime, "nowMs">;
+  readonly stamper: Pick<Stamper, "isCorrectionDue">;
   readonly memory: Pick<KeyMemory, "isFull">;
   readonly clock: Clock;
 }
@@ -44,7 +46,7 @@ export interface HousekeeperParts extends Pick<LeaseKeeperParts, "onExpired"> {
  * The leader's background work: compacts history that exceeds the settings, and expires leases.
  *
  * Its second job is to advance log time while nobody writes, by a KV_CHANGE_SETTINGS that changes nothing. Leases and
- * the age of history depend on that.
+ * the age of history depend on that, and so does the correction of times that a wrong clock has given to changes.
  */
 export class Housekeeper {
   private readonly parts: HousekeeperParts;
@@ -122,7 +124,7 @@ export class Housekeeper {
 
   /** Without writes, log time advances in steps of this size. A new leader continues from the last step. */
   private get timeStepMs(): number {
-    if (this.parts.machine.leases.size > 0) return CHECK_MS;
+    if (this.parts.machine.leases.size > 0 || this.parts.stamper.isCorrectionDue) return CHECK_MS;
     return this.isAging ? TIME_STEP_MS : Number.POSITIVE_INFINITY;
   }
 

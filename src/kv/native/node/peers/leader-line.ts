@@ -27,6 +27,7 @@ export class LeaderLine {
    * not lead or was never reached, and so did nothing. Rejects when there is no answer: it may have been
    * carried out.
    * @param rightsVersion  see `Command`
+   * @param user  see `Command`
    */
   forward(
     leader: ServerId,
@@ -34,9 +35,12 @@ export class LeaderLine {
     args: Uint8Array,
     timeoutMs: number,
     rightsVersion: number = 0,
+    user: string = "",
   ): Promise<Uint8Array | null> {
     const peer = this.peers.get(leader);
-    return peer?.forward(proc, args, timeoutMs, rightsVersion).catch(unlessSent) ?? Promise.resolve(null);
+    return (
+      peer?.forward(proc, args, timeoutMs, rightsVersion, user).catch(unlessSent) ?? Promise.resolve(null)
+    );
   }
 }
 

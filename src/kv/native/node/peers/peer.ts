@@ -26,7 +26,7 @@ import {
   ServerHangsError,
 } from "../../../platform/liveness/watched-link.ts";
 import type { Link, Network } from "../../../platform/ports.ts";
-import { SITES_LEVEL } from "../../../protocol/feature-level.ts";
+import { SITES_LEVEL, STAMP_LEVEL } from "../../../protocol/feature-level.ts";
 import { renewsLease } from "../../../protocol/procedures.ts";
 import type { Membership } from "../../members/membership.ts";
 import { NOTHING_MISSING } from "../../store/format/record-chain.ts";
@@ -300,6 +300,7 @@ export class Peer {
     args: Uint8Array,
     timeoutMs: number,
     rightsVersion: number = 0,
+    user: string = "",
   ): Promise<Uint8Array | null> {
     const header = this.membership.headerFor(this.member.server);
     const overtakes =
@@ -309,10 +310,17 @@ export class Peer {
     const client = overtakes ? this.control.client : this.forwardClient;
     pingBeforeUpload(this.forwardLink, args.length);
     const options = timeoutOn(this.forwardLink, timeoutMs);
-    const call =
+    const withoutUser = (): Promise<RaftForwardRes> =>
       rightsVersion === 0
         ? client.forward({ header, proc, args }, options)
         : client.forwardChecked({ header, proc, args, rightsVersion }, options);
+    // Send the user even if the peer has not reported its version yet, because the author would otherwise be lost.
+    const call =
+      user === "" || (this.version?.level ?? STAMP_LEVEL) < STAMP_LEVEL
+        ? withoutUser()
+        : client
+            .forwardAuthored({ header, proc, args, rightsVersion, user }, options)
+            .catch((error: unknown) => (isWithoutProcedure(error) ? withoutUser() : Promise.reject(error)));
     if (overtakes) void this.countControlRenewal(call);
     this.forwarded += 1;
     return call.then(this.forwardAnswered, this.forwardFailed);
@@ -366,6 +374,17 @@ export class Peer {
       return res.status === RaftStatus.RAFT_OK ? res.alarms : null;
     } catch (error) {
       return isWithoutProcedure(error) ? "unreported" : null;
+    }
+  }
+
+  /** Returns the peer's wall clock in milliseconds since 1970, or null if the call fails. */
+  async timeOfDayMs(): Promise<number | null> {
+    const header = this.membership.headerFor(this.member.server);
+    try {
+      const res = await this.control.client.clock({ header }, this.control.timeout(QUERY_TIMEOUT_MS));
+      return res.status === RaftStatus.RAFT_OK ? res.timeMs : null;
+    } catch {
+      return null;
     }
   }
 

@@ -1,0 +1,91 @@
+import { LateResult } from "../../../oncrpc/late-result.ts";
+import {
+  type KvAuthor,
+  KvAuthorKind,
+  type KvKeyAt,
+  type KvRevisionAtRes,
+  type KvStamp,
+  type KvStampsRes,
+  KvStatus,
+} from "../../gen/kv.ts";
+import { STAMP_LEVEL } from "../../protocol/feature-level.ts";
+import type { KvHandlers } from "../../protocol/handlers.ts";
+import { UNKNOWN_STAMP } from "../../protocol/model/stamps.ts";
+import { HISTORY_COMPACTED, refusal } from "../../protocol/refusal.ts";
+import type { Stamper } from "../node/stamper.ts";
+import { type Author, EXPIRY, type Run } from "../state/stamps/stamp-page.ts";
+import type { StateMachine } from "../state/state-machine.ts";
+import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
+import { INSTALLING_SNAPSHOT } from "./pairs.ts";
+
+export interface StampAnswerParts extends AnswerHeaderParts {
+  readonly machine: StateMachine;
+  readonly stamper: Pick<Stamper, "nowMs">;
+}
+
+/** How far a client's clock may be ahead before its "now" counts as the future. */
+const SKEW_MS = 2_000;
+
+/** Returns the handlers that look up the stamps of keys, and the revision for a time. */
+export function stampAnswers(parts: StampAnswerParts): Pick<KvHandlers, "stamps" | "revisionAt"> {
+  return {
+    stamps: ({ keys }) =>
+      new LateResult(() => ({ header: answerHeader(parts), result: stampsOf(parts.machine, keys) })),
+    revisionAt: ({ timeMs }) => ({ header: answerHeader(parts), result: revisionAt(parts, timeMs) }),
+  };
+}
+
+/** Converts a run to its form on the wire. A record without a run has an unknown stamp. */
+export function stampOf(run: Run | undefined): KvStamp {
+  return run === undefined ? UNKNOWN_STAMP : { timeMs: run.timeMs, author: wireAuthorOf(run.author) };
+}
+
+function wireAuthorOf(author: Author): KvAuthor {
+  if (typeof author === "string") return { kind: KvAuthorKind.KV_AUTHOR_USER, user: author };
+  return author === EXPIRY ? { kind: KvAuthorKind.KV_AUTHOR_EXPIRY } : UNKNOWN_STAMP.author;
+}
+
+function stampsOf(machine: StateMachine, keys: readonly KvKeyAt[]): KvStampsRes["result"] {
+  const { store, stamps } = machine;
+  if (machine.isInstalling) return refusal(KvStatus.KV_UNAVAILABLE, INSTALLING_SNAPSHOT);
+  if (keys.some(({ revision }) => revision > store.revision)) return refusal(KvStatus.KV_FUTURE_REVISION);
+  const { oldestRevision } = store;
+  const stampAt = ({ key, revision }: KvKeyAt): KvStamp => {
+    const located = store.locate(key);
+    const record = store.lastChangeAt(located, revision || store.revision);
+    // In compacted history, all servers have only the value that is visible at the oldest revision.
+    const isKept = record > oldestRevision || store.recordAt(located, oldestRevision) === record;
+    return stampOf(isKept ? stamps.runOf(record) : undefined);
+  };
+  return { status: KvStatus.KV_OK, stamps: keys.map(stampAt) };
+}
+
+function revisionAt({ machine, stamper }: StampAnswerParts, timeMs: number): KvRevisionAtRes["result"] {
+  const { store, stamps } = machine;
+  if (machine.isInstalling) return refusal(KvStatus.KV_UNAVAILABLE, INSTALLING_SNAPSHOT);
+  if (machine.featureLevel < STAMP_LEVEL) return refusal(KvStatus.KV_NO_STAMPS);
+  const nowMs = Math.max(stamper.nowMs(), stamps.clock.latestMs);
+  if (timeMs > nowMs + SKEW_MS)
+    return refusal(
+      KvStatus.KV_FUTURE_REVISION,
+      `that time is in the future; the cluster's time is ${timeText(nowMs)}`,
+    );
+  const revision = stamps.revisionAt(timeMs, store.revision) ?? 0;
+  if (revision > 0 && revision >= store.oldestRevision) return { status: KvStatus.KV_OK, revision };
+  return refusal(KvStatus.KV_COMPACTED, whyTooEarly(machine));
+}
+
+/** Explains why a time is before the history, and names the earliest time that has a revision. */
+function whyTooEarly({ store, stamps }: StateMachine): string {
+  const { start } = stamps.clock;
+  if (start === undefined || store.revision === 0) return "no change with a time has been recorded yet";
+  const earliestMs = stamps.runOf(Math.max(1, store.oldestRevision))?.timeMs ?? start.timeMs;
+  const earliest = `the earliest time that can be read is ${timeText(earliestMs)}`;
+  if (store.oldestRevision > start.revision) return `${HISTORY_COMPACTED}: ${earliest}`;
+  if (start.revision === 0) return `that time is before the store's first change; ${earliest}`;
+  return `the cluster did not yet record the times of changes then; ${earliest}`;
+}
+
+function timeText(timeMs: number): string {
+  return new Date(timeMs).toISOString();
+}

@@ -1,0 +1,67 @@
+import type { Raft } from "../../../raft/index.ts";
+import type { Clock } from "../../platform/ports.ts";
+import { STAMP_LEVEL } from "../../protocol/feature-level.ts";
+import type { StateMachine } from "../state/state-machine.ts";
+import type { FeatureLevels } from "./feature-levels.ts";
+import type { MajorityClock } from "./majority-clock.ts";
+
+/** How long the first writes of a new cluster wait for all members to report their versions. */
+const START_WAIT_MS = 2_000;
+
+export interface StamperParts {
+  readonly raft: Pick<Raft, "role" | "term">;
+  readonly machine: StateMachine;
+  readonly levels: Pick<FeatureLevels, "reach" | "hasOlderMember">;
+  readonly wallClock: Pick<MajorityClock, "nowMs" | "look">;
+  readonly clock: Clock;
+  /** Wakes the main loop, so that waiting writes are proposed. */
+  readonly wake: () => void;
+}
+
+/** A server's part in recording times and authors (ADR 44): it supplies the time, and turns recording on in a new cluster. */
+export class Stamper {
+  private readonly parts: StamperParts;
+  /** When this server, as the leader, found that the cluster had never had a write. */
+  private newSinceMs: number | undefined;
+
+  constructor(parts: StamperParts) {
+    this.parts = parts;
+  }
+
+  /** Returns the wall-clock time for the next writes. */
+  nowMs(): number {
+    return this.parts.wallClock.nowMs();
+  }
+
+  /** Whether the leader must hold writes back, because a new cluster is about to record them. */
+  get isStarting(): boolean {
+    return this.newSinceMs !== undefined && this.parts.clock.nowMs() < this.newSinceMs + START_WAIT_MS;
+  }
+
+  /** Whether the next write would correct the times that a wrong clock has given to earlier changes. */
+  get isCorrectionDue(): boolean {
+    return this.parts.machine.stamps.clock.isReturn(this.nowMs());
+  }
+
+  /** Does the periodic work. Call it ten times a second. */
+  look(): void {
+    const { machine, wallClock } = this.parts;
+    wallClock.look();
+    if (!machine.isInstalling) machine.stamps.prune(machine.store);
+    this.startIfNew();
+  }
+
+  /** Raises the feature level of a cluster that has had no write. Call it on the leader after applying entries. */
+  startIfNew(): void {
+    const { raft, machine, levels, clock, wake } = this.parts;
+    if (this.newSinceMs === undefined && machine.hasTime) return;
+    if (raft.role !== "leader" || machine.appliedTerm !== raft.term) return;
+    if (machine.featureLevel >= STAMP_LEVEL || levels.hasOlderMember(STAMP_LEVEL)) {
+      if (this.newSinceMs !== undefined) wake();
+      this.newSinceMs = undefined;
+      return;
+    }
+    this.newSinceMs ??= clock.nowMs();
+    void levels.reach(STAMP_LEVEL);
+  }
+}

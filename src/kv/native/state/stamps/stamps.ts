@@ -1,0 +1,55 @@
+/**
+ * This folder records the time and author of each change, which together are its stamp (ADR 44). Start reading at
+ * `Stamps` below. `stamp-clock.ts` decides the times, `run-table.ts` stores the stamps, and `run-pruner.ts` removes them
+ * after a compaction.
+ */
+import type { MvccStore } from "../../store/mvcc-store.ts";
+import { RunPruner } from "./run-pruner.ts";
+import { RunTable } from "./run-table.ts";
+import { StampClock } from "./stamp-clock.ts";
+import type { Author, Run } from "./stamp-page.ts";
+
+/** The stamps of all records that can be read. This is replicated state. */
+export class Stamps {
+  readonly clock: StampClock = new StampClock();
+  readonly runs: RunTable = new RunTable();
+  private readonly pruner = new RunPruner(this.runs);
+
+  /** A hash for comparison with other servers. It is 0 until the first stamp. */
+  get hash(): number {
+    return (this.clock.hash ^ this.runs.hash) >>> 0;
+  }
+
+  /** Stamps the records from `firstRecord` on, which the current write has just created. */
+  record(firstRecord: number, author: Author): void {
+    if (this.clock.start !== undefined)
+      this.runs.append({ firstRecord, timeMs: this.clock.latestMs, author });
+  }
+
+  /** Returns the run that contains a record, or undefined if it has no stamp. The record must be readable. */
+  runOf(record: number): Run | undefined {
+    const run = this.runs.boundary(({ firstRecord }) => firstRecord <= record).before;
+    return run && { ...run, timeMs: this.timeOf(run) };
+  }
+
+  /**
+   * Returns the revision that was current at a time, or undefined if the time is before the first stamp. For a time in
+   * compacted history, the result is not exact, but it is less than the oldest readable revision.
+   * @param latest  the store's revision
+   */
+  revisionAt(timeMs: number, latest: number): number | undefined {
+    const { start } = this.clock;
+    if (start === undefined || timeMs < start.timeMs) return undefined;
+    const { after } = this.runs.boundary((run) => this.timeOf(run) <= timeMs);
+    return after === undefined ? latest : after.firstRecord - 1;
+  }
+
+  /** Removes some of the stamps whose records are gone. Call it ten times a second. */
+  prune({ reclaimer, changes }: Pick<MvccStore, "reclaimer" | "changes">): void {
+    this.pruner.step(reclaimer.cleanedRevision, changes);
+  }
+
+  private timeOf({ firstRecord, timeMs }: Run): number {
+    return this.clock.corrected(firstRecord, timeMs);
+  }
+}
