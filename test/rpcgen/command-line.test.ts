@@ -352,6 +352,10 @@ test("wrong usage ends with status 2 and one line that says what is wrong", () =
     const cases: [args: string[], error: string][] = [
       [[], `rpcgen-ts: no FILE is given (- is standard input)${HELP}\n`],
       [["--nonsense"], `rpcgen-ts: unknown option '--nonsense'${HELP}\n`],
+      [
+        ["-C", "-a", "good.x"],
+        'rpcgen-ts: -C is a flag of the standard rpcgen; for its equivalent, see "The compiler" in docs/porting.md of the package sundial-kv\n',
+      ],
       [["good.x", "bad.x"], `rpcgen-ts: several files need --out-dir${HELP}\n`],
       [
         ["good.x", "-o", "a.ts", "--out-dir", "b"],

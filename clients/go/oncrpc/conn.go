@@ -7,6 +7,7 @@ package oncrpc
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"math/rand/v2"
@@ -25,6 +26,8 @@ type Conn struct {
 	credential  []byte
 	recordLimit int
 	decoding    xdr.Options
+	in          *bufio.Reader
+	records     *recordReader
 	calls       chan *queuedCall
 	ended       context.Context
 	end         context.CancelCauseFunc
@@ -46,8 +49,11 @@ type queuedCall struct {
 // take succeeds only once: either for the sender, or for a caller that gives up before the call is sent.
 func (q *queuedCall) take() bool { return q.taken.CompareAndSwap(false, true) }
 
-func newConn(socket net.Conn, credential []byte, recordLimit int, decoding xdr.Options) *Conn {
-	c := &Conn{socket: socket, credential: credential, recordLimit: recordLimit, decoding: decoding, xid: rand.Uint32()}
+func newConn(socket net.Conn, credential []byte, options Options) *Conn {
+	c := &Conn{socket: socket, credential: credential, decoding: options.Decoding, xid: rand.Uint32()}
+	c.recordLimit = cmp.Or(options.RecordLimit, 4<<20)
+	c.in = bufio.NewReaderSize(socket, 64<<10)
+	c.records = &recordReader{in: c.in, limit: c.recordLimit, lastFragmentAfter: options.LastFragmentAfter}
 	c.calls, c.waiting = make(chan *queuedCall, 256), map[uint32]chan []byte{}
 	c.ended, c.end = context.WithCancelCause(context.Background())
 	context.AfterFunc(c.ended, func() { socket.Close() })
@@ -118,9 +124,9 @@ func (c *Conn) exchange(ctx context.Context, call []byte) ([]byte, error) {
 	}
 	isSent := !queued.take()
 	if ctx.Err() != nil {
-		return nil, &Error{ErrCanceled, isSent, ctx.Err()}
+		return nil, &Error{ErrCanceled, isSent, c.records.explain(ctx.Err())}
 	}
-	return nil, failure(ErrConnectionLost, isSent, context.Cause(c.ended))
+	return nil, failure(ErrConnectionLost, isSent, c.records.explain(context.Cause(c.ended)))
 }
 
 // forget returns where the reply to a call goes; nil if it has gone there, or nobody waits for it.
@@ -167,9 +173,8 @@ func (c *Conn) send() {
 }
 
 func (c *Conn) receive() {
-	in := bufio.NewReaderSize(c.socket, 64<<10)
 	for hasMore := false; ; {
-		record, err := readRecord(in, c.recordLimit)
+		record, err := c.records.next()
 		if err != nil {
 			c.end(err)
 			return
@@ -178,7 +183,7 @@ func (c *Conn) receive() {
 		if !hasMore {
 			c.unclaimed.Add(1)
 		}
-		if hasMore = hasRecord(in); hasMore {
+		if hasMore = hasRecord(c.in); hasMore {
 			c.unclaimed.Add(1)
 		}
 		var reply chan []byte

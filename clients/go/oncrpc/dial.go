@@ -37,6 +37,9 @@ type Options struct {
 	RecordLimit int
 	// Decoding configures how replies are decoded.
 	Decoding xdr.Options
+	// LastFragmentAfter is for devices that never set the last-fragment bit. A fragment also ends its record if the
+	// record then has at least this many bytes. With 1, each fragment is a record. By default, only the bit ends it.
+	LastFragmentAfter int
 	// Dialer opens the connection, and also the connection to rpcbind. Use it to set a source address, or to connect
 	// through a proxy or a tunnel. It receives the host name unresolved.
 	Dialer Dialer
@@ -97,7 +100,7 @@ func Dial(ctx context.Context, address string, prog, vers uint32, options Option
 	if err != nil {
 		return nil, failure(ErrConnectFailed, false, err)
 	}
-	return newConn(socket, credential, cmp.Or(options.RecordLimit, 4<<20), options.Decoding), nil
+	return newConn(socket, credential, options), nil
 }
 
 // SplitAddress splits an address for Dial into host and port. The port is empty if the address has none.
@@ -193,7 +196,9 @@ func findService(
 
 // findPort asks by GETPORT over IPv4, which every port mapper has, and by GETADDR over IPv6 (RFC 1833).
 func findPort(ctx context.Context, host string, prog, vers uint32, options Options) (string, error) {
-	options = Options{Dialer: options.Dialer, Decoding: options.Decoding}
+	// The port mappers of some instruments send extra bytes, or do not clear their padding.
+	decoding := xdr.Options{AllowNonZeroPadding: true, AllowTrailingBytes: true}
+	options = Options{Dialer: options.Dialer, Decoding: decoding, LastFragmentAfter: portReplyBytes}
 	conn, err := Dial(ctx, net.JoinHostPort(host, rpcbindPort), rpcbind, 2, options)
 	if err != nil {
 		return "", err

@@ -2,10 +2,12 @@ package oncrpc
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"slices"
+	"sync/atomic"
 
 	"sundial.example/kv/xdr"
 )
@@ -14,6 +16,8 @@ const (
 	lastFragment = 1 << 31
 	msgReply     = 1
 	authBytesMax = 400
+	// portReplyBytes is the size of a reply to GETPORT, which some devices send without the last-fragment bit.
+	portReplyBytes = 28
 )
 
 var (
@@ -76,29 +80,84 @@ func finishCall(call []byte, xid uint32) {
 	binary.BigEndian.PutUint32(call[4:], xid)
 }
 
-// readRecord joins fragments (RFC 5531 §11). Their marks count towards the limit, since they may be empty.
-func readRecord(in io.Reader, limit int) (record []byte, err error) {
-	for room, mark := limit, make([]byte, 4); ; room -= 4 {
-		if _, err = io.ReadFull(in, mark); err != nil {
+// recordReader joins fragments (RFC 5531 §11). Their marks count towards the limit, since they may be empty.
+type recordReader struct {
+	in    io.Reader
+	limit int
+	// lastFragmentAfter is the size at which a record ends without the last-fragment bit, or 0.
+	lastFragmentAfter int
+
+	// The progress of the current record, which other goroutines read to explain a timeout.
+	isInside     atomic.Bool
+	missingBytes atomic.Int64
+}
+
+func readRecord(in io.Reader, limit int) ([]byte, error) {
+	return (&recordReader{in: in, limit: limit}).next()
+}
+
+func (r *recordReader) next() (record []byte, err error) {
+	for room, mark := r.limit, make([]byte, 4); ; room -= 4 {
+		if _, err = io.ReadFull(r.in, mark); err != nil {
 			return nil, err
 		}
 		word := binary.BigEndian.Uint32(mark)
 		start, length := len(record), int(word&^lastFragment)
 		if length > room-start {
-			return nil, &Error{ErrBadReply, true, fmt.Errorf("the record exceeds the limit of %d bytes", limit)}
+			return nil, &Error{ErrBadReply, true, fmt.Errorf("the record exceeds the limit of %d bytes", r.limit)}
 		}
 		record = slices.Grow(record, length)[:start+length]
-		if _, err = io.ReadFull(in, record[start:]); err != nil || word&lastFragment != 0 {
-			return record, err
+		if err = r.fill(record[start:]); err != nil {
+			return nil, err
+		}
+		isLast := word&lastFragment != 0 || (r.lastFragmentAfter > 0 && len(record) >= r.lastFragmentAfter)
+		if r.isInside.Store(!isLast); isLast {
+			return record, nil
 		}
 	}
+}
+
+func (r *recordReader) fill(fragment []byte) error {
+	for len(fragment) > 0 {
+		r.missingBytes.Store(int64(len(fragment)))
+		count, err := r.in.Read(fragment)
+		if fragment = fragment[count:]; len(fragment) > 0 && err != nil {
+			r.missingBytes.Store(int64(len(fragment)))
+			if errors.Is(err, io.EOF) {
+				return io.ErrUnexpectedEOF
+			}
+			return err
+		}
+	}
+	r.missingBytes.Store(0)
+	return nil
+}
+
+// explain adds to an error what a partly received record lacks.
+func (r *recordReader) explain(err error) error {
+	if missing := r.missingBytes.Load(); missing > 0 {
+		return fmt.Errorf("%w; the record mark announces %d more bytes than have arrived", err, missing)
+	}
+	if r.isInside.Load() {
+		return fmt.Errorf("%w; only part of a record has arrived (see Options.LastFragmentAfter)", err)
+	}
+	return err
+}
+
+// readEither reads an enum whose members are 0 and 1, whatever the reader's options allow.
+func readEither(r *xdr.Reader, enum string) bool {
+	value := r.Uint32()
+	if value > 1 {
+		r.NoArm(value, enum)
+	}
+	return value == 1
 }
 
 // readHeader reads a reply up to its result.
 func readHeader(r *xdr.Reader) (verifier string, err error) {
 	r.Uint64()
 	code, detail := ErrBadReply, error(nil)
-	if isDenied := r.Bool(); !isDenied {
+	if isDenied := readEither(r, "reply_body"); !isDenied {
 		r.Uint32()
 		verifier = r.Text(authBytesMax, "verifier")
 		stat := r.Uint32()
@@ -111,7 +170,7 @@ func readHeader(r *xdr.Reader) (verifier string, err error) {
 		if code == ErrProgMismatch {
 			detail = fmt.Errorf("the server supports versions %d to %d", r.Uint32(), r.Uint32())
 		}
-	} else if isOfAuth := r.Bool(); !isOfAuth {
+	} else if isOfAuth := readEither(r, "rejected_reply"); !isOfAuth {
 		code = ErrRPCMismatch
 	} else if stat := r.Uint32(); authStats[stat] != "" {
 		code = authStats[stat]

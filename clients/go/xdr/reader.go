@@ -24,6 +24,9 @@ type Options struct {
 	AllowNonZeroPadding bool
 	// AllowTrailingBytes ignores bytes that follow the value.
 	AllowTrailingBytes bool
+	// AllowUnknownEnums accepts enum values that the .x file does not define, as C does. They select the default arm
+	// of a union, and cannot be encoded.
+	AllowUnknownEnums bool
 }
 
 // Reader decodes untrusted input. It checks each length before allocating memory. After an error, it returns zero
@@ -87,12 +90,12 @@ func (r *Reader) Int64() int64     { return int64(r.Uint64()) }
 func (r *Reader) Float32() float32 { return math.Float32frombits(r.Uint32()) }
 func (r *Reader) Float64() float64 { return math.Float64frombits(r.Uint64()) }
 
-func (r *Reader) Bool() bool {
-	value := r.Uint32()
-	if value > 1 {
-		r.fail(ErrBadBool, "a bool must be 0 or 1; got %d", value)
-	}
-	return value == 1
+// Bool reads any nonzero value as true, as libtirpc does. The code of rpcgen can send a C expression unchanged.
+func (r *Reader) Bool() bool { return r.Uint32() != 0 }
+
+// Member records an error if a number is not a member of its enum, unless the options allow that.
+func (r *Reader) Member(isMember bool, value int32, enum string) {
+	r.checks.Member(isMember || r.options.AllowUnknownEnums, value, enum)
 }
 
 func (r *Reader) Quadruple() (value [16]byte) {

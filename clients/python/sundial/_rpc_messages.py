@@ -16,6 +16,8 @@ AUTH_BYTES_MAX = 400
 AUTH_NONE = bytes(8)
 AUTH_TLS = struct.pack(">II", 7, 0)
 REPLY = 1
+# The size of a reply to GETPORT, which some devices send without the last-fragment bit.
+PORT_REPLY_BYTES = 28
 
 _LAST_FRAGMENT = 0x8000_0000
 # The record mark, and a call up to its credential.
@@ -67,8 +69,9 @@ def encode_call(
 class RecordReader:
     """Splits a byte stream into records, and joins their fragments (RFC 5531 §11)."""
 
-    def __init__(self, limit: int = RECORD_LIMIT) -> None:
+    def __init__(self, limit: int = RECORD_LIMIT, last_fragment_after: int | None = None) -> None:
         self._limit = limit
+        self._last_fragment_after = last_fragment_after
         self._received = bytearray()
         self._fragments: list[bytearray] = []
         # Marks count towards the limit, because fragments may be empty.
@@ -77,6 +80,13 @@ class RecordReader:
     @property
     def is_empty(self) -> bool:
         return not self._received and not self._fragments
+
+    def describe_unfinished(self) -> str:
+        """Returns what a partly received record lacks, or an empty string."""
+        if len(self._received) >= 4:
+            length = int.from_bytes(self._received[:4], "big") & ~_LAST_FRAGMENT
+            return f"the record mark announces {4 + length - len(self._received)} more bytes than have arrived"
+        return "" if self.is_empty else "only part of a record has arrived (see last_fragment_after)"
 
     def feed(self, data: bytes) -> None:
         self._received += data
@@ -95,12 +105,16 @@ class RecordReader:
             self._fragments.append(received[4:end])
             self._record_bytes += end
             del received[:end]
-            if mark & _LAST_FRAGMENT:
+            if mark & _LAST_FRAGMENT or self._has_enough():
                 record = b"".join(self._fragments)
                 self._fragments.clear()
                 self._record_bytes = 0
                 return record
         return None
+
+    def _has_enough(self) -> bool:
+        enough = self._last_fragment_after
+        return enough is not None and self._record_bytes - 4 * len(self._fragments) >= enough
 
 
 def read_result(reply: xdr.Reader, read: Callable[[xdr.Reader], T]) -> T:
@@ -137,10 +151,18 @@ def read_plain_success(data: bytes, xid: int, read: Callable[[xdr.Reader], T]) -
         return None
 
 
+def _read_either(reply: xdr.Reader, enum: str) -> bool:
+    """Reads an enum whose members are 0 and 1."""
+    value = reply.uint32()
+    if value > 1:
+        raise xdr.XdrError("XDR_BAD_ENUM", f"{value} is not a member of {enum}")
+    return value == 1
+
+
 def _read_verifier(reply: xdr.Reader) -> bytes:
-    is_denied = reply.boolean()
+    is_denied = _read_either(reply, "reply_stat")
     if is_denied:
-        is_auth_error = reply.boolean()
+        is_auth_error = _read_either(reply, "reject_stat")
         raise RpcError(f"AUTH_{_AUTH_STATS.get(reply.uint32(), 'FAILED')}" if is_auth_error else "RPC_MISMATCH")
     reply.uint32()
     return reply.opaque(AUTH_BYTES_MAX, "verifier")

@@ -76,6 +76,7 @@ class Connection:
         timeout: float,
         record_limit: int,
         decoding: xdr.DecodeOptions = xdr.STRICT,
+        last_fragment_after: int | None = None,
     ) -> None:
         self._socket = sock
         self._credential = credential
@@ -84,7 +85,7 @@ class Connection:
         self._turn = threading.RLock()
         self._xid = int.from_bytes(os.urandom(4), "big")
         self._decoding = decoding
-        self._records = messages.RecordReader(record_limit)
+        self._records = messages.RecordReader(record_limit, last_fragment_after)
         self._pid = os.getpid()
 
     def __enter__(self) -> Connection:
@@ -164,7 +165,9 @@ class Connection:
             # Also by KeyboardInterrupt: half a record may be on its way.
             self._socket.close()
             if isinstance(error, OSError) and not is_interruption(error, deadline):
-                raise messages.socket_failure(error, "CONNECTION_LOST", True) from error
+                failure = messages.socket_failure(error, "CONNECTION_LOST", True)
+                detail = "; ".join(filter(None, (str(error), self._records.describe_unfinished())))
+                raise RpcError(failure.code, detail, True) from error
             raise
 
     def _record(self, deadline: float) -> bytes:
@@ -201,6 +204,7 @@ def connect(
     timeout: float = 25,
     record_limit: int = messages.RECORD_LIMIT,
     decoding: xdr.DecodeOptions = xdr.STRICT,
+    last_fragment_after: int | None = None,
     reserved_port: bool = False,
     dialer: Dialer | None = None,
 ) -> Connection:
@@ -209,9 +213,14 @@ def connect(
     `timeout` is in seconds. It applies to connecting, and is the default for each call. `record_limit`
     limits the size of a message in bytes, and `decoding` relaxes the checks of replies.
 
+    `last_fragment_after` is for devices that never set the last-fragment bit. A fragment then also ends its
+    record if the record has at least that many bytes. With 1, each fragment is a record.
+
     With `reserved_port`, the connection comes from a port below 1024, which NFS servers require by default.
     A `dialer` opens the TCP connections instead, including the one to rpcbind, for example through a proxy.
     """
+    if last_fragment_after is not None and not (isinstance(last_fragment_after, int) and last_fragment_after > 0):
+        raise ValueError(f"last_fragment_after must be a positive integer; got {last_fragment_after!r}")
     if reserved_port and dialer is not None:
         raise ValueError("reserved_port cannot be combined with dialer, which chooses the source port itself")
     if address.startswith("unix:") and (reserved_port or dialer is not None):
@@ -231,7 +240,10 @@ def connect(
                     target, port = _find_service(dialer, host, prog, vers, deadline, decoding)
                 dial = dialer or functools.partial(connect_tcp, reserved_port=reserved_port)
                 sock = dial(target, port, time_left(deadline))
-            connection = failed.enter_context(Connection(sock, auth, timeout, record_limit, decoding))
+            connection = Connection(
+                sock, auth, timeout, record_limit, decoding, last_fragment_after=last_fragment_after
+            )
+            failed.enter_context(connection)
             if tls is not None:
                 connection._start_tls(prog, vers, tls, host, deadline)
         except OSError as error:
@@ -265,16 +277,26 @@ def _find_service(
     raise RpcError("NOT_REGISTERED", f"rpcbind on {host} has no program {prog} with version {vers}")
 
 
+def _read_port(reply: xdr.Reader) -> int:
+    """Reads the result of GETPORT, and skips the extra bytes that the port mappers of some instruments send."""
+    port = reply.uint32()
+    reply.at = len(reply.data)
+    return port
+
+
 def _find_port(sock: socket.socket, prog: int, vers: int, deadline: float, decoding: xdr.DecodeOptions) -> int:
     """Uses GETPORT over IPv4 and GETADDR over IPv6 (RFC 1833). Returns 0 if the program is not registered."""
-    with Connection(sock, messages.AUTH_NONE, time_left(deadline), 4096, decoding) as rpcbind:
+    enough = messages.PORT_REPLY_BYTES
+    with Connection(
+        sock, messages.AUTH_NONE, time_left(deadline), 4096, decoding, last_fragment_after=enough
+    ) as rpcbind:
         w = xdr.Writer()
         w.uint32(prog)
         w.uint32(vers)
         if sock.family != socket.AF_INET6:
             w.uint32(socket.IPPROTO_TCP)
             w.uint32(0)
-            port = rpcbind.call(_RPCBIND, 2, 3, w, xdr.Reader.uint32)
+            port = rpcbind.call(_RPCBIND, 2, 3, w, _read_port)
         else:
             for text in ("tcp6", "", ""):
                 w.string(text, 4, "rpcb")

@@ -11,7 +11,7 @@ import struct
 from collections.abc import Callable
 from dataclasses import dataclass
 from enum import IntEnum
-from typing import TypeVar
+from typing import TypeVar, cast
 
 from ._linked_list import LinkedList as LinkedList
 
@@ -82,6 +82,9 @@ class DecodeOptions:
     allow_non_zero_padding: bool = False
     #: Accept bytes after the end of the value.
     allow_trailing_bytes: bool = False
+    #: Accept enum values that the .x file does not define, as C does. They are decoded as plain integers, select
+    #: the default arm of a union, and cannot be encoded.
+    allow_unknown_enums: bool = False
 
     def __post_init__(self) -> None:
         if self.depth_limit is not None and not (isinstance(self.depth_limit, int) and self.depth_limit > 0):
@@ -112,10 +115,14 @@ class Reader:
         pass
 
     def boolean(self) -> bool:
-        value = self.uint32()
-        if value > 1:
-            raise XdrError("XDR_BAD_BOOL", f"a bool must be 0 or 1; got {value}")
-        return value == 1
+        """Any nonzero value is true, as in libtirpc. The code of rpcgen can send a C expression unchanged."""
+        return self.uint32() != 0
+
+    def member(self, members: Members[E]) -> E:
+        value = self.int32()
+        if self.options.allow_unknown_enums:
+            return members.get(value, cast(E, value))
+        return members[value]
 
     def quadruple(self) -> bytes:
         return self.fixed_opaque(16, "quadruple")

@@ -52,6 +52,8 @@ const STANDARD_OUTPUT = "-";
 const EXIT_FAILED = 1;
 const EXIT_USAGE = 2;
 const STDERR = 2;
+/** Matches the error for a flag that only the standard rpcgen has. Its -h, for a header file, prints the help here. */
+const STOCK_FLAG = /unknown option '(-[abcCiKklLmMnNstTY5][^']*|-S[csm])'/;
 
 const HELP = `
 Output:
@@ -82,6 +84,9 @@ Python and Go:
   unless you use --share-types:
     --target python --out-dir app/gen --share-types --package app.gen
     --target go --out-dir gen --share-types --package example.com/app/gen
+
+Flags of the standard rpcgen:
+  -C, -N and -M are not needed, and -h prints this help. For the others, see "The compiler" in docs/porting.md.
 
 Exit status:
   0  success
@@ -220,6 +225,9 @@ const NO_FILE = "error: missing required argument";
 
 /** Formats a usage error, from commander or from `command.error`, as one line. */
 function usageError(message: string): string {
+  const flag = STOCK_FLAG.exec(message)?.[1];
+  if (flag !== undefined)
+    return `rpcgen-ts: ${flag} is a flag of the standard rpcgen; for its equivalent, see "The compiler" in docs/porting.md of the package sundial-kv\n`;
   const problem = message.startsWith(NO_FILE) ? "no FILE is given (- is standard input)" : message;
   return `rpcgen-ts: ${usageText({ message: problem }, "rpcgen-ts")}\n`;
 }

@@ -6,6 +6,7 @@
  */
 import { isLoopbackHost } from "../../base/loopback-host.ts";
 import { formatAddress, type HostPort } from "../../oncrpc/address.ts";
+import { RpcProtocolError } from "../../oncrpc/errors.ts";
 import type { RpcService } from "../../oncrpc/procedure.ts";
 import { RpcServer } from "../../oncrpc/server/server.ts";
 import type { ByteStream, ClientTransport } from "../../oncrpc/stream/byte-stream.ts";
@@ -161,7 +162,10 @@ export class ClientPort {
         idleTimeoutMs: IDLE_TIMEOUT_MS,
       },
       ...(this.certificates !== undefined && { tls: this.certificates.serving }),
-      onConnectionError,
+      // A client's wrong record mark is no failure of this server.
+      onConnectionError: (error, peer) => {
+        if (!(error instanceof RpcProtocolError)) onConnectionError(error, peer);
+      },
       onHandlerError: (error, { procedure, peer }) => onEvent({ kind: "callFailed", procedure, peer, error }),
     });
   }

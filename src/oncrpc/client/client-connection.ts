@@ -96,6 +96,10 @@ export class ClientConnection implements ByteStreamReceiver, ConnectionTraffic {
     return this.reader.isInsideRecord;
   }
 
+  get missingBytes(): number {
+    return this.reader.missingBytes;
+  }
+
   /** The time of the last received data, or of connecting if none has arrived, from `performance.now()`. */
   get lastHeardMs(): number {
     return this.heardMs;

@@ -63,7 +63,6 @@ export interface RpcClientOptions extends RecordReaderOptions {
   readonly onConnectionError?: OnConnectionError | undefined;
 }
 
-const UNFINISHED = "; only part of a record has arrived (see lastFragmentAfterBytes)";
 const DEFAULT_TIMEOUT_MS = 30_000;
 const DEFAULT_CONNECT_TIMEOUT_MS = 5_000;
 const DEFAULT_WRITE_TIMEOUT_MS = 600_000;
@@ -151,7 +150,7 @@ export class RpcClient implements RpcCaller, RpcSender {
       },
       {
         onTimer: (nowMs) => this.checkSilence(nowMs),
-        timeoutHint: () => (this.connection?.isInsideRecord === true ? UNFINISHED : ""),
+        timeoutHint: () => unfinishedHint(this.connection),
         call: (procedure, args, callOptions) => this.call(procedure, args, callOptions),
       },
     );
@@ -367,4 +366,11 @@ export class RpcClient implements RpcCaller, RpcSender {
   private closedError(name: string, sent: boolean): RpcCancelledError {
     return new RpcCancelledError("CLIENT_CLOSED", `${name}: the client of ${this.target} is closed`, sent);
   }
+}
+
+/** Returns a suffix for a timeout's message, which describes a reply that has partly arrived. */
+function unfinishedHint(input: { isInsideRecord: boolean; missingBytes: number } | undefined): string {
+  if (input?.isInsideRecord !== true) return "";
+  if (input.missingBytes === 0) return "; only part of a record has arrived (see lastFragmentAfterBytes)";
+  return `; the record mark announces ${input.missingBytes} more bytes than have arrived`;
 }

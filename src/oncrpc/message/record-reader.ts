@@ -81,6 +81,11 @@ export class RecordReader {
     return this.headerBytes > 0 || this.fragments > 0;
   }
 
+  /** The number of bytes that the current fragment's header announces and that have not arrived. */
+  get missingBytes(): number {
+    return this.insideFragment ? this.fragmentRemaining : 0;
+  }
+
   /** Memory held by the unfinished record. */
   get heldBytes(): number {
     return this.earlierBytes + this.joined.length;

@@ -56,6 +56,8 @@ export interface ServerConnectionOwner<Connection extends RpcConnection> {
   readonly credential: Credential | undefined;
   /** Reports an unexpected exception. It never throws. */
   readonly onError: OnConnectionError;
+  /** Reports a connection that has ended because a record mark announced more bytes than the peer sent. */
+  onWrongMark(missingBytes: number, peer: string): void;
   /** Called once for each connection, when it is closed for whatever reason. */
   onClosed(connection: Connection): void;
 }

@@ -481,6 +481,8 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     if (wasSecuring) this.securing?.failed(reason, error);
     this.held.clear();
     this.output.close();
+    const { surplusBytes } = this.reader;
+    if (surplusBytes > 0) this.owner.onWrongMark(surplusBytes, this.peer);
     this.reader.close();
     this.owner.onClosed(this);
     for (const write of this.deferredReplies.splice(0)) write();

@@ -39,6 +39,7 @@ import { ServerConnection } from "./server-connection.ts";
 import { DEFAULT_SERVER_LIMITS, type ServerLimits, sweepIntervalMs } from "./server-limits.ts";
 import { UnfinishedRecords } from "./unfinished-records.ts";
 import { UnreadReplies } from "./unread-replies.ts";
+import { wrongMarkReporter } from "./wrong-marks.ts";
 
 const log = logFor("oncrpc:server");
 
@@ -64,8 +65,9 @@ export interface RpcServerOptions {
   readonly onHandlerError?: ((error: unknown, call: FailedCall) => void) | undefined;
   /**
    * Receives errors thrown outside handlers, by a hook, a listener, a stream or the runtime. Such an error closes
-   * the connection or drops the UDP call, unless it comes from `onHandlerError` or `tls.renewal`. Default: a
-   * process warning.
+   * the connection or drops the UDP call, unless it comes from `onHandlerError` or `tls.renewal`. It also
+   * receives an `RpcProtocolError`, at most once a minute, if calls are lost because a peer's record mark is a few bytes
+   * too long. Default: a process warning.
    */
   readonly onConnectionError?: OnConnectionError | undefined;
   /**
@@ -169,6 +171,7 @@ export class RpcServer {
       xdr: options.xdr,
       credential,
       onError,
+      onWrongMark: wrongMarkReporter(options.onConnectionError),
       onClosed: (connection) => this.forget(connection),
     };
     this.udpOwner = {

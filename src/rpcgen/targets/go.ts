@@ -1,7 +1,6 @@
 import type { ResolvedOptions } from "../options.ts";
 import {
   type BytesType,
-  coversAll,
   type DefinitionModel,
   discriminantType,
   type EnumModel,
@@ -19,7 +18,14 @@ import {
 import { linkedList } from "../resolve/recursion.ts";
 import type { Doc } from "../syntax/ast.ts";
 import { detachedComment, docComment } from "./go-comments.ts";
-import { armsOf, type Method, type Spelling, TargetModule, typeName } from "./target-module.ts";
+import {
+  armsOf,
+  hasArmForAnyTag,
+  type Method,
+  type Spelling,
+  TargetModule,
+  typeName,
+} from "./target-module.ts";
 
 const KEYWORDS =
   "break case chan const continue default defer else fallthrough for func go goto if import interface map package " +
@@ -226,7 +232,7 @@ class GoEmitter {
       read.push(...indent(arm.read));
       write.push(...indent(arm.write));
     }
-    const isTotal = coversAll(type) || type.otherwise !== undefined;
+    const isTotal = hasArmForAnyTag(type);
     const end = (by: string): string[] =>
       isTotal ? ["}"] : ["default:", `\t${by}.NoArm(${tag}, "${type.name}")`, "}"];
     return [

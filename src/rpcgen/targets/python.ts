@@ -2,7 +2,6 @@ import type { ResolvedOptions } from "../options.ts";
 import { NameSpace } from "../resolve/distinct-names.ts";
 import {
   type BytesType,
-  coversAll,
   type DefinitionModel,
   type EnumModel,
   type FieldModel,
@@ -16,7 +15,15 @@ import {
 } from "../resolve/model.ts";
 import { isBoxed, type LinkedList, linkedList } from "../resolve/recursion.ts";
 import { call, comment, docstring, importStatement, indent, suite } from "./python-syntax.ts";
-import { armsOf, type Method, type Spelling, snakeCase, TargetModule, typeName } from "./target-module.ts";
+import {
+  armsOf,
+  hasArmForAnyTag,
+  type Method,
+  type Spelling,
+  snakeCase,
+  TargetModule,
+  typeName,
+} from "./target-module.ts";
 
 const KEYWORDS =
   "False None True and as assert async await break class continue def del elif else except finally for from " +
@@ -144,7 +151,7 @@ class PythonEmitter {
       "",
       "",
       `${table} = xdr.Members(${name})`,
-      ...this.codec(type, [`return ${table}[r.int32()]`], [`w.int32(${table}[v])`]),
+      ...this.codec(type, [`return r.member(${table})`], [`w.int32(${table}[v])`]),
     ];
   }
 
@@ -224,7 +231,7 @@ class PythonEmitter {
       ...this.write(discriminant.type, "tag", type.name),
     ];
     const arms = armsOf(type);
-    const isTotal = coversAll(type) || type.otherwise !== undefined;
+    const isTotal = hasArmForAnyTag(type);
     for (const [at, { labels, field, doc }] of arms.entries()) {
       let made = `${name}(tag)`;
       let written: string[] = [];

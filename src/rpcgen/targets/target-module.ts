@@ -10,7 +10,9 @@ import { EncodedSizes } from "../resolve/encoded-size.ts";
 import {
   allTypes,
   type Bound,
+  coversAll,
   type DefinitionModel,
+  discriminantType,
   type ExternalType,
   type FieldModel,
   type ImportedModule,
@@ -177,6 +179,11 @@ export function directImports(model: Model, options: ResolvedOptions): Model[] {
   const owners = ownersOf(model);
   const used = usedTypes(ownDefinitions(model, options), owners);
   return [...new Set(used.flatMap((type) => owners.get(type)?.model ?? []))];
+}
+
+/** Whether every tag that can be decoded selects an arm. An option lets the decoder accept an enum's undefined values. */
+export function hasArmForAnyTag(union: UnionModel): boolean {
+  return union.otherwise !== undefined || (discriminantType(union).kind === "bool" && coversAll(union));
 }
 
 /** Maps the types and enum members of the other files that `model` can use to their modules. */

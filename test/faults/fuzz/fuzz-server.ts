@@ -55,7 +55,11 @@ const functions = {
         if (procedure !== "GAUNTLET_FAIL" && !isTooLarge)
           fault(`${procedure} failed: ${(error as Error).stack}`);
       },
-      onConnectionError: (error) => fault(`a connection failed: ${(error as Error).stack}`),
+      onConnectionError: (error) => {
+        // The fuzzer sends wrong record marks on purpose, and the server must report them.
+        const { message, stack } = error as Error;
+        if (!message.startsWith("a record mark announced")) fault(`a connection failed: ${stack}`);
+      },
       ...(tls === undefined ? {} : { tls }),
       ...withDefect(defect),
     });

@@ -1,14 +1,13 @@
 // test-limit-ms: 600000
 // test-budget-s: 60
 /** What rpcgen-ts generates for Python and Go, judged by TypeScript, by libtirpc and by rpcbind. */
-import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { RpcServer } from "../../../src/oncrpc/index.ts";
 import { Names } from "../../../src/rpcgen/emit/names.ts";
 import { type NamedType, namedTypes } from "../../../src/rpcgen/resolve/model.ts";
-import { type Codec, decodeXdr, encodeXdr, stringToBytes, XdrError } from "../../../src/xdr/index.ts";
+import { type Codec, encodeXdr, stringToBytes, XdrError, XdrReader } from "../../../src/xdr/index.ts";
 import * as dialect from "../../rpcgen/golden/dialect.ts";
 import * as names from "../../rpcgen/golden/names.ts";
 import * as order from "../../rpcgen/golden/order.ts";
@@ -41,6 +40,7 @@ import { seededRandom } from "../../support/seeded-random.ts";
 import { compileGenerated, compileProgram, missingCPackages, rpcgen } from "../../support/stock-rpcgen.ts";
 import { CExchange } from "../interop/exchange.ts";
 import { RandomValues } from "../interop/random-value.ts";
+import { checkDevices, DEVICE_X, queryInTypeScript, withReplies } from "./stubs/devices.ts";
 import { buildPeer, type Language, type Peer, readFile } from "./stubs/peers.ts";
 
 const SEED = Number(process.env["SEED"] ?? 1);
@@ -62,6 +62,7 @@ const FILES = [
   join(ROOT, "examples/calculator/calc.x"),
   join(ROOT, "test/rpcgen/rfc/rfc1813.x"),
   join(ROOT, "test/system/clients/stubs/awkward.x"),
+  DEVICE_X,
 ];
 
 /** Bytes for the type with this index in a file, and what a peer must answer, or begin with. */
@@ -82,10 +83,19 @@ function leavesOf(value: unknown): string[] {
   return value ? [bits.toString("hex")] : [];
 }
 
+/** Reads as Python and Go do, which accept any nonzero bool. */
+class PeerReader extends XdrReader {
+  override bool(field?: string): boolean {
+    return this.int32(field) !== 0;
+  }
+}
+
 /** As `peer codecs` says it: the bytes again and their meaning, or why TypeScript refuses them. */
 function answerOf(codec: Codec<unknown>, bytes: Uint8Array): string {
   try {
-    const value = decodeXdr(codec, bytes);
+    const reader = new PeerReader(bytes);
+    const value = codec.decode(reader);
+    reader.finish();
     return `${Buffer.from(encodeXdr(codec, value)).toString("hex")} ${leavesOf(value)}`;
   } catch (error) {
     if (!(error instanceof XdrError)) throw error;
@@ -244,25 +254,18 @@ function testStubs(language: Language, lack: string | undefined): () => Promise<
         [`80000024 XID ${accepted} 00000001 0000002a 00000000`, "BAD_REPLY"],
         ["8000000c XID 00000001 00000000", "BAD_REPLY"],
         ["80000014 XID 00000001 00000001 00000001 00000005", "AUTH_TOOWEAK"],
+        ["80000014 XID 00000001 00000002 00000001 00000005", "BAD_REPLY"],
         ["ffffffff", "BAD_REPLY"],
         ["80000020 XID", "CONNECTION_LOST"],
       ] as const) {
-        const server = createServer((socket) =>
-          socket
-            .on("error", () => {})
-            .once("data", (call: Buffer) => {
-              const xid = (offset: number): string =>
-                ((call.readUInt32BE(4) ^ offset) >>> 0).toString(16).padStart(8, "0");
-              socket.end(
-                Buffer.from(reply.replace("NOT", xid(1)).replace("XID", xid(0)).replaceAll(" ", ""), "hex"),
-              );
-            }),
-        );
-        await new Promise<void>((listens) => server.listen(0, "127.0.0.1", listens));
-        const { port } = server.address() as AddressInfo;
-        assert.is(await ask("add", `127.0.0.1:${port}`).finally(() => server.close()), `${answer}\n`, reply);
+        const given = await withReplies(reply, "end", (address) => ask("add", address));
+        assert.is(given, `${answer}\n`, reply);
       }
     },
+  );
+
+  testThatNeeds(lack, `${language}: it reads odd devices with the same options as the other languages`, () =>
+    checkDevices((address, timeoutMs, options) => ask("device", address, String(timeoutMs), ...options)),
   );
 
   testThatNeeds(lack ?? LACK_OF_RPCBIND, `${language}: RFC 1833: it finds libtirpc's server by rpcbind`, () =>
@@ -276,6 +279,9 @@ function testStubs(language: Language, lack: string | undefined): () => Promise<
   );
   return peer;
 }
+
+test("typescript: it reads odd devices with the same options as the other languages", () =>
+  checkDevices(queryInTypeScript, true));
 
 const inPython = testStubs("python", lackOfPython());
 const inGo = testStubs("go", lackOfGo());

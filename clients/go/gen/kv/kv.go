@@ -336,6 +336,8 @@ func ReadKvCondition(r *xdr.Reader) (v KvCondition) {
 	case KV_ALWAYS:
 	case KV_IF_REVISION:
 		v.ModRevision = ReadKvRevision(r)
+	default:
+		r.NoArm(v.When, "kv_condition")
 	}
 	return v
 }
@@ -346,6 +348,8 @@ func WriteKvCondition(w *xdr.Writer, v KvCondition) {
 	case KV_ALWAYS:
 	case KV_IF_REVISION:
 		WriteKvRevision(w, v.ModRevision)
+	default:
+		w.NoArm(v.When, "kv_condition")
 	}
 }
 
@@ -3430,6 +3434,8 @@ func ReadKvChange(r *xdr.Reader) (v KvChange) {
 			v.Update = new(KvUpdateMember)
 			*v.Update = ReadKvUpdateMember(r)
 		}
+	default:
+		r.NoArm(v.Kind, "kv_change")
 	}
 	return v
 }
@@ -3449,6 +3455,8 @@ func WriteKvChange(w *xdr.Writer, v KvChange) {
 		if w.Chosen(v.Update != nil, "kv_change.update") {
 			WriteKvUpdateMember(w, *v.Update)
 		}
+	default:
+		w.NoArm(v.Kind, "kv_change")
 	}
 }
 

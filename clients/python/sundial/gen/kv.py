@@ -178,7 +178,7 @@ _KvStatus_members = xdr.Members(KvStatus)
 
 
 def read_kv_status(r: xdr.Reader) -> KvStatus:
-    return _KvStatus_members[r.int32()]
+    return r.member(_KvStatus_members)
 
 
 def write_kv_status(w: xdr.Writer, v: KvStatus) -> None:
@@ -247,7 +247,7 @@ _KvWhen_members = xdr.Members(KvWhen)
 
 
 def read_kv_when(r: xdr.Reader) -> KvWhen:
-    return _KvWhen_members[r.int32()]
+    return r.member(_KvWhen_members)
 
 
 def write_kv_when(w: xdr.Writer, v: KvWhen) -> None:
@@ -264,7 +264,9 @@ def read_kv_condition(r: xdr.Reader) -> KvCondition:
     tag = read_kv_when(r)
     if tag == 0:  # KV_ALWAYS
         return KvCondition(tag)
-    return KvCondition(tag, mod_revision=r.uint64())
+    if tag == 1:  # KV_IF_REVISION
+        return KvCondition(tag, mod_revision=r.uint64())
+    raise xdr.no_arm(tag, "kv_condition")
 
 
 def write_kv_condition(w: xdr.Writer, v: KvCondition) -> None:
@@ -272,7 +274,10 @@ def write_kv_condition(w: xdr.Writer, v: KvCondition) -> None:
     write_kv_when(w, tag)
     if tag == 0:  # KV_ALWAYS
         return
-    w.uint64(xdr.chosen(v.mod_revision, "kv_condition.mod_revision"))
+    if tag == 1:  # KV_IF_REVISION
+        w.uint64(xdr.chosen(v.mod_revision, "kv_condition.mod_revision"))
+        return
+    raise xdr.no_arm(tag, "kv_condition")
 
 
 @dataclass(slots=True)
@@ -465,7 +470,7 @@ _KvConsistency_members = xdr.Members(KvConsistency)
 
 
 def read_kv_consistency(r: xdr.Reader) -> KvConsistency:
-    return _KvConsistency_members[r.int32()]
+    return r.member(_KvConsistency_members)
 
 
 def write_kv_consistency(w: xdr.Writer, v: KvConsistency) -> None:
@@ -669,7 +674,7 @@ _KvListWhat_members = xdr.Members(KvListWhat)
 
 
 def read_kv_list_what(r: xdr.Reader) -> KvListWhat:
-    return _KvListWhat_members[r.int32()]
+    return r.member(_KvListWhat_members)
 
 
 def write_kv_list_what(w: xdr.Writer, v: KvListWhat) -> None:
@@ -963,7 +968,7 @@ _KvEventKind_members = xdr.Members(KvEventKind)
 
 
 def read_kv_event_kind(r: xdr.Reader) -> KvEventKind:
-    return _KvEventKind_members[r.int32()]
+    return r.member(_KvEventKind_members)
 
 
 def write_kv_event_kind(w: xdr.Writer, v: KvEventKind) -> None:
@@ -1143,7 +1148,7 @@ _KvField_members = xdr.Members(KvField)
 
 
 def read_kv_field(r: xdr.Reader) -> KvField:
-    return _KvField_members[r.int32()]
+    return r.member(_KvField_members)
 
 
 def write_kv_field(w: xdr.Writer, v: KvField) -> None:
@@ -1165,7 +1170,7 @@ _KvRelation_members = xdr.Members(KvRelation)
 
 
 def read_kv_relation(r: xdr.Reader) -> KvRelation:
-    return _KvRelation_members[r.int32()]
+    return r.member(_KvRelation_members)
 
 
 def write_kv_relation(w: xdr.Writer, v: KvRelation) -> None:
@@ -1233,7 +1238,7 @@ _KvOpKind_members = xdr.Members(KvOpKind)
 
 
 def read_kv_op_kind(r: xdr.Reader) -> KvOpKind:
-    return _KvOpKind_members[r.int32()]
+    return r.member(_KvOpKind_members)
 
 
 def write_kv_op_kind(w: xdr.Writer, v: KvOpKind) -> None:
@@ -2399,7 +2404,7 @@ _KvRole_members = xdr.Members(KvRole)
 
 
 def read_kv_role(r: xdr.Reader) -> KvRole:
-    return _KvRole_members[r.int32()]
+    return r.member(_KvRole_members)
 
 
 def write_kv_role(w: xdr.Writer, v: KvRole) -> None:
@@ -2681,7 +2686,7 @@ _KvSeverity_members = xdr.Members(KvSeverity)
 
 
 def read_kv_severity(r: xdr.Reader) -> KvSeverity:
-    return _KvSeverity_members[r.int32()]
+    return r.member(_KvSeverity_members)
 
 
 def write_kv_severity(w: xdr.Writer, v: KvSeverity) -> None:
@@ -2817,7 +2822,7 @@ _KvStanding_members = xdr.Members(KvStanding)
 
 
 def read_kv_standing(r: xdr.Reader) -> KvStanding:
-    return _KvStanding_members[r.int32()]
+    return r.member(_KvStanding_members)
 
 
 def write_kv_standing(w: xdr.Writer, v: KvStanding) -> None:
@@ -2943,7 +2948,7 @@ _KvChangeKind_members = xdr.Members(KvChangeKind)
 
 
 def read_kv_change_kind(r: xdr.Reader) -> KvChangeKind:
-    return _KvChangeKind_members[r.int32()]
+    return r.member(_KvChangeKind_members)
 
 
 def write_kv_change_kind(w: xdr.Writer, v: KvChangeKind) -> None:
@@ -3003,7 +3008,9 @@ def read_kv_change(r: xdr.Reader) -> KvChange:
         return KvChange(tag, promote=r.uint32())
     if tag == 2:  # KV_REMOVE_MEMBER
         return KvChange(tag, remove=r.uint32())
-    return KvChange(tag, update=read_kv_update_member(r))
+    if tag == 3:  # KV_UPDATE_MEMBER
+        return KvChange(tag, update=read_kv_update_member(r))
+    raise xdr.no_arm(tag, "kv_change")
 
 
 def write_kv_change(w: xdr.Writer, v: KvChange) -> None:
@@ -3018,7 +3025,10 @@ def write_kv_change(w: xdr.Writer, v: KvChange) -> None:
     if tag == 2:  # KV_REMOVE_MEMBER
         w.uint32(xdr.chosen(v.remove, "kv_change.remove"))
         return
-    write_kv_update_member(w, xdr.chosen(v.update, "kv_change.update"))
+    if tag == 3:  # KV_UPDATE_MEMBER
+        write_kv_update_member(w, xdr.chosen(v.update, "kv_change.update"))
+        return
+    raise xdr.no_arm(tag, "kv_change")
 
 
 @dataclass(slots=True)

@@ -9,9 +9,12 @@ import (
 	"math"
 	"os"
 	"reflect"
+	"slices"
 	"strings"
+	"time"
 
 	"peer/calc"
+	"peer/device"
 	g "peer/gauntlet"
 
 	"sundial.example/kv/oncrpc"
@@ -88,6 +91,29 @@ func runGauntlet(conn *oncrpc.Conn) {
 	tell(client.Bytes(ctx, g.GauntletBytes{Data: make([]byte, 65)}))
 }
 
+func queryDevice(address, timeoutMs string, names []string) {
+	options := oncrpc.Options{Decoding: xdr.Options{
+		AllowTrailingBytes:  slices.Contains(names, "trailing"),
+		AllowNonZeroPadding: slices.Contains(names, "padding"),
+		AllowUnknownEnums:   slices.Contains(names, "enums"),
+	}}
+	if slices.Contains(names, "fragments") {
+		options.LastFragmentAfter = 1
+	}
+	conn, err := oncrpc.Dial(ctx, address, device.DEVICE, device.DEVICE_V1, options)
+	if err != nil {
+		panic(err)
+	}
+	timeout, _ := time.ParseDuration(timeoutMs + "ms")
+	limited, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	if status, err := (device.DeviceV1Client{RPC: conn}).Query(limited); err != nil {
+		fmt.Println("error:", err)
+	} else {
+		fmt.Println(status.IsOn, int32(status.State), status.Name)
+	}
+}
+
 func main() {
 	switch os.Args[1] {
 	case "codecs":
@@ -104,6 +130,8 @@ func main() {
 			panic(err)
 		}
 		runGauntlet(conn)
+	case "device":
+		queryDevice(os.Args[2], os.Args[3], os.Args[4:])
 	case "add":
 		var sum calc.CalcResult
 		conn, err := oncrpc.Dial(ctx, os.Args[2], calc.CALC, calc.CALC_V1, oncrpc.Options{})

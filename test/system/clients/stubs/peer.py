@@ -7,6 +7,7 @@ import sys
 from collections.abc import Callable, Iterator
 
 import calc
+import device as d
 import gauntlet as g
 
 from sundial import oncrpc, xdr
@@ -75,6 +76,21 @@ def add(address: str) -> None:
         print(error.code)
 
 
+def device(address: str, timeout_ms: str, options: list[str]) -> None:
+    decoding = xdr.DecodeOptions(
+        allow_trailing_bytes="trailing" in options,
+        allow_non_zero_padding="padding" in options,
+        allow_unknown_enums="enums" in options,
+    )
+    after = 1 if "fragments" in options else None
+    try:
+        with oncrpc.connect(address, d.DEVICE, d.DEVICE_V1, decoding=decoding, last_fragment_after=after) as rpc:
+            status = d.DeviceV1Client(rpc).query(timeout=int(timeout_ms) / 1000)
+            print(str(status.is_on).lower(), int(status.state), status.name)
+    except oncrpc.RpcError as error:
+        print("error:", error)
+
+
 match sys.argv[1:]:
     case ["codecs"]:
         codecs()
@@ -82,3 +98,5 @@ match sys.argv[1:]:
         gauntlet(address)
     case ["add", address]:
         add(address)
+    case ["device", address, timeout_ms, *options]:
+        device(address, timeout_ms, options)
