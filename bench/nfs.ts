@@ -31,7 +31,7 @@ interface Storage {
 
 type Side = (typeof OURS)[number] | "ganesha";
 
-const OURS = ["blockingFs", "fs.promises"] as const;
+const OURS = ["nfsd-ts", "blockingFs", "fs.promises"] as const;
 const GANESHA = findTool("ganesha.nfsd");
 const START_MS = 60_000;
 const LISTED = 100_000;
@@ -87,7 +87,10 @@ async function reached(
 
 async function startOurs(workspace: Workspace, directory: string, side: Side): Promise<Server> {
   const [port] = await freePorts(1);
-  const args = workerArgs("nfs-server", [directory, String(port), side]);
+  const args =
+    side === "nfsd-ts"
+      ? [join(ROOT, "bin", side), directory, "--writable", `--port=${port}`]
+      : workerArgs("nfs-server", [directory, String(port), side]);
   return reached(workspace, workspace.start("Sundial", process.execPath, args), urlOf("/", port!));
 }
 
@@ -136,7 +139,7 @@ async function rates(
     { work: "read", count: mib, benchmark: "read it", unit: "MiB/s" },
   ].map((one) => ({
     ...one,
-    rates: { blockingFs: [], "fs.promises": [], ganesha: [] } as Record<Side, number[]>,
+    rates: { "nfsd-ts": [], blockingFs: [], "fs.promises": [], ganesha: [] } as Record<Side, number[]>,
   }));
   for (let round = 1; round <= (quick ? 1 : 3); round++) {
     for (const side of hasPeer ? [...OURS, "ganesha" as const] : OURS) {
@@ -158,14 +161,14 @@ async function rates(
       rmSync(directory, { recursive: true });
     }
   }
-  const against = { peerName: "ganesha", target: { kind: "atLeast", ratio: 0.5 } } as const;
   return OURS.flatMap((side) =>
     works.map(({ benchmark, unit, rates }) => ({
       benchmark: `NFS on ${storage.name}, ${side}: ${benchmark}`,
       unit,
       sundial: rates[side],
       peer: rates.ganesha,
-      ...against,
+      peerName: "ganesha",
+      target: { kind: "atLeast", ratio: side === "nfsd-ts" ? 0.6 : 0.5 } as const,
     })),
   );
 }

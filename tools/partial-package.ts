@@ -35,7 +35,9 @@ export interface PartialPackage {
   writeDocuments(directory: string): void;
 }
 
-const IMPORT = /(?:\bfrom|\bimport|\bimport\(|\bcreateRequire\(import\.meta\.url\)\()\s*"([^"]+)"/g;
+/** Matches an import, or the URL of a script in the same folder, which the module starts as a process. */
+const IMPORT =
+  /(?:\bfrom|\bimport|\bimport\(|\bcreateRequire\(import\.meta\.url\)\(|\bnew URL\((?="\.\/[\w-]+\.js"))\s*"([^"]+)"/g;
 
 interface Manifest {
   readonly version: string;

@@ -5,7 +5,7 @@ import { fileURLToPath } from "node:url";
 import { pack } from "./partial-package.ts";
 
 const MODULES: readonly string[] = ["xdr", "oncrpc", "gssapi", "rpcgen", "json", "rpcbind", "nfs"];
-const PROGRAMS: readonly string[] = ["rpcgen-ts", "rpcbind-ts", "rpcinfo-ts", "rpcjson-ts"];
+const PROGRAMS: readonly string[] = ["rpcgen-ts", "rpcbind-ts", "rpcinfo-ts", "rpcjson-ts", "nfsd-ts"];
 const COPIED: readonly string[] = [
   "LICENSE",
   "docs/nfs.md",

@@ -23,8 +23,8 @@ export const owns = (user: User, file: FileInfo): boolean => user.uid === 0 || u
  * @param rights  a sum of READ, WRITE and EXECUTE
  */
 export async function may(files: FileSystem, user: User, file: FileInfo, rights: number): Promise<boolean> {
-  if (!modeAllows(user, file, rights)) return false;
-  if (rights === 0 || owns(user, file)) return true;
+  if (rights === 0 || owns(user, file)) return modeAllows(user, file, rights);
+  if (!modeAllows(user, file, rights) && !(await files.grants?.(file, user, rights))) return false;
   return files.permits?.(file, user, rights) ?? true;
 }
 

@@ -106,11 +106,21 @@ export interface FileSystem<File extends FileInfo = FileInfo> {
    */
   allowedAccess?(file: File, wanted: number): Promise<number>;
   /**
-   * Applies rules that the mode does not show, such as an ACL. The server calls this only if the mode allows the
-   * access, and never for root or the file's owner.
+   * Applies rules that the mode does not show, such as an ACL. The server calls this only if the mode or `grants`
+   * allows the access, and never for root or the file's owner.
    * @param rights  a sum of 4 (read), 2 (write) and 1 (execute or search)
    */
   permits?(
+    file: File,
+    user: { readonly uid: number; readonly gid: number; readonly gids: readonly number[] },
+    rights: number,
+  ): Promise<boolean>;
+  /**
+   * Allows an access that the mode denies, as an ACL entry for a named user can. The server never calls this for root or
+   * the file's owner.
+   * @param rights  a sum of 4 (read), 2 (write) and 1 (execute or search)
+   */
+  grants?(
     file: File,
     user: { readonly uid: number; readonly gid: number; readonly gids: readonly number[] },
     rights: number,
@@ -124,7 +134,10 @@ export interface FileSystem<File extends FileInfo = FileInfo> {
 
 /**
  * The write operations of a file system. The server runs changes to the same file or directory one at a time.
- * No other operation runs during `remove`, `rename`, `link` or the creation of a symbolic link.
+ * Adding, removing or renaming a name is a change of its directory, and of a directory that it removes or replaces.
+ * Directories also move one at a time. All other operations can overlap, so a file may be renamed or removed while
+ * another call uses it.
+ *
  * Every change other than a `write` must be durable when its promise resolves.
  */
 export interface FileWriter<File extends FileInfo = FileInfo> {

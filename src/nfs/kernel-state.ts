@@ -9,15 +9,16 @@ export function mountsStartingWith(path: string): string[] {
     .filter((line) => line.split(" ")[1]?.startsWith(prefix));
 }
 
-/** Returns each mount point and the device number of its file system, in the order of the mount table. */
-export function mountedDevices(): { path: Buffer; device: string }[] {
+/** Returns each mount point with the device number and the type of its file system, in the order of the mount table. */
+export function mountedDevices(): { path: Buffer; device: string; type: string }[] {
   const lines = readOrEmpty("/proc/self/mountinfo", "latin1").split("\n").filter(Boolean);
   return lines.map((line) => {
     const [, , device = "", , escaped = ""] = line.split(" ", 5);
     const path = escaped.replace(/\\([0-7]{3})/g, (_, octal) =>
       String.fromCharCode(Number.parseInt(octal, 8)),
     );
-    return { path: Buffer.from(path, "latin1"), device };
+    const [type = ""] = line.slice(line.indexOf(" - ") + " - ".length).split(" ", 1);
+    return { path: Buffer.from(path, "latin1"), device, type };
   });
 }
 

@@ -1,15 +1,14 @@
 import { execFile, spawnSync } from "node:child_process";
-import { createHash } from "node:crypto";
 import { opendir, readlink, realpath } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { isUnderNohup } from "../base/nohup.ts";
-import { errnoOf } from "../base/system-error.ts";
 import { withInherited } from "../base/with-inherited.ts";
-import { localRootOf } from "./adapter/adapter.ts";
-import { enableFileThreads } from "./adapter/file-threads.ts";
+import { localRootOf, plainDirectoryOf } from "./adapter/local-exports.ts";
 import { type FileSystem, fileError } from "./file-system.ts";
 import { escapeMountPoint, mountsStartingWith } from "./kernel-state.ts";
-import { type NfsServer, type NfsServerOptions, requireBooleans, serveNfs } from "./server.ts";
+import { LOOPBACK, mountCommand, serveOnUsualPort, shellLine } from "./mount-command.ts";
+import { ProcessStartError, startProcess } from "./process/serve-directory.ts";
+import { type NfsServer, type NfsServerOptions, requireBooleans, serveNfs, settingsOf } from "./server.ts";
 import { ignoring } from "./status.ts";
 
 export interface NfsMountOptions extends Pick<NfsServerOptions, "onError" | "squash" | "anonymous"> {
@@ -40,7 +39,6 @@ export interface NfsMount {
   close(): Promise<string | undefined>;
 }
 
-const HOST = "127.0.0.1";
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 const IGNORES_HANG_UP = isUnderNohup();
 const LINKS_MAX = 40;
@@ -56,8 +54,9 @@ const activeMounts = new Set<{ close(): Promise<unknown>; unmountAtExit(): void 
  * reused. SIGINT, SIGTERM and SIGHUP unmount the directory, and then exit the process unless it has its own
  * signal listeners. Under `nohup`, SIGHUP is ignored. `process.exit()` and uncaught exceptions also unmount it.
  *
- * In this process, a synchronous call on the mount deadlocks it, and so does starting a child whose `cwd` or program
- * is in the mount. Asynchronous calls are safe unless a custom file system needs the thread pool of Node.js.
+ * A local directory from `fromPromises` is served by a process of its own, as with `serveDirectory`. Other file
+ * systems are served by this thread. A synchronous call on their mount deadlocks it, and so does starting a child whose
+ * `cwd` or program is in the mount. Asynchronous calls are safe unless the file system needs the thread pool of Node.js.
  * @throws Error if the directory does not exist, or if the mount would hide the exported directory
  * @throws RpcTransportError `LISTEN_FAILED` if the port is in use, for example because the mount is already
  *   being served
@@ -71,29 +70,15 @@ export async function mountNfs(
   requireBooleans({ cacheLookups });
   const directory = await mountPointOf(path);
   requireVisibleExport(files, directory);
-  enableFileThreads();
   const oldPort = portMountedAt(directory);
-  const given = oldPort ?? options.port;
-  // Derive the default port from the mount point. A stable port lets files that are still open from an earlier mount
-  // work again, and can be listed in fstab.
-  const usual = 20_000 + (createHash("sha256").update(directory).digest().readUInt32BE() % 10_000);
-  const serve = (port: number): Promise<NfsServer> => serveNfs(files, { ...serverOptions, port });
-  const server = await serve(given ?? usual).catch((error) => {
-    if (given !== undefined || errnoOf(error) !== "LISTEN_FAILED") throw error;
-    return serve(0);
-  });
+  const server = await serveOnUsualPort(directory, oldPort ?? options.port, (port) =>
+    serve(files, { ...serverOptions, port }),
+  );
   const { port } = server;
-  const lookupCache = cacheLookups ? "positive" : "none";
-  const flags = `vers=3,tcp,addr=${HOST},port=${port},mountport=${port},nolock,lookupcache=${lookupCache},actimeo=1,nosuid,nodev`;
-  const mount = [
-    "mount",
-    "-t",
-    "nfs",
-    "-o",
-    files.writer === undefined ? `${flags},ro` : flags,
-    `${HOST}:/`,
-    directory,
-  ];
+  const mount = mountCommand({ host: LOOPBACK, port }, directory, {
+    cacheLookups,
+    readOnly: files.writer === undefined,
+  });
   // The unmount is lazy, so that a shell in the directory cannot prevent it. It does not access the mount, which may
   // not respond.
   const unmount = ["umount", "-lci", directory];
@@ -128,6 +113,16 @@ export async function mountNfs(
   activeMounts.add(active);
   const failure = await mounted;
   return { directory, port, command, failure, close };
+}
+
+/** Serves a local directory in its own process if that can start, and any other file system in this thread. */
+async function serve(files: FileSystem, options: NfsServerOptions): Promise<NfsServer> {
+  const directory = plainDirectoryOf(files);
+  if (directory === undefined) return serveNfs(files, options);
+  return startProcess(directory, settingsOf(options)).catch((error) => {
+    if (!(error instanceof ProcessStartError)) throw error;
+    return serveNfs(files, options);
+  });
 }
 
 /** Throws if the mount would hide the exported directory. The server would deadlock by accessing its own mount. */
@@ -212,7 +207,9 @@ function portMountedAt(directory: string): number | undefined {
 
 function flagsMountedAt(directory: string): string[] {
   const escaped = escapeMountPoint(directory);
-  const line = mountsStartingWith(directory).findLast((one) => one.startsWith(`${HOST}:/ ${escaped} nfs `));
+  const line = mountsStartingWith(directory).findLast((one) =>
+    one.startsWith(`${LOOPBACK}:/ ${escaped} nfs `),
+  );
   return line?.split(" ")[3]?.split(",") ?? [];
 }
 
@@ -223,10 +220,4 @@ function failureOf([program, ...args]: readonly string[]): Promise<string | unde
       done(error === null ? undefined : stderr.split("\n")[0] || error.message),
     ),
   );
-}
-
-function shellLine(words: readonly string[]): string {
-  return words
-    .map((word) => (/^[\w/.,:=-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`))
-    .join(" ");
 }

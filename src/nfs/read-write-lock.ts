@@ -4,26 +4,20 @@ const NOTHING = (): void => {};
 export class ReadWriteLock {
   /** Resolves when the latest exclusive task has finished. */
   private barrier: Promise<unknown> = Promise.resolve();
-  /**
-   * For each `subject` passed to `shared`, a promise for the end of its last task. Only tasks that arrived after the
-   * latest exclusive task are included.
-   */
-  private readonly ends = new Map<unknown, Promise<unknown>>();
+  /** The unfinished shared tasks that arrived after the latest exclusive task. */
+  private readonly sharing = new Set<Promise<unknown>>();
 
-  /** @param subject  shared tasks with the same subject run one at a time. By default, each task is independent */
-  shared<Result>(work: () => Promise<Result>, subject: unknown = work): Promise<Result> {
-    const result = (this.ends.get(subject) ?? this.barrier).then(work);
-    const forget = (): void => {
-      if (this.ends.get(subject) === end) this.ends.delete(subject);
-    };
-    const end = result.then(forget, forget);
-    this.ends.set(subject, end);
+  shared<Result>(work: () => Promise<Result>): Promise<Result> {
+    const result = this.barrier.then(work);
+    const forget = (): boolean => this.sharing.delete(result);
+    result.then(forget, forget);
+    this.sharing.add(result);
     return result;
   }
 
   exclusive<Result>(work: () => Promise<Result>): Promise<Result> {
-    const result = Promise.all([this.barrier, ...this.ends.values()]).then(work);
-    this.ends.clear();
+    const result = Promise.allSettled([this.barrier, ...this.sharing]).then(work);
+    this.sharing.clear();
     this.barrier = result.then(NOTHING, NOTHING);
     return result;
   }

@@ -25,17 +25,21 @@ export class ReplyCache {
     const reply = this.replies.get(key);
     if (reply !== undefined)
       return Promise.resolve(decodeXdr(procedure.result, Buffer.from(reply, "latin1")));
-    const keep = (result: unknown): unknown => {
-      this.writer.truncate(0);
-      procedure.result.encode(this.writer, result);
-      this.replies.set(key, Buffer.from(this.writer.view()).toString("latin1"));
-      return result;
-    };
-    const result =
-      this.running.get(key) ??
-      execute()
-        .then(keep)
-        .finally(() => this.running.delete(key));
+    const running = this.running.get(key);
+    if (running !== undefined) return running;
+    const result = execute().then(
+      (value) => {
+        this.running.delete(key);
+        this.writer.truncate(0);
+        procedure.result.encode(this.writer, value);
+        this.replies.set(key, latin1Of(this.writer.view()));
+        return value;
+      },
+      (error) => {
+        this.running.delete(key);
+        throw error;
+      },
+    );
     this.running.set(key, result);
     return result;
   }
@@ -44,7 +48,12 @@ export class ReplyCache {
 function keyOf(proc: number, context: CallContext): string {
   const { peer, xid, credential, argBytes } = context;
   const machine = credential.flavor === "sys" ? credential.machineName : "";
-  const caller = [peer.slice(0, peer.lastIndexOf(":")), machine, claimedUserOf(context).uid];
-  const head = Buffer.from(JSON.stringify([caller, xid, proc, argBytes.length]));
-  return hash("sha256", Buffer.concat([head, argBytes.subarray(0, COMPARED_BYTES)]), "base64");
+  const host = peer.slice(0, peer.lastIndexOf(":"));
+  const args = latin1Of(argBytes.subarray(0, COMPARED_BYTES));
+  const { uid } = claimedUserOf(context);
+  return hash("sha256", `${host} ${uid} ${xid} ${proc} ${argBytes.length} ${args}${machine}`, "base64");
+}
+
+function latin1Of({ buffer, byteOffset, length }: Uint8Array): string {
+  return Buffer.from(buffer, byteOffset, length).toString("latin1");
 }

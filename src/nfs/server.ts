@@ -50,22 +50,55 @@ const LIMITS = { recordLimitBytes: TRANSFER_BYTES + 4096, callsInFlightLimit: 32
  * @throws TypeError if an option is invalid
  */
 export async function serveNfs(files: FileSystem, options: NfsServerOptions = {}): Promise<NfsServer> {
+  return startServer(files, settingsOf(options));
+}
+
+/** The validated options of a server. */
+export interface ServerSettings extends HostPort {
+  readonly users: UserMappingOptions;
+  /** Decides about the connections that are not accepted by default. */
+  readonly admit: ((client: HostPort) => boolean | Promise<boolean>) | undefined;
+  readonly onError: (error: unknown) => void;
+}
+
+/** @throws TypeError if an option is invalid */
+export function settingsOf(options: NfsServerOptions): ServerSettings {
   const { host = "127.0.0.1", port = 0, admit, onError = warn, squash, anonymous, ...unknown } = options;
   refuseOptions(unknown);
-  const userOf = userMappingFor({ squash, anonymous });
+  userMappingFor({ squash, anonymous });
   if (admit === undefined && !isLoopbackHost(host))
     throw new TypeError(`listening on host ${host} requires the admit option, which decides who may connect`);
-  const admitted = new WeakMap<object, Promise<boolean>>();
-  // File handles can be guessed, so every connection is checked, even if it never calls MOUNT.
-  const guard: Interceptor = async (call, next) => {
+  const admitsNow = (client: HostPort): boolean => {
+    const decision: unknown = admit!(client);
+    if (decision instanceof Promise) {
+      decision.catch(onError);
+      onError(new TypeError("admit returned a promise, which admits no client; return true or false"));
+    }
+    return decision === true;
+  };
+  return { host, port, users: { squash, anonymous }, admit: admit && admitsNow, onError };
+}
+
+export async function startServer(files: FileSystem, settings: ServerSettings): Promise<NfsServer> {
+  const { host, port, users, admit, onError } = settings;
+  /** The decision for each connection. It is replaced with `true` once the connection is admitted. */
+  const admitted = new WeakMap<object, true | Promise<boolean>>();
+  const admitFirst: Interceptor = async (call, next) => {
     const context = call.context!;
     if (!admitted.has(context.caller!))
-      admitted.set(context.caller!, isAdmitted(context, server.address!.port, admit, onError));
-    if (await admitted.get(context.caller!)) return next(call);
-    throw new CallRefusal(`${context.peer} is not admitted`, { authStat: AuthStat.AUTH_TOOWEAK });
+      admitted.set(context.caller!, isAdmitted(context, server.address!.port, admit));
+    if (!(await admitted.get(context.caller!)))
+      throw new CallRefusal(`${context.peer} is not admitted`, { authStat: AuthStat.AUTH_TOOWEAK });
+    admitted.set(context.caller!, true);
+    return next(call);
   };
+  // File handles can be guessed, so every connection is checked, even if it never calls MOUNT.
+  const guard: Interceptor = (call, next) =>
+    admitted.get(call.context!.caller!) === true ? next(call) : admitFirst(call, next);
   const server: RpcServer = new RpcServer({
-    services: servicesFor(files, userOf, onError).map((service) => interceptService(service, guard)),
+    services: servicesFor(files, userMappingFor(users), onError).map((service) =>
+      interceptService(service, guard),
+    ),
     limits: LIMITS,
     xdr: { allowNonZeroPadding: true, allowTrailingBytes: true },
     onHandlerError: onError,
@@ -78,17 +111,16 @@ export async function serveNfs(files: FileSystem, options: NfsServerOptions = {}
 async function isAdmitted(
   context: CallContext,
   port: number,
-  admit: NfsServerOptions["admit"],
-  onError: (error: unknown) => void,
+  admit: ServerSettings["admit"],
 ): Promise<boolean> {
   const client = parseAddress(context.peer);
-  const decision: unknown = admit?.(client);
+  const decision = admit?.(client) ?? false;
   if (decision === true) return true;
-  if (decision instanceof Promise) {
-    decision.catch(onError);
-    onError(new TypeError("admit returned a promise, which admits no client; return true or false"));
-  }
-  if (!isLoopbackHost(client.host)) return false;
+  // Await the decision last, because the program that makes it may be waiting for its own mount.
+  return (isLoopbackHost(client.host) && (await isOwnUserOrRoot(context, port))) || decision;
+}
+
+async function isOwnUserOrRoot(context: CallContext, port: number): Promise<boolean> {
   const identity = new CallerIdentity(port);
   const first = await identity.ownerOf(context, "");
   // Retry once, because a read of the kernel's socket table can miss an entry while other sockets open and close.

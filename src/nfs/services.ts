@@ -1,37 +1,16 @@
 /** Builds the NFS and MOUNT services for a file system, with locking, the reply cache and error mapping. */
 import { AuthFlavor, type Interceptor, interceptService, type RpcService } from "../oncrpc/index.ts";
+import { ChangeLocks, isChange } from "./change-locks.ts";
 import { requireDirectory } from "./checks.ts";
 import type { FileSystem } from "./file-system.ts";
 import { Mountstat3, mountV3Service } from "./gen/mount.ts";
 import * as nfs from "./gen/nfs.ts";
 import { listingHandlers } from "./listing.ts";
-import { ReadWriteLock } from "./read-write-lock.ts";
 import { lookUp, readingHandlers } from "./reading.ts";
 import { ReplyCache } from "./reply-cache.ts";
 import { statusOf } from "./status.ts";
 import type { UserMapping } from "./users.ts";
 import { WriteProcedures } from "./write-procedures.ts";
-
-/**
- * The lock that each modifying procedure needs: a function that returns the handle to lock, or "exclusive". Procedures
- * that remove a name or can create a symbolic link run alone, so that the paths resolved by other calls stay valid.
- */
-const CHANGES = new Map<unknown, ((args: never) => Uint8Array) | "exclusive">([
-  [nfs.NFSPROC3_SETATTR, ({ object }: nfs.Setattr3args) => object],
-  ...[nfs.NFSPROC3_WRITE, nfs.NFSPROC3_COMMIT].map(
-    (call) => [call, ({ file }: nfs.Range3args) => file] as const,
-  ),
-  ...[nfs.NFSPROC3_CREATE, nfs.NFSPROC3_MKDIR, nfs.NFSPROC3_MKNOD].map(
-    (call) => [call, ({ where }: nfs.Mkdir3args) => where.dir] as const,
-  ),
-  ...[
-    nfs.NFSPROC3_REMOVE,
-    nfs.NFSPROC3_RMDIR,
-    nfs.NFSPROC3_RENAME,
-    nfs.NFSPROC3_SYMLINK,
-    nfs.NFSPROC3_LINK,
-  ].map((call) => [call, "exclusive"] as const),
-]);
 
 const NO_WCC: nfs.WccData = { before: null, after: null };
 
@@ -47,7 +26,7 @@ export function servicesFor(
   userOf: UserMapping,
   onError: (error: unknown) => void,
 ): RpcService[] {
-  const lock = new ReadWriteLock();
+  const locks = new ChangeLocks(files);
   const replyCache = new ReplyCache();
   const { writer } = files;
   const failed = (error: unknown): nfs.Nfsstat3 => {
@@ -57,14 +36,9 @@ export function servicesFor(
   };
   const withLock: Interceptor = (call, next) => {
     const work = (): Promise<unknown> => next(call).catch((error) => failure(failed(error)));
-    const subject = CHANGES.get(call.procedure);
-    if (subject === undefined) return lock.shared(work);
+    if (!isChange(call.procedure)) return work();
     if (writer === undefined) return Promise.resolve(failure(nfs.Nfsstat3.NFS3ERR_ROFS));
-    return replyCache.once(call, () =>
-      subject === "exclusive"
-        ? lock.exclusive(work)
-        : lock.shared(work, Buffer.from(subject(call.args as never)).toString("latin1")),
-    );
+    return replyCache.once(call, () => locks.run(call.procedure, call.args, work));
   };
   // `writer!` is safe: on a read-only file system, changes are rejected before they reach `WriteProcedures`.
   const handlers = Object.assign(
@@ -75,23 +49,22 @@ export function servicesFor(
   );
   const mount = mountV3Service({
     null: () => {},
-    mnt: (path, context) =>
-      lock.shared(async () => {
-        try {
-          let directory = await files.root();
-          for (const name of path.split("/").filter(Boolean))
-            directory = await lookUp(files, userOf(context), directory, name);
-          await requireDirectory(files, userOf(context), directory, 0);
-          return {
-            fhsStatus: Mountstat3.MNT3_OK,
-            mountinfo: { fhandle: directory.handle, authFlavors: [AuthFlavor.AUTH_SYS] },
-          };
-        } catch (error) {
-          const status = failed(error);
-          const same = Object.values(Mountstat3).find((one) => one === status);
-          return { fhsStatus: same || Mountstat3.MNT3ERR_IO };
-        }
-      }),
+    mnt: async (path, context) => {
+      try {
+        let directory = await files.root();
+        for (const name of path.split("/").filter(Boolean))
+          directory = await lookUp(files, userOf(context), directory, name);
+        await requireDirectory(files, userOf(context), directory, 0);
+        return {
+          fhsStatus: Mountstat3.MNT3_OK,
+          mountinfo: { fhandle: directory.handle, authFlavors: [AuthFlavor.AUTH_SYS] },
+        };
+      } catch (error) {
+        const status = failed(error);
+        const same = Object.values(Mountstat3).find((one) => one === status);
+        return { fhsStatus: same || Mountstat3.MNT3ERR_IO };
+      }
+    },
     // The server keeps no list of mounts, because such a list is only advisory (RFC 1813 §5.0).
     dump: () => null,
     umnt: () => {},

@@ -8,8 +8,6 @@ const STATUSES = new Map<string | undefined, Nfsstat3>([
   ["EAGAIN", Nfsstat3.NFS3ERR_JUKEBOX],
   ["EMFILE", Nfsstat3.NFS3ERR_JUKEBOX],
   ["ENFILE", Nfsstat3.NFS3ERR_JUKEBOX],
-  // A worker thread fails to start if file descriptors have run out. As for EMFILE, make the client retry later.
-  ["ERR_WORKER_INIT_FAILED", Nfsstat3.NFS3ERR_JUKEBOX],
   ["EBUSY", Nfsstat3.NFS3ERR_ACCES],
   ["ETXTBSY", Nfsstat3.NFS3ERR_ACCES],
   ["ENOTSUP", Nfsstat3.NFS3ERR_NOTSUPP],

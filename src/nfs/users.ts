@@ -22,7 +22,7 @@ export type UserMapping = (context: CallContext) => User;
 
 const NOBODY: User = { uid: 65_534, gid: 65_534, gids: [] };
 /** The largest valid user or group id. chown(2) treats 2^32 − 1 as "leave unchanged". */
-const ID_MAX = 2 ** 32 - 2;
+export const ID_MAX: number = 2 ** 32 - 2;
 
 export function claimedUserOf({ credential }: CallContext): User {
   return credential.flavor === "sys" ? credential : NOBODY;

@@ -44,7 +44,14 @@ export function interceptCaller(
  */
 export function interceptService(service: RpcService, interceptor: Interceptor): RpcService {
   const rows = [...service.procedures].map(([proc, row]) => {
-    const next = async ({ args, context }: InterceptedCall): Promise<unknown> => row.handler(args, context!);
+    // This is not an async function, which would wrap the handler's promise in a second one.
+    const next = ({ args, context }: InterceptedCall): Promise<unknown> => {
+      try {
+        return Promise.resolve(row.handler(args, context!));
+      } catch (error) {
+        return Promise.reject(error);
+      }
+    };
     const handler = (args: unknown, context: CallContext): Promise<unknown> =>
       interceptor({ procedure: row.procedure, args, context }, next);
     return [proc, { ...row, handler }] as const;

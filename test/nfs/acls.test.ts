@@ -1,9 +1,10 @@
 /** Exports that contain files with POSIX ACLs. */
 import { spawnSync } from "node:child_process";
-import { chownSync, mkdirSync, writeFileSync } from "node:fs";
+import { chownSync, existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { ACL_PROGRAMS, AclReader } from "../../src/nfs/adapter/acl-reader.ts";
 import { ACCESS3_EXECUTE, ACCESS3_LOOKUP, ACCESS3_MODIFY, ACCESS3_READ } from "../../src/nfs/gen/nfs.ts";
 import { testThatNeeds } from "../support/needs.ts";
 import { lackOfOtherUser } from "../support/other-user.ts";
@@ -54,9 +55,14 @@ async function checkRights(nfs: NfsCaller, rights: number): Promise<void> {
   assert.is(await nfs.isGranted(file, ACCESS3_EXECUTE), (rights & 1) !== 0);
 }
 
-for (const setup of ["plain-root", "plain-user"] as const)
-  testThatNeeds(lack, `${setup}: callers get no access that an ACL or a default ACL denies`, async () => {
-    const { directory, port, stop } = await startExport(setup);
+for (const [setup, kind] of [
+  ["plain-root", "nfsd-ts"],
+  ["plain-user", "nfsd-ts"],
+  ["plain-user", "serveNfs"],
+] as const)
+  testThatNeeds(lack, `${kind}, ${setup}: callers get exactly the access that the ACLs give`, async () => {
+    const { directory, port, stop } = await startExport(setup, kind);
+    const named = new NfsCaller(port, 3000);
     const nfs = new NfsCaller(port, CALLER);
     try {
       const paths = [join(directory, "file"), join(directory, "dir")] as const;
@@ -65,16 +71,32 @@ for (const setup of ["plain-root", "plain-user"] as const)
       for (const path of paths) chownSync(path, SERVER_UID, CALLER);
       for (const rights of [7, 0, 5, 6]) {
         assert.ok(setAcl("access", rights, ...paths));
-        await checkRights(nfs, setup === "plain-root" ? rights : 0);
+        await checkRights(nfs, rights);
       }
+      // The mode denies everything to this user, but the ACL has an entry for it.
+      assert.is(await named.text(await named.at("file")), "x");
       const own = await nfs.directory(await nfs.root(), "own");
       assert.is((await nfs.stat(await nfs.file(own, "before", "", 0o666))).mode, 0o666);
       assert.ok(setAcl("default", 0, join(directory, "own")));
       assert.is((await nfs.stat(await nfs.file(own, "after", "", 0o666))).mode, 0o660);
     } finally {
-      nfs.connection.close();
+      for (const { connection } of [nfs, named]) connection.close();
       await stop();
     }
   });
+
+testThatNeeds(lack, "each installed program reads ACLs, and without a program they are unknown", async () => {
+  const directory = scratchDirectory();
+  assert.ok(setAcl("access", 5, directory));
+  for (const program of ACL_PROGRAMS.filter(([path]) => existsSync(path))) {
+    const reader = new AclReader([program]);
+    const acl = await reader.read(directory, "access");
+    assert.equal(acl?.map(({ tag, rights }) => `${tag}:${rights}`).join(), "1:7,2:7,4:5,16:7,32:0");
+    assert.equal(await reader.read(directory, "default"), []);
+    assert.is(await reader.read(join(directory, "missing"), "access"), undefined);
+  }
+  for (const programs of [[], [["/bin/false", []] as const]])
+    assert.is(await new AclReader(programs).read(directory, "access"), undefined);
+});
 
 test.run();

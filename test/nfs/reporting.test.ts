@@ -21,9 +21,9 @@ test("a symbolic link on memfs has mode 0777", async () => {
   assert.is((await files.lookup(await files.root(), "link")).mode, 0o777);
 });
 
-test("the client retries if a file thread cannot start", async () => {
+test("the client retries if the server has run out of file descriptors", async () => {
   const files = await fromPromises(memfs().fs.promises, "/");
-  const space = (): Promise<never> => Promise.reject(fileError("ERR_WORKER_INIT_FAILED"));
+  const space = (): Promise<never> => Promise.reject(fileError("EMFILE"));
   await withNfs({ ...files, space }, {}, async (as) => {
     const nfs = as(0);
     assert.is(await statusOf(nfs.fsstat(await nfs.root())), "JUKEBOX");

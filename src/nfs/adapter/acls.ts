@@ -1,75 +1,112 @@
 import { LruCache } from "../../base/lru-cache.ts";
-import { EXECUTE } from "../checks.ts";
-import { ReadWriteLock } from "../read-write-lock.ts";
+import { EXECUTE, READ } from "../checks.ts";
+import { ignoring } from "../status.ts";
 import type { User } from "../users.ts";
-import { probeWithAccess, probeWithOpen } from "./access-probe.ts";
+import { kernelPermits } from "./access-probe.ts";
+import { type AclEntry, AclReader, AclTag } from "./acl-reader.ts";
 import { CLOCK_TICK_MS, type PathFile } from "./inodes.ts";
-import { runOnFile } from "./local-programs.ts";
 import type { OwnerAccess } from "./owner-access.ts";
+import type { Paths } from "./paths.ts";
 
 const ANSWERS_KEPT = 10_000;
+const GROUP_BITS = 0o070;
 
-/** Enforces the POSIX ACLs of local files, which Node.js cannot read (ADR 35). */
+/** All exports share one reader, and so one child process. */
+let reader: AclReader | undefined;
+let hasWarned = false;
+
+/** Applies the POSIX ACLs of local files to callers other than root and the owner (ADR 48). */
 export class Acls {
+  private readonly paths: Paths;
   private readonly ownerAccess: OwnerAccess;
-  private readonly answers = new LruCache<string, boolean>(ANSWERS_KEPT);
-  /** Prevents a burst of calls from starting many processes at once. */
-  private readonly programLock = new ReadWriteLock();
+  private readonly answers = new LruCache<string, unknown>(ANSWERS_KEPT);
 
-  constructor(ownerAccess: OwnerAccess) {
+  constructor(paths: Paths, ownerAccess: OwnerAccess) {
+    this.paths = paths;
     this.ownerAccess = ownerAccess;
   }
 
-  /** Implements `FileSystem.permits`. If the kernel cannot decide, it refuses every file that has an ACL. */
+  /** Implements `FileSystem.permits`. It refuses an access that it cannot check. */
   async permits(file: PathFile, user: User, rights: number): Promise<boolean> {
-    const serverUid = process.geteuid!();
     // Symbolic links have no ACL. The server's own user needs no check here, as the kernel checks it in each operation.
-    if (file.type === "symlink" || user.uid === serverUid) return true;
-    if (serverUid === 0) {
-      // Checking execute permission on a file takes a new Node.js process, so skip the check if the file has no ACL.
-      if (file.type === "file" && rights === EXECUTE && !(await this.mayHaveAcl(file))) return true;
-      const question = [rights, user.uid, user.gid, ...user.gids].join();
-      const decision =
-        (await probeWithOpen(file, user, rights)) ??
-        (await this.cached(file, question, () => probeWithAccess(file, user, rights)));
-      if (decision !== undefined) return decision;
-    }
-    return !(await this.mayHaveAcl(file));
+    if (file.type === "symlink" || user.uid === process.geteuid!()) return true;
+    const decision = await this.askKernel(file, user, rights);
+    if (decision !== undefined) return decision;
+    // Linux ignores the ACL of a file whose group has no permissions.
+    if ((file.mode & GROUP_BITS) === 0) return true;
+    const acl = await this.aclOf(file, "access");
+    if (acl !== undefined) return acl.length === 0 || aclAllows(acl, file, user, rights);
+    // A user who may read a program can always run a copy of it.
+    if (file.type === "file" && rights === EXECUTE && (await this.askKernel(file, user, READ))) return true;
+    if (process.geteuid!() !== 0) warnOnce(file, user);
+    return false;
   }
 
-  /** Returns false only if the file is known to have neither an ACL nor a default ACL. */
-  async mayHaveAcl(file: PathFile): Promise<boolean> {
-    const ask = (): Promise<boolean | undefined> =>
-      this.ownerAccess.run([file.path], () => hasAcl(file.path));
-    return (await this.cached(file, "has an ACL", ask)) ?? true;
+  /** Implements `FileSystem.grants`. */
+  async grants(file: PathFile, user: User, rights: number): Promise<boolean> {
+    if ((maskOf(file) & rights) !== rights || file.type === "symlink") return false;
+    return aclAllows((await this.aclOf(file, "access")) ?? [], file, user, rights);
+  }
+
+  /** Returns false only if the directory is known to have no default ACL. */
+  async mayHaveDefaultAcl(directory: PathFile): Promise<boolean> {
+    return (await this.aclOf(directory, "default"))?.length !== 0;
+  }
+
+  private async askKernel(file: PathFile, user: User, rights: number): Promise<boolean | undefined> {
+    if (process.geteuid!() !== 0) return undefined;
+    const question = [rights, user.uid, user.gid, ...user.gids].join();
+    return this.cached(file, question, (current) => kernelPermits(current, user, rights));
+  }
+
+  private aclOf(file: PathFile, kind: "access" | "default"): Promise<AclEntry[] | undefined> {
+    reader ??= new AclReader();
+    return this.cached(file, kind, ({ path }) =>
+      this.ownerAccess.run([path], () => reader!.read(path, kind)).catch(ignoring("EACCES")),
+    );
   }
 
   /**
    * Caches the result of `ask` until the file's change time changes, except for files that have only just changed.
    * Changing an ACL updates the file's change time, unless the clock has not ticked since the last change.
    */
-  private async cached(
-    { id, ctimeNs }: PathFile,
+  private async cached<Answer>(
+    file: PathFile,
     question: string,
-    ask: () => Promise<boolean | undefined>,
-  ): Promise<boolean | undefined> {
-    const key = `${id} ${ctimeNs} ${question}`;
-    const askOnce = async (): Promise<boolean | undefined> => {
-      const isSettled = Date.now() - Number(ctimeNs) / 1e6 > CLOCK_TICK_MS;
-      const answer = this.answers.get(key) ?? (await ask());
-      if (isSettled && answer !== undefined) this.answers.set(key, answer);
-      return answer;
-    };
-    return this.answers.get(key) ?? this.programLock.exclusive(askOnce);
+    ask: (current: PathFile) => Promise<Answer | undefined>,
+  ): Promise<Answer | undefined> {
+    const key = `${file.inode.key} ${file.ctimeNs} ${question}`;
+    const known = this.answers.get(key) as Answer | undefined;
+    if (known !== undefined) return known;
+    const isSettled = Date.now() - Number(file.ctimeNs) / 1e6 > CLOCK_TICK_MS;
+    const answer = await this.paths.using(file, ask);
+    if (isSettled && answer !== undefined) this.answers.set(key, answer);
+    return answer;
   }
 }
 
-/** Checks whether a file has an ACL. Returns undefined if neither `ls` nor `getfacl` can determine that. */
-async function hasAcl(path: string): Promise<boolean | undefined> {
-  // GNU ls marks a file that has an ACL with "+" after the mode. BusyBox's ls does not, so pass a long option that it
-  // rejects, and then fall back to getfacl.
-  const line = await runOnFile(path, "ls", ["-dn", "--dereference"]);
-  if (line !== undefined) return line.startsWith("+", "drwxrwxrwx".length);
-  const entries = await runOnFile(path, "getfacl", ["--skip-base", "--numeric"]);
-  return entries === undefined ? undefined : entries !== "";
+/** Returns the most that an ACL can grant to a named user or a group. It is stored as the group's bits of the mode. */
+function maskOf({ mode }: PathFile): number {
+  return (mode & GROUP_BITS) >> 3;
+}
+
+/** Applies the access check algorithm of acl(5) to a user who does not own the file. */
+function aclAllows(acl: readonly AclEntry[], file: PathFile, user: User, rights: number): boolean {
+  const isMember = (gid: number): boolean => user.gid === gid || user.gids.includes(gid);
+  const named = acl.filter(({ tag, id }) => tag === AclTag.USER && id === user.uid);
+  const groups = acl.filter(
+    ({ tag, id }) =>
+      (tag === AclTag.GROUP && isMember(id)) || (tag === AclTag.OWNING_GROUP && isMember(file.gid)),
+  );
+  const matching = named.length > 0 ? named : groups;
+  if (matching.length > 0) return matching.some((entry) => (entry.rights & maskOf(file) & rights) === rights);
+  return acl.some((entry) => entry.tag === AclTag.OTHER && (entry.rights & rights) === rights);
+}
+
+function warnOnce({ path }: PathFile, { uid }: User): void {
+  if (hasWarned) return;
+  hasWarned = true;
+  process.emitWarning(
+    `cannot read the ACL of ${path}, so user ${uid} has no access; install perl or python3, run the NFS server as root, or squash all users`,
+  );
 }

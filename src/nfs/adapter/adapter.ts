@@ -8,14 +8,16 @@ import { Acls } from "./acls.ts";
 import { Identities } from "./identities.ts";
 import { Inodes, type PathFile } from "./inodes.ts";
 import { Listings } from "./listings.ts";
+import { recordLocalExport } from "./local-exports.ts";
 import { isLocalFile } from "./local-programs.ts";
 import { correctMemfs, isMemoryFile, volumeNumberOf } from "./memfs.ts";
 import { Opener } from "./opener.ts";
 import { OwnerAccess } from "./owner-access.ts";
-import { BIGINT, nativeOf, type PromisesFs, textOf } from "./promises-fs.ts";
+import { PathLocks } from "./path-locks.ts";
+import { Paths } from "./paths.ts";
+import { BIGINT, nativeOf, type PromisesFile, type PromisesFs, textOf } from "./promises-fs.ts";
 import { RepeatedMounts } from "./repeated-mounts.ts";
 import { typeOf } from "./stats.ts";
-import { withFileThreads } from "./threaded-fs.ts";
 import { writerOf } from "./writer.ts";
 
 export interface FromPromisesOptions {
@@ -31,8 +33,6 @@ export interface FromPromisesOptions {
 /** The file system type that statfs(2) reports for overlayfs. */
 const OVERLAYFS_MAGIC = 0x794c_7630;
 
-const localRoots = new WeakMap<FileSystem, string>();
-
 /**
  * Adapts a directory of any `fs.promises`-compatible object to a file system for `serveNfs` and `mountNfs`.
  * Clients see symbolic links, but the server never follows them.
@@ -46,6 +46,21 @@ export async function fromPromises(
   const { readOnly = false, sync = true, ...unknown } = options;
   refuseOptions(unknown);
   requireBooleans({ sync });
+  return adapt(fs, path, { readOnly: Boolean(readOnly), sync, staysRoot: false, isVolatile: () => false });
+}
+
+/** The options of `fromPromises`, and the facts that only a process of the server's own knows. */
+export interface AdapterSettings {
+  readonly readOnly: boolean;
+  readonly sync: boolean;
+  /** Whether the process runs as root, and will not change its user. */
+  readonly staysRoot: boolean;
+  /** Checks whether a file is kept in memory by the kernel, so that a sync would do nothing. */
+  isVolatile(path: string): boolean;
+}
+
+export async function adapt(fs: PromisesFs, path: string, settings: AdapterSettings): Promise<FileSystem> {
+  const { readOnly, sync, staysRoot, isVolatile } = settings;
   const top = textOf(await fs.realpath(path));
   const stats = await fs.lstat(top, BIGINT);
   if (typeOf(stats) !== "directory")
@@ -54,56 +69,60 @@ export async function fromPromises(
   const isInMemory = isMemoryFile(stats);
   const isOverlay = Number((await fs.statfs?.(top).catch(() => undefined))?.type) === OVERLAYFS_MAGIC;
   const isLocal = !isInMemory && (await isLocalFile(top, stats));
-  const baseFs = isLocal ? withFileThreads(fs) : fs;
-  const ownerAccess = new OwnerAccess(isInMemory ? correctMemfs(fs) : baseFs, top, readOnly);
+  const ownerAccess = new OwnerAccess(isInMemory ? correctMemfs(fs) : fs, top, !readOnly && !staysRoot);
   const posixFs = ownerAccess.fs;
-  const acls = isLocal ? new Acls(ownerAccess) : undefined;
   const identities = new Identities(posixFs, device, isOverlay);
   const volume = isInMemory ? volumeNumberOf(fs) : 0n;
   const repeatedMounts = isLocal ? new RepeatedMounts(top) : undefined;
-  const inodes = new Inodes(posixFs, identities, { path: top, stats }, volume, repeatedMounts);
-  const listings = new Listings(posixFs, inodes);
-  const opener = new Opener(posixFs, identities, readOnly);
+  const locks = new PathLocks();
+  const inodes = new Inodes(posixFs, identities, locks, { path: top, stats }, volume, repeatedMounts);
+  const paths = new Paths(inodes, locks);
+  const acls = isLocal ? new Acls(paths, ownerAccess) : undefined;
+  const listings = new Listings(posixFs, paths);
+  const opener = new Opener(posixFs, identities, paths, readOnly);
   const files: FileSystem<PathFile> = {
     root: () => inodes.root(),
     find: (handle) => inodes.find(handle),
-    lookup: (directory, name) => inodes.lookup(directory, name),
+    lookup: (directory, name) => paths.lookup(directory, name),
     parent: (directory) => inodes.parent(directory),
     list: (directory, after, expected) => listings.list(directory, after, expected),
     allowedAccess: (file, wanted) => opener.allowedAccess(file, wanted),
-    ...(acls && { permits: (file, user, rights) => acls.permits(file, user, rights) }),
-    read: (file, offset, count) =>
-      opener.using(file, "read", async (open) => {
-        const data = Buffer.allocUnsafe(count);
-        for (let done = 0; done < count; ) {
-          const { bytesRead } = await open.read(data, done, count - done, offset + done);
-          if (bytesRead === 0) return data.subarray(0, done);
-          done += bytesRead;
-        }
-        return data;
-      }),
-    readlink: async (link) => textOf(await posixFs.readlink(nativeOf(link.path), { encoding: "buffer" })),
-    ...(fs.statfs && { space: (file) => spaceAt(baseFs, top, file) }),
+    ...(acls && {
+      permits: (file, user, rights) => acls.permits(file, user, rights),
+      grants: (file, user, rights) => acls.grants(file, user, rights),
+    }),
+    read: (file, offset, count) => opener.using(file, "read", (open) => readFrom(open, offset, count)),
+    readlink: (link) =>
+      paths.using(link, async ({ path }) =>
+        textOf(await posixFs.readlink(nativeOf(path), { encoding: "buffer" })),
+      ),
+    ...(fs.statfs && { space: (file) => spaceAt(fs, top, file) }),
     writer: readOnly
       ? undefined
       : writerOf({
           fs: posixFs,
           identities,
           inodes,
+          paths,
           opener,
           ownerAccess,
           acls,
           isLocal,
-          shouldSync: sync,
+          shouldSync: (file) => sync && !isVolatile(file.path),
         }),
   };
-  if (isLocal) localRoots.set(files, top);
+  if (isLocal) recordLocalExport(files, fs, { path: top, readOnly, sync });
   return files;
 }
 
-/** Returns the directory of this machine that `files` exports, if `fromPromises` created it from one. */
-export function localRootOf(files: FileSystem): string | undefined {
-  return localRoots.get(files);
+async function readFrom(file: PromisesFile, offset: number, count: number): Promise<Uint8Array> {
+  const data = Buffer.allocUnsafe(count);
+  for (let done = 0; done < count; ) {
+    const { bytesRead } = await file.read(data, done, count - done, offset + done);
+    if (bytesRead === 0) return data.subarray(0, done);
+    done += bytesRead;
+  }
+  return data;
 }
 
 /**

@@ -1,6 +1,5 @@
 import * as fs from "node:fs";
 import { promisify } from "node:util";
-import { callInThread, usesFileThreads } from "./file-threads.ts";
 import type { PromisesFs } from "./promises-fs.ts";
 
 const fsync = promisify(fs.fsync);
@@ -22,7 +21,7 @@ export const blockingFs: PromisesFs = {
       read: async (...args) => ({ bytesRead: fs.readSync(fd, ...args) }),
       write: async (...args) => ({ bytesWritten: fs.writeSync(fd, ...args) }),
       truncate: async (length) => fs.ftruncateSync(fd, length),
-      sync: () => (usesFileThreads() ? callInThread("fsync", fd) : fsync(fd)),
+      sync: () => fsync(fd),
       close: async () => fs.closeSync(fd),
     };
   },

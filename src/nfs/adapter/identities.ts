@@ -57,6 +57,7 @@ export class Identities {
 
   /** Combines the inode and device numbers, because file systems mounted below the root can repeat inode numbers. */
   idOf({ dev, ino }: PromisesStats): bigint {
+    if (dev === this.device && typeof ino === "bigint" && ino >= 0n) return ino;
     return BigInt.asUintN(64, BigInt(ino) ^ ((BigInt(dev) ^ this.device) << 40n));
   }
 
@@ -84,13 +85,20 @@ export class Identities {
    * meantime, so that no other file can get its inode number.
    * @param newPath  the path of the file after the operation
    */
-  async pinned<Result>(
+  pinned<Result>(
     file: IdentifiedFile,
     operation: () => Promise<Result>,
     newPath: string = file.path,
   ): Promise<Result> {
+    return file.hasFixedStamp ? operation() : this.whileOpen(file, operation, newPath);
+  }
+
+  private async whileOpen<Result>(
+    file: IdentifiedFile,
+    operation: () => Promise<Result>,
+    newPath: string,
+  ): Promise<Result> {
     const { inode } = file;
-    if (file.hasFixedStamp) return operation();
     const pin = await this.open(file.path);
     const statAt = (path: string): Promise<PromisesStats | undefined> =>
       (pin?.stat(BIGINT) ?? this.fs.lstat(nativeOf(path), BIGINT)).catch(ifGone);

@@ -8,7 +8,16 @@ import { type IdentifiedFile, type Identities, stampOf } from "./identities.ts";
 import { hasHardLinks, type Inode, isWithin, type Owner, type Place, parentOf } from "./inode.ts";
 import { KeyFilter } from "./key-filter.ts";
 import { isMemoryFile } from "./memfs.ts";
-import { BIGINT, ifGone, namesIn, nativeOf, type PromisesFs, type PromisesStats } from "./promises-fs.ts";
+import type { PathLocks } from "./path-locks.ts";
+import {
+  BIGINT,
+  ifGone,
+  namesIn,
+  nativeOf,
+  type PromisesFs,
+  type PromisesStats,
+  textOf,
+} from "./promises-fs.ts";
 import type { RepeatedMounts } from "./repeated-mounts.ts";
 import { deviceNumbersOf, nsOf, typeOf } from "./stats.ts";
 
@@ -21,6 +30,8 @@ interface SearchResult {
 export interface PathFile extends FileInfo, IdentifiedFile {
   readonly inode: Inode;
   readonly isInMemory: boolean;
+  /** The value of `PathLocks.version` before `path` was resolved. */
+  readonly pathVersion: number;
 }
 
 /** At least this many of the most recently used files are remembered. */
@@ -33,6 +44,9 @@ const QUICK_SEARCH_ENTRIES = 1_000;
 const REMOVED_KEPT = 10_000;
 const PLACES_KEPT = 16;
 const HANDLE_BYTES = 28;
+/** The buffer in which handles are encoded. A DataView writes bigints much faster than a Buffer does. */
+const NEW_HANDLE = new DataView(new ArrayBuffer(HANDLE_BYTES));
+const NEW_HANDLE_BYTES = new Uint8Array(NEW_HANDLE.buffer);
 /** The value of an inode's `seenAt` after a search of the export has failed to find the file. */
 const LOST = -1;
 /**
@@ -50,7 +64,10 @@ const ifUnreachable = ignoring("ENOENT", "ENOTDIR", "ELOOP", "EACCES", "ENAMETOO
 export class Inodes {
   private readonly fs: PromisesFs;
   private readonly identities: Identities;
-  private readonly top: Inode;
+  private readonly locks: PathLocks;
+  private top: Inode;
+  /** The ids of the directories that were the root until another process replaced them. */
+  private readonly formerRoots = new LruCache<bigint, true>(REMOVED_KEPT);
   private readonly volume: bigint;
   private readonly repeatedMounts: RepeatedMounts | undefined;
   /** A Bloom filter of all files that were ever in the `known` cache. */
@@ -74,39 +91,74 @@ export class Inodes {
   constructor(
     fs: PromisesFs,
     identities: Identities,
+    locks: PathLocks,
     root: { path: string; stats: PromisesStats },
     volume: bigint,
     repeatedMounts: RepeatedMounts | undefined,
   ) {
     this.fs = fs;
     this.identities = identities;
+    this.locks = locks;
     this.volume = volume;
     this.repeatedMounts = repeatedMounts;
     this.top = this.newInode(root.stats, { parent: undefined, name: root.path });
   }
 
-  root(): Promise<PathFile> {
-    return this.locate(this.top);
+  /**
+   * Returns the directory that is at the export's path now. A build or a deployment may have replaced it.
+   * @throws `ENOENT` if there is no directory, or if the path now leads through a symbolic link
+   */
+  async root(): Promise<PathFile> {
+    const known = await this.atKnownPlace(this.top);
+    if (known !== undefined) return known;
+    const { version } = this.locks;
+    const place = this.top.places[0]!;
+    const stats = await this.fs.lstat(nativeOf(place.name), BIGINT).catch(ifGone);
+    if (stats === undefined || typeOf(stats) !== "directory") throw fileError("ENOENT");
+    if (textOf(await this.fs.realpath(place.name)) !== place.name) throw fileError("ENOENT");
+    if (this.identities.idOf(stats) !== this.top.id) {
+      this.formerRoots.set(this.top.key, true);
+      this.top = this.newInode(stats, place);
+      this.forgetSearches();
+    }
+    return this.fileOf(this.top, place.name, stats, version);
   }
 
   parent({ inode }: PathFile): Promise<PathFile> {
-    return this.locate(parentOf(inode) ?? inode);
+    const parent = parentOf(inode) ?? inode;
+    return parentOf(parent) === undefined ? this.root() : this.locate(parent);
   }
 
   async find(handle: Uint8Array): Promise<PathFile> {
     if (handle.length !== HANDLE_BYTES) throw fileError("EBADHANDLE");
     const view = new DataView(handle.buffer, handle.byteOffset);
-    if (view.getBigUint64(0) !== this.top.key) throw fileError("ESTALE");
+    const rootKey = view.getBigUint64(0);
     const key = view.getBigUint64(8);
+    if (key === rootKey && view.getBigInt64(16) === 0n) return await this.findRoot(key, handle);
+    if (rootKey !== this.top.key) throw fileError("ESTALE");
     const inode = this.inodeOf(key) ?? (await this.recall(key)) ?? this.inRepeatedMount(key);
     if (inode === undefined) throw fileError("ESTALE");
     if (this.handleStampOf(inode) !== view.getBigInt64(16) || inode.generation > view.getUint32(24))
       throw fileError("ESTALE");
-    return this.locate(inode);
+    return await this.locate(inode);
   }
 
-  /** @param isOwn  whether the server has just created the file */
+  /** A former root's handle stands for the current root, so that existing mounts keep working. */
+  private async findRoot(key: bigint, handle: Uint8Array): Promise<PathFile> {
+    const isKnown = key === this.top.key || this.formerRoots.get(key) !== undefined;
+    if (!isKnown) throw fileError("ESTALE");
+    const root = (await this.atKnownPlace(this.top)) ?? (await this.root().catch(ifGone));
+    if (root === undefined) throw fileError("ESTALE");
+    // Report the former inode number, because Linux treats a file whose number changes as stale.
+    return root.id === key ? root : { ...root, id: key, handle };
+  }
+
+  /**
+   * Looks up a name, whose path the caller must have locked.
+   * @param isOwn  whether the server has just created the file
+   */
   async lookup(directory: PathFile, name: string, isOwn: boolean = false): Promise<PathFile> {
+    const { version } = this.locks;
     const path = pathIn(directory, name);
     const place = { parent: directory.inode, name };
     let stats = await this.fs.lstat(nativeOf(path), BIGINT);
@@ -124,7 +176,7 @@ export class Inodes {
       if (this.mayShareNumber(stats, path)) await this.requireUniqueNumber(stats, path);
       inode = this.recognise(stats, place);
     }
-    return this.fileOf(inode ?? this.remember(stats, place), path, stats);
+    return this.fileOf(inode ?? this.remember(stats, place), path, stats, version);
   }
 
   /** Records an owner that the file system cannot store. Undefined restores the file system's owner. */
@@ -260,9 +312,9 @@ export class Inodes {
     await this.checkMounts();
     const mayBeEvicted = (): boolean => this.fileCount >= INODES_KEPT && this.everKnown.mayHave(key);
     const isRuledOut = (): boolean => this.lastCompleteSearch > 0 && !mayBeEvicted();
-    await this.searchExport(
-      () => isRuledOut() || this.inodeOf(key) !== undefined || this.missing.get(key) !== undefined,
-    );
+    const isSettled = (): boolean =>
+      isRuledOut() || this.inodeOf(key) !== undefined || this.missing.get(key) !== undefined;
+    if (!isSettled()) await this.locks.run("search", [], () => this.searchExport(isSettled));
     const inode = this.inodeOf(key);
     if (inode === undefined) this.missing.set(key, true);
     return inode;
@@ -276,13 +328,21 @@ export class Inodes {
       if (mounts === this.mounts) return;
       this.mounts = mounts;
       this.repeatedMounts?.refresh();
-      this.missing = new LruCache(REMOVED_KEPT);
-      this.lastCompleteSearch = 0;
+      this.forgetSearches();
     });
   }
 
+  private forgetSearches(): void {
+    this.missing = new LruCache(REMOVED_KEPT);
+    this.lastCompleteSearch = 0;
+  }
+
   private async locate(inode: Inode): Promise<PathFile> {
-    const file = await this.locateOrSearch(inode);
+    // The first attempt needs no lock, because it verifies the file's identity. If the server is just renaming the file,
+    // the second attempt waits for the new path.
+    const file =
+      (await this.atKnownPlace(inode)) ??
+      (await this.locks.run("search", [], () => this.locateOrSearch(inode)));
     if (file === undefined) throw fileError("ESTALE");
     return file;
   }
@@ -290,7 +350,8 @@ export class Inodes {
   private async locateOrSearch(inode: Inode): Promise<PathFile | undefined> {
     let file = await this.atKnownPlace(inode);
     const parent = parentOf(inode);
-    const isGone = (): boolean => inode.seenAt < this.lastCompleteSearch;
+    const isGone = (): boolean =>
+      inode.seenAt < this.lastCompleteSearch || this.removed.get(inode.key) === inode;
     if (file !== undefined || parent === undefined || isGone()) return file;
     let failure: unknown;
     for (const start of new Set([parent, this.top])) {
@@ -311,14 +372,22 @@ export class Inodes {
   }
 
   private async atKnownPlace(inode: Inode): Promise<PathFile | undefined> {
+    const { version } = this.locks;
     for (const place of inode.places) {
-      if (place.parent !== undefined && !(await this.isInExport(place.parent))) continue;
+      const { parent } = place;
+      if (parent !== undefined && !this.isTrustedRoot(parent) && !(await this.isInExport(parent))) continue;
       const path = this.pathOf(place);
       const isLast = place === inode.places.at(-1);
       const stats = await this.fs.lstat(nativeOf(path), BIGINT).catch(isLast ? ifGone : ifUnreachable);
-      if (stats !== undefined && this.isSame(inode, stats, true)) return this.fileOf(inode, path, stats);
+      if (stats !== undefined && this.isSame(inode, stats, true))
+        return this.fileOf(inode, path, stats, version);
     }
     return undefined;
+  }
+
+  /** The root needs no check of its own, once the file system is known to record birth times. */
+  private isTrustedRoot(directory: Inode): boolean {
+    return directory === this.top && this.identities.hasBirthTimes;
   }
 
   /** Checks that no part of a directory's remembered path has been replaced with a symbolic link. */
@@ -327,7 +396,7 @@ export class Inodes {
     // each ancestor, which may also reveal that birth times are recorded.
     if (this.identities.hasBirthTimes) {
       const path = this.pathOf(directory.places[0]!);
-      if (directory === this.top || (await this.fs.realpath(path).catch(ifUnreachable)) === path) return true;
+      if ((await this.fs.realpath(path).catch(ifUnreachable)) === path) return true;
     }
     return (await this.atKnownPlace(directory)) !== undefined;
   }
@@ -340,7 +409,7 @@ export class Inodes {
     if (isSettled()) return;
     await this.searchLock.exclusive(async () => {
       if (isSettled()) return;
-      await this.root();
+      if ((await this.atKnownPlace(this.top)) === undefined) throw fileError("ESTALE");
       this.searchesStarted += 1;
       const { isComplete, failure } = await this.search(
         this.top,
@@ -381,14 +450,20 @@ export class Inodes {
     return pathIn({ path: this.pathOf(parent.places[0]!) }, name);
   }
 
-  private fileOf(inode: Inode, path: string, stats: PromisesStats): PathFile {
+  private handleOf(inode: Inode): Uint8Array {
+    NEW_HANDLE.setBigUint64(0, this.top.key);
+    NEW_HANDLE.setBigUint64(8, inode.key);
+    NEW_HANDLE.setBigInt64(16, this.handleStampOf(inode));
+    NEW_HANDLE.setUint32(24, inode.generation);
+    const handle = Buffer.allocUnsafe(HANDLE_BYTES);
+    handle.set(NEW_HANDLE_BYTES);
+    return handle;
+  }
+
+  private fileOf(inode: Inode, path: string, stats: PromisesStats, pathVersion: number): PathFile {
     inode.seenAt = this.searchesStarted;
     inode.hasHardLinks = hasHardLinks(stats);
-    const handle = Buffer.allocUnsafe(HANDLE_BYTES);
-    handle.writeBigUInt64BE(this.top.key, 0);
-    handle.writeBigUInt64BE(inode.key, 8);
-    handle.writeBigInt64BE(this.handleStampOf(inode), 16);
-    handle.writeUInt32BE(inode.generation, 24);
+    const handle = this.handleOf(inode);
     return {
       handle,
       id: inode.id,
@@ -405,6 +480,7 @@ export class Inodes {
       ctimeNs: nsOf(stats, "c"),
       inode,
       path,
+      pathVersion,
       isInMemory: isMemoryFile(stats),
       hasFixedStamp: this.identities.hasFixedStamp(stats),
     };

@@ -1,9 +1,10 @@
 import { hash } from "node:crypto";
 import { LruCache } from "../../base/lru-cache.ts";
-import { type DirectoryEntry, fileError } from "../file-system.ts";
+import type { DirectoryEntry } from "../file-system.ts";
 import { Nfsstat3 } from "../gen/nfs.ts";
 import { statusOf } from "../status.ts";
-import { type Inodes, type PathFile, pathIn } from "./inodes.ts";
+import { type PathFile, pathIn } from "./inodes.ts";
+import type { Paths } from "./paths.ts";
 import { ifGone, namesIn, nativeOf, type PromisesFs } from "./promises-fs.ts";
 
 /**
@@ -30,12 +31,12 @@ const REUSE_FACTOR = 20;
 /** Lists directories page by page, and caches their names between pages. */
 export class Listings {
   private readonly fs: PromisesFs;
-  private readonly inodes: Inodes;
+  private readonly paths: Paths;
   private readonly kept = new LruCache<bigint, Listing>(NAMES_KEPT, ({ names }) => names.length + 1);
 
-  constructor(fs: PromisesFs, inodes: Inodes) {
+  constructor(fs: PromisesFs, paths: Paths) {
     this.fs = fs;
-    this.inodes = inodes;
+    this.paths = paths;
   }
 
   async *list(
@@ -47,7 +48,7 @@ export class Listings {
       const names = await this.after(directory, last, count);
       if (names.length === 0) return;
       const files = await Promise.all(names.map((name) => this.fileOf(directory, name)));
-      if (files.includes(undefined)) await this.requireUnmoved(directory);
+      if (files.includes(undefined)) await this.paths.requireUnmoved(directory);
       for (const [at, { name, cookie }] of names.entries()) {
         if (files[at] !== undefined) yield { name, cookie: BigInt(cookie), file: files[at] };
         last = cookie;
@@ -61,16 +62,11 @@ export class Listings {
    */
   private async fileOf(directory: PathFile, { name, cookie }: Name): Promise<PathFile | undefined> {
     try {
-      return await this.inodes.lookup(directory, name).catch(ifGone);
+      return await this.paths.lookup(directory, name).catch(ifGone);
     } catch (error) {
       if (statusOf(error) === Nfsstat3.NFS3ERR_JUKEBOX) throw error;
       return { ...directory, path: pathIn(directory, name), id: BigInt(cookie), handle: new Uint8Array() };
     }
-  }
-
-  /** Throws EAGAIN, so that the client retries, if the directory has moved. Its files would wrongly seem deleted. */
-  private async requireUnmoved({ handle, path }: PathFile): Promise<void> {
-    if ((await this.inodes.find(handle)).path !== path) throw fileError("EAGAIN");
   }
 
   /** Returns up to `count` entries after a cookie, or an empty array at the end of the directory. */
@@ -93,9 +89,9 @@ export class Listings {
   }
 
   private async read(directory: PathFile): Promise<Listing> {
-    const { id, path, ctimeNs } = directory;
+    const { id, ctimeNs } = directory;
     const beganMs = performance.now();
-    const names = (await namesIn(this.fs, nativeOf(path)))
+    const names = (await this.paths.using(directory, ({ path }) => namesIn(this.fs, nativeOf(path))))
       .map(
         (name): Name => ({ name, cookie: Number.parseInt(hash("sha256", nativeOf(name)).slice(0, 13), 16) }),
       )
@@ -103,7 +99,7 @@ export class Listings {
     names.forEach((one, at) => {
       one.cookie = Math.max(one.cookie, (names[at - 1]?.cookie ?? 0) + 1);
     });
-    await this.requireUnmoved(directory);
+    await this.paths.requireUnmoved(directory);
     const listing = { names, ctimeNs, goodUntilMs: beganMs + REUSE_FACTOR * (performance.now() - beganMs) };
     this.kept.set(id, listing);
     return listing;

@@ -2,7 +2,6 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, constants, openSync, promises } from "node:fs";
-import { text } from "node:stream/consumers";
 import { O_PATH } from "./identities.ts";
 import { BIGINT, nativeOf, type PromisesStats } from "./promises-fs.ts";
 
@@ -18,25 +17,21 @@ export async function isLocalFile(path: string, { dev, ino }: PromisesStats): Pr
 /**
  * Runs a program with a file as its last argument. The file is passed as a descriptor, because its name can contain
  * any bytes, and the program may be unable to search its directory.
- * @returns the program's output, or undefined if it has failed or is not installed
+ * @returns whether the program has succeeded
  */
-export async function runOnFile(
-  path: string,
-  program: string,
-  args: readonly string[],
-): Promise<string | undefined> {
+export async function runOnFile(path: string, program: string, args: readonly string[]): Promise<boolean> {
   // Open the file synchronously, because Node's thread pool may be full of calls that wait for this NFS server.
   const fd = openSync(nativeOf(path), O_PATH | constants.O_NOFOLLOW);
   try {
     const child = spawn(program, [...args, "/proc/self/fd/3"], {
       cwd: "/",
       env,
-      stdio: ["ignore", "pipe", "ignore", fd],
+      stdio: ["ignore", "ignore", "ignore", fd],
     });
-    const [[code], output] = await Promise.all([once(child, "close"), text(child.stdout!)]);
-    return code === 0 ? output : undefined;
+    const [code] = await once(child, "close");
+    return code === 0;
   } catch {
-    return undefined;
+    return false;
   } finally {
     closeSync(fd);
   }

@@ -6,6 +6,7 @@ import { fileError } from "../file-system.ts";
 import type { Identities } from "./identities.ts";
 import type { PathFile } from "./inodes.ts";
 import { canRestoreMode } from "./owner-access.ts";
+import type { Paths } from "./paths.ts";
 import { BIGINT, ifGone, nativeOf, type PromisesFile, type PromisesFs } from "./promises-fs.ts";
 
 const { O_RDONLY, O_WRONLY, O_NOFOLLOW, O_NONBLOCK, S_IRUSR } = constants;
@@ -14,16 +15,34 @@ const { O_RDONLY, O_WRONLY, O_NOFOLLOW, O_NONBLOCK, S_IRUSR } = constants;
 export class Opener {
   private readonly fs: PromisesFs;
   private readonly identities: Identities;
+  private readonly paths: Paths;
   private readonly isReadOnly: boolean;
 
-  constructor(fs: PromisesFs, identities: Identities, isReadOnly: boolean) {
+  constructor(fs: PromisesFs, identities: Identities, paths: Paths, isReadOnly: boolean) {
     this.fs = fs;
     this.identities = identities;
+    this.paths = paths;
     this.isReadOnly = isReadOnly;
   }
 
-  /** Opens a file for one operation, and verifies that no other file has taken its place. */
+  /**
+   * Opens a file for one operation, and verifies that no other file has taken its place. The path is locked only until the
+   * file is open, so a slow operation delays no other call.
+   */
   using<Result>(
+    file: PathFile,
+    purpose: "read" | "write",
+    use: (open: PromisesFile) => Promise<Result>,
+  ): Promise<Result> {
+    return this.paths.using(file, (current, release) =>
+      this.opening(current, purpose, (open) => {
+        release();
+        return use(open);
+      }),
+    );
+  }
+
+  private opening<Result>(
     file: PathFile,
     purpose: "read" | "write",
     use: (open: PromisesFile) => Promise<Result>,
@@ -54,11 +73,13 @@ export class Opener {
    */
   async allowedAccess(file: PathFile, wanted: number): Promise<number> {
     if (file.type !== "file" && file.type !== "directory") return wanted;
-    if (await this.allows(file, wanted)) return wanted;
-    let allowed = 0;
-    for (const permission of [READ, WRITE, EXECUTE])
-      if (wanted & permission && (await this.allows(file, permission))) allowed |= permission;
-    return allowed;
+    return this.paths.using(file, async (current) => {
+      if (await this.allows(current, wanted)) return wanted;
+      let allowed = 0;
+      for (const permission of [READ, WRITE, EXECUTE])
+        if (wanted & permission && (await this.allows(current, permission))) allowed |= permission;
+      return allowed;
+    });
   }
 
   private async allows(

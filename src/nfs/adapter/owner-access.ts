@@ -18,14 +18,19 @@ export class OwnerAccess {
   readonly fs: PromisesFs;
   private readonly plainFs: PromisesFs;
   private readonly top: string;
-  private readonly isReadOnly: boolean;
+  private readonly isEnabled: boolean;
   private readonly lock = new ReadWriteLock();
 
-  constructor(fs: PromisesFs, top: string, isReadOnly: boolean) {
+  /** @param isEnabled  false if the server must not change modes, or never needs to */
+  constructor(fs: PromisesFs, top: string, isEnabled: boolean) {
     this.plainFs = fs;
     this.top = top;
-    this.isReadOnly = isReadOnly;
-    this.fs = {
+    this.isEnabled = isEnabled;
+    this.fs = isEnabled ? this.wrap(fs) : fs;
+  }
+
+  private wrap(fs: PromisesFs): PromisesFs {
+    return {
       realpath: (path) => this.run([path], () => fs.realpath(path)),
       lstat: (path, options) => this.run([path], () => fs.lstat(path, options)),
       readdir: (path, options) => this.run([path], () => fs.readdir(path, options), S_IRUSR),
@@ -50,10 +55,11 @@ export class OwnerAccess {
     operation: () => Promise<Result>,
     ownerBit: number = 0,
   ): Promise<Result> {
+    if (!this.isEnabled) return operation();
     try {
       return await this.lock.shared(operation);
     } catch (error) {
-      if (errnoOf(error) !== "EACCES" || this.isReadOnly) throw error;
+      if (errnoOf(error) !== "EACCES") throw error;
     }
     const needs = paths.map(textOf).flatMap((path) => this.needsOf(path, ownerBit));
     return this.lock.exclusive(() => this.withPermissions(needs, operation));

@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
 import { mountedDevices } from "../kernel-state.ts";
+import { contains } from "./path-locks.ts";
 import { textOf } from "./promises-fs.ts";
 
 /** Reading the mount table costs more than a lookup, so the result is cached for this long. */
@@ -42,8 +43,4 @@ export class RepeatedMounts {
     }
     this.readAtMs = performance.now();
   }
-}
-
-function contains(directory: string, path: string): boolean {
-  return directory === "/" || `${path}/`.startsWith(`${directory}/`);
 }

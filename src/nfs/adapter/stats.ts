@@ -34,8 +34,11 @@ export function secondsOf(ns: bigint): number {
   return (Number(ns / 1000n) + (ns % 1_000_000_000n === 0n ? 0 : 0.5)) / 1e6;
 }
 
+const NS_FIELDS = { a: "atimeNs", m: "mtimeNs", c: "ctimeNs", birth: "birthtimeNs" } as const;
+
 export function nsOf(stats: PromisesStats, time: "a" | "m" | "c" | "birth"): bigint {
-  return BigInt(
-    stats[`${time}timeNs`] ?? BigInt(Math.round(Number(stats[`${time}timeMs`] ?? 0) * 1e3)) * 1000n,
-  );
+  const ns = stats[NS_FIELDS[time]];
+  return typeof ns === "bigint"
+    ? ns
+    : BigInt(ns ?? BigInt(Math.round(Number(stats[`${time}timeMs`] ?? 0) * 1e3)) * 1000n);
 }

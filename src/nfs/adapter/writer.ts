@@ -11,19 +11,22 @@ import { type Inodes, type PathFile, pathIn } from "./inodes.ts";
 import { runOnFile } from "./local-programs.ts";
 import type { Opener } from "./opener.ts";
 import { canRestoreMode, type OwnerAccess } from "./owner-access.ts";
-import { BIGINT, ifGone, nativeOf, type PromisesFs } from "./promises-fs.ts";
+import { contains } from "./path-locks.ts";
+import type { Paths } from "./paths.ts";
+import { BIGINT, ifGone, nativeOf, type Path, type PromisesFs } from "./promises-fs.ts";
 import { secondsOf } from "./stats.ts";
 
 export interface Volume {
   readonly fs: PromisesFs;
   readonly identities: Identities;
   readonly inodes: Inodes;
+  readonly paths: Paths;
   readonly opener: Opener;
   readonly ownerAccess: OwnerAccess;
   readonly acls: Acls | undefined;
   /** Whether other programs can reach the files by their paths. */
   readonly isLocal: boolean;
-  readonly shouldSync: boolean;
+  readonly shouldSync: (file: PathFile) => boolean;
 }
 
 const { O_WRONLY, O_CREAT, O_EXCL } = constants;
@@ -40,12 +43,7 @@ const UTIME_NOW = "Infinity" as unknown as number;
 const ifUnsupported = ignoring("EINVAL", "EISDIR", "EPERM", "ENOTSUP", "ENOSYS");
 
 export function writerOf(volume: Volume): FileWriter<PathFile> {
-  const { fs, identities, inodes, opener, shouldSync } = volume;
-  const link = async (file: PathFile, directory: PathFile, name: string): Promise<void> => {
-    await requireStableLinks(volume, file);
-    await identities.pinned(file, () => fs.link!(nativeOf(file.path), nativeOf(pathIn(directory, name))));
-    await syncMetadata(volume, await inodes.lookup(directory, name), directory);
-  };
+  const { fs, opener, shouldSync } = volume;
   return {
     create: (directory, name, what, attributes = {}) => create(volume, directory, name, what, attributes),
     write: (file, offset, data, isDurable) =>
@@ -53,25 +51,29 @@ export function writerOf(volume: Volume): FileWriter<PathFile> {
         requireRoom(file, offset);
         for (let done = 0; done < data.length; )
           done += (await open.write(data, done, data.length - done, offset + done)).bytesWritten;
-        if (isDurable && shouldSync) await open.sync?.();
+        if (isDurable && shouldSync(file)) await open.sync?.();
       }),
     async sync(file) {
-      if (shouldSync) await opener.using(file, "write", async (open) => open.sync?.());
+      if (shouldSync(file)) await opener.using(file, "write", async (open) => open.sync?.());
     },
     async change(file, changes) {
       await requireStableLinks(volume, file);
-      await identities.pinned(file, () => setAttributes(volume, file, changes));
+      await setAttributes(volume, file, changes);
       await syncMetadata(volume, file);
     },
-    async remove(directory, _name, file) {
-      const path = nativeOf(file.path);
-      await identities.pinned(file, () => (file.type === "directory" ? fs.rmdir(path) : fs.unlink(path)));
-      inodes.unlinked(file);
-      await syncMetadata(volume, directory);
-    },
+    remove: (directory, name) => remove(volume, directory, name),
     rename: (from, name, to, newName) => rename(volume, from, name, to, newName),
-    ...(fs.link && { link }),
+    ...(fs.link && { link: (file, directory, name) => link(volume, file, directory, name) }),
   };
+}
+
+/** Runs an operation that changes a file through its path. */
+function modify(
+  { identities, paths }: Volume,
+  file: PathFile,
+  operation: (current: PathFile) => Promise<unknown>,
+): Promise<unknown> {
+  return paths.using(file, (current) => identities.pinned(current, () => operation(current)));
 }
 
 /**
@@ -79,11 +81,13 @@ export function writerOf(volume: Volume): FileWriter<PathFile> {
  * file up from a lower layer. A handle does not identify one link, so the change could reach the wrong file. To find
  * out, this function triggers the copy without changing the file.
  */
-async function requireStableLinks({ fs, identities }: Volume, file: PathFile): Promise<void> {
+async function requireStableLinks(volume: Volume, file: PathFile): Promise<void> {
+  const { fs, identities, paths } = volume;
   if (!file.inode.hasHardLinks) return;
-  const path = nativeOf(file.path);
-  if (!identities.mayBeOverlay(await fs.lstat(path, BIGINT))) return;
-  await identities.pinned(file, async () => {
+  if (!identities.mayBeOverlay(await paths.using(file, ({ path }) => fs.lstat(nativeOf(path), BIGINT))))
+    return;
+  await modify(volume, file, async (current) => {
+    const path = nativeOf(current.path);
     // Make overlayfs copy the file up, with a chmod that changes nothing. chown is only the fallback, because it clears
     // the set-user-ID bit even if the owner stays the same.
     const isCopied =
@@ -100,30 +104,47 @@ async function create(
   what: NewFile,
   attributes: FileChanges,
 ): Promise<PathFile> {
-  const { fs, identities, inodes } = volume;
-  const path = nativeOf(pathIn(directory, name));
-  if (what.type === "symlink") await fs.symlink(nativeOf(what.target), path);
-  else if (what.type === "directory") await makeDirectory(volume, directory, name, what.mode);
-  else await (await fs.open(path, O_WRONLY | O_CREAT | O_EXCL, what.mode | 0o200)).close();
-  const file = await inodes.lookup(directory, name, true);
+  const { inodes } = volume;
+  const file = await (what.type === "directory"
+    ? makeDirectory(volume, directory, name, what.mode)
+    : makeEntry(volume, directory, name, (path) => makeFile(volume, path, what)));
   const { uid = file.uid, gid = file.gid, mode: wantedMode, ...others } = attributes;
   // The server restores the permissions that its umask has removed, but not those that a default ACL has removed.
   const removed = "mode" in what ? what.mode & ~file.mode & 0o777 : 0;
-  const withheldMode = removed !== 0 && (await volume.acls?.mayHaveAcl(directory)) ? removed : 0;
+  const withheldMode = removed !== 0 && (await volume.acls?.mayHaveDefaultAcl(directory)) ? removed : 0;
   const mode = wantedMode === undefined ? undefined : wantedMode & ~withheldMode;
-  await identities.pinned(file, async () => {
-    if (uid !== file.uid || gid !== file.gid) {
-      const isStored = await setOwner(volume, file, { uid, gid }).then(
-        () => true,
-        ignoring("EPERM", "EINVAL"),
-      );
-      // If chown failed, as it does without root, record the owner in memory so that the creator can use the file.
-      if (!isStored) inodes.setOwner(file, { uid, gid });
-    }
-    await setAttributes(volume, file, { ...others, mode: mode === file.mode ? undefined : mode });
-  });
+  const changes = { ...others, mode: mode === file.mode ? undefined : mode };
+  const needsOwner = uid !== file.uid || gid !== file.gid;
+  const needsChanges = Object.values(changes).some((value) => value !== undefined);
+  if (needsOwner) {
+    const isStored = await setOwner(volume, file, { uid, gid }).then(() => true, ignoring("EPERM", "EINVAL"));
+    // If chown failed, as it does without root, record the owner in memory so that the creator can use the file.
+    if (!isStored) inodes.setOwner(file, { uid, gid });
+  }
+  if (needsChanges) await setAttributes(volume, file, changes);
   await syncMetadata(volume, file, directory);
-  return { ...(await inodes.find(file.handle)), withheldMode };
+  // Without root, the sync may have had to change the mode, and with it the change time.
+  const isCurrent = !needsOwner && !needsChanges && (file.mode & constants.S_IRUSR) !== 0;
+  const created = isCurrent ? file : await inodes.find(file.handle);
+  return withheldMode === 0 ? created : { ...created, withheldMode };
+}
+
+/** Calls `make` with the path of a new entry and of its directory, and returns the new file. */
+function makeEntry(
+  { inodes, paths }: Volume,
+  directory: PathFile,
+  name: string,
+  make: (path: Path, directoryPath: string) => Promise<unknown>,
+): Promise<PathFile> {
+  return paths.locking("use", [{ file: directory, name }], async ([current]) => {
+    await make(nativeOf(pathIn(current!, name)), current!.path);
+    return inodes.lookup(current!, name, true);
+  });
+}
+
+async function makeFile({ fs }: Volume, path: Path, what: NewFile): Promise<void> {
+  if (what.type === "symlink") await fs.symlink(nativeOf(what.target), path);
+  else await (await fs.open(path, O_WRONLY | O_CREAT | O_EXCL, what.mode | 0o200)).close();
 }
 
 /**
@@ -132,22 +153,54 @@ async function create(
  * share one umask.
  */
 async function makeDirectory(
-  { fs, acls }: Volume,
+  volume: Volume,
   parent: PathFile,
   name: string,
   mode: number,
-): Promise<void> {
-  const path = nativeOf(pathIn(parent, name));
-  await fs.mkdir(path, mode);
-  if (acls === undefined || process.geteuid!() === 0 || canRestoreMode(parent.mode, parent.gid)) return;
-  const isNarrowed = (mode & ~Number((await fs.lstat(path, BIGINT)).mode)) !== 0;
-  // Keep the directory as it is if the umask removed no permission, if a default ACL may have set its mode, or if its
-  // name is not UTF-8 and so cannot be passed to a child process.
-  if (!isNarrowed || nativeOf(name) !== name || (await acls.mayHaveAcl(parent))) return;
-  await fs.rmdir(path);
-  const args = ["-c", 'umask "$1" && exec mkdir "$3/$2"', "sh", (~mode & 0o777).toString(8), name];
-  const output = await runOnFile(parent.path, "sh", args).catch(ignoring("EACCES"));
-  if (output === undefined) await fs.mkdir(path, mode);
+): Promise<PathFile> {
+  const { fs, acls } = volume;
+  // The directory is kept as it is if a default ACL may have set its mode, or if its name is not UTF-8 and so cannot be
+  // passed to a child process.
+  const needsExactMode =
+    acls !== undefined &&
+    process.geteuid!() !== 0 &&
+    !canRestoreMode(parent.mode, parent.gid) &&
+    typeof nativeOf(name) === "string" &&
+    !(await acls.mayHaveDefaultAcl(parent));
+  return makeEntry(volume, parent, name, async (path, parentPath) => {
+    await fs.mkdir(path, mode);
+    if (!needsExactMode || (mode & ~Number((await fs.lstat(path, BIGINT)).mode)) === 0) return;
+    await fs.rmdir(path);
+    const args = ["-c", 'umask "$1" && exec mkdir "$3/$2"', "sh", (~mode & 0o777).toString(8), name];
+    if (!(await runOnFile(parentPath, "sh", args).catch(ignoring("EACCES")))) await fs.mkdir(path, mode);
+  });
+}
+
+async function link(volume: Volume, file: PathFile, directory: PathFile, name: string): Promise<void> {
+  const { fs, identities, inodes, paths } = volume;
+  await requireStableLinks(volume, file);
+  const linked = await paths.locking(
+    "use",
+    [{ file }, { file: directory, name }],
+    async ([source, parent]) => {
+      await identities.pinned(source!, () =>
+        fs.link!(nativeOf(source!.path), nativeOf(pathIn(parent!, name))),
+      );
+      return inodes.lookup(parent!, name);
+    },
+  );
+  await syncMetadata(volume, linked, directory);
+}
+
+async function remove(volume: Volume, directory: PathFile, name: string): Promise<void> {
+  const { fs, identities, inodes, paths } = volume;
+  await paths.locking("change", [{ file: directory, name }], async ([parent]) => {
+    const file = await inodes.lookup(parent!, name);
+    const path = nativeOf(file.path);
+    await identities.pinned(file, () => (file.type === "directory" ? fs.rmdir(path) : fs.unlink(path)));
+    inodes.unlinked(file);
+  });
+  await syncMetadata(volume, directory);
 }
 
 async function rename(
@@ -157,24 +210,29 @@ async function rename(
   to: PathFile,
   newName: string,
 ): Promise<void> {
-  const { fs, identities, inodes } = volume;
-  const file = await inodes.lookup(from, name);
-  const replaced = await inodes.lookup(to, newName).catch(ifGone);
-  // Reject moving a directory into itself, because memfs does not check for that.
-  if (`${to.path}/`.startsWith(`${file.path}/`)) throw fileError("EINVAL");
-  const newPath = pathIn(to, newName);
-  const move = (): Promise<void> =>
-    identities.pinned(file, () => fs.rename(nativeOf(file.path), nativeOf(newPath)), newPath);
-  await (replaced === undefined ? move() : identities.pinned(replaced, move));
-  if (replaced !== undefined) inodes.unlinked(replaced);
-  await inodes.lookup(to, newName).catch(ifGone);
+  const { fs, identities, inodes, paths } = volume;
+  const entries = [
+    { file: from, name },
+    { file: to, name: newName },
+  ];
+  await paths.locking("change", entries, async ([source, target]) => {
+    const file = await inodes.lookup(source!, name);
+    const replaced = await inodes.lookup(target!, newName).catch(ifGone);
+    // Reject moving a directory into itself, because memfs does not check for that.
+    if (contains(file.path, target!.path)) throw fileError("EINVAL");
+    const newPath = pathIn(target!, newName);
+    const move = (): Promise<void> =>
+      identities.pinned(file, () => fs.rename(nativeOf(file.path), nativeOf(newPath)), newPath);
+    await (replaced === undefined ? move() : identities.pinned(replaced, move));
+    if (replaced !== undefined) inodes.unlinked(replaced);
+    await inodes.lookup(target!, newName).catch(ifGone);
+  });
   await syncMetadata(volume, ...(from.id === to.id ? [to] : [to, from]));
 }
 
 async function setAttributes(volume: Volume, file: PathFile, changes: FileChanges): Promise<void> {
   const { fs, inodes, opener } = volume;
   const { size, uid = file.uid, gid = file.gid, mode, atimeNs, mtimeNs } = changes;
-  const path = nativeOf(file.path);
   requireRoom(file, size ?? 0);
   // Detect a file on disk whose owner is recorded only in memory. Such a file really belongs to the server's user.
   const hasVirtualOwner = file.inode.owner !== undefined && !file.isInMemory;
@@ -187,9 +245,17 @@ async function setAttributes(volume: Volume, file: PathFile, changes: FileChange
   // lack the permission to chmod the file.
   const hasMode = size !== undefined && current.mode === mode;
   // Skip symbolic links: chmod would change the link's target, and the link's own mode has no effect.
-  if (mode !== undefined && !hasMode && file.type !== "symlink")
-    await fs.chmod(path, hasVirtualOwner && file.type === "file" ? mode & ~(SET_UID | SET_GID) : mode);
-  if ((atimeNs ?? mtimeNs) === undefined) return;
+  if (mode !== undefined && !hasMode && file.type !== "symlink") {
+    const stored = hasVirtualOwner && file.type === "file" ? mode & ~(SET_UID | SET_GID) : mode;
+    await modify(volume, current, ({ path }) => fs.chmod(nativeOf(path), stored));
+  }
+  if ((atimeNs ?? mtimeNs) !== undefined)
+    await modify(volume, current, (one) => setTimes(volume, one, changes));
+}
+
+async function setTimes(volume: Volume, file: PathFile, changes: FileChanges): Promise<void> {
+  const { fs } = volume;
+  const { size, atimeNs = file.atimeNs, mtimeNs = file.mtimeNs } = changes;
   // For "now", let the kernel choose the time. Its clock for file times lags behind Date.now(), so with an explicit
   // time, a file that is written later could seem older.
   if (
@@ -200,7 +266,7 @@ async function setAttributes(volume: Volume, file: PathFile, changes: FileChange
   )
     return;
   try {
-    await fs.lutimes(path, secondsOf(atimeNs ?? current.atimeNs), secondsOf(mtimeNs ?? current.mtimeNs));
+    await fs.lutimes(nativeOf(file.path), secondsOf(atimeNs), secondsOf(mtimeNs));
   } catch (error) {
     if (errnoOf(error) !== "EPERM") throw error;
     // Ignore EPERM after a truncation. Clients ask for the current time then, which truncating has already set.
@@ -212,7 +278,7 @@ async function setAttributes(volume: Volume, file: PathFile, changes: FileChange
 /** Sets both times to now, which needs only write permission. Returns whether it has succeeded. */
 async function touch({ fs, ownerAccess, isLocal }: Volume, { path }: PathFile): Promise<boolean> {
   if (await setTimesToNow(fs, path)) return true;
-  return isLocal && (await ownerAccess.run([path], () => runOnFile(path, "touch", []))) !== undefined;
+  return isLocal && ownerAccess.run([path], () => runOnFile(path, "touch", []));
 }
 
 async function setTimesToNow(fs: PromisesFs, path: string): Promise<boolean> {
@@ -224,7 +290,11 @@ async function setTimesToNow(fs: PromisesFs, path: string): Promise<boolean> {
   }
 }
 
-async function setOwner({ fs, inodes }: Volume, file: PathFile, owner: Owner): Promise<void> {
+function setOwner(volume: Volume, file: PathFile, owner: Owner): Promise<unknown> {
+  return modify(volume, file, (current) => storeOwner(volume, current, owner));
+}
+
+async function storeOwner({ fs, inodes }: Volume, file: PathFile, owner: Owner): Promise<void> {
   const path = nativeOf(file.path);
   // If the user or group is recorded only in memory and does not change, pass the value on disk to chown. The server
   // may lack the permission to store the recorded value.
@@ -240,15 +310,18 @@ function requireRoom(file: PathFile, offset: number): void {
   if (file.isInMemory && offset - file.size > HOLE_MAX_BYTES) throw fileError("EFBIG");
 }
 
-/** Makes the attributes of files and the entries of directories durable. */
+/**
+ * Makes the attributes of files and the entries of directories durable. The syncs run concurrently, so that a journalling
+ * file system needs only one commit.
+ */
 async function syncMetadata(volume: Volume, ...files: readonly PathFile[]): Promise<void> {
-  if (!volume.shouldSync) return;
-  for (const file of files.filter(({ isInMemory }) => !isInMemory))
-    await syncFileOrParent(volume, file).catch((cause) => {
+  const sync = (file: PathFile): Promise<void> =>
+    syncFileOrParent(volume, file).catch((cause) => {
       // Drop the error code, so that the client gets EIO. Other statuses would imply that nothing has changed, or make
       // the client repeat the change.
       throw new Error(`cannot sync ${file.path}: ${cause.message}`, { cause });
     });
+  await Promise.all(files.filter((file) => !file.isInMemory && volume.shouldSync(file)).map(sync));
 }
 
 /** Syncs a file, or its parent directory if the file cannot be opened, as with a symbolic link. */
@@ -267,6 +340,7 @@ async function syncFileOrParent(volume: Volume, file: PathFile): Promise<void> {
       if (!isLeased && code !== "EACCES" && code !== "ESTALE") throw error;
     }
   }
-  const parent = await volume.inodes.parent(file);
-  if (parent.id !== file.id) await syncFileOrParent(volume, parent);
+  // Another call may have removed the parent too. That call syncs the removal.
+  const parent = await volume.inodes.parent(file).catch(ignoring("ESTALE"));
+  if (parent !== undefined && parent.inode !== file.inode) await syncFileOrParent(volume, parent);
 }

@@ -97,7 +97,7 @@ testThatNeeds(
   () =>
     withCluster({ seats: seatsFrom9001() }, async (cluster) => {
       const [directory, cuts] = [scratchDirectory(), [] as string[]];
-      let server = await startServer(directory, PORT);
+      let server = await startServer(directory, PORT, 0, "nfsd-ts");
       const cutting = await serveCutting(cuts);
       const overlay = await startExport("overlay-user");
       const memory = await startExport("memfs-root");
@@ -112,7 +112,7 @@ testThatNeeds(
         },
         "restart-nfs": async () => {
           await server.stop();
-          server = await startServer(directory, PORT);
+          server = await startServer(directory, PORT, 0, "nfsd-ts");
         },
       };
       const control = createServer({ allowHalfOpen: true }, (socket) =>

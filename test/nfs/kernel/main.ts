@@ -31,7 +31,7 @@ async function runSuite(name: string, setup: Setup): Promise<boolean> {
   const { programs, script } = SUITES[name]!;
   const path = join(scratchDirectory(), "script");
   writeFileSync(path, `#!/bin/sh\n${script}\n`);
-  const server = await startExport(setup);
+  const server = await startExport(setup, "nfsd-ts");
   const guest = boot(server.port, path, { KC_PROGRAMS: programs, KC_FILES: KERNEL, KC_TIMEOUT: "1800" });
   const { code, stdout, stderr } = await guest.ended.finally(server.stop);
   const { hasPassed, report } =

@@ -67,6 +67,7 @@ export const STARTED: Readonly<Record<string, readonly string[]>> = {
   "test/kv/etcd/gateway.test.ts": [KV_CLIENT],
   "test/system/links/distant-client.test.ts": [KV_CLIENT],
   "test/system/links/histories.test.ts": [KV_SERVER],
+  "test/nfs/exports.ts": ["src/cli/nfsd-ts/program.ts", "src/nfs/process/nfs-directory-process.ts"],
   "test/nfs/kernel/kernel.test.ts": [KV_CLIENT],
   "test/oncrpc/client/client-start-up.test.ts": [TOOLKIT],
   "test/oncrpc/udp/udp-client.test.ts": [TOOLKIT],

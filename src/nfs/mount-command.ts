@@ -1,0 +1,46 @@
+/** Chooses the port of a server that Linux will mount, and builds the command that mounts it. */
+import { createHash } from "node:crypto";
+import { isIP } from "node:net";
+import { errnoOf } from "../base/system-error.ts";
+import type { HostPort } from "../oncrpc/index.ts";
+import type { NfsServer } from "./server.ts";
+
+export const LOOPBACK = "127.0.0.1";
+
+/**
+ * Starts a server on the given port. By default, the port is derived from `path`, with any free port as the fallback. A
+ * stable port lets an earlier mount work again after a restart, and can be listed in fstab.
+ */
+export function serveOnUsualPort(
+  path: string,
+  given: number | undefined,
+  serve: (port: number) => Promise<NfsServer>,
+): Promise<NfsServer> {
+  const usual = 20_000 + (createHash("sha256").update(path).digest().readUInt32BE() % 10_000);
+  return serve(given ?? usual).catch((error) => {
+    if (given !== undefined || errnoOf(error) !== "LISTEN_FAILED") throw error;
+    return serve(0);
+  });
+}
+
+/** Builds the command for Linux. With an IP address, it works without mount.nfs(8), which resolves host names. */
+export function mountCommand(
+  { host, port }: HostPort,
+  directory: string,
+  { cacheLookups, readOnly }: { readonly cacheLookups: boolean; readonly readOnly: boolean },
+): string[] {
+  const isIpv6 = host.includes(":");
+  const address = isIP(host) === 0 ? "" : `,addr=${host}`;
+  const flags = [
+    `vers=3,${isIpv6 ? "proto=tcp6" : "tcp"}${address},port=${port},mountport=${port},nolock`,
+    `lookupcache=${cacheLookups ? "positive" : "none"},actimeo=1,nosuid,nodev`,
+    ...(readOnly ? ["ro"] : []),
+  ];
+  return ["mount", "-t", "nfs", "-o", flags.join(), isIpv6 ? `[${host}]:/` : `${host}:/`, directory];
+}
+
+export function shellLine(words: readonly string[]): string {
+  return words
+    .map((word) => (/^[\w/.,:=-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`))
+    .join(" ");
+}

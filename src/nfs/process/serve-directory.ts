@@ -1,0 +1,153 @@
+/*
+ * This folder serves a local directory in a process of its own (ADR 48). Start reading at `serveDirectory` in this file,
+ * which runs in the program. nfs-directory-process.ts is the other side.
+ */
+import { type ChildProcess, fork } from "node:child_process";
+import { existsSync } from "node:fs";
+import { realpath } from "node:fs/promises";
+import { fileURLToPath } from "node:url";
+import { describeSystemError } from "../../base/system-error.ts";
+import { withInherited } from "../../base/with-inherited.ts";
+import type { HostPort } from "../../oncrpc/index.ts";
+import type { FromPromisesOptions } from "../adapter/adapter.ts";
+import type { LocalDirectory } from "../adapter/local-exports.ts";
+import {
+  type NfsServer,
+  type NfsServerOptions,
+  requireBooleans,
+  type ServerSettings,
+  settingsOf,
+} from "../server.ts";
+import { errorOf, type ProgramMessage, type ServerMessage } from "./messages.ts";
+
+export interface DirectoryServerOptions extends NfsServerOptions, FromPromisesOptions {}
+
+/** The server's process cannot run here, for example because a bundler has left out its files. */
+export class ProcessStartError extends Error {}
+
+/** Each slow read, write or sync occupies a thread. Other files are delayed only if all threads are occupied. */
+const THREADS = 32;
+/**
+ * V8 counts the buffers of reads and writes towards the size of its heap. With the small limit that it would choose, a
+ * transfer spends more than half of its CPU time in full garbage collections.
+ */
+const V8_FLAGS = ["--initial-old-space-size=128"];
+/** Makes glibc reuse the memory of those buffers, instead of getting new pages from the kernel for each of them. */
+const MALLOC_SETTINGS = { MALLOC_MMAP_THRESHOLD_: String(4 << 20), MALLOC_TRIM_THRESHOLD_: String(64 << 20) };
+
+/**
+ * Serves a local directory over NFS version 3 in a child process. The server responds even while this process is blocked,
+ * and ends with this process. If the server's process dies, `onError` is called and the server restarts on the same port.
+ * @throws Error with the code `ENOENT` or `ENOTDIR` if `path` is not a directory
+ * @throws RpcTransportError `LISTEN_FAILED`
+ * @throws TypeError if an option is invalid
+ */
+export async function serveDirectory(path: string, options: DirectoryServerOptions = {}): Promise<NfsServer> {
+  const guards = ["readOnly", "admit", "squash", "anonymous"] as const;
+  const { readOnly = false, sync = true, ...serverOptions } = withInherited(options, guards);
+  requireBooleans({ readOnly, sync });
+  const settings = settingsOf(serverOptions);
+  return startProcess({ path: await realpath(path), readOnly, sync }, settings);
+}
+
+/** @throws ProcessStartError */
+export async function startProcess(directory: LocalDirectory, settings: ServerSettings): Promise<NfsServer> {
+  const server = new ServerProcess(directory, settings);
+  return { ...(await server.start(settings)), close: () => server.close() };
+}
+
+/** Starts, restarts and stops the process of one server. */
+class ServerProcess {
+  private readonly directory: LocalDirectory;
+  private readonly settings: ServerSettings;
+  private child: ChildProcess | undefined;
+  private ended: Promise<void> = Promise.resolve();
+  private isClosing = false;
+
+  constructor(directory: LocalDirectory, settings: ServerSettings) {
+    this.directory = directory;
+    this.settings = settings;
+  }
+
+  async start({ host, port }: HostPort): Promise<HostPort> {
+    const { users, admit, onError } = this.settings;
+    const child = forkServer();
+    this.child = child;
+    const exited = new Promise<string>((resolve) => {
+      child.on("error", (error) => resolve(describeSystemError(error)));
+      child.on("exit", (code, signal) => resolve(signal ?? `exit code ${code}`));
+    });
+    this.ended = exited.then(() => {});
+    const address = await new Promise<HostPort>((resolve, reject) => {
+      void exited.then((reason) =>
+        reject(new ProcessStartError(`cannot start the NFS server's process: ${reason}`)),
+      );
+      child.on("message", (message: ServerMessage) => {
+        if (message.type === "listening") resolve(message.address);
+        else if (message.type === "admit") this.decide(child, message.client);
+        else if (message.type === "error") onError(errorOf(message.error));
+        else {
+          child.kill("SIGKILL");
+          reject(errorOf(message.error));
+        }
+      });
+      // The ids are copied, because a message would lose inherited ones.
+      const anonymous = users.anonymous && { uid: users.anonymous.uid, gid: users.anonymous.gid };
+      const hasAdmit = admit !== undefined;
+      send(child, { type: "start", ...this.directory, host, port, users: { ...users, anonymous }, hasAdmit });
+    });
+    void exited.then((reason) => this.restart(address, reason));
+    return address;
+  }
+
+  close(): Promise<void> {
+    if (!this.isClosing) send(this.child!, { type: "close" });
+    this.isClosing = true;
+    return this.ended;
+  }
+
+  private restart(address: HostPort, reason: string): void {
+    if (this.isClosing) return;
+    const { onError } = this.settings;
+    this.start(address).catch((error) => {
+      if (!this.isClosing) onError(error);
+    });
+    onError(new Error(`the NFS server's process has ended (${reason}), and is being restarted`));
+  }
+
+  private decide(child: ChildProcess, client: HostPort): void {
+    let isAdmitted = false;
+    try {
+      isAdmitted = this.settings.admit!(client) === true;
+    } catch (error) {
+      this.settings.onError(error);
+    } finally {
+      send(child, { type: "decision", isAdmitted });
+    }
+  }
+}
+
+function forkServer(): ChildProcess {
+  try {
+    const program = fileURLToPath(new URL("./nfs-directory-process.js", import.meta.url));
+    if (!existsSync(program)) throw new Error(`${program} does not exist; do not bundle sundial-kv/nfs`);
+    return fork(program, {
+      // The working directory could be in a mount, and the program's own options could load its code or open a debugger.
+      cwd: "/",
+      execArgv: V8_FLAGS,
+      env: { ...process.env, ...MALLOC_SETTINGS, NODE_OPTIONS: "", UV_THREADPOOL_SIZE: String(THREADS) },
+      stdio: ["ignore", "ignore", "inherit", "ipc"],
+      // In its own session, the server keeps responding when the terminal suspends the program.
+      detached: true,
+    });
+  } catch (cause) {
+    throw new ProcessStartError(`cannot start the NFS server's process: ${describeSystemError(cause)}`, {
+      cause,
+    });
+  }
+}
+
+function send(child: ChildProcess, message: ProgramMessage): void {
+  // Sending fails only if the process has ended, which its "exit" listener handles.
+  if (child.connected) child.send(message, () => {});
+}

@@ -1,0 +1,107 @@
+/** `nfsd-ts`, and the process in which it and the built library serve a local directory. */
+import { readFileSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { ROOT, type RunningProgram, run, start } from "../support/child-programs.ts";
+import { eventually } from "../support/eventually.ts";
+import { testThatNeeds } from "../support/needs.ts";
+import { scratchDirectory } from "../support/scratch-directory.ts";
+import { NFSD, portOf } from "./exports.ts";
+import { NfsCaller, sattr, statusOf } from "./support.ts";
+
+const LACK = process.platform === "linux" ? undefined : "requires Linux";
+
+function childrenOf({ process: { pid } }: RunningProgram): number[] {
+  return readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").split(" ").filter(Boolean).map(Number);
+}
+
+async function asOwnUser<Result>(port: number, body: (nfs: NfsCaller) => Promise<Result>): Promise<Result> {
+  const nfs = new NfsCaller(port, process.getuid!());
+  return body(nfs).finally(() => nfs.connection.close());
+}
+
+testThatNeeds(LACK, "nfsd-ts is read-only by default, restarts its server, and keeps its port", async () => {
+  const directory = scratchDirectory();
+  writeFileSync(join(directory, "hello"), "text");
+  const reader = start([process.execPath, NFSD, directory]);
+  const port = await portOf(reader);
+  assert.match(reader.stdout(), /^mount -t nfs -o vers=3,\S+,ro 127\.0\.0\.1:\/ \/mnt\n$/);
+  const file = await asOwnUser(port, (nfs) => nfs.at("hello"));
+  assert.is(await asOwnUser(port, (nfs) => statusOf(nfs.put(file, "x"))), "ROFS");
+
+  process.kill(childrenOf(reader)[0]!, "SIGKILL");
+  await eventually("the loss is reported", () => /SIGKILL.*restarted/.exec(reader.stderr()) ?? undefined);
+  assert.is(await eventually("the server is back", () => asOwnUser(port, (nfs) => nfs.text(file))), "text");
+  const busy = await run([process.execPath, NFSD, directory, `--port=${port}`]);
+  assert.equal([busy.code, /address already in use/.test(busy.stderr)], [3, true]);
+  reader.process.kill("SIGTERM");
+  assert.is((await reader.ended).code, 0);
+
+  const writer = start([process.execPath, NFSD, directory, "--writable"]);
+  assert.is(await portOf(writer), port);
+  await asOwnUser(port, async (nfs) => {
+    const dir = await nfs.root();
+    await nfs.file(dir, "new", "more", 0o666);
+    assert.is(await statusOf(nfs.rename({ from: { dir, name: "new" }, to: { dir, name: "hello" } })), "OK");
+    const change = { object: await nfs.at("hello"), newAttributes: sattr({ size: 2n }), guard: null };
+    assert.is(await statusOf(nfs.setattr(change)), "OK");
+  });
+  assert.is(readFileSync(join(directory, "hello"), "utf8"), "mo");
+  assert.is(statSync(join(directory, "hello")).mode & 0o777, 0o666);
+  // The server shares the program's standard error, so `ended` also waits for the server to end.
+  writer.process.kill("SIGKILL");
+  await writer.ended;
+});
+
+test("nfsd-ts explains wrong arguments", async () => {
+  for (const [args, code, message] of [
+    [[".", "--host", "0.0.0.0"], 2, /requires --allow/],
+    [[".", "--allow", "10.0.0.0/33"], 2, /IP address or a network/],
+    [[join(ROOT, "package.json")], 1, /not a directory/],
+  ] as const) {
+    const { code: given, stderr } = await run([process.execPath, NFSD, ...args]);
+    assert.is(given, code);
+    assert.match(stderr, message);
+  }
+});
+
+/** Without a PATH, `mountNfs` finds no mount(8), and only serves. The program then blocks its thread for good. */
+const BLOCKED_PROGRAM = `
+const { fromPromises, mountNfs, serveDirectory } = require("sundial-kv/nfs");
+const fs = require("node:fs");
+const [directory, point] = process.argv.slice(1);
+process.env.PATH = "";
+(async () => {
+  const files = await fromPromises(fs.promises, directory);
+  const refusal = await mountNfs(files, point, { readOnly: true }).catch(String);
+  const mount = await mountNfs(files, point);
+  const server = await serveDirectory(directory, { admit: () => false });
+  fs.writeSync(1, JSON.stringify({ refusal, ports: [mount.port, server.port] }));
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
+})();`;
+
+testThatNeeds(LACK, "mountNfs and serveDirectory respond while the program is blocked", async () => {
+  const directory = scratchDirectory();
+  writeFileSync(join(directory, "hello"), "text");
+  const command = [
+    process.execPath,
+    "--input-type=commonjs",
+    "-e",
+    BLOCKED_PROGRAM,
+    directory,
+    scratchDirectory(),
+  ];
+  const program = start(command, { cwd: ROOT });
+  try {
+    const { refusal, ports } = await eventually("the servers run", () => JSON.parse(program.stdout()));
+    assert.match(refusal, "unknown option readOnly");
+    for (const port of ports)
+      assert.is(await asOwnUser(port, async (nfs) => nfs.text(await nfs.at("hello"))), "text");
+  } finally {
+    program.process.kill("SIGKILL");
+    await program.ended;
+  }
+});
+
+test.run();
