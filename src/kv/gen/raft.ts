@@ -1298,9 +1298,8 @@ export const raftStoreHashResCodec: Codec<RaftStoreHashRes> = {
  *
  * RAFT_STATE_HASH returns, as of an entry of the log: the number of keys; a hash of the revisions of their
  * records; one
- * of the leases; one of rights and settings; from level 12, one of the stamps
- * (src/kv/native/state/recent-states.ts).
- * Later versions may append more.
+ * of the leases; one of rights, settings and stamps (src/kv/native/state/recent-states.ts). Later versions
+ * may append more.
  */
 export const RAFT_HASHES_MAX = 16;
 

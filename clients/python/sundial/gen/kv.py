@@ -1587,7 +1587,7 @@ _KvAuthorKind_members = xdr.Members(KvAuthorKind)
 
 
 def read_kv_author_kind(r: xdr.Reader) -> KvAuthorKind:
-    return _KvAuthorKind_members[r.int32()]
+    return r.member(_KvAuthorKind_members)
 
 
 def write_kv_author_kind(w: xdr.Writer, v: KvAuthorKind) -> None:
