@@ -132,7 +132,8 @@ export async function runCommand(
     );
   const sharedWorld = (): ClientWorld => {
     if (options.clusterError !== undefined) throw options.clusterError;
-    world ??= silence.in(realWorld(transport ?? tls?.certificates(certs!) ?? plain));
+    const warn = (text: string): void => void note(`warning: ${text}`);
+    world ??= silence.in(realWorld(transport ?? tls?.watchedCertificates(certs!, warn) ?? plain));
     return world;
   };
   const link = (address: string): ServerLink => {

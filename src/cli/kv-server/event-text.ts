@@ -54,6 +54,7 @@ export function describeEvent(
     case "shortage":
       return event.of === null ? "disk space is available again" : SHORTAGE_TEXTS[event.of];
     case "ownNameIsLoopback":
+    case "httpNameIsLoopback":
     case "fewerConnections":
     case "callFailed":
     case "connectionFailed":
@@ -65,6 +66,7 @@ export function describeEvent(
     case "handingOver":
       return describeOtherServer(event);
     case "certificateEnds":
+    case "clientCertificateEnds":
     case "certificatesMissing":
     case "certificatesRenewed":
     case "certificatesUnfit":
@@ -110,13 +112,17 @@ function describeMembers(event: MembersEvent): string {
 
 type ConnectionEvent = Extract<
   ServerEvent,
-  { kind: "ownNameIsLoopback" | "fewerConnections" | "callFailed" | "connectionFailed" }
+  {
+    kind: "ownNameIsLoopback" | "httpNameIsLoopback" | "fewerConnections" | "callFailed" | "connectionFailed";
+  }
 >;
 
 function describeConnections(event: ConnectionEvent): string {
   switch (event.kind) {
     case "ownNameIsLoopback":
       return `${event.host} resolves to the loopback address ${event.ip} on this machine, so other machines cannot connect; start the server with --host=0.0.0.0 --advertise=${event.advertised}, or correct the entry for ${event.host} in /etc/hosts`;
+    case "httpNameIsLoopback":
+      return `--http: ${event.host} resolves to the loopback address ${event.ip} on this machine, so Prometheus cannot connect from another machine; start the server with --http=0.0.0.0:${event.port}, or correct the entry for ${event.host} in /etc/hosts`;
     case "fewerConnections":
       return `accepting at most ${event.connections} ${event.isHttp ? "HTTP " : ""}connections, because the open file limit is ${event.openFiles} (ulimit -n)`;
     case "callFailed":
@@ -230,12 +236,14 @@ function describeCertificateEvent(event: CertificateEvent): string {
       return event.daysLeft < 0
         ? `${event.file} expired on ${event.day} and is no longer accepted; create a new certificate with kv_client cert`
         : `${event.file} expires on ${event.day}, in ${event.daysLeft} days; create a new certificate with kv_client cert and replace the file`;
+    case "clientCertificateEnds":
+      return `the certificate of the user ${JSON.stringify(event.user)} expires on ${event.day}, in ${event.daysLeft} days; renew it with kv_client cert client`;
     case "certificatesMissing":
       return "this cluster has permissions, so all reads and writes without TLS are denied; restart this server with --certs";
     case "certificatesRenewed":
       return `new certificates in ${event.directory}, valid until ${event.until}`;
     case "certificatesUnfit":
-      return `the new certificates cannot be used, and the previous ones remain in use: ${event.message}`;
+      return `the new certificates cannot be used, and the previous ones remain in use: ${event.message}. Until this is fixed, the server cannot start again`;
     case "callerNotTrusted":
       return `rejected a connection from ${event.address}: ${event.message}`;
     case "accessEnded":
@@ -298,8 +306,10 @@ const SEVERITIES: Partial<Readonly<Record<(ServerEvent | EtcdEvent)["kind"], KvS
   accessEnded: KvSeverity.KV_WARNING,
   callerNotTrusted: KvSeverity.KV_WARNING,
   certificateEnds: KvSeverity.KV_WARNING,
+  clientCertificateEnds: KvSeverity.KV_WARNING,
   etcdProblem: KvSeverity.KV_WARNING,
   excluded: KvSeverity.KV_WARNING,
+  httpNameIsLoopback: KvSeverity.KV_WARNING,
   ownNameIsLoopback: KvSeverity.KV_WARNING,
   expectedAt: KvSeverity.KV_WARNING,
   finding: KvSeverity.KV_WARNING,

@@ -97,10 +97,14 @@ export async function openSite(
   const certificates = directory && { read: () => rpcPort()?.certificates?.current() ?? directory.read() };
   const own = isLoopbackHost(address.host) ? [] : [address.host, parseAddress(advertise).host, hostname()];
   const names = [...own, ...given].map((name) => name.toLowerCase());
-  return Site.open(
+  const site = await Site.open(
     { address, certificates, api, names, origins, onDenied, onError: errorsTo(onEvent) },
     realClock,
   );
+  const { ip } = site;
+  if (isLoopbackHost(ip) && !isLoopbackHost(address.host))
+    onEvent({ kind: "httpNameIsLoopback", ...address, ip });
+  return site;
 }
 
 /** The lowest limit on HTTP connections. It equals the limit of a server that has only the status page. */

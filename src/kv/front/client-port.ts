@@ -11,14 +11,7 @@ import type { RpcService } from "../../oncrpc/procedure.ts";
 import { RpcServer } from "../../oncrpc/server/server.ts";
 import type { ByteStream, ClientTransport } from "../../oncrpc/stream/byte-stream.ts";
 import { memoryTransport } from "../../oncrpc/stream/memory-stream.ts";
-import {
-  KV_ALARM_CERTIFICATE,
-  KV_ALARM_TLS_OFF,
-  KV_WATCH_NO_VALUES,
-  type KvEvent,
-  type KvHeader,
-  KvStatus,
-} from "../gen/kv.ts";
+import { KV_ALARM_TLS_OFF, KV_WATCH_NO_VALUES, type KvEvent, type KvHeader, KvStatus } from "../gen/kv.ts";
 import type { Network } from "../platform/ports.ts";
 import type { KvLimits } from "../protocol/arguments.ts";
 import { callHandler, handlersFrom, kvService } from "../protocol/handlers.ts";
@@ -130,7 +123,10 @@ export class ClientPort {
       engine: () => this.engine,
       holdings: () => this.holdings(),
       network: this.network,
-      lapseOf: (shown) => this.certificates?.lapseOf(shown),
+      lapseOf: (shown) => {
+        this.certificates?.see(shown);
+        return this.certificates?.lapseOf(shown);
+      },
     });
     const openFiles = openFilesLimit();
     const limits = connectionsWithin(
@@ -202,7 +198,7 @@ export class ClientPort {
   /** The KV_ALARM_ flags that concern certificates. */
   get certificateAlarms(): number {
     if (this.lacksTls) return KV_ALARM_TLS_OFF;
-    return this.certificates?.endSoon === true ? KV_ALARM_CERTIFICATE : 0;
+    return this.certificates?.alarms ?? 0;
   }
 
   /** Starts listening. Rejects with `CertificateError` or `RpcTransportError` (`LISTEN_FAILED`). */
@@ -273,6 +269,7 @@ export class ClientPort {
       processorMs: (user + system) / 1_000,
       busyMs: busyMs(),
       certificateEndMs: this.certificates?.endMs,
+      expiringClients: this.certificates?.expiringClients ?? [],
     };
   }
 }

@@ -9,6 +9,13 @@ export type CertificateEvent =
       readonly day: string;
       readonly daysLeft: number;
     }
+  /** A client uses a certificate that expires soon. */
+  | {
+      readonly kind: "clientCertificateEnds";
+      readonly user: string;
+      readonly day: string;
+      readonly daysLeft: number;
+    }
   /** The certificate files were replaced, and the new certificates are now in use. */
   | { readonly kind: "certificatesRenewed"; readonly directory: string; readonly until: string }
   /** The new certificates are unusable, so the previous ones remain in use. */
@@ -33,6 +40,8 @@ export type PortEvent =
       readonly ip: string;
       readonly advertised: string;
     }
+  /** The name in `--http` resolves to a loopback address here, so other machines cannot connect. */
+  | { readonly kind: "httpNameIsLoopback"; readonly host: string; readonly ip: string; readonly port: number }
   /**
    * The system lets this process open so few files that clients get fewer connections than
    * `--max-connections`.

@@ -8,8 +8,9 @@ import { isForHost } from "../../oncrpc/tls/certificate-host.ts";
 import type { TlsIdentity } from "../../oncrpc/tls/tls-identity.ts";
 import type { TlsServerOptions } from "../../oncrpc/tls/tls-offer.ts";
 import type { TlsOutcome } from "../../oncrpc/tls-session.ts";
+import { KV_ALARM_CERTIFICATE, KV_ALARM_CERTIFICATE_FILES } from "../gen/kv.ts";
 import { RAFT_NULL } from "../gen/raft.ts";
-import { hostsOf } from "../platform/certs/certificate.ts";
+import { hostsOf, isOfServer } from "../platform/certs/certificate.ts";
 import { CertificateDirectory, type Identity } from "../platform/certs/directory.ts";
 import { CertificateError } from "../platform/certs/errors.ts";
 import { adviceOfServer } from "../platform/certs/handshake-advice.ts";
@@ -20,6 +21,8 @@ import { daysLeft, endMs, endsSoon, isPast, lastDay } from "../platform/certs/va
 import { connectInSteps } from "../platform/liveness/connect-in-steps.ts";
 import type { Clock } from "../platform/ports.ts";
 import type { PortEvent } from "./events.ts";
+import { ExpiringClients } from "./expiring-clients.ts";
+import type { ExpiringClient } from "./monitor/families.ts";
 import type { CertificateChecks, CertificateInUse } from "./rights-guard.ts";
 
 /** The values of `--certs` and `--insecure`. */
@@ -64,6 +67,11 @@ export class ServerCertificates implements CertificateChecks {
   private readonly trustedChains = new WeakMap<X509Certificate, PeerChain>();
   /** Connections to other servers. */
   private readonly outgoing = new Set<ByteStream>();
+  /** The hosts of this server and of the servers that it has called. */
+  private readonly serverHosts = new Set<string>();
+  private readonly clients: ExpiringClients;
+  /** Whether the files on disk are unusable, so that the server could not start with them. */
+  private hasUnusableFiles = false;
   private warnAtMs = 0;
   private retryAtMs = Number.POSITIVE_INFINITY;
   /** When each message was last logged. */
@@ -83,6 +91,8 @@ export class ServerCertificates implements CertificateChecks {
     this.directory = new CertificateDirectory(options.directory, "server");
     this.version = this.directory.version;
     this.host = parseAddress(advertise).host;
+    this.serverHosts.add(this.host);
+    this.clients = new ExpiringClients(clock, onEvent);
     this.identity = this.read();
     this.served = this.identity;
     this.proven = this.identity;
@@ -112,13 +122,24 @@ export class ServerCertificates implements CertificateChecks {
       alpn: "optional",
       probe: "optional",
       renewal: () => this.renewal(),
-      onOutcome: (outcome) => this.logFailedHandshake(outcome),
+      onOutcome: (outcome) => this.afterHandshake(outcome),
     };
   }
 
-  /** Whether a certificate in the chain has expired or will expire soon. */
-  get endSoon(): boolean {
-    return this.current().chain.some(({ certificate }) => endsSoon(certificate));
+  /** The KV_ALARM_ flags for the certificates in use and for the files on disk. */
+  get alarms(): number {
+    const isEnding = this.current().chain.some(({ certificate }) => endsSoon(certificate));
+    return (isEnding ? KV_ALARM_CERTIFICATE : 0) | (this.hasUnusableFiles ? KV_ALARM_CERTIFICATE_FILES : 0);
+  }
+
+  get expiringClients(): ExpiringClient[] {
+    return this.clients.list(this.revoked());
+  }
+
+  /** Records that a caller is using a certificate. Other servers are skipped, because they raise their own alarm. */
+  see(shown: X509Certificate): void {
+    if (isOfServer(shown) && [...this.serverHosts].some((host) => isForHost(shown, host))) return;
+    if (!this.isRevoked(shown)) this.clients.see(shown, this.chains.of(shown));
   }
 
   /**
@@ -172,6 +193,7 @@ export class ServerCertificates implements CertificateChecks {
 
   /** The transport for calling another server. */
   transport(server: HostPort): ClientTransport {
+    this.serverHosts.add(server.host);
     const { prog, vers } = RAFT_NULL;
     const mode = this.options.takesPlain ? "try" : "require";
     const transport = directoryTransport(this.directory, server, { prog, vers, mode }, () => this.current());
@@ -219,7 +241,11 @@ export class ServerCertificates implements CertificateChecks {
         daysLeft: daysLeft(certificate),
       });
     }
-    server.closeConnections((connection) => this.reasonToClose(connection));
+    server.closeConnections((connection) => {
+      const shown = connection.tls?.peerCertificate;
+      if (shown !== undefined) this.see(shown);
+      return this.reasonToClose(connection);
+    });
     for (const stream of this.outgoing) if (this.reasonToClose(stream) !== undefined) stream.destroy();
   }
 
@@ -267,11 +293,17 @@ export class ServerCertificates implements CertificateChecks {
       if (!(error instanceof CertificateError)) throw error;
       // Keep the previous certificates and retry later, because the files may be only partly replaced.
       this.retryAtMs = this.clock.nowMs() + RETRY_MS;
-      this.logUnlessRepeated({ kind: "certificatesUnfit", message: error.message });
+      this.rejectFiles(error.message);
       return this.identity;
     }
+    this.hasUnusableFiles = false;
     void this.prove(this.identity);
     return this.identity;
+  }
+
+  private rejectFiles(message: string): void {
+    this.hasUnusableFiles = true;
+    this.logUnlessRepeated({ kind: "certificatesUnfit", message });
   }
 
   private use(identity: Identity): void {
@@ -285,7 +317,7 @@ export class ServerCertificates implements CertificateChecks {
     if (identity !== this.identity) return;
     if (message !== undefined) {
       this.use(this.proven);
-      return this.logUnlessRepeated({ kind: "certificatesUnfit", message });
+      return this.rejectFiles(message);
     }
     this.proven = identity;
     this.warnAtMs = 0;
@@ -296,7 +328,9 @@ export class ServerCertificates implements CertificateChecks {
     });
   }
 
-  private logFailedHandshake(outcome: TlsOutcome): void {
+  private afterHandshake(outcome: TlsOutcome): void {
+    const shown = outcome.outcome === "secured" ? outcome.session.peerCertificate : undefined;
+    if (shown !== undefined) this.see(shown);
     if (outcome.outcome !== "failed") return;
     const { host } = parseAddress(outcome.peer);
     this.logUnlessRepeated({

@@ -1,3 +1,5 @@
+import { errnoOf } from "../../base/system-error.ts";
+
 /**
  * Why a server does not start, or stops by itself. Each has an exit code of its own, see
  * `docs/kv_server.md`.
@@ -5,7 +7,7 @@
 export type KvServerErrorCode =
   /** The flags contradict each other or the data directory. */
   | "USAGE"
-  /** The port is in use, or the address does not belong to this machine. */
+  /** The port is in use, the address does not belong to this machine, or the certificate is not valid yet. */
   | "CANNOT_LISTEN"
   /** Registration with rpcbind was requested, but rpcbind is not running or rejected it. */
   | "NOT_REGISTERED"
@@ -41,3 +43,21 @@ export class KvServerError extends Error {
  */
 export const DAMAGE_ADVICE =
   "restore the data directory from a copy made after this server last ran. If there is no such copy, replace the server (kv_client member remove, then member add), or restore a single-server cluster from a backup (--restore)";
+
+/** Returns the advice after a failure to listen, in terms of the flags that set the host and the port. */
+export function listenAdvice(error: unknown, hostFlag: string, portFlag: string): string {
+  switch (errnoOf(error)) {
+    case "EADDRINUSE":
+      return `stop the program that uses the port, or choose another ${portFlag}`;
+    case "EACCES":
+      return `ports below 1024 are privileged, so choose another ${portFlag}`;
+    case "EADDRNOTAVAIL":
+      return `start the server again when the network is up, or correct ${hostFlag}`;
+    case "ENOTFOUND":
+    case "EAI_AGAIN":
+    case "EAI_FAIL":
+      return `start the server again when DNS resolves the name, or correct ${hostFlag}`;
+    default:
+      return `check ${hostFlag} and the machine's network`;
+  }
+}

@@ -11,8 +11,9 @@ import { turns } from "../../support/until.ts";
 test("member add prints the command that starts the new server; again, it prints the same", async () => {
   const cluster = new FakeCluster();
   for (let i = 0; i < 2; i++) {
-    const { exitCode, stdout } = await runKvClient(cluster, ["member", "add", "localhost:9004"]);
+    const { exitCode, stdout, stderr } = await runKvClient(cluster, ["member", "add", "localhost:9004"]);
     assert.is(exitCode, 0);
+    assert.match(stderr, "with --id=auto needs no new flags");
     assert.is(
       stdout,
       [
@@ -29,7 +30,8 @@ test("member add prints the command that starts the new server; again, it prints
 
 test("a server on another machine is told to listen there; a learner, how it gets a vote", async () => {
   const cluster = new FakeCluster(1);
-  const { stdout } = await runKvClient(cluster, ["member", "add", "--learner", "db4:9001"]);
+  const { stdout, stderr } = await runKvClient(cluster, ["member", "add", "--learner", "db4:9001"]);
+  assert.match(stderr, /cannot reach server 1 at localhost:9001.*member update 1/);
   assert.match(stdout, "  kv_server --id=2 --host=db4 --insecure --port=9001 --join=localhost:9001\n");
   assert.match(stdout, "It is a learner; kv_client member promote 2 makes it vote.");
   const promoted = await runKvClient(cluster, ["member", "promote", "2"]);

@@ -350,7 +350,11 @@ testThatNeeds(
     assert.match(await refusal("nothing"), /nothing\/ca\.crt cannot be read.*kv_client cert server HOST/);
     assert.match(await refusal(withServer({ keyUsages: "clientAuth" })), /server\.crt .*serverAuth/);
     assert.match(await refusal(withServer({ valid: "formerly" })), /server\.crt has expired.*2021-01-01/);
-    assert.match(await refusal(withServer({ valid: "later" })), /is not valid before 2098.*clock/);
+    // systemd restarts a server after exit code 3, so that it comes back when the clock has been set.
+    const early = [KV_SERVER, "--id=1", "--port=9001", `--certs=${withServer({ valid: "later" })}`];
+    const { code, stderr } = await run([process.execPath, ...early], { cwd: scratchDirectory() });
+    assert.is(code, 3, stderr);
+    assert.match(stderr, /is not valid before 2098.*clock/);
     assert.match(
       await refusal(withServer({}), "--host=0.0.0.0", "--advertise=db1:9001"),
       /server\.crt .*localhost and 127\.0\.0\.1, .*db1: .*cert server db1 localhost/,

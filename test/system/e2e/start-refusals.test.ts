@@ -53,7 +53,7 @@ test("exit 3: the port is in use", () =>
     assert.is(end.code, EXIT.CANNOT_LISTEN);
     assert.is(
       lastLine(end),
-      `cannot listen on 127.0.0.1:${first!.port}: address already in use (EADDRINUSE); choose another --port or --host`,
+      `cannot listen on 127.0.0.1:${first!.port}: address already in use (EADDRINUSE); stop the program that uses the port, or choose another --port`,
     );
     await cluster.settled();
   }));
@@ -65,7 +65,7 @@ test("exit 3: the host is not one of this machine", () =>
     assert.is(end.code, EXIT.CANNOT_LISTEN);
     assert.is(
       lastLine(end),
-      `cannot listen on 192.0.2.1:${server!.port}: no such address on this machine (EADDRNOTAVAIL); choose another --port or --host`,
+      `cannot listen on 192.0.2.1:${server!.port}: no such address on this machine (EADDRNOTAVAIL); start the server again when the network is up, or correct --host`,
     );
   }));
 

@@ -53,6 +53,17 @@ export async function memberAdd(
   await report(context, ok, `server ${ok.server} is added. Start it with:\n\n  ${command}\n\n${prospect}`, {
     command,
   });
+  await context.note(joiningNote(ok));
+}
+
+/** Returns what the operator needs to know before starting the new server. */
+function joiningNote(ok: KvChangeMembersOk): string {
+  const isLocal = ({ address }: KvSeat): boolean => isLoopbackHost(hostIn(address));
+  const added = seatIn(ok);
+  const local = isLocal(added) ? undefined : ok.now.members.find(isLocal);
+  if (local === undefined)
+    return `a server that runs at ${added.address} with --id=auto needs no new flags, and joins automatically`;
+  return `warning: another machine cannot reach server ${local.server} at ${local.address}; first give that server a reachable address with kv_client member update ${local.server} HOST:PORT`;
 }
 
 export async function memberPromote(context: CommandContext, server: number): Promise<void> {
@@ -173,6 +184,11 @@ function startCommand(ok: KvChangeMembersOk, isSecure: boolean): string {
   const certs = isSecure ? ` --certs=certs/${host}` : "";
   const members = join.map((member) => member.address).join();
   return `kv_server --id=${server}${listen} --port=${port}${certs}${members && ` --join=${members}`}`;
+}
+
+/** Returns the host of a member's address. `parseAddress` would reject what an earlier release may have stored. */
+function hostIn(address: string): string {
+  return address.replace(/^\[|\]?:\d+$/g, "");
 }
 
 function seatIn({ server, now }: KvChangeMembersOk): KvSeat {

@@ -4,6 +4,7 @@ import {
   KV_ALARM_BACKLOG,
   KV_ALARM_BEHIND,
   KV_ALARM_CERTIFICATE,
+  KV_ALARM_CERTIFICATE_FILES,
   KV_ALARM_DIFFERS,
   KV_ALARM_DISK_FULL,
   KV_ALARM_DISK_HUNG,
@@ -79,6 +80,7 @@ const ALARM_NOTES: readonly (readonly [alarm: number, note: string])[] = [
   [KV_ALARM_FAULT, "could not decide a write: see the internal error in its log"],
   [KV_ALARM_HISTORY_WAITS, "too much history: not compacted until all servers are upgraded"],
   [KV_ALARM_TLS_OFF, "denies all clients: restart it with --certs"],
+  [KV_ALARM_CERTIFICATE_FILES, "unusable certificate files: see its log before a restart"],
   [KV_ALARM_CERTIFICATE, "its certificate expires soon or has expired: see its log"],
   [KV_ALARM_HISTORY_KEPT, "keeps all history: kv_client settings history-size=1GiB limits it"],
 ];

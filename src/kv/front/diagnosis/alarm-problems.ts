@@ -3,6 +3,7 @@ import {
   KV_ALARM_BACKLOG,
   KV_ALARM_BEHIND,
   KV_ALARM_CERTIFICATE,
+  KV_ALARM_CERTIFICATE_FILES,
   KV_ALARM_DIFFERS,
   KV_ALARM_DISK_FULL,
   KV_ALARM_DISK_HUNG,
@@ -127,6 +128,11 @@ const ALARMS: readonly Alarm[] = [
     text: "the history exceeds its limit, but cannot be compacted yet",
     advice: "upgrade all servers",
     isShared: true,
+  },
+  {
+    alarm: KV_ALARM_CERTIFICATE_FILES,
+    text: "has unusable certificate files, and could not start again",
+    advice: "fix the problem that its log names before you restart it",
   },
   {
     alarm: KV_ALARM_CERTIFICATE,

@@ -1,6 +1,7 @@
 import type { UpReport } from "../../client/admin/server-report.ts";
 import {
   KV_ALARM_CERTIFICATE,
+  KV_ALARM_CERTIFICATE_FILES,
   KV_ALARM_DIFFERS,
   KV_ALARM_FAULT,
   KV_ALARM_QUOTA_FULL,
@@ -61,6 +62,7 @@ function gatewayProblems({ address, status }: UpReport): Problem[] {
       ...strayProblems,
     ];
   const room = "free some space with etcdctl del, compact and defrag, then etcdctl alarm disarm";
+  const repair = "fix the problem that its log names before you restart it";
   return [
     ...(leader === 0 ? [serious(0, "etcd has no leader", "start the members that are down")] : []),
     ...(alarms & KV_ALARM_QUOTA_FULL ? [serious(0, "writes are rejected because etcd is full", room)] : []),
@@ -87,6 +89,9 @@ function gatewayProblems({ address, status }: UpReport): Problem[] {
           "start it again, unless it is being defragmented",
         ),
       ),
+    ...(alarms & KV_ALARM_CERTIFICATE_FILES
+      ? [minor(0, `${address} has unusable certificate files, and could not start again`, repair)]
+      : []),
     ...(alarms & KV_ALARM_CERTIFICATE
       ? [
           minor(

@@ -6,10 +6,10 @@
 import type { Server, ServerResponse } from "node:http";
 import { isLoopbackHost } from "../../../base/loopback-host.ts";
 import { describeSystemError } from "../../../base/system-error.ts";
-import type { HostPort } from "../../../oncrpc/address.ts";
+import { formatAddress, type HostPort } from "../../../oncrpc/address.ts";
 import type { OnConnectionError } from "../../../oncrpc/contain.ts";
 import type { TlsSession } from "../../../oncrpc/tls-session.ts";
-import { KvServerError } from "../../platform/server-error.ts";
+import { KvServerError, listenAdvice } from "../../platform/server-error.ts";
 import type { Monitor } from "../monitor/monitor.ts";
 import { BrowserPolicy, preflightReply } from "./browser-policy.ts";
 import { HttpConnection, peerOf, requireTrusted, type Socket } from "./connection.ts";
@@ -77,7 +77,7 @@ export class HttpServer {
     const http = new HttpServer(options, site);
     await new Promise<void>((resolve, reject) => {
       // The listener stays registered, so that a later failure to accept a connection does not crash the server.
-      http.server.on("error", (error) => reject(cannotListen(error)));
+      http.server.on("error", (error) => reject(cannotListen(address, error)));
       http.server.listen(address.port, address.host, resolve);
     });
     return http;
@@ -100,6 +100,11 @@ export class HttpServer {
     this.server.on("checkExpectation", (_message, response) => this.accept(response, false));
     this.server.on("checkContinue", (_message, response) => this.accept(response, true));
     this.server.on("clientError", (error, socket) => this.closeBroken(error, socket as Socket));
+  }
+
+  /** The IP address on which the server listens. */
+  get ip(): string {
+    return (this.server.address() as { readonly address: string }).address;
   }
 
   /** Stops listening, and resolves when the requests in progress have finished. */
@@ -201,10 +206,10 @@ function requireWellFormed({ path, headers, message, expectsContinue }: HttpRequ
     throw new Problem("INVALID", "the Expect header can only be 100-continue", { status: 417 });
 }
 
-function cannotListen(error: Error): KvServerError {
+function cannotListen({ host, port }: HostPort, error: Error): KvServerError {
   return new KvServerError(
     "CANNOT_LISTEN",
-    `--http: ${describeSystemError(error)}; choose another port`,
+    `--http: cannot listen on ${formatAddress(host, port)}: ${describeSystemError(error)}; ${listenAdvice(error, "--http", "--http port")}`,
     error,
   );
 }

@@ -51,6 +51,11 @@ export class Site implements HttpSite {
     this.clock = clock;
   }
 
+  /** The IP address on which the site listens. */
+  get ip(): string {
+    return this.http!.ip;
+  }
+
   show(monitor: Monitor): void {
     const { clock } = this;
     this.monitor = monitor;

@@ -3,6 +3,7 @@ import {
   KV_ALARM_BEHIND,
   KV_ALARM_BLOCKED,
   KV_ALARM_CERTIFICATE,
+  KV_ALARM_CERTIFICATE_FILES,
   KV_ALARM_DIFFERS,
   KV_ALARM_DISK_FULL,
   KV_ALARM_DISK_HUNG,
@@ -34,6 +35,13 @@ import type { Outcome } from "./call-counter.ts";
 import type { Meters } from "./meters.ts";
 import { counter, gauge, histogram, type Labels, type MetricFamily } from "./metric-family.ts";
 
+/** A user whose certificate expires soon. */
+export interface ExpiringClient {
+  readonly user: string;
+  /** When the certificate or a CA above it expires, in ms since 1970. */
+  readonly endMs: number;
+}
+
 /** The resource usage of the server process. */
 export interface ProcessHoldings {
   readonly connections: number;
@@ -43,6 +51,7 @@ export interface ProcessHoldings {
   readonly busyMs: number;
   /** When the server's certificate expires, in ms since 1970, or undefined without a certificate. */
   readonly certificateEndMs: number | undefined;
+  readonly expiringClients: readonly ExpiringClient[];
 }
 
 /** The memory and disk usage of a server that stores its own data. */
@@ -78,6 +87,7 @@ const ALARMS: readonly (readonly [alarm: number, name: string])[] = [
   [KV_ALARM_HISTORY_KEPT, "history_kept"],
   [KV_ALARM_HISTORY_WAITS, "history_waits"],
   [KV_ALARM_CERTIFICATE, "certificate_ends"],
+  [KV_ALARM_CERTIFICATE_FILES, "certificate_files"],
   [KV_ALARM_STALLED, "stalled"],
   [KV_ALARM_DIFFERS, "store_differs"],
   [KV_ALARM_FAULT, "fault"],
@@ -256,7 +266,7 @@ function callMetrics({ meters }: Findings): MetricFamily[] {
 }
 
 function processMetrics({ meters, status: { status }, holdings }: Findings): MetricFamily[] {
-  const { connections, processorMs, busyMs, certificateEndMs } = holdings;
+  const { connections, processorMs, busyMs, certificateEndMs, expiringClients } = holdings;
   const certificates =
     certificateEndMs === undefined
       ? []
@@ -265,6 +275,11 @@ function processMetrics({ meters, status: { status }, holdings }: Findings): Met
             "certificate_expiry_seconds",
             "Expiry time of the server's certificate, in seconds since 1970.",
             certificateEndMs / 1_000,
+          ),
+          gauge(
+            "client_certificate_expiry_seconds",
+            "Expiry time of a user's certificate, in seconds since 1970; present only if it expires soon.",
+            expiringClients.map(({ user, endMs }) => [{ user }, endMs / 1_000]),
           ),
         ];
   const version = status.software.replace(/^sundial /, "");

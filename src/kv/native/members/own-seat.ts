@@ -7,6 +7,8 @@ export interface Seeking {
   readonly mayFound: boolean;
   /** The id of the cluster from which this server was removed and whose data it still has, or 0 if there is none. */
   readonly formerCluster: number;
+  /** Whether the cluster needs a certificate from the operator's commands. Default: false. */
+  readonly usesTls?: boolean;
 }
 
 export function seatAt({ members }: RaftCluster, address: string): RaftSeat | undefined {
@@ -22,7 +24,7 @@ export function seatAt({ members }: RaftCluster, address: string): RaftSeat | un
 export function findOwnSeat(
   newcomer: Newcomer,
   answers: ReadonlyMap<string, RaftHelloRes>,
-  { mayFound, formerCluster }: Seeking,
+  { mayFound, formerCluster, usesTls }: Seeking,
 ): Agreement {
   const { self, peerAddresses } = newcomer;
   const formed = [...answers].filter(([, { cluster }]) => cluster.id !== 0);
@@ -51,6 +53,9 @@ export function findOwnSeat(
   const message =
     seat === undefined
       ? `"${client} add ${self.address}" adds this server`
-      : `the cluster knows ${self.address} as server ${seat.server}, with another data directory; if that one is lost, run "${client} remove ${seat.server}" and then "member add ${self.address}"; if most servers have lost theirs, keep the remaining data directories: "kv_client --server=${address} status" names the one to recover from`;
-  return { kind: "excluded", message };
+      : `the cluster knows ${self.address} as server ${seat.server}, with another data directory; if that one is lost, run "${client} remove ${seat.server}" and then "${client} add ${self.address}"; if most servers have lost theirs, keep the remaining data directories: "kv_client --server=${address} status" names the one to recover from`;
+  const certs = usesTls
+    ? "; give kv_client an administrator's certificate with SUNDIAL_CERTS or --certs"
+    : "";
+  return { kind: "excluded", message: `${message}${certs}` };
 }

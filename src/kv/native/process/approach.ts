@@ -1,3 +1,4 @@
+import type { PortOptions } from "../../front/client-port.ts";
 import { KvServerError } from "../../platform/server-error.ts";
 import { hasLeft } from "../members/cluster.ts";
 import type { Approach, PeerList } from "../members/cluster-search.ts";
@@ -5,7 +6,8 @@ import type { Identity } from "../members/identity.ts";
 import type { DataDirectoryOptions } from "./data-directory.ts";
 
 export interface ApproachOptions
-  extends Pick<DataDirectoryOptions, "id" | "isIdAutomatic" | "advertise" | "dataDir"> {
+  extends Pick<DataDirectoryOptions, "id" | "isIdAutomatic" | "advertise" | "dataDir">,
+    Pick<PortOptions, "certs"> {
   /** The other servers with which this server forms a cluster at its first start. */
   readonly peers: PeerList;
   /** The addresses of members of an existing cluster, to join it instead of forming a new cluster. Default: none. */
@@ -26,6 +28,7 @@ export function approachOf(options: ApproachOptions, identity: Identity): Approa
       peers: asked,
       mayFound: id !== 0 && cluster === null,
       formerCluster: cluster?.id ?? 0,
+      usesTls: options.certs !== undefined,
     };
   }
   if (join.length > 0 && cluster === null && identity.beganWith !== undefined)
@@ -56,13 +59,17 @@ export function approachOf(options: ApproachOptions, identity: Identity): Approa
  * Rejects `--peers` for a server that was first started without it, and so has a single-server cluster. A server
  * that was restored from a survivor's directory starts alone on purpose: the other servers are added afterwards.
  */
-export function requireNotAlone(options: ApproachOptions, { cluster, heirOf }: Identity): void {
+export function requireNotAlone(options: ApproachOptions, { cluster, heirOf, address }: Identity): void {
   const given = options.peers.addresses;
   if (cluster === null || heirOf !== undefined) return;
   if (cluster.members.length > 1 || cluster.index > 0 || given.length === 0) return;
-  const { dataDir } = options;
+  const { dataDir, advertise } = options;
+  const keep =
+    address === advertise
+      ? "start it without --peers"
+      : `start it with its previous flags, run "kv_client --server=${address} member update ${cluster.members[0]!.server} ${advertise}", restart it with the new flags,`;
   throw new KvServerError(
     "DISAGREEMENT",
-    `${dataDir} belongs to a cluster of this server alone, since it was first started without --peers; to keep its data, start it without --peers and add ${given.join(" and ")} with kv_client member add; to form a new, empty cluster with them, give it another --data-dir`,
+    `${dataDir} belongs to a cluster of this server alone, since it was first started without --peers; to keep its data, ${keep} and add ${given.join(" and ")} with kv_client member add; to form a new, empty cluster with them, empty ${dataDir} or give the server another --data-dir`,
   );
 }

@@ -2,8 +2,8 @@ import { shortageOf } from "../../../base/shortage.ts";
 import { errnoOf } from "../../../base/system-error.ts";
 import { RpcBindingError, RpcTransportError } from "../../../oncrpc/errors.ts";
 import { LostCommitError } from "../../../raft/index.ts";
-import { CertificateError } from "../../platform/certs/errors.ts";
-import { KvServerError } from "../../platform/server-error.ts";
+import { CertificateError, EarlyCertificateError } from "../../platform/certs/errors.ts";
+import { KvServerError, listenAdvice } from "../../platform/server-error.ts";
 import { LogDamagedError } from "../log/errors.ts";
 import { StoreDamagedError, StoreTooLargeError } from "../store/format/errors.ts";
 
@@ -16,7 +16,8 @@ const DISK_ADVICE: Readonly<Record<string, string>> = {
   ENOENT: "not found; check whether the data directory was moved or removed while the server was running",
   ENOSPC: "the disk is full; free some space",
   EPERM: "permission denied; give this process's user read and write access",
-  EROFS: "the file system is read-only",
+  EROFS:
+    "the file system is read-only; if systemd runs the server, allow the directory with ReadWritePaths= (see docs/deployment.md)",
 };
 
 /**
@@ -25,6 +26,8 @@ const DISK_ADVICE: Readonly<Record<string, string>> = {
  */
 export function toServerError(error: unknown, dataDir: string): KvServerError {
   if (error instanceof KvServerError) return error;
+  // After a power cut, the clock can be wrong until the network is up. A service manager must keep trying.
+  if (error instanceof EarlyCertificateError) return new KvServerError("CANNOT_LISTEN", error.message, error);
   if (error instanceof CertificateError) return new KvServerError("USAGE", error.message, error);
   if (error instanceof LogDamagedError || error instanceof StoreDamagedError) {
     return new KvServerError("DAMAGED", error.message, error);
@@ -33,7 +36,8 @@ export function toServerError(error: unknown, dataDir: string): KvServerError {
     return new KvServerError("USAGE", `${error.message}; restart the server with a higher limit`, error);
   }
   if (error instanceof RpcTransportError && error.code === "LISTEN_FAILED") {
-    return new KvServerError("CANNOT_LISTEN", `${error.message}; choose another --port or --host`, error);
+    const advice = listenAdvice(error.cause, "--host", "--port");
+    return new KvServerError("CANNOT_LISTEN", `${error.message}; ${advice}`, error);
   }
   if (error instanceof RpcBindingError) return new KvServerError("NOT_REGISTERED", error.message, error);
   if (error instanceof LostCommitError)

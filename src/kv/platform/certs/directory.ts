@@ -5,14 +5,14 @@
 import type { X509Certificate } from "node:crypto";
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { isAbsolute, join, resolve } from "node:path";
-import { describeSystemError } from "../../../base/system-error.ts";
+import { describeSystemError, errnoOf } from "../../../base/system-error.ts";
 import { nameOf } from "../../../oncrpc/tls/certificate-host.ts";
 import { type TlsIdentity, tlsContext } from "../../../oncrpc/tls/tls-identity.ts";
 import { isOfClient, isOfServer } from "./certificate.ts";
 import { isRoot, signersOf } from "./chain.ts";
-import { CertificateError } from "./errors.ts";
+import { CertificateError, EarlyCertificateError } from "./errors.ts";
 import { anchorOf, certificatesIn, privateKeyIn } from "./pem.ts";
-import { endMs, hasExpired, validityProblem } from "./validity.ts";
+import { endMs, hasExpired, isNotYetValid, validityProblem } from "./validity.ts";
 
 export type CertificateRole = "server" | "client";
 
@@ -76,7 +76,7 @@ export class CertificateDirectory {
     return this.files[1]!;
   }
 
-  /** A text that changes whenever one of the files changes. */
+  /** A text that changes whenever the contents, the owner or the mode of one of the files change. */
   get version(): string {
     return this.files.map((file) => versionOf(resolve(this.base, file))).join();
   }
@@ -122,7 +122,8 @@ export class CertificateDirectory {
       certificate: one,
     }));
     const problem = chainProblem(chain.slice(0, 1), role);
-    if (problem !== undefined) throw new CertificateError(problem);
+    if (problem !== undefined)
+      throw isNotYetValid(certificate) ? new EarlyCertificateError(problem) : new CertificateError(problem);
     const tls = {
       ca: authorities.map((one) => (lacksIssuer(one, authorities) ? anchorOf(one) : one)).join(""),
       // Send the intermediates too, because the peer may have only the root CA.
@@ -149,11 +150,20 @@ export class CertificateDirectory {
     try {
       return readFileSync(resolve(this.base, file));
     } catch (error) {
-      const make = `kv_client cert ${this.role === "server" ? "server HOST" : "client NAME"}`;
       throw new CertificateError(
-        `${file} cannot be read: ${describeSystemError(error)}; ${make} creates a directory with the required files`,
+        `${file} cannot be read: ${describeSystemError(error)}; ${this.adviceAfter(error)}`,
       );
     }
+  }
+
+  /** Returns the fix for a file that cannot be read. */
+  private adviceAfter(error: unknown): string {
+    const { path, role } = this;
+    if (errnoOf(error) === "EACCES")
+      return `make the ${role}'s user the owner of the files, as in chown -R USER ${path}`;
+    if (role === "client" && existsSync(resolve(this.base, path, certificateFile("server"))))
+      return `${path} holds a server's certificate, but a client needs its own: create one with kv_client cert client NAME`;
+    return `kv_client cert ${role === "server" ? "server HOST" : "client NAME"} creates a directory with the required files`;
   }
 }
 
@@ -190,8 +200,8 @@ function requireUsable(identity: TlsIdentity, file: string): void {
 
 function versionOf(file: string): string {
   try {
-    const { dev, ino, size, mtimeNs } = statSync(file, { bigint: true });
-    return [dev, ino, size, mtimeNs].join(":");
+    const { dev, ino, size, mtimeNs, ctimeNs } = statSync(file, { bigint: true });
+    return [dev, ino, size, mtimeNs, ctimeNs].join(":");
   } catch {
     // Ignore the error here. Loading the certificate file fails too, and reports the reason.
     return "none";

@@ -2,3 +2,6 @@
 export class CertificateError extends Error {
   override readonly name: string = "CertificateError";
 }
+
+/** A certificate is not valid yet. This can pass without a change to the files, for example when the clock is set. */
+export class EarlyCertificateError extends CertificateError {}

@@ -2,12 +2,13 @@ import type { HostPort } from "../../../oncrpc/address.ts";
 import { RpcTransportError } from "../../../oncrpc/errors.ts";
 import { warnOfIgnoredOptions } from "../../../oncrpc/ignored-options.ts";
 import type { ClientTransport } from "../../../oncrpc/stream/byte-stream.ts";
+import { nameOf } from "../../../oncrpc/tls/certificate-host.ts";
 import { type TlsClientOptions, tlsTransport } from "../../../oncrpc/tls/tls-transport.ts";
 import { KV_NULL } from "../../gen/kv.ts";
 import { CertificateDirectory, type Identity } from "./directory.ts";
 import { CertificateError } from "./errors.ts";
 import { adviceOfClient } from "./handshake-advice.ts";
-import { hasExpired } from "./validity.ts";
+import { clockText, endMs, endsSoon, hasExpired } from "./validity.ts";
 
 /**
  * Reaches servers over TLS, with the certificates that are in a directory when a connection is made. Their
@@ -57,17 +58,38 @@ export function directoryTransport(
 export function certificates(directory: string): (server: HostPort) => ClientTransport {
   // biome-ignore lint/complexity/noArguments: untyped callers can pass options, but the type must not invite them
   warnOfIgnoredOptions("certificates", arguments[1]);
+  return watchedCertificates(directory, () => {});
+}
+
+/** Like `certificates`, but calls `onExpiring` with a warning when it connects with a certificate that expires soon. */
+export function watchedCertificates(
+  directory: string,
+  onExpiring: (warning: string) => void,
+): (server: HostPort) => ClientTransport {
   const opened = new CertificateDirectory(directory, "client");
   let lastLoaded = opened.read();
+  let lastWarning: string | undefined;
   const current = (): Identity => {
     try {
       lastLoaded = opened.read();
     } catch (error) {
       if (!(error instanceof CertificateError) || hasExpired(lastLoaded.certificate)) throw error;
     }
+    const warning = expiryWarning(lastLoaded);
+    if (warning !== undefined && warning !== lastWarning) onExpiring(warning);
+    lastWarning = warning;
     return lastLoaded;
   };
   const { prog, vers } = KV_NULL;
   // Skip the STARTTLS probe to save a round trip. Every release with TLS accepts a direct handshake.
   return (server) => directoryTransport(opened, server, { prog, vers, probe: "fallback" }, current);
+}
+
+function expiryWarning({ certificate: own, endingFirst }: Identity): string | undefined {
+  const { file, certificate } = endingFirst;
+  if (!endsSoon(certificate) || hasExpired(certificate)) return undefined;
+  const expires = `expires at ${clockText(endMs(certificate))}`;
+  return certificate === own
+    ? `the certificate ${file} ${expires}; renew it with kv_client cert client`
+    : `the CA certificate ${nameOf(certificate)} in ${file} ${expires}; replace it and the certificates that it signed`;
 }

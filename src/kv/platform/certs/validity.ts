@@ -10,8 +10,12 @@ const SOON_PART = 1 / 10;
 
 /** Returns whether a certificate expires soon or has already expired. */
 export function endsSoon(certificate: X509Certificate): boolean {
-  const lifeMs = endMs(certificate) - startMs(certificate);
-  return endMs(certificate) - Date.now() <= Math.min(SOON_MS, lifeMs * SOON_PART);
+  return endMs(certificate) - Date.now() <= warningPeriodMs(certificate);
+}
+
+/** Returns for how long before its expiry a certificate counts as expiring soon. */
+export function warningPeriodMs(certificate: X509Certificate): number {
+  return Math.min(SOON_MS, (endMs(certificate) - startMs(certificate)) * SOON_PART);
 }
 
 export function startMs({ validFrom }: X509Certificate): number {

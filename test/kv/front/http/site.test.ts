@@ -196,7 +196,7 @@ test("a port that is taken is told as such", () =>
     const error = await Site.open(at(port), realClock).catch((reason: unknown) => reason);
     assert.instance(error, KvServerError);
     assert.is((error as KvServerError).code, "CANNOT_LISTEN");
-    assert.match((error as KvServerError).message, "--http: address already in use");
+    assert.match((error as KvServerError).message, /--http: cannot listen on .*: address already in use/);
   }));
 
 test.run();

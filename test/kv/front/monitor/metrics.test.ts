@@ -35,6 +35,7 @@ const HOLDINGS: ProcessHoldings & DataHoldings = {
   processorMs: 1_500,
   busyMs: 2_500,
   certificateEndMs: 9_000_000,
+  expiringClients: [],
 };
 
 /** A server whose clock stands still until the test lets it go on, and a client of it. */

@@ -8,6 +8,7 @@ import * as assert from "uvu/assert";
 import { makeCertificate } from "../../../../src/cli/kv-client/certs/make-certificate.ts";
 import { realClock } from "../../../../src/kv/front/real-ports.ts";
 import { ServerCertificates } from "../../../../src/kv/front/server-certificates.ts";
+import { KV_ALARM_CERTIFICATE } from "../../../../src/kv/gen/kv.ts";
 import { CertificateDirectory, type CertificateRole } from "../../../../src/kv/platform/certs/directory.ts";
 import { CertificateError } from "../../../../src/kv/platform/certs/errors.ts";
 import { certificates } from "../../../../src/kv/platform/certs/transport.ts";
@@ -181,10 +182,10 @@ testThatNeeds(LACK, "replacing a certificate clears the alarm without a new conn
   setClock("2020-12-20");
   const path = folder("server", root.issue({ ...SERVER, valid: "formerly" }), root.cert);
   return serve(path, async ({ own, call }) => {
-    assert.ok(own.endSoon);
+    assert.is(own.alarms, KV_ALARM_CERTIFICATE);
     setClock();
     folder("server", root.issue(SERVER), root.cert, path);
-    assert.not(own.endSoon);
+    assert.is(own.alarms, 0);
     assert.is(await call(certificates(folder("client", root.issue(), root.cert))), "served");
   });
 });
