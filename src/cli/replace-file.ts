@@ -47,6 +47,31 @@ export async function replaceFile<T>(
   });
 }
 
+/**
+ * Atomically creates a private file whose name depends on its content.
+ * @param prefix  the start of the temporary file's path, in the directory of the new file
+ * @param pathFor  returns the final path once the temporary file is on disk, or throws to discard that file
+ */
+export function createFile<T>(
+  prefix: string,
+  fill: Fill<T>,
+  pathFor: (unfinished: string, result: T) => Promise<string>,
+): Promise<{ readonly path: string; readonly result: T }> {
+  return withTemporaryName(dirname(prefix), prefix, async (unfinished) => {
+    const file = await open(unfinished, "w", OWNER_ONLY);
+    try {
+      const result = await fill((bytes) => writeAll(file, bytes));
+      await file.sync();
+      const path = await pathFor(unfinished, result);
+      await rename(unfinished, path);
+      await syncDirectory(dirname(path));
+      return { path, result };
+    } finally {
+      await file.close();
+    }
+  });
+}
+
 /** Fills a temporary file beside `path`, passes its name to `use`, and removes it. `path` itself is not touched. */
 export function withScratchFile<T>(
   path: string,

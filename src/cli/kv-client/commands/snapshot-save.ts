@@ -3,15 +3,12 @@ import { join } from "node:path";
 import type { KvSnapshot } from "../../../kv/client/admin/kv-snapshot.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
 import { KV_ALARM_DISK_FULL } from "../../../kv/gen/kv.ts";
-import { snapshotFileAt } from "../../../kv/native/process/file-on-disk.ts";
-import { withoutHistory } from "../../../kv/native/snapshot-file/without-history.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
-import { replaceFile, type Write, withScratchFile } from "../../replace-file.ts";
+import { replaceFile } from "../../replace-file.ts";
+import { download, downloadLatest } from "../backup/backup-file.ts";
+import { keepBackup } from "../backup/keep-backup.ts";
 import type { CommandContext } from "../command-context.ts";
-import type { Output } from "../command-io.ts";
-import { Progress } from "../output/progress.ts";
-import { type SnapshotSummary, summaryText } from "../output/snapshot-summary.ts";
-import { keepBackup } from "./keep-backup.ts";
+import { summaryText } from "../output/snapshot-summary.ts";
 
 export interface SnapshotSaveOptions {
   readonly serializable?: boolean;
@@ -33,19 +30,16 @@ export async function snapshotSave(
   const kv = context.connect();
   const snapshot = await kv.snapshot(options);
   if (options.serializable) await noteLeftOut(context, kv, snapshot);
-  const copyTo = (write: Write): Promise<SnapshotSummary> => copy(snapshot, write, io.stderr);
   if (file === "-") {
     io.stdout.requireReader();
-    const summary = await copyTo((bytes) => io.stdout.write(bytes));
+    const summary = await download(snapshot, (bytes) => io.stdout.write(bytes), io.stderr);
     await io.stderr.write(await summaryText(global.output, "saved", "standard output", summary));
     return;
   }
   const summary = await replaceFile(file, async (write) => {
-    // To omit the history, download to a temporary file first. Only the whole snapshot shows which values were
-    // replaced.
     const written = await (options.withoutHistory
-      ? withScratchFile(file, copyTo, (whole) => copyLatest(whole, write))
-      : copyTo(write));
+      ? downloadLatest(snapshot, write, io.stderr, file)
+      : download(snapshot, write, io.stderr));
     // Set the old backup aside only after the download, so that a failed download leaves it in place.
     const note = await keepBackup(file, snapshot.about);
     if (note !== undefined) await context.note(note);
@@ -75,34 +69,6 @@ async function noteLeftOut(context: CommandContext, kv: KvClient, { revision }: 
         `a snapshot leaves out the last ${entries === 1 ? "entry" : `${entries} entries`} of the log of server ${header.server}, which may have been acknowledged; kv_server --salvage on that server's data directory saves the whole log`,
       );
   }
-}
-
-async function copyLatest(whole: string, write: Write): Promise<SnapshotSummary> {
-  const { revision, keys, pieces } = await withoutHistory(snapshotFileAt(whole));
-  let bytes = 0;
-  let last: Uint8Array = new Uint8Array(0);
-  for await (const piece of pieces) {
-    await write(piece);
-    bytes += piece.length;
-    last = piece;
-  }
-  return { revision, keys, bytes, hash: Buffer.from(last).toString("hex") };
-}
-
-async function copy(snapshot: KvSnapshot, write: Write, stderr: Output): Promise<SnapshotSummary> {
-  let bytes = 0;
-  let last: Uint8Array = new Uint8Array(0);
-  const { revision, progress } = snapshot;
-  await Progress.of(stderr, "MB saved", async (shown) => {
-    for await (const piece of snapshot) {
-      await write(piece);
-      bytes += piece.length;
-      last = piece;
-      shown.add(piece.length / 1e6, progress.revision / Math.max(1, revision));
-    }
-  });
-  // Take the snapshot's hash from the last chunk, which contains nothing else.
-  return { revision, keys: progress.keys, bytes, hash: Buffer.from(last).toString("hex") };
 }
 
 /** Throws if the path is a directory, a device or a pipe, which a backup must not replace. */

@@ -1,6 +1,10 @@
+import { integerParser } from "../arguments/option-values.ts";
 import type { Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
 import { serializableOption } from "./shared-options.ts";
+
+const KEEP = 7;
+const KEEP_MAX = 1_000_000;
 
 export function addSnapshot(program: Command, run: Runner): void {
   const snapshot = program
@@ -15,6 +19,19 @@ export function addSnapshot(program: Command, run: Runner): void {
     .addOption(serializableOption())
     .option("--without-history", "omit earlier values and deleted keys")
     .action(run(() => import("../commands/snapshot-save.ts"), "snapshotSave"));
+  snapshot
+    .command("backup <directory>")
+    .summary("Save and verify a dated backup, and delete the oldest backups.")
+    .description(
+      "Save a dated backup in a directory, verify it, and then delete the oldest backups that this command has saved there.",
+    )
+    .option("--keep <number>", "number of backups to keep", integerParser(1, KEEP_MAX), KEEP)
+    .option(
+      "--metrics-file <file>",
+      "write the time of the backup to this file, for Prometheus's node exporter",
+    )
+    .option("--without-history", "omit earlier values and deleted keys")
+    .action(run(() => import("../commands/snapshot-backup.ts"), "snapshotBackup"));
   snapshot
     .command("status <file>")
     .description("Verify a whole backup file, and print a summary.")

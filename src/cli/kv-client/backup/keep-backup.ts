@@ -3,13 +3,9 @@ import { realpath, rename } from "node:fs/promises";
 import { describeSystemError, errnoOf } from "../../../base/system-error.ts";
 import { snapshotFileAt } from "../../../kv/native/process/file-on-disk.ts";
 import { SnapshotPartError } from "../../../kv/native/snapshot-file/errors.ts";
-import {
-  decodeHeader,
-  HEADER_BYTES,
-  hasMagic,
-  type SnapshotAbout,
-} from "../../../kv/native/snapshot-file/header.ts";
+import type { SnapshotAbout } from "../../../kv/native/snapshot-file/header.ts";
 import { replaceFile } from "../../replace-file.ts";
+import { comparePositions, readHeader } from "./backup-file.ts";
 
 /**
  * Keeps an existing backup under another name, unless its replacement is known to be at least as new. Servers
@@ -28,17 +24,9 @@ export async function keepBackup(file: string, replacement: SnapshotAbout): Prom
   if (old === undefined) return undefined;
   if (old.cluster !== replacement.cluster)
     return keepCopy(file, `cluster-${old.cluster}-${old.revision}`, "a backup of another cluster");
-  const lead = old.appliedTerm - replacement.appliedTerm || old.appliedIndex - replacement.appliedIndex;
-  if (lead <= 0) return undefined;
+  if (comparePositions(old, replacement) <= 0) return undefined;
   const suffix = `newer-${old.cluster}-${old.appliedTerm}-${old.appliedIndex}`;
   return keepCopy(file, suffix, "newer than this snapshot");
-}
-
-/** Reads a backup file's header. Returns undefined if the file is not a backup. */
-async function readHeader(file: string): Promise<SnapshotAbout | undefined> {
-  for await (const chunk of snapshotFileAt(file).read())
-    return hasMagic(chunk) ? decodeHeader(chunk.subarray(0, HEADER_BYTES)) : undefined;
-  return undefined;
 }
 
 async function keepCopy(file: string, suffix: string, reason: string): Promise<string> {

@@ -1,0 +1,93 @@
+/**
+ * This folder writes and verifies backup files for `kv_client snapshot`, and decides which earlier backups to keep.
+ * Start reading at `download`.
+ */
+import { describeSystemError, errnoOf } from "../../../base/system-error.ts";
+import type { KvSnapshot } from "../../../kv/client/admin/kv-snapshot.ts";
+import { snapshotFileAt } from "../../../kv/native/process/file-on-disk.ts";
+import { SnapshotFileError } from "../../../kv/native/snapshot-file/errors.ts";
+import {
+  decodeHeader,
+  HEADER_BYTES,
+  hasMagic,
+  type SnapshotAbout,
+} from "../../../kv/native/snapshot-file/header.ts";
+import { SnapshotFileReader } from "../../../kv/native/snapshot-file/reader.ts";
+import { withoutHistory } from "../../../kv/native/snapshot-file/without-history.ts";
+import { CommandFailure, ExitCode } from "../../exit-codes.ts";
+import { type Write, withScratchFile } from "../../replace-file.ts";
+import type { Output } from "../command-io.ts";
+import { Progress } from "../output/progress.ts";
+import type { SnapshotSummary } from "../output/snapshot-summary.ts";
+
+/** Writes a whole snapshot, and shows the progress on `stderr`. */
+export async function download(snapshot: KvSnapshot, write: Write, stderr: Output): Promise<SnapshotSummary> {
+  let bytes = 0;
+  let last: Uint8Array = new Uint8Array(0);
+  const { revision, progress } = snapshot;
+  await Progress.of(stderr, "MB saved", async (shown) => {
+    for await (const piece of snapshot) {
+      await write(piece);
+      bytes += piece.length;
+      last = piece;
+      shown.add(piece.length / 1e6, progress.revision / Math.max(1, revision));
+    }
+  });
+  // Take the snapshot's hash from the last chunk, which contains nothing else.
+  return { revision, keys: progress.keys, bytes, hash: Buffer.from(last).toString("hex") };
+}
+
+/**
+ * Writes a snapshot without its history. It is downloaded to a temporary file beside `path` first, because only the
+ * whole snapshot shows which values were replaced.
+ */
+export function downloadLatest(
+  snapshot: KvSnapshot,
+  write: Write,
+  stderr: Output,
+  path: string,
+): Promise<SnapshotSummary> {
+  return withScratchFile(
+    path,
+    (writeScratch) => download(snapshot, writeScratch, stderr),
+    (whole) => copyLatest(whole, write),
+  );
+}
+
+async function copyLatest(whole: string, write: Write): Promise<SnapshotSummary> {
+  const { revision, keys, pieces } = await withoutHistory(snapshotFileAt(whole));
+  let bytes = 0;
+  let last: Uint8Array = new Uint8Array(0);
+  for await (const piece of pieces) {
+    await write(piece);
+    bytes += piece.length;
+    last = piece;
+  }
+  return { revision, keys, bytes, hash: Buffer.from(last).toString("hex") };
+}
+
+/** Opens a snapshot file, and verifies it by reading it to the end. */
+export async function verified(path: string): Promise<SnapshotFileReader> {
+  try {
+    const reader = await SnapshotFileReader.open(snapshotFileAt(path));
+    for await (const _ of reader.pieces());
+    return reader;
+  } catch (error) {
+    if (error instanceof SnapshotFileError)
+      throw new CommandFailure(ExitCode.NO, error.message, "SNAPSHOT_DAMAGED");
+    if (errnoOf(error) === undefined) throw error;
+    throw new CommandFailure(ExitCode.USAGE, `${path} cannot be read: ${describeSystemError(error)}`);
+  }
+}
+
+/** Reads a backup file's header. Returns undefined if the file is not a backup. */
+export async function readHeader(file: string): Promise<SnapshotAbout | undefined> {
+  for await (const chunk of snapshotFileAt(file).read())
+    return hasMagic(chunk) ? decodeHeader(chunk.subarray(0, HEADER_BYTES)) : undefined;
+  return undefined;
+}
+
+/** Compares two snapshots of one cluster. The result is positive if `a` is later in the log than `b`. */
+export function comparePositions(a: SnapshotAbout, b: SnapshotAbout): number {
+  return a.appliedTerm - b.appliedTerm || a.appliedIndex - b.appliedIndex;
+}
