@@ -1,5 +1,6 @@
 import { withInherited } from "../base/with-inherited.ts";
 import { KvClient, type KvClientOptions } from "../kv/client/kv-client.ts";
+import { certificates } from "../kv/platform/certs/transport.ts";
 import { EmbeddedServerError } from "./errors.ts";
 
 export type EmbeddedClientOptions = Omit<KvClientOptions, "servers">;
@@ -7,11 +8,19 @@ export type EmbeddedClientOptions = Omit<KvClientOptions, "servers">;
 /** The clients that a server or cluster has created, and closes when it is closed. */
 export class Clients {
   private readonly clients: KvClient[] = [];
+  private readonly certs: string | undefined;
   private isClosed = false;
+
+  /** @param certs  the directory of the certificate for clients that are created without a transport */
+  constructor(certs?: string) {
+    this.certs = certs;
+  }
 
   create(servers: readonly string[], options: EmbeddedClientOptions | undefined): KvClient {
     if (this.isClosed) throw new EmbeddedServerError("CLOSED", "cannot create a client after close()");
-    const client = new KvClient({ ...withInherited(options ?? {}, ["transport"]), servers });
+    const given = withInherited(options ?? {}, ["transport"]);
+    const transport = given.transport ?? (this.certs === undefined ? undefined : certificates(this.certs));
+    const client = new KvClient({ ...given, ...(transport !== undefined && { transport }), servers });
     this.clients.push(client);
     return client;
   }

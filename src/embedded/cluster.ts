@@ -4,13 +4,16 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { KvClient } from "../kv/client/kv-client.ts";
+import { KV_ALARM_TLS_OFF } from "../kv/gen/kv.ts";
+import { warnOfOption } from "../oncrpc/ignored-options.ts";
 import { Clients, type EmbeddedClientOptions } from "./clients.ts";
 import { EmbeddedServerError } from "./errors.ts";
 import { CLUSTER_OPTIONS, checkOptions, LEADER_OPTIONS } from "./flags.ts";
-import type { ClusterOptions } from "./options.ts";
+import type { ClusterOptions, ClusterUser } from "./options.ts";
 import { LOOPBACK, type ReservedPort, reservePort } from "./reserved-port.ts";
 import { EmbeddedServer } from "./server.ts";
 
+const CERTS = "certs";
 const LEADER_TIMEOUT_MS = 60_000;
 const STATUS_TIMEOUT_MS = 1_000;
 const POLL_INTERVAL_MS = 10;
@@ -21,20 +24,22 @@ const POLL_INTERVAL_MS = 10;
  */
 export async function startCluster(options: ClusterOptions = {}): Promise<EmbeddedCluster> {
   checkOptions(options, CLUSTER_OPTIONS);
-  const { size = 3, ...common } = options;
-  // Only choose the temporary directory's name here. The servers create it after they have checked their options.
+  const { size = 3, tls, ...common } = options;
+  // Without TLS, only the directory's name is chosen here. The servers create it after they have checked their options.
   const directory = resolve(tmpdir(), `sundial-${randomBytes(8).toString("hex")}`);
-  const ports = await reservePorts(size);
+  const certs = tls && join(directory, CERTS);
+  const ports = await prepare(size, directory, tls);
   const peers = ports.map(({ port }, index) => `${index + 1}@${LOOPBACK}:${port}`);
   const servers = ports.map((port, index) => {
     const id = index + 1;
     const dataDir = join(directory, String(id));
-    return new EmbeddedServer({ ...common, id, host: LOOPBACK, peers, dataDir }, port, directory);
+    return new EmbeddedServer({ ...common, id, host: LOOPBACK, peers, dataDir, certs }, port, directory);
   });
-  const cluster = new EmbeddedCluster(servers, directory);
+  const cluster = new EmbeddedCluster(servers, directory, certs);
   try {
     await Promise.all(servers.map((server) => server.restart()));
-    await cluster.leader();
+    const leader = await cluster.leader();
+    if (common.restore !== undefined && tls === undefined) await warnIfUnreadable(leader);
   } catch (error) {
     // Ignore a failure of the cleanup, so that the caller gets the error that prevented the start.
     await cluster.close().catch(() => {});
@@ -43,15 +48,35 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Embedd
   return cluster;
 }
 
-async function reservePorts(count: number): Promise<ReservedPort[]> {
+/** Reserves the servers' ports, and writes the certificates if there are any. A failure undoes both. */
+async function prepare(
+  size: number,
+  directory: string,
+  tls: ClusterUser | undefined,
+): Promise<ReservedPort[]> {
   const ports: ReservedPort[] = [];
   try {
-    while (ports.length < count) ports.push(await reservePort());
+    while (ports.length < size) ports.push(await reservePort());
+    if (tls !== undefined) {
+      const { writeTemporaryCertificates } = await import("./temporary-certificates.ts");
+      await writeTemporaryCertificates(join(directory, CERTS), tls);
+    }
   } catch (error) {
     for (const port of ports) port.release();
+    await rm(directory, { recursive: true, force: true }).catch(() => {});
     throw error;
   }
   return ports;
+}
+
+/** Warns if the restored data has permissions, because a cluster without TLS then denies every read and write. */
+async function warnIfUnreadable(server: EmbeddedServer): Promise<void> {
+  const client = server.client();
+  const reports = await client.status().finally(() => client.close());
+  if (reports.some((report) => report.up && report.status.alarms & KV_ALARM_TLS_OFF))
+    warnOfOption(
+      'startCluster: the backup has permissions, so all reads and writes without TLS are denied; add tls: { user: "NAME" }',
+    );
 }
 
 /** A temporary cluster on the loopback interface. */
@@ -60,16 +85,20 @@ export class EmbeddedCluster {
   readonly servers: readonly EmbeddedServer[];
   /** The `host:port` of each server. */
   readonly addresses: readonly string[];
+  /** With the `tls` option, the directory of the user's certificate, for `--certs` or `certificates`. */
+  readonly certs: string | undefined;
   private readonly directory: string;
-  private readonly clients = new Clients();
+  private readonly clients: Clients;
   private readonly statusClient: KvClient;
   private closing: Promise<void> | undefined;
 
   /** @internal */
-  constructor(servers: readonly EmbeddedServer[], directory: string) {
+  constructor(servers: readonly EmbeddedServer[], directory: string, certs: string | undefined) {
     this.servers = Object.freeze(servers);
     this.addresses = Object.freeze(servers.map((server) => server.address));
+    this.certs = certs;
     this.directory = directory;
+    this.clients = new Clients(certs);
     this.statusClient = this.client();
   }
 

@@ -32,6 +32,12 @@ function integerUpTo(max: number): OptionType {
   };
 }
 
+function isUser(value: unknown): boolean {
+  const { user, groups = [], ...others } = Object(value);
+  const isName = (name: unknown): boolean => STRING.accepts(name) && name !== "";
+  return isName(user) && Array.isArray(groups) && groups.every(isName) && Object.keys(others).length === 0;
+}
+
 const COMMON_OPTIONS: OptionTypes<CommonOptions> = {
   onLog: FUNCTION,
   onError: FUNCTION,
@@ -49,6 +55,7 @@ const COMMON_OPTIONS: OptionTypes<CommonOptions> = {
 
 export const CLUSTER_OPTIONS: OptionTypes<ClusterOptions> = {
   size: integerUpTo(RAFT_MEMBERS_MAX),
+  tls: { description: 'a user and optional groups, as in { user: "ann", groups: ["ops"] }', accepts: isUser },
   ...COMMON_OPTIONS,
 };
 

@@ -12,5 +12,5 @@
 export type { EmbeddedClientOptions } from "./clients.ts";
 export { type EmbeddedCluster, startCluster } from "./cluster.ts";
 export { EmbeddedServerError, type EmbeddedServerErrorCode } from "./errors.ts";
-export type { ClusterOptions, CommonOptions, ServerLogEntry, ServerOptions } from "./options.ts";
+export type { ClusterOptions, ClusterUser, CommonOptions, ServerLogEntry, ServerOptions } from "./options.ts";
 export { type EmbeddedServer, startServer } from "./server.ts";

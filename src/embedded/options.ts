@@ -40,9 +40,20 @@ export interface CommonOptions {
   readonly acceptNetworkDisk?: boolean | undefined;
 }
 
+/** The identity in the client certificate of a temporary cluster. */
+export interface ClusterUser {
+  readonly user: string;
+  readonly groups?: readonly string[] | undefined;
+}
+
 export interface ClusterOptions extends CommonOptions {
   /** The number of servers. Default: 3. */
   readonly size?: number | undefined;
+  /**
+   * Enables TLS with a temporary CA. The cluster's clients connect as this user. A backup of a cluster with permissions
+   * is readable only with this option.
+   */
+  readonly tls?: ClusterUser | undefined;
 }
 
 /** The flags of `kv_server` (docs/kv_server.md), in camel case. A list is an array or a comma-separated string. */

@@ -89,7 +89,7 @@ export class EmbeddedServer {
   readonly address: string;
   private readonly reservedPort: ReservedPort;
   private readonly processOptions: ProcessOptions;
-  private readonly clients = new Clients();
+  private readonly clients: Clients;
   private knownId: number;
   private process: ServerProcess | undefined;
   /** False if `stop`, `kill` or `close` was called after the last `restart`. */
@@ -101,6 +101,8 @@ export class EmbeddedServer {
     const { port } = reservedPort;
     this.address = addressOf(options, port);
     this.reservedPort = reservedPort;
+    // The certificate directory of a temporary cluster also holds its user's certificate.
+    this.clients = new Clients(temporaryDirectory && options.certs);
     this.knownId = typeof options.id === "number" ? options.id : 0;
     this.processOptions = {
       args: toFlags({ ...options, port }),

@@ -1,5 +1,6 @@
 // test-limit-ms: 300000
 
+import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
@@ -13,11 +14,12 @@ import {
   startServer,
 } from "../../src/embedded/index.ts";
 import { reservePort } from "../../src/embedded/reserved-port.ts";
-import { KvClient } from "../../src/kv/index.ts";
+import { KvClient, KvDeniedError } from "../../src/kv/index.ts";
 import { type HostPort, tcpTransport } from "../../src/oncrpc/index.ts";
 import { KV_SERVER, start } from "../support/child-programs.ts";
 import { eventually } from "../support/eventually.ts";
 import { failureOfClass } from "../support/failure.ts";
+import { runKvClient } from "../support/run-kv-client.ts";
 import { scratchDirectory } from "../support/scratch-directory.ts";
 
 const PATIENT = { timeoutMs: 60_000 };
@@ -172,6 +174,36 @@ test("certs and transport apply even if the options inherit them, as an instance
   }
   await server.client(new Options()).put("a", "b");
   assert.ok(Options.transports > 0);
+});
+
+test("with tls, a cluster restores a backup that has permissions, and shares no trust with the original", async () => {
+  const backup = join(scratchDirectory(), "backup.sundial");
+  const live = await closedAfterTest(startCluster({ size: 1, tls: { user: "ann", groups: ["ops"] } }));
+  await live.client(PATIENT).put("a", "b");
+  for (const command of [
+    "access grant group:ops admin",
+    "access grant user:backup read a",
+    `snapshot save ${backup}`,
+  ]) {
+    const { exitCode, stderr } = await runKvClient(live, [
+      `--certs=${live.certs}`,
+      "--timeout=60s",
+      ...command.split(" "),
+    ]);
+    assert.is(exitCode, 0, stderr);
+  }
+
+  const drill = await closedAfterTest(startCluster({ size: 1, restore: backup, tls: { user: "backup" } }));
+  assert.is((await drill.servers[0]!.client(PATIENT).get("a"))?.value.toString(), "b");
+  await failureOfClass(KvDeniedError, drill.client(PATIENT).put("a", "c"));
+  assert.match((await runKvClient(live, [`--certs=${drill.certs}`, "get", "a"])).stderr, "is not signed by");
+  await drill.close();
+  assert.not(existsSync(drill.certs!));
+
+  const warned = once(process, "warning");
+  await closedAfterTest(startCluster({ size: 1, restore: backup }));
+  assert.match((await warned)[0].message, "the backup has permissions");
+  await assertRejects(startCluster({ tls: { user: "" } }), "USAGE", "tls must be a user");
 });
 
 test.run();
