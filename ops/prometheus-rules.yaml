@@ -1,5 +1,6 @@
 # Alerts for Sundial. Severity "page" means that clients are or will soon be affected.
 # Severity "look" means that an operator should investigate today.
+# The name of the job that scrapes the servers must start with "sundial".
 groups:
   - name: sundial
     interval: 15s
@@ -11,16 +12,22 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has no leader and can serve only serializable reads"
           action: "Start the servers that are down; kv_client status lists them."
-      # Any target that exported Sundial metrics within a day counts, whatever its job is called.
+      - alert: SundialNoTargets
+        expr: absent(up{job=~"sundial.*"})
+        for: 2m
+        labels: { severity: page }
+        annotations:
+          summary: "Prometheus has no Sundial server to scrape, so no other alert can fire"
+          action: 'Check the scrape configuration and its service discovery. The job name must start with "sundial".'
       - alert: SundialNobodyAnswers
-        expr: max by (job) (up and on (job, instance) last_over_time(sundial_has_leader[1d])) == 0
+        expr: max by (job) (up{job=~"sundial.*"}) == 0
         for: 1m
         labels: { severity: page }
         annotations:
           summary: "No server of {{ $labels.job }} can be scraped"
           action: "Start the servers. If they are running, check the network path from Prometheus to their --http ports."
       - alert: SundialServerNotScraped
-        expr: up == 0 and on (job, instance) last_over_time(sundial_has_leader[1d])
+        expr: up{job=~"sundial.*"} == 0
         for: 1m
         labels: { severity: look }
         annotations:
@@ -135,6 +142,38 @@ groups:
         annotations:
           summary: "The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           action: "Create a new certificate with kv_client cert server and replace the files. No restart is needed."
+      # The wait lets a renewal replace the files one at a time.
+      - alert: SundialCertificateFiles
+        expr: sundial_alarm{alarm="certificate_files"} == 1
+        for: 2m
+        labels: { severity: look }
+        annotations:
+          summary: "{{ $labels.instance }} has unusable certificate files, and could not start again"
+          action: "Fix the problem that the server log names. Do not restart or upgrade the server until then."
+      - alert: SundialClientCertificateEnds
+        expr: min by (job, user) (sundial_client_certificate_expiry_seconds)
+        labels: { severity: look }
+        annotations:
+          summary: "The certificate of the user {{ $labels.user }} is valid only until {{ $value | humanizeTimestamp }}"
+          action: "Renew it with kv_client cert client. Then run kv_client status with the new certificate, so that all servers see it."
+      # The first metric comes from sundial-backup.service, and the second from kube-state-metrics.
+      - alert: SundialBackupOld
+        expr: >-
+          time() - (sundial_backup_timestamp_seconds
+          or kube_cronjob_status_last_successful_time{cronjob="sundial-backup"}) > 26 * 3600
+        labels: { severity: look }
+        annotations:
+          summary: "The last verified backup is {{ $value | humanizeDuration }} old"
+          action: "Read journalctl -u sundial-backup, or the log of the CronJob sundial-backup."
+      - alert: SundialBackupMissing
+        expr: >-
+          absent(sundial_backup_timestamp_seconds
+          or kube_cronjob_status_last_successful_time{cronjob="sundial-backup"})
+        for: 2h
+        labels: { severity: look }
+        annotations:
+          summary: "No verified backup is known"
+          action: 'Set up "Nightly backups" as described in docs/backup.md, and check that Prometheus scrapes their metric.'
   # This group is evaluated every second, so that the alert fires at the first scrape that shows the alarm.
   - name: sundial-disk
     interval: 1s

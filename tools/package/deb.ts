@@ -8,7 +8,7 @@ import { filesUnder, writeFile } from "./files.ts";
 import { APPLICATION } from "./tree.ts";
 
 const TEMPLATES = join(ROOT, "tools/package/debian");
-const CONFIGURATION = "/etc/sundial/server.env";
+const UNITS = ["sundial.service", "sundial-backup.service", "sundial-backup.timer"];
 
 /** The programs name the bundled Node.js directly, because its path is fixed. */
 function addPrograms(root: string): void {
@@ -20,15 +20,16 @@ function addPrograms(root: string): void {
   }
 }
 
-function addService(root: string): void {
-  const unit = readFileSync(join(ROOT, "ops/sundial.service"), "utf8");
-  // An installation made with npm could come first in the PATH.
-  writeFile(
-    join(root, "usr/lib/systemd/system/sundial.service"),
-    unit.replace("/usr/bin/env kv_server", "/usr/bin/kv_server"),
-  );
-  writeFile(join(root, CONFIGURATION), readFileSync(join(TEMPLATES, "server.env")));
-  writeFile(join(root, "DEBIAN/conffiles"), `${CONFIGURATION}\n`);
+/**
+ * Adds the units and the maintainer scripts. `server.env` is not a conffile, because dpkg would interrupt an upgrade with a
+ * question whenever its example has changed. `postinst` creates it instead.
+ */
+function addServices(root: string): void {
+  for (const name of UNITS) {
+    const unit = readFileSync(join(ROOT, "ops", name), "utf8");
+    // An installation made with npm could come first in the PATH.
+    writeFile(join(root, "usr/lib/systemd/system", name), unit.replace("/usr/bin/env ", "/usr/bin/"));
+  }
   for (const script of ["postinst", "prerm", "postrm"])
     writeFile(join(root, "DEBIAN", script), readFileSync(join(TEMPLATES, script)), 0o755);
 }
@@ -75,7 +76,7 @@ export async function buildDeb(tree: string): Promise<string> {
   mkdirSync(root);
   execFileSync("cp", ["-a", tree, join(root, "usr")]);
   addPrograms(root);
-  addService(root);
+  addServices(root);
   const sums = filesUnder(join(root, "usr")).map(
     (path) => `${hash("md5", readFileSync(path))}  ${relative(root, path)}\n`,
   );

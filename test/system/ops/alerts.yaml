@@ -40,26 +40,83 @@ tests:
         }
     alert_rule_test:
       - { alertname: SundialQuotaSoonUsed, eval_time: 15m, exp_alerts: [] }
-  - name: when all servers are gone nobody is left to say so, and one that still answers is enough
+  - name: an outage is reported without any earlier scrape, and one server that answers is enough
     interval: 30s
     input_series:
-      - { series: 'up{job="s",instance="a"}', values: "1 0x10" }
-      - { series: 'up{job="s",instance="b"}', values: "1 0x10" }
-      - { series: 'sundial_has_leader{job="s",instance="a"}', values: "1 stale" }
-      - { series: 'sundial_has_leader{job="s",instance="b"}', values: "1 stale" }
-      - { series: 'up{job="t",instance="c"}', values: "1 0x10" }
-      - { series: 'up{job="t",instance="d"}', values: "1x11" }
-      - { series: 'sundial_has_leader{job="t",instance="c"}', values: "1 stale" }
-      - { series: 'sundial_has_leader{job="t",instance="d"}', values: "1x11" }
+      - { series: 'up{job="sundial",instance="a"}', values: "0x11" }
+      - { series: 'up{job="sundial",instance="b"}', values: "0x11" }
+      - { series: 'up{job="sundial-test",instance="c"}', values: "1 0x10" }
+      - { series: 'up{job="sundial-test",instance="d"}', values: "1x11" }
       - { series: 'up{job="other",instance="e"}', values: "0x11" }
     alert_rule_test:
       - alertname: SundialNobodyAnswers
         eval_time: 3m
         exp_alerts:
-          - exp_labels: { severity: page, job: s }
+          - exp_labels: { severity: page, job: sundial }
             exp_annotations:
-              summary: No server of s can be scraped
+              summary: No server of sundial can be scraped
               action: "Start the servers. If they are running, check the network path from Prometheus to their --http ports."
+      - { alertname: SundialNoTargets, eval_time: 3m, exp_alerts: [] }
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="SundialServerNotScraped",alertstate="firing"})
+        eval_time: 3m
+        exp_samples: [{ labels: "{}", value: 3 }]
+  - name: missing targets and a missing backup are reported
+    interval: 1m
+    input_series:
+      - { series: 'up{job="other",instance="e"}', values: "1x130" }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 121m
+        exp_samples:
+          - { labels: '{alertname="SundialNoTargets"}', value: 1 }
+          - { labels: '{alertname="SundialBackupMissing"}', value: 1 }
+  - name: a backup that is older than 26 hours, from systemd or Kubernetes
+    interval: 1m
+    input_series:
+      - { series: 'sundial_backup_timestamp_seconds{instance="bad"}', values: "-100000x3" }
+      - { series: 'sundial_backup_timestamp_seconds{instance="good"}', values: "-90000x3" }
+      - {
+          series: 'kube_cronjob_status_last_successful_time{instance="pod",cronjob="sundial-backup"}',
+          values: "-100000x3",
+        }
+      - {
+          series: 'kube_cronjob_status_last_successful_time{instance="other",cronjob="other"}',
+          values: "-100000x3",
+        }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="SundialBackupOld",alertstate="firing"})
+        eval_time: 2m
+        exp_samples: [{ labels: '{instance="bad"}', value: 1 }, { labels: '{instance="pod"}', value: 1 }]
+      - { expr: 'ALERTS{alertname=~"SundialBackupMissing"}', eval_time: 2m, exp_samples: [] }
+  - name: unusable certificate files, but not a renewal in progress
+    interval: 1m
+    input_series:
+      - { series: 'sundial_alarm{instance="bad",alarm="certificate_files"}', values: "1x4" }
+      - { series: 'sundial_alarm{instance="good",alarm="certificate_files"}', values: "0 0 0 1 0" }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="SundialCertificateFiles",alertstate="firing"})
+        eval_time: 3m
+        exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
+  - name: a user whose certificate expires soon is named once
+    interval: 1m
+    input_series:
+      - {
+          series: 'sundial_client_certificate_expiry_seconds{job="s",instance="a",user="ann"}',
+          values: "86400x3",
+        }
+      - {
+          series: 'sundial_client_certificate_expiry_seconds{job="s",instance="b",user="ann"}',
+          values: "86400x3",
+        }
+    alert_rule_test:
+      - alertname: SundialClientCertificateEnds
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: { severity: look, job: s, user: ann }
+            exp_annotations:
+              summary: The certificate of the user ann is valid only until 1970-01-02 00:00:00 +0000 UTC
+              action: Renew it with kv_client cert client. Then run kv_client status with the new certificate, so that all servers see it.
   - name: a voter that lags for minutes raises an alert, and a short lag does not
     interval: 1m
     input_series:
@@ -118,9 +175,8 @@ tests:
   - name: one server that is not scraped, but no target of another kind
     interval: 1m
     input_series:
-      - { series: 'up{instance="bad"}', values: "1 0x4" }
-      - { series: 'up{instance="good"}', values: "1 0x4" }
-      - { series: 'sundial_has_leader{instance="bad"}', values: "1 stale" }
+      - { series: 'up{job="sundial",instance="bad"}', values: "1 0x4" }
+      - { series: 'up{job="node",instance="good"}', values: "1 0x4" }
     promql_expr_test:
       - expr: count by (instance) (ALERTS{alertname="SundialServerNotScraped",alertstate="firing"})
         eval_time: 3m

@@ -2,11 +2,10 @@
  * The disasters of docs/backup.md, one after the other on one cluster. Each is repaired by the commands that the
  * programs print and that docs/deployment.md lists. Then every server is restarted, and must have every write.
  */
-import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import * as assert from "uvu/assert";
 import type { KvClient } from "../../../src/kv/index.ts";
-import { ROOT, run } from "../../support/child-programs.ts";
+import { run } from "../../support/child-programs.ts";
 import { eventually } from "../../support/eventually.ts";
 import { testThatNeeds } from "../../support/needs.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
@@ -19,12 +18,6 @@ export interface Platform extends Pods {
   salvage(pod: number): Promise<string>;
   /** Restores a backup on the three founders. */
   restore(file: string): Promise<void>;
-}
-
-/** Returns the command blocks of docs/deployment.md that follow a heading. */
-export function commandsUnder(heading: string): string[] {
-  const [, rest] = readFileSync(join(ROOT, "docs/deployment.md"), "utf8").split(`# ${heading}\n`);
-  return [...rest!.matchAll(/^```\n(.*?)^```$/gms)].map(([, commands]) => commands!);
 }
 
 export async function shell(script: string, cwd: string): Promise<string> {

@@ -6,9 +6,10 @@ import { copyFileSync, existsSync, readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { commandsUnder } from "../../support/manual.ts";
 import { enterNamespaces } from "../../support/namespaces.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
-import { commandsUnder, FOUNDERS, type Platform, shell, testDisasters } from "./disasters.ts";
+import { FOUNDERS, type Platform, shell, testDisasters } from "./disasters.ts";
 import { Pods, prepareHosts } from "./pods.ts";
 
 class Kubernetes extends Pods implements Platform {

@@ -95,8 +95,9 @@ try {
     ...["enforce", "warn"].map((mode) => `pod-security.kubernetes.io/${mode}=restricted`),
   );
   await kubectl("apply", "--validate=strict", `--filename=${join(ROOT, "ops/kubernetes.yaml")}`);
+  await kubectl("apply", "--validate=strict", `--filename=${join(ROOT, "ops/kubernetes-backup.yaml")}`);
   await eventually("three pods", async () => (await pods()).length === 3 || undefined, 120_000);
-  console.log('ok: the manifest passes strict validation, and its pods the level "restricted"');
+  console.log('ok: the manifests pass strict validation, and their pods the level "restricted"');
 
   for (const pod of ["sundial-0", "sundial-2"]) await setReady(pod, "True");
   await setReady("sundial-1", "False");

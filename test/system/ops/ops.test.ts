@@ -19,9 +19,13 @@ const read = (path: string): string => readFileSync(join(ROOT, path), "utf8");
 
 testThatNeeds(
   isInstalled("systemd-analyze", ["--version"]) ? undefined : lackOf(["systemd"]),
-  "systemd finds nothing wrong with the unit",
+  "systemd finds nothing wrong with the units",
   async () => {
-    const { code, stdout, stderr } = await run(["systemd-analyze", "verify", join(OPS, "sundial.service")]);
+    const units = readdirSync(OPS).flatMap((name) =>
+      /\.(service|timer)$/.test(name) ? join(OPS, name) : [],
+    );
+    assert.is(units.length, 3);
+    const { code, stdout, stderr } = await run(["systemd-analyze", "verify", ...units]);
     assert.equal([code, stdout, stderr], [0, "", ""]);
   },
 );
@@ -49,6 +53,8 @@ test("each alert has a case in which it fires", () => {
 
 test("alerts and dashboard use metrics that docs/monitoring.md has, and a panel has a place of its own", () => {
   const known = new Set([...read("docs/monitoring.md").matchAll(/^\| `(\w+)/gm)].map(([, name]) => name));
+  // The backup job writes this metric, not a server.
+  known.add(/the gauge `(\w+)`/.exec(read("docs/backup.md"))![1]!);
   for (const file of ["ops/prometheus-rules.yaml", "ops/grafana.json"]) {
     const used = [...read(file).matchAll(/\b(?:sundial|process)_\w+/g)].map(([name]) =>
       name.replace(/_bucket$/, ""),

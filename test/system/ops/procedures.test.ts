@@ -6,7 +6,7 @@ import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { KV_SERVER, start } from "../../support/child-programs.ts";
+import { KV_SERVER, ROOT, start } from "../../support/child-programs.ts";
 import { eventually } from "../../support/eventually.ts";
 import { enterNamespaces } from "../../support/namespaces.ts";
 import { testThatNeeds } from "../../support/needs.ts";
@@ -44,6 +44,16 @@ testThatNeeds(
     await pods.says(1, /back in the cluster/);
   },
 );
+
+testThatNeeds(lack, "the command of the CronJob saves a backup", async () => {
+  const directory = scratchDirectory();
+  const cronJob = readFileSync(join(ROOT, "ops/kubernetes-backup.yaml"), "utf8");
+  const [, ...args] = /command:\n((?: +- .*\n)+)/.exec(cronJob)![1]!.match(/(?<=- ).*/g)!;
+  const local = args
+    .filter((arg) => arg !== "--certs=/certs")
+    .map((arg) => arg.replace("/backups", directory));
+  assert.match(await pods.kvClient(...local), `saved and verified ${directory}/backup-`);
+});
 
 testThatNeeds(
   lack,

@@ -7,14 +7,15 @@ import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { ROOT } from "../../support/child-programs.ts";
+import { commandsUnder } from "../../support/manual.ts";
 import { enterNamespaces } from "../../support/namespaces.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
-import { commandsUnder, FOUNDERS, type Platform, shell, testDisasters } from "./disasters.ts";
+import { FOUNDERS, type Platform, shell, testDisasters } from "./disasters.ts";
 import { hostOf, Pods, prepareHosts } from "./pods.ts";
 
 const EXEC_START = /^ExecStart=(.*)$/m.exec(readFileSync(join(ROOT, "ops/sundial.service"), "utf8"))![1]!;
 const FLAGS = /'(FLAGS=.*)'/.exec(commandsUnder("systemd")[0]!)![1]!;
-const [SALVAGE, RESTORE, CLEAN_UP] = commandsUnder("Recovering from a lost quorum with systemd");
+const [VARIABLE, SALVAGE, RESTORE, CLEAN_UP] = commandsUnder("Recovering from a lost quorum with systemd");
 
 class Systemd extends Pods implements Platform {
   async salvage(machine: number): Promise<string> {
@@ -36,24 +37,24 @@ class Systemd extends Pods implements Platform {
   }
 
   protected override commandOf(machine: number): string {
-    const flags = readFileSync(this.environmentFile(machine), "utf8").replace("FLAGS=", "");
-    return `STATE_DIRECTORY=${this.volumeOf(machine)}; FLAGS='${flags}'; exec ${EXEC_START}`;
+    return `STATE_DIRECTORY=${this.volumeOf(machine)}; . ${this.environmentFile(machine)}; exec ${EXEC_START}`;
   }
 
   /** Returns the path of a machine's server.env, and creates the file at the first call. */
   private environmentFile(machine: number): string {
     const path = `${this.volumeOf(machine)}.env`;
-    const flags = FLAGS.replace("--host=db1", `--host=db${machine + 1}`)
+    const flags = FLAGS.replace("--advertise=db1", `--advertise=db${machine + 1}`)
       .replace(/db(\d)/g, (_, number) => `sundial-${number - 1}.sundial`)
       .replace("/etc/sundial/certs", join(this.certs, "sundial-0.sundial"))
-      .replace("--http=", `--http=${hostOf(machine)}:`);
-    if (!existsSync(path)) writeFileSync(path, `${flags}\n`);
+      .replaceAll("0.0.0.0", hostOf(machine));
+    // Quote the flags and omit the final newline, as an operator's editor might.
+    if (!existsSync(path)) writeFileSync(path, `${flags.replace("=", '="')}"`);
     return path;
   }
 
   /** `systemctl` only prints its arguments. */
   private runOn(machine: number, commands: string, cwd: string): Promise<string> {
-    const script = commands
+    const script = `${VARIABLE}${commands}`
       .replaceAll("/var/lib/sundial", this.volumeOf(machine))
       .replaceAll("/etc/sundial/server.env", this.environmentFile(machine))
       .replace("chown -R sundial", `chown -R ${process.getuid!()}`);

@@ -1,0 +1,9 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { ROOT } from "./child-programs.ts";
+
+/** Returns the code blocks that follow a heading in a page of the manual. */
+export function commandsUnder(heading: string, page: string = "deployment.md"): string[] {
+  const [, rest] = readFileSync(join(ROOT, "docs", page), "utf8").split(`# ${heading}\n`);
+  return [...rest!.matchAll(/^```\w*\n(.*?)^```$/gms)].map(([, commands]) => commands!);
+}
