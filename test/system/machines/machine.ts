@@ -18,6 +18,8 @@ export interface MachineParts {
   readonly debian: string;
   /** The working directory of all commands. It stands in for copying files between machines. */
   readonly shared: string;
+  /** The directory for the machines' own files. */
+  readonly disks: string;
   readonly controlGroup: string;
 }
 
@@ -34,7 +36,7 @@ export class Machine {
   readonly name: string;
   readonly address: string;
   private readonly parts: MachineParts;
-  private readonly disk = scratchDirectory();
+  private readonly disk: string;
   private running: { readonly launcher: RunningProgram; readonly systemd: number } | undefined;
   private boots = 0;
 
@@ -42,6 +44,7 @@ export class Machine {
     this.name = name;
     this.address = addressOf(name);
     this.parts = parts;
+    this.disk = join(parts.disks, name);
     const etc = join(this.disk, "changes/etc");
     mkdirSync(etc, { recursive: true });
     writeFileSync(join(etc, "hostname"), `${name}\n`);

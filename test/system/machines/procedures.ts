@@ -5,6 +5,7 @@ import * as assert from "uvu/assert";
 import { certificates, KvClient } from "../../../src/kv/index.ts";
 import { MANIFEST } from "../../../tools/manifest.ts";
 import { eventually } from "../../support/eventually.ts";
+import { outputOf } from "../../support/installed-package.ts";
 import { commandsUnder } from "../../support/manual.ts";
 import { enterNamespaces } from "../../support/namespaces.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
@@ -20,7 +21,10 @@ const [debian, previousDeb, currentDeb, controlGroup] = process.argv.slice(2) as
   string,
 ];
 const shared = scratchDirectory();
-const machines = NAMES.map((name) => new Machine(name, { debian, shared, controlGroup }));
+// The disks are in memory, because dpkg syncs each of the package's thousands of files.
+const disks = scratchDirectory();
+await outputOf(["mount", "-t", "tmpfs", "tmpfs", disks]);
+const machines = NAMES.map((name) => new Machine(name, { debian, shared, disks, controlGroup }));
 const [db1, db2, db3] = machines as [Machine, Machine, Machine];
 
 const CERTIFICATES = commandsUnder("Certificates")[0]!;
@@ -307,4 +311,5 @@ try {
   }
 } finally {
   await onAll((machine) => machine.cutPower());
+  await outputOf(["umount", "--lazy", disks]);
 }
