@@ -1,3 +1,5 @@
+// test-limit-ms: 300000
+// test-budget-s: 25
 /** Retries and leases keep working beside release 0.4.0, which has neither a secret nor grant records. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
