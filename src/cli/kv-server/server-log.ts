@@ -21,6 +21,8 @@ const REMEMBERED_MAX = 1_000;
 interface Repeats {
   readonly sinceMs: number;
   times: number;
+  /** The value of `ServerLog.problems` when the message was last logged. */
+  problems: number;
 }
 
 export interface LogLine {
@@ -41,6 +43,8 @@ export class ServerLog {
   private readonly write: (line: string) => void;
   private readonly journal: Journal;
   private readonly repeats = new Map<string, Repeats>();
+  /** The number of warnings and errors that have been logged. */
+  private problems = 0;
 
   constructor(
     server: number | null,
@@ -57,25 +61,31 @@ export class ServerLog {
   }
 
   say({ text, severity = KvSeverity.KV_INFO, event, isPrivate = false }: LogLine): void {
-    const times = this.countRepeat(text);
-    if (times > REPEATS_MAX) return;
-    const note = times === REPEATS_MAX ? " (repeated often; suppressed for the next 10 minutes)" : "";
+    const repeats = this.countRepeat(text);
+    const isProblem = severity !== KvSeverity.KV_INFO;
+    // A message that follows a logged problem may be the recovery from it. Without it, the problem would seem to last.
+    const mayBeRecovery = !isProblem && repeats.problems < this.problems;
+    if (repeats.times > REPEATS_MAX && !mayBeRecovery) return;
+    if (isProblem) this.problems += 1;
+    repeats.problems = this.problems;
+    const note = repeats.times === REPEATS_MAX ? " (repeated often; suppressed for the next 10 minutes)" : "";
     if (!isPrivate) this.journal.add(`${text}${note}`, severity);
     this.write(this.lineOf(`${text}${note}`, severity, event));
   }
 
-  /** Counts an occurrence of a message, and returns the total in its current window. */
-  private countRepeat(text: string): number {
+  /** Counts an occurrence of a message, and returns its current window. */
+  private countRepeat(text: string): Repeats {
     const { repeats } = this;
     const nowMs = this.clock.nowMs();
     const before = repeats.get(text);
     if (before !== undefined && nowMs - before.sinceMs < REPEAT_WINDOW_MS) {
       before.times += 1;
-      return before.times;
+      return before;
     }
     if (repeats.size >= REMEMBERED_MAX) repeats.clear();
-    repeats.set(text, { sinceMs: nowMs, times: 1 });
-    return 1;
+    const first = { sinceMs: nowMs, times: 1, problems: this.problems };
+    repeats.set(text, first);
+    return first;
   }
 
   private lineOf(text: string, severity: KvSeverity, event: string | undefined): string {

@@ -46,6 +46,17 @@ test("what is said again and again is left out after the third time, for ten min
   assert.equal(bench.lines.slice(3), ["server 3: something else", "server 3: the disk is full"]);
 });
 
+test("the recovery from a logged problem is always logged", () => {
+  const { log, lines } = new Bench("text");
+  for (let member = 0; member < 5; member++) {
+    log.say({ text: `member ${member} does not answer`, severity: KvSeverity.KV_WARNING });
+    log.say({ text: "serving" });
+  }
+  log.say({ text: "serving" });
+  assert.is(lines.length, 10);
+  assert.equal(lines.slice(-2), ["server 3: member 4 does not answer", "server 3: serving"]);
+});
+
 test("clients are told of all but what is the operator's own business", () => {
   const { log, journal } = new Bench("text");
   log.say({ text: "about a key", isPrivate: true });
