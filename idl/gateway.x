@@ -6,6 +6,10 @@
  *     priority/HEX    empty, bound to a short lease; a starved write has claimed the keys with this CRC-32
  *     access          the rights, a kv_access_ok of kv.x; its version is the key's mod_revision
  *     lease/HEX       empty, bound to the lease with this id; a gateway granted it while the store had permissions
+ *     ends/HEX        empty, bound to the lease with this id, which was granted with ends_with_keys
+ *     ending/HEX      empty, bound to the lease with this id, which has lost its last key and accepts no new keys
+ *     epoch           a gateway_epoch; written before the first lock, and replaced after each snapshot restore
+ *     grace           a gateway_grace, bound to a lease that ends the grace period after a restore
  *     secret          random bytes, from which the session and lease for an Idempotency-Key are derived
  *     progress        empty; written so that a watch passes the revisions that a gRPC proxy's namespace hides
  */
@@ -18,4 +22,15 @@ struct gateway_write {
     unsigned hyper number;          /* the last number that had been given before */
     unsigned hyper read_revision;   /* of a transaction that changed nothing; else 0 */
     opaque refusal<>;               /* the procedure's result in XDR, unless it was KV_OK */
+};
+
+/* Where etcd stood just before the record's own revision. A restored cluster contradicts it. */
+struct gateway_epoch {
+    unsigned hyper cluster;         /* the low 53 bits of etcd's cluster id */
+    unsigned hyper raft_index;      /* the commit index; 0 if etcd did not reveal it */
+};
+
+/* While this record exists, no lock is granted. */
+struct gateway_grace {
+    bool keeps_holders;             /* the restore may have been long ago, so the existing holders keep their locks */
 };

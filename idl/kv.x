@@ -867,7 +867,7 @@ struct kv_leases_res {
  *
  *     kv_lock_wait_args wait = { .place = place, .wait_ms = 20000 };
  *     res = kv_lock_wait_1(&wait, clnt);                              repeat until ok.held is true; then, to keep the lock,
- *                                                                     repeat with wait_ms 0 every third of ttl_ms
+ *                                                                     repeat with wait_ms 0 every third of valid_ms
  *     kv_delete_args free = { .key = place };
  *     kv_delete_1(&free, clnt);
  *

@@ -1,3 +1,4 @@
+import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { KvClient } from "../../src/kv/client/kv-client.ts";
 import { KvV1Client } from "../../src/kv/gen/kv.ts";
@@ -69,7 +70,7 @@ export class RealEtcd {
       ...[ETCD, `--name=m${at}`, `--data-dir=${join(this.directory, `m${at}`)}`, "--bcrypt-cost=4"],
       ...[`--listen-client-urls=${url}`, `--advertise-client-urls=${url}`],
       ...[`--listen-peer-urls=${peer}`, `--initial-advertise-peer-urls=${peer}`],
-      `--initial-cluster=${this.peers.map((one, i) => `m${i}=${one}`).join()}`,
+      `--initial-cluster=${this.initialCluster}`,
       ...(this.options.flags ?? []),
       ...flags,
     ]);
@@ -78,6 +79,45 @@ export class RealEtcd {
   async kill(at: number): Promise<void> {
     this.members[at]!.process.kill("SIGKILL");
     await this.members[at]!.ended;
+  }
+
+  /** Saves a snapshot of the first member, and returns its path. */
+  async backUp(): Promise<string> {
+    const path = join(scratchDirectory(), "snapshot");
+    await this.ctlAt([this.urls[0]!], "snapshot", "save", path);
+    return path;
+  }
+
+  /** Kills all members, and restores them from a snapshot with the same ids. Needs etcdctl 3.4 or 3.5. */
+  async restore(snapshot: string): Promise<void> {
+    await Promise.all(this.urls.map((_, at) => this.kill(at)));
+    for (const [at, peer] of this.peers.entries()) {
+      const data = join(this.directory, `m${at}`);
+      rmSync(data, { recursive: true });
+      await this.ctl(
+        ...["snapshot", "restore", snapshot, `--name=m${at}`, `--data-dir=${data}`],
+        ...[`--initial-cluster=${this.initialCluster}`, `--initial-advertise-peer-urls=${peer}`],
+      );
+    }
+    for (const at of this.urls.keys()) this.startMember(at);
+  }
+
+  /** Replaces a member by a new, empty member with the same name and addresses. */
+  async replaceMember(at: number): Promise<void> {
+    const others = this.urls.filter((_, other) => other !== at);
+    const [, id] = new RegExp(`^(\\w+), \\w+, m${at},`, "m").exec(await this.ctl("member", "list"))!;
+    // etcd rejects changes of membership until all members have been connected for a few seconds.
+    await eventually("the member is removed", () => this.ctlAt(others, "member", "remove", id!));
+    await this.kill(at);
+    rmSync(join(this.directory, `m${at}`), { recursive: true });
+    await eventually("the member is added", () =>
+      this.ctlAt(others, "member", "add", `m${at}`, `--peer-urls=${this.peers[at]}`),
+    );
+    this.startMember(at, ["--initial-cluster-state=existing"]);
+  }
+
+  private get initialCluster(): string {
+    return this.peers.map((peer, at) => `m${at}=${peer}`).join();
   }
 
   /** The sum of the first member's metrics whose lines match. */
@@ -89,10 +129,14 @@ export class RealEtcd {
   }
 
   /** What etcdctl prints. */
-  async ctl(...args: readonly string[]): Promise<string> {
+  ctl(...args: readonly string[]): Promise<string> {
+    return this.ctlAt(this.urls, ...args);
+  }
+
+  private async ctlAt(urls: readonly string[], ...args: readonly string[]): Promise<string> {
     const { code, stdout, stderr } = await run([
       "etcdctl",
-      `--endpoints=${this.urls.join()}`,
+      `--endpoints=${urls.join()}`,
       ...(this.options.tlsFlags ?? []),
       ...args,
     ]);

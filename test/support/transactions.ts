@@ -21,6 +21,8 @@ export interface CheckText {
 
 export interface OpText extends Pick<CheckText, "key" | "end" | "number" | "value"> {
   readonly kind: keyof typeof KvOpKind;
+  /** Eight characters. The default is no lease. */
+  readonly lease?: string;
 }
 
 export interface BranchText {
@@ -32,8 +34,8 @@ export function check({ field = "KV_MOD_REVISION", relation = "KV_EQUAL", ...res
   return { field: KvField[field], relation: KvRelation[relation], ...members(rest) };
 }
 
-export function op({ kind, ...rest }: OpText): KvOp {
-  return { kind: KvOpKind[kind], ...members(rest), lease: new Uint8Array(8) };
+export function op({ kind, lease, ...rest }: OpText): KvOp {
+  return { kind: KvOpKind[kind], ...members(rest), lease: lease ? Buffer.from(lease) : new Uint8Array(8) };
 }
 
 /** Without a session unless one is named. */

@@ -1,10 +1,11 @@
 import type { Done__Output, Header__Output } from "../gen/etcd.ts";
+import { KvStatus } from "../gen/kv.ts";
 import { orTimeout } from "../platform/or-timeout.ts";
 import type { Clock } from "../platform/ports.ts";
 import { ClusterPin } from "./cluster-pin.ts";
 import type { Envelope, EtcdConnection, EtcdTls } from "./connection.ts";
 import { type EndpointOptions, EtcdEndpoint, type EtcdUser } from "./endpoint.ts";
-import { EtcdError, hasCode, timedOut } from "./errors.ts";
+import { EtcdError, hasCode, PROXY_CANNOT_RENEW, Refused, timedOut } from "./errors.ts";
 import { EtcdCall, sleep } from "./etcd-call.ts";
 import type { Method } from "./protocol.ts";
 
@@ -21,12 +22,21 @@ export interface EtcdOptions {
  * - `local`: any member can respond, even without a leader.
  * - `repeatable`: needs a leader, and is idempotent.
  * - `renewal`: like `repeatable`, but on a connection without bulk data.
+ * - `keepAlive`: like `renewal`, but only at an endpoint that really renews leases.
  * - `watch`: like `repeatable`, but a stream without a timeout.
  * - `lockWatch`: like `watch`, but on the connection for locks.
  * - `conditional`: a write whose own checks prevent it from being applied twice.
  * - `once`: a write that must not be retried if it may have reached etcd.
  */
-export type RequestKind = "local" | "repeatable" | "renewal" | "watch" | "lockWatch" | "conditional" | "once";
+export type RequestKind =
+  | "local"
+  | "repeatable"
+  | "renewal"
+  | "keepAlive"
+  | "watch"
+  | "lockWatch"
+  | "conditional"
+  | "once";
 
 export type Attempt<T> = (connection: EtcdConnection, envelope: Envelope, timeoutMs: number) => Promise<T>;
 
@@ -49,6 +59,8 @@ export class EtcdClient {
   private readonly endpointOptions: EndpointOptions;
   private readonly timeoutMs: number;
   private preferred = 0;
+  /** Counts the failed attempts to renew leases at an endpoint other than the preferred endpoint. */
+  private failedDetours = 0;
   private latestToken = "";
 
   constructor({ urls, tls, user }: EtcdOptions, clock: Clock, timeoutMs: number) {
@@ -71,7 +83,7 @@ export class EtcdClient {
   get period(): number {
     const { endpoints, clock } = this;
     if (endpoints.some(({ isProxy }) => isProxy)) return Math.floor(clock.nowMs() / PROXY_PERIOD_MS);
-    return endpoints.reduce((sum, { disruptions }) => sum + disruptions, 0);
+    return endpoints.reduce((sum, { disruptions }) => sum + disruptions, this.pin.admissions);
   }
 
   /** Creates an endpoint for a member that is not configured. It never receives the password. */
@@ -129,7 +141,8 @@ export class EtcdClient {
     const isWatch = requestKind === "watch" || requestKind === "lockWatch";
     let bestError: EtcdError | undefined;
     for (let tries = 1; ; tries++) {
-      const endpoint = this.endpoints[this.preferred]!;
+      const endpoint =
+        requestKind === "keepAlive" ? this.endpointForRenewals() : this.endpoints[this.preferred]!;
       // Abandon a slow member only if the request is safe to repeat, and no earlier attempt went unanswered. Two slow
       // attempts suggest overload, which a failover would not fix.
       const mayAbandon = requestKind !== "once" && bestError?.code !== "NO_ANSWER";
@@ -140,6 +153,8 @@ export class EtcdClient {
         if (requestKind !== "local" && this.pin.timeline.isSuspect(connection))
           await this.prepare(call, endpoint, this.examine(endpoint, connection));
         if (!endpoint.isLoggedIn) throw notSent(timedOut(endpoint.url));
+        // The checks above may have revealed a proxy.
+        if (requestKind === "keepAlive" && !endpoint.renewsLeases) continue;
         const response = endpoint.withToken((token) => {
           this.latestToken = token;
           return attempt(
@@ -154,6 +169,7 @@ export class EtcdClient {
         call.mayBeApplied ||= isWrite && error.code === "NO_ANSWER";
         if (!error.isTransient) throw error;
         if (error.code !== "TOKEN_OLD") this.avoid(endpoint);
+        if (endpoint === this.detour) this.failedDetours += 1;
         // Prefer the error of a reachable member, because it is more informative than a connection failure.
         if (bestError === undefined || error.code !== "UNREACHABLE") bestError = error;
         if ((requestKind === "once" && error.code === "NO_ANSWER") || call.leftMs <= 2 * ROUND_PAUSE_MS)
@@ -161,6 +177,17 @@ export class EtcdClient {
         if (tries % this.endpoints.length === 0) await sleep(this.clock, ROUND_PAUSE_MS);
       }
     }
+  }
+
+  /**
+   * Returns the endpoint at which leases are renewed.
+   * @throws Refused if there is none
+   */
+  endpointForRenewals(): EtcdEndpoint {
+    const preferred = this.endpoints[this.preferred]!;
+    const endpoint = preferred.renewsLeases ? preferred : this.detour;
+    if (endpoint === undefined) throw new Refused(KvStatus.KV_INVALID, PROXY_CANNOT_RENEW);
+    return endpoint;
   }
 
   /** Switches to the next member if `endpoint` is currently receiving the requests. */
@@ -175,6 +202,12 @@ export class EtcdClient {
 
   close(): void {
     for (const endpoint of this.endpoints) endpoint.close();
+  }
+
+  /** The endpoint at which leases are renewed while the preferred endpoint cannot renew them. */
+  private get detour(): EtcdEndpoint | undefined {
+    const renewing = this.endpoints.filter(({ renewsLeases }) => renewsLeases);
+    return renewing[this.failedDetours % renewing.length];
   }
 
   private patienceMs({ roundTripMs }: EtcdEndpoint): number {
@@ -252,5 +285,5 @@ function connectionFor(
 ): EtcdConnection {
   if (requestKind === "watch") return watches;
   if (requestKind === "lockWatch") return lockWatches;
-  return requestKind === "renewal" ? control : requests;
+  return requestKind === "renewal" || requestKind === "keepAlive" ? control : requests;
 }

@@ -9,6 +9,7 @@ import type { LockWaiters } from "./lock-waiters.ts";
 import type { EtcdMembers } from "./members.ts";
 import { COMPACT } from "./protocol.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";
+import type { RestoreGuard } from "./restore-guard.ts";
 import type { Waits } from "./waits.ts";
 import type { EtcdWatchers } from "./watchers.ts";
 
@@ -16,6 +17,7 @@ export interface ClusterParts extends EtcdParts {
   readonly members: EtcdMembers;
   readonly watchers: EtcdWatchers;
   readonly lockWaiters: LockWaiters;
+  readonly restores: RestoreGuard;
   readonly waits: Waits;
 }
 

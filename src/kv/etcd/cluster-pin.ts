@@ -22,6 +22,8 @@ const SURVEY_MS = 500;
 /** Ties the gateway to one etcd cluster. A connection carries requests only after its member has been verified. */
 export class ClusterPin {
   readonly timeline: EtcdTimeline = new EtcdTimeline();
+  /** Counts the connections that have been verified. Each of them may be the first to reach a restored cluster. */
+  admissions = 0;
   private readonly endpoints: readonly EtcdEndpoint[];
   private readonly clock: Clock;
   private cluster: ClusterIdentity | undefined;
@@ -113,7 +115,10 @@ export class ClusterPin {
     const isOwn = connection.isVerified
       ? cluster.id === this.cluster.id
       : belongsTo(this.cluster, cluster) && !hasLostData;
-    if (isOwn && !connection.isVerified) this.timeline.noteNewConnection(connection, status);
+    if (isOwn && !connection.isVerified) {
+      this.admissions += 1;
+      this.timeline.noteNewConnection(connection, status);
+    }
     if (isOwn) connection.trust(generation, status.version);
     else connection.distrust();
     return isOwn;

@@ -68,6 +68,8 @@ export class EtcdEndpoint {
   /** The value of `disruptions` when the token was requested. */
   private disruptionsAtLogin = 0;
   private unansweredRequests = 0;
+  /** Whether the last login returned a token. Unlike `token`, it is kept when the token expires. */
+  private hasPassword = false;
 
   constructor(url: string, options: EndpointOptions) {
     const { tls, clock } = options;
@@ -89,6 +91,14 @@ export class EtcdEndpoint {
 
   get hasToken(): boolean {
     return this.isLoggedIn && this.token !== "";
+  }
+
+  /**
+   * False for a gRPC proxy with a password. It renews leases without the token, which recent versions of etcd reject,
+   * and then reports the remaining time as if it had succeeded.
+   */
+  get renewsLeases(): boolean {
+    return !(this.isProxy && this.hasPassword);
   }
 
   /** Runs `work` with a token. If etcd rejects the token, the next call logs in again. */
@@ -161,6 +171,7 @@ export class EtcdEndpoint {
     this.loggingIn ??= this.logIn()
       .then((token) => {
         this.token = token;
+        this.hasPassword = token !== "";
         this.disruptionsAtLogin = disruptions;
       })
       .finally(() => {

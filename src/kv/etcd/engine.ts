@@ -22,6 +22,7 @@ import { Refused } from "./errors.ts";
 import type { EtcdCall } from "./etcd-call.ts";
 import { GatheredReads } from "./gathered-reads.ts";
 import { type EtcdEvent, EtcdHealth } from "./health.ts";
+import { KeyLeases } from "./key-leases.ts";
 import { KeyedMutex } from "./keyed-mutex.ts";
 import { etcdLeaseAnswers } from "./leases.ts";
 import { LockWaiters } from "./lock-waiters.ts";
@@ -31,6 +32,7 @@ import { OwnLeases } from "./own-leases.ts";
 import { pairWriteAnswers } from "./pair-writes.ts";
 import { partsFor } from "./reader.ts";
 import { readAnswers } from "./reads.ts";
+import { RestoreGuard } from "./restore-guard.ts";
 import { logAnswers } from "./revision-log.ts";
 import { GatewaySecrets } from "./secrets.ts";
 import { transactionAnswers } from "./transactions.ts";
@@ -69,6 +71,8 @@ export class EtcdEngine implements KnownRights {
     const forRenewals = { ...basics, reads: new GatheredReads(etcd, basics.rights, "renewal") };
     const waits = new Waits(options.watchersLimit);
     const watchers = new EtcdWatchers({ ...basics, random }, waits, limits.rangeBytes);
+    const leases = new OwnLeases(etcd, random);
+    const restores = new RestoreGuard(forRenewals, leases);
     const parts = {
       ...basics,
       waits,
@@ -76,7 +80,9 @@ export class EtcdEngine implements KnownRights {
       lockWaiters: new LockWaiters(forRenewals),
       members: new EtcdMembers(etcd),
       random,
-      leases: new OwnLeases(etcd, random),
+      leases,
+      restores,
+      keyLeases: new KeyLeases(basics),
       mutex: new KeyedMutex(),
     };
     this.parts = parts;
@@ -89,7 +95,7 @@ export class EtcdEngine implements KnownRights {
       ...transactionAnswers(parts),
       ...etcdLeaseAnswers(forRenewals),
       ...lockAnswers(parts, parts.lockWaiters),
-      ...lockWaitAnswers(forRenewals, parts.lockWaiters, waits),
+      ...lockWaitAnswers({ ...forRenewals, leases, restores }, parts.lockWaiters, waits),
       ...etcdAccessAnswers(parts),
       ...clusterAnswers(parts),
       ...logAnswers(parts, limits),
@@ -130,6 +136,7 @@ export class EtcdEngine implements KnownRights {
   stop(): void {
     this.parts.watchers.end(new Refused(KvStatus.KV_UNAVAILABLE));
     this.parts.lockWaiters.clear();
+    this.parts.keyLeases.stop();
     this.parts.members.close();
     this.parts.etcd.close();
   }

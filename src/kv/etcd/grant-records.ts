@@ -1,18 +1,31 @@
 import type { EtcdClient } from "./client.ts";
 import { unless } from "./errors.ts";
 import type { EtcdCall } from "./etcd-call.ts";
-import { grantKey, NO_KEY } from "./keys.ts";
+import { endsWithKeysKey, grantKey } from "./keys.ts";
 import { pairsIn } from "./pair.ts";
 import { TXN } from "./protocol.ts";
 import type { EtcdReader } from "./reader.ts";
 
-/**
- * Records that this gateway has just created a lease. The record is attached to the lease, and so ends with it. Leases
- * of other etcd clients, of gateways up to release 0.4.0, and of a store without permissions have no record.
- */
-export async function recordGrant(etcd: EtcdClient, call: EtcdCall, id: string): Promise<void> {
-  const success = [{ put: { key: grantKey(id), value: NO_KEY, lease: id } }];
-  await etcd.ask(call, "repeatable", TXN, { success }).catch(unless("NO_LEASE"));
+/** The facts about a lease that etcd cannot store in the lease itself. */
+export interface GrantFacts {
+  /**
+   * Whether to record that a gateway has created the lease. Leases of other etcd clients, of gateways up to release
+   * 0.4.0, and of a store without permissions have no such record.
+   */
+  readonly isRecorded: boolean;
+  readonly endsWithKeys: boolean;
+}
+
+/** Records the facts about a lease that this gateway has just created. The records are attached to it, and end with it. */
+export async function recordGrant(
+  etcd: EtcdClient,
+  call: EtcdCall,
+  id: string,
+  { isRecorded, endsWithKeys }: GrantFacts,
+): Promise<void> {
+  const keys = [...(isRecorded ? [grantKey(id)] : []), ...(endsWithKeys ? [endsWithKeysKey(id)] : [])];
+  const success = keys.map((key) => ({ put: { key, lease: id } }));
+  if (success.length > 0) await etcd.ask(call, "repeatable", TXN, { success }).catch(unless("NO_LEASE"));
 }
 
 /** Returns for each lease whether its grant is recorded. */

@@ -2,7 +2,7 @@ import { SOFTWARE } from "../../base/version.ts";
 import { KV_MEMBERS_MAX, KvConsistency, KvRole, type KvServerStatus } from "../gen/kv.ts";
 import { KvServerError } from "../platform/server-error.ts";
 import type { ClusterParts } from "./cluster-answers.ts";
-import { EtcdError, strayText } from "./errors.ts";
+import { EtcdError, Refused, strayText } from "./errors.ts";
 import { NO_KEY } from "./keys.ts";
 import { alarmsOf } from "./members.ts";
 import { EtcdReader } from "./reader.ts";
@@ -16,7 +16,7 @@ export type EtcdEvent =
   | { readonly kind: "failed"; readonly error: unknown };
 
 const PROXY_WITH_PASSWORD =
-  "with password authentication, recent versions of etcd grpc-proxy do not renew leases or locks, and can stall watches; list etcd's members in --etcd instead of the proxy";
+  "with password authentication, etcd grpc-proxy can stall watches and cannot renew leases; locks and renewals are refused unless --etcd also lists a member; list etcd's members instead of the proxy";
 
 const LOOK_MS = 1_000;
 /** The maximum share of the time spent on counting keys, for which etcd has to visit every key. */
@@ -36,6 +36,8 @@ export class EtcdHealth {
     this.parts = parts;
     this.onEvent = onEvent;
     parts.etcd.pin.timeline.onRestored = (lostRevision, evidence) => this.restored(lostRevision, evidence);
+    parts.restores.onNotice = (message, isLasting) =>
+      isLasting ? this.warnOnce(message) : onEvent({ kind: "etcdProblem", message });
   }
 
   /**
@@ -105,6 +107,15 @@ export class EtcdHealth {
     this.onEvent({ kind: "etcdProblem", message: `etcd was restored or replaced: ${evidence}` });
   }
 
+  /** Lets a grace period start as soon as etcd is back, and not with the first request for a lock. */
+  private async checkForRestore(): Promise<void> {
+    const { restores, etcd } = this.parts;
+    await restores.grace(etcd.newCall()).catch((error: unknown) => {
+      // The next check or request for a lock tries again.
+      if (!(error instanceof Refused)) throw error;
+    });
+  }
+
   private warnIfUntested(version: string): void {
     if (traitsOf(version).isTested) return;
     this.warnOnce(
@@ -136,9 +147,10 @@ export class EtcdHealth {
 
   private async report(failure: EtcdError | undefined): Promise<void> {
     const cluster = await this.parts.members.look();
+    if (failure === undefined) await this.checkForRestore();
     if (this.isStopped) return;
     for (const version of cluster.versions) this.warnIfUntested(version);
-    if (this.parts.etcd.endpoints.some(({ isProxy, hasToken }) => isProxy && hasToken))
+    if (this.parts.etcd.endpoints.some(({ renewsLeases }) => !renewsLeases))
       this.warnOnce(PROXY_WITH_PASSWORD);
     const version = cluster.versions.join(" and ");
     const strays = this.parts.etcd.pin.id === undefined ? [] : cluster.strays;

@@ -18,6 +18,8 @@ const ZERO = Buffer.of(0);
 
 export const NO_KEY: Uint8Array = new Uint8Array(0);
 export const ACCESS_KEY: Buffer = Buffer.from(`${PREFIX}access`);
+export const EPOCH_KEY: Buffer = Buffer.from(`${PREFIX}epoch`);
+export const GRACE_KEY: Buffer = Buffer.from(`${PREFIX}grace`);
 export const PROGRESS_KEY: Buffer = Buffer.from(`${PREFIX}progress`);
 export const SECRET_KEY: Buffer = Buffer.from(`${PREFIX}secret`);
 
@@ -37,7 +39,27 @@ export function uniqueRangeOfAllKeys(random: Random): EtcdRange {
 
 /** Returns the key that records that a gateway granted a lease. See `recordGrant`. */
 export function grantKey(leaseId: string): Buffer {
-  return Buffer.from(`${PREFIX}lease/${BigInt(leaseId).toString(16).padStart(16, "0")}`);
+  return keyOfLease("lease", leaseId);
+}
+
+/** Returns the key that records that a lease was granted with `ends_with_keys`. See `KeyLeases`. */
+export function endsWithKeysKey(leaseId: string): Buffer {
+  return keyOfLease("ends", leaseId);
+}
+
+/** The range of all keys that `endsWithKeysKey` returns. */
+export const ENDS_WITH_KEYS: EtcdRange = {
+  key: Buffer.from(`${PREFIX}ends/`),
+  rangeEnd: endOfPrefix(Buffer.from(`${PREFIX}ends/`)),
+};
+
+/** Returns the key that closes a lease to new keys before it is revoked. See `KeyLeases`. */
+export function endingKey(leaseId: string): Buffer {
+  return keyOfLease("ending", leaseId);
+}
+
+function keyOfLease(folder: string, leaseId: string): Buffer {
+  return Buffer.from(`${PREFIX}${folder}/${BigInt(leaseId).toString(16).padStart(16, "0")}`);
 }
 
 export function sessionKey(session: Uint8Array): Buffer {

@@ -11,7 +11,7 @@ import { confirmRights, requireRights } from "./access.ts";
 import type { EtcdCall } from "./etcd-call.ts";
 import { READS_AT_ONCE } from "./gathered-reads.ts";
 import { areRecorded } from "./grant-records.ts";
-import { grantKey, NO_KEY } from "./keys.ts";
+import { grantKey, isReserved, NO_KEY } from "./keys.ts";
 import { LEASE_TIME_TO_LIVE } from "./protocol.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";
 
@@ -87,16 +87,17 @@ export class LeasePermissions {
       id,
       keys: true,
     });
-    if (keys.length === 0) return "empty";
     // Look again for the key that marks the lease as granted by Sundial. A concurrent retry of the grant may have just
     // written it.
     const record = grantKey(id);
     if (keys.some((key) => record.equals(key))) return "allowed";
+    const ordinary = keys.filter((key) => !isReserved(key));
+    if (ordinary.length === 0) return "empty";
     const mayWrite = (key: Uint8Array): boolean =>
       rights.access.gapIn({ start: key, end: keyAfter(key) }, KV_MAY_WRITE, names) === undefined;
     // Renewing needs write permission on only one of the lease's keys. Users may share a lease from an older gateway.
     // If none of them could renew it, an upgrade would delete their keys.
-    const isAllowed = use === "renew" ? keys.some(mayWrite) : keys.every(mayWrite);
+    const isAllowed = use === "renew" ? ordinary.some(mayWrite) : ordinary.every(mayWrite);
     return isAllowed ? "allowed" : "denied";
   }
 }

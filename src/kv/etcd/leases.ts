@@ -43,7 +43,7 @@ export function keepAlive(etcd: EtcdClient, call: EtcdCall, ids: readonly string
   // Track the results by lease id, because etcd's proxy responds in any order and a retry skips the renewed leases.
   const times = new Map<string, number>();
   const left = new Set(ids);
-  return etcd.withFailover(call, "renewal", (connection, envelope, timeoutMs) =>
+  return etcd.withFailover(call, "keepAlive", (connection, envelope, timeoutMs) =>
     withTimeoutSignal(etcd.clock, timeoutMs, async (signal) => {
       // Return at once if an earlier, abandoned attempt has meanwhile received the responses for all remaining leases.
       if (left.size === 0) return ids.map((one) => times.get(one)!);
@@ -64,13 +64,13 @@ export function etcdLeaseAnswers(
   const { etcd, rights } = parts;
   const permissions = new LeasePermissions(parts);
   return {
-    async leaseGrant({ lease, ttlMs }, call, context) {
+    async leaseGrant({ lease, ttlMs, endsWithKeys }, call, context) {
       const id = leaseIdOf(lease);
       await confirmRights(parts, call);
       for (;;) {
         const granting = etcd.ask(call, "repeatable", LEASE_GRANT, { id, ttl: ttlSeconds(ttlMs) });
         if ((await granting.catch(unless("LEASE_EXISTS"))) !== undefined) {
-          if (!rights.access.isOpen) await recordGrant(etcd, call, id);
+          await recordGrant(etcd, call, id, { isRecorded: !rights.access.isOpen, endsWithKeys });
           return { status: KvStatus.KV_OK };
         }
         if (permissions.isRestricted(context)) await permissions.require("renew", [id], call, context);

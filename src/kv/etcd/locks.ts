@@ -27,11 +27,13 @@ import { unless } from "./errors.ts";
 import { type EtcdCall, withTimeoutSignal } from "./etcd-call.ts";
 import { counterKey, NO_KEY, requireOrdinary } from "./keys.ts";
 import { keepAlive } from "./leases.ts";
+import { type BarrierParts, barrierAt, LOCKS_PAUSED, promised } from "./lock-barriers.ts";
 import { holderOfAny } from "./lock-entries.ts";
 import type { LockWaiter, LockWaiters } from "./lock-waiters.ts";
 import { isOwnLease } from "./own-leases.ts";
 import { pairsIn } from "./pair.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";
+import { GRACE_MS } from "./restore-guard.ts";
 import type { Waits } from "./waits.ts";
 import { type EtcdWrite, WriteOnce, type WriterParts } from "./writer.ts";
 
@@ -39,15 +41,20 @@ import { type EtcdWrite, WriteOnce, type WriterParts } from "./writer.ts";
 const NEARBY = 32;
 
 /** Returns the handler for KV_LOCK. As in the native engine, a lock is a queue of keys, each with its own lease. */
-export function lockAnswers(parts: WriterParts, waiters: LockWaiters): EtcdAnswers<"lock"> {
+export function lockAnswers(parts: WriterParts & BarrierParts, waiters: LockWaiters): EtcdAnswers<"lock"> {
   return {
-    lock: (args, call, context) =>
-      new WriteOnce(parts, args, call, context, placeFor(parts, waiters, call, args)).run(),
+    async lock(args, call, context) {
+      const write = new WriteOnce(parts, args, call, context, placeFor(parts, waiters, call, args));
+      await parts.restores.requireRecord(call);
+      // Refuse a lock that could not be renewed.
+      parts.etcd.endpointForRenewals();
+      return promised(parts, call, await write.run());
+    },
   };
 }
 
 export function lockWaitAnswers(
-  parts: EtcdParts,
+  parts: EtcdParts & BarrierParts,
   waiters: LockWaiters,
   waits: Waits,
 ): EtcdAnswers<"lockWait"> {
@@ -57,12 +64,13 @@ export function lockWaitAnswers(
       let waiter = args.waitMs === 0 ? undefined : waiters.find(args.place);
       let validMs: number;
       if (waiter === undefined) {
-        const { result, lease } = await renewPlace(parts, call, args.place, checked);
+        const renewed = await renewPlace(parts, call, args.place, checked);
+        const result = await promised(parts, call, renewed.result);
         if (!("ok" in result) || result.ok.held || args.waitMs === 0) return result;
-        waiter = waiters.add(result.ok, lease);
+        waiter = waiters.add(result.ok, renewed.lease);
         validMs = result.ok.validMs;
       } else {
-        validMs = await waiters.renew(waiter);
+        validMs = Math.min(await waiters.renew(waiter), GRACE_MS);
         if (validMs === 0) return LOST;
       }
       context.reservation?.executed();
@@ -82,13 +90,13 @@ export function lockWaitAnswers(
         if (!outdated.aborted) waiters.reset(lockOf(args.place));
       }
       requireRights(parts, checked);
-      return result;
+      return promised(parts, call, result);
     },
   };
 }
 
 function placeFor(
-  parts: WriterParts,
+  parts: WriterParts & BarrierParts,
   waiters: LockWaiters,
   call: EtcdCall,
   { name, value, ttlMs, onlyIfFree }: KvLockArgs,
@@ -115,21 +123,30 @@ function placeFor(
       if (refused !== undefined) return refused;
       const outerHolder = await holderOfAny(reader, queuesAround(name));
       if (outerHolder !== undefined) return insideQueue(outerHolder);
+      const grace = await parts.restores.grace(call);
+      if (grace !== undefined && onlyIfFree) return LOCKS_PAUSED;
+      // An entry that has joined during the grace period is a barrier, or stood behind one.
+      const needsBarrier = grace !== undefined && (first?.createRevision ?? 0) < grace.revision;
+      const barriers = needsBarrier
+        ? [await barrierAt(parts, call, placeOf(name, counters.last + 1), grace)]
+        : [];
+      const number = counters.last + barriers.length;
       grantedMs ??= parts.etcd.clock.nowMs();
       lease ??= await parts.leases.grant(call, "place", ttlMs);
-      const place = placeOf(name, counters.last + 1);
+      const place = placeOf(name, number + 1);
       return {
         // Require that the lock's counter is unchanged. Each new queue entry advances it, so entries are created in key
         // order.
         compares: counters.compares,
         ops: [
+          ...barriers,
           ...predecessorReads(place).map((range) => ({ range })),
           { put: { key: place, value, lease } },
-          ...counters.advance(1),
+          ...counters.advance(barriers.length + 1),
         ],
-        notes: { number: counters.last },
+        notes: { number },
         async result(revision, responses) {
-          const before = await predecessorIn(responses, reader.at(revision), place);
+          const before = await predecessorIn(responses.slice(barriers.length), reader.at(revision), place);
           const result = placed(place, revision, before, ttlMs, revision);
           if ("ok" in result) waiters.expect(result.ok, lease!, grantedMs!);
           return result;

@@ -26,25 +26,31 @@ export function ttlSeconds(ttlMs: number): number {
   return Math.ceil(ttlMs / 1_000);
 }
 
-/** How long session records are attached to the same lease before a new lease is granted. */
+/** How long session records are attached to the same leases before new leases are granted. */
 const USE_MS = 60_000;
 /**
  * The limit on sessions per lease. For each put, etcd checks a non-root user's permission on every key of the lease.
  */
-const SESSIONS_MAX = 500;
+const SESSIONS_MAX = 8;
+
+/** A lease that holds the records of a few sessions. */
+interface SharedLease {
+  readonly id: Promise<string>;
+  readonly isRecorded: boolean;
+  sessions: number;
+}
 
 export class OwnLeases {
   private readonly etcd: EtcdClient;
   private readonly random: Random;
-  private current:
-    | {
-        readonly id: Promise<string>;
-        readonly sinceMs: number;
-        readonly sinceDayMs: number;
-        readonly isRecorded: boolean;
-        readonly sessions: Set<string>;
-      }
-    | undefined;
+  /** The lease of each session that has written since `sinceMs`, by the key of its record. */
+  private readonly bySession = new Map<string, SharedLease>();
+  /** The lease that new sessions join. */
+  private newest: SharedLease | undefined;
+  /** The ids of leases that could not be granted or have been revoked. */
+  private readonly lost = new WeakSet<Promise<string>>();
+  private sinceMs = Number.NEGATIVE_INFINITY;
+  private sinceDayMs = Number.NEGATIVE_INFINITY;
 
   constructor(etcd: EtcdClient, random: Random) {
     this.etcd = etcd;
@@ -69,41 +75,45 @@ export class OwnLeases {
    * @param isRecorded whether the lease's grant must be recorded, which `GatewaySecrets` needs in a store with permissions
    */
   forSession(recordKey: Buffer, isRecorded: boolean = false): Promise<string> {
-    const { clock } = this.etcd;
-    const sinceMs = clock.nowMs();
-    const sinceDayMs = clock.timeOfDayMs();
-    let { current } = this;
-    // Check both clocks: the monotonic clock stops while the machine sleeps, and the wall clock can be set back.
-    if (
-      current === undefined ||
-      current.isRecorded !== isRecorded ||
-      Math.max(sinceMs - current.sinceMs, sinceDayMs - current.sinceDayMs) > USE_MS ||
-      current.sessions.size >= SESSIONS_MAX
-    ) {
+    this.forgetOldLeases();
+    const isUsable = (lease: SharedLease | undefined): lease is SharedLease =>
+      lease?.isRecorded === isRecorded && !this.lost.has(lease.id);
+    const name = recordKey.toString("latin1");
+    const own = this.bySession.get(name);
+    if (isUsable(own)) return own.id;
+    if (!isUsable(this.newest) || this.newest.sessions === SESSIONS_MAX) {
       const id = this.grantForSessions(isRecorded);
-      id.catch(() => this.forget(id));
-      current = { id, sinceMs, sinceDayMs, isRecorded, sessions: new Set() };
-      this.current = current;
+      id.catch(() => this.lost.add(id));
+      this.newest = { id, isRecorded, sessions: 0 };
     }
-    current.sessions.add(recordKey.toString());
-    return current.id;
+    this.newest.sessions += 1;
+    this.bySession.set(name, this.newest);
+    return this.newest.id;
   }
 
-  /** Checks whether a lease from `forSession` has been revoked. If so, the next session gets a new lease. */
+  /** Checks whether a lease from `forSession` has been revoked. If so, its sessions get a new lease. */
   async isLost(call: EtcdCall, lease: Promise<string>): Promise<boolean> {
     const { grantedTtl } = await this.etcd.ask(call, "repeatable", LEASE_TIME_TO_LIVE, { id: await lease });
-    if (grantedTtl === "0") this.forget(lease);
+    if (grantedTtl === "0") this.lost.add(lease);
     return grantedTtl === "0";
   }
 
   private async grantForSessions(isRecorded: boolean): Promise<string> {
     const call = this.etcd.newCall();
     const id = await this.grant(call, "sessions", 2 * KV_SESSION_MIN_MS);
-    if (isRecorded) await recordGrant(this.etcd, call, id);
+    await recordGrant(this.etcd, call, id, { isRecorded, endsWithKeys: false });
     return id;
   }
 
-  private forget(lease: Promise<string>): void {
-    if (this.current?.id === lease) this.current = undefined;
+  private forgetOldLeases(): void {
+    const { clock } = this.etcd;
+    const nowMs = clock.nowMs();
+    const dayMs = clock.timeOfDayMs();
+    // Check both clocks: the monotonic clock stops while the machine sleeps, and the wall clock can be set back.
+    if (Math.max(nowMs - this.sinceMs, dayMs - this.sinceDayMs) <= USE_MS) return;
+    this.bySession.clear();
+    this.newest = undefined;
+    this.sinceMs = nowMs;
+    this.sinceDayMs = dayMs;
   }
 }

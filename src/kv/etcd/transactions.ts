@@ -25,6 +25,7 @@ import { BulkDeletions, spanToEmpty } from "./bulk-deletion.ts";
 import { Counters } from "./counters.ts";
 import { hasCode, Refused } from "./errors.ts";
 import { FetchedStore } from "./fetched-store.ts";
+import { attachmentCompares } from "./key-leases.ts";
 import { counterKey, rangesOf, requireOrdinary } from "./keys.ts";
 import { LeasePermissions } from "./lease-permissions.ts";
 import { leaseIdOf } from "./leases.ts";
@@ -84,7 +85,8 @@ function transactionOf(branches: readonly KvBranch[], deletions: BulkDeletions):
         // A refusal caused by the stored data is a result, and is recorded in the session like any other.
         const isResult =
           error instanceof TransactionRefusal ||
-          (error instanceof Refused && error.status === KvStatus.KV_TOO_LARGE);
+          (error instanceof Refused &&
+            (error.status === KvStatus.KV_TOO_LARGE || error.status === KvStatus.KV_GONE));
         if (isResult) return refusal(error.status as TransactionRefusal["status"], error.message);
         throw error;
       });
@@ -121,13 +123,15 @@ async function planOf(
   // On a retry after a conflict, delete whole ranges without checking for new keys. Otherwise a steady writer could
   // starve the deletion.
   const sweeps = isFirst ? [] : ops.filter((op, at) => !results[at]!.more && isSweep(store, op));
+  const requests = requestsFor(store, ops, changes, sweeps);
   return {
     compares: [
       ...(await store.compute(() => comparesOf(store, deciding, ops, results, sweeps))),
       ...counters.compares,
       ...comparesOfChanges(store, changes),
+      ...(await attachmentCompares(reader, requests, isFirst)),
     ],
-    ops: [...requestsFor(store, ops, changes, sweeps), ...counters.advance(numbered.length)],
+    ops: [...requests, ...counters.advance(numbered.length)],
     notes,
     // Range reads are not protected by etcd comparisons, so recompute the results if another write came between the
     // read and the commit.

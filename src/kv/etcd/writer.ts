@@ -11,6 +11,7 @@ import { requireRights } from "./access.ts";
 import { isAt } from "./compares.ts";
 import { hasCode, Refused, unless } from "./errors.ts";
 import { type EtcdCall, sleep } from "./etcd-call.ts";
+import type { KeyLeases } from "./key-leases.ts";
 import type { KeyedMutex } from "./keyed-mutex.ts";
 import { ACCESS_KEY, NO_KEY, sessionKey, shownKey } from "./keys.ts";
 import type { OwnLeases } from "./own-leases.ts";
@@ -49,6 +50,7 @@ export interface EtcdWrite<Result> {
 
 export interface WriterParts extends EtcdParts {
   readonly leases: OwnLeases;
+  readonly keyLeases: KeyLeases;
   readonly mutex: KeyedMutex;
   readonly random: Random;
 }
@@ -204,7 +206,10 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
     const { succeeded, responses } = response;
     const revision = Number(response.header!.revision);
     call.mayBeApplied ||= succeeded;
-    if (succeeded) return plan.result(revision, responses);
+    if (succeeded) {
+      this.parts.keyLeases.noteWrite(plan.ops, revision);
+      return plan.result(revision, responses);
+    }
     const [record] = pairsIn(key && responses.pop());
     rights.answered(responses, revision, epoch);
     requireRights(this.parts, this.checkedRights);

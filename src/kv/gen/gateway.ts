@@ -8,6 +8,12 @@
  *     access          the rights, a kv_access_ok of kv.x; its version is the key's mod_revision
  *     lease/HEX       empty, bound to the lease with this id; a gateway granted it while the store had
  *     permissions
+ *     ends/HEX        empty, bound to the lease with this id, which was granted with ends_with_keys
+ *     ending/HEX      empty, bound to the lease with this id, which has lost its last key and accepts no new
+ *     keys
+ *     epoch           a gateway_epoch; written before the first lock, and replaced after each snapshot
+ *     restore
+ *     grace           a gateway_grace, bound to a lease that ends the grace period after a restore
  *     secret          random bytes, from which the session and lease for an Idempotency-Key are derived
  *     progress        empty; written so that a watch passes the revisions that a gRPC proxy's namespace hides
  */
@@ -50,5 +56,39 @@ export const gatewayWriteCodec: Codec<GatewayWrite> = {
       readRevision: reader.uhyperNumber("gateway_write.read_revision"),
       refusal: reader.varOpaque(UNBOUNDED, "gateway_write.refusal"),
     };
+  },
+};
+
+/** Where etcd stood just before the record's own revision. A restored cluster contradicts it. */
+export interface GatewayEpoch {
+  /** the low 53 bits of etcd's cluster id */
+  readonly cluster: number;
+  /** the commit index; 0 if etcd did not reveal it */
+  readonly raftIndex: number;
+}
+export const gatewayEpochCodec: Codec<GatewayEpoch> = {
+  encode(writer, value) {
+    writer.uhyperNumber(value.cluster, "gateway_epoch.cluster");
+    writer.uhyperNumber(value.raftIndex, "gateway_epoch.raft_index");
+  },
+  decode(reader) {
+    return {
+      cluster: reader.uhyperNumber("gateway_epoch.cluster"),
+      raftIndex: reader.uhyperNumber("gateway_epoch.raft_index"),
+    };
+  },
+};
+
+/** While this record exists, no lock is granted. */
+export interface GatewayGrace {
+  /** the restore may have been long ago, so the existing holders keep their locks */
+  readonly keepsHolders: boolean;
+}
+export const gatewayGraceCodec: Codec<GatewayGrace> = {
+  encode(writer, value) {
+    writer.bool(value.keepsHolders, "gateway_grace.keeps_holders");
+  },
+  decode(reader) {
+    return { keepsHolders: reader.bool("gateway_grace.keeps_holders") };
   },
 };

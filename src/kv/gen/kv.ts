@@ -2635,7 +2635,7 @@ export const kvLeasesResCodec: Codec<KvLeasesRes> = {
  *     res = kv_lock_wait_1(&wait, clnt);                              repeat until ok.held is true; then, to
  *     keep the lock,
  *                                                                     repeat with wait_ms 0 every third of
- *                                                                     ttl_ms
+ *                                                                     valid_ms
  *     kv_delete_args free = { .key = place };
  *     kv_delete_1(&free, clnt);
  *

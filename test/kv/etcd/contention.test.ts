@@ -3,7 +3,6 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { EtcdCall } from "../../../src/kv/etcd/etcd-call.ts";
-import { KeyedMutex } from "../../../src/kv/etcd/keyed-mutex.ts";
 import { LockWaiters } from "../../../src/kv/etcd/lock-waiters.ts";
 import { lockAnswers } from "../../../src/kv/etcd/locks.ts";
 import { OwnLeases } from "../../../src/kv/etcd/own-leases.ts";
@@ -25,7 +24,7 @@ testWithEtcd("a write finishes although another gateway tries to overtake every 
     // A claim must end by its release, however slow the machine is.
     leases.grant = (call, kind) => grant(call, kind, 600_000);
     const add = async (call: EtcdCall): Promise<void> => {
-      const { txn } = transactionAnswers({ ...parts, leases, mutex: new KeyedMutex() });
+      const { txn } = transactionAnswers({ ...parts.writer(), leases });
       const args = { ...txnArgs([{ ops: [{ kind: "KV_OP_ADD", key: "n", number: 1 }] }]), ...firstTurn() };
       granted(await txn(args, call, { argBytes: B("") } as unknown as CallContext));
     };
@@ -82,8 +81,7 @@ testWithEtcd("a waiter notices its turn while its watch is waiting for a stream"
 
 testWithEtcd("a lock and a numbered put of the same name cannot overtake each other", {}, ({ urls }) =>
   inProcess(urls, async (parts) => {
-    const { etcd, random } = parts;
-    const gateway = () => ({ ...parts, leases: new OwnLeases(etcd, random), mutex: new KeyedMutex() });
+    const { etcd, writer: gateway } = parts;
     const context = { argBytes: B("") } as unknown as CallContext;
     const lock = async (name: string) => {
       const args = { name: B(name), value: B(""), ttlMs: 600_000, onlyIfFree: false, ...firstTurn() };
@@ -110,14 +108,6 @@ testWithEtcd("a lock and a numbered put of the same name cannot overtake each ot
       };
       assertStatus(await slow(name), "KV_INVALID");
     }
-  }),
-);
-
-testWithEtcd("at most 500 session records share a lease", {}, ({ urls }) =>
-  inProcess(urls, async ({ etcd, random }) => {
-    const leases = new OwnLeases(etcd, random);
-    const keys = numbered("session/", 1_200).flatMap((key) => [key, key]);
-    assert.is(new Set(await Promise.all(keys.map((key) => leases.forSession(B(key))))).size, 3);
   }),
 );
 

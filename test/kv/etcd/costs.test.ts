@@ -3,12 +3,9 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { historyOf } from "../../../src/kv/etcd/key-history.ts";
-import { KeyedMutex } from "../../../src/kv/etcd/keyed-mutex.ts";
 import { LockWaiters } from "../../../src/kv/etcd/lock-waiters.ts";
-import { OwnLeases } from "../../../src/kv/etcd/own-leases.ts";
 import { LEASE_GRANT } from "../../../src/kv/etcd/protocol.ts";
 import { transactionAnswers } from "../../../src/kv/etcd/transactions.ts";
-import { realRandom } from "../../../src/kv/front/real-ports.ts";
 import { KvConsistency } from "../../../src/kv/gen/kv.ts";
 import { placeOf } from "../../../src/kv/protocol/lease.ts";
 import type { CallContext } from "../../../src/oncrpc/procedure.ts";
@@ -45,12 +42,7 @@ testWithEtcd(
 testWithEtcd("range deletions finish although a key is created before every commit", {}, ({ urls }) =>
   inProcess(urls, async (parts) => {
     const { etcd, fill, reader } = parts;
-    const { txn } = transactionAnswers({
-      ...parts,
-      leases: new OwnLeases(etcd, realRandom),
-      mutex: new KeyedMutex(),
-      random: realRandom,
-    });
+    const { txn } = transactionAnswers(parts.writer());
     const commit = async (...ops: OpText[]) => {
       const args = { ...txnArgs([{ ops }]), ...firstTurn() };
       return granted(await txn(args, etcd.newCall(), { argBytes: B("") } as unknown as CallContext))

@@ -62,6 +62,7 @@ testWithEtcd(
         async () => (await gateway.stub.status()).status.leader || undefined,
       )) - 1;
     let killed = 0;
+    granted(await caller.lock("creates the epoch record"));
     await whileWriting(gateway, async (goesOn) => {
       await goesOn();
       const hanging = etcd.members[await leader()]!.process;
@@ -73,6 +74,7 @@ testWithEtcd(
       await etcd.kill(killed);
       await goesOn();
     });
+    assert.not.match(gateway.program.stderr(), "restored");
     await gateway.says(new RegExp(`etcd does not answer at .*${etcd.urls[killed]}`));
     await eventually(
       "status names the member",
@@ -225,7 +227,9 @@ testWithEtcd("a restore ends a watch, and does not reuse the place of a lost loc
   assert.is((await ending).code, "OTHER_CLUSTER");
   await gateway.says(/etcd was restored or replaced/);
   await eventually("the clock has reached its next step", () => Date.now() > lockedMs + 250 || undefined);
-  assert.ok(Buffer.compare((await lock("job")).place, lost.place) > 0);
+  const next = await lock("job");
+  assert.ok(Buffer.compare(next.place, lost.place) > 0);
+  assert.not.ok(next.held);
   assertStatus(await caller.lockWait(lost.place, 0), "KV_GONE");
   assert.is((await kv.watch({ key: "config", withState: true }).next()).value?.value.toString(), "saved");
 });

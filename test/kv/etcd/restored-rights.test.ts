@@ -3,9 +3,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { Refused } from "../../../src/kv/etcd/errors.ts";
-import { KeyedMutex } from "../../../src/kv/etcd/keyed-mutex.ts";
 import { ACCESS_KEY } from "../../../src/kv/etcd/keys.ts";
-import { OwnLeases } from "../../../src/kv/etcd/own-leases.ts";
 import { TXN } from "../../../src/kv/etcd/protocol.ts";
 import { transactionAnswers } from "../../../src/kv/etcd/transactions.ts";
 import { KV_MAY_READ, type KvPair, kvAccessOkCodec } from "../../../src/kv/gen/kv.ts";
@@ -32,12 +30,8 @@ async function grantOnly({ etcd, reader }: InProcess, who: string): Promise<KvPa
 }
 
 async function put(parts: InProcess): Promise<unknown> {
-  const { etcd, random } = parts;
-  const { txn } = transactionAnswers({
-    ...parts,
-    leases: new OwnLeases(etcd, random),
-    mutex: new KeyedMutex(),
-  });
+  const { etcd } = parts;
+  const { txn } = transactionAnswers(parts.writer());
   const args = { ...txnArgs([{ ops: [{ kind: "KV_OP_PUT", key: "k" }] }]), ...firstTurn() };
   return txn(args, etcd.newCall(), { argBytes: B("") } as unknown as CallContext);
 }

@@ -1,7 +1,13 @@
 import { EtcdClient } from "../../../src/kv/etcd/client.ts";
+import { KeyLeases } from "../../../src/kv/etcd/key-leases.ts";
+import { KeyedMutex } from "../../../src/kv/etcd/keyed-mutex.ts";
+import type { BarrierParts } from "../../../src/kv/etcd/lock-barriers.ts";
+import { OwnLeases } from "../../../src/kv/etcd/own-leases.ts";
 import { TXN } from "../../../src/kv/etcd/protocol.ts";
 import { EtcdReader, partsFor } from "../../../src/kv/etcd/reader.ts";
+import { RestoreGuard } from "../../../src/kv/etcd/restore-guard.ts";
 import type { WatchParts } from "../../../src/kv/etcd/revisions.ts";
+import type { WriterParts } from "../../../src/kv/etcd/writer.ts";
 import { realClock, realRandom } from "../../../src/kv/front/real-ports.ts";
 import { type RunningProgram, start } from "../../support/child-programs.ts";
 import { freePorts } from "../../support/free-ports.ts";
@@ -12,6 +18,8 @@ import { B } from "../../system/behaviour/caller.ts";
 /** The gateway's access to etcd, in the test's own process. */
 export interface InProcess extends WatchParts {
   reader(revision?: number): EtcdReader;
+  /** Returns the parts for writing. Each result acts as another gateway, but on the same connections. */
+  writer(): WriterParts & BarrierParts;
   /** Writes the keys as another etcd client would, 125 per revision. */
   fill(keys: readonly string[], value?: string): Promise<void>;
 }
@@ -30,7 +38,16 @@ export async function inProcess(
     }
   };
   const reader = (revision = 0): EtcdReader => new EtcdReader(parts, etcd.newCall(), revision);
-  await body({ ...parts, random: realRandom, reader, fill }).finally(() => etcd.close());
+  const keyLeases = new KeyLeases(parts);
+  const writer = (): WriterParts & BarrierParts => {
+    const leases = new OwnLeases(etcd, realRandom);
+    const restores = new RestoreGuard(parts, leases);
+    return { ...parts, random: realRandom, mutex: new KeyedMutex(), leases, keyLeases, restores };
+  };
+  await body({ ...parts, random: realRandom, reader, writer, fill }).finally(() => {
+    keyLeases.stop();
+    etcd.close();
+  });
 }
 
 export async function startProxy(

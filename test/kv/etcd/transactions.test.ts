@@ -1,12 +1,8 @@
 // test-computes
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { EtcdClient } from "../../../src/kv/etcd/client.ts";
 import type { KeyedMutex } from "../../../src/kv/etcd/keyed-mutex.ts";
-import { OwnLeases } from "../../../src/kv/etcd/own-leases.ts";
-import { partsFor } from "../../../src/kv/etcd/reader.ts";
 import { transactionAnswers } from "../../../src/kv/etcd/transactions.ts";
-import { realClock, realRandom } from "../../../src/kv/front/real-ports.ts";
 import type { TxnRequest } from "../../../src/kv/gen/etcd.ts";
 import { KvRelation, type KvTxnResult } from "../../../src/kv/gen/kv.ts";
 import { LeaseTable } from "../../../src/kv/native/state/leases.ts";
@@ -20,6 +16,7 @@ import { testWithEtcd } from "../../support/real-etcd.ts";
 import { seededRandom } from "../../support/seeded-random.ts";
 import { type BranchText, type CheckText, type OpText, txnArgs } from "../../support/transactions.ts";
 import { B, firstTurn, T } from "../../system/behaviour/caller.ts";
+import { inProcess } from "./support.ts";
 
 /** On both sides of the reserved prefix. */
 const KEYS = ["A", "B", "C", "a", "b", "c"];
@@ -82,41 +79,42 @@ const shown = (result: KvTxnResult) =>
 testWithEtcd(
   "with a rival's write between its read and its commit, a transaction comes to what it does after that write in Sundial's store",
   {},
-  async ({ urls }) => {
-    const etcd = new EtcdClient({ urls, tls: {}, user: undefined }, realClock, 60_000);
-    const { txn } = transactionAnswers({
-      ...partsFor(etcd),
-      leases: new OwnLeases(etcd, realRandom),
-      mutex: { take: (_: unknown, work: () => unknown) => work() } as KeyedMutex,
-      random: realRandom,
-    });
-    const model = { store: MvccStore.open(new MemoryRecordStore()), leases: new LeaseTable(), logTimeMs: 0 };
-    const seed = firstSeedOfTheDay(1);
-    const onBoth = async (branches: BranchText[]) => {
-      const args = { ...txnArgs(since(branches, Number(etcd.header.revision))), ...firstTurn() };
-      const modelArgs = txnArgs(since(branches, model.store.revision));
-      const result = await txn(args, etcd.newCall(), { argBytes: B("") } as unknown as CallContext);
-      assert.equal(
-        shown(result),
-        shown(carryOut(decideTransaction(model, modelArgs))),
-        `seed ${seed}: ${JSON.stringify(branches)}`,
-      );
-    };
-    const draw = drawer(seed);
-    let [isArmed, rivals] = [false, 0];
-    const ask = etcd.ask.bind(etcd);
-    etcd.ask = async (call, manner, method, request) => {
-      // With the session's record alone it changes nothing, and takes effect where it has read.
-      if (isArmed && manner === "conditional" && (request as TxnRequest).success!.length > 1) {
-        isArmed = false;
-        rivals += 1;
-        await onBoth(draw.rival());
-        // A retry is planned differently, so it needs rivals too.
-        isArmed = rivals % 3 !== 0;
-      }
-      return ask(call, manner, method, request);
-    };
-    try {
+  ({ urls }) =>
+    inProcess(urls, async ({ etcd, writer }) => {
+      const { txn } = transactionAnswers({
+        ...writer(),
+        mutex: { take: (_: unknown, work: () => unknown) => work() } as KeyedMutex,
+      });
+      const model = {
+        store: MvccStore.open(new MemoryRecordStore()),
+        leases: new LeaseTable(),
+        logTimeMs: 0,
+      };
+      const seed = firstSeedOfTheDay(1);
+      const onBoth = async (branches: BranchText[]) => {
+        const args = { ...txnArgs(since(branches, Number(etcd.header.revision))), ...firstTurn() };
+        const modelArgs = txnArgs(since(branches, model.store.revision));
+        const result = await txn(args, etcd.newCall(), { argBytes: B("") } as unknown as CallContext);
+        assert.equal(
+          shown(result),
+          shown(carryOut(decideTransaction(model, modelArgs))),
+          `seed ${seed}: ${JSON.stringify(branches)}`,
+        );
+      };
+      const draw = drawer(seed);
+      let [isArmed, rivals] = [false, 0];
+      const ask = etcd.ask.bind(etcd);
+      etcd.ask = async (call, manner, method, request) => {
+        // With the session's record alone it changes nothing, and takes effect where it has read.
+        if (isArmed && manner === "conditional" && (request as TxnRequest).success!.length > 1) {
+          isArmed = false;
+          rivals += 1;
+          await onBoth(draw.rival());
+          // A retry is planned differently, so it needs rivals too.
+          isArmed = rivals % 3 !== 0;
+        }
+        return ask(call, manner, method, request);
+      };
       for (let round = 0; round < ROUNDS; round++) {
         isArmed = false;
         await onBoth([{ ops: [{ kind: "KV_OP_RANGE" }] }]);
@@ -124,10 +122,7 @@ testWithEtcd(
         await onBoth(draw.branches());
       }
       assert.ok(rivals > ROUNDS / 3);
-    } finally {
-      etcd.close();
-    }
-  },
+    }),
 );
 
 test.run();

@@ -1,6 +1,7 @@
 /**
  * `tsx test/system/etcd-versions/histories.ts [ROUNDS]` records what clients see through two gateways while etcd's members are
- * killed and restarted, and checks that the history is linearizable. `SUNDIAL_ETCD` selects the etcd program.
+ * killed, restarted, defragmented and replaced, and checks that the history is linearizable. It then restores etcd from a
+ * backup under clients that contend for a lock. `SUNDIAL_ETCD` selects the etcd program.
  */
 import { KvClient } from "../../../src/kv/index.ts";
 import { Programs } from "../../faults/torture/programs.ts";
@@ -9,6 +10,7 @@ import { Workload } from "../../faults/torture/workload.ts";
 import { eventually } from "../../support/eventually.ts";
 import { RealEtcd } from "../../support/real-etcd.ts";
 import { CompactingClient, withCompactedDetails } from "./compacted-details.ts";
+import { locksAcrossRestore } from "./restores.ts";
 
 const WORKERS = 6;
 const WRITES_PER_STEP = 100;
@@ -37,14 +39,22 @@ try {
       await eventually("all members are healthy", () => etcd.ctl("endpoint", "health"));
     }
   }
+  await etcd.ctl("defrag", "--command-timeout=60s");
+  await progress();
+  await etcd.replaceMember(0);
+  await eventually("all members are healthy", () => etcd.ctl("endpoint", "health"));
+  await progress();
   await programs.stop();
   const events = withCompactedDetails(await workload.stop(gateways[1]!.kv), compacting.compactions);
   // Session records and the programs use revisions too, so the history does not explain every revision.
   const violations = [...brokenInHistory(events, undefined, false), ...programs.broken];
+  await etcd.gateway();
+  if (etcd.said.includes("restored")) violations.push("a gateway has reported a restore, but there was none");
+  violations.push(...(await locksAcrossRestore(etcd, gateways[0]!)));
   for (const violation of violations) console.log(violation);
   const { software } = (await gateways[0]!.stub.status()).status;
   console.log(
-    `${software}: ${events.length} operations, ${programs.steps} program steps, ${rounds * etcd.urls.length} restarts, ${violations.length} violations`,
+    `${software}: ${events.length} operations, ${programs.steps} program steps, ${rounds * etcd.urls.length} restarts, 1 replacement, 1 restore, ${violations.length} violations`,
   );
   process.exitCode = violations.length === 0 ? 0 : 1;
 } finally {

@@ -1,0 +1,66 @@
+/*
+ * Keeps locks exclusive during the grace period after a restore (ADR 46). A barrier is an entry in a lock's queue that
+ * has no owner and expires with the grace period. Gateways of every version wait behind it like behind any holder.
+ */
+import type { RequestOp } from "../gen/etcd.ts";
+import { type KvLockResult, KvStatus } from "../gen/kv.ts";
+import { refusal } from "../protocol/refusal.ts";
+import type { EtcdClient } from "./client.ts";
+import { isPresent } from "./compares.ts";
+import type { EtcdCall } from "./etcd-call.ts";
+import type { OwnLeases } from "./own-leases.ts";
+import { TXN } from "./protocol.ts";
+import { GRACE_MS, type GracePeriod, type RestoreGuard } from "./restore-guard.ts";
+
+export interface BarrierParts {
+  readonly etcd: EtcdClient;
+  readonly leases: OwnLeases;
+  readonly restores: RestoreGuard;
+}
+
+/** The value of a barrier, which clients show as the lock's holder. */
+const BARRIER_VALUE = Buffer.from("nobody (etcd was restored)");
+/** Gateways compute the end of a grace period up to a second apart. A barrier outlasts all their estimates. */
+const BARRIER_MARGIN_MS = 1_000;
+
+export const LOCKS_PAUSED: KvLockResult = refusal(
+  KvStatus.KV_CONFLICT,
+  "etcd was restored, and an earlier holder may still be working; try again in a minute",
+);
+const LOST_IN_RESTORE: KvLockResult = refusal(
+  KvStatus.KV_GONE,
+  "the place in the queue is lost, because etcd was restored",
+);
+
+/** Grants a lease for the rest of the grace period, and returns the operation that makes `key` a barrier. */
+export async function barrierAt(
+  { etcd, leases }: BarrierParts,
+  call: EtcdCall,
+  key: Uint8Array,
+  { endsMs }: GracePeriod,
+): Promise<RequestOp> {
+  const ttlMs = Math.max(0, endsMs - etcd.clock.nowMs()) + BARRIER_MARGIN_MS;
+  return { put: { key, value: BARRIER_VALUE, lease: await leases.grant(call, "place", ttlMs) } };
+}
+
+/**
+ * Returns what a client may be promised about its entry in a lock's queue. Every result of a lock call passes through
+ * here, after the queue was read.
+ *
+ * During a grace period nobody holds a lock, and the entries from the backup are void: their clients may have moved up
+ * in the queue since. A void entry becomes a barrier, so that it does not block the lock for its whole TTL.
+ */
+export async function promised(
+  parts: BarrierParts,
+  call: EtcdCall,
+  result: KvLockResult,
+): Promise<KvLockResult> {
+  if (!("ok" in result)) return result;
+  const { place, held, ticket, validMs } = result.ok;
+  const grace = await parts.restores.grace(call);
+  if (grace === undefined || grace.keepsHolders || (!held && ticket > grace.revision))
+    return { ...result, ok: { ...result.ok, validMs: Math.min(validMs, GRACE_MS) } };
+  const success = [await barrierAt(parts, call, place, grace)];
+  await parts.etcd.ask(call, "renewal", TXN, { compare: [isPresent(place)], success });
+  return LOST_IN_RESTORE;
+}

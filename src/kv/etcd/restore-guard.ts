@@ -1,0 +1,220 @@
+import { encodeXdr } from "../../xdr/index.ts";
+import { gatewayGraceCodec } from "../gen/gateway.ts";
+import { KvStatus } from "../gen/kv.ts";
+import { orTimeout } from "../platform/or-timeout.ts";
+import { clusterOf } from "./answer.ts";
+import { isAt } from "./compares.ts";
+import { type EtcdPosition, epochRecordAt, evidenceOfRestore } from "./epoch-record.ts";
+import { Refused, unless } from "./errors.ts";
+import { type EtcdCall, sleep } from "./etcd-call.ts";
+import { EPOCH_KEY, GRACE_KEY } from "./keys.ts";
+import { stateOf } from "./leases.ts";
+import type { OwnLeases } from "./own-leases.ts";
+import { type EtcdPair, pairsIn } from "./pair.ts";
+import { MEMBER_STATUS, TXN } from "./protocol.ts";
+import { type EtcdParts, EtcdReader } from "./reader.ts";
+
+/**
+ * The length of the grace period after a restore, and therefore the cap on a lock's `valid_ms`. All gateways of one
+ * etcd must agree on it, so it can never be lowered.
+ */
+export const GRACE_MS = 60_000;
+/** The pause before a check is repeated because the member that returned its status was lagging. */
+const LAG_PAUSE_MS = 10;
+const WITHOUT_HOLDERS = encodeXdr(gatewayGraceCodec, { keepsHolders: false });
+const WITH_HOLDERS = encodeXdr(gatewayGraceCodec, { keepsHolders: true });
+
+/** The time after a restore in which no lock is granted, because a holder that etcd has forgotten may still be working. */
+export interface GracePeriod {
+  /** The revision at which the period began. */
+  readonly revision: number;
+  readonly endsMs: number;
+  /** True if the restore may have been long ago. Existing holders then keep their locks. */
+  readonly keepsHolders: boolean;
+}
+
+interface Finding {
+  readonly hasRecord: boolean;
+  readonly grace: GracePeriod | undefined;
+}
+
+interface Check {
+  readonly period: number;
+  readonly running: Promise<Finding>;
+  finding?: Finding;
+}
+
+/** The epoch record and the marker of the grace period, and etcd's position after they were read. */
+interface Inspection {
+  readonly record: EtcdPair | undefined;
+  readonly marker: EtcdPair | undefined;
+  readonly position: EtcdPosition;
+}
+
+/** Starts the grace period after a restore of etcd, and knows whether one is running (ADR 46). */
+export class RestoreGuard {
+  /** Called with a line for the log. A lasting condition is reported by every check. */
+  onNotice: (message: string, isLasting: boolean) => void = () => {};
+  private readonly parts: EtcdParts;
+  private readonly leases: OwnLeases;
+  /** The latest check that has started. It is valid until `EtcdClient.period` changes. */
+  private latest: Check | undefined;
+  /** The check that starts when `latest` has ended. One runs at a time, so that a restore gets one grace period. */
+  private next: Promise<Finding> | undefined;
+  private nextCreatesRecord = false;
+  /** The latest epoch of the timeline whose restore has been given a grace period. */
+  private guardedEpoch = 0;
+  /** The value of the epoch record at the previous check. Only a restore replaces it. */
+  private knownRecord: Buffer | undefined;
+
+  constructor(parts: EtcdParts, leases: OwnLeases) {
+    this.parts = parts;
+    this.leases = leases;
+  }
+
+  /**
+   * Returns the running grace period, if any. The result accounts for every restore before this call, and usually needs
+   * no request. Rejects with `Refused`.
+   */
+  async grace(call: EtcdCall): Promise<GracePeriod | undefined> {
+    const { grace } = await this.finding(call);
+    return grace !== undefined && this.parts.etcd.clock.nowMs() < grace.endsMs ? grace : undefined;
+  }
+
+  /** Creates the epoch record unless it exists. Only locks need it, so a gateway does not write it at startup. */
+  async requireRecord(call: EtcdCall): Promise<void> {
+    if ((await this.finding(call)).hasRecord) return;
+    this.nextCreatesRecord = true;
+    await this.within(call, this.nextCheck());
+  }
+
+  private async finding(call: EtcdCall): Promise<Finding> {
+    const { latest } = this;
+    const { period, pin } = this.parts.etcd;
+    if (latest?.period === period) {
+      const finding = latest.finding ?? (await this.within(call, latest.running));
+      // A response can reveal a restore within a period, if it comes through a proxy.
+      if (this.guardedEpoch === pin.timeline.progress.epoch) return finding;
+    }
+    return this.within(call, this.nextCheck());
+  }
+
+  private async within(call: EtcdCall, check: Promise<Finding>): Promise<Finding> {
+    const finding = await orTimeout(this.parts.etcd.clock, call.leftMs, check);
+    if (finding === undefined) throw new Refused(KvStatus.KV_UNAVAILABLE, TIMED_OUT);
+    return finding;
+  }
+
+  private nextCheck(): Promise<Finding> {
+    const { etcd } = this.parts;
+    this.next ??= Promise.allSettled([this.latest?.running]).then(async () => {
+      const check: Check = {
+        period: etcd.period,
+        running: this.check(etcd.newCall(), this.nextCreatesRecord),
+      };
+      this.latest = check;
+      this.next = undefined;
+      this.nextCreatesRecord = false;
+      try {
+        check.finding = await check.running;
+        return check.finding;
+      } catch (error) {
+        if (this.latest === check) this.latest = undefined;
+        throw error;
+      }
+    });
+    return this.next;
+  }
+
+  private async check(call: EtcdCall, createsRecord: boolean): Promise<Finding> {
+    const { etcd } = this.parts;
+    const { timeline } = etcd.pin;
+    for (;;) {
+      const inspection = await this.inspect(call);
+      const { record, marker, position } = inspection;
+      const evidence = evidenceOfRestore(record, position);
+      const isReplaced = record !== undefined && this.knownRecord?.equals(record.value) === false;
+      this.knownRecord = record && Buffer.from(record.value);
+      // End the watches and the other state of this gateway, unless it has noticed the restore in another way.
+      if (record !== undefined && timeline.progress.epoch === this.guardedEpoch) {
+        if (evidence !== undefined) timeline.restart(evidence);
+        else if (isReplaced) timeline.restart("another gateway has replaced its epoch record");
+      }
+      const { epoch } = timeline.progress;
+      // The gateway that replaced the record started the grace period in the same transaction.
+      if (isReplaced && evidence === undefined) this.guardedEpoch = epoch;
+      if (evidence !== undefined || epoch !== this.guardedEpoch) {
+        // Without a record, the data cannot show whether the restore was a moment or a year ago.
+        await this.beginGrace(call, inspection, evidence !== undefined, epoch === this.guardedEpoch);
+        this.guardedEpoch = epoch;
+      } else if (record === undefined && createsRecord) {
+        const success = [{ put: { key: EPOCH_KEY, value: epochRecordAt(position) } }];
+        await etcd.ask(call, "repeatable", TXN, { compare: [isAt(EPOCH_KEY, 0)], success });
+      } else {
+        return { hasRecord: record !== undefined, grace: marker && (await this.periodOf(call, marker)) };
+      }
+    }
+  }
+
+  private async inspect(call: EtcdCall): Promise<Inspection> {
+    const { etcd } = this.parts;
+    while (call.leftMs > 0) {
+      const reader = new EtcdReader(this.parts, call);
+      const responses = await reader.read([{ key: EPOCH_KEY }, { key: GRACE_KEY }]);
+      const [record, marker] = responses.map((response) => pairsIn(response)[0]);
+      const status = await etcd.ask(call, "renewal", MEMBER_STATUS, {}).catch(unless("DENIED"));
+      if (status === undefined) this.onNotice(STATUS_DENIED, true);
+      const position = {
+        cluster: clusterOf(status?.header ?? etcd.header),
+        revision: status === undefined ? reader.revision : Number(status.header!.revision),
+        raftIndex: status && Number(status.raftIndex),
+      };
+      // A proxy or a failover can send the two requests to different members.
+      if (position.revision >= reader.revision && position.raftIndex !== 0)
+        return { record, marker, position };
+      await sleep(etcd.clock, LAG_PAUSE_MS);
+    }
+    throw new Refused(KvStatus.KV_UNAVAILABLE, TIMED_OUT);
+  }
+
+  /** Writes the marker of a grace period, unless another gateway has done so since the inspection. */
+  private async beginGrace(
+    call: EtcdCall,
+    { record, marker, position }: Inspection,
+    replacesRecord: boolean,
+    keepsHolders: boolean,
+  ): Promise<void> {
+    const lease = await this.leases.grant(call, "sessions", GRACE_MS);
+    const value = epochRecordAt(position);
+    const success = [
+      { put: { key: GRACE_KEY, value: keepsHolders ? WITH_HOLDERS : WITHOUT_HOLDERS, lease } },
+      ...(replacesRecord ? [{ put: { key: EPOCH_KEY, value } }] : []),
+    ];
+    const compare = [
+      ...(replacesRecord ? [isAt(EPOCH_KEY, record?.modRevision ?? 0)] : []),
+      // An earlier marker may expire in the meantime, which must not count as a new grace period.
+      { key: GRACE_KEY, target: "MOD", result: "LESS", modRevision: (marker?.modRevision ?? 0) + 1 } as const,
+    ];
+    const { succeeded } = await this.parts.etcd.ask(call, "repeatable", TXN, { compare, success });
+    if (replacesRecord) this.knownRecord = undefined;
+    if (succeeded) this.onNotice(keepsHolders ? ONCE_RESTORED : PAUSED, false);
+  }
+
+  private async periodOf(call: EtcdCall, marker: EtcdPair): Promise<GracePeriod | undefined> {
+    const { etcd } = this.parts;
+    const { ttlMs, leftMs } = await stateOf(etcd, call, marker.lease, false);
+    if (ttlMs === 0) return undefined;
+    return {
+      revision: marker.modRevision,
+      // etcd rounds the remaining time down to whole seconds.
+      endsMs: etcd.clock.nowMs() + leftMs + 1_000,
+      keepsHolders: Buffer.compare(marker.value, WITH_HOLDERS) === 0,
+    };
+  }
+}
+
+const TIMED_OUT = "timed out checking whether etcd was restored; try again";
+const PAUSED = `no lock is granted for ${GRACE_MS / 1_000} seconds, until the holders from before the restore must have stopped`;
+const ONCE_RESTORED = `etcd was restored from a backup at an unknown time, so no new lock is granted for ${GRACE_MS / 1_000} seconds`;
+const STATUS_DENIED =
+  "etcd denies its status to the gateway's user, so a restore can go unnoticed and a lock can get two holders; upgrade etcd, or give the user the root role";
