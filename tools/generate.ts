@@ -10,7 +10,7 @@ import { fileURLToPath } from "node:url";
 import { makeDirectory } from "../src/base/make-directory.ts";
 import { type CompileOptions, compile, RpcgenError, Source } from "../src/rpcgen/index.ts";
 import { COMMAND_PAGE, withCommandList } from "./command-list.ts";
-import { protoTypes } from "./etcd-types.ts";
+import { protoCodecs } from "./proto-codecs.ts";
 
 function optionsFor(idl: string, output: string): CompileOptions {
   if (output.startsWith("clients/")) return { target: output.endsWith(".go") ? "go" : "python" };
@@ -70,7 +70,7 @@ export function generate(root: string, contracts: Contracts, check: boolean): st
         readFile: (path: string) => readIfThere(join(root, path)),
       };
       const generated = idl.endsWith(".proto")
-        ? protoTypes(root, idl)
+        ? protoCodecs(readFileSync(join(root, idl), "utf8"), idl)
         : compile(new Source(readFileSync(join(root, idl), "utf8"), idl), options);
       if (isCurrent(join(root, output), generated)) continue;
       if (check) problems.push(`${output} is not what ${idl} compiles to: run "npm run generate"`);

@@ -1,5 +1,8 @@
-import { grpc, MEMBER_LIST, MEMBER_STATUS, type Method, RANGE, TXN } from "../../src/kv/etcd/protocol.ts";
-import type { StatusResponse__Output } from "../../src/kv/gen/etcd.ts";
+import * as grpc from "@grpc/grpc-js";
+import { MEMBER_LIST, MEMBER_STATUS, type Method, RANGE, TXN } from "../../src/kv/etcd/protocol.ts";
+
+/** The protobuf tag of `StatusResponse.version`. */
+const VERSION_TAG = 0x12;
 
 /** A gRPC proxy for etcd's reads and transactions. It can change its target without closing its connections. */
 export class EtcdRelay {
@@ -43,8 +46,8 @@ export class EtcdRelay {
     const unchanged = (bytes: Buffer): Buffer => bytes;
     const edit = (bytes: Buffer): Buffer => {
       if (path !== MEMBER_STATUS.path || this.version === undefined) return bytes;
-      const status: StatusResponse__Output = MEMBER_STATUS.responseDeserialize(bytes);
-      return MEMBER_STATUS.responseSerialize({ ...status, version: this.version });
+      // In protobuf, the last occurrence of a field wins.
+      return Buffer.concat([bytes, Buffer.of(VERSION_TAG, this.version.length), Buffer.from(this.version)]);
     };
     const handle = async (
       { request }: { request: Buffer },

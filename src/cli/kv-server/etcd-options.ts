@@ -5,7 +5,7 @@ import { isDeepStrictEqual } from "node:util";
 import { type Command, Option } from "commander";
 import { describeSystemError } from "../../base/system-error.ts";
 import type { EtcdOptions } from "../../kv/etcd/client.ts";
-import type { EtcdTls } from "../../kv/etcd/connection.ts";
+import type { EtcdTls } from "../../kv/etcd/dial.ts";
 import { KvServerError } from "../../kv/platform/server-error.ts";
 import { formatAddress, parseAddress } from "../../oncrpc/address.ts";
 import { RpcAddressError } from "../../oncrpc/errors.ts";

@@ -3,11 +3,13 @@ import { KvStatus } from "../gen/kv.ts";
 import { orTimeout } from "../platform/or-timeout.ts";
 import type { Clock } from "../platform/ports.ts";
 import { ClusterPin } from "./cluster-pin.ts";
-import type { Envelope, EtcdConnection, EtcdTls } from "./connection.ts";
+import type { Envelope, EtcdConnection } from "./connection.ts";
+import type { EtcdTls } from "./dial.ts";
 import { type EndpointOptions, EtcdEndpoint, type EtcdUser } from "./endpoint.ts";
 import { EtcdError, hasCode, PROXY_CANNOT_RENEW, Refused, timedOut } from "./errors.ts";
 import { EtcdCall, sleep } from "./etcd-call.ts";
 import type { Method } from "./protocol.ts";
+import { RequestMeter } from "./request-meter.ts";
 
 /** How to reach etcd. */
 export interface EtcdOptions {
@@ -54,6 +56,7 @@ export class EtcdClient {
   readonly endpoints: readonly EtcdEndpoint[];
   readonly clock: Clock;
   readonly pin: ClusterPin;
+  readonly meter: RequestMeter = new RequestMeter();
   /** The header of etcd's latest response. */
   header: Header__Output = { clusterId: "0", memberId: "0", revision: "0", raftTerm: "0" };
   private readonly endpointOptions: EndpointOptions;
@@ -64,7 +67,7 @@ export class EtcdClient {
   private latestToken = "";
 
   constructor({ urls, tls, user }: EtcdOptions, clock: Clock, timeoutMs: number) {
-    this.endpointOptions = { tls, user, clock, borrowToken: () => this.latestToken };
+    this.endpointOptions = { tls, user, clock, meter: this.meter, borrowToken: () => this.latestToken };
     this.endpoints = urls.map((url) => new EtcdEndpoint(url, this.endpointOptions));
     this.pin = new ClusterPin(this.endpoints, clock);
     this.clock = clock;

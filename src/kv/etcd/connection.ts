@@ -1,22 +1,13 @@
-import { checkServerIdentity } from "node:tls";
-import type { Client, ClientDuplexStream, Metadata, ServiceError } from "@grpc/grpc-js";
 import type { Done__Output } from "../gen/etcd.ts";
 import { KvStatus } from "../gen/kv.ts";
 import type { Clock } from "../platform/ports.ts";
-import { EtcdError, etcdErrorOf, isFromLearner, strayText } from "./errors.ts";
-import { grpc, type Method } from "./protocol.ts";
-import { ROTATING_SCHEME, ROTATION_OPTION } from "./rotating-resolver.ts";
+import { dial, type EtcdTls } from "./dial.ts";
+import { EtcdError, etcdErrorOf, isFromLearner, strayText, unreachable } from "./errors.ts";
+import { GrpcFailure } from "./grpc-messages.ts";
+import { DEADLINE_EXCEEDED, type GrpcCall, GrpcSession } from "./grpc-session.ts";
+import { type Method, WATCH } from "./protocol.ts";
+import type { RequestMeter } from "./request-meter.ts";
 import { traitsOf, type VersionTraits } from "./versions.ts";
-
-/** The certificates and private key for connections to etcd, in PEM format. */
-export interface EtcdTls {
-  /** The CAs to trust. The default is Node's built-in list. */
-  readonly ca?: Buffer | undefined;
-  readonly cert?: Buffer | undefined;
-  readonly key?: Buffer | undefined;
-  /** Reads the files again. Returns undefined if they are unchanged or unusable. */
-  readonly renewed?: () => EtcdTls | undefined;
-}
 
 /** The metadata and requirements that accompany a request. */
 export interface Envelope {
@@ -28,32 +19,16 @@ export interface Envelope {
   readonly cluster?: string | undefined;
 }
 
-const CHANNEL = {
-  // Ping only every 10 seconds, because etcd disconnects a client that pings more often than every 5 seconds.
-  "grpc.keepalive_time_ms": 10_000,
-  // Give a ping plenty of time, because on a slow link it can queue behind a whole flow control window.
-  "grpc.keepalive_timeout_ms": 20_000,
-  // Give each channel its own TCP connection. By default, channels with equal options share one.
-  "grpc.use_local_subchannel_pool": 1,
-  "grpc.initial_reconnect_backoff_ms": 100,
-  "grpc.max_reconnect_backoff_ms": 1_000,
-  // Disable gRPC's own retries, because only `EtcdClient` knows whether a request is safe to retry.
-  "grpc.enable_retries": 0,
-  "grpc.enable_channelz": 0,
-  "grpc.enable_http_proxy": 0,
-  "grpc.service_config_disable_resolution": 1,
-  "grpc.dns_min_time_between_resolutions_ms": 1_000,
-  "grpc-node.flow_control_window": 4 << 20,
-};
-
 /**
  * A connection is replaced if a request times out after at least this long, and no other response arrived meanwhile.
  */
 const DEAD_AFTER_MS = 2_000;
 /** The shortest time between two attempts to reach another member at the same address. */
 const SEEK_INTERVAL_MS = 2_000;
+/** The pause after a failed attempt to connect. It doubles with each further failure. */
+const BACKOFF_MS = { least: 100, most: 1_000 };
 
-/** A connection to one member of etcd, which reconnects automatically. All methods fail with an `EtcdError`. */
+/** A connection to one member of etcd, which reconnects on demand. All methods fail with an `EtcdError`. */
 export class EtcdConnection {
   readonly url: string;
   /** Increases whenever the TCP connection is lost. The next connection may reach another cluster or version. */
@@ -62,22 +37,26 @@ export class EtcdConnection {
   isVerified = false;
   /** The capabilities of the member's etcd version. Valid while `isVerified` is true. */
   traits: VersionTraits = traitsOf("");
-  private readonly createClient: () => Client;
   private readonly clock: Clock;
+  private readonly messageBytes: number;
+  private readonly meter: RequestMeter | undefined;
   private tls: EtcdTls;
-  private client: Client;
+  private session: GrpcSession | undefined;
+  private sessionsOpened = 0;
+  /** The latest attempt to connect, if it has failed. Requests fail in the same way until `untilMs`. */
+  private backoff:
+    | { readonly failure: GrpcFailure; readonly pauseMs: number; readonly untilMs: number }
+    | undefined;
   private responses = 0;
   private nextSeekMs = 0;
   private isClosed = false;
 
-  constructor(url: string, tls: EtcdTls, clock: Clock, messageBytes: number) {
+  constructor(url: string, tls: EtcdTls, clock: Clock, messageBytes: number, meter?: RequestMeter) {
     this.url = url;
-    this.clock = clock;
     this.tls = tls;
-    let rotation = 0;
-    this.createClient = () => clientOf(url, this.tls, messageBytes, rotation++);
-    this.client = this.createClient();
-    this.observe(this.client);
+    this.clock = clock;
+    this.messageBytes = messageBytes;
+    this.meter = meter;
   }
 
   /** Marks the member as verified, unless the connection on which it was probed has been lost. */
@@ -93,10 +72,7 @@ export class EtcdConnection {
 
   /** Sends further requests over a new TCP connection. Requests in flight continue on the old connection. */
   reconnect(): void {
-    if (this.isClosed) return;
-    this.client.close();
-    this.client = this.createClient();
-    this.observe(this.client);
+    this.session?.retire("the connection is being replaced");
   }
 
   /** Reconnects, at a limited rate, in the hope that a load balancer or DNS name leads to a healthier member. */
@@ -107,39 +83,31 @@ export class EtcdConnection {
     this.reconnect();
   }
 
-  ask<Request, Response extends Done__Output>(
+  async ask<Request, Response extends Done__Output>(
     method: Method<Request, Response>,
     request: Request,
     envelope: Envelope,
     timeoutMs: number,
   ): Promise<Response> {
-    const { path, requestSerialize, responseDeserialize } = method;
-    const options = { deadline: this.clock.timeOfDayMs() + timeoutMs };
-    return new Promise((resolve, reject) => {
-      this.requireUsable(envelope);
-      const { client, responses } = this;
-      client.makeUnaryRequest(
-        path,
-        requestSerialize,
-        responseDeserialize,
-        request,
-        metadataOf(envelope),
-        options,
-        (error, response) => {
-          if (error?.code !== grpc.status.DEADLINE_EXCEEDED) this.responses += 1;
-          // Reconnect if the connection was silent for the whole request, because a firewall may have dropped it.
-          else if (timeoutMs >= DEAD_AFTER_MS && responses === this.responses && client === this.client)
-            this.reconnect();
-          if (error?.code === grpc.status.UNAVAILABLE && !this.isVerified) this.useRenewedCertificates();
-          const failure =
-            error === null
-              ? this.wrongCluster(response!, envelope)
-              : this.noteFailure(error.details, envelope);
-          if (failure === undefined) resolve(response!);
-          else reject(failure);
-        },
-      );
-    });
+    const { clock, responses } = this;
+    const startMs = clock.nowMs();
+    let session: GrpcSession | undefined;
+    let failure: EtcdError | undefined;
+    try {
+      session = this.usableSession(envelope);
+      const message = await session.unary(this.callOf(method, envelope), method.encode(request), timeoutMs);
+      this.responses += 1;
+      return this.responseIn(message, method, envelope);
+    } catch (error) {
+      const isTimeout = error instanceof GrpcFailure && error.message === DEADLINE_EXCEEDED;
+      if (!isTimeout) this.responses += 1;
+      // Reconnect if the connection was silent for the whole request, because a firewall may have dropped it.
+      else if (timeoutMs >= DEAD_AFTER_MS && responses === this.responses) session?.retire(DEADLINE_EXCEEDED);
+      failure = this.noteFailure(error, envelope);
+      throw failure;
+    } finally {
+      this.meter?.record(method.name, failure?.code ?? "OK", clock.nowMs() - startMs);
+    }
   }
 
   /**
@@ -152,112 +120,93 @@ export class EtcdConnection {
     signal: AbortSignal,
   ): AsyncGenerator<Response, void> {
     if (signal.aborted) return;
-    this.requireUsable(envelope);
-    const { path, requestSerialize, responseDeserialize } = method;
-    const stream: ClientDuplexStream<Request, Response> = this.client.makeBidiStreamRequest(
-      path,
-      requestSerialize,
-      responseDeserialize,
-      metadataOf(envelope),
-    );
-    // Limit the stream's read-ahead through a private field, because grpc-js has no option for it. By default, it reads
-    // 16 messages of any size ahead of a paused consumer.
-    (stream as unknown as { _readableState: { highWaterMark: number } })._readableState.highWaterMark = 1;
-    const cancel = (): void => stream.cancel();
-    // Ignore the error that cancelling the stream emits after the loop below has stopped listening.
-    stream.on("error", () => {});
-    signal.addEventListener("abort", cancel);
-    let details = "the stream has ended";
+    const startMs = this.clock.nowMs();
+    let failure: EtcdError | undefined;
     try {
-      for (const request of requests) stream.write(request);
-      for await (const response of stream) {
-        const failure = this.wrongCluster(response, envelope);
-        if (failure !== undefined) throw failure;
-        yield response;
-      }
+      const call = this.callOf(method, envelope);
+      for await (const message of this.usableSession(envelope).stream(
+        call,
+        requests.map(method.encode),
+        signal,
+      ))
+        yield this.responseIn(message, method, envelope);
     } catch (error) {
-      if (error instanceof EtcdError) throw error;
-      details = (error as ServiceError).details ?? String(error);
+      failure = this.noteFailure(error, envelope);
+      throw failure;
     } finally {
-      signal.removeEventListener("abort", cancel);
-      cancel();
+      const ms = method.path === WATCH.path ? undefined : this.clock.nowMs() - startMs;
+      this.meter?.record(method.name, failure?.code ?? "OK", ms);
     }
-    if (!signal.aborted) throw this.noteFailure(details, envelope);
   }
 
   close(): void {
     this.isClosed = true;
-    this.client.close();
+    this.session?.retire("the connection is closed");
   }
 
-  private noteFailure(details: string, { cluster }: Envelope): EtcdError {
-    const error = etcdErrorOf(this.url, details);
+  private usableSession({ cluster }: Envelope): GrpcSession {
+    if (this.isClosed || (cluster !== undefined && !this.isVerified))
+      throw new EtcdError("UNREACHABLE", KvStatus.KV_UNAVAILABLE, `the connection to ${this.url} is closed`);
+    this.session ??= this.connect();
+    return this.session;
+  }
+
+  private connect(): GrpcSession {
+    const { url, clock, backoff } = this;
+    if (backoff !== undefined && clock.nowMs() < backoff.untilMs) throw backoff.failure;
+    this.tls = this.tls.renewed?.() ?? this.tls;
+    const session = new GrpcSession(url, dial(url, this.tls, this.sessionsOpened++), clock, (failure) => {
+      this.session = undefined;
+      this.distrust();
+      if (session.hasConnected) this.generation += 1;
+      const pauseMs = Math.min(
+        backoff === undefined ? BACKOFF_MS.least : 2 * backoff.pauseMs,
+        BACKOFF_MS.most,
+      );
+      this.backoff = session.hasConnected
+        ? undefined
+        : { failure, pauseMs, untilMs: clock.nowMs() + pauseMs };
+    });
+    return session;
+  }
+
+  private callOf({ path }: { readonly path: string }, { token, needsLeader }: Envelope): GrpcCall {
+    const metadata: Record<string, string> = {};
+    if (token !== "") metadata["token"] = token;
+    if (needsLeader) metadata["hasleader"] = "true";
+    return { path, metadata, limitBytes: this.messageBytes };
+  }
+
+  /**
+   * Decodes a response, and throws if it comes from an unexpected cluster. Behind a proxy, the cluster can change while
+   * the connection lasts. The proxy's own responses have no cluster id.
+   */
+  private responseIn<Response extends Done__Output>(
+    message: Uint8Array,
+    method: Pick<Method<never, Response>, "decode">,
+    { cluster }: Envelope,
+  ): Response {
+    let response: Response;
+    try {
+      response = method.decode(message);
+    } catch (error) {
+      throw new GrpcFailure(`the response is malformed (${(error as Error).message})`, true);
+    }
+    const id = response.header?.clusterId ?? "0";
+    if (cluster === undefined || id === cluster || id === "0") return response;
+    this.distrust();
+    throw new EtcdError("NO_ANSWER", KvStatus.KV_UNAVAILABLE, strayText(this.url));
+  }
+
+  /** Converts the failure of a request to an `EtcdError`. Any other error is a bug, and is thrown. */
+  private noteFailure(failure: unknown, { cluster }: Envelope): EtcdError {
+    if (failure instanceof EtcdError) return failure;
+    if (!(failure instanceof GrpcFailure)) throw failure;
+    const error = (failure.wasSent ? etcdErrorOf : unreachable)(this.url, failure.message);
     // Reconnect to find a better member, except during a status probe, which must finish on the connection where it
     // started.
     const isProbe = cluster === undefined;
     if (!isProbe && (error.code === "NO_LEADER" || isFromLearner(error))) this.seekOtherMember();
     return error;
   }
-
-  /** Reconnects if the certificate files have changed, because an outdated certificate may have caused a failure. */
-  private useRenewedCertificates(): void {
-    const renewed = this.tls.renewed?.();
-    if (renewed === undefined) return;
-    this.tls = renewed;
-    this.reconnect();
-  }
-
-  private observe(client: Client): void {
-    const channel = client.getChannel();
-    const state = channel.getConnectivityState(false);
-    if (state === grpc.connectivityState.SHUTDOWN) return;
-    channel.watchConnectivityState(state, Number.POSITIVE_INFINITY, () => {
-      if (state === grpc.connectivityState.READY) {
-        this.generation += 1;
-        this.distrust();
-      }
-      this.observe(client);
-    });
-  }
-
-  /**
-   * Returns an error if a response comes from an unexpected cluster. Behind a proxy, the cluster can change while the
-   * connection lasts. The proxy's own responses have no cluster id.
-   */
-  private wrongCluster({ header }: Done__Output, { cluster }: Envelope): EtcdError | undefined {
-    const id = header?.clusterId ?? "0";
-    if (cluster === undefined || id === cluster || id === "0") return undefined;
-    this.distrust();
-    return new EtcdError("NO_ANSWER", KvStatus.KV_UNAVAILABLE, strayText(this.url));
-  }
-
-  private requireUsable({ cluster }: Envelope): void {
-    if (this.isClosed || (cluster !== undefined && !this.isVerified))
-      throw new EtcdError("UNREACHABLE", KvStatus.KV_UNAVAILABLE, `the connection to ${this.url} is closed`);
-  }
-}
-
-function clientOf(url: string, { ca, cert, key }: EtcdTls, messageBytes: number, rotation: number): Client {
-  const options = {
-    ...CHANNEL,
-    [ROTATION_OPTION]: rotation,
-    "grpc.max_receive_message_length": messageBytes,
-  };
-  const target = url.replace(/^https?:\/\//, `${ROTATING_SCHEME}:`);
-  if (url.startsWith("http:")) return new grpc.Client(target, grpc.credentials.createInsecure(), options);
-  const host = new URL(url).hostname.replace(/^\[|\]$/g, "");
-  const credentials = grpc.credentials.createSsl(ca, key, cert, {
-    checkServerIdentity: (_, certificate) => checkServerIdentity(host, certificate),
-  });
-  // Use a placeholder TLS server name for an IP address. grpc-js always sends a name, and RFC 6066
-  // §3 forbids addresses.
-  const name = /^[\d.]+$|:/.test(host) ? { "grpc.ssl_target_name_override": "etcd.invalid" } : {};
-  return new grpc.Client(target, credentials, { ...options, ...name });
-}
-
-function metadataOf({ token, needsLeader }: Envelope): Metadata {
-  const metadata = new grpc.Metadata();
-  if (token !== "") metadata.set("token", token);
-  if (needsLeader) metadata.set("hasleader", "true");
-  return metadata;
 }

@@ -1,10 +1,12 @@
 import type { Header__Output, Member__Output, RangeRequest, StatusResponse__Output } from "../gen/etcd.ts";
 import type { Clock } from "../platform/ports.ts";
 import type { ReportedCluster } from "./cluster-choice.ts";
-import { type Envelope, EtcdConnection, type EtcdTls } from "./connection.ts";
+import { type Envelope, EtcdConnection } from "./connection.ts";
+import type { EtcdTls } from "./dial.ts";
 import { hasCode, isFromLearner, unless } from "./errors.ts";
 import { ACCESS_KEY } from "./keys.ts";
 import { AUTHENTICATE, MEMBER_LIST, MEMBER_STATUS, RANGE } from "./protocol.ts";
+import type { RequestMeter } from "./request-meter.ts";
 
 export interface EtcdUser {
   readonly name: string;
@@ -15,6 +17,7 @@ export interface EndpointOptions {
   readonly tls: EtcdTls;
   readonly user: EtcdUser | undefined;
   readonly clock: Clock;
+  readonly meter: RequestMeter;
   /** Returns the token for a member at which the gateway cannot log in. */
   readonly borrowToken: () => string;
 }
@@ -72,13 +75,13 @@ export class EtcdEndpoint {
   private hasPassword = false;
 
   constructor(url: string, options: EndpointOptions) {
-    const { tls, clock } = options;
+    const { tls, clock, meter } = options;
     this.url = url;
     this.options = options;
-    this.requests = new EtcdConnection(url, tls, clock, 64 << 20);
-    this.watches = new EtcdConnection(url, tls, clock, 256 << 20);
-    this.lockWatches = new EtcdConnection(url, tls, clock, 256 << 20);
-    this.control = new EtcdConnection(url, tls, clock, 64 << 20);
+    this.requests = new EtcdConnection(url, tls, clock, 64 << 20, meter);
+    this.watches = new EtcdConnection(url, tls, clock, 256 << 20, meter);
+    this.lockWatches = new EtcdConnection(url, tls, clock, 256 << 20, meter);
+    this.control = new EtcdConnection(url, tls, clock, 64 << 20, meter);
   }
 
   get connections(): EtcdConnection[] {

@@ -5,6 +5,7 @@
  * `writer.ts` and watches through `watchers.ts`. `client.ts` sends the gRPC requests and fails over between members.
  */
 
+import type { MetricFamily } from "../front/monitor/metric-family.ts";
 import { type Reports, reportAnswers } from "../front/reports.ts";
 import type { KnownRights } from "../front/rights-guard.ts";
 import { type KvHeader, KvStatus } from "../gen/kv.ts";
@@ -121,6 +122,11 @@ export class EtcdEngine implements KnownRights {
 
   get header(): KvHeader {
     return gatewayHeader(this.parts.etcd);
+  }
+
+  /** The metrics that only a gateway has. */
+  get families(): MetricFamily[] {
+    return this.parts.etcd.meter.families;
   }
 
   async catchUp(): Promise<boolean> {

@@ -132,7 +132,7 @@ const KNOWN: readonly (readonly [RegExp, EtcdErrorCode, KvStatus, string?])[] = 
     "the request is larger than etcd allows (its --max-request-bytes, 1.5 MiB by default)",
   ],
   [
-    /^Received message larger/,
+    /^the response has \d+ bytes/,
     "RESPONSE_TOO_LARGE",
     KV_TOO_LARGE,
     "the response from etcd is too large; request fewer keys",
@@ -143,25 +143,26 @@ const KNOWN: readonly (readonly [RegExp, EtcdErrorCode, KvStatus, string?])[] = 
   [/lease already exists/, "LEASE_EXISTS", KvStatus.KV_BUSY],
 ];
 
-/** Matches the grpc-js errors for a request that was never sent. After other errors, a write may have been applied. */
-const NOT_SENT =
-  /^No connection established|^Name resolution failed|^Channel closed before|Waiting for LB pick|waiting for name resolution/;
-
-/** Classifies an error text: the details of a gRPC status, or the reason why etcd cancelled a watch. */
+/**
+ * Classifies the failure of a request that may have reached etcd.
+ * @param details  the message of a gRPC status, the reason why etcd cancelled a watch, or a network error
+ */
 export function etcdErrorOf(url: string, details: string): EtcdError {
   const known = KNOWN.find(([pattern]) => pattern.test(details));
   if (known !== undefined) return new EtcdError(known[1], known[2], known[3]);
-  const code = NOT_SENT.test(details) ? "UNREACHABLE" : "NO_ANSWER";
-  return new EtcdError(code, KV_UNAVAILABLE, `etcd at ${url}: ${reasonIn(details)}`);
+  return new EtcdError("NO_ANSWER", KV_UNAVAILABLE, `etcd at ${url}: ${commonReasonIn(details) ?? details}`);
 }
 
-function reasonIn(details: string): string {
+/** Describes the failure of a request that was never sent. */
+export function unreachable(url: string, details: string): EtcdError {
+  const reason =
+    commonReasonIn(details) ??
+    `no connection (${details.replace(/\s+/g, " ").trim()}); check http:// or https://, --etcd-cacert, --etcd-cert and --etcd-key`;
+  return new EtcdError("UNREACHABLE", KV_UNAVAILABLE, `etcd at ${url}: ${reason}`);
+}
+
+function commonReasonIn(details: string): string | undefined {
   if (/deadline exceeded/i.test(details)) return "no answer in time";
   if (details.includes("ECONNREFUSED")) return "connection refused";
-  if (details.startsWith("Name resolution failed")) return "the name was not found";
-  const reason = (/Last error: (?:Error: )?(.*?)\.? Resolution note/s.exec(details)?.[1] ?? details)
-    .replace(/\s+/g, " ")
-    .trim();
-  if (!details.startsWith("No connection established")) return reason;
-  return `no connection (${reason}); check http:// or https://, --etcd-cacert, --etcd-cert and --etcd-key`;
+  return details.startsWith("getaddrinfo") ? "the name was not found" : undefined;
 }

@@ -38,7 +38,11 @@ export class EtcdGateway {
       watchersLimit: port.watchersLimit,
       certificateAlarms: () => port.certificateAlarms,
     });
-    const gateway = { address: options.advertise, read: async () => (await engine.health.read())?.message };
+    const gateway = {
+      address: options.advertise,
+      read: async () => (await engine.health.read())?.message,
+      families: () => engine.families,
+    };
     port.serve({ kv: engine.kv, rights: engine, secrets: engine.secrets, gateway });
     this.port = port;
     this.engine = engine;

@@ -42,7 +42,7 @@ export class KeyLeases {
   noteWrite(ops: readonly RequestOp[], revision: number): void {
     if (this.backlog.length > BACKLOG_MAX) return;
     for (const { put, deleteRange } of ops) {
-      const key = (put ?? deleteRange)?.key as Uint8Array | undefined;
+      const key = (put ?? deleteRange)?.key;
       if (key === undefined || isReserved(key)) continue;
       // Copy the key, because it may be a view that keeps the whole call in memory.
       const read = { key: Buffer.from(key), revision: revision - 1, keysOnly: true };

@@ -1,9 +1,11 @@
+import { LruCache } from "../../base/lru-cache.ts";
 import type { RangeRequest, ResponseOp__Output } from "../gen/etcd.ts";
 import { KV_VALUE_MAX, KvConsistency, KvStatus } from "../gen/kv.ts";
 import { orTimeout } from "../platform/or-timeout.ts";
 import type { Clock } from "../platform/ports.ts";
 import type { KeySpan } from "../protocol/arguments.ts";
 import { keyAfter } from "../protocol/key-prefix.ts";
+import { toLatin1 } from "../protocol/model/latin1.ts";
 import { bytesOf } from "../protocol/model/pairs.ts";
 import type { EtcdClient } from "./client.ts";
 import { hasCode, Refused, unless } from "./errors.ts";
@@ -22,7 +24,12 @@ export interface EtcdParts {
   readonly splitPoints: SplitPoints;
   /** The average size of the pairs in the latest page. It determines how many pairs the next page starts with. */
   readonly latestPage: { pairBytes: number };
+  /** The same average for the latest page in each folder, which is the start of a range up to its last slash. */
+  readonly pairBytesByFolder: LruCache<string, number>;
 }
+
+const FOLDERS_MAX = 1_000;
+const SLASH = 0x2f;
 
 export function partsFor(etcd: EtcdClient): EtcdParts {
   const rights = new StoredRights(() => etcd.period);
@@ -32,6 +39,7 @@ export function partsFor(etcd: EtcdClient): EtcdParts {
     reads: new GatheredReads(etcd, rights),
     splitPoints: new SplitPoints(etcd.clock),
     latestPage: { pairBytes: KV_VALUE_MAX },
+    pairBytesByFolder: new LruCache(FOLDERS_MAX),
   };
 }
 
@@ -135,14 +143,18 @@ export class EtcdReader {
   }
 
   /**
-   * Like `page`, but stops once it has more than `limitBytes`. A small first request estimates the size of the pairs.
+   * Like `page`, but stops once it has more than `limitBytes`. In a folder that has not been read recently, a small first
+   * request estimates the size of the pairs.
    */
   async fill(span: KeySpan, query: PageQuery, limitBytes: number): Promise<EtcdPage> {
     if (query.keysOnly === true) return this.page(span, query);
     const pairs: EtcdPair[] = [];
     let bytes = 0;
-    const { latestPage } = this.parts;
-    const firstStep = Math.min(CAUTIOUS_PAIRS, Math.floor(limitBytes / latestPage.pairBytes) + 1);
+    const { latestPage, pairBytesByFolder } = this.parts;
+    const folder = toLatin1(span.start.subarray(0, span.start.lastIndexOf(SLASH) + 1));
+    const knownBytes = pairBytesByFolder.get(folder);
+    const fitting = Math.floor(limitBytes / (knownBytes ?? latestPage.pairBytes)) + 1;
+    const firstStep = knownBytes === undefined ? Math.min(CAUTIOUS_PAIRS, fitting) : fitting;
     for (let left = span, step = firstStep, stepMax = query.limit; ; ) {
       const limit = Math.min(step, stepMax, query.limit - pairs.length);
       const reading = this.page(left, { ...query, limit });
@@ -154,6 +166,10 @@ export class EtcdReader {
       pairs.push(...page.pairs);
       for (const pair of page.pairs) bytes += bytesOf(pair);
       if (pairs.length > 0) latestPage.pairBytes = bytes / pairs.length;
+      // A few pairs say too little about their folder to justify a large request.
+      if (pairs.length >= CAUTIOUS_PAIRS) pairBytesByFolder.set(folder, latestPage.pairBytes);
+      else if (latestPage.pairBytes > (knownBytes ?? Number.POSITIVE_INFINITY))
+        pairBytesByFolder.delete(folder);
       if (!page.more || pairs.length === query.limit || bytes > limitBytes) return { pairs, more: page.more };
       const { key } = pairs.at(-1)!;
       left =

@@ -1,3 +1,4 @@
+import { EventType } from "../gen/etcd.ts";
 import { type KvEvent, KvEventKind } from "../gen/kv.ts";
 import type { Random } from "../platform/ports.ts";
 import type { Envelope, EtcdConnection } from "./connection.ts";
@@ -102,11 +103,11 @@ async function* watchAll(
       const revision = pair.modRevision;
       if (revision <= after) continue;
       if (revisions.at(-1)?.revision !== revision) revisions.push({ revision, events: [] });
-      const kind = type === "PUT" ? KvEventKind.KV_EVENT_PUT : KvEventKind.KV_EVENT_DELETE;
+      const kind = type === EventType.PUT ? KvEventKind.KV_EVENT_PUT : KvEventKind.KV_EVENT_DELETE;
       if (!isReserved(pair.key))
         revisions.at(-1)!.events.push({ kind, pair, previous: prevKv.length === 0 ? null : owned(prevKv) });
       else if (ACCESS_KEY.equals(pair.key))
-        rights.watched(type === "PUT" ? pair : undefined, revision, epoch);
+        rights.watched(type === EventType.PUT ? pair : undefined, revision, epoch);
     }
     yield [
       revisions.splice(0, response.fragment ? revisions.length - 1 : revisions.length),

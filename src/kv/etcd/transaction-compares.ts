@@ -7,6 +7,7 @@ import {
   type KvOp,
   KvOpKind,
   type KvOpResult,
+  KvRelation,
   KvStatus,
 } from "../gen/kv.ts";
 import type { KeySpan } from "../protocol/arguments.ts";
@@ -91,6 +92,23 @@ export function comparesOf(
         : [],
     ),
   ];
+}
+
+/**
+ * Translates a branch's checks into etcd's own comparisons, or returns undefined unless they all test a key's revision or
+ * version for equality. Both engines take these numbers for 0 if the key is missing.
+ */
+export function comparesOfChecks(checks: readonly KvCheck[]): Compare[] | undefined {
+  const translated = checks.map(({ field, relation, key, number }): Compare | undefined => {
+    if (relation !== KvRelation.KV_EQUAL) return undefined;
+    if (field === KvField.KV_MOD_REVISION) return isAt(key, number);
+    if (field === KvField.KV_CREATE_REVISION)
+      return { key, target: "CREATE", result: "EQUAL", createRevision: number };
+    return field === KvField.KV_KEY_VERSION
+      ? { key, target: "VERSION", result: "EQUAL", version: number }
+      : undefined;
+  });
+  return translated.every((compare) => compare !== undefined) ? translated : undefined;
 }
 
 export function comparesOfChanges(store: FetchedStore, changes: readonly Drafted[]): Compare[] {

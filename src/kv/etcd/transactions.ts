@@ -1,5 +1,6 @@
 import type { RequestOp } from "../gen/etcd.ts";
 import {
+  KV_ITEM_MAX,
   KV_TXN,
   type KvBranch,
   type KvCheck,
@@ -36,6 +37,7 @@ import type { EtcdReader } from "./reader.ts";
 import {
   comparesOf,
   comparesOfChanges,
+  comparesOfChecks,
   isBulkDeletion,
   isSweep,
   readsKey,
@@ -105,6 +107,8 @@ async function planOf(
   isFirst: boolean,
 ): Promise<WritePlan<KvTxnResult> | KvTxnResult> {
   const { reader } = store;
+  const unread = isFirst ? await planWithoutReading(reader, branches) : undefined;
+  if (unread !== undefined) return unread;
   const holder = await holderOfAny(reader, queuesMetBy({ branches }));
   if (holder !== undefined) return amongPlaces(holder);
   for (const key of blindlyPut(branches)) store.ignore(key);
@@ -139,6 +143,36 @@ async function planOf(
       revision === reader.revision + 1 || !ops.some(targetsSpan)
         ? done(branch, revision, results)
         : replay(reader, ops, revision, notes),
+  };
+}
+
+/**
+ * Plans a compare-and-swap, whose first branch only puts keys and has checks that etcd can evaluate itself. If they fail,
+ * the next attempt reads the keys. Returns undefined for any other transaction.
+ */
+async function planWithoutReading(
+  reader: EtcdReader,
+  branches: readonly KvBranch[],
+): Promise<WritePlan<KvTxnResult> | undefined> {
+  const { checks, ops } = branches[0]!;
+  if (checks.length === 0 || ops.length === 0) return undefined;
+  // Values that are too large must be refused only if the checks hold.
+  if (ops.reduce((sum, { key, value }) => sum + key.length + value.length, 0) > KV_ITEM_MAX) return undefined;
+  if (ops.some(({ kind, key }) => kind !== KvOpKind.KV_OP_PUT || looksLikePlace(key))) return undefined;
+  // A range deletion in a later branch needs the first attempt for itself, because only that attempt keeps its limit.
+  if (branches.some((branch) => branch.ops.some(targetsSpan))) return undefined;
+  const compares = comparesOfChecks(checks);
+  if (compares === undefined) return undefined;
+  const store = new FetchedStore(reader);
+  for (const { key } of ops) store.ignore(key);
+  const draft = new Draft(store);
+  const results = runOperations(draft, ops);
+  const requests = requestsFor(store, ops, draft.changes(), []);
+  return {
+    compares: [...compares, ...(await attachmentCompares(reader, requests, true))],
+    ops: requests,
+    isSpeculative: true,
+    result: (revision) => done(0, revision, results),
   };
 }
 

@@ -48,7 +48,7 @@ export class WritePriority {
     return ops
       .flatMap(({ put, deleteRange }) => put ?? deleteRange ?? [])
       .slice(0, Math.max(0, COMPARES_MAX - compares.length))
-      .map(({ key }) => isAt(priorityKey(key as Uint8Array), 0));
+      .map(({ key }) => isAt(priorityKey(key!), 0));
   }
 
   async noteConflict(compares: readonly Compare[]): Promise<void> {
@@ -71,7 +71,7 @@ export class WritePriority {
     const wanted = compares
       .filter(({ rangeEnd }) => rangeEnd === undefined)
       .slice(0, COMPARES_MAX)
-      .map(({ key }) => priorityKey(key as Uint8Array));
+      .map(({ key }) => priorityKey(key!));
     const keys = [...new Map(wanted.map((key) => [toLatin1(key), key])).values()];
     if (keys.length === 0) return;
     // Attach the priority markers to a lease of the "sessions" kind, which gateways of every version hide from clients.

@@ -28,6 +28,8 @@ export interface WritePlan<Result> {
   readonly compares: readonly Compare[];
   readonly ops: readonly RequestOp[];
   readonly notes?: Partial<WriteNotes>;
+  /** True if the write may turn out not to need these operations. If etcd rejects them, it is planned again. */
+  readonly isSpeculative?: boolean;
   /** Builds the result after the commit, from etcd's responses to `ops`. */
   result(revision: number, responses: readonly ResponseOp__Output[]): Result | Promise<Result>;
 }
@@ -199,6 +201,7 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
         return undefined;
       const isCausedByPlan =
         plan.ops.length > 0 && (hasCode(error, "NO_LEASE") || hasCode(error, "REQUEST_TOO_LARGE"));
+      if (plan.isSpeculative === true && (isCausedByPlan || hasCode(error, "DENIED"))) return undefined;
       if (!isCausedByPlan) throw error;
       // Store the refusal in the session instead of throwing. That also detects a retry whose original call succeeded.
       return this.refuse(refusal(error.status, error.message) as unknown as Result);

@@ -148,4 +148,32 @@ testWithEtcd("a page of large values downloads only one pair more than fits", {}
   }),
 );
 
+testWithEtcd("a compare-and-swap, and a range in a known folder, take one request each", {}, ({ urls }) =>
+  inProcess(urls, async ({ etcd, fill, reader, writer }) => {
+    await fill(numbered("k/", 100));
+    const { txn } = transactionAnswers(writer());
+    const context = { argBytes: B("") } as unknown as CallContext;
+    const swap = (number: number) => {
+      const checks = [{ key: "k/00000000", number }];
+      return txn(
+        txnArgs([{ checks, ops: [{ kind: "KV_OP_PUT", key: "k/00000000" }] }]),
+        etcd.newCall(),
+        context,
+      );
+    };
+    const range = () => reader().fill(under("k/"), { limit: 1_000 }, 1 << 20);
+    await range();
+    let requests = 0;
+    const exchange = etcd.exchange.bind(etcd);
+    etcd.exchange = (...args) => {
+      requests += 1;
+      return exchange(...args);
+    };
+    assert.is((await range()).pairs.length, 100);
+    granted(await swap(2));
+    assert.is(requests, 2);
+    assertStatus(await swap(2), "KV_CONFLICT");
+  }),
+);
+
 test.run();

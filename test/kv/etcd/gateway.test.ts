@@ -99,6 +99,11 @@ testWithEtcd(
 
     const page = async (path: string) => (await fetch(`http://127.0.0.1:${http}/${path}`)).text();
     assert.match(await page("metrics"), /sundial_calls_total\{procedure="put",status="OK"\} 1\n/);
+    assert.match(
+      await page("metrics"),
+      /sundial_etcd_requests_total\{method="Txn",result="REQUEST_TOO_LARGE"\} [1-9]/,
+    );
+    assert.match(await page("metrics"), /sundial_etcd_request_duration_seconds_count\{method="Txn"\} [1-9]/);
     assert.match(await page("readyz"), /^ok/);
     assert.is(JSON.parse(await page("cluster.json")).servers[0].role, "gateway");
   },

@@ -45,6 +45,8 @@ function drawer(seed: number) {
     relation: one(Object.keys(KvRelation) as (keyof typeof KvRelation)[]),
     ...one<CheckText>([
       { field: one(["KV_KEY_VERSION", "KV_NUMBER"]), key: one(KEYS), number: below(3) },
+      { field: "KV_KEY_VERSION", relation: "KV_EQUAL", key: one(KEYS), number: below(3) },
+      { field: one(["KV_MOD_REVISION", "KV_CREATE_REVISION"]), relation: "KV_EQUAL", key: one(KEYS) },
       { field: "KV_VALUE", key: one(KEYS), value: "2" },
       { field: "KV_SPAN_COUNT", ...span(), number: below(5) },
       { field: "KV_SPAN_COUNT", ...span(), number: below(5) },

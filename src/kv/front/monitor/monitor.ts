@@ -34,8 +34,12 @@ export interface MonitoredEngine {
   readonly holdings?: () => Promise<DataHoldings>;
   /** Describes the data directory, if the engine has one. */
   readonly storage?: () => KvStorage;
-  /** The address and readiness check of an etcd gateway, which has neither Sundial peers nor settings. */
-  readonly gateway?: { readonly address: string; readonly read: Monitor["read"] };
+  /** The address, readiness check and own metrics of an etcd gateway, which has neither Sundial peers nor settings. */
+  readonly gateway?: {
+    readonly address: string;
+    readonly read: Monitor["read"];
+    readonly families: () => readonly MetricFamily[];
+  };
 }
 
 export interface MonitorParts {
@@ -92,7 +96,8 @@ export class Monitor {
     const { result } = await this.settings(KvConsistency.KV_SERIALIZABLE);
     const settings = result.status === KvStatus.KV_OK ? result.ok.settings : [];
     const ofData = await engine().holdings?.();
-    return familiesOf({ meters, status, settings, holdings: { ...holdings(), ...ofData } });
+    const common = familiesOf({ meters, status, settings, holdings: { ...holdings(), ...ofData } });
+    return [...common, ...(engine().gateway?.families() ?? [])];
   }
 
   /**

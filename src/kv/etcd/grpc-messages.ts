@@ -1,0 +1,55 @@
+/** The size of the prefix of a gRPC message: one byte that marks compression, and the length in four bytes. */
+export const PREFIX_BYTES = 5;
+
+/** A gRPC call that has failed. Its message is the server's status message, or describes the failure. */
+export class GrpcFailure {
+  readonly message: string;
+  /** False if the server has certainly not processed the request. */
+  readonly wasSent: boolean;
+
+  constructor(message: string, wasSent: boolean) {
+    this.message = message;
+    this.wasSent = wasSent;
+  }
+}
+
+/** Splits the body of a gRPC response into its messages. */
+export class MessageSplitter {
+  private readonly limitBytes: number;
+  private chunks: Buffer[] = [];
+  private bufferedBytes = 0;
+  /** The number of bytes without which nothing more can be parsed. */
+  private neededBytes = PREFIX_BYTES;
+
+  constructor(limitBytes: number) {
+    this.limitBytes = limitBytes;
+  }
+
+  /**
+   * Returns the messages that `chunk` completes, without their prefixes.
+   * @throws GrpcFailure as soon as a prefix announces a message above the limit
+   */
+  push(chunk: Buffer): Buffer[] {
+    this.chunks.push(chunk);
+    this.bufferedBytes += chunk.length;
+    const messages: Buffer[] = [];
+    if (this.bufferedBytes < this.neededBytes) return messages;
+    const bytes = this.chunks.length === 1 ? chunk : Buffer.concat(this.chunks, this.bufferedBytes);
+    let at = 0;
+    for (;;) {
+      this.neededBytes = PREFIX_BYTES;
+      if (bytes.length - at < PREFIX_BYTES) break;
+      const length = bytes.readUInt32BE(at + 1);
+      if (bytes[at] !== 0) throw new GrpcFailure("the response is compressed, or is not gRPC", true);
+      if (length > this.limitBytes)
+        throw new GrpcFailure(`the response has ${length} bytes, which is above the limit`, true);
+      this.neededBytes += length;
+      if (bytes.length - at < this.neededBytes) break;
+      messages.push(bytes.subarray(at + PREFIX_BYTES, at + this.neededBytes));
+      at += this.neededBytes;
+    }
+    this.chunks = at === bytes.length ? [] : [bytes.subarray(at)];
+    this.bufferedBytes = bytes.length - at;
+    return messages;
+  }
+}

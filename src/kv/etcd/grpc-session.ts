@@ -1,0 +1,263 @@
+import {
+  type ClientHttp2Session,
+  type ClientHttp2Stream,
+  connect,
+  constants,
+  type IncomingHttpHeaders,
+  type OutgoingHttpHeaders,
+} from "node:http2";
+import { unescape as percentDecoded } from "node:querystring";
+import type { Duplex } from "node:stream";
+import type { Clock } from "../platform/ports.ts";
+import { GrpcFailure, MessageSplitter } from "./grpc-messages.ts";
+
+/** The method and options of a gRPC call. */
+export interface GrpcCall {
+  readonly path: string;
+  readonly metadata: OutgoingHttpHeaders;
+  /** The largest response message that is accepted. */
+  readonly limitBytes: number;
+}
+
+export const DEADLINE_EXCEEDED = "deadline exceeded";
+
+const WINDOW_BYTES = 4 << 20;
+/** etcd disconnects a client that pings more often than every 5 seconds, or while it has no call. */
+const PING_INTERVAL_MS = 10_000;
+/** The timeout of the handshake and of a ping. On a slow link, a ping can queue behind a whole flow control window. */
+const SILENCE_MAX_MS = 20_000;
+/** A connection is replaced when it reaches this stream id, long before the ids of HTTP/2 run out. */
+const STREAM_ID_MAX = 2 ** 30;
+
+/**
+ * gRPC over one HTTP/2 connection (https://github.com/grpc/grpc/blob/master/doc/PROTOCOL-HTTP2.md). It never reconnects
+ * or retries, so its owner knows which server a call reaches. All calls fail with a `GrpcFailure`.
+ *
+ * A session is connecting until the server's settings arrive, and calls wait for that. It is then ready, until it is
+ * retired. A retired session takes no new calls, and closes after its last call.
+ */
+export class GrpcSession {
+  /** Whether the server has ever responded. */
+  hasConnected = false;
+  private readonly session: ClientHttp2Session;
+  private readonly socket: Duplex;
+  private readonly clock: Clock;
+  private readonly onRetired: (failure: GrpcFailure) => void;
+  /** The calls that wait for the handshake. */
+  private readonly waiting = new Set<() => void>();
+  /** The error for new calls, once the session is retired. */
+  private refusal: GrpcFailure | undefined;
+  private openStreams = 0;
+  private cancelTimer: () => void;
+
+  /** @param onRetired called once, when the session stops taking new calls */
+  constructor(url: string, socket: Duplex, clock: Clock, onRetired: (failure: GrpcFailure) => void) {
+    this.socket = socket;
+    this.clock = clock;
+    this.onRetired = onRetired;
+    this.session = connect(url, {
+      createConnection: () => socket,
+      settings: { initialWindowSize: WINDOW_BYTES, enablePush: false },
+      // The gateway limits its calls in flight. Node's own limit, in megabytes, would fail them at random.
+      maxSessionMemory: 1 << 20,
+    });
+    this.cancelTimer = clock.after(SILENCE_MAX_MS, () => this.fail(DEADLINE_EXCEEDED));
+    this.session.once("remoteSettings", () => this.becomeReady());
+    this.session.on("goaway", () => this.retire("the server is closing the connection"));
+    this.session.on("error", (error: Error) => this.fail(textOf(error)));
+    this.session.on("close", () => this.fail("the connection was closed"));
+  }
+
+  /** Makes a call with one request and one response. It is cancelled at the server when it times out. */
+  unary(call: GrpcCall, request: Uint8Array, timeoutMs: number): Promise<Buffer> {
+    return new Promise((resolve, reject) => {
+      let stream: ClientHttp2Stream | undefined;
+      const abandon = (failure: unknown): void => {
+        cancelTimer();
+        this.waiting.delete(send);
+        stream?.close(constants.NGHTTP2_CANCEL);
+        reject(failure);
+      };
+      const cancelTimer = this.clock.after(timeoutMs, () =>
+        abandon(new GrpcFailure(DEADLINE_EXCEEDED, stream !== undefined)),
+      );
+      const send = (): void => {
+        const opened = this.open(call);
+        if (opened instanceof GrpcFailure) {
+          abandon(opened);
+          return;
+        }
+        stream = opened.stream;
+        const splitter = new MessageSplitter(call.limitBytes);
+        let response: Buffer | undefined;
+        let isDone = false;
+        stream.on("data", (chunk: Buffer) => {
+          try {
+            response ??= splitter.push(chunk)[0];
+          } catch (failure) {
+            abandon(failure);
+          }
+        });
+        stream.on("end", () => {
+          if (response === undefined || !opened.isOk) return;
+          cancelTimer();
+          resolve(response);
+          isDone = true;
+        });
+        stream.on("close", () => isDone || abandon(opened.failure));
+        stream.end(request);
+      };
+      this.whenConnected(send);
+    });
+  }
+
+  /**
+   * Sends the requests on a stream, and yields the responses until `signal` is aborted. Throws if the stream ends
+   * first. While the consumer pauses, flow control stops the server.
+   */
+  async *stream(
+    call: GrpcCall,
+    requests: readonly Uint8Array[],
+    signal: AbortSignal,
+  ): AsyncGenerator<Buffer, void> {
+    await new Promise<void>((resolve) => this.whenConnected(resolve));
+    if (signal.aborted) return;
+    const opened = this.open(call);
+    if (opened instanceof GrpcFailure) throw opened;
+    const { stream } = opened;
+    const cancel = (): void => {
+      stream.close(constants.NGHTTP2_CANCEL);
+      // The stream would otherwise stay open until its buffered data has been read.
+      stream.destroy();
+    };
+    signal.addEventListener("abort", cancel);
+    try {
+      stream.write(Buffer.concat(requests));
+      const splitter = new MessageSplitter(call.limitBytes);
+      for await (const chunk of stream.iterator({ destroyOnReturn: false }))
+        for (const message of splitter.push(chunk)) if (!signal.aborted) yield message;
+    } catch (error) {
+      // Any other error is the stream's own, which `opened.failure` describes.
+      if (error instanceof GrpcFailure) throw error;
+    } finally {
+      signal.removeEventListener("abort", cancel);
+      cancel();
+    }
+    if (!signal.aborted) throw opened.failure;
+  }
+
+  /** Stops taking new calls. Calls in flight continue. */
+  retire(reason: string): void {
+    if (this.refusal === undefined) {
+      this.refusal = new GrpcFailure(reason, false);
+      this.onRetired(this.refusal);
+      this.releaseWaiting();
+    }
+    if (this.openStreams === 0) this.destroy();
+  }
+
+  private whenConnected(action: () => void): void {
+    if (this.hasConnected || this.refusal !== undefined) action();
+    else this.waiting.add(action);
+  }
+
+  private releaseWaiting(): void {
+    for (const action of this.waiting) action();
+    this.waiting.clear();
+  }
+
+  private becomeReady(): void {
+    if (this.refusal !== undefined || this.session.destroyed) return;
+    this.hasConnected = true;
+    this.session.setLocalWindowSize(WINDOW_BYTES);
+    this.pingLater();
+    this.releaseWaiting();
+  }
+
+  private open({ path, metadata }: GrpcCall): CallOutcome | GrpcFailure {
+    const { session } = this;
+    if (session.closed || session.destroyed) this.retire("the connection was closed");
+    if (this.refusal !== undefined) return this.refusal;
+    const headers = {
+      ":method": "POST",
+      ":path": path,
+      "content-type": "application/grpc",
+      te: "trailers",
+      ...metadata,
+    };
+    const stream = session.request(headers);
+    this.openStreams += 1;
+    stream.on("close", () => {
+      if (--this.openStreams === 0 && this.refusal !== undefined) this.destroy();
+    });
+    if (stream.id! > STREAM_ID_MAX) this.retire("the connection is being replaced");
+    return new CallOutcome(stream);
+  }
+
+  /** Pings the server while there are calls, because a watch on a dead connection would otherwise wait forever. */
+  private pingLater(): void {
+    const { clock, session } = this;
+    this.cancelTimer();
+    this.cancelTimer = clock.after(PING_INTERVAL_MS, () => {
+      if (this.openStreams === 0 || session.destroyed) return this.pingLater();
+      this.cancelTimer = clock.after(SILENCE_MAX_MS, () => this.fail(DEADLINE_EXCEEDED));
+      session.ping((error) => {
+        if (error === null) this.pingLater();
+      });
+    });
+  }
+
+  private fail(reason: string): void {
+    this.retire(reason);
+    this.destroy();
+  }
+
+  private destroy(): void {
+    this.cancelTimer();
+    this.session.destroy();
+    this.socket.destroy();
+  }
+}
+
+/** Collects what a stream reveals about the outcome of its call. */
+class CallOutcome {
+  readonly stream: ClientHttp2Stream;
+  /** The trailers, or until then the headers. A call that fails at once has its status in the headers. */
+  private headers: IncomingHttpHeaders = {};
+  private error: Error | undefined;
+
+  constructor(stream: ClientHttp2Stream) {
+    this.stream = stream;
+    const onHeaders = (headers: IncomingHttpHeaders): void => {
+      this.headers = headers;
+    };
+    stream.on("response", onHeaders);
+    stream.on("trailers", onHeaders);
+    stream.on("error", (error) => {
+      this.error = error;
+    });
+  }
+
+  get isOk(): boolean {
+    return this.headers["grpc-status"] === "0";
+  }
+
+  /** Why the call has ended without the expected response. */
+  get failure(): GrpcFailure {
+    // A refused stream has not been processed (RFC 9113 §8.7).
+    return new GrpcFailure(this.reason, this.stream.rstCode !== constants.NGHTTP2_REFUSED_STREAM);
+  }
+
+  private get reason(): string {
+    const { "grpc-status": status, "grpc-message": message, ":status": httpStatus = 200 } = this.headers;
+    if (this.isOk) return "the stream has ended";
+    if (status !== undefined) return message ? percentDecoded(String(message)) : `gRPC status ${status}`;
+    if (Number(httpStatus) !== 200) return `HTTP status ${httpStatus}`;
+    return this.error === undefined ? "the connection was closed" : textOf(this.error);
+  }
+}
+
+/** Describes a network error. Connecting to a name fails with one error for each of its addresses. */
+function textOf(error: Error): string {
+  return error instanceof AggregateError ? error.errors.map(textOf).join("; ") : error.message;
+}
