@@ -88,7 +88,7 @@ export class RealEtcd {
     return path;
   }
 
-  /** Kills all members, and restores them from a snapshot with the same ids. Needs etcdctl 3.4 or 3.5. */
+  /** Kills all members, and restores them from a snapshot at the same addresses. Needs etcdctl 3.4 or 3.5. */
   async restore(snapshot: string): Promise<void> {
     await Promise.all(this.urls.map((_, at) => this.kill(at)));
     for (const [at, peer] of this.peers.entries()) {
