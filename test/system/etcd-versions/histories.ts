@@ -1,7 +1,7 @@
 /**
  * `tsx test/system/etcd-versions/histories.ts [ROUNDS]` records what clients see through two gateways while etcd's members are
- * killed, restarted, defragmented and replaced, and checks that the history is linearizable. It then restores etcd from a
- * backup under clients that contend for a lock. `SUNDIAL_ETCD` selects the etcd program.
+ * killed, restarted, defragmented and replaced, and checks that the history is linearizable. It then restores another etcd
+ * from a backup under clients that contend for a lock. `SUNDIAL_ETCD` selects the etcd program.
  */
 import { KvClient } from "../../../src/kv/index.ts";
 import { Programs } from "../../faults/torture/programs.ts";
@@ -50,7 +50,7 @@ try {
   const violations = [...brokenInHistory(events, undefined, false), ...programs.broken];
   await etcd.gateway();
   if (etcd.said.includes("restored")) violations.push("a gateway has reported a restore, but there was none");
-  violations.push(...(await locksAcrossRestore(etcd, gateways[0]!)));
+  violations.push(...(await locksAcrossRestore()));
   for (const violation of violations) console.log(violation);
   const { software } = (await gateways[0]!.stub.status()).status;
   console.log(

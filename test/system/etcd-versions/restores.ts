@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { KvClient } from "../../../src/kv/index.ts";
 import { eventually } from "../../support/eventually.ts";
-import type { Gateway, RealEtcd } from "../../support/real-etcd.ts";
+import { type Gateway, RealEtcd } from "../../support/real-etcd.ts";
 
 /** Longer than the grace period after a restore. */
 const ttlMs = 300_000;
@@ -9,9 +9,17 @@ const ttlMs = 300_000;
 /**
  * Restores etcd while a client holds a lock that the backup lacks, and sits out the whole grace period. The holder's
  * gateway is killed, so the holder never learns of the restore. Returns the violations.
- * @param running a gateway that keeps running; a second contender uses a gateway that starts after the restore
+ *
+ * It starts its own cluster, because etcd 3.7 does not recover from etcdctl 3.4's restore once a member has been replaced.
  */
-export async function locksAcrossRestore(etcd: RealEtcd, running: Gateway): Promise<string[]> {
+export async function locksAcrossRestore(): Promise<string[]> {
+  const etcd = await RealEtcd.start({ size: 3 });
+  return contendAfterRestore(etcd).finally(() => etcd.stop());
+}
+
+/** One contender uses a gateway that keeps running, and the other a gateway that starts after the restore. */
+async function contendAfterRestore(etcd: RealEtcd): Promise<string[]> {
+  const running = await etcd.gateway();
   const snapshot = await etcd.backUp();
   const doomed = await etcd.gateway();
   const lost = await doomed.kv.lock("restored", { ttlMs });
