@@ -34,6 +34,7 @@ const (
 	ErrCompacted      Code = "COMPACTED"
 	ErrFutureRevision Code = "FUTURE_REVISION"
 	ErrOtherCluster   Code = "OTHER_CLUSTER" // the cluster id changed, as after a restore; create a new client
+	ErrNoStamps       Code = "NO_STAMPS"     // the cluster records no times and authors
 	ErrUndecodable    Code = "UNDECODABLE"   // the codec of a namespace rejects a stored value
 )
 
@@ -124,6 +125,12 @@ func answerOf(res any) answer {
 	case *wire.KvEntriesRes:
 		return answer{r.Header.Cluster, r.Result.Status, r.Result.Message}
 	case *wire.KvHistoryRes:
+		return answer{r.Header.Cluster, r.Result.Status, r.Result.Message}
+	case *wire.KvLogRes:
+		return answer{r.Header.Cluster, r.Result.Status, r.Result.Message}
+	case *wire.KvStampsRes:
+		return answer{r.Header.Cluster, r.Result.Status, r.Result.Message}
+	case *wire.KvRevisionAtRes:
 		return answer{r.Header.Cluster, r.Result.Status, r.Result.Message}
 	case *wire.KvTxnRes:
 		return answer{r.Header.Cluster, r.Result.Status, r.Result.Message}

@@ -9,6 +9,8 @@ from . import aio, check, codec, oncrpc, op, xdr
 from ._blocking import Cancellation
 from ._client import Client
 from ._core.lists import Entry, HistoryPage, Version
+from ._core.log import LogChange, LogEntry, LogPage
+from ._core.stamps import Stamp
 from ._core.transactions import Branch
 from ._core.watch import Batch, Change
 from ._errors import (
@@ -33,7 +35,16 @@ from ._keys import Span
 from ._leases import Lease, Lock
 from ._namespace import Namespace
 from ._recipes.cache_changes import CacheChanges
-from ._recipes.typed import KeyValue, TypedBatch, TypedChange, TypedOpResult, TypedPage, TypedPair, TypedTxnResult
+from ._recipes.typed import (
+    KeyValue,
+    TypedBatch,
+    TypedChange,
+    TypedLogChange,
+    TypedOpResult,
+    TypedPage,
+    TypedPair,
+    TypedTxnResult,
+)
 from ._stream import Stream
 from .gen.kv import KvPair as Pair
 
@@ -58,6 +69,9 @@ __all__ = [
     "Lease",
     "LimitError",
     "Lock",
+    "LogChange",
+    "LogEntry",
+    "LogPage",
     "LostError",
     "Namespace",
     "OtherClusterError",
@@ -65,10 +79,12 @@ __all__ = [
     "RefusedError",
     "Registration",
     "Span",
+    "Stamp",
     "Stream",
     "TakenError",
     "TypedBatch",
     "TypedChange",
+    "TypedLogChange",
     "TypedOpResult",
     "TypedPage",
     "TypedPair",

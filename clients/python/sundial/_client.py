@@ -4,13 +4,16 @@ import math
 import os
 import threading
 from collections.abc import Callable, Iterable, Sequence
+from datetime import datetime
 from typing import TYPE_CHECKING, Any, TypeVar, overload
 
 from ._blocking import Cancellation, run, run_cleanup
 from ._borrowing import BorrowingClient
 from ._callbacks import in_thread
 from ._core.lists import Entry, HistoryPage, Version
+from ._core.log import LogChange, LogEntry, LogPage
 from ._core.outages import OnOutage
+from ._core.stamps import KeyAt, Stamp, keys_at
 from ._core.transactions import Branch
 from ._core.watch import Batch, Change
 from ._jobs import Cache, Registration, Update
@@ -18,7 +21,7 @@ from ._keys import EVERYTHING, Bytes, Span, key_list, to_bytes
 from ._lease_ids import LeaseLike
 from ._leases import Lease, Lock, release_unclaimed
 from ._namespace import Namespace
-from ._options import ListOptions, ReadOptions
+from ._options import ListOptions, LogOptions, ReadOptions
 from ._recipes.cache import DEFAULT_MAX_BYTES
 from ._recipes.registration import OnLoss
 from ._recipes.scope import WHOLE_STORE
@@ -281,6 +284,50 @@ class Client:
     ) -> Stream[HistoryPage]:
         """Like `history`, but yields pages. The last page shows whether older changes may have been compacted."""
         return Stream(self._client.history_pages(key, timeout=timeout, **read), cancel)
+
+    def log(
+        self,
+        span: Span = EVERYTHING,
+        *,
+        timeout: float | None = None,
+        cancel: Cancellation | None = None,
+        **options: Unpack[LogOptions],
+    ) -> Stream[LogEntry[LogChange]]:
+        """Yields the revisions that changed a key range, newest first, each with its time and author."""
+        return Stream(self._client.log(span, timeout=timeout, **options), cancel)
+
+    def log_pages(
+        self,
+        span: Span = EVERYTHING,
+        *,
+        timeout: float | None = None,
+        cancel: Cancellation | None = None,
+        **options: Unpack[LogOptions],
+    ) -> Stream[LogPage[LogChange]]:
+        """Like `log`, but yields pages. The last page shows whether older changes may be missing."""
+        return Stream(self._client.log_pages(span, timeout=timeout, **options), cancel)
+
+    def stamps(
+        self,
+        keys: Iterable[KeyAt],
+        *,
+        serializable: bool = False,
+        timeout: float | None = None,
+        cancel: Cancellation | None = None,
+    ) -> list[Stamp]:
+        """Returns the time and author of each change. An item is a key, a pair, or a key and a revision."""
+        return run(self._client.stamps(keys_at(keys), serializable=serializable, timeout=timeout), cancel)
+
+    def revision_at(
+        self,
+        time: datetime,
+        *,
+        serializable: bool = False,
+        timeout: float | None = None,
+        cancel: Cancellation | None = None,
+    ) -> int:
+        """Returns the revision that was current at a time, which must have a time zone."""
+        return run(self._client.revision_at(time, serializable=serializable, timeout=timeout), cancel)
 
     def watch_batches(
         self,

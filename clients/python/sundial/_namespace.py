@@ -7,17 +7,19 @@ from . import aio
 from ._blocking import Cancellation, on_cancel, run
 from ._callbacks import in_thread, require_plain_function
 from ._core.lists import Entry
+from ._core.log import LogEntry, LogPage
+from ._core.stamps import KeyAt, Stamp, keys_at
 from ._core.transactions import Branch
 from ._errors import CancelledError
 from ._jobs import Cache, Registration, Update
 from ._keys import EVERYTHING, Bytes, Span, key_list
 from ._leases import Lock, release_unclaimed
-from ._options import AddOptions, GetOptions, ListOptions, LockOptions, PutOptions, WatchOptions
+from ._options import AddOptions, GetOptions, ListOptions, LockOptions, LogOptions, PutOptions, WatchOptions
 from ._recipes.cache import DEFAULT_MAX_BYTES
 from ._recipes.leader import Candidate, term
 from ._recipes.registration import OnLoss
 from ._recipes.scope import Scope
-from ._recipes.typed import TypedBatch, TypedChange, TypedPage, TypedPair, TypedTxnResult
+from ._recipes.typed import TypedBatch, TypedChange, TypedLogChange, TypedPage, TypedPair, TypedTxnResult
 from ._recipes.update import Updater
 from ._stream import Stream
 from .codec import Codec
@@ -144,6 +146,36 @@ class Namespace(Generic[V]):
         **read: Unpack[ListOptions],
     ) -> Stream[Entry]:
         return Stream(self._inner.entries(span, timeout=timeout, **read), cancel)
+
+    def log(
+        self,
+        span: Span = EVERYTHING,
+        *,
+        timeout: float | None = None,
+        cancel: Cancellation | None = None,
+        **options: Unpack[LogOptions],
+    ) -> Stream[LogEntry[TypedLogChange[V]]]:
+        return Stream(self._inner.log(span, timeout=timeout, **options), cancel)
+
+    def log_pages(
+        self,
+        span: Span = EVERYTHING,
+        *,
+        timeout: float | None = None,
+        cancel: Cancellation | None = None,
+        **options: Unpack[LogOptions],
+    ) -> Stream[LogPage[TypedLogChange[V]]]:
+        return Stream(self._inner.log_pages(span, timeout=timeout, **options), cancel)
+
+    def stamps(
+        self,
+        keys: Iterable[KeyAt],
+        *,
+        serializable: bool = False,
+        timeout: float | None = None,
+        cancel: Cancellation | None = None,
+    ) -> list[Stamp]:
+        return run(self._inner.stamps(keys_at(keys), serializable=serializable, timeout=timeout), cancel)
 
     def watch(
         self, span: Span = EVERYTHING, *, cancel: Cancellation | None = None, **options: Unpack[WatchOptions]

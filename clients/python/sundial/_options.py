@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from datetime import datetime
 from typing import TypedDict
 
 from ._keys import Bytes
@@ -22,6 +23,20 @@ class ListOptions(ReadOptions, total=False):
     reverse: bool
     #: Leave out the keys of lock holders and waiters.
     without_locks: bool
+
+
+class LogOptions(ReadOptions, total=False):
+    #: Report only the changes in this period, including both ends. The times must have a time zone.
+    since: datetime | None
+    until: datetime | None
+    #: Report only this author's changes.
+    user: str | None
+    #: Report only the revisions after this one. `revision` is the newest revision to report.
+    after: int
+    #: Include the new and the previous value of each change.
+    values: bool
+    #: Include the changes of lock entries.
+    with_locks: bool
 
 
 class _CallOptions(TypedDict, total=False):

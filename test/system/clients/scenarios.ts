@@ -13,6 +13,7 @@ import { DEADLINE_SCENARIOS } from "./scenarios/deadlines.ts";
 import { LEADER_SCENARIOS } from "./scenarios/leaders.ts";
 import { LEASE_SCENARIOS } from "./scenarios/leases.ts";
 import { LOCK_ENTRY_SCENARIOS } from "./scenarios/lock-entries.ts";
+import { LOG_SCENARIOS } from "./scenarios/logs.ts";
 import { NAMESPACE_SCENARIOS } from "./scenarios/namespaces.ts";
 import { REGISTRATION_SCENARIOS } from "./scenarios/registrations.ts";
 import { RESULT_SCENARIOS } from "./scenarios/results.ts";
@@ -38,6 +39,7 @@ export const SCENARIOS: Scenarios = {
   ...LEADER_SCENARIOS,
   ...UPDATE_SCENARIOS,
   ...NAMESPACE_SCENARIOS,
+  ...LOG_SCENARIOS,
 };
 
 /** `SUNDIAL_SCENARIOS=^8` runs only the scenarios whose titles match this regular expression. */

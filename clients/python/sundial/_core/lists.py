@@ -68,7 +68,7 @@ def _separator_byte(separator: Bytes) -> int:
     return data[0] if data else 0
 
 
-class _Paged(Source[T]):
+class Paged(Source[T]):
     def __init__(self, limit: int | None) -> None:
         if limit is not None and limit < 0:
             raise LimitError(f"limit must not be negative; got {limit}")
@@ -85,7 +85,7 @@ class _Paged(Source[T]):
         self.is_done = not has_more or self._left == 0
 
 
-class Listing(_Paged[kv.KvListOk]):
+class Listing(Paged[kv.KvListOk]):
     def __init__(
         self,
         span: Span,
@@ -127,7 +127,7 @@ class Listing(_Paged[kv.KvListOk]):
         return [page]
 
 
-class Entries(_Paged[Entry]):
+class Entries(Paged[Entry]):
     def __init__(
         self,
         span: Span,
@@ -228,7 +228,7 @@ def _entry(entry: kv.KvEntry) -> Entry:
     )
 
 
-class History(_Paged[HistoryPage]):
+class History(Paged[HistoryPage]):
     def __init__(self, key: Bytes, *, limit: int | None = None, revision: int = 0, serializable: bool = False) -> None:
         super().__init__(limit)
         self._args = kv.KvHistoryArgs(key_bytes(key), 0, revision, consistency(serializable))

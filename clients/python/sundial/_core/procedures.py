@@ -63,5 +63,8 @@ LOCK_WAIT = Procedure(33, kv.write_kv_lock_wait_args, kv.read_kv_lock_res, "rene
 ENTRIES = Procedure(34, kv.write_kv_entries_args, kv.read_kv_entries_res)
 HISTORY = Procedure(35, kv.write_kv_history_args, kv.read_kv_history_res)
 LIST_DATA = replace(LIST, number=39)
+STAMPS = Procedure(41, kv.write_kv_stamps_args, kv.read_kv_stamps_res)
+REVISION_AT = Procedure(42, kv.write_kv_revision_at_args, kv.read_kv_revision_at_res)
+LOG = Procedure(43, kv.write_kv_log_args, kv.read_kv_log_res)
 #: Deletes an entry of a lock's queue. Such a key is never created again, so a repeated deletion is harmless.
 UNLOCK = Procedure(DELETE.number, DELETE.write_args, DELETE.read_response, "renewals")

@@ -6,13 +6,14 @@ from dataclasses import dataclass, replace
 from typing import Any, Generic, TypeVar
 
 from .._core.lists import pair_fields
+from .._core.log import LogChange, LogEntry, LogPage
 from .._core.transactions import Branch
 from .._core.watch import Batch, Change
 from .._errors import refused
 from .._keys import Bytes, Span, bounds, key_bytes, to_bytes
 from ..codec import BYTES, Codec
 from ..gen import kv
-from .typed import TypedBatch, TypedChange, TypedOpResult, TypedPage, TypedPair, TypedTxnResult
+from .typed import TypedBatch, TypedChange, TypedLogChange, TypedOpResult, TypedPage, TypedPair, TypedTxnResult
 
 V = TypeVar("V")
 P = TypeVar("P", bound=kv.KvPair)
@@ -90,6 +91,18 @@ class Scope(Generic[V]):
 
     def batch(self, batch: Batch) -> TypedBatch[V]:
         return TypedBatch(batch.kind, batch.revision, list(map(self.change, batch.changes)), batch.position)
+
+    def log_change(self, change: LogChange) -> TypedLogChange[V]:
+        key = self.relative(change.key)
+        previous = self.optional_pair(change.previous)
+        return TypedLogChange(self.codec, key, *pair_fields(change)[1:], change.kind, previous)
+
+    def log_entry(self, entry: LogEntry[LogChange]) -> LogEntry[TypedLogChange[V]]:
+        changes = list(map(self.log_change, entry.changes))
+        return LogEntry(entry.revision, entry.time, entry.author, entry.is_expiry, changes)
+
+    def log_page(self, page: LogPage[LogChange]) -> LogPage[TypedLogChange[V]]:
+        return LogPage(list(map(self.log_entry, page.entries)), page.next, page.is_cut_off)
 
     def txn_result(self, done: kv.KvTxnOk) -> TypedTxnResult[V]:
         results = [TypedOpResult(list(map(self.pair, one.pairs)), one.more, one.number) for one in done.results]

@@ -44,6 +44,14 @@ class TypedChange(TypedPair[V]):
 
 
 @dataclass
+class TypedLogChange(TypedPair[V]):
+    """Like `LogChange`. Only a "put" has a value, and only if values were requested."""
+
+    kind: Literal["put", "delete"]
+    previous: TypedPair[V] | None
+
+
+@dataclass
 class TypedBatch(Generic[V]):
     """Like `Batch`."""
 

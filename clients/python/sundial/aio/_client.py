@@ -4,11 +4,12 @@ import asyncio
 import math
 import os
 from collections.abc import Awaitable, Callable, Coroutine, Iterable, Sequence
+from datetime import datetime
 from typing import TYPE_CHECKING, Any, TypeVar, overload
 
 from .. import op
 from .._callbacks import require_plain_function
-from .._core import leases, reads, transactions, writes
+from .._core import leases, reads, stamps, transactions, writes
 from .._core.certificates import Certificates
 from .._core.cluster import Cluster, checked_addresses, checked_timeout
 from .._core.engine import Engine, Operation, Write
@@ -16,15 +17,17 @@ from .._core.holders import Holders
 from .._core.holds import Keeper
 from .._core.lists import Entries, Entry, History, HistoryPage, Listing, Version
 from .._core.locks import LockWaiter
+from .._core.log import Log, LogChange, LogEntry, LogPage
 from .._core.outages import OnOutage
 from .._core.own_locks import OwnLocks
 from .._core.source import Flattened
+from .._core.stamps import KeyAt, Stamp, keys_at
 from .._core.transactions import Branch
 from .._core.watch import Batch, Change, Watch
 from .._errors import ClosedError
 from .._keys import EVERYTHING, Bytes, Span, key_bytes, key_list, to_bytes
 from .._lease_ids import LeaseLike, lease_id
-from .._options import ListOptions, ReadOptions
+from .._options import ListOptions, LogOptions, ReadOptions
 from .._recipes.cache import DEFAULT_MAX_BYTES
 from .._recipes.registration import OnLoss
 from .._recipes.scope import WHOLE_STORE
@@ -222,6 +225,30 @@ class Client:
     ) -> Stream[HistoryPage]:
         """Like `history`, but yields pages. The last page shows whether older changes may have been compacted."""
         return Stream(self._engine, History(key, **read), timeout)
+
+    def log(
+        self, span: Span = EVERYTHING, *, timeout: float | None = None, **options: Unpack[LogOptions]
+    ) -> Stream[LogEntry[LogChange]]:
+        """Yields the revisions that changed a key range, newest first, each with its time and author."""
+        return Stream(self._engine, Flattened(Log(span, **options), lambda page: page.entries), timeout)
+
+    def log_pages(
+        self, span: Span = EVERYTHING, *, timeout: float | None = None, **options: Unpack[LogOptions]
+    ) -> Stream[LogPage[LogChange]]:
+        """Like `log`, but yields pages. The last page shows whether older changes may be missing."""
+        return Stream(self._engine, Log(span, **options), timeout)
+
+    async def stamps(
+        self, keys: Iterable[KeyAt], *, serializable: bool = False, timeout: float | None = None
+    ) -> list[Stamp]:
+        """Returns the time and author of each change. An item is a key, a pair, or a key and a revision."""
+        with self._operation(timeout) as operation:
+            return await stamps.read(operation, keys_at(keys), serializable)
+
+    async def revision_at(self, time: datetime, *, serializable: bool = False, timeout: float | None = None) -> int:
+        """Returns the revision that was current at a time, which must have a time zone."""
+        with self._operation(timeout) as operation:
+            return await stamps.revision_at(operation, time, serializable)
 
     def watch_batches(
         self,

@@ -6,14 +6,16 @@ from typing import TYPE_CHECKING, Any, Generic, TypeVar, overload
 from .._callbacks import require_plain_function
 from .._core.cluster import checked_timeout
 from .._core.lists import Entry
+from .._core.log import LogEntry, LogPage
+from .._core.stamps import KeyAt, Stamp, keys_at
 from .._core.transactions import Branch
 from .._keys import EVERYTHING, Bytes, Span, key_list
-from .._options import AddOptions, GetOptions, ListOptions, LockOptions, PutOptions, WatchOptions
+from .._options import AddOptions, GetOptions, ListOptions, LockOptions, LogOptions, PutOptions, WatchOptions
 from .._recipes.cache import DEFAULT_MAX_BYTES, CacheFeed
 from .._recipes.leader import Candidate, term
 from .._recipes.registration import OnLoss, RegisteredKey
 from .._recipes.scope import Scope
-from .._recipes.typed import TypedBatch, TypedChange, TypedPage, TypedPair, TypedTxnResult
+from .._recipes.typed import TypedBatch, TypedChange, TypedLogChange, TypedPage, TypedPair, TypedTxnResult
 from .._recipes.update import Updater
 from ..codec import Codec
 from ..gen import kv
@@ -101,6 +103,22 @@ class Namespace(Generic[V]):
     ) -> Stream[Entry]:
         entries = self._client.entries(self._scope.span(span), timeout=timeout, **read)
         return entries._map(self._scope.with_relative_key)
+
+    def log(
+        self, span: Span = EVERYTHING, *, timeout: float | None = None, **options: Unpack[LogOptions]
+    ) -> Stream[LogEntry[TypedLogChange[V]]]:
+        return self._client.log(self._scope.span(span), timeout=timeout, **options)._map(self._scope.log_entry)
+
+    def log_pages(
+        self, span: Span = EVERYTHING, *, timeout: float | None = None, **options: Unpack[LogOptions]
+    ) -> Stream[LogPage[TypedLogChange[V]]]:
+        return self._client.log_pages(self._scope.span(span), timeout=timeout, **options)._map(self._scope.log_page)
+
+    async def stamps(
+        self, keys: Iterable[KeyAt], *, serializable: bool = False, timeout: float | None = None
+    ) -> list[Stamp]:
+        absolute = [(self._scope.key(key), revision) for key, revision in keys_at(keys)]
+        return await self._client.stamps(absolute, serializable=serializable, timeout=timeout)
 
     def watch(self, span: Span = EVERYTHING, **options: Unpack[WatchOptions]) -> Stream[TypedChange[V]]:
         return self._client.watch(self._scope.span(span), **options)._map(self._scope.change)

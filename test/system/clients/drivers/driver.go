@@ -366,12 +366,88 @@ func do(ctx context.Context, command, key string, w []string) (_ any, err error)
 		})
 	case "history":
 		return joined(client.History(ctx, key), func(v kv.Version) string { return fmt.Sprintf("%s,%s", v.Kind, v.Value) })
+	case "log":
+		options := logOptions(w)
+		return joined(scope().Log(ctx, kv.Prefix(key), options), func(entry kv.ItemLogEntry[[]byte]) string {
+			return logEntryText(entry, options.WithValues)
+		})
+	case "log-cut-off":
+		var last kv.LogPage
+		for last, err = range client.LogPages(ctx, kv.Prefix(key), kv.LogOptions{}) {
+		}
+		return last.IsCutOff, err
+	case "stamps":
+		return stamps(ctx, strings.Fields(key+" "+strings.Join(w, " ")))
+	case "revision-at":
+		return client.RevisionAt(ctx, timeOf(key))
 	case "entries":
 		return joined(client.Entries(ctx, kv.Prefix(key), reading()...), func(e kv.Entry) string { return fmt.Sprintf("%s=%d", e.Key, e.Size) })
 	default:
 		return doRecipe(ctx, command, key, w)
 	}
 	return "-", err
+}
+
+func timeOf(text string) time.Time { return time.UnixMilli(int64(number(text))) }
+
+func stampText(stamp kv.Stamp) string {
+	when := "?"
+	if !stamp.Time.IsZero() {
+		when = fmt.Sprint(stamp.Time.UnixMilli())
+	}
+	if stamp.IsExpiry {
+		return when + ",expiry"
+	}
+	return when + "," + cmp.Or(stamp.Author, "?")
+}
+
+func stamps(ctx context.Context, words []string) (string, error) {
+	var keys []kv.KeyAt
+	for _, word := range words {
+		key, revision, _ := strings.Cut(word, "@")
+		keys = append(keys, kv.KeyAt{Key: key, Revision: uint64(number(revision))})
+	}
+	found, err := scope().Stamps(ctx, keys)
+	return strings.Join(textsOf(found, stampText), " "), err
+}
+
+func logOptions(words []string) (options kv.LogOptions) {
+	for _, word := range words {
+		switch name, text, _ := strings.Cut(word, "="); name {
+		case "values":
+			options.WithValues = true
+		case "locks":
+			options.WithLocks = true
+		case "since":
+			options.Since = timeOf(text)
+		case "until":
+			options.Until = timeOf(text)
+		case "user":
+			options.User = text
+		case "limit":
+			options.Limit = uint32(number(text))
+		case "after":
+			options.After = uint64(number(text))
+		case "revision":
+			options.Revision = uint64(number(text))
+		}
+	}
+	return options
+}
+
+func logEntryText(entry kv.ItemLogEntry[[]byte], hasValues bool) string {
+	text := fmt.Sprint(entry.Revision, ",", stampText(entry.Stamp))
+	for _, change := range entry.Changes {
+		text += fmt.Sprintf(",%s:%s", change.Kind, change.Key)
+		previous := "-"
+		if change.Previous != nil {
+			previous = valueOf(*change.Previous)
+		}
+		if hasValues {
+			text += ":" + previous + ">" + valueOf(change.Item)
+		}
+	}
+	return text
 }
 
 func recordOutage(err error) {

@@ -6,6 +6,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 
 from either_client import IS_BLOCKING, Dynamic, all_of, call, cancellation, next_of, number, value_of
+from log_commands import run_on_log
 from recipe_commands import RecipeCommands
 
 import sundial
@@ -139,6 +140,8 @@ class Driver:
                 return " ".join(f"{entry.key.decode()}={entry.size}" for entry in entries)
             case ["history", key]:
                 return " ".join(f"{change.kind},{value_of(change)}" for change in await all_of(kv.history(key)))
+            case ["log" | "log-cut-off" | "stamps" | "revision-at", *_]:
+                return await run_on_log(kv, words)
             case ["count", prefix]:
                 return await call(kv.count, Span.prefix(prefix), **self.range_options)
             case ["clear", prefix]:

@@ -11,6 +11,7 @@ import {
   type KvNamespace,
   type KvTypedBatch,
 } from "../../../../src/kv/index.ts";
+import { logCommands } from "./log-commands.ts";
 import { recipeCommands } from "./recipe-commands.ts";
 
 const [servers = "", timeoutMs, tryTimeoutMs, certs = ""] = process.argv.slice(2);
@@ -46,6 +47,7 @@ const COMMANDS: Record<string, (...words: string[]) => Promise<unknown>> = {
     () => kv,
     () => limits,
   ),
+  ...logCommands(() => kv, scope),
   put: async (key, value, revision) =>
     (await scope().put(key, value, { ...limits, ...ifRevision(revision) })).revision,
   expiring: async (key, ttlMs, revision) =>

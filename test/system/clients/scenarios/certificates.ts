@@ -43,6 +43,22 @@ export const CERTIFICATE_SCENARIOS: Scenarios = {
     }
   },
 
+  async "18.1, 18.4: the author of a change is the user of the certificate"({ drive, secureServer }) {
+    const { cluster, folder } = await secureServer();
+    const as = (user: string): Driver => drive({ certs: folder(user) }, cluster.addresses);
+    const web = as("web");
+    await web.says(
+      "put authored/a v → #",
+      "log authored/ → error DENIED",
+      "stamps authored/a → error DENIED",
+    );
+    await as("admin").says(
+      "put authored/b v → #",
+      "stamps authored/a authored/b → #,web #,admin",
+      "log authored/ user=web → #,#,web,put:authored/a",
+    );
+  },
+
   async "9.1: a host name in the common name does not identify a server"({ drive }) {
     const authority = new Authority("cluster");
     const { cert, key } = authority.issue({ commonName: "localhost" });
