@@ -29,7 +29,7 @@ paths:
         - {
             name: metadata,
             in: query,
-            description: "Returns JSON with the size, revisions and lease instead of the raw value.",
+            description: "Returns JSON with the size, revisions, time, author and lease instead of the raw value.",
             schema: { type: boolean },
           }
         - name: values
@@ -112,6 +112,7 @@ paths:
             schema: { type: string },
           }
         - { name: values, in: query, schema: { type: boolean, default: false } }
+        - { name: stamps, in: query, description: Adds the time and author of each key., schema: { type: boolean } }
         - { name: reverse, in: query, schema: { type: boolean } }
         - $ref: "#/components/parameters/limit"
         - $ref: "#/components/parameters/cursor"
@@ -197,7 +198,7 @@ paths:
         - $ref: "#/components/parameters/serializable"
       responses:
         "200":
-          description: One page of changes, including deletions.
+          description: One page of changes, including deletions, each with its time and author.
           content:
             application/json:
               schema:
@@ -211,6 +212,83 @@ paths:
                       description: The revision to request next. Present only if there are older changes.,
                     }
                   cutOff: { type: boolean, description: True if older changes may have been compacted. }
+        default: { $ref: "#/components/responses/Problem" }
+  /log:
+    get:
+      operationId: log
+      summary: List the revisions that changed some keys, newest first
+      description: >-
+        Leaves out the keys that the caller may not read. If the cluster records no times and authors, a request with
+        since, until or user fails with the code NO_STAMPS.
+      parameters:
+        - { name: key, in: query, description: Selects only this key., schema: { type: string } }
+        - $ref: "#/components/parameters/prefix"
+        - name: since
+          in: query
+          description: Selects the changes at or after this time.
+          schema: { $ref: "#/components/schemas/TimeOrAge" }
+        - name: until
+          in: query
+          description: Selects the changes at or before this time.
+          schema: { $ref: "#/components/schemas/TimeOrAge" }
+        - { name: user, in: query, description: Selects the changes of this author., schema: { type: string } }
+        - name: revision
+          in: query
+          description: The newest revision to report. To continue, pass the previous page's `next`.
+          schema: { $ref: "#/components/schemas/RevisionOrTime" }
+        - name: after
+          in: query
+          description: Leaves out this revision and all earlier ones.
+          schema: { oneOf: [{ type: integer, minimum: 0 }, { $ref: "#/components/schemas/TimeOrAge" }] }
+        - name: values
+          in: query
+          description: Includes the new and the previous value of each change.
+          schema: { type: boolean, default: false }
+        - { name: withLocks, in: query, description: Includes the entries of locks., schema: { type: boolean } }
+        - $ref: "#/components/parameters/limit"
+        - $ref: "#/components/parameters/serializable"
+      responses:
+        "200":
+          description: One page of revisions. Any page may be short or empty, so continue until there is no `next`.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [revision, entries, cutOff]
+                properties:
+                  revision:
+                    type: integer
+                    description: The revision at which this page starts. To poll for newer changes, pass it as `after`.
+                  entries: { type: array, items: { $ref: "#/components/schemas/LogEntry" } }
+                  next: { type: integer, description: The revision to request next. Absent on the last page. }
+                  cutOff:
+                    type: boolean
+                    description: True if older matches may have been compacted, or have no recorded time and author.
+        default: { $ref: "#/components/responses/Problem" }
+  /undo:
+    parameters:
+      - name: revision
+        in: query
+        required: true
+        description: The revision to reverse. A time selects the revision that was current then.
+        schema: { oneOf: [{ type: integer, minimum: 1 }, { $ref: "#/components/schemas/Timestamp" }] }
+      - $ref: "#/components/parameters/prefix"
+    get:
+      operationId: previewUndo
+      summary: Show what undoing a revision would change
+      responses:
+        "200": { $ref: "#/components/responses/Undo" }
+        default: { $ref: "#/components/responses/Problem" }
+    post:
+      operationId: undo
+      summary: Reverse the changes of one revision
+      description: >-
+        Runs as one transaction, and covers the keys that the caller may read. If one of them has changed again, the
+        status is 409 and nothing is written. Lock entries and keys with a lease are skipped.
+      parameters:
+        - $ref: "#/components/parameters/idempotencyKey"
+      responses:
+        "200": { $ref: "#/components/responses/Undo" }
         default: { $ref: "#/components/responses/Problem" }
   /txn:
     post:
@@ -479,8 +557,8 @@ components:
       {
         name: revision,
         in: query,
-        description: Reads the store as it was at this revision.,
-        schema: { type: integer, minimum: 1 },
+        description: Reads the store as it was at this revision or time.,
+        schema: { $ref: "#/components/schemas/RevisionOrTime" },
       }
     serializable:
       {
@@ -493,8 +571,8 @@ components:
       {
         name: from,
         in: query,
-        description: The first revision to report. The default is the next revision.,
-        schema: { type: integer, minimum: 1 },
+        description: "The first revision to report, or the time of the first change. The default is the next revision.",
+        schema: { $ref: "#/components/schemas/RevisionOrTime" },
       }
     after:
       {
@@ -538,6 +616,9 @@ components:
       content:
         application/json:
           schema: { $ref: "#/components/schemas/Place" }
+    Undo:
+      description: The keys of the undo.
+      content: { application/json: { schema: { $ref: "#/components/schemas/Undo" } } }
     Problem:
       description: An error in the format of RFC 9457. No key was changed, unless the code is UNCERTAIN.
       content:
@@ -585,6 +666,61 @@ components:
           type: string
           description: The URL of a lease or of a lock's queue entry that the request may have left in the store.
         failed: { type: array, items: { type: integer } }
+        key: { type: string, description: The key whose later change prevents an undo. }
+        keyHex: { $ref: "#/components/schemas/Hex" }
+    Timestamp:
+      type: string
+      description: "A time in the format of RFC 3339, such as 2026-12-28T09:00:00Z."
+    TimeOrAge:
+      type: string
+      description: >-
+        A time in the format of RFC 3339, or an age with the unit s, m, h or d, such as 10m. An age counts back from the
+        clock of the server that receives the request.
+    RevisionOrTime: { oneOf: [{ type: integer, minimum: 1 }, { $ref: "#/components/schemas/TimeOrAge" }] }
+    ChangeTime:
+      type: [string, "null"]
+      description: "The time of the change, in UTC and in the format of RFC 3339. It is null if it is unknown."
+    Author:
+      type: [string, "null"]
+      description: "The user of the writer's client certificate. It is null if the author is unknown, and for an expiry."
+    IsExpiry: { type: boolean, description: True if the key was deleted because its lease expired. }
+    LogEntry:
+      type: object
+      required: [revision, time, author, isExpiry, changes]
+      properties:
+        revision: { type: integer }
+        time: { $ref: "#/components/schemas/ChangeTime" }
+        author: { $ref: "#/components/schemas/Author" }
+        isExpiry: { $ref: "#/components/schemas/IsExpiry" }
+        changes: { $ref: "#/components/schemas/Changes" }
+    UndoKey:
+      type: object
+      properties:
+        key: { type: string }
+        keyHex: { $ref: "#/components/schemas/Hex" }
+        reason:
+          type: string
+          description: >-
+            Why a key is skipped. It is `lock` for a lock entry, `lease` if the old or the new value has a lease, and
+            `unknownExpiry` if an older server did not record whether it had one.
+    Undo:
+      type: object
+      required: [restored, deleted, skipped, otherKeys]
+      properties:
+        revision: { type: integer, description: The revision of the undo. Absent if nothing was written. }
+        restored: { type: array, items: { $ref: "#/components/schemas/UndoKey" } }
+        deleted: { type: array, items: { $ref: "#/components/schemas/UndoKey" } }
+        skipped: { type: array, items: { $ref: "#/components/schemas/UndoKey" } }
+        otherKeys:
+          type: integer
+          description: The number of readable keys outside the prefix that the revision also changed.
+    PreviousValue:
+      type: object
+      required: [modRevision]
+      properties:
+        value: { type: string }
+        valueHex: { $ref: "#/components/schemas/Hex" }
+        modRevision: { type: integer }
     Hex: { type: string, pattern: "^[0-9a-fA-F]*$" }
     Ttl: { type: integer, minimum: 2000, maximum: 2592000000 }
     LeaseId: { type: string, pattern: "^[0-9a-f]{16}$" }
@@ -608,7 +744,7 @@ components:
         kind:
           {
             enum: [state, put, delete],
-            description: The kind of change. A deletion has only key and modRevision.,
+            description: The kind of change. A deletion has no value and no revisions other than modRevision.,
           }
         key: { type: string }
         keyHex: { $ref: "#/components/schemas/Hex" }
@@ -625,6 +761,14 @@ components:
         isExpiryUnknown:
           type: boolean
           description: Set if an earlier value may have had a lease, which release 0.3.0 and earlier did not record.
+        time: { $ref: "#/components/schemas/ChangeTime" }
+        author: { $ref: "#/components/schemas/Author" }
+        isExpiry: { $ref: "#/components/schemas/IsExpiry" }
+        previous:
+          description: >-
+            In a log with values, the value that the change replaced. It is null for a new key, and if it did not fit in
+            the response. In that case, read the key at the previous revision.
+          oneOf: [{ $ref: "#/components/schemas/PreviousValue" }, { type: "null" }]
     Changes: { type: array, items: { $ref: "#/components/schemas/Pair" } }
     Lock:
       type: object
@@ -668,7 +812,8 @@ components:
         atMost: { type: integer }
         lease: { $ref: "#/components/schemas/LeaseId" }
         unchangedSince:
-          { type: integer, description: Requires that nothing was put or deleted after this revision. }
+          description: Requires that nothing was put or deleted after this revision or time.
+          oneOf: [{ type: integer }, { $ref: "#/components/schemas/Timestamp" }]
     Operation:
       type: object
       required: [op]

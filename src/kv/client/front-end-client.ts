@@ -1,4 +1,4 @@
-import { KV_TXN, type KvLockOk, KvStatus } from "../gen/kv.ts";
+import { KV_TXN, KV_WHOAMI, KvConsistency, type KvLockOk, KvStatus } from "../gen/kv.ts";
 import type { KvReadOptions } from "./arguments/call-options.ts";
 import type { SessionPool } from "./calls/session-pool.ts";
 import { type RevisionedRead, readPair } from "./keys/get-many.ts";
@@ -23,6 +23,15 @@ export type QueueEntry = Pick<KvLockOk, "place" | "ticket" | "held"> & Held;
 export class FrontEndClient extends KvClient {
   read(key: Uint8Array, options: KvReadOptions): Promise<RevisionedRead> {
     return readPair(this.core, key, options);
+  }
+
+  /** Returns the store's revision. Unlike a read, this needs no permission. */
+  async currentRevision(serializable: boolean = false): Promise<number> {
+    const consistency = serializable ? KvConsistency.KV_SERIALIZABLE : KvConsistency.KV_LINEARIZABLE;
+    const delivery = this.delivery(KV_WHOAMI, {});
+    const { header, result } = await delivery.carryOut(KV_WHOAMI, { consistency });
+    if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
+    return header.revision;
   }
 
   randomLeaseId(): Buffer {

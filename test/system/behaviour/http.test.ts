@@ -12,6 +12,7 @@ import { PATIENT, startHttpCluster } from "../../support/http-cluster.ts";
 import { testThatNeeds } from "../../support/needs.ts";
 import { ETCD_LACK, RealEtcd } from "../../support/real-etcd.ts";
 import { EDGE_CASES, type HttpBehaviour } from "./http-edge-cases.ts";
+import { HISTORY_BEHAVIOURS, WITH_STAMPS, WITHOUT_STAMPS } from "./http-history.ts";
 import { isSelected } from "./selected-engine.ts";
 
 const BEHAVIOURS: Record<string, HttpBehaviour> = {
@@ -296,10 +297,11 @@ const BEHAVIOURS: Record<string, HttpBehaviour> = {
 function behaves(
   engine: string,
   lack: string | undefined,
+  own: Record<string, HttpBehaviour>,
   begin: () => Promise<{ ports: readonly number[]; kv: KvClient; stop(): Promise<unknown> }>,
 ): void {
   if (!isSelected(engine)) return;
-  const all = Object.entries({ ...BEHAVIOURS, ...EDGE_CASES });
+  const all = Object.entries({ ...BEHAVIOURS, ...HISTORY_BEHAVIOURS, ...own, ...EDGE_CASES });
   let running: ReturnType<typeof begin> | undefined;
   for (const [at, [name, behaviour]] of all.entries())
     testThatNeeds(lack, `${engine}: ${name}`, async () => {
@@ -313,12 +315,12 @@ function behaves(
     });
 }
 
-behaves("sundial", undefined, async () => {
+behaves("sundial", undefined, WITH_STAMPS, async () => {
   const { cluster, ports } = await startHttpCluster(3);
   return { ports, kv: cluster.client(), stop: () => cluster.stop() };
 });
 
-behaves("etcd", ETCD_LACK, async () => {
+behaves("etcd", ETCD_LACK, WITHOUT_STAMPS, async () => {
   const [etcd, ports] = [await RealEtcd.start(), await freePorts(2)];
   const gateways = [];
   for (const port of ports) gateways.push(await etcd.gateway([PATIENT[0]!, `--http=${port}`, "--http-data"]));

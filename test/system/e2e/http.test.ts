@@ -60,12 +60,16 @@ test("a certificate says who calls: for rights, the audit, idempotency, and for 
       "PUT keys/app/a",
       "GET keys",
       "GET history/b",
+      "GET log?prefix=b",
       "GET events",
       "POST locks/app/l",
       "GET leases",
     ])
       assert.is(await ann.outcome(line), "403 DENIED", line);
     assert.is(await nobody.outcome("GET keys/app/a"), "403 DENIED");
+    const { revision } = (await root.ask("PUT keys/app/read-only")).json;
+    assert.is(await ann.outcome(`POST undo?revision=${revision}`), "403 DENIED");
+    assert.is((await ann.ask("GET log?user=root")).json.entries[0].author, "root");
     assert.equal(Object.keys((await ann.ask("GET keys/app/a?metadata")).json.lease), ["ttlMs", "leftMs"]);
     assert.is(
       await root.outcome("PUT keys/app/a", { headers: { origin: "https://elsewhere.example" } }),

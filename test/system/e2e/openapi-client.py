@@ -4,7 +4,7 @@ import sys
 from io import BytesIO
 
 from generated import Client, models
-from generated.api.default import get, list_, lock, put, renew_lock, transact, unlock
+from generated.api.default import get, list_, lock, log, put, renew_lock, transact, undo, unlock
 from generated.types import File
 
 client = Client(base_url=sys.argv[1], httpx_args={"trust_env": False})
@@ -31,3 +31,8 @@ held = lock.sync("jobs", client=client, body=models.LockBody(ttl_ms=600_000))
 assert lock.sync("jobs", client=client, body=models.LockBody()).code == "CONFLICT"
 assert renew_lock.sync(held.place, client=client).held
 assert unlock.sync(held.place, client=client).revision > held.ticket
+
+[entry] = log.sync(client=client, key="a", since="1h").entries
+assert entry.author is None
+assert get.sync(key, client=client, revision=entry.time).payload.read() == value
+assert undo.sync(client=client, revision=entry.revision).deleted[0].key == "a"

@@ -1,6 +1,8 @@
 import { jsonData } from "../../../base/json-data.ts";
 import type { KvEntry } from "./entries.ts";
 import type { KvPair } from "./results.ts";
+import type { KvLogEntry } from "./revision-log.ts";
+import type { KvChangeStamp } from "./stamps.ts";
 
 /* The JSON form of keys and changes, shared by the HTTP API and `kv_client --output json`. */
 
@@ -40,4 +42,22 @@ export function changeJson(
   return kind === "delete"
     ? { kind, ...jsonData("key", key, options.hex), modRevision }
     : { kind, ...pairJson(change, options) };
+}
+
+/** An unknown time or author is null. */
+export function stampJson({ time, author, isExpiry }: KvChangeStamp): Record<string, unknown> {
+  return { time: time?.toISOString() ?? null, author: author ?? null, isExpiry };
+}
+
+export function logEntryJson(entry: KvLogEntry, options: JsonViewOptions = {}): Record<string, unknown> {
+  const { values = true, hex } = options;
+  const previousJson = (previous: KvPair | undefined): object | null =>
+    previous === undefined
+      ? null
+      : { ...jsonData("value", previous.value, hex), modRevision: previous.modRevision };
+  const changes = entry.changes.map((change) => ({
+    ...changeJson(change, options),
+    ...(values && { previous: previousJson(change.previous) }),
+  }));
+  return { revision: entry.revision, ...stampJson(entry), changes };
 }

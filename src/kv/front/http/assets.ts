@@ -40,6 +40,10 @@ const SCRIPTS = [
   "values",
   "json-text",
   "holders",
+  "stamps",
+  "activity",
+  "activity-entry",
+  "undo-dialog",
 ].map((name) => `${name}.js`);
 
 const ASSETS: ReadonlyMap<string, Asset> = new Map([

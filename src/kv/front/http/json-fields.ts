@@ -56,6 +56,10 @@ export class JsonFields {
     return this.take(name, "text", (value) => typeof value === "string");
   }
 
+  hasText(name: string): boolean {
+    return typeof this.fields[name] === "string";
+  }
+
   integer(name: string): number | undefined {
     return this.take(name, "an integer between -(2^53 - 1) and 2^53 - 1", Number.isSafeInteger);
   }

@@ -1,8 +1,8 @@
-import type { KvReadOptions } from "../../client/arguments/call-options.ts";
 import { keyAfter, keyBytes } from "../../client/arguments/key-value-bytes.ts";
 import { KvConditionsError, KvDeniedError } from "../../client/errors.ts";
 import type { KvEntry } from "../../client/keys/entries.ts";
-import { changeJson, entryJson } from "../../client/keys/json-views.ts";
+import { changeJson, entryJson, stampJson } from "../../client/keys/json-views.ts";
+import type { KvPair } from "../../client/keys/results.ts";
 import { type Binding, opOf, putOf } from "../../client/keys/transaction.ts";
 import {
   KV_LEASE_MAX_MS,
@@ -20,10 +20,10 @@ import { invalid, Problem } from "./problem.ts";
 import type { Query } from "./query.ts";
 import type { Headers, Reply } from "./reply.ts";
 import type { ApiRequest, Route } from "./route.ts";
+import { READING, readingOf } from "./times.ts";
 
 /** The header with the revision of the whole store, after which a watch can start. */
 const REVISION = "sundial-revision";
-const READING = ["revision", "serializable"];
 
 export const KEY_ROUTES: readonly Route[] = [
   {
@@ -45,7 +45,17 @@ export const KEY_ROUTES: readonly Route[] = [
   {
     method: "GET",
     path: "keys",
-    parameters: ["prefix", "separator", "values", "reverse", "limit", "cursor", "withoutLocks", ...READING],
+    parameters: [
+      "prefix",
+      "separator",
+      "values",
+      "reverse",
+      "limit",
+      "cursor",
+      "withoutLocks",
+      "stamps",
+      ...READING,
+    ],
     lane: "listings",
     answer: list,
   },
@@ -58,8 +68,10 @@ export const KEY_ROUTES: readonly Route[] = [
   },
 ];
 
-function readingOf(query: Query): KvReadOptions {
-  return { revision: query.integer("revision", 1) ?? 0, serializable: query.flag("serializable") };
+/** Returns the time and author of each entry or change that this server has just returned. */
+async function stampsOf({ kv }: ApiRequest, items: readonly KvPair[]): Promise<object[]> {
+  // A serializable read is enough, because the server has already applied these revisions.
+  return (await kv.stamps(items, { serializable: true })).map(stampJson);
 }
 
 function markedEntryJson(entry: KvEntry, values: boolean): object {
@@ -75,7 +87,7 @@ async function get(request: ApiRequest): Promise<Reply> {
   const { kv, name, query } = request;
   const preconditions = new Preconditions(request.headers);
   if (query.flag("metadata")) return getMetadata(request, preconditions);
-  const { pair, revision } = await kv.read(name, readingOf(query));
+  const { pair, revision } = await kv.read(name, await readingOf(request));
   if (pair === undefined) throw notFound({ [REVISION]: String(revision) });
   const headers = {
     etag: etagOf(pair.modRevision),
@@ -87,15 +99,18 @@ async function get(request: ApiRequest): Promise<Reply> {
     : { headers, body: pair.value };
 }
 
-async function getMetadata({ kv, name, query }: ApiRequest, preconditions: Preconditions): Promise<Reply> {
+async function getMetadata(request: ApiRequest, preconditions: Preconditions): Promise<Reply> {
+  const { kv, name, query } = request;
   const values = query.flag("values", true);
-  const pages = kv.entries({ ...readingOf(query), start: keyBytes(name), end: keyAfter(name), values });
+  const reading = await readingOf(request);
+  const pages = kv.entries({ ...reading, start: keyBytes(name), end: keyAfter(name), values });
   const { entries, revision } = (await pages.next()).value!;
   const [entry] = entries;
   if (entry === undefined) throw notFound({ [REVISION]: String(revision) });
   const headers = { etag: etagOf(entry.modRevision), [REVISION]: String(revision) };
   if (preconditions.isNotModified(entry.modRevision)) return { status: 304, headers };
-  return { headers, buildJson: () => markedEntryJson(entry, values) };
+  const [stamp] = await stampsOf(request, [entry]);
+  return { headers, buildJson: () => ({ ...markedEntryJson(entry, values), ...stamp }) };
 }
 
 async function put(request: ApiRequest): Promise<Reply> {
@@ -206,11 +221,13 @@ export function cursorText(revision: number, from: Buffer | undefined): string |
   return from && `${revision}.${from.toString("base64url")}`;
 }
 
-async function list({ kv, query }: ApiRequest): Promise<Reply> {
+async function list(request: ApiRequest): Promise<Reply> {
+  const { kv, query } = request;
+  const withStamps = query.flag("stamps");
   const separator = query.bytes("separator");
   const values = query.flag("values");
   const pages = kv.entries({
-    ...readingOf(query),
+    ...(await readingOf(request)),
     ...cursorOf(query),
     ...(separator !== undefined && { separator }),
     prefix: query.bytes("prefix") ?? "",
@@ -220,22 +237,29 @@ async function list({ kv, query }: ApiRequest): Promise<Reply> {
     values,
   });
   const { entries, next, revision } = (await pages.next()).value!;
+  const stamps = withStamps ? await stampsOf(request, entries) : [];
   return {
     buildJson: () => ({
       revision,
-      entries: entries.map((entry) => markedEntryJson(entry, values)),
+      entries: entries.map((entry, at) => ({
+        ...markedEntryJson(entry, values),
+        ...(!entry.isLevel && stamps[at]),
+      })),
       cursor: cursorText(revision, next),
     }),
   };
 }
 
-async function history({ kv, name, query }: ApiRequest): Promise<Reply> {
+async function history(request: ApiRequest): Promise<Reply> {
+  const { kv, name, query } = request;
   const limit = query.integer("limit", 1, KV_RANGE_MAX) ?? KV_RANGE_MAX;
   const values = query.flag("values", true);
-  const { changes, next, isCutOff } = (await kv.history(name, { ...readingOf(query), limit }).next()).value!;
+  const reading = await readingOf(request);
+  const { changes, next, isCutOff } = (await kv.history(name, { ...reading, limit }).next()).value!;
+  const stamps = await stampsOf(request, changes);
   return {
     buildJson: () => ({
-      changes: changes.map((change) => changeJson(change, { values })),
+      changes: changes.map((change, at) => ({ ...changeJson(change, { values }), ...stamps[at] })),
       next,
       cutOff: isCutOff,
     }),

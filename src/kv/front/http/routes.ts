@@ -4,17 +4,21 @@ import { openApi } from "./assets.ts";
 import { KEY_ROUTES } from "./keys.ts";
 import { LEASE_ROUTES } from "./leases.ts";
 import { LOCK_ROUTES } from "./locks.ts";
+import { LOG_ROUTES } from "./log.ts";
 import { invalid, Problem } from "./problem.ts";
 import { percentDecoded, type Query } from "./query.ts";
 import type { Reply } from "./reply.ts";
 import type { ApiRequest, Route } from "./route.ts";
 import { SEARCH_ROUTES } from "./search.ts";
 import { TRANSACTION_ROUTES } from "./transactions.ts";
+import { UNDO_ROUTES } from "./undo.ts";
 import { WATCH_ROUTES } from "./watches.ts";
 
 export const ROUTES: readonly Route[] = [
   ...KEY_ROUTES,
   ...SEARCH_ROUTES,
+  ...LOG_ROUTES,
+  ...UNDO_ROUTES,
   ...TRANSACTION_ROUTES,
   ...WATCH_ROUTES,
   ...LEASE_ROUTES,

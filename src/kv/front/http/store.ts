@@ -6,12 +6,16 @@ import type { KvClient } from "../../client/kv-client.ts";
 import type { LockRequest, LockWait } from "../../client/locks/lock-queue.ts";
 
 /** Everything that the HTTP API needs from the client library. `FrontEndClient` implements it. */
-export type Store = KeyStore & WatchStore & LeaseStore & LockStore & SessionStore;
+export type Store = KeyStore & HistoryStore & WatchStore & LeaseStore & LockStore & SessionStore;
 
 interface KeyStore
   extends Pick<KvClient, "put" | "list" | "entry" | "entries" | "history" | "txn" | "transact"> {
   readonly access: Pick<KvClient["access"], "whoami">;
   read(key: Uint8Array, options: KvReadOptions): Promise<RevisionedRead>;
+}
+
+interface HistoryStore extends Pick<KvClient, "log" | "stamps" | "revisionAt" | "getMany" | "delivery"> {
+  currentRevision(serializable?: boolean): Promise<number>;
 }
 
 export type WatchStore = Pick<KvClient, "pagedWatch" | "lines">;

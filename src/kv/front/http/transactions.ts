@@ -7,16 +7,22 @@ import {
   type KvTransactionRange,
   onlyReads,
 } from "../../client/keys/transaction.ts";
+import type { KvBranch } from "../../gen/kv.ts";
 import { JsonFields } from "./json-fields.ts";
 import { invalid } from "./problem.ts";
 import type { Reply } from "./reply.ts";
 import { type ApiRequest, JSON_BYTES, type Route } from "./route.ts";
+import type { Store } from "./store.ts";
+import { parseTimestamp, TIMESTAMP_FORM } from "./times.ts";
 
 // biome-ignore lint/suspicious/noExplicitAny: its results are known only when the body is read
 type Transaction = KvTransaction<any, any, any>;
 
 /** Converts an operation's result to JSON. It is undefined for an operation that has no result. */
 type View = ((result: never) => object) | undefined;
+
+/** The times in `unchangedSince`, by the index of their condition. */
+type ConditionTimes = Map<number, number>;
 
 /** The JSON converter for each operation. Closures in `addOperation` would keep the parsed body in memory. */
 const VIEWS = {
@@ -41,11 +47,12 @@ export const TRANSACTION_ROUTES: readonly Route[] = [
 
 async function transact({ kv, idempotency, body, compute }: ApiRequest): Promise<Reply> {
   let isReadOnly = false;
-  const txn: Transaction = new KvTransaction((branches) => {
+  const txn: Transaction = new KvTransaction(async (branches) => {
     isReadOnly = onlyReads(branches);
-    return kv.transact(branches, {}, idempotency?.session);
+    const resolved = times.size === 0 ? branches : await withRevisions(kv, branches, times);
+    return kv.transact(resolved, {}, idempotency?.session);
   });
-  const views = await compute(() => addBody(txn, body));
+  const { views, times } = await compute(() => addBody(txn, body));
   const { branch, revision, results }: KvTransactionOutcome<number, never[]> = await txn.commit();
   return {
     isReadOnly,
@@ -57,22 +64,45 @@ async function transact({ kv, idempotency, body, compute }: ApiRequest): Promise
   };
 }
 
-/** Adds the body's conditions and operations to `txn`, and returns the views for each branch. */
-function addBody(txn: Transaction, body: Buffer): View[][] {
+/** Sets the revisions of the conditions that were given as times. */
+async function withRevisions(
+  kv: Store,
+  [first, ...others]: readonly KvBranch[],
+  times: ConditionTimes,
+): Promise<KvBranch[]> {
+  const checks = [...first!.checks];
+  for (const [at, timeMs] of times) checks[at] = { ...checks[at]!, number: await kv.revisionAt(timeMs) };
+  return [{ ...first!, checks }, ...others];
+}
+
+/** Adds the body's conditions and operations to `txn`. Returns the views for each branch, and the times to resolve. */
+function addBody(txn: Transaction, body: Buffer): { views: View[][]; times: ConditionTimes } {
   const fields = JsonFields.of(body);
   const conditions = fields.objects("if");
   const lists = [fields.objects("then"), fields.objects("else")];
   fields.end();
   if (lists.flat().length === 0)
     throw invalid('the transaction is empty; expected {"if": […], "then": […], "else": […]}');
-  for (const condition of conditions) addCondition(txn, condition);
-  return lists.map((operations, at) => {
+  const times: ConditionTimes = new Map();
+  for (const [at, condition] of conditions.entries())
+    addCondition(txn, condition, (timeMs) => times.set(at, timeMs));
+  const views = lists.map((operations, at) => {
     if (at > 0 && operations.length > 0) txn.else();
     return operations.map((operation) => addOperation(txn, operation));
   });
+  return { views, times };
 }
 
-function addCondition(txn: Transaction, fields: JsonFields): void {
+/** Reads `unchangedSince`. For a time, it calls `onTime` and returns a placeholder. */
+function unchangedSinceOf(fields: JsonFields, onTime: (timeMs: number) => void): number | undefined {
+  if (!fields.hasText("unchangedSince")) return fields.integer("unchangedSince");
+  const timeMs = parseTimestamp(fields.text("unchangedSince")!);
+  if (timeMs === undefined) throw invalid(`unchangedSince must be an integer, or ${TIMESTAMP_FORM}`);
+  onTime(timeMs);
+  return 0;
+}
+
+function addCondition(txn: Transaction, fields: JsonFields, onTime: (timeMs: number) => void): void {
   let count = 0;
   const when = <Value>(value: Value | undefined, add: (value: Value) => unknown): void => {
     if (value === undefined) return;
@@ -93,7 +123,7 @@ function addCondition(txn: Transaction, fields: JsonFields): void {
     when(fields.flag("exists"), (exists) =>
       exists ? txn.if({ prefix }).hasAtLeast(1) : txn.if({ prefix }).isEmpty(),
     );
-    when(fields.integer("unchangedSince"), (revision) => txn.if({ prefix }).isUnchangedSince(revision));
+    when(unchangedSinceOf(fields, onTime), (revision) => txn.if({ prefix }).isUnchangedSince(revision));
   }
   fields.end();
   if (count !== 1)

@@ -7,6 +7,7 @@ import { realClock } from "../real-ports.ts";
 import { Problem, problemOf } from "./problem.ts";
 import { encodedReply, type Reply } from "./reply.ts";
 import type { ApiRequest, Route } from "./route.ts";
+import { firstRevisionOf } from "./times.ts";
 import { WatchReader } from "./watch-reader.ts";
 
 const WATCHED = ["key", "prefix", "from", "after", "values", "withoutLocks"];
@@ -20,16 +21,17 @@ const DEFAULT_WAIT_MS = 30_000;
 const SHORTEST_WAIT_MS = 64;
 const RETRY = "retry: 1000\n";
 
-function watchOptions({ query, headers }: ApiRequest): KvWatchOptions {
+async function watchOptions(request: ApiRequest): Promise<KvWatchOptions> {
+  const { query, headers } = request;
   const key = query.bytes("key");
   const prefix = query.bytes("prefix");
-  const from = query.integer("from", 1);
   // A browser reconnects with the same URL, so Last-Event-ID overrides the start position in the query.
   const resumed = String(headers["last-event-id"] ?? "") || undefined;
+  const from = resumed === undefined ? await firstRevisionOf(request, "from") : undefined;
   return {
     ...(key !== undefined && { key }),
     ...(prefix !== undefined && { prefix }),
-    ...(from !== undefined && resumed === undefined && { from }),
+    ...(from !== undefined && { from }),
     withoutLocks: query.flag("withoutLocks"),
     after: resumed ?? (query.text("after") || undefined),
   };
@@ -52,7 +54,7 @@ async function poll(request: ApiRequest): Promise<Reply> {
   const { query } = request;
   const endMs = realClock.nowMs() + (query.integer("waitMs", 0, KV_WAIT_MAX_MS) ?? DEFAULT_WAIT_MS);
   const hasValues = query.flag("values", true);
-  const reader = new WatchReader(request, watchOptions(request), (batches) => {
+  const reader = new WatchReader(request, await watchOptions(request), (batches) => {
     const changes = batches.flatMap((batch) => changesJson(batch, hasValues));
     const { position } = batches.at(-1)!;
     return {
@@ -86,7 +88,7 @@ function storeWaitMs(endMs: number): number {
 /** Server-sent events: one for each revision, whose id is the position after it. */
 async function stream(request: ApiRequest): Promise<Reply> {
   const hasValues = request.query.flag("values", true);
-  const options = { ...watchOptions(request), withState: request.query.flag("state") };
+  const options = { ...(await watchOptions(request)), withState: request.query.flag("state") };
   const reader = new WatchReader(request, options, (batches) =>
     Buffer.from(batches.map((batch) => eventText(batch, hasValues)).join("")),
   );
