@@ -11,10 +11,12 @@ export function currentAddress() {
     }),
   );
   return {
-    tab: tab === "leases" || tab === "locks" ? tab : "keys",
+    tab: ["activity", "leases", "locks"].includes(tab) ? tab : "keys",
     prefix: given.get("prefix") ?? "",
     key: given.get("key") || undefined,
     search: given.get("search") ?? "",
+    since: given.get("since") ?? "",
+    user: given.get("user") ?? "",
   };
 }
 
@@ -29,4 +31,11 @@ export function linkTo(prefix, key = undefined, search = "") {
   const keyPart = key === undefined ? "" : `&key=${encoded(key)}`;
   const searchPart = search === "" ? "" : `&search=${encoded(search)}`;
   return `#keys?prefix=${encoded(prefix)}${keyPart}${searchPart}`;
+}
+
+/** @param {string} prefix @param {string} since @param {string} user */
+export function activityLink(prefix, since = "", user = "") {
+  const sincePart = since === "" ? "" : `&since=${encoded(since)}`;
+  const userPart = user === "" ? "" : `&user=${encoded(user)}`;
+  return `#activity?prefix=${encoded(prefix)}${sincePart}${userPart}`;
 }

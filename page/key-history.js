@@ -2,9 +2,10 @@ import { currentAddress } from "./address.js";
 import { ask, sentenceOf, unless } from "./api.js";
 import { field } from "./bytes.js";
 import { button, element } from "./elements.js";
+import { authorNode, timeNode, verbOf } from "./stamps.js";
 import { differences } from "./values.js";
 
-/** @typedef {{ kind: "put" | "delete", modRevision: number, keyVersion?: number }} Change */
+/** @typedef {{ kind: "put" | "delete", modRevision: number, keyVersion?: number } & import("./stamps.js").Stamp} Change */
 /** @typedef {{ changes: Change[], next?: number, cutOff: boolean }} Page */
 /** @typedef {import("./key-editor.js").KeyState} KeyState */
 /** @typedef {((version: import("./key-editor.js").OldVersion) => void) | undefined} Restore */
@@ -89,15 +90,20 @@ export class KeyHistory {
 
   /** @param {Change} change @param {number} at @param {Restore} restore */
   item(change, at, restore) {
-    const { modRevision: revision, kind, keyVersion } = change;
+    const { modRevision: revision, kind } = change;
     const newer = this.changes[at - 1];
     const older = this.changes[at + 1];
-    const what = kind === "delete" ? "deleted" : keyVersion === 1 ? "created" : "changed";
+    const what = verbOf(change, change);
+    const parts = [
+      element("span", {}, `Revision ${revision}`),
+      element("span", { class: "faint" }, what),
+      timeNode(change),
+      authorNode(change),
+    ];
     const summary = element(
       "summary",
       {},
-      `Revision ${revision} `,
-      element("span", { class: "faint" }, what),
+      element("span", { class: "stamp" }, ...parts.flatMap((part) => [part, " "])),
     );
     const content = element("div", {});
     const details = element("details", {}, summary, content);

@@ -3,6 +3,7 @@ import { arrayOf, shown } from "./bytes.js";
 import { button, byId, element, forget, show } from "./elements.js";
 import { KeyEditor, stateOf } from "./key-editor.js";
 import { KeyHistory } from "./key-history.js";
+import { authorNode, timeNode } from "./stamps.js";
 import { formsOf, inForm, withMarks } from "./values.js";
 import { count, size, span } from "./words.js";
 
@@ -106,10 +107,12 @@ export class KeyView {
         button("Edit", () => this.edit(state)),
         button("Delete", () => void this.remove(state, failure), { class: "danger" }),
       );
-    const fact = (/** @type {string} */ name, /** @type {string} */ text, attributes = {}) =>
+    const fact = (/** @type {string} */ name, /** @type {Node | string} */ text, attributes = {}) =>
       element("div", {}, element("dt", {}, name), element("dd", attributes, text));
     const facts = [
       fact("Size", size(entry.size)),
+      fact("Last changed", timeNode(entry)),
+      fact("Author", authorNode(entry)),
       fact("Changed in revision", String(modRevision)),
       fact("Created in revision", String(createRevision)),
       fact("Version", count(keyVersion)),

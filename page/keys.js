@@ -1,4 +1,5 @@
-import { currentAddress, linkTo } from "./address.js";
+import { Activity } from "./activity.js";
+import { activityLink, currentAddress, linkTo } from "./address.js";
 import { ask, Rights, sentenceOf, unless } from "./api.js";
 import { shown, typed } from "./bytes.js";
 import { DeletionDialog } from "./deletion-dialog.js";
@@ -18,6 +19,9 @@ const PAUSE = { leastMs: 300, mostMs: REFRESH_MS, times: 5 };
 
 const searchInput = /** @type {HTMLInputElement} */ (byId("search"));
 const prefixInput = /** @type {HTMLInputElement} */ (byId("prefix"));
+const activityPrefix = /** @type {HTMLInputElement} */ (byId("activity-prefix"));
+const activitySince = /** @type {HTMLSelectElement} */ (byId("activity-since"));
+const activityUser = /** @type {HTMLInputElement} */ (byId("activity-user"));
 let running = new AbortController();
 /** @type {Rights | undefined} */
 let rights;
@@ -27,6 +31,20 @@ let list;
 let view;
 /** @type {KeySearch | undefined} */
 let keySearch;
+/** @type {Activity | undefined} */
+let activity;
+
+/** Starts or ends the activity view, if the address asks for a different one. @param {Rights} rights */
+function updateActivity(rights) {
+  const { tab, prefix, since, user } = currentAddress();
+  const filter = tab === "activity" ? { prefix, since, user } : undefined;
+  if (JSON.stringify(filter) === JSON.stringify(activity?.filter)) return;
+  activity?.stop();
+  activity = filter && new Activity(filter, rights);
+  fill(activityPrefix, prefix);
+  fill(activityUser, user);
+  activitySince.value = since;
+}
 
 /** Starts or ends the search, if the address asks for a different one. */
 function updateSearch() {
@@ -68,10 +86,15 @@ async function draw(signal) {
   rights = Object.assign(rights ?? own, own);
   byId("asked").textContent = rights.user === undefined ? "" : `User: ${rights.user}`;
   byId("browser").hidden = tab !== "keys";
-  byId("holders").hidden = tab === "keys";
+  byId("activity").hidden = tab !== "activity";
+  byId("holders").hidden = tab !== "leases" && tab !== "locks";
   byId("create").hidden = !rights.mayWrite(undefined);
-  const later = () => new Promise((resolve) => setTimeout(resolve, tab === "keys" ? REFRESH_MS : 1_000));
+  const later = () =>
+    new Promise((resolve) => setTimeout(resolve, byId("holders").hidden ? REFRESH_MS : 1_000));
+  updateActivity(rights);
+  if (activity !== undefined) return activity.refresh(signal).then(() => later);
   if (tab !== "keys") return (tab === "leases" ? drawLeases(signal) : drawLocks(signal)).then(() => later);
+  byId("prefix-activity").setAttribute("href", activityLink(prefix));
   // Next to search results, the button would seem to delete only the matches.
   byId("delete-prefix").hidden = prefix === "" || search !== "" || !rights.mayWrite(undefined);
   if (list?.prefix !== prefix) list = new KeyList(prefix, rights, redraw);
@@ -116,6 +139,13 @@ for (const input of [prefixInput, searchInput]) {
     void follow();
   });
 }
+byId("filters").addEventListener("input", () => {
+  const link = activityLink(typed(activityPrefix.value), activitySince.value, typed(activityUser.value));
+  history.replaceState(null, "", link);
+  void follow();
+});
+byId("time-zone").textContent =
+  `Times are in your time zone, ${Intl.DateTimeFormat().resolvedOptions().timeZone}. Lock keys are not listed.`;
 byId("create").addEventListener("click", () => view?.edit(stateOf(levelOf(currentAddress().prefix))));
 byId("delete-prefix").addEventListener("click", () => {
   const { prefix } = currentAddress();

@@ -48,6 +48,12 @@ export function clock(ms) {
   return isToday ? hour : `${date.toLocaleDateString([], { day: "numeric", month: "short" })}, ${hour}`;
 }
 
+/** A local date and time, such as "2026-12-28 09:00:00". @param {Date} date */
+export function dateTime(date) {
+  const local = new Date(date.getTime() - date.getTimezoneOffset() * 60_000);
+  return local.toISOString().slice(0, 19).replace("T", " ");
+}
+
 /** A gateway to etcd has no id. @param {number | string} server */
 export function nameOf(server) {
   return Number(server) === 0 ? "gateway" : `server ${server}`;

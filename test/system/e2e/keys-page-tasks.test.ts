@@ -1,4 +1,4 @@
-// test-budget-s: 55
+// test-budget-s: 60
 // test-limit-ms: 600000
 /** Finding and repairing keys in a real browser, on both engines, with the mouse and with the keyboard alone. */
 import { readFile } from "node:fs/promises";
@@ -174,6 +174,50 @@ const TASKS: Record<string, (user: PageUser, page: Page, kv: KvClient) => Promis
     await lock.release();
   },
 
+  async "a revision is undone from the activity view, unless a key has changed again"(user, page, kv) {
+    const first = await kv.txn().put("deploy/image", "v1").put("deploy/old", BINARY).commit();
+    const { id: lease } = await kv.leases.grant(600_000, { keepAlive: false });
+    const { revision } = await kv
+      .txn()
+      .put("deploy/image", MARKUP)
+      .put("deploy/new", "")
+      .delete("deploy/old")
+      .put("deploy/timed", "", { lease })
+      .put("deployed", "")
+      .commit();
+    await user.fill("Prefix", "deploy/");
+    await user.sees("timed", "#entries");
+    await user.activate(page.getByRole("link", { name: "Recent changes" }));
+    await page.locator("#revisions").waitFor();
+    await user.activate(page.locator("#revisions summary").last());
+    await user.press(`Undo revision ${first.revision}…`);
+    await user.sees(`changed again at revision ${revision}`, "dialog");
+    await user.press("Cancel");
+
+    await user.activate(page.locator("#revisions summary").first());
+    await user.sees(MARKUP, "#revisions ins");
+    await user.sees("ff 00 0d 0a 0a", "#revisions del");
+    await user.press(`Undo revision ${revision}…`);
+    await user.sees("also changed 1 key outside this prefix");
+    await user.sees(/Skipped.*time to live:deploy\/timed/);
+    const held = await holdNext(page, /v1\/undo/);
+    await user.press("Undo");
+    const route = await held();
+    await route.fetch();
+    await route.fulfill({ status: 504 });
+    await user.sees("It is safe to choose Undo again.");
+    await user.press("Undo");
+    const undone = (await kv.get("deploy/image"))!.modRevision;
+    await user.sees(`was undone by revision ${undone}.`);
+    await user.press("Close");
+    await user.sees(`Revision ${undone}`, "#revisions b");
+    const { pairs } = await kv.range({ prefix: "deploy" });
+    assert.equal(
+      pairs.map(({ key, value }) => `${key}=${value}`),
+      ["deploy/image=v1", `deploy/old=${BINARY}`, "deploy/timed=", "deployed="],
+    );
+  },
+
   async "a save whose response a proxy loses can be repeated"(user, page, kv) {
     await user.press("New key");
     await user.fill("Key", "proxied");
@@ -234,6 +278,31 @@ const TASKS: Record<string, (user: PageUser, page: Page, kv: KvClient) => Promis
 
 /** These tasks need no second run with the keyboard. */
 const MOUSE_TASKS: typeof TASKS = {
+  async "the activity view has pages, announces new changes, and shows unknown stamps as unknown"(
+    user,
+    page,
+    kv,
+  ) {
+    for (let version = 1; version <= 31; version++) await kv.put("busy", String(version));
+    await page.evaluate('location.hash = "#activity?prefix=busy"');
+    await user.press("Older changes");
+    await user.sees("created", "#revisions");
+    assert.equal(await page.locator(".stamp i").last().textContent(), "unknown author");
+    assert.is(await page.locator("#revisions").getByText("unknown time").count(), 31);
+    const { revision } = await kv.txn().delete("busy").commit();
+    await page.locator("#log").getByText("Show new changes").waitFor();
+    const json = {
+      revision,
+      entries: [{ revision, time: "2026-12-28T09:00:00.000Z", author: `${MARKUP}\u202e`, changes: [] }],
+    };
+    await page.route(/v1\/log.*limit=30/, (route) => route.fulfill({ json }), { times: 1 });
+    await user.press("Show new changes");
+    await user.sees(`${MARKUP}\\xe2\\x80\\xae`, ".author");
+    await user.sees("2026-12-28 14:30:00", "#revisions");
+    await page.getByLabel("Period").selectOption("1h");
+    await user.sees("etcd", "#log .failure");
+  },
+
   async "invisible characters are shown in keys, values and differences"(user, page, kv) {
     for (const name of ["port", "port ", " port", "port\u00a0", "port\u3164", "po rt"])
       await kv.put(`blank/${name}`, "80");
@@ -354,15 +423,19 @@ const MOUSE_TASKS: typeof TASKS = {
 
 async function runTasks(port: number, kv: KvClient, device: "mouse" | "keyboard"): Promise<void> {
   const url = `http://localhost:${port}/keys`;
-  await withPage(url, { expectedStatuses: [409, 503, 504] }, async (page) => {
-    for (const [name, task] of Object.entries({ ...TASKS, ...(device === "mouse" && MOUSE_TASKS) })) {
-      await task(new PageUser(page, device), page, kv).catch(async (error: Error) => {
-        error.message += `\nTask: ${name}\nThe page ends with: ${(await page.textContent("body"))?.slice(-600)}`;
-        throw error;
-      });
-      await page.goto(url);
-    }
-  });
+  await withPage(
+    url,
+    { expectedStatuses: [400, 409, 503, 504], timezoneId: "Asia/Kolkata" },
+    async (page) => {
+      for (const [name, task] of Object.entries({ ...TASKS, ...(device === "mouse" && MOUSE_TASKS) })) {
+        await task(new PageUser(page, device), page, kv).catch(async (error: Error) => {
+          error.message += `\nTask: ${name}\nThe page ends with: ${(await page.textContent("body"))?.slice(-600)}`;
+          throw error;
+        });
+        await page.goto(url);
+      }
+    },
+  );
 }
 
 testThatNeeds(BROWSER_LACK, "keys are found and repaired with the keyboard alone", async () => {

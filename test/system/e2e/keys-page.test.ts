@@ -132,6 +132,7 @@ testThatNeeds(
         await open(page, "motto");
         await page.locator("#value").getByText("carpe diem").waitFor();
         assert.equal(await page.getByRole("button").allTextContents(), ["Download", "Text", "Hex"]);
+        assert.equal(await page.locator("#key .author").allTextContents(), ["root", "root"]);
         assert.equal(await page.locator("#entries a").allTextContents(), ["db/", "motto"]);
         await open(page, "db/");
         await open(page, "z");
@@ -139,6 +140,20 @@ testThatNeeds(
         await page.getByLabel("Prefix").fill("");
         await page.getByLabel("Search names").fill("motto");
         await page.getByText("1 match in 5 keys. Finished.").waitFor();
+        assert.is(await page.evaluate("document.documentElement.scrollWidth"), 320);
+        await page.getByRole("link", { name: "Activity" }).click();
+        await page.getByLabel("Author").fill("ann");
+        await page.getByText("No changes match.").waitFor();
+        await page.getByLabel("Author").fill("root");
+        await page.locator("#revisions summary", { hasText: "app/motto" }).click();
+        await page.locator("#revisions ins").getByText("carpe diem").waitFor();
+        assert.equal(await page.locator(".changed-keys .data").allTextContents(), [
+          "app/db/z",
+          "app/db/y",
+          "app/db/a",
+          "app/motto",
+        ]);
+        assert.is(await page.getByRole("button", { name: "Undo" }).count(), 0);
         assert.is(await page.evaluate("document.documentElement.scrollWidth"), 320);
         await page.getByRole("link", { name: "Leases" }).click();
         await page.getByText("Only administrators may list leases").waitFor();

@@ -1,0 +1,101 @@
+import { ask, newIdempotencyKey, Refusal, sentenceOf } from "./api.js";
+import { field, shown } from "./bytes.js";
+import { button, element } from "./elements.js";
+import { counted } from "./words.js";
+
+const KEYS_LISTED = 5;
+/** @type {Record<string, string>} */
+const SKIP_REASONS = {
+  lock: "Skipped, because they belong to a lock",
+  lease: "Skipped, because the old or the new value has a time to live",
+  unknownExpiry: "Skipped, because it is not known whether they had a time to live",
+};
+
+/** Shows what undoing a revision would do, and asks for confirmation. The server decides what is safe. */
+export class UndoDialog {
+  dialog = element("dialog", { class: "card", "aria-labelledby": "undo-title" });
+  status = element("p", { role: "status" }, "Checking for later changes…");
+  plan = element("div", { class: "stack" });
+  failure = element("p", { class: "failure", role: "alert" });
+  cancel = button("Cancel", () => this.dialog.close(), { autofocus: "" });
+  confirm = button("Undo", () => void this.undo(), { class: "main", hidden: "" });
+  /** All attempts use one key, so that repeating an undo with an unknown outcome applies it once. */
+  idempotencyKey = newIdempotencyKey();
+  mayHaveWritten = false;
+
+  /** @param {number} revision @param {string} prefix @param {() => void} onUndone */
+  constructor(revision, prefix, onUndone) {
+    this.query = { revision, prefix };
+    this.dialog.append(
+      element("h2", { id: "undo-title" }, `Undo revision ${revision}`),
+      this.status,
+      this.plan,
+      this.failure,
+      element("div", { class: "row" }, this.cancel, this.confirm),
+    );
+    this.dialog.addEventListener("close", () => {
+      this.dialog.remove();
+      if (this.mayHaveWritten) onUndone();
+    });
+  }
+
+  async open() {
+    document.body.append(this.dialog);
+    this.dialog.showModal();
+    try {
+      const plan = await ask("undo", this.query);
+      this.showPlan(plan);
+      this.confirm.hidden = plan.restored.length + plan.deleted.length === 0;
+      this.status.textContent = this.confirm.hidden
+        ? "There is nothing to undo."
+        : "The undo is one transaction, which adds a new revision.";
+    } catch (error) {
+      this.status.textContent = "This revision cannot be undone.";
+      this.failure.textContent = sentenceOf(error);
+    }
+  }
+
+  async undo() {
+    this.cancel.textContent = "Close";
+    this.cancel.focus();
+    this.confirm.hidden = true;
+    this.failure.textContent = "";
+    this.status.textContent = "Undoing…";
+    this.mayHaveWritten = true;
+    try {
+      const headers = { "idempotency-key": this.idempotencyKey };
+      const { revision } = await ask("undo", this.query, { method: "POST", headers });
+      this.status.textContent = `Revision ${this.query.revision} was undone by revision ${revision}.`;
+    } catch (error) {
+      const isUncertain = error instanceof Refusal && error.code === "UNCERTAIN";
+      this.status.textContent = isUncertain ? "It is safe to choose Undo again." : "Nothing was changed.";
+      this.failure.textContent = sentenceOf(error);
+      this.confirm.hidden = !isUncertain;
+    }
+  }
+
+  /** @param {{ restored: any[], deleted: any[], skipped: any[], otherKeys: number }} plan */
+  showPlan({ restored, deleted, skipped, otherKeys }) {
+    this.listKeys("Restored to their previous values", restored);
+    this.listKeys("Deleted, because this revision created them", deleted);
+    for (const [code, text] of Object.entries(SKIP_REASONS))
+      this.listKeys(
+        text,
+        skipped.filter(({ reason }) => reason === code),
+      );
+    if (otherKeys === 0) return;
+    const text = `This is a partial undo: the revision also changed ${counted(otherKeys, "key")} outside this prefix.`;
+    this.plan.append(element("p", { class: "warning" }, text));
+  }
+
+  /** @param {string} title @param {any[]} entries */
+  listKeys(title, entries) {
+    if (entries.length === 0) return;
+    const items = entries
+      .slice(0, KEYS_LISTED)
+      .map((entry) => element("li", { class: "data" }, shown(field(entry, "key"))));
+    if (entries.length > KEYS_LISTED)
+      items.push(element("li", {}, `and ${counted(entries.length - KEYS_LISTED, "more key")}`));
+    this.plan.append(element("div", {}, `${title}:`, element("ul", { class: "faint" }, ...items)));
+  }
+}
