@@ -1,5 +1,7 @@
 /** Generates the command list of docs/kv_client.md from the definitions behind `kv_client --help`. */
+
 import type { Command } from "commander";
+import { longFlagsOf } from "../src/cli/kv-client/arguments/dashes.ts";
 import { processIo } from "../src/cli/kv-client/command-io.ts";
 import { buildProgram } from "../src/cli/kv-client/program.ts";
 
@@ -39,7 +41,8 @@ function rows(command: Command, parentName: string): string[] {
     command.summary() || command.description(),
     command.options
       .filter(({ hidden }) => !hidden)
-      .map(({ long }) => `\`${long}\``)
+      .flatMap(longFlagsOf)
+      .map((flag) => `\`${flag}\``)
       .join(", "),
   ];
   return [`| ${cells.map((cell) => cell.replaceAll("|", "\\|")).join(" | ")} |`];

@@ -41,6 +41,7 @@ import { addImport } from "./definitions/import.ts";
 import { addIncr } from "./definitions/incr.ts";
 import { addLease } from "./definitions/lease.ts";
 import { addLock } from "./definitions/lock.ts";
+import { addLog } from "./definitions/log.ts";
 import { addLs } from "./definitions/ls.ts";
 import { addMember, addMoveLeader } from "./definitions/member.ts";
 import { addMount } from "./definitions/mount.ts";
@@ -61,7 +62,7 @@ import { paint } from "./output/paint.ts";
 /** The commands under their headings, in the order of the help. */
 const COMMAND_GROUPS = {
   "Keys:": [addPut, addGet, addDel, addRange, addLs, addCount, addIncr, addTtl, addEdit, addTxn],
-  "History and changes:": [addHistory, addDiff, addWatch],
+  "History and changes:": [addLog, addHistory, addDiff, addWatch],
   "Bulk changes:": [addCp, addExport, addImport, addRollback],
   "Locks, elections and leases:": [addLock, addElect, addLease],
   "Cluster administration:": [addStatus, addMember, addMoveLeader, addSnapshot, addCompact, addSettings],
@@ -192,6 +193,9 @@ Examples:
   kv_client range --prefix user/ --output json
   kv_client ls user/                      list one level of keys
   kv_client history mykey                 list the changes of a key
+  kv_client log --prefix cfg/ --since 1h  who changed what in the last hour
+  kv_client get mykey --at "2026-12-28 09:00"
+  kv_client rollback --prefix cfg/ --to "10m ago"
   kv_client export --prefix cfg/ > cfg.jsonl
   kv_client import cfg.jsonl              also reads exports of etcd and Consul
   kv_client watch --prefix user/          print a line for each change

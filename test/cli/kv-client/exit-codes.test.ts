@@ -43,6 +43,8 @@ const ROWS: readonly Row[] = [
   { line: "ttl a" },
   { line: "history a" },
   { line: "history missing -o json", code: 1 },
+  { line: "log" },
+  { line: "log a --patch -o json" },
   { line: "diff a" },
   { line: "edit edited", creates: "edited" },
   { line: "cp a copy", creates: "copy" },

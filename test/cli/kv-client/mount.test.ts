@@ -435,6 +435,27 @@ test("where it cannot mount it prints the command for root; what cannot work end
   assert.is((await program.ended).code, 0);
 });
 
+test("a file has the time of its last change, also after a compaction, and a directory that of the store's", async () => {
+  const first = await put([["dated/old", "1"]]);
+  const last = await put([["dated/new", "2"]]);
+  await kv.compact(last);
+  const stamps = await kv.stamps([
+    { key: "dated/old", modRevision: first },
+    { key: "dated/new", modRevision: last },
+  ]);
+  const nfs = await mount("--prefix=dated/");
+  const root = await nfs.root();
+  const timeOf = async (handle: Uint8Array): Promise<number> => {
+    const { seconds, nseconds } = (await nfs.stat(handle)).mtime;
+    return seconds * 1_000 + Math.floor(nseconds / 1e6);
+  };
+  const files = new Map(await walk(nfs, root));
+  assert.is(await timeOf(files.get("old")!), stamps[0]!.time!.getTime());
+  assert.is(await timeOf(files.get("new")!), stamps[1]!.time!.getTime());
+  await put([["dated/later", "3"]]);
+  assert.is(await timeOf(root), (await kv.stamps(["dated/later"]))[0]!.time!.getTime());
+});
+
 test("the roots of different prefixes have different ctimes, so a takeover invalidates the cached listing", async () => {
   const rootCtime = async (prefix: string): Promise<object> => {
     const nfs = await mount("--hex", `--prefix=${prefix}`);

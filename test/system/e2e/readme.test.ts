@@ -35,8 +35,12 @@ function setUp(home: string) {
   return clone;
 }
 
-/** Revisions are not always the next one. */
-const plain = (text: string) => text.replace(/\t\d+\t/g, "\tREVISION\t").trimEnd();
+/** Revisions are not always the next one, and times differ. */
+const plain = (text: string) =>
+  text
+    .replace(/\t\d+\t/g, "\tREVISION\t")
+    .replace(/^\d+\t\d{4}-\S+/gm, "REVISION\tTIME")
+    .trimEnd();
 
 async function type(shell: Shell, log: string, command: string, printed: string) {
   const isLasting = command.includes("until Ctrl-C");

@@ -1,11 +1,13 @@
 import { parseSpan } from "../arguments/span-arguments.ts";
 import type { CommandContext } from "../command-context.ts";
 import { render } from "../output/output-format.ts";
+import { resolveOptions } from "../time/resolve.ts";
+import type { RevisionOrTime } from "../time/time-text.ts";
 
 export interface CountOptions {
   readonly prefix?: string;
   readonly withoutLocks?: boolean;
-  readonly revision?: number;
+  readonly revision?: RevisionOrTime;
   readonly serializable?: boolean;
 }
 
@@ -16,7 +18,7 @@ export async function count(
   { prefix, ...reading }: CountOptions,
 ): Promise<void> {
   const span = await parseSpan(context, start, end, prefix);
-  const keys = await context.connect().count({ ...reading, ...span });
+  const keys = await context.connect().count({ ...(await resolveOptions(context, reading)), ...span });
   const text = await render(context.options.output, {
     simple: () => `${keys}\n`,
     json: () => ({ count: keys }),

@@ -4,6 +4,8 @@ import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { formatData, keyNotFound, parseData } from "../data-text.ts";
 import { render } from "../output/output-format.ts";
+import { resolveCondition } from "../time/resolve.ts";
+import type { RevisionOrTime } from "../time/time-text.ts";
 import { withCondition } from "../write-condition.ts";
 
 export interface DelOptions {
@@ -12,7 +14,7 @@ export interface DelOptions {
   readonly withLocks?: true;
   readonly withoutLocks?: true;
   readonly dryRun?: true;
-  readonly ifRevision?: number;
+  readonly ifRevision?: RevisionOrTime;
 }
 
 /** @param words  one key, or the start and the end of a range */
@@ -50,7 +52,8 @@ async function delKey(context: CommandContext, keyText: string, options: DelOpti
   const { hex, output } = context.options;
   const key = Buffer.from(parseData(keyText, hex));
   const kv = context.connect();
-  const ok = await withCondition(key, hex, options.ifRevision, (condition) => kv.delete(key, condition));
+  const ifRevision = await resolveCondition(context, key, options.ifRevision);
+  const ok = await withCondition(key, hex, ifRevision, (condition) => kv.delete(key, condition));
   if (ok === undefined) throw keyNotFound([key], hex);
   context.io.stdout.reportWrite();
   const text = await render(output, {

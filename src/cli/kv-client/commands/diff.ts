@@ -7,27 +7,37 @@ import type { CommandContext } from "../command-context.ts";
 import { keyNotFound, parseData } from "../data-text.ts";
 import { Exclusions } from "../import-export/exclusions.ts";
 import { type Difference, differenceJson, unifiedDiff } from "../output/unified-diff.ts";
+import { resolveRevision } from "../time/resolve.ts";
+import type { RevisionOrTime } from "../time/time-text.ts";
 
 export interface DiffOptions {
   readonly prefix?: boolean;
+  readonly at?: RevisionOrTime;
   readonly exclude?: readonly string[];
 }
 
 export async function diff(
-  { io: { stdout }, options: { hex, output }, connect }: CommandContext,
+  context: CommandContext,
   keyText: string,
-  given: number | undefined,
-  to: number | undefined,
-  { prefix = false, exclude }: DiffOptions,
+  older: RevisionOrTime | undefined,
+  newer: RevisionOrTime | undefined,
+  { prefix = false, at, exclude }: DiffOptions,
 ): Promise<void> {
+  const { stdout } = context.io;
+  const { hex, output } = context.options;
+  if (at !== undefined && older !== undefined)
+    throw new CommandFailure(ExitCode.USAGE, "give either --at or FROM and TO, not both");
+  const given = at ?? older;
   if (prefix && given === undefined)
     throw new CommandFailure(
       ExitCode.USAGE,
-      "diff --prefix needs the revision to compare with, as in: diff --prefix cfg/ 120",
+      "diff --prefix needs the revision or time to compare with, as in: diff --prefix cfg/ --at 1h",
     );
   const start = parseData(keyText, hex);
-  const kv = connect();
-  const from = given ?? (await beforeLastChange(kv, start, hex));
+  const kv = context.connect();
+  const from =
+    given === undefined ? await beforeLastChange(kv, start, hex) : await resolveRevision(context, given);
+  const to = newer === undefined ? undefined : await resolveRevision(context, newer);
   const span = prefix ? { prefix: start } : { start, end: keyAfter(start) };
   const exclusions = new Exclusions(exclude);
   const ranges = await exclusions.rangesToRead(kv, span);

@@ -14,6 +14,8 @@ import { EXCLUDED, Exclusions } from "../import-export/exclusions.ts";
 import { ExportLines, type ExportRange } from "../import-export/export-lines.ts";
 import { TreeWriter } from "../import-export/tree-writer.ts";
 import { Progress } from "../output/progress.ts";
+import { type Resolved, resolveOptions } from "../time/resolve.ts";
+import type { RevisionOrTime } from "../time/time-text.ts";
 
 export interface ExportOptions {
   readonly prefix?: string;
@@ -21,7 +23,7 @@ export interface ExportOptions {
   readonly dir?: string;
   readonly plain?: boolean;
   readonly withoutLocks?: boolean;
-  readonly revision?: number;
+  readonly revision?: RevisionOrTime;
   readonly serializable?: boolean;
 }
 
@@ -34,7 +36,7 @@ export async function exportPairs(
   const { dir } = options;
   if (dir !== undefined && file !== undefined)
     throw new CommandFailure(ExitCode.USAGE, "give either a file or --dir");
-  const run = new Export(context, options);
+  const run = new Export(context, await resolveOptions(context, options));
   if (dir !== undefined) {
     await run.writeTree(dir);
   } else if (file === undefined || file === "-") {
@@ -76,7 +78,7 @@ async function hasOtherContent(path: string): Promise<boolean> {
 
 class Export {
   private readonly context: CommandContext;
-  private readonly options: ExportOptions;
+  private readonly options: Resolved<ExportOptions>;
   private readonly range: ExportRange;
   private readonly exclusions: Exclusions;
   private readonly skipped = new SkippedKeys();
@@ -84,7 +86,7 @@ class Export {
   private unknown = 0;
   private revision = 0;
 
-  constructor(context: CommandContext, options: ExportOptions) {
+  constructor(context: CommandContext, options: Resolved<ExportOptions>) {
     const { prefix = "", exclude = [] } = options;
     this.context = context;
     this.options = options;

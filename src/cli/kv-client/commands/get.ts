@@ -1,16 +1,18 @@
 import type { KvReadOptions } from "../../../kv/client/arguments/call-options.ts";
 import { areTooOld } from "../../../kv/client/calls/try-failure.ts";
 import type { KvEntry } from "../../../kv/client/keys/entries.ts";
-import { pairJson } from "../../../kv/client/keys/json-views.ts";
+import { pairJson, stampJson } from "../../../kv/client/keys/json-views.ts";
 import type { KvPair } from "../../../kv/client/keys/results.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { formatData, isPrintable, keyNotFound, parseData } from "../data-text.ts";
 import { render } from "../output/output-format.ts";
+import { resolveOptions } from "../time/resolve.ts";
+import type { RevisionOrTime } from "../time/time-text.ts";
 
 export interface GetOptions {
-  readonly revision?: number;
+  readonly revision?: RevisionOrTime;
   readonly withoutLocks?: boolean;
   readonly serializable?: boolean;
   readonly metadata?: boolean;
@@ -22,11 +24,11 @@ export async function get(
   context: CommandContext,
   keyText: string,
   others: readonly string[],
-  { metadata = false, raw = false, prefix = false, ...reading }: GetOptions,
+  { metadata = false, raw = false, prefix = false, ...given }: GetOptions,
 ): Promise<void> {
   const { io } = context;
   const { hex, output } = context.options;
-  if (reading.withoutLocks && !prefix)
+  if (given.withoutLocks && !prefix)
     throw new CommandFailure(ExitCode.USAGE, "--without-locks needs --prefix");
   if (prefix || others.length > 0) {
     if (raw || metadata)
@@ -35,9 +37,10 @@ export async function get(
         "--raw and --metadata cannot be used with several keys or with --prefix",
       );
     const { getSeveral } = await import("./get-several.ts");
-    return getSeveral(context, [keyText, ...others], prefix, reading);
+    return getSeveral(context, [keyText, ...others], prefix, await resolveOptions(context, given));
   }
   const key = parseData(keyText, hex);
+  const reading = await resolveOptions(context, given);
   const kv = context.connect();
   const pair = await (metadata || output === "json" ? withLease(kv, key, reading) : kv.get(key, reading));
   if (pair === undefined) throw keyNotFound([key], hex, reading.revision);
@@ -45,12 +48,16 @@ export async function get(
   if (output === "simple" && !metadata && !hex) return writeValue(context, pair.value);
   const { pairTable, metadataText } = await import("../output/pair-views.ts");
   const { lease, isExpiryUnknown, isLock } = pair as Partial<KvEntry>;
+  // In a pipe, scripts rely on the number of lines of `--metadata`, so they get the stamp only in JSON.
+  const showsStamp = metadata && (output === "json" || io.stdout.isTerminal);
+  const [stamp] = showsStamp ? await kv.stamps([pair], { serializable: reading.serializable }) : [];
   const text = await render(output, {
     simple: () =>
-      metadata ? metadataText(pair, hex, io.stdout.isTerminal) : `${formatData(pair.value, hex)}\n`,
+      metadata ? metadataText(pair, hex, io.stdout.isTerminal, stamp) : `${formatData(pair.value, hex)}\n`,
     json: () => ({
       ...pairJson(pair, { hex }),
       ...(metadata && { size: pair.value.length, isExpiryUnknown }),
+      ...(stamp && stampJson(stamp)),
       lease,
       ...(isLock && { isLock }),
     }),

@@ -1,23 +1,41 @@
-import type { KvHistoryOptions, KvVersion } from "../../../kv/client/keys/entries.ts";
-import { changeJson } from "../../../kv/client/keys/json-views.ts";
+import type { KvVersion } from "../../../kv/client/keys/entries.ts";
+import { changeJson, stampJson } from "../../../kv/client/keys/json-views.ts";
+import type { KvChangeStamp } from "../../../kv/client/keys/stamps.ts";
 import type { CommandContext } from "../command-context.ts";
 import { formatData, keyNotFound, parseData } from "../data-text.ts";
 import { printList } from "../output/listing.ts";
 import type { Page } from "../output/page-json.ts";
+import { resolveOptions } from "../time/resolve.ts";
+import { stampCells } from "../time/stamp-views.ts";
+import type { RevisionOrTime } from "../time/time-text.ts";
+
+export interface HistoryOptions {
+  readonly long?: boolean;
+  readonly limit?: number;
+  readonly revision?: RevisionOrTime;
+  readonly serializable?: boolean;
+}
+
+type StampedVersion = KvVersion & { readonly stamp: KvChangeStamp | undefined };
 
 export async function history(
   context: CommandContext,
   keyText: string,
-  options: Pick<KvHistoryOptions, "limit" | "revision" | "serializable">,
+  { long = false, ...given }: HistoryOptions,
 ): Promise<void> {
-  const { hex } = context.options;
+  const { hex, output } = context.options;
   const key = parseData(keyText, hex);
+  const options = await resolveOptions(context, given);
+  // Scripts rely on the three columns that a pipe gets by default.
+  const showsStamps = long || output === "json" || context.io.stdout.isTerminal;
+  const kv = context.connect();
   let isCutOff = false;
-  async function* pages(): AsyncGenerator<Page<KvVersion>> {
-    for await (const page of context.connect().history(key, options)) {
+  async function* pages(): AsyncGenerator<Page<StampedVersion>> {
+    for await (const page of kv.history(key, options)) {
       ({ isCutOff } = page);
+      const stamps = showsStamps ? await kv.stamps(page.changes, { serializable: options.serializable }) : [];
       yield {
-        items: page.changes,
+        items: page.changes.map((change, at) => ({ ...change, stamp: stamps[at] })),
         more: page.next !== undefined,
         revision: page.changes[0]?.modRevision ?? 0,
       };
@@ -25,9 +43,14 @@ export async function history(
   }
   const count = await printList(context, pages(), {
     name: "changes",
-    titles: [">REVISION", "CHANGE", "VALUE"],
-    cells: ({ modRevision, kind, value }) => [String(modRevision), kind, formatData(value, hex)],
-    json: (change) => changeJson(change, { hex }),
+    titles: [">REVISION", ...(showsStamps ? ["TIME", "AUTHOR"] : []), "CHANGE", "VALUE"],
+    cells: ({ modRevision, stamp, kind, value }) => [
+      String(modRevision),
+      ...(stamp === undefined ? [] : stampCells(stamp)),
+      kind,
+      formatData(value, hex),
+    ],
+    json: (change) => ({ ...changeJson(change, { hex }), ...stampJson(change.stamp!) }),
     style: ({ kind }) => (kind === "delete" ? "red" : undefined),
   });
   if (isCutOff)

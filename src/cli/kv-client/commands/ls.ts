@@ -10,6 +10,8 @@ import { formatData, jsonData, parseData } from "../data-text.ts";
 import { type ListFormat, printList } from "../output/listing.ts";
 import type { Page } from "../output/page-json.ts";
 import { leftText } from "../output/pair-views.ts";
+import { type Resolved, resolveOptions } from "../time/resolve.ts";
+import type { RevisionOrTime } from "../time/time-text.ts";
 import { matches } from "../wildcard.ts";
 import type { Lister } from "./ls-excluding.ts";
 
@@ -21,18 +23,19 @@ export interface LsOptions {
   readonly recursive?: boolean;
   readonly reverse?: boolean;
   readonly limit?: number;
-  readonly revision?: number;
+  readonly revision?: RevisionOrTime;
   readonly serializable?: boolean;
 }
 
 export async function ls(
   context: CommandContext,
   text: string | undefined,
-  { long = false, exclude, ...options }: LsOptions,
+  { long = false, exclude, ...given }: LsOptions,
   command: Command,
 ): Promise<void> {
   const { hex } = context.options;
   const prefix = text === undefined ? undefined : parseData(text, hex);
+  const options = await resolveOptions(context, given);
   const kv = context.connect();
   const request = listOptions(prefix, options, hex);
   const star = text?.search(/[*?]/) ?? -1;
@@ -60,7 +63,7 @@ export function printKeys(context: CommandContext, kv: KvClient, request: KvList
 
 function listOptions(
   prefix: Uint8Array | undefined,
-  { separator = "/", recursive = false, ...reading }: LsOptions,
+  { separator = "/", recursive = false, ...reading }: Resolved<LsOptions>,
   isHex: boolean,
 ): KvListOptions {
   const byte = separator === "/" ? Buffer.from("/") : parseData(separator, isHex);
@@ -105,7 +108,7 @@ async function* matching(
   list: Lister<KvKeyEntry>,
   pattern: string,
   star: number,
-  { limit = Number.POSITIVE_INFINITY, ...options }: LsOptions,
+  { limit = Number.POSITIVE_INFINITY, ...options }: Resolved<LsOptions>,
 ): AsyncGenerator<Page<KvKeyEntry>> {
   const request = listOptions(Buffer.from(pattern.slice(0, star)), { ...options, recursive: true }, false);
   let left = limit;

@@ -11,11 +11,13 @@ import { MountFailures } from "../mount/failures.ts";
 import { firstKeyWith, ifTooLarge, Keys } from "../mount/keys.ts";
 import { watchForRestore } from "../mount/restore-watch.ts";
 import { StoreFiles } from "../mount/store-files.ts";
+import { resolveRevision } from "../time/resolve.ts";
+import type { RevisionOrTime } from "../time/time-text.ts";
 
 export interface MountOptions {
   readonly prefix?: string;
   readonly withoutLocks?: boolean;
-  readonly revision?: number;
+  readonly revision?: RevisionOrTime;
   readonly port?: number;
   /** The permission bits of the mounted files, in octal. */
   readonly mode: string;
@@ -25,12 +27,13 @@ export interface MountOptions {
 export async function mount(
   context: CommandContext,
   path: string,
-  { prefix: text = "", revision = 0, port, mode, withoutLocks = false }: MountOptions,
+  { prefix: text = "", revision: given = 0, port, mode, withoutLocks = false }: MountOptions,
 ): Promise<void> {
   const { io, options, note } = context;
   const reader = new StoreReader(context, false);
   const { kv } = reader;
   const prefix = parseData(text, options.hex);
+  const revision = await resolveRevision(context, given);
   // Try one read first, so that an error such as a missing permission fails the command instead of every file access.
   await kv.entries({ prefix, revision, withoutLocks, limit: 1 }).next().catch(ifTooLarge);
   const isGateway = await reader.isGateway();
@@ -45,7 +48,7 @@ export async function mount(
     gid: process.getgid?.() ?? 0,
     mode: Number.parseInt(mode, 8),
   };
-  const files = new StoreFiles(keys, { revision, identity, ...owner });
+  const files = new StoreFiles(keys, { revision, identity, hasTimes: !isGateway, ...owner });
   const stopped = io.orInterrupted(failures.fatal);
   const mounted = await mountNfs(files, path, {
     port,

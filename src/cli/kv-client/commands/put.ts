@@ -2,6 +2,7 @@
  * This folder implements the commands that `../definitions/` declares. Each file is loaded only when its command runs.
  * Start reading at `put` below, which is a typical handler.
  */
+
 import type { Command } from "commander";
 import type { KvPutOptions } from "../../../kv/client/arguments/call-options.ts";
 import { KvError } from "../../../kv/client/errors.ts";
@@ -12,10 +13,12 @@ import { commandAfterDashes } from "../arguments/dashes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { formatData, parseData } from "../data-text.ts";
 import { render } from "../output/output-format.ts";
+import { resolveCondition } from "../time/resolve.ts";
+import type { RevisionOrTime } from "../time/time-text.ts";
 import { withCondition } from "../write-condition.ts";
 
 export interface PutOptions {
-  readonly ifRevision?: number;
+  readonly ifRevision?: RevisionOrTime;
   readonly ifAbsent?: boolean;
   readonly ifExists?: boolean;
   /** The id of a lease. */
@@ -51,7 +54,7 @@ export async function put(
     );
   const key = Buffer.from(parseData(keyText, hex));
   const value = valueText === "-" ? await readValue(io.stdin(), hex) : parseData(valueText, hex);
-  const ifRevision = options.ifAbsent === true ? 0 : options.ifRevision;
+  const ifRevision = options.ifAbsent === true ? 0 : await resolveCondition(context, key, options.ifRevision);
   const kv = context.connect();
   const { lease, ttl: ttlMs, keepTtl: keepLease, ifExists = false } = options;
   const putWith = (bound: KvPutOptions): Promise<KvPutOk> =>

@@ -8,6 +8,8 @@ import { formatData, jsonData } from "../data-text.ts";
 import { type ListFormat, printList } from "../output/listing.ts";
 import type { Page } from "../output/page-json.ts";
 import { pairFormat } from "../output/pair-views.ts";
+import { resolveOptions } from "../time/resolve.ts";
+import type { RevisionOrTime } from "../time/time-text.ts";
 
 export interface RangeOptions {
   readonly prefix?: string;
@@ -15,7 +17,7 @@ export interface RangeOptions {
   readonly limit?: number;
   readonly keysOnly?: boolean;
   readonly reverse?: boolean;
-  readonly revision?: number | undefined;
+  readonly revision?: RevisionOrTime | undefined;
   readonly serializable?: boolean | undefined;
 }
 
@@ -27,7 +29,8 @@ export async function range(
   end: string | undefined,
   { prefix, keysOnly = false, ...reading }: RangeOptions,
 ): Promise<void> {
-  const request: KvRangeOptions = { ...reading, ...(await parseSpan(context, start, end, prefix)) };
+  const span = await parseSpan(context, start, end, prefix);
+  const request: KvRangeOptions = { ...(await resolveOptions(context, reading)), ...span };
   const client = context.connect();
   const { hex } = context.options;
   const keys: ListFormat<Keyed> = {

@@ -18,12 +18,15 @@ import { type BulkResult, countViews, printSummary, reversalAdvice, statusOf } f
 import type { CommandContext } from "../command-context.ts";
 import { parseData, quoteData } from "../data-text.ts";
 import { EXCLUDED, Exclusions } from "../import-export/exclusions.ts";
+import { resolveRevision } from "../time/resolve.ts";
+import { stampCells } from "../time/stamp-views.ts";
+import type { RevisionOrTime } from "../time/time-text.ts";
 
 export interface RollbackOptions extends DryRunOptions {
   readonly prefix?: string;
   readonly wholeStore?: boolean;
-  readonly to?: number;
-  readonly undo?: number;
+  readonly to?: RevisionOrTime;
+  readonly undo?: RevisionOrTime;
   readonly batches?: boolean;
   readonly replaceExpiring?: boolean;
   readonly assumePermanent?: boolean;
@@ -48,18 +51,20 @@ export async function rollback(
   keyText: string | undefined,
   options: RollbackOptions,
 ): Promise<void> {
-  const { to, undo, replaceExpiring, dryRun = false } = options;
+  const { replaceExpiring, dryRun = false } = options;
   checkDryRunOptions(options);
   const span = spanOf(keyText, options, context.options.hex);
   const exclusions = new Exclusions(options.exclude);
   const reader = new StoreReader(context, false);
+  // Resolve a time first, so that its revision cannot be later than the revision at which the command starts.
+  const named = await namedRevision(context, span, options);
+  const undo = options.undo === undefined ? undefined : named;
   const ranges = await exclusions.rangesToRead(reader.kv, span);
   const before = await reader.revision(ranges[0]!).catch(async (error: unknown) => {
     if (hasCode(error, "DENIED") && (keyText ?? options.prefix) === undefined)
       await context.note("use --prefix to limit the rollback to keys that you may read");
     throw error;
   });
-  const named = undo ?? to!;
   if (named > before)
     throw new CommandFailure(
       ExitCode.REFUSED,
@@ -98,6 +103,28 @@ export async function rollback(
     await warnOfPartialUndo(context, reader, span, undo);
   await exclusions.warnOfUnmatched(context);
   await report(context, result, named, options);
+}
+
+/** Returns the revision that `--to` or `--undo` names. For `--undo`, a time names the last change of the selected keys. */
+async function namedRevision(
+  context: CommandContext,
+  span: KvSpanOptions,
+  { to, undo }: RollbackOptions,
+): Promise<number> {
+  const revision = await resolveRevision(context, undo ?? to!);
+  if (typeof undo !== "object") return revision;
+  for await (const { entries } of context.connect().log({ ...span, revision, limit: 1 })) {
+    const [last] = entries;
+    if (last === undefined) continue;
+    const [time, author] = stampCells(last);
+    await context.note(`the last change up to then is revision ${last.revision}, at ${time} by ${author}`);
+    return last.revision;
+  }
+  throw new CommandFailure(
+    ExitCode.NO,
+    "nothing to undo: the history has no change of the selected keys up to that time",
+    "NOT_FOUND",
+  );
 }
 
 /** @param named  the revision that the user named with `--to` or `--undo` */
@@ -239,7 +266,7 @@ async function versionsToUndo(
   if (keys.length === 0)
     throw new CommandFailure(
       ExitCode.NO,
-      `nothing to undo: revision ${undo} changed none of the selected keys; kv_client history KEY lists the revisions of a key`,
+      `nothing to undo: revision ${undo} changed none of the selected keys; kv_client log lists the revisions`,
       "NOT_FOUND",
     );
   const read = async (some: readonly Buffer[]): Promise<KeyVersions[]> => {

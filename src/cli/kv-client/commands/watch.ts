@@ -10,11 +10,13 @@ import { formatData, parseData, quoteData } from "../data-text.ts";
 import { variablesOf } from "../job/change-variables.ts";
 import { debounced } from "../job/debounce.ts";
 import { type JobOptions, JobRunner } from "../job/job-runner.ts";
+import { resolveFirstRevision } from "../time/resolve.ts";
+import type { RevisionOrTime } from "../time/time-text.ts";
 
 export interface WatchOptions {
   readonly prefix?: string;
   readonly withoutLocks?: boolean;
-  readonly from?: number;
+  readonly from?: RevisionOrTime;
   readonly withState?: boolean;
   readonly after?: string;
   readonly marks?: boolean;
@@ -44,14 +46,18 @@ export async function watch(
   const { io, options } = context;
   const {
     prefix,
+    from,
     marks,
     debounce,
     batch: isBatched = debounce !== undefined,
     ...begin
   } = checked(wanted, command);
-  const source = context
-    .connect()
-    .watchBatches({ ...parseKeys(keys, prefix, options.hex), ...begin, ...options.limit });
+  const source = context.connect().watchBatches({
+    ...parseKeys(keys, prefix, options.hex),
+    ...(from !== undefined && { from: await resolveFirstRevision(context, from) }),
+    ...begin,
+    ...options.limit,
+  });
   const batches = debounce === undefined ? source : debounced(source, debounce);
   const runner = command.length === 0 ? undefined : new JobRunner(context, command);
   const runsOf = isBatched ? runsOfBatches(wanted, options) : runsOfChanges;

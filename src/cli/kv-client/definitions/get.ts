@@ -13,7 +13,10 @@ export function addGet(program: Command, run: Runner): void {
     .addOption(withoutLocksOption())
     .addOption(revisionOption())
     .addOption(serializableOption())
-    .option("--metadata", "also print the key's revisions, size and time to live")
+    .option(
+      "--metadata",
+      "also print the key's revisions, size and time to live; on a terminal and in JSON, the time and author of its last change too",
+    )
     .option("--prefix", "treat KEY as a prefix, like range --prefix")
     .option("--raw", "print only the bytes of the value, without the newline")
     .action(run(() => import("../commands/get.ts"), "get"));

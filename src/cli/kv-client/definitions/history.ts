@@ -1,7 +1,7 @@
 import { integerParser } from "../arguments/option-values.ts";
 import type { Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
-import { serializableOption } from "./shared-options.ts";
+import { revisionOption, serializableOption } from "./shared-options.ts";
 
 export function addHistory(program: Command, run: Runner): void {
   program
@@ -10,8 +10,9 @@ export function addHistory(program: Command, run: Runner): void {
     .description(
       "Print the changes of a key, newest first, including deletions. Changes that were compacted are no longer available.",
     )
+    .option("-l, --long", "also print the time and author of each change, as on a terminal")
     .option("--limit <number>", "print at most this many changes", integerParser(1))
-    .option("--revision <revision>", "start at this revision and go back from there", integerParser(1))
+    .addOption(revisionOption("start at this revision or time, and go back from there"))
     .addOption(serializableOption())
     .action(run(() => import("../commands/history.ts"), "history"));
 }

@@ -1,24 +1,24 @@
-import { integerParser } from "../arguments/option-values.ts";
 import type { Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
-import { diffOption, excludeOption, exitCodeOption } from "./shared-options.ts";
+import { revisionOrTimeParser } from "../time/time-text.ts";
+import { diffOption, excludeOption, exitCodeOption, REVISION_OR_TIME } from "./shared-options.ts";
 
 export function addRollback(program: Command, run: Runner): void {
   program
     .command("rollback [key]")
-    .summary("Restore keys to an earlier revision, or undo one revision.")
+    .summary("Restore keys to an earlier revision or time, or undo one revision.")
     .description(
-      "Restore a key or a prefix to an earlier revision with --to, or reverse one revision with --undo. A rollback is a new write, so watchers see it and it can be rolled back too. It skips and lists lock keys and expiring keys. It is atomic if it fits in one transaction.",
+      `Restore a key or a prefix to an earlier revision with --to, or reverse one revision with --undo. A rollback is a new write, so watchers see it and it can be rolled back too. It skips and lists lock keys and expiring keys. It is atomic if it fits in one transaction.\n\n${REVISION_OR_TIME}`,
     )
     .option(
       "--to <revision>",
       "restore changed and deleted keys, and delete keys created since",
-      integerParser(0),
+      revisionOrTimeParser(0),
     )
     .option(
       "--undo <revision>",
-      "reverse this revision; fail if one of its keys has changed again",
-      integerParser(1),
+      "reverse this revision, or the last change of the keys up to this time; fail if one of its keys has changed again",
+      revisionOrTimeParser(1),
     )
     .option("--prefix <prefix>", "roll back all keys with this prefix")
     .option("--whole-store", "roll back every key in the store")

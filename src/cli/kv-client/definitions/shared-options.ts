@@ -1,12 +1,17 @@
 import { InvalidArgumentError } from "commander";
 import { KV_LEASE_MAX_MS, KV_LEASE_MIN_MS } from "../../../kv/gen/kv.ts";
-import { durationParser, integerParser } from "../arguments/option-values.ts";
+import { durationParser } from "../arguments/option-values.ts";
 import { Option } from "../arguments/typed-commander.ts";
+import { type RevisionOrTime, revisionOrTimeParser } from "../time/time-text.ts";
 
-export function revisionOption(): Option<"--revision <revision>", number> {
-  return new Option("--revision <revision>", "read the store as it was at this revision").argParser(
-    integerParser(1),
-  );
+/** The paragraph that explains times in the help of a command. */
+export const REVISION_OR_TIME =
+  'A revision can also be given as a time: a duration such as 1h or "10m ago", a local time such as 09:00 or "2026-12-28 09:00", or RFC 3339. A bare number is always a revision.';
+
+export function revisionOption(
+  text: string = 'read the store as it was at this revision or time, such as "10m ago" or "2026-12-28 09:00"',
+): Option<"--at, --revision <revision>", RevisionOrTime> {
+  return new Option("--at, --revision <revision>", text).argParser(revisionOrTimeParser(1));
 }
 
 export function serializableOption(): Option<"--serializable"> {
@@ -42,10 +47,10 @@ export function exitCodeOption(): Option<"--exit-code"> {
   return new Option("--exit-code", "with --dry-run, exit with 1 if any key would change");
 }
 
-export function ifRevisionOption(): Option<"--if-revision <revision>", number> {
+export function ifRevisionOption(): Option<"--if-revision <revision>", RevisionOrTime> {
   const text =
-    "compare-and-swap: write only if the key was last changed at this revision; 0 means that the key must not exist";
-  return new Option("--if-revision <revision>", text).argParser(integerParser(0));
+    "compare-and-swap: write only if the key was last changed at this revision, or has not changed since this time; 0 means that the key must not exist";
+  return new Option("--if-revision <revision>", text).argParser(revisionOrTimeParser(0));
 }
 
 export const parseTtl: (text: string) => number = durationParser(KV_LEASE_MIN_MS, KV_LEASE_MAX_MS);

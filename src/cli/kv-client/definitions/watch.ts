@@ -1,6 +1,7 @@
-import { durationParser, integerParser } from "../arguments/option-values.ts";
+import { durationParser } from "../arguments/option-values.ts";
 import type { Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
+import { revisionOrTimeParser } from "../time/time-text.ts";
 import { withoutLocksOption } from "./shared-options.ts";
 
 const DEBOUNCE_MAX_MS = 3_600_000;
@@ -21,7 +22,11 @@ With a command after --, run the command for each change instead. It receives th
     )
     .option("--prefix <prefix>", "watch the keys with this prefix")
     .addOption(withoutLocksOption())
-    .option("--from <revision>", "start at this revision instead of at the next change", integerParser(1))
+    .option(
+      "--from <revision>",
+      "start at this revision or time, such as 10m, instead of at the next change",
+      revisionOrTimeParser(1),
+    )
     .option("--with-state", "first print the existing keys, as lines of the kind state")
     .option("--after <position>", "resume after this position from an earlier watch of the same keys")
     .option(

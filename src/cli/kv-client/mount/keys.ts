@@ -2,6 +2,7 @@ import { hash } from "node:crypto";
 import { LruCache } from "../../../base/lru-cache.ts";
 import { errnoOf } from "../../../base/system-error.ts";
 import { keyAfter } from "../../../kv/client/arguments/key-value-bytes.ts";
+import { areTooOld } from "../../../kv/client/calls/try-failure.ts";
 import { KvError, type KvErrorCode } from "../../../kv/client/errors.ts";
 import type { KvEntriesOptions, KvEntry, KvEntryList } from "../../../kv/client/keys/entries.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
@@ -24,6 +25,12 @@ const FILE_ERRORS: Partial<Record<KvErrorCode, string>> = {
 
 /** Receives each error from the cluster, with the revision that was being read. */
 export type FailureListener = (error: KvError, revision: number) => void;
+
+/** One value of a key. */
+export interface PathVersion {
+  readonly path: string;
+  readonly modRevision: number;
+}
 
 type KeyFilter = Pick<KvEntriesOptions, "withoutLocks">;
 
@@ -84,6 +91,25 @@ export class Keys {
     // Keep the requested revision if the response has 0 (no change yet), because a read at 0 would return the latest
     // keys.
     return (await this.withFileErrors(pages.next(), revision)).value!.revision || revision;
+  }
+
+  /** Returns the time at which each value was written, or undefined where that is unknown. */
+  async timesOf(versions: readonly PathVersion[]): Promise<(Date | undefined)[]> {
+    const pairs = versions.map(({ path, modRevision }) => ({ key: this.keyOf(path), modRevision }));
+    return (await this.withFileErrors(this.kv.stamps(pairs), 0)).map(({ time }) => time);
+  }
+
+  /**
+   * Returns the time of the last readable change after the revision `after` and up to `revision`. It makes only one
+   * request, and returns undefined if that finds none.
+   */
+  async timeOfLastChange(after: number, revision: number): Promise<Date | undefined> {
+    const pages = this.kv.log({ after, revision, withLocks: true, limit: 1 });
+    const page = pages.next().catch((error: unknown) => {
+      if (!areTooOld(error)) throw error;
+      return undefined;
+    });
+    return (await this.withFileErrors(page, revision))?.value?.entries[0]?.time;
   }
 
   /** Calls `read` with `revision`, or with the oldest retained revision if `revision` has been compacted. */

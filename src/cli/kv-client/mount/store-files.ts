@@ -5,6 +5,7 @@ import { hash } from "node:crypto";
 import { LruCache } from "../../../base/lru-cache.ts";
 import type { KvEntry, KvEntryList } from "../../../kv/client/keys/entries.ts";
 import { type DirectoryEntry, type FileInfo, type FileSystem, fileError } from "../../../nfs/index.ts";
+import { FileTimes } from "./file-times.ts";
 import { type HandleTarget, handleOf, isRoot, Kind, ROOT, targetOf } from "./handles.ts";
 import { ENTRY_BYTES, ifCompacted, ifTooLarge, type Keys, MIB } from "./keys.ts";
 import { nameOf, PAST_NAME, partOf, VALUE_NAME } from "./names.ts";
@@ -34,17 +35,14 @@ export interface StoreView {
   readonly revision: number;
   /** Identifies the cluster, prefix and revision. Mounts with the same identity accept each other's file handles. */
   readonly identity: string;
+  /** Whether the servers may know the times of changes. */
+  readonly hasTimes: boolean;
   readonly uid: number;
   readonly gid: number;
   /** The permission bits of the files. */
   readonly mode: number;
 }
 
-/**
- * The base of file times. The store has no timestamps, so revision N is shown as N microseconds after the start of
- * 2000. The revisions of a restored cluster are already timestamps, and are used unchanged.
- */
-const EPOCH_US = Date.UTC(2000, 0) * 1000;
 /** An NFS directory cookie combines the low 34 bits of the listed revision with a 28-bit position in that listing. */
 const POSITIONS = 2n ** 28n;
 const REVISIONS = 2 ** 34;
@@ -57,6 +55,7 @@ const EMPTY_STORE = 0;
 /** A read-only file system that presents keys as files (docs/nfs.md#mounting-the-store). */
 export class StoreFiles implements FileSystem<StoreFile> {
   private readonly keys: Keys;
+  private readonly times: FileTimes;
   private readonly view: StoreView;
   private readonly tag: number;
   private readonly values = new LruCache<bigint, Buffer>(16 * MIB, ({ length }) => length + ENTRY_BYTES);
@@ -70,6 +69,7 @@ export class StoreFiles implements FileSystem<StoreFile> {
 
   constructor(keys: Keys, view: StoreView) {
     this.keys = keys;
+    this.times = new FileTimes(keys, view.hasTimes);
     this.view = view;
     this.tag = hash("sha256", view.identity, "buffer").readUInt32BE();
   }
@@ -96,7 +96,7 @@ export class StoreFiles implements FileSystem<StoreFile> {
     const isCurrent = page?.entries[0]?.modRevision === target.modRevision;
     // An outdated value has a link count of 0, like a replaced file. Processes that have it open can keep reading, and
     // Linux looks up the name again.
-    const file = this.fileOf(target, target.modRevision, Number(isCurrent));
+    const file = await this.fileOf(target, target.modRevision, Number(isCurrent));
     if (isCurrent) this.seenAt.set(file.id, page.revision);
     return file;
   }
@@ -259,6 +259,8 @@ export class StoreFiles implements FileSystem<StoreFile> {
         from,
         ...most,
       });
+      const values = entries.filter(({ isLevel }, at) => !isLevel && position + BigInt(at) >= after);
+      await this.times.load(values.map((entry) => ({ ...entry, path: this.keys.pathOf(entry) })));
       const paths = new Set(entries.map((entry) => this.keys.pathOf(entry)));
       const last = [...paths].at(-1)!;
       for (const entry of entries) {
@@ -276,18 +278,18 @@ export class StoreFiles implements FileSystem<StoreFile> {
         listed = listed?.filter((earlier) => earlier + SLASH > path).concat(entry.isLevel ? [] : [path]);
         this.marks.set(`${id} ${cookie}`, { key: entry.key, path, listed });
         const name = nameOf(path.slice(target.path.length, entry.isLevel ? -1 : undefined), this.keys.hashOf);
-        yield { name, cookie, file: this.childOf(target, entry, revision) };
+        yield { name, cookie, file: await this.childOf(target, entry, revision) };
       }
       from = next;
     }
   }
 
-  /** Returns a directory. Its mtime is the store's revision, so NFS clients cache its names until any key changes. */
+  /** Returns a directory. Its mtime changes with the store's revision, so NFS clients cache its names until any key changes. */
   private async directoryAt(target: HandleTarget): Promise<StoreFile> {
     return this.fileOf(target, await this.keys.resolve(target.at || this.view.revision));
   }
 
-  private childOf({ at }: HandleTarget, entry: KvEntry, revision: number): StoreFile {
+  private childOf({ at }: HandleTarget, entry: KvEntry, revision: number): Promise<StoreFile> {
     const { isLevel, modRevision, size } = entry;
     const target = {
       kind: isLevel ? Kind.LEVEL : Kind.VALUE,
@@ -299,11 +301,11 @@ export class StoreFiles implements FileSystem<StoreFile> {
     return this.fileOf(target, isLevel ? revision : modRevision);
   }
 
-  private fileOf(target: HandleTarget, revision: number, links: number = 1): StoreFile {
+  private async fileOf(target: HandleTarget, revision: number, links: number = 1): Promise<StoreFile> {
     const handle = handleOf(target, this.tag, this.keys.hashOf);
     const { uid, gid, mode } = this.view;
-    const timeNs = BigInt(revision < EPOCH_US ? EPOCH_US + revision : revision) * 1000n;
     const isValue = target.kind === Kind.VALUE;
+    const timeNs = await (isValue ? this.times.ofFile(target) : this.times.ofDirectory(revision));
     return {
       handle,
       id: BigInt(`0x${hash("sha256", handle).slice(0, 16)}`),

@@ -1,6 +1,6 @@
 import type { Output } from "../command-io.ts";
 
-const CODES = { bold: 1, red: 31, green: 32, blue: 34, cyan: 36 } as const;
+const CODES = { bold: 1, red: 31, green: 32, yellow: 33, blue: 34, cyan: 36 } as const;
 export type Style = keyof typeof CODES;
 
 /** Colours text, if the output is a terminal that supports colours and NO_COLOR is not set (no-color.org). */

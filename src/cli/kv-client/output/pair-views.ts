@@ -1,7 +1,9 @@
 import type { KvEntry } from "../../../kv/client/keys/entries.ts";
 import { pairJson } from "../../../kv/client/keys/json-views.ts";
 import type { KvPair } from "../../../kv/client/keys/results.ts";
+import type { KvChangeStamp } from "../../../kv/client/keys/stamps.ts";
 import { formatData } from "../data-text.ts";
+import { stampCells } from "../time/stamp-views.ts";
 import type { ListFormat } from "./listing.ts";
 import type { Table } from "./table.ts";
 
@@ -47,7 +49,13 @@ function shortened(text: string): string {
  * on.
  * @param pair  a `KvEntry`, or a `KvPair` if the servers are too old to report leases
  */
-export function metadataText(pair: KvPair | KvEntry, hex: boolean, isTerminal: boolean): string {
+export function metadataText(
+  pair: KvPair | KvEntry,
+  hex: boolean,
+  isTerminal: boolean,
+  stamp: KvChangeStamp | undefined,
+): string {
+  const [time, author] = stamp?.time === undefined ? [] : stampCells(stamp);
   const lease = "lease" in pair ? pair.lease : undefined;
   return [
     `key:             ${formatData(pair.key, hex)}`,
@@ -59,6 +67,7 @@ export function metadataText(pair: KvPair | KvEntry, hex: boolean, isTerminal: b
     ...(lease === undefined ? [] : [`expires in:      ${leftText({ lease })}`]),
     ...(isTerminal && "isExpiryUnknown" in pair ? ["expires in:      unknown"] : []),
     ...(lease?.id === undefined ? [] : [`lease:           ${lease.id}`]),
+    ...(time === undefined ? [] : [`changed at:      ${time}`, `changed by:      ${author}`]),
     "",
   ].join("\n");
 }

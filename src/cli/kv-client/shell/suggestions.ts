@@ -1,4 +1,5 @@
 import type { Command, Option } from "commander";
+import { longFlagsOf } from "../arguments/dashes.ts";
 import type { RunAgain } from "../command-context.ts";
 import type { Output, ProcessIo } from "../command-io.ts";
 
@@ -8,6 +9,8 @@ export type Suggestions = readonly string[] | "files";
 /** The timeout for fetching suggestions. Including the program's start-up, completion stays within a second. */
 const SUGGESTION_TIMEOUT_MS = 500;
 const KEYS_MAX = 500;
+/** The number of revisions whose authors are offered for `log --user`. */
+const RECENT_REVISIONS = 200;
 const KEYS = ["key", "keys", "prefix", "start", "end", "source", "target", "name", "words"];
 const FILES = ["file", "directory", "path", "command"];
 /** The options that select the cluster. They are passed to the commands that fetch suggestions. */
@@ -25,7 +28,7 @@ export async function suggest(
   const { command, position, awaited, hasDashes, passedOn } = completionState(program, words.slice(0, -1));
   const last = words.at(-1) ?? "";
   const [, head = "", flag = ""] = (!hasDashes && /^((--[^=]+)=)/.exec(last)) || [];
-  const option = awaited ?? optionsOf(command).find(({ long }) => long === flag);
+  const option = awaited ?? optionsOf(command).find((one) => longFlagsOf(one).includes(flag));
   const begun = last.slice(head.length);
   const argument = command.registeredArguments.find(
     (one, at) => at === position || (one.variadic && at < position),
@@ -36,7 +39,7 @@ export async function suggest(
   const find = async (): Promise<Suggestions> => {
     const help = command.createHelp();
     if (option === undefined && begun.startsWith("-") && !hasDashes)
-      return optionsOf(command).flatMap(({ long, hidden }) => (hidden ? [] : (long ?? [])));
+      return optionsOf(command).flatMap((one) => (one.hidden ? [] : longFlagsOf(one)));
     if (option === undefined && command.commands.length > 0)
       return help.visibleCommands(command).map((one) => one.name());
     const choices = (option ?? argument)?.argChoices;
@@ -46,6 +49,10 @@ export async function suggest(
     if (what === "id" && [option?.name(), command.parent?.name()].includes("lease"))
       return fields((await ask("lease", "list"))["leases"], "id");
     if (what === "id") return fields(await ask("member", "list"), "server");
+    if (what === "user") {
+      const { entries } = await ask("log", "--serializable", `--limit=${RECENT_REVISIONS}`);
+      return [...new Set(fields(entries, "author"))];
+    }
     if (!KEYS.includes(what) || words.includes("--hex")) return [];
     const { keys } = await ask("ls", "--serializable", `--limit=${KEYS_MAX}`, "--", begun);
     const found = [...fields(keys, "key"), ...fields(keys, "level")];
@@ -100,7 +107,9 @@ function optionsOf(command: Command): Option[] {
 }
 
 function fields(list: unknown, name: string): string[] {
-  return Array.isArray(list) ? list.flatMap((item) => (name in item ? String(item[name]) : [])) : [];
+  return Array.isArray(list)
+    ? list.flatMap((item) => ((item[name] ?? null) === null ? [] : String(item[name])))
+    : [];
 }
 
 /** Runs a `kv_client` command and parses its JSON output. Returns an empty object if it fails or times out. */

@@ -9,6 +9,31 @@ export const READING: CommandTests = {
     assert.is(await output(site, "history history/b"), `${deleted}\tdelete\t\n${first}\tput\t\\x1b[2J\n`);
   },
 
+  async "log works by revision on both engines, and a gateway explains why it rejects a time"(site) {
+    const kv = site.client();
+    const first = await fill(kv, "log/", { "a\tb": "1" });
+    const line = await output(site, `log --prefix log/ --since ${first}`);
+    const [revision, time, ...rest] = line.split("\t");
+    assert.equal([Number(revision), ...rest], [first, "(unknown)", "put", "log/a\\tb\n"]);
+    // A gateway has no settings, and rejects the request.
+    const recordsStamps = await kv.cluster.recordsStamps().catch(() => false);
+    if (recordsStamps) return assert.ok(Date.parse(time!) > Date.UTC(2020, 0));
+    assert.is(time, "(unknown)");
+    for (const command of ["get log/a --at now", "log --since 1h", "log --user ann"])
+      assert.match((await exitsWith(4, site, command)).stderr, "etcd");
+  },
+
+  async "log --patch shows old values that are too large for one response"(site) {
+    const kv = site.client();
+    for (const key of ["a", "b", "c"]) await kv.put(`patch/${key}`, key.repeat(900_000));
+    await kv.txn().delete("patch/a").delete("patch/b").delete("patch/c").commit();
+    const [entry] = JSON.parse(await output(site, "-o json log --prefix patch/ --patch --limit 1")).entries;
+    const sizes = entry.changes.map(
+      (change: { previous: { value: string } }) => change.previous.value.length,
+    );
+    assert.equal(sizes, [900_000, 900_000, 900_000]);
+  },
+
   async "diff compares a key or a prefix with an earlier revision"(site) {
     const kv = site.client();
     const first = await fill(kv, "h/", { a: "x\ny\n", b: "\x1b[2J" });

@@ -1,0 +1,83 @@
+import { KvRefusedError } from "../../../kv/client/errors.ts";
+import { CommandFailure, ExitCode } from "../../exit-codes.ts";
+import type { CommandContext } from "../command-context.ts";
+import { quoteData } from "../data-text.ts";
+import { type GivenTime, type RevisionOrTime, timeText } from "./time-text.ts";
+
+/** The options of a command that reads the store as it was at a revision or a time. */
+export interface ReadingAt {
+  readonly revision?: RevisionOrTime | undefined;
+  readonly serializable?: boolean | undefined;
+}
+
+/** Options whose `revision` is no longer a time. */
+export type Resolved<Options extends ReadingAt> = Omit<Options, "revision"> & { readonly revision?: number };
+
+/** Replaces a time in the option `revision` with its revision. See `resolveRevision`. */
+export async function resolveOptions<Options extends ReadingAt>(
+  context: CommandContext,
+  { revision, ...others }: Options,
+): Promise<Resolved<Options>> {
+  if (revision === undefined) return others;
+  return { ...others, revision: await resolveRevision(context, revision, others as ReadingAt) };
+}
+
+/** Returns the revision that was current at a time, and prints both on standard error. A revision is returned as it is. */
+export async function resolveRevision(
+  context: CommandContext,
+  given: RevisionOrTime,
+  reading: ReadingAt = {},
+): Promise<number> {
+  if (typeof given === "number") return given;
+  const revision = await revisionAt(context, given, reading);
+  await context.note(`${describeTime(given)}, when the store was at revision ${revision}`);
+  return revision;
+}
+
+/** Returns the first revision at or after a time, and prints both. That revision may not exist yet. */
+export async function resolveFirstRevision(context: CommandContext, given: RevisionOrTime): Promise<number> {
+  if (typeof given === "number") return given;
+  const current = await revisionAt(context, given, {});
+  let revision = current + 1;
+  // Include the changes that were made in that very millisecond.
+  for await (const { entries } of context
+    .connect()
+    .log({ revision: current, since: given.timeMs, withLocks: true }))
+    revision = entries.at(-1)?.revision ?? revision;
+  await context.note(`${describeTime(given)}; the changes since then start at revision ${revision}`);
+  return revision;
+}
+
+/**
+ * Resolves `--if-revision`. A time stands for the key's revision at that time, so the write succeeds only if the key has
+ * not changed since.
+ */
+export async function resolveCondition(
+  context: CommandContext,
+  key: Uint8Array,
+  given: RevisionOrTime | undefined,
+): Promise<number | undefined> {
+  if (typeof given !== "object") return given;
+  const pair = await context.connect().get(key, { revision: await resolveRevision(context, given) });
+  return pair?.modRevision ?? 0;
+}
+
+/** Returns the start of a sentence that gives the absolute form of a time. */
+export function describeTime({ text, timeMs }: GivenTime): string {
+  const absolute = timeText(timeMs);
+  return `${text === absolute ? "the time" : quoteData(Buffer.from(text), false)} is ${absolute}`;
+}
+
+/** @throws CommandFailure REFUSED if the time is in the future or before the history, or if no times are recorded */
+async function revisionAt(
+  context: CommandContext,
+  given: GivenTime,
+  { serializable }: ReadingAt,
+): Promise<number> {
+  try {
+    return await context.connect().revisionAt(given.timeMs, { serializable });
+  } catch (error) {
+    if (!(error instanceof KvRefusedError)) throw error;
+    throw new CommandFailure(ExitCode.REFUSED, `${describeTime(given)}: ${error.message}`, error.code);
+  }
+}
