@@ -143,8 +143,15 @@ class RegisteredKey(Service):
     async def _renew_once(self, operation: Operation, lease: bytes) -> None:
         since = lease_clock()
         try_timeout = self._ttl * ATTEMPT_SHARE + 2 * self.engine.servers.preferred.rtt
-        if not await leases.renew(operation, lease, try_timeout):
-            # The key has gone with the lease, which the other task is about to see.
+        try:
+            is_renewed = await leases.renew(operation, lease, try_timeout) > 0
+        except Error as error:
+            # Servers whose disks are full refuse even renewals.
+            if error.code != "NO_SPACE":
+                raise
+            is_renewed = False
+        if not is_renewed:
+            # If the lease has ended, the other task is about to see that the key has gone with it.
             await operation.pause(_RETRY_PAUSE)
         elif lease == self._lease:
             self._renewed_at = since

@@ -1,8 +1,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
+import { FULL_STORE_PAUSE_MS } from "../../../kv/client/calls/outages.ts";
 import { isHopeless } from "../../../kv/client/calls/try-failure.ts";
 import { KvError } from "../../../kv/client/errors.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
-import { FULL_STORE_PAUSE_MS, LeasedKey } from "../../../kv/client/recipes/leased-key.ts";
+import { LeasedKey } from "../../../kv/client/recipes/leased-key.ts";
 import { CommandEnd, CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { runJob } from "../job/job-runner.ts";

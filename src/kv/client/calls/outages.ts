@@ -1,13 +1,15 @@
 import type { KvCallOptions } from "../arguments/call-options.ts";
 import { KvUnavailableError, KvUncertainError } from "../errors.ts";
 import type { ServerList } from "./server-list.ts";
-import { isHopeless } from "./try-failure.ts";
+import { hasCode, isHopeless } from "./try-failure.ts";
 
 /** Called once with the error when no server responds, and with undefined when a server responds again. */
 export type OnOutage = (error: KvUnavailableError | KvUncertainError | undefined) => void;
 
 /** The pause before a failed call is repeated. It can be short, because each call also pauses between its rounds. */
 const PAUSE_MS = 200;
+/** The pause before a call that a full store has refused is repeated. */
+export const FULL_STORE_PAUSE_MS = 1_000;
 /** How long an operation may be cut off before a client without `onOutage` logs a warning. */
 const WARNING_MS = 10_000;
 
@@ -65,6 +67,18 @@ export class Outages {
         if (recoveries === this.recoveries) this.note(error);
         onFailure(error.message);
         await this.pause(PAUSE_MS, signal);
+      }
+    }
+  }
+
+  /** Like `outlast`, but also waits for space. Servers whose disks are full refuse even renewals. */
+  async outlastFullStore<Result>(options: KvCallOptions, call: () => Promise<Result>): Promise<Result> {
+    for (;;) {
+      try {
+        return await this.outlast(options, call);
+      } catch (error) {
+        if (!hasCode(error, "NO_SPACE", "BUSY") || options.timeoutMs !== undefined) throw error;
+        await this.pause(FULL_STORE_PAUSE_MS, options.signal);
       }
     }
   }

@@ -129,9 +129,9 @@ export class KvLeases {
     const renew = async (): Promise<number | undefined> =>
       signal.aborted ? undefined : this.renew(id, { timeoutMs: options.timeoutMs });
     for (
-      let ttlMs = await outages.outlast(options, renew);
+      let ttlMs = await outages.outlastFullStore(options, renew);
       ttlMs !== undefined;
-      ttlMs = await outages.outlast(options, renew)
+      ttlMs = await outages.outlastFullStore(options, renew)
     )
       await outages.pause(Math.min(ttlMs / 3, RENEW_EVERY_MAX_MS), signal);
   }

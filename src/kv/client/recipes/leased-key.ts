@@ -7,9 +7,6 @@ import { newLeaseId, RENEW_EVERY_MAX_MS, revokeLease } from "../locks/leases.ts"
 import { TIMER_MAX_MS } from "../locks/lock-waiter.ts";
 import type { Store } from "./store.ts";
 
-/** The pause before a key is put again after a full store has refused it. */
-export const FULL_STORE_PAUSE_MS = 1_000;
-
 /**
  * The successive leases of a registered key. `KvRegistration` and `kv_client put --ttl -- COMMAND` each decide when
  * the key is put again.
@@ -67,7 +64,7 @@ export class LeasedKey {
     do {
       const dueMs = this.renewedMs + Math.min(ttlMs / 3, RENEW_EVERY_MAX_MS);
       await core.outages.pause(Math.max(0, dueMs - core.world.bootMs()), signal);
-    } while (!signal.aborted && (await core.outages.outlast({ signal }, renew)));
+    } while (!signal.aborted && (await core.outages.outlastFullStore({ signal }, renew)));
   }
 
   async revoke(limits: KvCallOptions = {}): Promise<void> {

@@ -7,7 +7,7 @@ import { hasCode } from "../calls/try-failure.ts";
 import { KvCancelledError, type KvError, KvLostError, KvTakenError } from "../errors.ts";
 import { readPair } from "../keys/get-many.ts";
 import { DEFAULT_TTL_MS, TIMER_MAX_MS } from "../locks/lock-waiter.ts";
-import { FULL_STORE_PAUSE_MS, LeasedKey } from "./leased-key.ts";
+import { LeasedKey } from "./leased-key.ts";
 import type { Store } from "./store.ts";
 
 /** `timeoutMs` and `signal` apply only until the key is registered for the first time. */
@@ -107,8 +107,10 @@ export class KvRegistration {
 
   private async keep(firstRevision: number): Promise<void> {
     const { signal } = this;
+    const putAgain = (): Promise<number> =>
+      this.store.core.outages.outlastFullStore({ signal }, () => this.putWhenFree({ signal }));
     try {
-      for (let revision = firstRevision; ; revision = await this.putAgain()) {
+      for (let revision = firstRevision; ; revision = await putAgain()) {
         await this.holdUntilLost(revision);
         signal.throwIfAborted();
         this.report(
@@ -120,19 +122,6 @@ export class KvRegistration {
     } catch (error) {
       if (!signal.aborted) this.report(error as KvError);
       this.stop.abort(error);
-    }
-  }
-
-  /** Puts the key after a loss. A full or overloaded store is only a reason to wait. */
-  private async putAgain(): Promise<number> {
-    const { signal } = this;
-    for (;;) {
-      try {
-        return await this.putWhenFree({ signal });
-      } catch (error) {
-        if (!hasCode(error, "NO_SPACE", "BUSY")) throw error;
-        await this.store.core.outages.pause(FULL_STORE_PAUSE_MS, signal);
-      }
     }
   }
 
@@ -186,7 +175,7 @@ export class KvRegistration {
     const check = store.txn(limits).if(pair.key).hasLease(leased.lease!).else();
     for (let state = { branch: 0, revision: since }; state.branch === 0; ) {
       await this.nextChange(state.revision, limits);
-      state = await store.core.outages.outlast(limits, () => check.commit());
+      state = await store.core.outages.outlastFullStore(limits, () => check.commit());
     }
   }
 

@@ -2,6 +2,8 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KvStatus } from "../../../../src/kv/gen/kv.ts";
+import type { KvLock } from "../../../../src/kv/index.ts";
+import { FEATURE_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import { SimulatedCluster } from "../../../support/simulated/cluster.ts";
 import type { SimulatedServer } from "../../../support/simulated/server.ts";
 
@@ -50,6 +52,29 @@ for (const servers of ["running", "followers"] as const) {
     await requireReadsAfterFailover(cluster);
   });
 }
+
+test("a registration and a leader return after all disks have been full", async () => {
+  const cluster = await SimulatedCluster.start({ log: LOG, level: FEATURE_LEVEL });
+  await cluster.elect();
+  const kv = cluster.kvClient(cluster.random, { servers: cluster.servers.map(({ address }) => address) });
+  const losses: string[] = [];
+  const onLoss = ({ code }: { code: string }) => losses.push(code);
+  const me = await cluster.complete(kv.register("web/1", "here", { ttlMs: 2_000, onLoss }), "register");
+  let terms = 0;
+  const lead = (lock: KvLock) => {
+    terms += 1;
+    return new Promise((resolve) => lock.signal.addEventListener("abort", resolve));
+  };
+  void kv.lead("cron", lead, { ttlMs: 2_000 });
+  await cluster.until(() => terms === 1, "it leads");
+  for (const server of cluster.servers) server.fillDisk(0);
+  assert.ok(await putMany(cluster, 5_000));
+  await cluster.advance(5_000);
+  assert.not(me.isRegistered);
+  for (const { logDisk } of cluster.servers) logDisk.capacityBytes = Number.POSITIVE_INFINITY;
+  await cluster.until(() => me.isRegistered && terms === 2, "both are back");
+  assert.not(losses.includes("NO_SPACE"));
+});
 
 test("writes wait for a segment that is slow to prepare, and then succeed", async () => {
   const cluster = await SimulatedCluster.start({ log: LOG });

@@ -82,6 +82,14 @@ class Registrations(WithClient):
             self.kv.register("raced", "", ttl=LONG)
         self.assertTrue(next(self.kv.entries(Span.key("raced"))).expires)
 
+    def test_renewals_continue_after_full_disks_have_refused_them(self) -> None:
+        losses: list[sundial.Error] = []
+        with mock.patch.object(leases, "renew", side_effect=refused(kv.KvStatus.KV_NO_SPACE, "full")) as renew:
+            me = self.kv.register("full", "", ttl=2, on_loss=losses.append)
+            eventually(lambda: renew.call_count > 1)
+        eventually(lambda: me.is_registered)
+        self.assertNotIn("NO_SPACE", [loss.code for loss in losses])
+
     def test_a_failed_put_leaves_no_lease(self) -> None:
         lease = self.kv.lease(LONG).id
         with mock.patch.object(leases, "grant", return_value=lease):
