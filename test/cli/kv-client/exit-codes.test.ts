@@ -78,6 +78,7 @@ const ROWS: readonly Row[] = [
   { line: "move-leader 2", servers: "three" },
   { line: "snapshot save -", output: "required" },
   { line: "snapshot save DIR/backup" },
+  { line: "snapshot backup DIR/backups --keep=1" },
   { line: "snapshot status DIR/backup", servers: "none" },
   { line: "compact 2" },
   { line: "settings quota=1GiB" },
