@@ -1,4 +1,3 @@
-import { types } from "node:util";
 import {
   KV_REVISION_AT,
   KV_STAMPS,
@@ -42,8 +41,9 @@ export function ownStamp({ timeMs, author }: KvStamp): KvChangeStamp {
 
 /** Converts a time argument to milliseconds since 1970. */
 export function timeMsOf(name: string, time: Date | number): number {
-  // `types.isDate` also recognizes a Date from another realm, as test runners create them.
-  const timeMs = types.isDate(time) ? time.getTime() : time;
+  // Unlike `instanceof`, the tag also recognizes a Date from another realm, as test runners create them.
+  const isDate = Object.prototype.toString.call(time) === "[object Date]";
+  const timeMs = isDate ? (time as Date).getTime() : (time as number);
   if (typeof timeMs !== "number")
     throw new TypeError(`${name} must be a Date or a number; got ${kindOf(time)}`);
   if (timeMs >= 0 && timeMs <= Number.MAX_SAFE_INTEGER) return Math.floor(timeMs);
