@@ -1,8 +1,11 @@
 package kv
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
+	"reflect"
 	"unicode/utf8"
 
 	"sundial.example/kv/xdr"
@@ -35,16 +38,49 @@ func Text() Codec[string] {
 	})
 }
 
-// JSON returns a codec that uses encoding/json.
+// JSON returns a codec that uses encoding/json. It rejects a value that would be read back differently, such as a
+// string with invalid UTF-8, or an integer in an interface that is too large for a float64.
 func JSON[T any]() Codec[T] {
-	return Codec[T]{
-		// The pointer makes a MarshalJSON method with a pointer receiver apply.
-		Encode: func(value T) ([]byte, error) { return json.Marshal(&value) },
-		Decode: func(data []byte) (value T, err error) {
-			err = json.Unmarshal(data, &value)
-			return value, err
-		},
+	return Codec[T]{Encode: encodeJSON[T], Decode: decodeJSON[T]}
+}
+
+func encodeJSON[T any](value T) ([]byte, error) {
+	// The pointer makes a MarshalJSON method with a pointer receiver apply.
+	data, err := json.Marshal(&value)
+	if err != nil {
+		return nil, err
 	}
+	decoded, err := decodeJSON[T](data)
+	if err != nil {
+		return nil, fmt.Errorf("the value could not be read back from JSON: %w", err)
+	}
+	again, err := json.Marshal(&decoded)
+	if err != nil || !bytes.Equal(data, again) && (hasReplacedBytes(data) || !isSameJSON(data, again)) {
+		return nil, errors.New("the value would be read back differently from JSON; check for invalid UTF-8 and for large integers in interfaces")
+	}
+	return data, nil
+}
+
+func decodeJSON[T any](data []byte) (value T, err error) {
+	err = json.Unmarshal(data, &value)
+	return value, err
+}
+
+// hasReplacedBytes finds the escape sequence that json.Marshal writes in place of invalid UTF-8.
+func hasReplacedBytes(data []byte) bool {
+	return bytes.Contains(bytes.ReplaceAll(data, []byte(`\\`), nil), []byte(`\ufffd`))
+}
+
+// isSameJSON ignores the order of fields, because a struct in an interface is read back as a map.
+func isSameJSON(a, b []byte) bool {
+	parse := func(data []byte) (value any) {
+		decoder := json.NewDecoder(bytes.NewReader(data))
+		decoder.UseNumber()
+		// The data comes from json.Marshal, so it is valid.
+		_ = decoder.Decode(&value)
+		return value
+	}
+	return reflect.DeepEqual(parse(a), parse(b))
 }
 
 // XDR returns the codec for a type that rpcgen-ts has generated, as in XDR(WritePoint, ReadPoint).

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json as _json
+import reprlib
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
@@ -32,7 +33,10 @@ def json() -> Codec[Any]: ...
 @overload
 def json(validate: Callable[[Any], V]) -> Codec[V]: ...
 def json(validate: Callable[[Any], Any] | None = None) -> Codec[Any]:
-    """Stores values as JSON. `validate` receives each parsed value, and returns it or raises an exception."""
+    """Stores values as JSON. `validate` receives each parsed value, and returns it or raises an exception.
+
+    Writing a value that would be read back as a different value raises ValueError.
+    """
     return Codec(partial(_encode_json, validate), partial(_decode_json, validate))
 
 
@@ -43,9 +47,11 @@ def xdr(write: Callable[[_xdr.Writer, V], None], read: Callable[[_xdr.Reader], V
 
 def _encode_json(validate: Callable[[Any], object] | None, value: object) -> bytes:
     data = _json.dumps(value, ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode()
-    if validate is not None:
-        # Reject a value that readers could not decode.
-        _decode_json(validate, data)
+    if (decoded := _decode_json(validate, data)) != value:
+        raise ValueError(
+            f"{reprlib.repr(value)} would be read back as {reprlib.repr(decoded)}; "
+            "use lists, string keys, and values that the validator does not change"
+        )
     return data
 
 

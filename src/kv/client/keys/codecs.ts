@@ -21,21 +21,27 @@ type Validation<Value> =
   | { readonly value: Value; readonly issues?: undefined }
   | { readonly issues: readonly { readonly message: string }[] };
 
+const JSON_TYPES = new Set(["Null", "Boolean", "String", "Array", "Object"]);
+
 /** Returns a codec for UTF-8 text. */
 export function text(): KvCodec<string> {
   const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
   return { toBytes: (value) => value, fromBytes: (bytes) => decoder.decode(bytes) };
 }
 
-/** Returns a codec for JSON. With a `schema`, it validates each value that is read or written. */
+/**
+ * Returns a codec for JSON. It rejects values that JSON would lose, such as `NaN` or a `Map`. With a `schema`, it
+ * validates each value that is read or written, and rejects a write that the schema would change.
+ */
 export function json<Value = unknown>(schema?: KvSchema<Value>): KvCodec<Value> {
   const utf8 = text();
   return {
     toBytes(value) {
-      const encoded = JSON.stringify(value);
+      const encoded = JSON.stringify(value, rejectLoss);
       if (encoded === undefined) throw new TypeError(`JSON cannot represent ${kindOf(value)}`);
       // Validate the stored form, because that is what readers will get.
-      if (schema !== undefined) validate(schema, JSON.parse(encoded));
+      if (schema !== undefined && canonical(validate(schema, JSON.parse(encoded))) !== canonical(value))
+        throw new TypeError("the schema changes the value, so it would be read back differently");
       return encoded;
     },
     fromBytes(bytes) {
@@ -43,6 +49,32 @@ export function json<Value = unknown>(schema?: KvSchema<Value>): KvCodec<Value> 
       return schema === undefined ? value : validate(schema, value);
     },
   };
+}
+
+/** A replacer for `JSON.stringify`. It receives `value` after `toJSON` has converted it. */
+function rejectLoss(this: Record<string, unknown>, key: string, value: unknown): unknown {
+  // An undefined property is left out, and is therefore also undefined when it is read.
+  if (value === undefined && !Array.isArray(this)) return value;
+  const lost = value === null && this[key] instanceof Date ? "an invalid Date" : describeLoss(value);
+  if (lost === undefined) return value;
+  const place = key === "" ? "" : ` at ${JSON.stringify(key)}`;
+  throw new TypeError(`JSON cannot represent ${lost}${place}; convert it first, or use another codec`);
+}
+
+/** Describes a value that JSON cannot represent, and returns undefined for any other value. */
+function describeLoss(value: unknown): string | undefined {
+  if (typeof value === "number") return Number.isFinite(value) ? undefined : String(value);
+  const type = Object.prototype.toString.call(value).slice("[object ".length, -1);
+  return JSON_TYPES.has(type) ? undefined : `a value of type ${type}`;
+}
+
+/** Returns JSON that does not depend on the order of properties, which a schema may change. */
+function canonical(value: unknown): string | undefined {
+  return JSON.stringify(value, (_, part: unknown) =>
+    typeof part === "object" && part !== null && !Array.isArray(part)
+      ? Object.fromEntries(Object.entries(part).sort(([a], [b]) => (a < b ? -1 : 1)))
+      : part,
+  );
 }
 
 function validate<Value>(schema: KvSchema<Value>, value: unknown): Value {

@@ -80,9 +80,40 @@ test("codecs reject invalid values in both directions", () => {
   };
   assert.is(json(schema).fromBytes(Buffer.from("1")), 1);
   assert.throws(() => json(schema).fromBytes(Buffer.from("[]")), /not a number/);
-  assert.throws(() => json(schema).toBytes(Number.NaN), /not a number/);
+  assert.throws(() => json(schema).toBytes("1" as never), /not a number/);
   assert.throws(() => json().toBytes(undefined), /cannot represent/);
   assert.throws(() => text().fromBytes(Buffer.of(0xff)));
+});
+
+test("json() rejects values that JSON would lose", () => {
+  const lost = [
+    Number.NaN,
+    -Infinity,
+    new Set([1]),
+    new Map(),
+    /a/,
+    new Date(Number.NaN),
+    () => 1,
+    [undefined],
+  ];
+  for (const value of lost)
+    for (const outer of [value, { a: [value] }])
+      assert.throws(() => json().toBytes(outer), /cannot represent/);
+  assert.is(
+    json().toBytes({ a: undefined, b: [null, true, 1.5], c: new Date(0) }),
+    '{"b":[null,true,1.5],"c":"1970-01-01T00:00:00.000Z"}',
+  );
+});
+
+test("json() rejects a write that its schema would change", () => {
+  type Account = { name: string; cents: number };
+  const validate = (value: unknown): { value: Account } => {
+    const { name, cents } = value as Account;
+    return { value: { name, cents: Math.trunc(cents) } };
+  };
+  const codec = json({ "~standard": { validate } });
+  assert.is(codec.toBytes({ cents: 99, name: "ann" }), '{"cents":99,"name":"ann"}');
+  assert.throws(() => codec.toBytes({ cents: 99.5, name: "ann" }), /changes the value/);
 });
 
 test.run();

@@ -222,6 +222,13 @@ class Namespaces(WithClient):
             cache.wait_for(numbers.put("good", 1))
             self.assertEqual([pair.value for pair in cache.entries()], [1])
 
+    def test_json_rejects_a_value_that_would_be_read_back_differently(self) -> None:
+        for value in (99.5, "99"):
+            self.assertRaisesRegex(ValueError, "read back as 99", codec.json(int).encode, value)
+        for lost in ({1: "a"}, [(1, 2)], float("nan")):
+            self.assertRaises(ValueError, codec.json().encode, lost)
+        self.assertEqual(codec.json(tuple).encode((1, 2)), b"[1,2]")
+
     def test_concurrent_watches_continue_after_an_undecodable_value(self) -> None:
         outer = self.kv.namespace("outer/", codec.json(int))
         watches = {"inner/k": outer.watch(), "k": outer.namespace("inner/").watch()}
