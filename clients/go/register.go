@@ -10,9 +10,6 @@ import (
 	"time"
 )
 
-// expiryMargin is how long Register waits for an earlier owner's key beyond the TTL, because leases can expire late.
-const expiryMargin = 3 * time.Second
-
 // RegisterOptions configures Client.Register.
 type RegisterOptions struct {
 	// TTL is how long the key outlives a crash of the program. The default is 10 seconds, and the minimum is 2 seconds.
@@ -35,8 +32,8 @@ type Registration struct {
 // Register creates a key with a lease, and renews that lease through outages of any length. If the key expires, or is
 // deleted or overwritten, the registration puts it again as soon as it is free.
 //
-// If another owner has the key, Register waits for the TTL plus 3 seconds, and then fails with ErrConflict. The context
-// applies only until Register returns.
+// If another owner has the key, Register waits while that key is expiring, and otherwise fails with ErrConflict. The
+// context applies only until Register returns.
 func (c *Client) Register(ctx context.Context, key string, value []byte, options RegisterOptions) (*Registration, error) {
 	if err := checkPair(key, value); err != nil {
 		return nil, err
@@ -74,17 +71,11 @@ func (c *Client) registerFirst(ctx context.Context, leased *leasedKey) (revision
 		return 0, err
 	}
 	defer end()
-	if revision, err = leased.tryPut(ctx); revision != 0 || err != nil {
-		return revision, err
-	}
-	wait := leased.ttl + expiryMargin
-	taken := fmt.Errorf("%w: the key %q still has another owner after %v; use another key, or delete it", ErrConflict, leased.key, wait)
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	timer := time.AfterFunc(wait, func() { cancel(taken) })
-	defer timer.Stop()
-	if revision, err = leased.putWhenFree(ctx); err != nil && context.Cause(ctx) == taken {
-		return 0, taken
+	revision, err = leased.tryPut(ctx)
+	for revision == 0 && err == nil {
+		if err = leased.awaitPredecessor(ctx); err == nil {
+			revision, err = retryWhile(ctx, c, isOutageOrFull, func() (uint64, error) { return leased.tryPut(ctx) })
+		}
 	}
 	return revision, err
 }

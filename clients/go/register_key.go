@@ -21,7 +21,6 @@ type leasedKey struct {
 
 func (k *leasedKey) timeLeft() time.Duration { return time.Duration(k.validUntil.Load()) - now() }
 
-// isOutageOrFull also covers a full store, because a registration must return when the operator has freed space.
 // tryPut creates the key with a new lease. It returns 0 if the key is taken or that lease has already expired.
 func (k *leasedKey) tryPut(ctx context.Context) (revision uint64, err error) {
 	// If an earlier put was applied despite its error, its key would look like another owner's key.

@@ -469,7 +469,7 @@ class Client:
     ) -> Registration:
         """Keeps a key in the store until the registration is closed.
 
-        The key outlives a crash by `ttl`. If another owner has the key for longer than that, raises TakenError.
+        The key outlives a crash by `ttl`. If another owner's key is not expiring, raises TakenError.
         `on_loss` receives a LostError each time the key is lost, or another error if the registration has ended.
         By default, these are logged as warnings.
         """

@@ -462,7 +462,7 @@ export class KvClient {
 
   /**
    * Keeps `key` in the store while the program runs, and resolves once it exists. See {@link KvRegistration}.
-   * @throws KvTakenError if the key still has another owner after the TTL and 3 more seconds
+   * @throws KvTakenError if the key has another owner, and is not expiring
    */
   register(key: KvBytes, value: KvBytes, options: KvRegisterOptions = NO_OPTIONS): Promise<KvRegistration> {
     return this.rootNamespace.register(key, value, options);

@@ -18,6 +18,7 @@ from .._core.transactions import Branch, transact
 from .._core.watch import poll
 from .._errors import ClosedError, CompactedError, Error, LostError, TakenError, is_outage
 from .._keys import Span
+from .key_expiry import may_be_expiring, read_expiry
 from .service import Service
 
 OnLoss = Callable[[Error], object]
@@ -54,7 +55,7 @@ class RegisteredKey(Service):
         self.start(self._renew)
         try:
             with Operation(self.engine, "wait", timeout) as operation, self.joined_by(operation):
-                await self._put_when_free(operation, time.monotonic() + self._ttl + _EXPIRY_MARGIN)
+                await self._put_first(operation, outlasts_outages=timeout is None)
                 operation.require_running()
         except (Exception, asyncio.CancelledError):
             self.stop()
@@ -62,6 +63,20 @@ class RegisteredKey(Service):
             await asyncio.wait(self._tasks, timeout=0.5 + 4 * self.engine.servers.preferred.rtt)
             raise
         self.start(self._keep)
+
+    async def _put_first(self, operation: Operation, *, outlasts_outages: bool) -> None:
+        """Waits for another owner's key for as long as its lease is running out on the servers (rule 14.1)."""
+        if await self._put_when_free(operation, time.monotonic()):
+            return
+        if outlasts_outages:
+            operation.timeout = math.inf
+        operation.restart_timeout()
+        before = await read_expiry(operation, self._key)
+        while not await self._put_when_free(operation, time.monotonic() + self._ttl + _EXPIRY_MARGIN):
+            after = await read_expiry(operation, self._key)
+            if before is not None and after is not None and not may_be_expiring(before, after):
+                raise TakenError(f"the key {self._key!r} still has another owner; use another key, or delete it")
+            before = after
 
     async def _keep(self, operation: Operation) -> None:
         while True:
@@ -73,7 +88,8 @@ class RegisteredKey(Service):
                     raise
                 await operation.pause(_RETRY_PAUSE)
 
-    async def _put_when_free(self, operation: Operation, deadline: float) -> None:
+    async def _put_when_free(self, operation: Operation, deadline: float) -> bool:
+        """Returns False if another owner has the key at the deadline."""
         while not self._has_key:
             # If an earlier put was applied despite its error, its key would look like another owner's.
             await self._revoke(operation)
@@ -81,7 +97,8 @@ class RegisteredKey(Service):
             if pair is None:
                 await self._try_put(operation)
             elif not await self._wait_for_change(operation, deadline):
-                raise TakenError(f"the key {self._key!r} still has another owner; use another key, or delete it")
+                return False
+        return True
 
     async def _try_put(self, operation: Operation) -> None:
         since = lease_clock()

@@ -7,6 +7,7 @@ import { hasCode } from "../calls/try-failure.ts";
 import { KvCancelledError, type KvError, KvLostError, KvTakenError } from "../errors.ts";
 import { readPair } from "../keys/get-many.ts";
 import { DEFAULT_TTL_MS, TIMER_MAX_MS } from "../locks/lock-waiter.ts";
+import { type KeyExpiry, mayBeExpiring, readExpiry } from "./key-expiry.ts";
 import { LeasedKey } from "./leased-key.ts";
 import type { Store } from "./store.ts";
 
@@ -95,14 +96,28 @@ export class KvRegistration {
 
   /** Puts the key for the first time, and returns its revision. The key of a crashed predecessor gets time to expire. */
   private async start(limits: KvCallOptions): Promise<number> {
-    const { world } = this.store.core;
+    let revision = await this.tryPut(limits);
+    while (revision === undefined) {
+      await this.waitForPredecessor(limits);
+      revision = await this.store.core.outages.outlast(limits, () => this.tryPut(limits));
+    }
+    return revision;
+  }
+
+  /** Waits until the key is free, for as long as its lease is running out on the servers (rule 14.1). */
+  private async waitForPredecessor(limits: KvCallOptions): Promise<void> {
+    const { core } = this.store;
     const waitMs = Math.min(this.leased.ttlMs + EXPIRY_MARGIN_MS, TIMER_MAX_MS);
-    const revision =
-      (await this.tryPut(limits)) ?? (await orTimeout(world, waitMs, this.putWhenFree(limits)));
-    if (revision !== undefined) return revision;
-    throw new KvTakenError(
-      `the key ${this.name} still has another owner after ${waitMs} ms; use another key, or delete it`,
-    );
+    const read = (): Promise<KeyExpiry | undefined> =>
+      core.outages.outlast(limits, () => readExpiry(core, this.pair.key, limits));
+    let before = await read();
+    const freed = this.waitUntilFree(limits).then(() => true);
+    while (!(await orTimeout(core.world, waitMs, freed))) {
+      const after = await read();
+      if (after !== undefined && before !== undefined && !mayBeExpiring(before, after))
+        throw new KvTakenError(`the key ${this.name} still has another owner; use another key, or delete it`);
+      before = after;
+    }
   }
 
   private async keep(firstRevision: number): Promise<void> {
@@ -147,13 +162,18 @@ export class KvRegistration {
     for (;;) {
       const created = await core.outages.outlast(limits, () => this.tryPut(limits));
       if (created !== undefined) return created;
-      for (;;) {
-        const { pair, revision } = await core.outages.outlast(limits, () =>
-          readPair(core, this.pair.key, limits),
-        );
-        if (pair === undefined) break;
-        await this.nextChange(revision, limits);
-      }
+      await this.waitUntilFree(limits);
+    }
+  }
+
+  private async waitUntilFree(limits: KvCallOptions): Promise<void> {
+    const { core } = this.store;
+    for (;;) {
+      const { pair, revision } = await core.outages.outlast(limits, () =>
+        readPair(core, this.pair.key, limits),
+      );
+      if (pair === undefined) return;
+      await this.nextChange(revision, limits);
     }
   }
 

@@ -50,6 +50,23 @@ simulated(
   },
 );
 
+simulated("the wait for a crashed predecessor outlasts an outage", async ({ cluster, kv, other, sleep }) => {
+  await other.put("web", "predecessor", { ttlMs: 10_000 });
+  const registering = kv.register("web", "me");
+  await sleep(500);
+  for (const server of cluster.servers) server.crash();
+  await sleep(30_000);
+  await Promise.all(cluster.servers.map((server) => cluster.startServer(server)));
+  assert.ok((await registering).isRegistered);
+});
+
+simulated("a registration does not wait for an owner that renews its lease", async ({ kv, other }) => {
+  for (const ttlMs of [2_000, 3_000, 60_000]) {
+    await other.register(`web/${ttlMs}`, "owner", { ttlMs });
+    assert.is(await codeOf(kv.register(`web/${ttlMs}`, "me", { ttlMs: 3_000 })), "CONFLICT");
+  }
+});
+
 simulated("a lease that ends before the put is replaced", async ({ kv, other }) => {
   const { create } = kv.leases;
   kv.leases.create = async (...args) => {

@@ -15,7 +15,8 @@ from sundial._blocking import run
 from sundial._core import leases, outages, reads
 from sundial._core.engine import Operation
 from sundial._errors import refused
-from sundial._recipes import update
+from sundial._recipes import registration, update
+from sundial._recipes.key_expiry import KeyExpiry
 from sundial.gen import kv
 
 
@@ -81,6 +82,16 @@ class Registrations(WithClient):
         with mock.patch.object(leases, "grant", side_effect=[b"12345678", self.kv.lease(LONG).id]):
             self.kv.register("raced", "", ttl=LONG)
         self.assertTrue(next(self.kv.entries(Span.key("raced"))).expires)
+
+    def test_an_election_that_restarts_the_ttl_of_a_predecessor_extends_the_wait(self) -> None:
+        self.kv.put("elected", "predecessor")
+        expiries = [KeyExpiry(2000, term=1), KeyExpiry(3000, term=2), KeyExpiry(1000, term=2), KeyExpiry(900, term=2)]
+        with (
+            mock.patch.object(registration, "read_expiry", side_effect=expiries) as read_expiry,
+            mock.patch.object(registration, "_EXPIRY_MARGIN", -2),
+        ):
+            self.assertRaises(sundial.TakenError, self.kv.register, "elected", "me", ttl=2)
+        self.assertEqual(read_expiry.call_count, len(expiries))
 
     def test_renewals_continue_after_full_disks_have_refused_them(self) -> None:
         losses: list[sundial.Error] = []

@@ -13,6 +13,10 @@ export const REGISTRATION_SCENARIOS: Scenarios = {
     const rival = drive({}, [`127.0.0.1:${port}`]);
     await kv.put("web/taken", "other");
     await rival.says("start register web/taken me 2000 → -");
+    // This predecessor outlives the first 5 s of the wait.
+    await kv.put("web/slow", "predecessor", { ttlMs: 7_000 });
+    const successor = drive({}, [`127.0.0.1:${port}`]);
+    await successor.says("start register web/slow me 2000 → -");
     await client.says("register web/1 me 2000 → -");
     proxy.redirect(undefined);
     await gone(kv, "web/1");
@@ -20,6 +24,7 @@ export const REGISTRATION_SCENARIOS: Scenarios = {
     await eventually("the key is back with a lease", async () => (await kv.entry("web/1"))?.lease);
     await repeatUntil(client, "losses", /^[1-9]/);
     await rival.says("result → error CONFLICT", "get web/taken → other");
+    await successor.says("result → -", "get web/slow → me");
   },
 
   async "14.2, 14.3: a registration reports each loss once, returns when its key is free, and leaves no lease"({

@@ -1,0 +1,36 @@
+"""Tells the key of a crashed predecessor from the key of a live owner (rule 14.1)."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from .._core import procedures
+from .._core.delivery import call
+from .._core.engine import Operation
+from .._errors import refusal
+from ..gen import kv
+
+# A smaller decrease could come from reading a renewed lease at a slightly later point of its cycle.
+_PROGRESS_MIN_MS = 1000
+
+
+@dataclass(frozen=True)
+class KeyExpiry:
+    """The time until a key expires, according to the leader of one Raft term. It is 0 for a key without a lease."""
+
+    left_ms: int
+    term: int
+
+
+async def read_expiry(operation: Operation, key: bytes) -> KeyExpiry | None:
+    """Returns None if the key does not exist."""
+    args = kv.KvEntriesArgs(kv.KvSpan(key, key), 0, 0, 1, 0, kv.KvConsistency.KV_LINEARIZABLE, b"")
+    response = await call(operation, procedures.ENTRIES, args)
+    if (page := response.result.ok) is None:
+        raise refusal(response.result)
+    return KeyExpiry(page.entries[0].left_ms, response.header.term) if page.entries else None
+
+
+def may_be_expiring(before: KeyExpiry, after: KeyExpiry) -> bool:
+    """Times of different terms are not comparable, because an election can restart a TTL."""
+    return after.term != before.term or after.left_ms <= before.left_ms - _PROGRESS_MIN_MS
