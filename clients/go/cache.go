@@ -3,8 +3,10 @@ package kv
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"iter"
+	"sync/atomic"
 	"time"
 )
 
@@ -31,6 +33,7 @@ type Cache[T any] struct {
 	namespace *Namespace[T]
 	feed      *cacheFeed
 	state     *cacheState
+	isClosed  atomic.Bool
 }
 
 // Cache loads a key range, and keeps it up to date until the cache is closed. The context applies only to the first load.
@@ -48,15 +51,15 @@ func (n *Namespace[T]) Cache(ctx context.Context, span Span, options CacheOption
 	if err := feed.start(ctx); err != nil {
 		return nil, err
 	}
-	return &Cache[T]{n, feed, state}, nil
+	return &Cache[T]{namespace: n, feed: feed, state: state}, nil
 }
 
 // Get returns a copy of a key's value, without a request. It returns ErrNotFound if the key does not exist, and
 // ErrInvalid if the key is outside the cached range.
 func (c *Cache[T]) Get(key string) (value T, _ error) {
 	storedKey := c.namespace.prefix.key(key)
-	pair, err := c.state.get(storedKey)
-	if err != nil {
+	pair := c.state.get(storedKey)
+	if err := c.readError(); err != nil {
 		return value, err
 	}
 	if !c.feed.span.contains(storedKey) {
@@ -67,8 +70,21 @@ func (c *Cache[T]) Get(key string) (value T, _ error) {
 
 // Entries returns all items of one revision in key order, without a request.
 func (c *Cache[T]) Entries() ([]Item[T], error) {
-	pairs, err := c.state.all()
-	return mapSlice(sortedPairs(pairs), c.namespace.item), err
+	pairs := c.state.all()
+	if err := c.readError(); err != nil {
+		return nil, err
+	}
+	return mapSlice(sortedPairs(pairs), c.namespace.item), nil
+}
+
+// readError returns the error that has ended the cache. Shutdown stops the feed at once, but the work that it waits for
+// can still read the last revision (rule 13.5).
+func (c *Cache[T]) readError() error {
+	err := c.state.err()
+	if errors.Is(err, ErrClosed) && !c.isClosed.Load() && c.feed.client.open.Err() == nil {
+		return nil
+	}
+	return err
 }
 
 // Revision returns the revision that the cache shows. It never decreases.
@@ -134,6 +150,7 @@ func (c *Cache[T]) WaitFor(ctx context.Context, revision uint64) error {
 
 // Close stops following the store.
 func (c *Cache[T]) Close() error {
+	c.isClosed.Store(true)
 	c.state.end(ErrClosed)
 	return nil
 }

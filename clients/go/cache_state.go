@@ -45,19 +45,16 @@ func (s *cacheState) err() error {
 	return context.Cause(s.ctx)
 }
 
-func (s *cacheState) get(key string) (*Pair, error) {
+func (s *cacheState) get(key string) *Pair {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return s.pairs.byKey[key], s.err()
+	return s.pairs.byKey[key]
 }
 
-func (s *cacheState) all() ([]*Pair, error) {
+func (s *cacheState) all() []*Pair {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	if err := s.err(); err != nil {
-		return nil, err
-	}
-	return slices.Collect(maps.Values(s.pairs.byKey)), nil
+	return slices.Collect(maps.Values(s.pairs.byKey))
 }
 
 func (s *cacheState) position() (revision uint64, advanced <-chan struct{}) {

@@ -18,7 +18,7 @@ func TestNeitherALateResponseNorAnOlderCopyTakesACacheBackwards(t *testing.T) {
 	applyEvent(state, wire.KV_EVENT_DELETE, "k", 2)
 	applyEvent(state, wire.KV_EVENT_PUT, "k", 1)
 	state.replace(&cachedPairs{revision: 1, byKey: map[string]*Pair{"k": {}}})
-	if pair, _ := state.get("k"); pair != nil || state.pairs.revision != 2 || state.pairs.bytes != 0 {
+	if pair := state.get("k"); pair != nil || state.pairs.revision != 2 || state.pairs.bytes != 0 {
 		t.Fatal(state.pairs)
 	}
 }
@@ -37,7 +37,7 @@ func TestReadersNeverSeeHalfAReload(t *testing.T) {
 		}
 	}()
 	for revision := uint64(0); revision < reloads; revision, _ = state.position() {
-		pairs, _ := state.all()
+		pairs := state.all()
 		for _, pair := range pairs {
 			if len(pairs) != keys || pair.ModRevision != pairs[0].ModRevision {
 				t.Fatal(len(pairs), pair, pairs[0])

@@ -185,6 +185,9 @@ type seriesKey struct{}
 
 // beginSeries admits a series of calls that each have their own timeout. Shutdown lets all of them run.
 func (c *Client) beginSeries(ctx context.Context) (_ context.Context, end func(), _ error) {
+	if ctx.Value(seriesKey{}) != nil {
+		return ctx, func() {}, nil
+	}
 	end, err := c.admitCall(ctx)
 	if err != nil {
 		return nil, nil, err

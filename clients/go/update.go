@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"math/rand/v2"
+	"sync"
 	"time"
 )
 
@@ -22,7 +23,7 @@ const (
 
 // Update runs work, and commits its writes atomically unless something that it has read has changed. After a conflict,
 // it runs work again until ctx ends, so work should have no other effects. If work fails, nothing is written. After
-// ErrUncertain, work does not run again.
+// ErrUncertain, work does not run again. Shutdown waits for a running update, so work must not call it.
 func (c *Client) Update(ctx context.Context, work func(*Tx[[]byte]) error) error {
 	return c.Namespace("").Update(ctx, work)
 }
@@ -33,6 +34,15 @@ func (n *Namespace[T]) Update(ctx context.Context, work func(*Tx[T]) error) erro
 }
 
 func (c *Client) update(ctx context.Context, work func(*updateAttempt) error) error {
+	ctx, end, err := c.beginSeries(ctx)
+	if err != nil {
+		return err
+	}
+	end = sync.OnceFunc(end)
+	defer end()
+	// Shutdown waits for work, but Close must not.
+	stop := context.AfterFunc(c.open, end)
+	defer stop()
 	// known has the keys that the next attempt need not read.
 	var known *snapshot
 	var turn *updateTurn

@@ -1,11 +1,13 @@
 from __future__ import annotations
 
+import threading
 from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, Any, Generic, TypeVar, overload
 
 from . import aio
 from ._blocking import Cancellation, on_cancel, run
 from ._callbacks import in_thread, require_plain_function
+from ._core.engine import Engine
 from ._core.lists import Entry
 from ._core.log import LogEntry, LogPage
 from ._core.stamps import KeyAt, Stamp, keys_at
@@ -241,12 +243,18 @@ class Namespace(Generic[V]):
         self, work: Callable[[Update[V]], T], *, timeout: float | None = None, cancel: Cancellation | None = None
     ) -> T:
         require_plain_function("work", work)
-        with Updater(self._inner._client._engine, timeout) as updater:
+        engine = run(_engine_of(self._inner._client), cancel)
+        with Updater(engine, threading.current_thread(), timeout) as updater:
             while True:
                 with updater.attempt() as attempt:
                     result = work(Update(attempt, self._scope, cancel))
                 if run(updater.commit(attempt), cancel):
                     return result
+
+
+async def _engine_of(client: aio.Client) -> Engine:
+    """Must run on the background loop, because each event loop has its own engine."""
+    return client._engine()
 
 
 def _campaign(candidate: Candidate[aio.Lock], cancel: Cancellation | None) -> Lock | None:

@@ -43,6 +43,8 @@ class Engine:
         #: A thread that has borrowed a connection also changes these two sets, so iterate over a copy.
         self.operations: set[Operation] = set()
         self.writes: set[Write] = set()
+        #: The running updates, each with its thread or task. Those threads change it too, so iterate over a copy.
+        self.updates: dict[object, object] = {}
         self.stopped_kinds: set[Kind] = set()
         self._tasks: set[asyncio.Task[None]] = set()
         # The event loop refers to the connections, so they would outlive a client that is dropped without `close`.

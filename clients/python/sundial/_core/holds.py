@@ -345,7 +345,7 @@ class Keeper:
                 hold.interrupt()
         closes_later = False
         try:
-            await wait_until(self._have_calls_ended, deadline)
+            await wait_until(lambda: self._have_calls_ended(callers), deadline)
             for hold in self._holds:
                 if hold.time_left() > 0:
                     if not hold.is_interrupted:
@@ -357,9 +357,9 @@ class Keeper:
             self._calling |= own
             # Two blocks that both shut down the client must not wait for each other.
             await wait_until(lambda: self._drain(excluded=self._calling if own else ()), deadline)
-            if own and time.monotonic() < deadline:
-                # The caller's own blocks can end only after this call, and need a connection for their releases.
-                if not self.has_running_leader:
+            if (own or self.engine.updates) and time.monotonic() < deadline:
+                # The caller's own blocks and updates can end only after this call, and still need a connection.
+                if not self.has_running_leader and not self.engine.updates:
                     self.engine.stop("call")
                 self._closing = self._closing or spawn(self._close_after_blocks(deadline))
                 closes_later = True
@@ -367,8 +367,10 @@ class Keeper:
             if not closes_later:
                 await self.close()
 
-    def _have_calls_ended(self) -> bool:
+    def _have_calls_ended(self, callers: list[object]) -> bool:
         stand_in_for_suspended_borrower(self.engine)
+        if any(caller not in callers for caller in self.engine.updates.copy().values()):
+            return False
         return all(operation.kind != "call" for operation in self.engine.operations.copy())
 
     def _drain(self, excluded: Container[Hold] = ()) -> bool:
@@ -381,6 +383,6 @@ class Keeper:
 
     async def _close_after_blocks(self, deadline: float) -> None:
         try:
-            await wait_until(self._drain, deadline)
+            await wait_until(lambda: self._drain() and not self.engine.updates, deadline)
         finally:
             await self.close()

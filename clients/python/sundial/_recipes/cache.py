@@ -10,7 +10,7 @@ from typing import Any, Generic, TypeVar
 from .._core.engine import Engine, Operation
 from .._core.lists import Listing
 from .._core.watch import poll
-from .._errors import CompactedError, Error, LimitError, RefusedError, UnavailableError, WaitTimeoutError
+from .._errors import ClosedError, CompactedError, Error, LimitError, RefusedError, UnavailableError, WaitTimeoutError
 from .._keys import Bytes, Span, contains
 from ..gen import kv
 from .cache_changes import Backlog, Difference
@@ -50,6 +50,17 @@ class CacheFeed(Service):
         self._without_locks = without_locks
         self._bytes = 0
         self._max_bytes = max_bytes
+        self._was_stopped_by_client = False
+
+    def require_readable(self) -> None:
+        """A shutdown stops the feed, but the work that it waits for can still read the last revision (rule 13.5)."""
+        if not self._was_stopped_by_client or "call" in self.engine.stopped_kinds:
+            self.require_running()
+
+    def end(self, error: Error) -> None:
+        if self.is_running:
+            self._was_stopped_by_client = isinstance(error, ClosedError) and "wait" in self.engine.stopped_kinds
+        super().end(error)
 
     async def open(self, operation: Operation) -> None:
         await self._load(operation)
@@ -145,7 +156,8 @@ class CacheFeed(Service):
             raise LimitError(f"{self.description} exceeds {self._max_bytes} bytes; raise max_bytes or cache fewer keys")
 
     def _clean_up(self, error: Error) -> None:
-        self.pairs = {}
+        if not self._was_stopped_by_client:
+            self.pairs = {}
 
 
 class CacheHandle(Generic[V]):
@@ -172,7 +184,7 @@ class CacheHandle(Generic[V]):
         """
         stored_key = self._scope.key(key)
         pair = self._feed.pairs.get(stored_key)
-        self._feed.require_running()
+        self._feed.require_readable()
         if pair is None and not contains(self._feed.span, stored_key):
             raise ValueError(
                 f"the key {key!r} is outside the cached range; pass the whole key, including the cache's prefix"
@@ -182,7 +194,7 @@ class CacheHandle(Generic[V]):
     def entries(self) -> list[TypedPair[V]]:
         """Returns all pairs at one revision, in key order."""
         pairs = self._feed.pairs.copy()
-        self._feed.require_running()
+        self._feed.require_readable()
         return [self._scope.pair(pair) for key in sorted(pairs) if (pair := pairs[key]) is not None]
 
     def _subscribe(self) -> Backlog[V]:

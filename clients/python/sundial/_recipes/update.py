@@ -8,7 +8,6 @@ import random
 import time
 import weakref
 from collections import deque
-from collections.abc import Callable
 
 from .._core.cluster import checked_timeout
 from .._core.engine import Engine, Operation
@@ -35,8 +34,9 @@ _queues: weakref.WeakKeyDictionary[Engine, dict[bytes, deque[Updater]]] = weakre
 class Updater:
     """A context manager around all attempts of one update. Only `commit` needs the event loop."""
 
-    def __init__(self, engine: Callable[[], Engine], timeout: float | None) -> None:
+    def __init__(self, engine: Engine, caller: object, timeout: float | None) -> None:
         self._engine = engine
+        self._caller = caller
         self._timeout = None if timeout is None else checked_timeout(timeout)
         self._began = time.monotonic()
         self._deadline = self._began + (self._timeout or math.inf)
@@ -54,9 +54,11 @@ class Updater:
         self._turn: tuple[bytes, Operation] | None = None
 
     def __enter__(self) -> Updater:
+        self._engine.updates[self] = self._caller
         return self
 
     def __exit__(self, *_: object) -> None:
+        del self._engine.updates[self]
         if self._turn is not None:
             key, operation = self._turn
             loop = operation.engine.loop
@@ -70,7 +72,7 @@ class Updater:
         """Returns True if the update is done. Otherwise, returns when the next attempt should start."""
         if not attempt.is_void and not attempt.writes:
             return True
-        queues = _queues.setdefault(self._engine(), {})
+        queues = _queues.setdefault(self._engine, {})
         contended = attempt.contended_keys() if self._turn is None else []
         queued = [key for key in contended if key in queues]
         if attempt.is_void or queued:
@@ -146,4 +148,4 @@ class Updater:
         left = self._deadline - time.monotonic()
         if left <= 0:
             raise UnavailableError(f"the update was not committed within {self._timeout:g} seconds")
-        return kind(self._engine(), "call", None if self._timeout is None else left)
+        return kind(self._engine, "call", None if self._timeout is None else left)

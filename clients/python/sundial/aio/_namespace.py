@@ -1,5 +1,6 @@
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Awaitable, Callable, Iterable
 from typing import TYPE_CHECKING, Any, Generic, TypeVar, overload
 
@@ -180,7 +181,7 @@ class Namespace(Generic[V]):
         return None
 
     async def update(self, work: Callable[[Update[V]], Awaitable[T]], *, timeout: float | None = None) -> T:
-        with Updater(self._client._engine, timeout) as updater:
+        with Updater(self._client._engine(), asyncio.current_task(), timeout) as updater:
             while True:
                 with updater.attempt() as attempt:
                     result = await work(Update(attempt, self._scope))

@@ -51,6 +51,11 @@ export class Lifecycle {
     return controller;
   }
 
+  /** True while a shutdown waits for callbacks and operations, which can still make calls. */
+  get isFinishingWork(): boolean {
+    return this.signal.aborted && this.acceptsCalls;
+  }
+
   /** @throws KvCancelledError if the client does not accept calls */
   requireOpen(): void {
     if (!this.acceptsCalls) throw new KvCancelledError("CLOSED", false);

@@ -7,6 +7,7 @@ import { type KvBytes, keyBytes } from "../arguments/key-value-bytes.ts";
 import { CALL_OPTIONS } from "../arguments/known-options.ts";
 import { boundsOf, checkedInteger, limitsOf, throwIfAborted } from "../arguments/read-arguments.ts";
 import { Pauses } from "../calls/pauses.ts";
+import { hasCode } from "../calls/try-failure.ts";
 import { KvCancelledError, KvUnavailableError } from "../errors.ts";
 import type { KvPair } from "../keys/results.ts";
 import type { KvTypedChange, Scope } from "../keys/scope.ts";
@@ -90,7 +91,7 @@ export class KvCache<Value = Buffer> {
    * @throws RangeError if the key is outside the cached range
    */
   get(key: KvBytes): KvPair<Value> | undefined {
-    this.stop.signal.throwIfAborted();
+    this.requireReadable();
     const bytes = keyBytes(this.scope.key(key));
     const pair = this.feed.pairs.get(bytes);
     if (pair !== undefined) return this.scope.pair(fromCached(pair));
@@ -104,7 +105,7 @@ export class KvCache<Value = Buffer> {
 
   /** Returns copies of all pairs, in key order. It makes no request. */
   entries(): KvPair<Value>[] {
-    this.stop.signal.throwIfAborted();
+    this.requireReadable();
     return this.feed.pairs.sorted().map((pair) => this.scope.pair(fromCached(pair)));
   }
 
@@ -150,6 +151,13 @@ export class KvCache<Value = Buffer> {
   /** Calls `close()` at the end of an `await using` block. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.close();
+  }
+
+  /** A shutdown stops the feed at once, but the work that it waits for can still read the last revision (rule 13.5). */
+  private requireReadable(): void {
+    const { signal } = this.stop;
+    if (hasCode(signal.reason, "CLOSED") && this.store.core.lifecycle.isFinishingWork) return;
+    signal.throwIfAborted();
   }
 
   /**

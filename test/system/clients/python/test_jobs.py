@@ -132,6 +132,20 @@ class Registrations(WithClient):
         self.assertRaises(sundial.ClosedError, cache.entries)
 
 
+class Shutdowns(WithClient):
+    def test_a_shutdown_inside_an_update_lets_it_commit(self) -> None:
+        client = self.client()
+
+        def work(tx: sundial.Update[bytes]) -> None:
+            client.shutdown()
+            tx.get("updated-at-shutdown")
+            tx.put("updated-at-shutdown", "")
+
+        client.update(work)
+        self.assertIsNotNone(self.kv.get("updated-at-shutdown"))
+        self.assertRaises(sundial.ClosedError, client.update, work)
+
+
 class Leaders(WithClient):
     def test_a_shutdown_inside_the_callback_keeps_the_lock_until_it_ends(self) -> None:
         leader = self.client()

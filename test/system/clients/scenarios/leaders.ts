@@ -54,12 +54,13 @@ export const LEADER_SCENARIOS: Scenarios = {
   }) {
     for (const stop of ["cancel", "start shutdown"]) {
       const client = drive();
-      await client.says(`start lead locks/stopped ${LONG} → -`);
+      await kv.put("stopped/flag", "on");
+      await client.says("cache stopped/ → -", `start lead locks/stopped ${LONG} → -`);
       await repeatUntil(client, "runs", /^1$/);
       await client.says(`${stop} → -`);
       await repeatUntil(client, "paused", /true/);
       assert.is(await kv.count({ prefix: "locks/stopped/" }), 1);
-      await client.says("put saved v → #", "resume → -", "result → -");
+      await client.says("put saved v → #", "cached stopped/flag → on", "resume → -", "result → -");
       await queueLength(kv, "locks/stopped", 0);
     }
   },

@@ -25,6 +25,21 @@ export const UPDATE_SCENARIOS: Scenarios = {
     assert.match(await client.ask("result"), /^(2 2|4 4)$/);
   },
 
+  async "13.5, 16.4: a shutdown waits for an update, and caches stay readable meanwhile"({ drive, kv }) {
+    const client = drive();
+    await kv.put("last/flag", "on");
+    await client.says(
+      "cache last/ → -",
+      "start steps get,last/a pause get,last/b range,last/ put,last/a,1 → -",
+    );
+    await repeatUntil(client, "paused", /true/);
+    await client.says("start shutdown → -");
+    await repeatUntil(client, "cache-current", /false/);
+    await client.says("cached last/flag → on", "cache-entries → last/flag=on", "resume → -");
+    await repeatUntil(client, "cached last/flag", /error CLOSED/);
+    assert.is(String((await kv.get("last/a"))?.value), "1");
+  },
+
   async "16.2: an update runs again after a deletion, a creation, a change in a range and a compaction"({
     drive,
     kv,
