@@ -1,17 +1,14 @@
-import { rmSync, type Stats, writeFileSync } from "node:fs";
-import { type FileHandle, open, readdir, readlink, realpath, rename, rm, stat } from "node:fs/promises";
-import { basename, dirname, join, resolve } from "node:path";
-import { isUnderNohup } from "../base/nohup.ts";
+import { type Stats, writeFileSync } from "node:fs";
+import { type FileHandle, open, readlink, realpath, rename, rm, stat } from "node:fs/promises";
+import { basename, dirname, resolve } from "node:path";
 import { describeSystemError, errnoOf } from "../base/system-error.ts";
 import { CommandFailure, ExitCode } from "./exit-codes.ts";
+import { withTemporaryName } from "./temporary-file.ts";
 
 export type Write = (bytes: Uint8Array) => Promise<void>;
 export type Fill<T> = (write: Write) => Promise<T>;
 
-/** A temporary file is named `NAME.part-PID`, after its target and the process that writes it. */
-const PART = ".part-";
 const OWNER_ONLY = 0o600;
-const INTERRUPTIONS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
 /**
  * Atomically creates or replaces a file, by syncing and renaming a temporary file. After a crash, the path has either
@@ -32,8 +29,8 @@ export async function replaceFile<T>(
       `${path} is redirected to a file that was already written to; give the name of a file instead`,
     );
   const place = await resolveLinks(path);
-  return withTemporaryName(path, place, async (unfinished) => {
-    const file = await open(unfinished, "w", mode === "keep" ? OWNER_ONLY : mode);
+  return writingTo(path, place, async (unfinished) => {
+    const file = await open(unfinished, "wx", mode === "keep" ? OWNER_ONLY : mode);
     try {
       if (mode === "keep" && old !== undefined) await copyPermissions(old, file);
       const result = await fill((bytes) => writeAll(file, bytes));
@@ -48,7 +45,7 @@ export async function replaceFile<T>(
 }
 
 /**
- * Atomically creates a private file whose name depends on its content.
+ * Atomically creates a private file whose name depends on its content. A failure leaves no file.
  * @param prefix  the start of the temporary file's path, in the directory of the new file
  * @param pathFor  returns the final path once the temporary file is on disk, or throws to discard that file
  */
@@ -57,14 +54,17 @@ export function createFile<T>(
   fill: Fill<T>,
   pathFor: (unfinished: string, result: T) => Promise<string>,
 ): Promise<{ readonly path: string; readonly result: T }> {
-  return withTemporaryName(dirname(prefix), prefix, async (unfinished) => {
-    const file = await open(unfinished, "w", OWNER_ONLY);
+  return writingTo(dirname(prefix), prefix, async (unfinished) => {
+    const file = await open(unfinished, "wx", OWNER_ONLY);
     try {
       const result = await fill((bytes) => writeAll(file, bytes));
       await file.sync();
       const path = await pathFor(unfinished, result);
       await rename(unfinished, path);
-      await syncDirectory(dirname(path));
+      await syncDirectory(dirname(path)).catch(async (error: unknown) => {
+        await rm(path, { force: true });
+        throw error;
+      });
       return { path, result };
     } finally {
       await file.close();
@@ -78,8 +78,8 @@ export function withScratchFile<T>(
   fill: Fill<unknown>,
   use: (scratch: string) => Promise<T>,
 ): Promise<T> {
-  return withTemporaryName(path, `${path}.scratch`, async (scratch) => {
-    const file = await open(scratch, "w", OWNER_ONLY);
+  return writingTo(path, `${path}.scratch`, async (scratch) => {
+    const file = await open(scratch, "wx", OWNER_ONLY);
     await fill((bytes) => writeAll(file, bytes)).finally(() => file.close());
     const result = await use(scratch);
     await rm(scratch);
@@ -87,28 +87,12 @@ export function withScratchFile<T>(
   });
 }
 
-/**
- * Provides a file name that starts with `prefix` and belongs to this process. The file is removed after a failure
- * or a signal. After SIGKILL, the next process removes it.
- *
- * @param path  the file that error messages name
- */
-async function withTemporaryName<T>(
-  path: string,
-  prefix: string,
-  use: (name: string) => Promise<T>,
-): Promise<T> {
-  await removeLeftovers(prefix);
-  const unfinished = `${prefix}${PART}${process.pid}`;
-  const forget = removeOnSignal(unfinished);
+/** Like `withTemporaryName`, but reports a file error as a failure to write `path`. */
+async function writingTo<T>(path: string, prefix: string, use: (name: string) => Promise<T>): Promise<T> {
   try {
-    return await use(unfinished);
+    return await withTemporaryName(prefix, use);
   } catch (error) {
-    // Ignore a failure to remove the temporary file, so that it does not hide the original error.
-    await rm(unfinished, { force: true }).catch(() => {});
     throw isFileError(error) ? unwritable(path, error) : error;
-  } finally {
-    forget();
   }
 }
 
@@ -157,44 +141,6 @@ async function resolveLinks(path: string): Promise<string> {
   }
 }
 
-/** Removes the temporary files that killed processes left for this path. Each may be as large as the store. */
-async function removeLeftovers(place: string): Promise<void> {
-  const beginning = `${basename(place)}${PART}`;
-  const names = await readdir(dirname(place)).catch(() => []);
-  for (const name of names) {
-    const pid = name.startsWith(beginning) ? name.slice(beginning.length) : "";
-    if (/^[1-9]\d*$/.test(pid) && !isAlive(Number(pid)))
-      await rm(join(dirname(place), name), { force: true });
-  }
-}
-
-function isAlive(pid: number): boolean {
-  try {
-    process.kill(pid, 0);
-    return true;
-  } catch (error) {
-    return errnoOf(error) !== "ESRCH";
-  }
-}
-
-/**
- * Deletes `path` when a signal arrives, and then raises the signal again so that the parent sees it as the cause of the
- * exit. Returns a function that removes the handlers.
- */
-function removeOnSignal(path: string): () => void {
-  const end = (signal: NodeJS.Signals): void => {
-    if (signal === "SIGHUP" && isUnderNohup()) return;
-    rmSync(path, { force: true });
-    forget();
-    process.kill(process.pid, signal);
-  };
-  const forget = (): void => {
-    for (const signal of INTERRUPTIONS) process.off(signal, end);
-  };
-  for (const signal of INTERRUPTIONS) process.on(signal, end);
-  return forget;
-}
-
 async function writeAll(file: FileHandle, bytes: Uint8Array): Promise<void> {
   for (let written = 0; written < bytes.length; ) {
     written += (await file.write(bytes, written, bytes.length - written)).bytesWritten;
@@ -213,5 +159,7 @@ function isFileError(error: unknown): boolean {
 
 function unwritable(path: string, error: unknown): CommandFailure {
   const problem = `${path} could not be written: ${describeSystemError(error)}`;
-  return new CommandFailure(ExitCode.OUTPUT_FAILED, problem);
+  const failure = new CommandFailure(ExitCode.OUTPUT_FAILED, problem);
+  failure.cause = error;
+  return failure;
 }

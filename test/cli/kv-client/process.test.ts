@@ -1,5 +1,5 @@
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
-import { readdirSync, writeFileSync } from "node:fs";
+import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { test } from "uvu";
@@ -124,18 +124,18 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) {
     const address = await server.listen();
     server.snapshots = new KvServiceBench().service;
     server.faultOf.set("KV_SNAPSHOT_READ", { kind: "silence", isApplied: false });
-    const gone = start(["--version"]);
-    await end(gone);
-    writeFileSync(join(directory, `backup.part-${gone.pid}`), "");
-    const child = start([
-      `--server=${address}`,
-      "--timeout=60s",
-      "snapshot",
-      "save",
-      join(directory, "backup"),
-    ]);
-    const unfinished = `backup.part-${child.pid}`;
-    await until(() => readdirSync(directory).join() === unfinished, "the file is begun");
+    const beginSaving = async (): Promise<ReturnType<typeof start>> => {
+      const file = join(directory, "backup");
+      const saving = start([`--server=${address}`, "--timeout=60s", "snapshot", "save", file]);
+      const unfinished = new RegExp(`^backup\\.part-${saving.pid}-[-0-9a-f]+$`);
+      await until(() => unfinished.test(readdirSync(directory).join()), "only its own file exists");
+      return saving;
+    };
+    const gone = await beginSaving();
+    const killed = end(gone);
+    gone.kill("SIGKILL");
+    await killed;
+    const child = await beginSaving();
     const ended = end(child);
     child.kill(signal);
     await ended;
