@@ -4,13 +4,16 @@ import {
   existsSync,
   readdirSync,
   readFileSync,
+  readlinkSync,
   statSync,
   symlinkSync,
   writeFileSync,
 } from "node:fs";
+import { type FileHandle, open } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { planRotation } from "../../../src/cli/kv-client/backup/rotation.ts";
 import { createFile } from "../../../src/cli/replace-file.ts";
 import { decodeHeader, encodeHeader, HEADER_BYTES } from "../../../src/kv/native/snapshot-file/header.ts";
 import { FakeCluster } from "../../support/fake-kv-server.ts";
@@ -86,6 +89,84 @@ test("a failed backup deletes nothing, and reports no success", () =>
     assert.not(existsSync(metrics));
     assert.is((await runKvClient(server, ["snapshot", "backup", directory, "--keep=0"])).exitCode, 2);
     assert.is((await runKvClient(server, ["snapshot", "backup", join(directory, names[0]!)])).exitCode, 74);
+  }));
+
+test("a metrics file that cannot be written does not fail a saved backup, so nothing retries it", () =>
+  withLocalServer(async (server) => {
+    const directory = scratchDirectory();
+    const first = await backUp(server, directory);
+    await server.kv.add("counter", 1);
+    const flags = ["--keep=2", `--metrics-file=${join(directory, "missing", "backup.prom")}`];
+    const { exitCode, stderr } = await runKvClient(server, ["snapshot", "backup", directory, ...flags]);
+    assert.is(exitCode, 0);
+    assert.match(stderr, /warning: .*backup\.prom could not be written/);
+    assert.is(readdirSync(directory).length, 2);
+    assert.ok(existsSync(join(directory, first)));
+  }));
+
+test("a run that cannot print its result adds and deletes nothing, even if the data is unchanged", () =>
+  withLocalServer(async (server) => {
+    const directory = scratchDirectory();
+    const first = await backUp(server, directory);
+    const stdout = { isTerminal: false, write: () => Promise.reject(new Error("full")) };
+    const { exitCode } = await runKvClient(server, ["snapshot", "backup", directory, "--keep=1"], { stdout });
+    assert.is(exitCode, 74);
+    assert.equal(readdirSync(directory), [first]);
+  }));
+
+/** Runs `action` while syncing the chosen paths fails with ENOSPC. */
+async function withFullDisk<T>(isFull: (path: string) => boolean, action: () => Promise<T>): Promise<T> {
+  const handle = await open(process.execPath);
+  const prototype: FileHandle = Object.getPrototypeOf(handle);
+  await handle.close();
+  const { sync } = prototype;
+  prototype.sync = function (this: FileHandle): Promise<void> {
+    if (!isFull(readlinkSync(`/proc/self/fd/${this.fd}`))) return sync.call(this);
+    return Promise.reject(Object.assign(new Error("full"), { code: "ENOSPC", syscall: "fsync" }));
+  };
+  try {
+    return await action();
+  } finally {
+    prototype.sync = sync;
+  }
+}
+
+test("a full disk adds and deletes nothing, and the error names the backups of other clusters", () =>
+  withLocalServer(async (server) => {
+    const directory = scratchDirectory();
+    const own = await backUp(server, directory);
+    await server.kv.add("counter", 1);
+    const fail = async (isFull: (path: string) => boolean): Promise<string> => {
+      const before = readdirSync(directory).sort();
+      const args = ["snapshot", "backup", directory, "--keep=1"];
+      const { exitCode, stderr } = await withFullDisk(isFull, () => runKvClient(server, args));
+      assert.is(exitCode, 74);
+      assert.equal(readdirSync(directory).sort(), before);
+      return stderr;
+    };
+    // The directory is synced after the new backup has got its name.
+    assert.match(await fail((path) => path === directory), /ENOSPC.*free space for one more backup/);
+    const bytes = readFileSync(join(directory, own));
+    const about = decodeHeader(bytes.subarray(0, HEADER_BYTES));
+    const other = join(directory, inYear(own, 2001));
+    const header = encodeHeader({ ...about, cluster: about.cluster + 1 });
+    writeFileSync(other, Buffer.concat([header, bytes.subarray(HEADER_BYTES)]));
+    assert.match(
+      await fail((path) => path.startsWith(`${directory}/`)),
+      `take ${bytes.length} bytes and are never deleted automatically, so move or delete them: ${other}\n`,
+    );
+  }));
+
+test("of two overlapping runs that save the same data, only one deletes the other's backup", () =>
+  withLocalServer(async (server) => {
+    const directory = scratchDirectory();
+    const name = await backUp(server, directory);
+    const earlier = join(directory, name);
+    const later = join(directory, inYear(name, 2999));
+    copyFileSync(earlier, later);
+    const about = decodeHeader(readFileSync(earlier).subarray(0, HEADER_BYTES));
+    assert.equal((await planRotation(directory, { path: earlier, about }, 1)).outdated, []);
+    assert.equal((await planRotation(directory, { path: later, about }, 1)).outdated, [earlier]);
   }));
 
 test("a file that fails its verification never gets a name", async () => {
