@@ -7,7 +7,7 @@ metadata:
   name: sundial-backups
 spec:
   accessModes: [ReadWriteOnce]
-  # The volume needs space for one more backup than --keep.
+  # The volume needs space for one more backup than --keep. After a restore, move the old cluster's backups elsewhere.
   resources: { requests: { storage: 64Gi } }
 ---
 apiVersion: batch/v1
@@ -15,7 +15,7 @@ kind: CronJob
 metadata:
   name: sundial-backup
 spec:
-  schedule: "15 3 * * *"
+  schedule: "15 4 * * *"
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:

@@ -165,14 +165,33 @@ groups:
         annotations:
           summary: "The last verified backup is {{ $value | humanizeDuration }} old"
           action: "Read journalctl -u sundial-backup, or the log of the CronJob sundial-backup."
+      # A time in the future would keep SundialBackupOld silent while later backups fail.
+      - alert: SundialBackupInFuture
+        expr: >-
+          (sundial_backup_timestamp_seconds
+          or kube_cronjob_status_last_successful_time{cronjob="sundial-backup"}) - time() > 3600
+        labels: { severity: look }
+        annotations:
+          summary: "The last backup is dated {{ $value | humanizeDuration }} in the future, so its age is unknown"
+          action: "Correct the clock of the machine that makes the backups, and then make a backup."
+      # The terms find: a value of the label "cluster" that has servers but no backup metric; a machine without that
+      # label, or a namespace, whose metric has disappeared in the last week; and no backup metric at all.
       - alert: SundialBackupMissing
         expr: >-
-          absent(sundial_backup_timestamp_seconds
+          (count by (cluster) (up{job=~"sundial.*",cluster!=""})
+          unless on (cluster) (sundial_backup_timestamp_seconds
+          or kube_cronjob_status_last_successful_time{cronjob="sundial-backup"}))
+          or (count by (instance) (last_over_time(sundial_backup_timestamp_seconds{cluster=""}[7d]))
+          unless on (instance) sundial_backup_timestamp_seconds)
+          or (count by (cluster, namespace)
+          (last_over_time(kube_cronjob_status_last_successful_time{cronjob="sundial-backup"}[7d]))
+          unless on (cluster, namespace) kube_cronjob_status_last_successful_time{cronjob="sundial-backup"})
+          or on () absent(sundial_backup_timestamp_seconds
           or kube_cronjob_status_last_successful_time{cronjob="sundial-backup"})
         for: 2h
         labels: { severity: look }
         annotations:
-          summary: "No verified backup is known"
+          summary: "No verified backup is known{{ with or $labels.namespace $labels.cluster $labels.instance }} for {{ . }}{{ end }}"
           action: 'Set up "Nightly backups" as described in docs/backup.md, and check that Prometheus scrapes their metric.'
   # This group is evaluated every second, so that the alert fires at the first scrape that shows the alarm.
   - name: sundial-disk

@@ -89,6 +89,37 @@ tests:
         eval_time: 2m
         exp_samples: [{ labels: '{instance="bad"}', value: 1 }, { labels: '{instance="pod"}', value: 1 }]
       - { expr: 'ALERTS{alertname=~"SundialBackupMissing"}', eval_time: 2m, exp_samples: [] }
+  - name: the backups of one cluster do not hide that those of another are missing
+    interval: 1m
+    input_series:
+      - { series: 'up{job="sundial-a",cluster="never"}', values: "1x130" }
+      - { series: 'up{job="sundial-b",cluster="moved"}', values: "1x130" }
+      - { series: 'sundial_backup_timestamp_seconds{instance="old",cluster="moved"}', values: "0 stale" }
+      - { series: 'sundial_backup_timestamp_seconds{instance="new",cluster="moved"}', values: "0x130" }
+      - { series: 'sundial_backup_timestamp_seconds{instance="gone"}', values: "0 stale" }
+      - { series: 'sundial_backup_timestamp_seconds{instance="good"}', values: "0x130" }
+      - series: 'kube_cronjob_status_last_successful_time{instance="a",namespace="gone",cronjob="sundial-backup"}'
+        values: "0 stale"
+      - series: 'kube_cronjob_status_last_successful_time{instance="a",namespace="good",cronjob="sundial-backup"}'
+        values: "0 stale"
+      - series: 'kube_cronjob_status_last_successful_time{instance="b",namespace="good",cronjob="sundial-backup"}'
+        values: "0x130"
+    promql_expr_test:
+      - expr: count by (cluster, instance, namespace) (ALERTS{alertname="SundialBackupMissing",alertstate="firing"})
+        eval_time: 125m
+        exp_samples:
+          - { labels: '{cluster="never"}', value: 1 }
+          - { labels: '{instance="gone"}', value: 1 }
+          - { labels: '{namespace="gone"}', value: 1 }
+  - name: a backup that is dated in the future, but not by a few minutes
+    interval: 1m
+    input_series:
+      - { series: 'sundial_backup_timestamp_seconds{instance="bad"}', values: "8640000x3" }
+      - { series: 'sundial_backup_timestamp_seconds{instance="good"}', values: "600x3" }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="SundialBackupInFuture",alertstate="firing"})
+        eval_time: 2m
+        exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
   - name: unusable certificate files, but not a renewal in progress
     interval: 1m
     input_series:

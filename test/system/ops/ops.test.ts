@@ -42,6 +42,25 @@ testThatNeeds(
   },
 );
 
+test("the backup unit retries after every exit code", () => {
+  const unit = read("ops/sundial-backup.service");
+  assert.match(unit, /^Restart=on-failure$/m);
+  assert.not.match(unit, /^(RestartPrevent|Success)ExitStatus=/m);
+});
+
+test("the time of the nightly backup exists on every day in every time zone", async () => {
+  const [, hour, minute] = /^OnCalendar=(\d+):(\d+)$/m.exec(read("ops/sundial-backup.timer"))!.map(Number);
+  assert.match(read("ops/kubernetes-backup.yaml"), `schedule: "${minute} ${hour} * * *"`);
+  const printZonesThatSkipIt = `
+    for (const zone of Intl.supportedValuesOf("timeZone")) {
+      process.env.TZ = zone;
+      for (let day = 1; day <= 365; day++)
+        if (new Date(2027, 0, day, ${hour}, ${minute}).getHours() !== ${hour}) console.log(zone);
+    }`;
+  const { code, stdout } = await run([process.execPath, "--eval", printZonesThatSkipIt]);
+  assert.equal([code, stdout], [0, ""]);
+});
+
 test("each alert has a case in which it fires", () => {
   const cases = read("test/system/ops/alerts.yaml").replace(/.*exp_alerts: \[\].*/g, "");
   const names = [...read("ops/prometheus-rules.yaml").matchAll(/alert: (\w+)/g)].map(([, name]) => name!);
