@@ -5,20 +5,9 @@ import * as assert from "uvu/assert";
 import { KV_SERVER } from "../../support/child-programs.ts";
 import { enterNamespaces } from "../../support/namespaces.ts";
 import { testThatNeeds } from "../../support/needs.ts";
+import { withoutAdditions } from "./additions.ts";
 import { converseOverHttp, type HttpExchange } from "./http-transcript.ts";
 import { RELEASED } from "./release.ts";
-
-/** Removes the fields that were added since the release. Additional array elements stay, and so count as a difference. */
-function withoutAdditions(today: unknown, released: unknown): unknown {
-  if (!(today instanceof Object && released instanceof Object)) return today;
-  if (Array.isArray(today)) return today.map((item, at) => withoutAdditions(item, Reflect.get(released, at)));
-  return Object.fromEntries(
-    Object.entries(released).map(([name, value]) => [
-      name,
-      withoutAdditions(Reflect.get(today, name), value),
-    ]),
-  );
-}
 
 const lack = enterNamespaces();
 

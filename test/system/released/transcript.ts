@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { ROOT, run } from "../../support/child-programs.ts";
 import type { RealCluster } from "../../support/real-cluster.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
+import { withoutAdditions } from "./additions.ts";
 
 export interface Exchange {
   readonly command: readonly string[];
@@ -53,7 +54,7 @@ export async function converse(
 /** The same result is the same text; a report also says the same when it says more in between. */
 export function saysTheSame(released: Exchange, today: Exchange): boolean {
   if (released.code !== today.code) return false;
-  if (!REPORTS.has(released.command[0]!)) return released.stdout === today.stdout;
+  if (!REPORTS.has(released.command[0]!)) return released.stdout === withoutAddedFields(today, released);
   const said = wordsOf(today.stdout);
   let at = 0;
   // Releases named a file that exists neither in a clone nor after an installation.
@@ -61,6 +62,15 @@ export function saysTheSame(released: Exchange, today: Exchange): boolean {
     at = said.indexOf(word, at) + 1;
     return at > 0;
   });
+}
+
+/** Returns today's output. If it is JSON, the fields that the release did not print are left out. */
+function withoutAddedFields(today: Exchange, released: Exchange): string {
+  if (!released.command.includes("--output=json") || today.stdout === released.stdout) return today.stdout;
+  const releasedLines = released.stdout.split("\n");
+  const reduced = (line: string, at: number): string =>
+    line && JSON.stringify(withoutAdditions(JSON.parse(line), JSON.parse(releasedLines[at] || "null")));
+  return today.stdout.split("\n").map(reduced).join("\n");
 }
 
 /** Removes the two differences from 0.4.0 that docs/upgrading.md lists: the escapes, and the added field `keys`. */
