@@ -112,7 +112,12 @@ paths:
             schema: { type: string },
           }
         - { name: values, in: query, schema: { type: boolean, default: false } }
-        - { name: stamps, in: query, description: Adds the time and author of each key., schema: { type: boolean } }
+        - {
+            name: stamps,
+            in: query,
+            description: Adds the time and author of each key.,
+            schema: { type: boolean },
+          }
         - { name: reverse, in: query, schema: { type: boolean } }
         - $ref: "#/components/parameters/limit"
         - $ref: "#/components/parameters/cursor"
@@ -231,7 +236,12 @@ paths:
           in: query
           description: Selects the changes at or before this time.
           schema: { $ref: "#/components/schemas/TimeOrAge" }
-        - { name: user, in: query, description: Selects the changes of this author., schema: { type: string } }
+        - {
+            name: user,
+            in: query,
+            description: Selects the changes of this author.,
+            schema: { type: string },
+          }
         - name: revision
           in: query
           description: The newest revision to report. To continue, pass the previous page's `next`.
@@ -244,7 +254,12 @@ paths:
           in: query
           description: Includes the new and the previous value of each change.
           schema: { type: boolean, default: false }
-        - { name: withLocks, in: query, description: Includes the entries of locks., schema: { type: boolean } }
+        - {
+            name: withLocks,
+            in: query,
+            description: Includes the entries of locks.,
+            schema: { type: boolean },
+          }
         - $ref: "#/components/parameters/limit"
         - $ref: "#/components/parameters/serializable"
       responses:
