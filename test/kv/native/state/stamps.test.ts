@@ -123,6 +123,34 @@ test("the times after a long outage stay when a clock falls behind that outage, 
   );
 });
 
+test("after an outage of any length, a clock that steps back by up to a day changes no time", () => {
+  for (const outageMs of [DAY_MS / 3, 7 * DAY_MS])
+    for (const stepMs of [DAY_MS / 12, DAY_MS]) {
+      const bench = new Bench();
+      bench.put();
+      bench.clockMs += outageMs;
+      bench.put();
+      bench.clockMs -= stepMs;
+      bench.put();
+      assert.equal(bench.times, [0, outageMs, outageMs]);
+    }
+});
+
+test("nightly outages do not add up to a jump that a wrong clock could take back", () => {
+  const bench = new Bench();
+  for (let night = 0; night < 7; night++) {
+    bench.put();
+    bench.pass(DAY_MS / 2);
+    bench.clockMs += DAY_MS / 2;
+  }
+  bench.clockMs -= 4 * DAY_MS;
+  bench.put();
+  assert.equal(
+    bench.times.map((timeMs) => timeMs / DAY_MS),
+    [0, 1, 2, 3, 4, 5, 6, 6],
+  );
+});
+
 test("under any clock, times never decrease and every time finds its revision", async () => {
   const random = seededRandom(44);
   const bench = new Bench();

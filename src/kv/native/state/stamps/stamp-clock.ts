@@ -10,8 +10,13 @@ import { type Item, lastingItem, type Section } from "../section.ts";
 
 const ID = "stamp clock";
 
-/** A clock has jumped if it differs from the expected time by more than this. */
-const JUMP_MS = 60_000;
+/**
+ * A clock has jumped, ahead or back, if it has moved by more than this. Downtime looks like a jump ahead, so a lower
+ * limit would let an ordinary step back, such as a wrong time zone, rewrite correct times.
+ */
+const JUMP_MS = 24 * 3_600_000;
+/** How far before the start of a jump a returning clock may be. */
+const RETURN_TOLERANCE_MS = 60_000;
 /** A jump ahead is final once a write has confirmed it after this much log time. */
 const PROBATION_MS = 24 * 3_600_000;
 
@@ -26,8 +31,8 @@ export interface StampsStart {
  * Derives the times of changes from the clock readings in the log, so that they never decrease (ADR 44).
  *
  * If the clock steps back, time stands still until it has caught up. The exception is a clock that returns from a
- * recent jump ahead. The changes since the jump are then corrected to the time of the return, because time would
- * otherwise stand still for as long as the clock was wrong by.
+ * recent jump ahead by more than a day. The changes since the jump are then corrected to the time of the return,
+ * because time would otherwise stand still for as long as the clock was wrong by.
  */
 export class StampClock implements Section {
   private began: StampsStart | undefined;
@@ -73,7 +78,7 @@ export class StampClock implements Section {
   isReturn(clockMs: number): boolean {
     const { jump, timeMs, corrections } = this;
     if (jump === null || corrections.length === STORE_CORRECTIONS_MAX) return false;
-    return clockMs < timeMs - JUMP_MS && clockMs >= jump.fromMs - JUMP_MS;
+    return clockMs < timeMs - JUMP_MS && clockMs >= jump.fromMs - RETURN_TOLERANCE_MS;
   }
 
   /** Returns the time of a record, given the time that it received when it was written. */
