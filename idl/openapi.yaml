@@ -285,7 +285,7 @@ paths:
       - name: revision
         in: query
         required: true
-        description: The revision to reverse. A time selects the revision that was current then.
+        description: The revision to reverse. A time selects the last change under the prefix up to then.
         schema: { oneOf: [{ type: integer, minimum: 1 }, { $ref: "#/components/schemas/Timestamp" }] }
       - $ref: "#/components/parameters/prefix"
     get:
@@ -298,8 +298,9 @@ paths:
       operationId: undo
       summary: Reverse the changes of one revision
       description: >-
-        Runs as one transaction, and covers the keys that the caller may read. If one of them has changed again, the
-        status is 409 and nothing is written. Lock entries and keys with a lease are skipped.
+        Runs as one transaction, and needs permission to read every key under the prefix, or the whole store without
+        a prefix. If one of the revision's keys has changed again, the status is 409 and nothing is written.
+        Lock entries and keys with a lease are skipped.
       parameters:
         - $ref: "#/components/parameters/idempotencyKey"
       responses:
@@ -720,7 +721,7 @@ components:
             `unknownExpiry` if an older server did not record whether it had one.
     Undo:
       type: object
-      required: [restored, deleted, skipped, otherKeys]
+      required: [restored, deleted, skipped, otherKeys, mayHaveHiddenKeys]
       properties:
         revision: { type: integer, description: The revision of the undo. Absent if nothing was written. }
         restored: { type: array, items: { $ref: "#/components/schemas/UndoKey" } }
@@ -729,6 +730,9 @@ components:
         otherKeys:
           type: integer
           description: The number of readable keys outside the prefix that the revision also changed.
+        mayHaveHiddenKeys:
+          type: boolean
+          description: True if the caller may not read some keys outside the prefix, so `otherKeys` may be too low.
     PreviousValue:
       type: object
       required: [modRevision]

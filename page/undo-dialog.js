@@ -74,8 +74,8 @@ export class UndoDialog {
     }
   }
 
-  /** @param {{ restored: any[], deleted: any[], skipped: any[], otherKeys: number }} plan */
-  showPlan({ restored, deleted, skipped, otherKeys }) {
+  /** @param {{ restored: any[], deleted: any[], skipped: any[], otherKeys: number, mayHaveHiddenKeys: boolean }} plan */
+  showPlan({ restored, deleted, skipped, otherKeys, mayHaveHiddenKeys }) {
     this.listKeys("Restored to their previous values", restored);
     this.listKeys("Deleted, because this revision created them", deleted);
     for (const [code, text] of Object.entries(SKIP_REASONS))
@@ -83,8 +83,18 @@ export class UndoDialog {
         text,
         skipped.filter(({ reason }) => reason === code),
       );
-    if (otherKeys === 0) return;
-    const text = `This is a partial undo: the revision also changed ${counted(otherKeys, "key")} outside this prefix.`;
+    if (otherKeys > 0)
+      this.warn(
+        `This is a partial undo: the revision also changed ${counted(otherKeys, "key")} outside this prefix.`,
+      );
+    if (mayHaveHiddenKeys)
+      this.warn(
+        "The undo covers only this prefix. The revision may also have changed keys that you may not read.",
+      );
+  }
+
+  /** @param {string} text */
+  warn(text) {
     this.plan.append(element("p", { class: "warning" }, text));
   }
 

@@ -1,8 +1,9 @@
 /** The commands of a user who may use `ann/`, except for some levels below it. */
-import { mkdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { HttpCaller } from "../../support/http-api.ts";
 import { PATIENT, startHttpCluster } from "../../support/http-cluster.ts";
 import type { RealCluster } from "../../support/real-cluster.ts";
 import { type CommandResult, runKvClient } from "../../support/run-kv-client.ts";
@@ -10,6 +11,7 @@ import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { tenantCerts } from "../../support/tenants.ts";
 
 let cluster: RealCluster;
+let ports: readonly number[];
 
 async function as(user: "root" | "ann", line: string, exitCode = 0): Promise<CommandResult> {
   const args = ["--timeout=60s", `--certs=${await tenantCerts(user)}`, ...line.split(" ")];
@@ -26,7 +28,7 @@ const KEYS = ["ann/a", "ann/db/host", "ann/db/secrets/pw", "ann/db/user", "ann/s
 
 test.before(async () => {
   const flags = [...PATIENT, `--certs=${await tenantCerts("localhost")}`];
-  ({ cluster } = await startHttpCluster(1, flags, await tenantCerts("root")));
+  ({ cluster, ports } = await startHttpCluster(1, flags, await tenantCerts("root")));
   for (const key of KEYS) await as("root", `put ${key} old`);
   await as("root", "access grant user:root admin");
   await as("root", "access grant user:ann read,write ann/");
@@ -101,6 +103,20 @@ test("import, diff and rollback with --exclude leave the denied keys alone", asy
       KEYS.map((key) => `${key}\told`),
     );
   }
+});
+
+test("an undo over HTTP is refused if it could miss a denied key, and a narrower one says that it may", async () => {
+  const certs = await tenantCerts("ann");
+  const [ca, cert, key] = ["ca.crt", "client.crt", "client.key"].map((name) =>
+    readFileSync(join(certs, name)),
+  );
+  const ann = new HttpCaller(ports[0]!, { ca, cert, key });
+  const { revision } = JSON.parse((await as("root", "-o json del --prefix ann/db/")).stdout);
+  for (const request of ["GET undo?", "POST undo?", "POST undo?prefix=ann/db/&"])
+    assert.is(await ann.outcome(`${request}revision=${revision}`), "403 DENIED", request);
+  assert.equal(await lines("root", "count --prefix ann/db/"), ["0"]);
+  const { json } = await ann.ask(`POST undo?prefix=ann/db/host&revision=${revision}`);
+  assert.equal([json.restored, json.otherKeys, json.mayHaveHiddenKeys], [[{ key: "ann/db/host" }], 1, true]);
 });
 
 test.run();

@@ -59,6 +59,7 @@ export const HISTORY_BEHAVIOURS: Record<string, HttpBehaviour> = {
       deleted: [{ key: "undo/created" }],
       skipped: [],
       otherKeys: 1,
+      mayHaveHiddenKeys: false,
     };
     assert.equal((await a.ask(`GET ${path}`)).json, plan);
     const sent = { headers: { "idempotency-key": "undo once" } };
@@ -149,6 +150,8 @@ export const WITH_STAMPS: Record<string, HttpBehaviour> = {
       [await unchangedSince(time), await unchangedSince(deletion.time), await unchangedSince("10m")],
       ["409 CONFLICT", "200", "400 INVALID"],
     );
+    const ticks = (await b.ask(`GET undo?revision=${deletion.time}&prefix=tick`)).json;
+    assert.equal([...ticks.restored, ...ticks.deleted], [{ key: "tick" }]);
     assert.equal((await b.ask(`POST undo?revision=${deletion.time}`)).json.restored, [{ key: "timed/a" }]);
     assert.is(await b.outcome("GET keys/timed/a?revision=2001-01-01T00:00:00Z"), "410 COMPACTED");
     assert.is(await b.outcome("GET keys/timed/a?revision=9999-01-01T00:00:00Z"), "400 FUTURE_REVISION");

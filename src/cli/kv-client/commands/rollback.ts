@@ -1,5 +1,5 @@
 import { KvError } from "../../../kv/client/errors.ts";
-import { changesAround } from "../../../kv/client/keys/changes-between.ts";
+import { changesAround, lastChangeUpTo } from "../../../kv/client/keys/changes-between.ts";
 import type { KvEntry } from "../../../kv/client/keys/entries.ts";
 import { expiryOf } from "../../../kv/client/keys/expiry.ts";
 import type { KvSpanOptions } from "../../../kv/client/keys/transaction.ts";
@@ -113,18 +113,22 @@ async function namedRevision(
 ): Promise<number> {
   const revision = await resolveRevision(context, undo ?? to!);
   if (typeof undo !== "object") return revision;
-  for await (const { entries } of context.connect().log({ ...span, revision, limit: 1 })) {
-    const [last] = entries;
-    if (last === undefined) continue;
-    const [time, author] = stampCells(last);
-    await context.note(`the last change up to then is revision ${last.revision}, at ${time} by ${author}`);
-    return last.revision;
-  }
-  throw new CommandFailure(
-    ExitCode.NO,
-    "nothing to undo: the history has no change of the selected keys up to that time",
-    "NOT_FOUND",
-  );
+  const last = await lastChangeUpTo(context.connect(), span, revision);
+  if (last === "compacted")
+    throw new CommandFailure(
+      ExitCode.REFUSED,
+      "cannot undo: any change of the selected keys up to that time has been compacted",
+      "COMPACTED",
+    );
+  if (last === "none")
+    throw new CommandFailure(
+      ExitCode.NO,
+      "nothing to undo: the history has no change of the selected keys up to that time",
+      "NOT_FOUND",
+    );
+  const [time, author] = stampCells(last);
+  await context.note(`the last change up to then is revision ${last.revision}, at ${time} by ${author}`);
+  return last.revision;
 }
 
 /** @param named  the revision that the user named with `--to` or `--undo` */

@@ -1,6 +1,6 @@
 import { jsonData } from "../../../base/json-data.ts";
 import { KvConditionsError, KvError } from "../../client/errors.ts";
-import { changesAround } from "../../client/keys/changes-between.ts";
+import { changesAround, lastChangeUpTo } from "../../client/keys/changes-between.ts";
 import type { KvEntry } from "../../client/keys/entries.ts";
 import { type Expiry, expiryOf } from "../../client/keys/expiry.ts";
 import { KvTransaction } from "../../client/keys/transaction.ts";
@@ -28,6 +28,7 @@ const SKIP_REASONS: Readonly<Record<Expiry, string | undefined>> = {
   possibleLock: "unknownExpiry",
 };
 const CONCURRENT_KEYS = 32;
+const ALL_KEYS = Buffer.alloc(0);
 
 /** A key before and after a revision. An entry is undefined if the key did not exist. */
 interface KeyChange {
@@ -45,6 +46,8 @@ interface UndoPlan {
   readonly skipped: { readonly key: Buffer; readonly reason: string }[];
   /** The number of readable keys that the revision changed outside the prefix. */
   readonly otherKeys: number;
+  /** Whether the caller may not read some keys outside the prefix, which the revision may have changed too. */
+  readonly mayHaveHiddenKeys: boolean;
 }
 
 async function preview(request: ApiRequest): Promise<Reply> {
@@ -80,17 +83,35 @@ async function planUndo(request: ApiRequest): Promise<UndoPlan> {
   const { kv, query } = request;
   const text = query.text("revision") ?? "";
   // An age is not accepted, because it would select another revision when the request is repeated.
-  if (!/^\d+$/.test(text) && parseTimestamp(text) === undefined)
+  const isTime = !/^\d+$/.test(text);
+  if (isTime && parseTimestamp(text) === undefined)
     throw invalid(`revision must be a revision, or ${TIMESTAMP_FORM}; got "${text}"`);
-  const revision = (await revisionOf(request, "revision"))!;
-  const prefix = query.bytes("prefix") ?? Buffer.alloc(0);
+  const prefix = query.bytes("prefix") ?? ALL_KEYS;
+  // The log leaves out keys that the caller may not read, so a plan could otherwise miss a part of the revision.
+  const denial = await denialOf(kv, prefix);
+  if (denial !== undefined)
+    throw new Problem(
+      "DENIED",
+      `${denial.message}; use a prefix to limit the undo to keys that you may read`,
+    );
+  const named = (await revisionOf(request, "revision"))!;
+  const revision = isTime ? await lastRevisionUpTo(kv, prefix, named) : named;
   const changed = await keysChangedAt(kv, revision);
   const keys = changed.filter((key) => key.subarray(0, prefix.length).equals(prefix));
   if (keys.length === 0)
     throw new Problem("NOT_FOUND", `revision ${revision} changed none of the selected keys`);
   if (keys.length > KV_OPS_MAX) throw tooLarge(revision);
   const otherKeys = changed.length - keys.length;
-  const plan: UndoPlan = { revision, keys, restored: [], deleted: [], skipped: [], otherKeys };
+  const mayHaveHiddenKeys = prefix.length > 0 && (await denialOf(kv, ALL_KEYS)) !== undefined;
+  const plan: UndoPlan = {
+    revision,
+    keys,
+    restored: [],
+    deleted: [],
+    skipped: [],
+    otherKeys,
+    mayHaveHiddenKeys,
+  };
   for (let at = 0; at < keys.length; at += CONCURRENT_KEYS) {
     const reads = keys.slice(at, at + CONCURRENT_KEYS).map((key) => readChange(kv, key, revision));
     for (const change of await Promise.all(reads)) addToPlan(plan, change);
@@ -98,6 +119,27 @@ async function planUndo(request: ApiRequest): Promise<UndoPlan> {
   const bytes = plan.restored.reduce((sum, { key, before }) => sum + key.length + before!.size, 0);
   if (bytes > KV_ITEM_MAX) throw tooLarge(revision);
   return plan;
+}
+
+/** Returns the store's refusal if the caller may not read every key with a prefix. */
+async function denialOf(kv: Store, prefix: Buffer): Promise<KvError | undefined> {
+  try {
+    await kv.entries({ prefix, limit: 1 }).next();
+    return undefined;
+  } catch (error) {
+    if (error instanceof KvError && error.code === "DENIED") return error;
+    throw error;
+  }
+}
+
+/** Returns the last revision up to `revision` that changed a key with the prefix. */
+async function lastRevisionUpTo(kv: Store, prefix: Buffer, revision: number): Promise<number> {
+  const last = await lastChangeUpTo(kv, { prefix }, revision);
+  if (last === "compacted")
+    throw new Problem("COMPACTED", "any change of the selected keys up to that time has been compacted");
+  if (last === "none")
+    throw new Problem("NOT_FOUND", "the history has no change of the selected keys up to that time");
+  return last.revision;
 }
 
 /** Returns the readable keys that a revision changed, in sorted order. */
@@ -173,11 +215,12 @@ function tooLarge(revision: number): Problem {
   );
 }
 
-function planJson({ restored, deleted, skipped, otherKeys }: UndoPlan): object {
+function planJson({ restored, deleted, skipped, otherKeys, mayHaveHiddenKeys }: UndoPlan): object {
   return {
     restored: restored.map(({ key }) => jsonData("key", key)),
     deleted: deleted.map(({ key }) => jsonData("key", key)),
     skipped: skipped.map(({ key, reason }) => ({ ...jsonData("key", key), reason })),
     otherKeys,
+    mayHaveHiddenKeys,
   };
 }
