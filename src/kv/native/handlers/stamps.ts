@@ -15,6 +15,7 @@ import { HISTORY_COMPACTED, refusal } from "../../protocol/refusal.ts";
 import type { Stamper } from "../node/stamper.ts";
 import { type Author, EXPIRY, type Run } from "../state/stamps/stamp-page.ts";
 import type { StateMachine } from "../state/state-machine.ts";
+import { isLeap, leapTimeMs, mayBeLeap } from "../store/format/leap.ts";
 import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
 import { INSTALLING_SNAPSHOT } from "./pairs.ts";
 
@@ -60,7 +61,11 @@ function stampsOf(machine: StateMachine, keys: readonly KvKeyAt[]): KvStampsRes[
   return { status: KvStatus.KV_OK, stamps: keys.map(stampAt) };
 }
 
-function revisionAt({ machine, stamper }: StampAnswerParts, timeMs: number): KvRevisionAtRes["result"] {
+/** Returns the revision that was current at a time, or the reason why it is unknown. */
+export function revisionAt(
+  { machine, stamper }: Pick<StampAnswerParts, "machine" | "stamper">,
+  timeMs: number,
+): KvRevisionAtRes["result"] {
   const { store, stamps } = machine;
   if (machine.isInstalling) return refusal(KvStatus.KV_UNAVAILABLE, INSTALLING_SNAPSHOT);
   if (machine.featureLevel < STAMP_LEVEL) return refusal(KvStatus.KV_NO_STAMPS);
@@ -71,8 +76,34 @@ function revisionAt({ machine, stamper }: StampAnswerParts, timeMs: number): KvR
       `that time is in the future; the cluster's time is ${timeText(nowMs)}`,
     );
   const revision = stamps.revisionAt(timeMs, store.revision) ?? 0;
-  if (revision > 0 && revision >= store.oldestRevision) return { status: KvStatus.KV_OK, revision };
-  return refusal(KvStatus.KV_COMPACTED, whyTooEarly(machine));
+  if (revision === 0 || revision < store.oldestRevision)
+    return refusal(KvStatus.KV_COMPACTED, whyTooEarly(machine));
+  const isBeforeRestore = isRestore(machine, revision) && timeMs < leapTimeMs(revision);
+  return isBeforeRestore
+    ? revisionBeforeRestore(machine, revision, timeMs)
+    : { status: KvStatus.KV_OK, revision };
+}
+
+/** Whether a readable revision is the leap of a restore. The record of the oldest revision may be gone. */
+function isRestore({ store }: StateMachine, revision: number): boolean {
+  if (!mayBeLeap(revision)) return false;
+  const record = store.changes.at(revision);
+  return record === undefined || isLeap(record);
+}
+
+/** Resolves a time from a backup's last change until its restore. Only the moment of that change is known. */
+function revisionBeforeRestore(
+  { store, stamps }: StateMachine,
+  leap: number,
+  timeMs: number,
+): KvRevisionAtRes["result"] {
+  const lastMs = stamps.runOf(leap)?.timeMs ?? stamps.clock.start!.timeMs;
+  if (timeMs === lastMs && leap > store.oldestRevision)
+    return { status: KvStatus.KV_OK, revision: store.changes.lastBeforeGap(leap - 1) };
+  return refusal(
+    KvStatus.KV_COMPACTED,
+    `the state at that time is unknown: the cluster was later restored from a backup whose last change was at ${timeText(lastMs)}; use that time, or revision ${leap}, for the restored state`,
+  );
 }
 
 /** Explains why a time is before the history, and names the earliest time that has a revision. */

@@ -16,6 +16,14 @@ export function mayBeLeap(revision: number): boolean {
   return revision >= LEAP_MIN && revision % LEAP_UNIT === 0;
 }
 
+/**
+ * Returns when the restore that made a leap began, rounded down. A leap's revision is the microseconds since 1970, plus
+ * less than two units (`process/leaping.ts`). The result is too late if the clock was behind the backup's revision.
+ */
+export function leapTimeMs(revision: number): number {
+  return Math.floor((revision - 2 * LEAP_UNIT) / 1_000);
+}
+
 export function isLeap({ key }: Pick<StoreRecord, "key">): boolean {
   return key.length === 0;
 }
