@@ -8,6 +8,7 @@ import {
   KV_MEMBERS,
   KV_MOVE_LEADER,
   KV_PREFERRED_LEADER,
+  KV_REVISION_AT,
   KV_SESSION_SIZE,
   KV_SETTINGS,
   KV_TIME_AND_AUTHOR,
@@ -23,6 +24,9 @@ import type { KvCall } from "../../protocol/procedures.ts";
 import type { KvCallOptions } from "../arguments/call-options.ts";
 import { NEW_MEMBER_OPTIONS } from "../arguments/known-options.ts";
 import type { Delivery } from "../calls/delivery.ts";
+import { areTooOld } from "../calls/try-failure.ts";
+import { KvRefusedError } from "../errors.ts";
+import { readRevisionAt } from "../keys/stamps.ts";
 
 export interface KvMembersOptions extends KvCallOptions {
   /** If true, one server returns the members that it knows, without contacting a quorum. Default: false. */
@@ -122,7 +126,16 @@ export class KvCluster {
 
   /** Returns whether the cluster records the time and author of changes. A new cluster does. */
   async recordsStamps(options: KvCallOptions = {}): Promise<boolean> {
-    return (await this.valuesOf(KV_TIME_AND_AUTHOR, options)).includes(1);
+    // A gateway has no settings, but both engines reject a time with KV_NO_STAMPS if they record none.
+    try {
+      await readRevisionAt(this.deliver(KV_REVISION_AT, options), 0, {});
+      return true;
+    } catch (error) {
+      const code = error instanceof KvRefusedError ? error.code : undefined;
+      if (code === "NO_STAMPS" || areTooOld(error)) return false;
+      if (code === "COMPACTED") return true;
+      throw error;
+    }
   }
 
   /**
