@@ -12,7 +12,7 @@ import { RpcServer } from "../../oncrpc/server/server.ts";
 import type { ByteStream, ClientTransport } from "../../oncrpc/stream/byte-stream.ts";
 import { memoryTransport } from "../../oncrpc/stream/memory-stream.ts";
 import { KV_ALARM_TLS_OFF, KV_WATCH_NO_VALUES, type KvEvent, type KvHeader, KvStatus } from "../gen/kv.ts";
-import type { Network } from "../platform/ports.ts";
+import type { Clock, Network } from "../platform/ports.ts";
 import type { KvLimits } from "../protocol/arguments.ts";
 import { callHandler, handlersFrom, kvService } from "../protocol/handlers.ts";
 import { nameOf } from "../protocol/procedures.ts";
@@ -42,6 +42,8 @@ export interface KvEngine extends MonitoredEngine {
   readonly rights: KnownRights | null;
   /** The source of the cluster's secret, or undefined before the server joins a cluster. */
   readonly secrets?: SecretSource | undefined;
+  /** The clock from which changes get their times. Default: this machine's clock. */
+  readonly clock?: Pick<Clock, "timeOfDayMs"> | null;
 }
 
 /** A server's measurements and recent log lines. Collection starts before the server opens its data. */
@@ -174,6 +176,11 @@ export class ClientPort {
   /** The id of the etcd cluster behind a gateway. Unlike a member's cluster, it can change while the server runs. */
   get etcdCluster(): number | undefined {
     return this.engine.gateway && this.engine.rights?.header.cluster;
+  }
+
+  /** Returns the cluster's wall-clock time, which differs from this machine's if the majority overrules it. */
+  timeOfDayMs(): number {
+    return (this.engine.clock ?? realClock).timeOfDayMs();
   }
 
   /** Routes all further calls to this engine, including calls on existing connections. */

@@ -109,6 +109,8 @@ export class SimulatedServer {
   /** What the operator was told. */
   readonly roles: Role[] = [];
   readonly handovers: string[] = [];
+  /** The last revision of each correction of times that the server has reported. */
+  readonly correctedRevisions: number[] = [];
   readonly refusals: string[] = [];
   readonly snapshotLines: string[] = [];
   /** Is told what the server finds in checking itself. */
@@ -334,6 +336,7 @@ export class SimulatedServer {
       backlogLimitBytes: this.backlogLimitBytes,
       images: { disk: directory, freeBytes: async () => Number.POSITIVE_INFINITY, changesMin: IMAGE_CHANGES },
       keyMemoryBytes: () => this.keyMemoryBytes,
+      onTimesCorrected: ({ revision }) => this.correctedRevisions.push(revision),
       ...(searchPace === undefined ? {} : { searchPace }),
       events: {
         onRoleChange: (role) => this.roles.push(role),

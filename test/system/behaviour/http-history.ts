@@ -45,6 +45,7 @@ export const HISTORY_BEHAVIOURS: Record<string, HttpBehaviour> = {
       "until=2026-12-28T09:00:00",
       "key=a&prefix=a",
       "user=",
+      "after=99999999",
     ])
       assert.match(await a.outcome(`GET log?${query}`), /^400 /, query);
   },

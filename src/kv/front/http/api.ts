@@ -104,6 +104,7 @@ export class HttpApi implements HttpService {
           query,
           headers,
           body,
+          clock: callers.port,
           timeoutMs: callers.timeoutMs,
           beginWait: () => {
             endAnswering();

@@ -1,5 +1,6 @@
 import { logEntryJson } from "../../client/keys/json-views.ts";
 import { KV_EVENTS_MAX } from "../../gen/kv.ts";
+import { Problem } from "./problem.ts";
 import type { Reply } from "./reply.ts";
 import type { ApiRequest, Route } from "./route.ts";
 import { READING, revisionOf, timeOf } from "./times.ts";
@@ -29,8 +30,8 @@ async function log(request: ApiRequest): Promise<Reply> {
   const { kv, query } = request;
   const key = query.bytes("key");
   const prefix = query.bytes("prefix");
-  const since = timeOf(query, "since");
-  const until = timeOf(query, "until");
+  const since = timeOf(request, "since");
+  const until = timeOf(request, "until");
   const user = query.text("user");
   const values = query.flag("values");
   const serializable = query.flag("serializable");
@@ -48,6 +49,8 @@ async function log(request: ApiRequest): Promise<Reply> {
   };
   // Report the revision at which the log starts, so that a client can poll for newer changes even if nothing matched.
   const revision = (await revisionOf(request, "revision")) ?? (await kv.currentRevision(serializable));
+  if (options.after > revision && options.after > (await kv.currentRevision(serializable)))
+    throw new Problem("FUTURE_REVISION", `after names revision ${options.after}, which does not exist yet`);
   const { entries, next, isCutOff } = (await kv.log({ ...options, revision }).next()).value!;
   return {
     buildJson: () => ({

@@ -1,5 +1,6 @@
 import type { IncomingHttpHeaders } from "node:http";
 import type { CallQueue } from "../../client/calls/call-queue.ts";
+import type { Clock } from "../../platform/ports.ts";
 import type { Lane } from "./callers.ts";
 import type { Idempotency } from "./idempotency.ts";
 import type { Query } from "./query.ts";
@@ -19,6 +20,8 @@ export interface ApiRequest {
   readonly body: Buffer;
   /** Bounds the pages that the caller's watches have read but not yet encoded. */
   readonly watchPages: CallQueue;
+  /** The cluster's clock, from which ages count back. */
+  readonly clock: Pick<Clock, "timeOfDayMs">;
   /** How long the server may take for a call. */
   readonly timeoutMs: number;
   /**

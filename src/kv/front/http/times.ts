@@ -1,8 +1,8 @@
 import type { KvReadOptions } from "../../client/arguments/call-options.ts";
-import { realClock } from "../real-ports.ts";
 import { invalid } from "./problem.ts";
-import type { Query } from "./query.ts";
 import type { ApiRequest } from "./route.ts";
+
+type TimedQuery = Pick<ApiRequest, "query" | "clock">;
 
 /** An RFC 3339 time. A space also stands for the offset's `+`, because a query string decodes `+` as a space. */
 const TIMESTAMP = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d:\d\d)(\.\d+)?(?:Z|([-+ ])([01]\d|2[0-3]):([0-5]\d))$/i;
@@ -23,50 +23,53 @@ export function parseTimestamp(text: string): number | undefined {
   return timeMs < 0 ? undefined : timeMs;
 }
 
-/** Parses a timestamp or an age, which counts back from this server's clock. */
-function parseTime(text: string): number | undefined {
+/** Parses a timestamp or an age, which counts back from the cluster's clock. */
+function parseTime(text: string, clock: ApiRequest["clock"]): number | undefined {
   const [, amount, unit] = AGE.exec(text) ?? [];
   if (unit === undefined) return parseTimestamp(text);
-  return Math.max(0, Math.floor(realClock.timeOfDayMs() - Number(amount) * UNIT_MS[unit]!));
+  return Math.max(0, Math.floor(clock.timeOfDayMs() - Number(amount) * UNIT_MS[unit]!));
 }
 
 /** Reads a parameter that holds a time. @throws Problem */
-export function timeOf(query: Query, name: string): number | undefined {
+export function timeOf({ query, clock }: TimedQuery, name: string): number | undefined {
   const text = query.text(name);
   if (text === undefined) return undefined;
-  const timeMs = parseTime(text);
+  const timeMs = parseTime(text, clock);
   if (timeMs === undefined) throw invalid(`${name} must be ${TIME_FORMS}; got "${text}"`);
   return timeMs;
 }
 
 /** Reads a parameter that holds a revision or a time. A bare number is always a revision. */
 function pointOf(
-  query: Query,
+  { query, clock }: TimedQuery,
   name: string,
   least: number,
 ): { revision?: number | undefined; timeMs?: number } {
   const text = query.text(name);
   if (text === undefined || /^-?\d*$/.test(text)) return { revision: query.integer(name, least) };
-  const timeMs = parseTime(text);
+  const timeMs = parseTime(text, clock);
   if (timeMs === undefined) throw invalid(`${name} must be a revision, ${TIME_FORMS}; got "${text}"`);
   return { timeMs };
 }
 
 /** Returns the revision that a parameter names. For a time, it is the revision that was current then. */
 export async function revisionOf(
-  { kv, query }: ApiRequest,
+  { kv, query, clock }: ApiRequest,
   name: string,
   least: number = 1,
 ): Promise<number | undefined> {
-  const { revision, timeMs } = pointOf(query, name, least);
+  const { revision, timeMs } = pointOf({ query, clock }, name, least);
   return timeMs === undefined
     ? revision
     : kv.revisionAt(timeMs, { serializable: query.flag("serializable") });
 }
 
 /** Like `revisionOf`, but a time selects the first revision at or after it. */
-export async function firstRevisionOf({ kv, query }: ApiRequest, name: string): Promise<number | undefined> {
-  const { revision, timeMs } = pointOf(query, name, 1);
+export async function firstRevisionOf(
+  { kv, query, clock }: ApiRequest,
+  name: string,
+): Promise<number | undefined> {
+  const { revision, timeMs } = pointOf({ query, clock }, name, 1);
   return timeMs === undefined ? revision : (await kv.revisionAt(Math.max(0, timeMs - 1))) + 1;
 }
 

@@ -1,4 +1,5 @@
 import type { Raft } from "../../../raft/index.ts";
+import type { StoreCorrection } from "../../gen/store.ts";
 import type { Clock } from "../../platform/ports.ts";
 import { STAMP_LEVEL } from "../../protocol/feature-level.ts";
 import type { StateMachine } from "../state/state-machine.ts";
@@ -16,6 +17,8 @@ export interface StamperParts {
   readonly clock: Clock;
   /** Wakes the main loop, so that waiting writes are proposed. */
   readonly wake: () => void;
+  /** Called when the times of earlier changes have been corrected. */
+  readonly onTimesCorrected?: ((correction: StoreCorrection) => void) | undefined;
 }
 
 /** A server's part in recording times and authors (ADR 44): it supplies the time, and turns recording on in a new cluster. */
@@ -23,9 +26,12 @@ export class Stamper {
   private readonly parts: StamperParts;
   /** When this server, as the leader, found that the cluster had never had a write. */
   private newSinceMs: number | undefined;
+  /** The revision of the last correction that needs no further report. */
+  private reportedRevision: number | undefined;
 
   constructor(parts: StamperParts) {
     this.parts = parts;
+    this.reportedRevision = parts.machine.stamps.clock.lastCorrection?.revision;
   }
 
   /** Returns the wall-clock time for the next writes. */
@@ -48,6 +54,7 @@ export class Stamper {
     const { machine, wallClock } = this.parts;
     wallClock.look();
     if (!machine.isInstalling) machine.stamps.prune(machine.store);
+    this.reportCorrection();
     this.startIfNew();
   }
 
@@ -63,5 +70,12 @@ export class Stamper {
     }
     this.newSinceMs ??= clock.nowMs();
     void levels.reach(STAMP_LEVEL);
+  }
+
+  private reportCorrection(): void {
+    const { lastCorrection } = this.parts.machine.stamps.clock;
+    if (lastCorrection === undefined || lastCorrection.revision === this.reportedRevision) return;
+    this.reportedRevision = lastCorrection.revision;
+    this.parts.onTimesCorrected?.(lastCorrection);
   }
 }

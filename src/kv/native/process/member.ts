@@ -38,7 +38,7 @@ import { Peers } from "../node/peers/peers.ts";
 import { Quota } from "../node/quota.ts";
 import { ReadBarriers } from "../node/read-barriers.ts";
 import { ReplicaCounter } from "../node/replica-counter.ts";
-import { Stamper } from "../node/stamper.ts";
+import { Stamper, type StamperParts } from "../node/stamper.ts";
 import { startRaft } from "../node/start-raft.ts";
 import { WriteQueue, type WriteQueueOptions } from "../node/write-queue.ts";
 import { type FetchedSnapshot, type SnapshotEvents, SnapshotFetcher } from "../snapshots/fetcher.ts";
@@ -85,6 +85,8 @@ export interface MemberNodeOptions {
   readonly onCheckpoint?: (ms: number) => void;
   /** Called when leases have expired. */
   readonly onExpired?: HousekeeperParts["onExpired"];
+  /** Called when the times of earlier changes have been corrected. */
+  readonly onTimesCorrected?: StamperParts["onTimesCorrected"];
   /** The highest feature level that this server supports. Default: `FEATURE_LEVEL`. */
   readonly level?: number;
   readonly events: NodeEvents &
@@ -197,6 +199,11 @@ export class MemberNode implements KnownRights {
     membership.onChange = () => this.membersChanged();
   }
 
+  /** Returns this server's wall clock, or the majority's if that overrules it. */
+  timeOfDayMs(): number {
+    return this.stamper.nowMs();
+  }
+
   /** This server's Raft role and progress, for status output, metrics and tests. */
   get status(): RaftStatus {
     return this.node.status;
@@ -291,9 +298,9 @@ export class MemberNode implements KnownRights {
 
   private makeStamper(): Stamper {
     const { core: raft, levels, wake } = this;
-    const { machine, clock } = this.options;
+    const { machine, clock, onTimesCorrected } = this.options;
     const wallClock = new MajorityClock(clock, this.peers.byServer);
-    return new Stamper({ raft, machine, levels, wallClock, clock, wake });
+    return new Stamper({ raft, machine, levels, wallClock, clock, wake, onTimesCorrected });
   }
 
   private makeHousekeeper(): Housekeeper {

@@ -166,7 +166,14 @@ export class KvServer {
       this.watchdog,
     );
     const storage = (): KvStorage => storageReport(this.identity, this.opened.log, this.obstacle);
-    this.port.serve({ kv, rights: this.member, secrets: this.member?.secrets, holdings, storage });
+    this.port.serve({
+      kv,
+      rights: this.member,
+      clock: this.member,
+      secrets: this.member?.secrets,
+      holdings,
+      storage,
+    });
   }
 
   /** Responds to RAFT_HELLO with this server's identity, while the server is not an active member of a cluster. */
@@ -326,6 +333,11 @@ export class KvServer {
       reports: port.monitor,
       onCheckpoint: port.observation.meters.checkpoints.observe,
       onExpired: (expired) => onEvent({ kind: "leasesExpired", ...expired }),
+      onTimesCorrected: ({ revision, timeMs }) =>
+        onEvent({
+          kind: "finding",
+          message: `the clock came back from more than a day ahead: later times of changes up to revision ${revision} were corrected to ${new Date(timeMs).toISOString()}`,
+        }),
       watchersLimit: port.watchersLimit,
       certificateAlarms: () => port.certificateAlarms,
       events: {

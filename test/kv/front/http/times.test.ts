@@ -4,7 +4,9 @@ import { Query } from "../../../../src/kv/front/http/query.ts";
 import { parseTimestamp, timeOf } from "../../../../src/kv/front/http/times.ts";
 
 const NINE = Date.UTC(2026, 11, 28, 9);
-const since = (text: string): number | undefined => timeOf(new Query(`since=${text}`, ["since"]), "since");
+const clock = { timeOfDayMs: () => NINE };
+const since = (text: string): number | undefined =>
+  timeOf({ query: new Query(`since=${text}`, ["since"]), clock }, "since");
 
 test("RFC 3339 §5.6: a time has an offset, and its fraction is rounded down to milliseconds", () => {
   assert.is(parseTimestamp("2026-12-28t09:00:00z"), NINE);
@@ -28,10 +30,8 @@ test("a time without an offset, an impossible time and a time before 1970 are re
     assert.throws(() => since(text), /since must be a time with a time zone/, text);
 });
 
-test("an age counts back from now, and stops at 1970", () => {
-  const earliest = Date.now() - 5_400_000;
-  const timeMs = since("1.5h+ago")!;
-  assert.ok(timeMs >= earliest && timeMs <= Date.now() - 5_400_000);
+test("an age counts back from the cluster's time, and stops at 1970", () => {
+  assert.is(since("1.5h+ago"), NINE - 5_400_000);
   assert.is(since("99999d"), 0);
 });
 

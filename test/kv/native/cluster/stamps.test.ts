@@ -96,6 +96,7 @@ test("the majority overrules a leader whose clock is a year ahead or behind", as
     await bench.putAtRightTime();
     await cluster.advance(READING_MS);
     await bench.putAtRightTime();
+    assert.ok(Math.abs(cluster.leader!.node.timeOfDayMs() - bench.nowMs) < 1_000);
     cluster.leader!.setTimeOfDay(bench.nowMs);
     await bench.putAtRightTime();
   }
@@ -131,6 +132,7 @@ test("a single server that starts a year ahead corrects its times when its clock
   const times = await bench.timesAt(server);
   assert.is(times[0], first);
   assert.ok(first < times[1]! && times[1]! <= bench.nowMs);
+  assert.equal(server.correctedRevisions, [2]);
   await bench.putAtRightTime();
 });
 

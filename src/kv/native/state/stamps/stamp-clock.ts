@@ -52,6 +52,11 @@ export class StampClock implements Section {
     return this.timeMs;
   }
 
+  /** The most recent correction of times, if there was one. */
+  get lastCorrection(): StoreCorrection | undefined {
+    return this.corrections.at(-1);
+  }
+
   get hash(): number {
     return mixed(this.corrections.length, this.timeMs);
   }
@@ -115,7 +120,7 @@ export class StampClock implements Section {
 
   private correct(correction: StoreCorrection): void {
     // A correction of the same revision already covers all records so far.
-    const isCovered = this.corrections.at(-1)?.revision === correction.revision;
+    const isCovered = this.lastCorrection?.revision === correction.revision;
     if (!isCovered) this.corrections = [...this.corrections, correction];
     this.timeMs = correction.timeMs;
     this.jump = null;
