@@ -169,7 +169,8 @@ test("a future time and a time before the retained history are errors that chang
   assert.is(await failure("rollback --prefix app/ --to 2001-01-01"), "COMPACTED");
   assert.match(await output(`compact ${changes[1]!.time}`), `can be read is ${changes[1]!.revision}\n`);
   assert.is(await failure(`get app/port --at ${changes[0]!.time}`), "COMPACTED");
-  assert.is(await failure(`rollback --prefix app/ --undo ${changes[1]!.time}`), "COMPACTED");
+  const undo = await as("root", `rollback --prefix app/ --undo ${changes[1]!.time}`, 4);
+  assert.match(undo.stderr, "has been compacted");
   assert.match((await as("root", "log --since 1h")).stderr, "compacted");
   assert.is(await output("count --prefix app/"), "2\n");
 });

@@ -69,6 +69,7 @@ async function requestOf(
   if (patch && output === "table") throw usage("--patch cannot be shown as a table");
   if (isAfter(since, until)) throw usage("--since is later than --until");
   if (typeof since === "object") await noteStart(context, since, { serializable });
+  else if (since !== undefined && since > 0) await requireRevision(context, since, { serializable });
   return {
     ...(keyText !== undefined && { key: parseData(keyText, hex) }),
     ...(prefix !== undefined && { prefix: parseData(prefix, hex) }),
@@ -88,14 +89,23 @@ function isAfter(a: RevisionOrTime | undefined, b: RevisionOrTime | undefined): 
   return typeof a === "number" && typeof b === "number" && a > b;
 }
 
-/** Prints what `--since` resolves to. A time before the history is no error, because all later changes still match. */
+/** Prints what `--since` resolves to. A time outside the history is no error, because all later changes still match. */
 async function noteStart(context: CommandContext, since: GivenTime, reading: ReadingAt): Promise<void> {
   try {
     await resolveRevision(context, since, reading);
   } catch (error) {
     if (!(error instanceof CommandFailure && error.status === "COMPACTED")) throw error;
-    await context.note(`${describeTime(since)}, which is before the recorded history begins`);
+    await context.note(`${describeTime(since)}, which is outside the recorded history`);
   }
+}
+
+/** Rejects a revision that does not exist yet. A compacted revision passes, and no changes are read. */
+async function requireRevision(
+  context: CommandContext,
+  revision: number,
+  { serializable }: ReadingAt,
+): Promise<void> {
+  await context.connect().log({ revision, after: revision, serializable }).next();
 }
 
 /** Reads the old values that did not fit into the log's response. */

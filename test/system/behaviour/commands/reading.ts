@@ -15,9 +15,8 @@ export const READING: CommandTests = {
     const line = await output(site, `log --prefix log/ --since ${first}`);
     const [revision, time, ...rest] = line.split("\t");
     assert.equal([Number(revision), ...rest], [first, "(unknown)", "put", "log/a\\tb\n"]);
-    // A gateway has no settings, and rejects the request.
-    const recordsStamps = await kv.cluster.recordsStamps().catch(() => false);
-    if (recordsStamps) return assert.ok(Date.parse(time!) > Date.UTC(2020, 0));
+    await exitsWith(4, site, `log --since ${first + 1_000_000}`);
+    if (await kv.cluster.recordsStamps()) return assert.ok(Date.parse(time!) > Date.UTC(2020, 0));
     assert.is(time, "(unknown)");
     for (const command of ["get log/a --at now", "log --since 1h", "log --user ann"])
       assert.match((await exitsWith(4, site, command)).stderr, "etcd");
