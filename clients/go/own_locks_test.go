@@ -12,6 +12,7 @@ import (
 func TestARenewalThatOverlapsADeletionIsALossOnlyIfTheDeletionFails(t *testing.T) {
 	for _, outcome := range []error{nil, ErrConflict, ErrUncertain} {
 		client := &Client{lifecycle: newLifecycle(), locks: newOwnLocks()}
+		client.preferred.Store(&server{})
 		lock := &kept{client: client, since: now() - time.Hour/2, ttl: time.Hour}
 		lock.ctx, lock.end = context.WithCancelCause(context.Background())
 		client.locks.add("place", heldLock{kept: lock})
