@@ -51,6 +51,12 @@ export const DIFFERENCES: readonly Difference[] = [
     today: '{lease.id}`), "200");',
   },
   {
+    reason: "the release's tests cannot have tried the routes /log and /undo, which are new",
+    file: "test/behaviour/http.test.ts",
+    released: "assert.ok(HttpCaller.seen.has(",
+    today: 'assert.ok(["/log", "/undo"].includes(path) || HttpCaller.seen.has(',
+  },
+  {
     reason: "a thread may nest with blocks on its own lock",
     file: "test/clients/python/test_blocking.py",
     released: "self.assertRaises(RuntimeError, enter)",
