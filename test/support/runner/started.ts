@@ -1,6 +1,7 @@
 const KV_SERVER = "src/cli/kv-server/program.ts";
 const KV_CLIENT = "src/cli/kv-client/program.ts";
 const EMBEDDED_SERVER = "src/cli/embedded-server.ts";
+const NFS_PROCESS = ["src/cli/nfsd-ts/program.ts", "src/nfs/process/nfs-directory-process.ts"];
 const RPCBIND = "src/cli/rpcbind-ts/program.ts";
 const RPCINFO = "src/cli/rpcinfo-ts/program.ts";
 const TOOLKIT = "src/oncrpc/index.ts";
@@ -24,6 +25,8 @@ export const STARTED: Readonly<Record<string, readonly string[]>> = {
   "test/system/e2e/access-ends.test.ts": [KV_CLIENT],
   "test/system/e2e/audit.test.ts": [KV_SERVER],
   "test/system/ops/procedures.test.ts": [KV_SERVER],
+  "test/system/e2e/certificate-state.test.ts": [KV_SERVER],
+  "test/system/machines/machine.ts": [KV_SERVER, KV_CLIENT],
   "test/system/e2e/certificates.test.ts": [KV_SERVER, KV_CLIENT],
   "test/system/e2e/disaster.test.ts": [KV_SERVER],
   "test/system/e2e/each-server.test.ts": [KV_CLIENT],
@@ -67,7 +70,9 @@ export const STARTED: Readonly<Record<string, readonly string[]>> = {
   "test/kv/etcd/gateway.test.ts": [KV_CLIENT],
   "test/system/links/distant-client.test.ts": [KV_CLIENT],
   "test/system/links/histories.test.ts": [KV_SERVER],
-  "test/nfs/exports.ts": ["src/cli/nfsd-ts/program.ts", "src/nfs/process/nfs-directory-process.ts"],
+  "test/nfs/exports.ts": NFS_PROCESS,
+  "test/nfs/directory-process.test.ts": NFS_PROCESS,
+  "test/nfs/replaced-root.test.ts": NFS_PROCESS,
   "test/nfs/kernel/kernel.test.ts": [KV_CLIENT],
   "test/oncrpc/client/client-start-up.test.ts": [TOOLKIT],
   "test/oncrpc/udp/udp-client.test.ts": [TOOLKIT],

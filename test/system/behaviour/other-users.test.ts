@@ -37,6 +37,13 @@ const ON_BOTH_ENGINES: Record<string, (tenants: Tenants) => Promise<void>> = {
     await denied(bob.kv.put("ann/key", "", { ttlMs }));
   },
 
+  async "See who changed ann's keys, and when"({ root, ann, bob }) {
+    await ann.kv.put("ann/stamped", "");
+    const isRecorded = await root.kv.cluster.recordsStamps();
+    const [stamp] = await bob.kv.stamps(["ann/stamped"]);
+    assert.equal([stamp!.author, stamp!.time !== undefined], [isRecorded ? "ann" : undefined, isRecorded]);
+  },
+
   async "Join, renew or release ann's lock"({ ann, bob }) {
     const { url, ticket } = (await ann.http.ask("POST locks/ann/lock", { body: { ttlMs } })).json;
     const place = url.slice("/v1/".length);

@@ -9,6 +9,7 @@ import { type RealCluster, withCluster } from "../../support/real-cluster.ts";
 import { RELEASED } from "./release.ts";
 
 const [first] = RELEASED;
+const latest = RELEASED.at(-1)!;
 
 async function replaceAll(cluster: RealCluster, executable: string): Promise<void> {
   for (const server of cluster.servers) {
@@ -24,10 +25,19 @@ async function limits(cluster: RealCluster): Promise<(number | null)[]> {
   return [historyBytes, historyMs, historyChanges, quotaBytes].map(({ limit }) => limit);
 }
 
-test(`a new cluster has limits; it can go back to ${first!.version}, and has them when it returns`, async () => {
-  await withCluster({}, async (cluster) => {
+test("a new cluster has limits", async () => {
+  await withCluster({ size: 1 }, async (cluster) => {
+    await cluster.client().put("key", "1");
+    assert.equal(await limits(cluster), [2 ** 30, null, null, 2 ** 33]);
+  });
+});
+
+// A cluster that today's version began records times and authors, and so cannot go back.
+test(`what ${latest.version} began has limits; it can go back to ${first!.version}, and has them when it returns`, async () => {
+  await withCluster({ executable: await latest.program("kv_server") }, async (cluster) => {
     const client = cluster.client();
     const { revision } = await client.put("key", "1");
+    await replaceAll(cluster, KV_SERVER);
     assert.equal(await limits(cluster), [2 ** 30, null, null, 2 ** 33]);
     await replaceAll(cluster, await first!.program("kv_server"));
     await client.put("key", "2");
