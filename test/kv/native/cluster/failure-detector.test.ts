@@ -98,6 +98,23 @@ test("a ping that was answered only after an outage does not make the network se
   }
 });
 
+test("a follower's second silence just after an outage does not delay later suspicions", async () => {
+  const cluster = await start();
+  const follower = cluster.followers()[0]!;
+  for (const silentMs of [1_200, 600]) {
+    await pause(cluster, [follower], silentMs);
+    await cluster.advance(200);
+  }
+  follower.pause();
+  await cluster.until(() => cluster.leader!.node["detector"].suspects(follower.id), "it is suspected", 450);
+});
+
+test("a false election just after a real one is not repeated", async () => {
+  const cluster = await start();
+  assert.is(await electionsAfterPauses(cluster, 1, 1_500), 1);
+  assert.is(await electionsAfterPauses(cluster, 4, 600), 1);
+});
+
 test("late heartbeats are forgotten after a minute", async () => {
   const cluster = await start();
   await electionsAfterPauses(cluster, 10, 200);

@@ -1,5 +1,5 @@
 import { logFor } from "../../../../base/debug-log.ts";
-import type { Raft, ServerId } from "../../../../raft/index.ts";
+import type { Raft, ServerId, Term } from "../../../../raft/index.ts";
 import type { Clock } from "../../../platform/ports.ts";
 import { TICK_MS } from "../ticker.ts";
 import type { Peers } from "./peers.ts";
@@ -14,7 +14,7 @@ const debug = logFor("kv:peer");
 const SETTLING_TIMEOUTS = 3;
 
 export interface FailureDetectorParts extends HeartbeatTimes {
-  readonly raft: Pick<Raft, "role" | "leader" | "suspectLeader">;
+  readonly raft: Pick<Raft, "role" | "term" | "leader" | "suspectLeader">;
   readonly peers: Pick<Peers, "isReachable">;
   readonly clock: Pick<Clock, "nowMs">;
   /** Whether a silent member is suspected before the election timeout. If not, the detector suspects nobody. */
@@ -27,6 +27,8 @@ interface Silence {
   sinceMs: number;
   /** When the member's messages began, or resumed after an outage. */
   contactMs: number;
+  /** This server's term at the member's last message. */
+  term: Term;
   /** The part of the silence during which this process was running, and could have received a message. */
   ticks: number;
   isSuspected: boolean;
@@ -62,15 +64,17 @@ export class FailureDetector {
   noteMessage(server: ServerId): void {
     if (this.parts.suspectsEarly !== true) return;
     const nowMs = this.parts.clock.nowMs();
+    const { term } = this.parts.raft;
     const silence = this.silenceOf(server);
     if (silence === undefined) {
       if (!this.expectsMessages(server)) return;
-      this.silences.push({ server, sinceMs: nowMs, contactMs: nowMs, ticks: 0, isSuspected: false });
+      this.silences.push({ server, sinceMs: nowMs, contactMs: nowMs, term, ticks: 0, isSuspected: false });
       this.limit.noteContact(nowMs);
       return;
     }
     this.learnFromGap(silence, nowMs);
     silence.sinceMs = nowMs;
+    silence.term = term;
     silence.ticks = 0;
     silence.isSuspected = false;
   }
@@ -108,12 +112,13 @@ export class FailureDetector {
    * overloaded, the other servers may be too.
    */
   private learnFromGap(silence: Silence, nowMs: number): void {
-    const { electionTimeoutMs } = this.parts;
+    const { raft, electionTimeoutMs } = this.parts;
     const gapMs = nowMs - silence.sinceMs;
     const isSettled = nowMs - silence.contactMs >= SETTLING_TIMEOUTS * electionTimeoutMs;
+    const causedElection = silence.isSuspected && raft.term !== silence.term;
     // A gap of an election timeout or more was a real outage, and must not delay the detection of the next one.
     if (gapMs >= electionTimeoutMs) silence.contactMs = nowMs;
-    else if (isSettled || silence.isSuspected) this.limit.addGap(gapMs, nowMs);
+    else if (isSettled || causedElection) this.limit.addGap(gapMs, nowMs);
   }
 
   private silenceOf(server: ServerId): Silence | undefined {
