@@ -15,7 +15,7 @@ from .._errors import UnavailableError
 from .update_attempt import Snapshot, UpdateAttempt
 
 # The longest pause after a conflict, as a multiple of the attempt's duration and in seconds.
-_BACKOFF_FACTOR_MAX = 16
+_BACKOFF_FACTOR_MAX = 64
 _BACKOFF_MAX = 2
 # How many commits may each build on the previous commit's result. Other clients always lose against such a streak, so
 # it ends with a pause. It ends sooner if a conflict has shown that other clients want the keys.

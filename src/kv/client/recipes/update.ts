@@ -12,7 +12,7 @@ import { commit, type Footprint, isInRange, type Snapshot } from "./update-commi
 import { type Turn, UpdateQueues } from "./update-queues.ts";
 
 /** The longest pause after a conflict, as a multiple of the attempt's duration and in milliseconds. */
-const BACKOFF_MAX_ATTEMPTS = 16;
+const BACKOFF_MAX_ATTEMPTS = 64;
 const BACKOFF_MAX_MS = 2_000;
 /**
  * How many commits may each build on the previous commit's result. Other clients always lose against such a streak, so
