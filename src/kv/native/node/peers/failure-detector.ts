@@ -115,7 +115,7 @@ export class FailureDetector {
     const { raft, electionTimeoutMs } = this.parts;
     const gapMs = nowMs - silence.sinceMs;
     const isSettled = nowMs - silence.contactMs >= SETTLING_TIMEOUTS * electionTimeoutMs;
-    const causedElection = silence.isSuspected && raft.term !== silence.term;
+    const causedElection = raft.term !== silence.term && this.limit.canCauseSuspicion(gapMs);
     // A gap of an election timeout or more was a real outage, and must not delay the detection of the next one.
     if (gapMs >= electionTimeoutMs) silence.contactMs = nowMs;
     else if (isSettled || causedElection) this.limit.addGap(gapMs, nowMs);

@@ -59,8 +59,12 @@ export class SilenceLimit {
     const limitMs = this.heartbeatMs + LATENESS_FACTOR * (gapMs - this.heartbeatMs);
     // Treat any gap that is long enough to cause a suspicion as a false suspicion. A leader that was deposed during its
     // own pause then raises its limit just as its followers do.
-    const causesSuspicion = gapMs >= this.shortestMs;
-    this.raise(limitMs, causesSuspicion ? MEMORY.falseSuspicion : MEMORY.gap, nowMs);
+    this.raise(limitMs, this.canCauseSuspicion(gapMs) ? MEMORY.falseSuspicion : MEMORY.gap, nowMs);
+  }
+
+  /** Whether a server with the lowest limit would suspect a member after this gap. */
+  canCauseSuspicion(gapMs: number): boolean {
+    return gapMs >= this.shortestMs;
   }
 
   /** Forgets old gaps, and sets the round-trip time to the most distant voter. */
