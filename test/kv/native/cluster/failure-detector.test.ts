@@ -109,10 +109,11 @@ test("a follower's second silence just after an outage does not delay later susp
   await cluster.until(() => cluster.leader!.node["detector"].suspects(follower.id), "it is suspected", 450);
 });
 
-test("a false election just after a real one is not repeated", async () => {
+test("false elections that begin just after a real one soon stop", async () => {
   const cluster = await start();
   assert.is(await electionsAfterPauses(cluster, 1, 1_500), 1);
-  assert.is(await electionsAfterPauses(cluster, 4, 600), 1);
+  // Each false election makes at least the new leader patient, and two patient servers prevent further elections.
+  assert.is(await electionsAfterPauses(cluster, 8, 600), 2);
 });
 
 test("late heartbeats are forgotten after a minute", async () => {
