@@ -11,8 +11,8 @@ import { fileURLToPath } from "node:url";
 import { describeMachine } from "./harness/machine.ts";
 import { ROOT } from "./harness/workers.ts";
 
-const STORE_PAGE = join(ROOT, "docs", "figures.md");
-const TOOLKIT_PAGE = join(ROOT, "docs", "toolkit-figures.md");
+const STORE_PAGE = join(ROOT, "docs", "reference/figures.md");
+const TOOLKIT_PAGE = join(ROOT, "docs", "reference/toolkit-figures.md");
 
 /** Returns the path of the page that has the section `name`. A new section goes to the store's page. */
 export function pageFor(name: string): string {

@@ -3,7 +3,7 @@ info:
   title: Sundial
   version: "1"
   description: |
-    The HTTP API of the Sundial key-value store, served by `kv_server --http=PORT --http-data`. See docs/http.md.
+    The HTTP API of the Sundial key-value store, served by `kv_server --http=PORT --http-data`. See docs/guides/http.md.
 
     Keys, values and names can contain any bytes. In a URL they are percent-encoded, but slashes need no encoding.
     In JSON, a field such as `key` holds UTF-8 text. Other data is hex-encoded in a field with the suffix `Hex`, such

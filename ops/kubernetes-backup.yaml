@@ -1,4 +1,4 @@
-# A nightly backup of the cluster in kubernetes.yaml; see docs/backup.md. Create its certificate first:
+# A nightly backup of the cluster in kubernetes.yaml; see docs/operations/backup.md. Create its certificate first:
 #   kv_client cert client backup
 #   kubectl create secret generic sundial-backup-certs --from-file=certs/backup
 apiVersion: v1

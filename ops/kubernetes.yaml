@@ -1,5 +1,5 @@
-# Three servers, each on a node and a volume of its own; docs/deployment.md has the procedures. Before, with the name of
-# your namespace in place of "default":
+# Three servers, each on a node and a volume of its own; docs/operations/deployment.md has the procedures. Before, with
+# the name of your namespace in place of "default":
 #   kv_client cert ca
 #   kv_client cert server sundial-{0,1,2,3,4}.sundial sundial-{0,1,2,3,4}.sundial.default.svc localhost
 #   kubectl create secret generic sundial-certs --from-file=certs/sundial-0.sundial

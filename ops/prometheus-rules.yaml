@@ -74,13 +74,13 @@ groups:
         labels: { severity: page }
         annotations:
           summary: "{{ $labels.instance }} has data that differs from another server"
-          action: 'The server log describes the difference; see "STORE DIFFERS" in docs/troubleshooting.md.'
+          action: 'The server log describes the difference; see "STORE DIFFERS" in docs/operations/troubleshooting.md.'
       - alert: SundialWorkStalled
         expr: sundial_alarm{alarm="stalled"} == 1
         labels: { severity: look }
         annotations:
           summary: "Background work on {{ $labels.instance }} makes no progress"
-          action: 'The server log names the task; see "makes no progress" in docs/troubleshooting.md.'
+          action: 'The server log names the task; see "makes no progress" in docs/operations/troubleshooting.md.'
       - alert: SundialVoterLags
         expr: sundial_alarm{alarm="voter_lags"} == 1
         for: 5m
@@ -192,7 +192,7 @@ groups:
         labels: { severity: look }
         annotations:
           summary: "No verified backup is known{{ with or $labels.namespace $labels.cluster $labels.instance }} for {{ . }}{{ end }}"
-          action: 'Set up "Nightly backups" as described in docs/backup.md, and check that Prometheus scrapes their metric.'
+          action: 'Set up "Nightly backups" as described in docs/operations/backup.md, and check that Prometheus scrapes their metric.'
   # This group is evaluated every second, so that the alert fires at the first scrape that shows the alarm.
   - name: sundial-disk
     interval: 1s

@@ -1,4 +1,7 @@
-/** The comments in `src` are written for a reader who has not yet read the code (docs/development.md#code-rules). */
+/**
+ * The comments in `src` are written for a reader who has not yet read the code
+ * (docs/internals/development.md#code-rules).
+ */
 import { dirname } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";

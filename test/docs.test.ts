@@ -53,7 +53,7 @@ test("links in the docs lead to files and headings that are there", () => {
 });
 
 test("what messages and alerts quote of the troubleshooting page is in one of its headings", () => {
-  const headings = readFileSync(join(ROOT, "docs/troubleshooting.md"), "utf8")
+  const headings = readFileSync(join(ROOT, "docs/operations/troubleshooting.md"), "utf8")
     .match(/^## .*/gm)!
     .join("\n")
     .toLowerCase();
@@ -61,7 +61,9 @@ test("what messages and alerts quote of the troubleshooting page is in one of it
     ...filesUnder("src").map(({ text }) => text),
     readFileSync(join(ROOT, "ops/prometheus-rules.yaml"), "utf8"),
   ];
-  const quoted = texts.flatMap((text) => text.match(/(?<=")[^"\n]+(?=" in docs\/troubleshooting)/g) ?? []);
+  const quoted = texts.flatMap(
+    (text) => text.match(/(?<=")[^"\n]+(?=" in docs\/operations\/troubleshooting)/g) ?? [],
+  );
   assert.ok(quoted.length > 5);
   assert.equal(
     quoted.filter((words) => !headings.includes(words.toLowerCase())),
@@ -70,11 +72,13 @@ test("what messages and alerts quote of the troubleshooting page is in one of it
 });
 
 test("the reference is what the declarations say: npm run reference", () => {
-  assert.is(readFileSync(join(ROOT, "docs/api.md"), "utf8"), reference(ROOT));
+  assert.is(readFileSync(join(ROOT, "docs/reference/api.md"), "utf8"), reference(ROOT));
 });
 
-test("the README's figures are those at the top of docs/figures.md, which were all recorded below", () => {
-  const [, glance, ...recorded] = readFileSync(join(ROOT, "docs/figures.md"), "utf8").split("\n## ");
+test("the README's figures are those at the top of docs/reference/figures.md, which were all recorded below", () => {
+  const [, glance, ...recorded] = readFileSync(join(ROOT, "docs/reference/figures.md"), "utf8").split(
+    "\n## ",
+  );
   const table = glance!.slice(glance!.indexOf("|"));
   assert.ok(readFileSync(join(ROOT, "README.md"), "utf8").includes(table));
   const rows = [...table.matchAll(/\| ([\d,.]+) \| ([\d,.]+) \| ([\d.]+x) \|/g)];

@@ -14,9 +14,9 @@ const CLIENT: PartialPackage = {
   // Programs need the other two modules for XDR values and for their own transports.
   modules: ["kv", "xdr", "oncrpc"],
   programs: [],
-  copied: ["LICENSE", "docs/client.md"],
+  copied: ["LICENSE", "docs/guides/client.md"],
   writeDocuments(directory) {
-    const guide = readFileSync(join(directory, "docs/client.md"), "utf8");
+    const guide = readFileSync(join(directory, "docs/guides/client.md"), "utf8");
     const readme = guide
       .replace("Run `npm pack`", "Run `npm run pack:client`")
       .replace(/If your program only needs the client[\s\S]*?\n\n/, "")

@@ -1,4 +1,4 @@
-/** `npm run reference`: docs/api.md, from the declarations in `dist/` and their comments. */
+/** `npm run reference`: docs/reference/api.md, from the declarations in `dist/` and their comments. */
 
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -9,7 +9,7 @@ const CHAPTERS = [
   {
     from: "sundial-kv",
     folder: "kv/client",
-    manual: "client.md",
+    manual: "../guides/client.md",
     classes: [
       "KvClient",
       "KvCache",
@@ -26,8 +26,18 @@ const CHAPTERS = [
       "KvAccess",
     ],
   },
-  { from: "sundial-kv/oncrpc", folder: "oncrpc", manual: "toolkit.md#calling", classes: ["RpcClient"] },
-  { from: "sundial-kv/oncrpc", folder: "oncrpc", manual: "toolkit.md#serving", classes: ["RpcServer"] },
+  {
+    from: "sundial-kv/oncrpc",
+    folder: "oncrpc",
+    manual: "../toolkit/toolkit.md#calling",
+    classes: ["RpcClient"],
+  },
+  {
+    from: "sundial-kv/oncrpc",
+    folder: "oncrpc",
+    manual: "../toolkit/toolkit.md#serving",
+    classes: ["RpcServer"],
+  },
 ];
 
 const DECLARATION = /^export (?:declare class|interface) (\w+)([^{]*?)\{\n(.*?)^\}/gms;
@@ -111,5 +121,5 @@ export function reference(root: string): string {
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
   const root = join(dirname(fileURLToPath(import.meta.url)), "..");
-  writeFileSync(join(root, "docs", "api.md"), reference(root));
+  writeFileSync(join(root, "docs", "reference/api.md"), reference(root));
 }

@@ -8,10 +8,10 @@ const MODULES: readonly string[] = ["xdr", "oncrpc", "gssapi", "rpcgen", "json",
 const PROGRAMS: readonly string[] = ["rpcgen-ts", "rpcbind-ts", "rpcinfo-ts", "rpcjson-ts", "nfsd-ts"];
 const COPIED: readonly string[] = [
   "LICENSE",
-  "docs/nfs.md",
-  "docs/porting.md",
-  "docs/toolkit.md",
-  "docs/wire.md",
+  "docs/toolkit/nfs.md",
+  "docs/toolkit/porting.md",
+  "docs/toolkit/toolkit.md",
+  "docs/reference/wire.md",
   "examples/README.md",
   "examples/calculator",
   "examples/list-programs.ts",
@@ -34,16 +34,19 @@ function writeDocuments(directory: string): void {
   edit(join(directory, "examples/README.md"), (text) =>
     text.replace(/## With the store\n[\s\S]*?(?=## )/, ""),
   );
-  edit(join(directory, "docs/nfs.md"), (text) => text.replace(/## Mounting the store\n[\s\S]*/, ""));
-  edit(join(directory, "docs/porting.md"), (text) => text.replaceAll("](toolkit.md", "](../README.md"));
-  const manual = readFileSync(join(directory, "docs/toolkit.md"), "utf8");
+  edit(join(directory, "docs/toolkit/nfs.md"), (text) => text.replace(/## Mounting the store\n[\s\S]*/, ""));
+  edit(join(directory, "docs/toolkit/porting.md"), (text) =>
+    text.replaceAll("](toolkit.md", "](../../README.md"),
+  );
+  const manual = readFileSync(join(directory, "docs/toolkit/toolkit.md"), "utf8");
   const readme = manual
     .replace(/## The toolkit without the store\n[\s\S]*?(?=## )/, "")
     .replace("npm ci && npm pack`", "npm ci && npm run pack:toolkit`")
-    .replace(/\]\((wire|nfs|porting)\.md\)/g, "](docs/$1.md)")
-    .replaceAll("](../", "](");
+    .replace(/\]\((nfs|porting)\.md\)/g, "](docs/toolkit/$1.md)")
+    .replaceAll("](../../", "](")
+    .replaceAll("](../", "](docs/");
   writeFileSync(join(directory, "README.md"), readme);
-  rmSync(join(directory, "docs/toolkit.md"));
+  rmSync(join(directory, "docs/toolkit/toolkit.md"));
 }
 
 /** Makes the package in the directory `destination`, and returns the path of its `.tgz` file. */

@@ -1,4 +1,4 @@
-/* The tally client on libtirpc: ./client HOST tcp|udp COMMAND. docs/porting.md shows how to build it. */
+/* The tally client on libtirpc: ./client HOST tcp|udp COMMAND. docs/toolkit/porting.md shows how to build it. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-/* The tally server on libtirpc: ./server [--no-cache]. docs/porting.md shows how to build it. */
+/* The tally server on libtirpc: ./server [--no-cache]. docs/toolkit/porting.md shows how to build it. */
 #include <arpa/inet.h>
 #include <poll.h>
 #include <signal.h>

@@ -1,5 +1,6 @@
 /**
- * Runs Sundial servers from a Node.js program. See docs/embedding.md. Start reading at `startServer` in `server.ts`.
+ * Runs Sundial servers from a Node.js program. See docs/guides/embedding.md. Start reading at `startServer` in
+ * `server.ts`.
  *
  * ```ts
  * import { startCluster } from "sundial-kv/server";

@@ -56,7 +56,10 @@ export interface ClusterOptions extends CommonOptions {
   readonly tls?: ClusterUser | undefined;
 }
 
-/** The flags of `kv_server` (docs/kv_server.md), in camel case. A list is an array or a comma-separated string. */
+/**
+ * The flags of `kv_server` (docs/reference/kv_server.md), in camel case. A list is an array or a comma-separated
+ * string.
+ */
 export interface ServerOptions extends CommonOptions {
   /** The server's id, unique in the cluster. Required with `peers` or `join`. Default: 1. */
   readonly id?: number | "auto" | undefined;
@@ -75,7 +78,7 @@ export interface ServerOptions extends CommonOptions {
   readonly advertise?: string | undefined;
   /** The data directory, which is never deleted. Default: `./kv_data/server-<id>`. */
   readonly dataDir?: string | undefined;
-  /** Starts with the remaining entries after the end of the log was lost. See docs/troubleshooting.md. */
+  /** Starts with the remaining entries after the end of the log was lost. See docs/operations/troubleshooting.md. */
   readonly acceptLoss?: boolean | undefined;
   /** The directory of the server's TLS certificates. Default: no encryption. */
   readonly certs?: string | undefined;

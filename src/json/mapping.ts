@@ -52,7 +52,10 @@ export function tagOf(union: UnionModel, { value }: LabelModel): Json {
   return type.kind === "hyper" || type.kind === "uhyper" ? String(value) : Number(value);
 }
 
-/** Builds the JSON codec for each XDR type, and caches the codecs of named types. docs/toolkit.md lists the forms. */
+/**
+ * Builds the JSON codec for each XDR type, and caches the codecs of named types. docs/toolkit/toolkit.md lists the
+ * forms.
+ */
 export class Mapping {
   private readonly sizes: EncodedSizes;
   private readonly showsText: boolean;

@@ -1,5 +1,5 @@
 /**
- * Serves a file system by NFS version 3 (RFC 1813), and mounts it: see docs/nfs.md.
+ * Serves a file system by NFS version 3 (RFC 1813), and mounts it: see docs/toolkit/nfs.md.
  * Start reading at `serveNfs` in server.ts, and continue with services.ts, which dispatches the calls. `adapter/`
  * turns a directory into a file system, and `process/` serves a local directory in a process of its own.
  *

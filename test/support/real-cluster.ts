@@ -110,7 +110,7 @@ export class RealCluster {
   }
 
   /**
-   * Adds a server as docs/operations.md says: `kv_client member add`, and then the command that it prints.
+   * Adds a server as docs/operations/cluster.md says: `kv_client member add`, and then the command that it prints.
    * @param port  Default: a free one
    */
   async add(port?: number): Promise<RealServer> {

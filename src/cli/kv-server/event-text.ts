@@ -26,7 +26,7 @@ export function describeEvent(
     case "diskRecovered":
       return describeDisk(event);
     case "returning":
-      return `asking ${event.addresses.join(" and ")} to be readmitted, which requires a quorum without this server; if the quorum is permanently lost, see --accept-loss in docs/troubleshooting.md`;
+      return `asking ${event.addresses.join(" and ")} to be readmitted, which requires a quorum without this server; if the quorum is permanently lost, see --accept-loss in docs/operations/troubleshooting.md`;
     case "notReadmitted":
       return `not readmitted yet: ${event.message}`;
     case "snapshotCompleted":

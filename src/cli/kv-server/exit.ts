@@ -1,7 +1,7 @@
 import type { KvServerError, KvServerErrorCode } from "../../kv/platform/server-error.ts";
 import { sayLine } from "../operator-output.ts";
 
-/** Exit codes of `kv_server`; `docs/kv_server.md` lists them for operators. */
+/** Exit codes of `kv_server`; `docs/reference/kv_server.md` lists them for operators. */
 export const SERVER_EXIT_CODES: Readonly<Record<KvServerErrorCode, number>> = {
   INTERNAL: 1,
   USAGE: 2,

@@ -64,11 +64,11 @@ export function buildServerProgram(
   return addMonitoring(addLimits(addEtcdFlags(addRecovery(program))))
     .option(
       "--accept-loss",
-      "start with the remaining entries after the end of the log was lost; see docs/troubleshooting.md",
+      "start with the remaining entries after the end of the log was lost; see docs/operations/troubleshooting.md",
     )
     .option(
       "--accept-network-disk",
-      "allow a data directory on a network file system; see docs/operations.md",
+      "allow a data directory on a network file system; see docs/operations/cluster.md",
     )
     .addOption(certsOption())
     .option(

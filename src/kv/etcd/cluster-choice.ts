@@ -1,4 +1,6 @@
-/* The rules that decide which etcd cluster a gateway serves. See docs/etcd.md, "Staying with one cluster". */
+/*
+ * The rules that decide which etcd cluster a gateway serves. See docs/operations/etcd.md, "Staying with one cluster".
+ */
 
 export interface ClusterIdentity {
   readonly id: string;

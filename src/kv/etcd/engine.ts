@@ -1,5 +1,5 @@
 /**
- * The etcd engine: a gateway that serves Sundial's protocol from an etcd cluster (docs/etcd.md).
+ * The etcd engine: a gateway that serves Sundial's protocol from an etcd cluster (docs/operations/etcd.md).
  *
  * Start reading at `EtcdEngine` below, which assembles the handlers. Reads go through `reader.ts`, writes through
  * `writer.ts` and watches through `watchers.ts`. `client.ts` sends the gRPC requests and fails over between members.

@@ -18,7 +18,7 @@
  *
  * The procedures are listed below in the order of this file, and are numbered at its end. An older server
  * returns
- * PROC_UNAVAIL for a procedure that it does not support (docs/upgrading.md).
+ * PROC_UNAVAIL for a procedure that it does not support (docs/operations/upgrading.md).
  *
  *     Pairs              KV_PUT, KV_DELETE, KV_GET, KV_RANGE
  *     Lists and history  KV_LIST (keys and counts), KV_ENTRIES (sizes and expiry), KV_HISTORY (the changes of
@@ -233,7 +233,7 @@ function checkKvStatus(value: number): KvStatus {
 /** Identifies the server that answered, and how up to date it was. */
 export interface KvHeader {
   readonly cluster: number;
-  /** the server's id; 0 for a gateway to etcd (see docs/etcd.md for the differences) */
+  /** the server's id; 0 for a gateway to etcd (see docs/operations/etcd.md for the differences) */
   readonly server: number;
   /** the Raft term, which increases with each change of leader */
   readonly term: number;
@@ -2274,9 +2274,9 @@ export const kvLogResCodec: Codec<KvLogRes> = {
  * lease
  * expires or is revoked with KV_LEASE_REVOKE, all of its keys are deleted atomically.
  *
- * A lease never expires early (but see docs/etcd.md for gateways). It may expire up to a second late. Expiry
- * is
- * delayed further while there is no leader, or if tens of thousands of other leases are due first. Renew a
+ * A lease never expires early (but see docs/operations/etcd.md for gateways). It may expire up to a second
+ * late. Expiry
+ * is delayed further while there is no leader, or if tens of thousands of other leases are due first. Renew a
  * lease
  * after a third of ttl_ms, so that one lost response does no harm.
  *
@@ -3061,9 +3061,9 @@ export const kvReplicasResCodec: Codec<KvReplicasRes> = {
 };
 
 /**
- * KV_METRICS returns a server's metrics under their Prometheus names, which docs/monitoring.md explains.
- * Counters start
- * at 0 when the server starts. Histogram buckets are cumulative, as in Prometheus.
+ * KV_METRICS returns a server's metrics under their Prometheus names, which docs/operations/monitoring.md
+ * explains.
+ * Counters start at 0 when the server starts. Histogram buckets are cumulative, as in Prometheus.
  */
 export const KV_METRICS_MAX = 4096;
 

@@ -2,7 +2,7 @@ import { errnoOf } from "../../base/system-error.ts";
 
 /**
  * Why a server does not start, or stops by itself. Each has an exit code of its own, see
- * `docs/kv_server.md`.
+ * `docs/reference/kv_server.md`.
  */
 export type KvServerErrorCode =
   /** The flags contradict each other or the data directory. */

@@ -26,8 +26,8 @@ export interface OperatorParts {
 }
 
 /**
- * Does what `docs/operations.md` asks of an operator: starts servers again that are down, and leaves those off that may
- * not come back. Knows what was done to each disk, and so which server had a reason to end.
+ * Does what `docs/operations/cluster.md` asks of an operator: starts servers again that are down, and leaves those off
+ * that may not come back. Knows what was done to each disk, and so which server had a reason to end.
  */
 export class Operator {
   /** Makes no pause between the end of a server and its next start. */

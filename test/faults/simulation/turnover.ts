@@ -26,9 +26,9 @@ export interface TurnoverParts {
 }
 
 /**
- * Servers come and go, by the calls that `kv_client member` makes (docs/operations.md). Whatever has no clear answer is asked
- * for again until it has one. Any number of changes may be asked for at a time, but for additions: the simulation gives each
- * server an address after its id, and who adds two at once cannot know which is which.
+ * Servers come and go, by the calls that `kv_client member` makes (docs/operations/cluster.md). Whatever has no clear
+ * answer is asked for again until it has one. Any number of changes may be asked for at a time, but for additions: the
+ * simulation gives each server an address after its id, and who adds two at once cannot know which is which.
  */
 export class Turnover {
   private readonly parts: TurnoverParts;

@@ -1,4 +1,7 @@
-/** `npm run torture -- --minutes M --seed S`: real servers, and what can happen to them. See docs/reliability.md. */
+/**
+ * `npm run torture -- --minutes M --seed S`: real servers, and what can happen to them. See
+ * docs/internals/reliability.md.
+ */
 import { parseArgs } from "node:util";
 import { outagesMs } from "../../../bench/failover.ts";
 import { diskSyncMs } from "../../../bench/harness/disk-sync.ts";

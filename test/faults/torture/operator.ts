@@ -15,8 +15,8 @@ interface ListedMember {
 }
 
 /**
- * Somebody who changes the members by the commands of docs/operations.md alone. While other things go wrong the cluster may
- * not be able to carry one out: then it is given again.
+ * Somebody who changes the members by the commands of docs/operations/cluster.md alone. While other things go wrong the
+ * cluster may not be able to carry one out: then it is given again.
  */
 export class Operator {
   private readonly cluster: RealCluster;

@@ -1,4 +1,4 @@
-/** The code in docs/client.md compiles in a user's project, runs, and prints what the page says. */
+/** The code in docs/guides/client.md compiles in a user's project, runs, and prints what the page says. */
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
@@ -13,8 +13,8 @@ function programOf(page: string): string {
   return [...page.matchAll(/^```ts\n(.*?)^```$/gms)].map((block) => block[1]).join("\n");
 }
 
-test("docs/client.md: its code is one program, which prints what its comments say", async () => {
-  const program = programOf(readFileSync(join(ROOT, "docs/client.md"), "utf8"));
+test("docs/guides/client.md: its code is one program, which prints what its comments say", async () => {
+  const program = programOf(readFileSync(join(ROOT, "docs/guides/client.md"), "utf8"));
   const expected = [...program.matchAll(/\/\/ → (.*)$/gm)].map((comment) => `${comment[1]}\n`).join("");
   assert.ok(expected.length > 0);
 

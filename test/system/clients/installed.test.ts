@@ -87,7 +87,7 @@ testThatNeeds(
     assert.equal(readdirSync(wheels), [wheel]);
     await succeed([...pip, "install", "--no-index", "--target", site, join(wheels, wheel)]);
     // -S: without any other package.
-    await runsThePage("python.md", "python", (program) =>
+    await runsThePage("guides/python.md", "python", (program) =>
       succeed([PYTHON, "-S", "-c", program], { cwd: site }),
     );
   },
@@ -96,7 +96,7 @@ testThatNeeds(
 testThatNeeds(lackOfGo(), "Go: a module elsewhere requires ours, and runs the manual", () => {
   const copy = scratchDirectory();
   cpSync(GO_CLIENT, copy, { recursive: true });
-  return runsThePage("go.md", "go", async (program) => {
+  return runsThePage("guides/go.md", "go", async (program) => {
     const cwd = scratchDirectory();
     writeFileSync(join(cwd, "main.go"), program);
     for (const args of [["init", "manual"], ["edit", "-replace", `sundial.example/kv=${copy}`], ["tidy"]])

@@ -75,7 +75,7 @@ async function replaceAll(cluster: RealCluster, change: (server: RealServer) => 
 /** All servers add to one file, which systems allow for lines as short as these. */
 const auditOf = ({ directory }: RealCluster): string => join(directory, "audit.log");
 
-/** From plain text to TLS as docs/security.md says, while clients write. */
+/** From plain text to TLS as docs/operations/security.md says, while clients write. */
 async function changeOver(cluster: RealCluster, server: string, client: string): Promise<void> {
   const plain = new SteadyWriters(cluster.client(), 2);
   await replaceAll(cluster, (one) => {

@@ -27,12 +27,14 @@ async function refusals({ port }: HttpCaller): Promise<number> {
 
 testThatNeeds(
   lackOf(["curl", "jq"].filter((name) => spawnSync(name, ["--version"]).status !== 0)),
-  "the commands of docs/http.md print what it says",
+  "the commands of docs/guides/http.md print what it says",
   async () => {
     const { cluster, ports } = await startHttpCluster(3);
     const shell = new Shell(scratchDirectory());
     try {
-      const blocks = readFileSync(join(ROOT, "docs", "http.md"), "utf8").match(/(?<=```console\n)[^`]*/g)!;
+      const blocks = readFileSync(join(ROOT, "docs", "guides/http.md"), "utf8").match(
+        /(?<=```console\n)[^`]*/g,
+      )!;
       const steps = blocks.join("").split(/^\$ /m).slice(1);
       assert.ok(steps.length > 20);
       for (const step of steps) {

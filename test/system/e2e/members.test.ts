@@ -1,5 +1,5 @@
 // test-budget-s: 30
-/** Servers that are added, replaced, moved and removed, by the commands of docs/operations.md alone. */
+/** Servers that are added, replaced, moved and removed, by the commands of docs/operations/cluster.md alone. */
 // test-limit-ms: 300000
 
 import { rmSync } from "node:fs";
@@ -70,7 +70,10 @@ test("a dead server, and one that lost its disk, are replaced at the same addres
     assert.is(await done(cluster, `--server=${replacement.address}`, "get", "key"), "value\n");
   }));
 
-/** Moves a server to another port as docs/operations.md says. Only another server is asked for it, so its answer must arrive. */
+/**
+ * Moves a server to another port as docs/operations/cluster.md says. Only another server is asked for it, so its answer
+ * must arrive.
+ */
 async function move(cluster: RealCluster, server: RealServer): Promise<RealServer> {
   const [port] = (await freePorts(1)) as [number];
   const other = cluster.others(server)[0]!;

@@ -1,6 +1,9 @@
 // test-limit-ms: 300000
 // test-budget-s: 40
-/** Backup and restore as `docs/backup.md` has it: everything is lost, and a new cluster goes on from the file. */
+/**
+ * Backup and restore as `docs/operations/backup.md` has it: everything is lost, and a new cluster goes on from the
+ * file.
+ */
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";

@@ -1,6 +1,9 @@
 // test-mostly-waits
 // test-limit-ms: 300000
-/** Nobody looks after the size of a cluster: its history stays within its budget, and its quota holds (docs/operations.md). */
+/**
+ * Nobody looks after the size of a cluster: its history stays within its budget, and its quota holds
+ * (docs/operations/cluster.md).
+ */
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";

@@ -2,7 +2,7 @@
 // test-budget-s: 35
 /**
  * Servers that cannot start, or cannot form a cluster: each says in one line what is wrong, which server it is about
- * and what to change, and ends with the exit code that docs/kv_server.md gives.
+ * and what to change, and ends with the exit code that docs/reference/kv_server.md gives.
  */
 import { chmodSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

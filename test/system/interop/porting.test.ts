@@ -1,5 +1,5 @@
 // test-limit-ms: 300000
-/** Runs the examples of docs/porting.md between TypeScript and libtirpc, in both directions. */
+/** Runs the examples of docs/toolkit/porting.md between TypeScript and libtirpc, in both directions. */
 import { execFileSync } from "node:child_process";
 import { copyFileSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -24,7 +24,7 @@ type Language = "C" | "TypeScript";
 
 const LACK = enterRpcbindNamespaces([...missingCPackages(), ...MISSING_RPCBIND]);
 const EXAMPLES = join(ROOT, "examples", "porting");
-const PAGE = readFileSync(join(ROOT, "docs", "porting.md"), "utf8");
+const PAGE = readFileSync(join(ROOT, "docs", "toolkit/porting.md"), "utf8");
 const DIRECTORY = scratchDirectory();
 const HOST = "127.0.0.1";
 const FOREVER_MS = 1_000_000;

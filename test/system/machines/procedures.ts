@@ -190,9 +190,9 @@ async function otherDataDirectory(): Promise<void> {
 }
 
 async function backups(): Promise<void> {
-  await asAdmin(commandsUnder("Nightly backups", "backup.md")[1]!);
+  await asAdmin(commandsUnder("Nightly backups", "operations/backup.md")[1]!);
   await copyCertificates("backup");
-  await db2.run(commandsUnder("With systemd", "backup.md")[0]!);
+  await db2.run(commandsUnder("With systemd", "operations/backup.md")[0]!);
   await db2.run("sed -i s/KEEP=7/KEEP=2/ /etc/sundial/backup.env");
   await withClient(write);
   await db2.run("systemctl start sundial-backup");
@@ -213,7 +213,7 @@ async function backups(): Promise<void> {
 }
 
 async function drill(): Promise<void> {
-  const [restore, cleanUp] = commandsUnder("A restore drill", "backup.md");
+  const [restore, cleanUp] = commandsUnder("A restore drill", "operations/backup.md");
   const liveState = "kv_client --timeout=60s member list | cut -c1-24; kv_client --timeout=60s count";
   const before = await asAdmin(liveState);
   const output = await asAdmin(`backup=restore.sundial\n${restore}${cleanUp}`);
@@ -264,7 +264,7 @@ async function installAndGrow(): Promise<void> {
   await db1.logs("a cluster of this server alone.*member update 1 db1:9001");
   assert.is(await property(db1, "ExecMainStatus"), "4");
   await db1.run(`cp /usr/lib/sundial-kv/ops/server.env ${ENVIRONMENT} && systemctl start sundial`);
-  await asAdmin(commandsUnder("A cluster of this server alone", "troubleshooting.md")[0]!);
+  await asAdmin(commandsUnder("A cluster of this server alone", "operations/troubleshooting.md")[0]!);
   await configure(db1);
   for (const machine of [db2, db3]) {
     await configure(machine);

@@ -175,14 +175,14 @@ tests:
           - exp_labels: { severity: look, instance: a, alarm: stalled }
             exp_annotations:
               summary: Background work on a makes no progress
-              action: The server log names the task; see "makes no progress" in docs/troubleshooting.md.
+              action: The server log names the task; see "makes no progress" in docs/operations/troubleshooting.md.
       - alertname: SundialStoresDiffer
         eval_time: 1m
         exp_alerts:
           - exp_labels: { severity: page, instance: b, alarm: store_differs }
             exp_annotations:
               summary: b has data that differs from another server
-              action: The server log describes the difference; see "STORE DIFFERS" in docs/troubleshooting.md.
+              action: The server log describes the difference; see "STORE DIFFERS" in docs/operations/troubleshooting.md.
       - alertname: SundialWriteUndecided
         eval_time: 1m
         exp_alerts:

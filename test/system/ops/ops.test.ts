@@ -70,10 +70,12 @@ test("each alert has a case in which it fires", () => {
   );
 });
 
-test("alerts and dashboard use metrics that docs/monitoring.md has, and a panel has a place of its own", () => {
-  const known = new Set([...read("docs/monitoring.md").matchAll(/^\| `(\w+)/gm)].map(([, name]) => name));
+test("alerts and dashboard use metrics that docs/operations/monitoring.md has, and a panel has a place of its own", () => {
+  const known = new Set(
+    [...read("docs/operations/monitoring.md").matchAll(/^\| `(\w+)/gm)].map(([, name]) => name),
+  );
   // The backup job writes this metric, not a server.
-  known.add(/the gauge `(\w+)`/.exec(read("docs/backup.md"))![1]!);
+  known.add(/the gauge `(\w+)`/.exec(read("docs/operations/backup.md"))![1]!);
   for (const file of ["ops/prometheus-rules.yaml", "ops/grafana.json"]) {
     const used = [...read(file).matchAll(/\b(?:sundial|process)_\w+/g)].map(([name]) =>
       name.replace(/_bucket$/, ""),

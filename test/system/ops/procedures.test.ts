@@ -1,7 +1,9 @@
 // test-budget-s: 45
 // test-limit-ms: 300000
 
-/** The procedures of docs/deployment.md, one after the other, with the one command of ops/kubernetes.yaml. */
+/**
+ * The procedures of docs/operations/deployment.md, one after the other, with the one command of ops/kubernetes.yaml.
+ */
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";

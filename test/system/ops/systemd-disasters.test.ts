@@ -1,7 +1,10 @@
 // test-budget-s: 60
 // test-limit-ms: 400000
 
-/** Disaster recovery with the command of ops/sundial.service and the flags of docs/deployment.md. The test stands in for systemd. */
+/**
+ * Disaster recovery with the command of ops/sundial.service and the flags of docs/operations/deployment.md. The test
+ * stands in for systemd.
+ */
 import { copyFileSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";

@@ -83,7 +83,7 @@ for (const share of ["'/opt/my tools/share'", "/usr/share"]) {
     await inDebian(`cd ${share}
       source bash-completion/completions/kv_client
       complete -p kv_client
-      ls zsh/vendor-completions/_kv_client fish/vendor_completions.d/kv_client.fish doc/sundial-kv/manual/api.md`);
+      ls zsh/vendor-completions/_kv_client fish/vendor_completions.d/kv_client.fish doc/sundial-kv/manual/reference/api.md`);
     const licences = await inDebian(`cat ${share}/doc/sundial-kv/copyright`);
     for (const name of ["Node.js", "OpenSSL", "OpenLDAP Public License", "LZ4", "commander", "uplot"])
       assert.ok(licences.includes(name), name);

@@ -32,7 +32,7 @@ for (const pool of ["forks", "threads"]) {
 }
 
 test("the manual's first example works", async () => {
-  const manual = readFileSync(join(cwd, "node_modules/sundial-kv/docs/embedding.md"), "utf8");
+  const manual = readFileSync(join(cwd, "node_modules/sundial-kv/docs/guides/embedding.md"), "utf8");
   assert.is(await node("--input-type=module", "--eval", /```js\n(.*?)```/s.exec(manual)![1]!), "b\n");
 });
 

@@ -38,7 +38,7 @@ async function requireExit(server: RealServer, own: number, theirs: number): Pro
   );
 }
 
-/** As docs/operations.md has it under "Changing the members". */
+/** As docs/operations/cluster.md has it under "Changing the members". */
 async function replace(cluster: RealCluster, server: RealServer): Promise<void> {
   await cluster.client().cluster.removeMember(server.id);
   cluster.outsiders.push(...cluster.servers.splice(cluster.servers.indexOf(server), 1));

@@ -73,7 +73,10 @@ function withoutAddedFields(today: Exchange, released: Exchange): string {
   return today.stdout.split("\n").map(reduced).join("\n");
 }
 
-/** Removes the two differences from 0.4.0 that docs/upgrading.md lists: the escapes, and the added field `keys`. */
+/**
+ * Removes the two differences from 0.4.0 that docs/operations/upgrading.md lists: the escapes, and the added field
+ * `keys`.
+ */
 function comparableExportLine(line: string): string {
   const pair = JSON.parse(line);
   delete pair.export?.keys;

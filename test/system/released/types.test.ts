@@ -30,7 +30,10 @@ const NOT_MADE_BY_PROGRAMS: ReadonlySet<string> = new Set(["KvCluster", "KvAcces
 const ADDED_MEMBERS =
   /^ *(?:readonly allowsUnknownEnums: |enumValue: |get local\(\)|readonly timeoutMs: number;(?=\s*constructor\(transport)).*$/gm;
 
-/** The options of these releases did not accept an explicit `undefined`. docs/upgrading.md lists the difference. */
+/**
+ * The options of these releases did not accept an explicit `undefined`. docs/operations/upgrading.md lists the
+ * difference.
+ */
 const BEFORE_EXPLICIT_UNDEFINED: ReadonlySet<string> = new Set(["0.1.0", "0.2.0", "0.3.0"]);
 
 type Edit = (declarations: string) => string;

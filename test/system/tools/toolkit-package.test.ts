@@ -41,7 +41,7 @@ test("the toolkit package needs no database and mentions no other package", () =
   assert.equal(wrong, []);
   assert.equal(
     files.filter((name) =>
-      /KvClient|examples\/(store|watch)|docs\/client/.test(readFileSync(join(PACKAGE, name), "utf8")),
+      /KvClient|examples\/(store|watch)|guides\/client/.test(readFileSync(join(PACKAGE, name), "utf8")),
     ),
     [],
   );

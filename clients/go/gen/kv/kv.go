@@ -15,7 +15,7 @@
 // 64-bit numbers, including revisions and sequences, must be below 2^53. Larger ones get GARBAGE_ARGS.
 //
 // The procedures are listed below in the order of this file, and are numbered at its end. An older server returns
-// PROC_UNAVAIL for a procedure that it does not support (docs/upgrading.md).
+// PROC_UNAVAIL for a procedure that it does not support (docs/operations/upgrading.md).
 //
 //     Pairs              KV_PUT, KV_DELETE, KV_GET, KV_RANGE
 //     Lists and history  KV_LIST (keys and counts), KV_ENTRIES (sizes and expiry), KV_HISTORY (the changes of a key),
@@ -242,7 +242,7 @@ func WriteKvStatus(w *xdr.Writer, v KvStatus) {
 // Identifies the server that answered, and how up to date it was.
 type KvHeader struct {
 	Cluster uint64
-	// the server's id; 0 for a gateway to etcd (see docs/etcd.md for the differences)
+	// the server's id; 0 for a gateway to etcd (see docs/operations/etcd.md for the differences)
 	Server uint32
 	// the Raft term, which increases with each change of leader
 	Term uint64
@@ -2206,8 +2206,8 @@ func WriteKvLogRes(w *xdr.Writer, v KvLogRes) {
 // creates a lease, a put in KV_TXN attaches a key to it, and KV_LEASE_RENEW restarts its timer. When the lease
 // expires or is revoked with KV_LEASE_REVOKE, all of its keys are deleted atomically.
 //
-// A lease never expires early (but see docs/etcd.md for gateways). It may expire up to a second late. Expiry is
-// delayed further while there is no leader, or if tens of thousands of other leases are due first. Renew a lease
+// A lease never expires early (but see docs/operations/etcd.md for gateways). It may expire up to a second late. Expiry
+// is delayed further while there is no leader, or if tens of thousands of other leases are due first. Renew a lease
 // after a third of ttl_ms, so that one lost response does no harm.
 //
 // Never reuse a lease id. During a change of leader, a delayed duplicate of KV_LEASE_GRANT can recreate a revoked
@@ -2988,8 +2988,8 @@ func WriteKvReplicasRes(w *xdr.Writer, v KvReplicasRes) {
 	WriteKvReplicasResult(w, v.Result)
 }
 
-// KV_METRICS returns a server's metrics under their Prometheus names, which docs/monitoring.md explains. Counters start
-// at 0 when the server starts. Histogram buckets are cumulative, as in Prometheus.
+// KV_METRICS returns a server's metrics under their Prometheus names, which docs/operations/monitoring.md explains.
+// Counters start at 0 when the server starts. Histogram buckets are cumulative, as in Prometheus.
 const KV_METRICS_MAX = 4096
 
 type KvMetric struct {

@@ -1,4 +1,7 @@
-/* Splits range deletions around the queues of a client's own locks. See rule 6.10 of docs/client-specification.md. */
+/*
+ * Splits range deletions around the queues of a client's own locks. See rule 6.10 of
+ * docs/reference/client-specification.md.
+ */
 import { KV_SPARE_LOCKS, type KvBranch, type KvOp, KvOpKind, type KvTxnOk } from "../../gen/kv.ts";
 import type { KeySpan } from "../../protocol/arguments.ts";
 import { sparesLocks } from "../../protocol/transaction.ts";

@@ -36,7 +36,7 @@ const ALARMS: readonly Alarm[] = [
   {
     alarm: KV_ALARM_DIFFERS,
     text: "has data that differs from another server's",
-    advice: 'see "STORE DIFFERS" in docs/troubleshooting.md',
+    advice: 'see "STORE DIFFERS" in docs/operations/troubleshooting.md',
     isSerious: true,
   },
   {
@@ -116,7 +116,7 @@ const ALARMS: readonly Alarm[] = [
   {
     alarm: KV_ALARM_STALLED,
     text: "has background work that makes no progress",
-    advice: 'check its log, and see "makes no progress" in docs/troubleshooting.md',
+    advice: 'check its log, and see "makes no progress" in docs/operations/troubleshooting.md',
   },
   {
     alarm: KV_ALARM_FAULT,

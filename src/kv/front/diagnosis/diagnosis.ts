@@ -243,7 +243,7 @@ function differing(members: readonly UpReport[]): Problem[] {
     if (first === undefined) firsts.set(`${cluster}/${revision}`, report);
     if (first === undefined || !haveOtherData(first, report)) return [];
     const text = `servers ${first.header.server} and ${server} have different data: one of them is damaged`;
-    return [serious(server, text, 'see "STORE DIFFERS" in docs/troubleshooting.md')];
+    return [serious(server, text, 'see "STORE DIFFERS" in docs/operations/troubleshooting.md')];
   });
 }
 

@@ -20,7 +20,7 @@ export interface Diagnosis {
   readonly sentence: string;
 }
 
-export const CHECK_CERTIFICATES = 'see "When a connection is refused" in docs/security.md';
+export const CHECK_CERTIFICATES = 'see "When a connection is refused" in docs/operations/security.md';
 
 /** Whether a server gave no report because a certificate is missing or was rejected. */
 export function isCertificateFailure(report: ServerReport): boolean {

@@ -1,5 +1,6 @@
 /**
- * This folder keeps one client from hurting the others (docs/limits.md, ADR 31). Every call passes three budgets:
+ * This folder keeps one client from hurting the others (docs/reference/limits.md, ADR 31). Every call passes three
+ * budgets:
  *
  * - `TurnBudget` divides the CPU time of each turn of the event loop between the connections.
  * - A `MemoryPool` bounds what waiting calls hold. Long polls have their own pool, so they cannot crowd out other calls.

@@ -206,7 +206,7 @@ export class MemberChanges {
     if ((await peers.incarnationNow(server)) !== incarnation) {
       const { address } = memberOf(configuration, server)!;
       return notNow(
-        `the cluster expects server ${server} at ${address}, but a server with another data directory responds there. If this server is a copy, stop it. If it has moved, see "A server that moves" in docs/operations.md`,
+        `the cluster expects server ${server} at ${address}, but a server with another data directory responds there. If this server is a copy, stop it. If it has moved, see "A server that moves" in docs/operations/cluster.md`,
       );
     }
     const freshIndex = raft.status().lastIndex + 1;

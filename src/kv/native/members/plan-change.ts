@@ -126,7 +126,7 @@ export function dangerOfReadmitting(server: ServerId, situation: Situation): str
   const others = votersOf(configuration).filter((voter) => voter.server !== server);
   const gone = others.filter((voter) => !isReachable(voter.server));
   if ((others.length - gone.length) * 2 > others.length) return null;
-  return `readmission requires a quorum of the other servers, but ${namesOf(gone)} cannot be reached or must also be readmitted; if this persists, see --accept-loss in docs/troubleshooting.md`;
+  return `readmission requires a quorum of the other servers, but ${namesOf(gone)} cannot be reached or must also be readmitted; if this persists, see --accept-loss in docs/operations/troubleshooting.md`;
 }
 
 /** Returns an error message if removing a voter would leave no quorum, or null if that is safe. */

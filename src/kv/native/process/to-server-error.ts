@@ -17,7 +17,7 @@ const DISK_ADVICE: Readonly<Record<string, string>> = {
   ENOSPC: "the disk is full; free some space",
   EPERM: "permission denied; give this process's user read and write access",
   EROFS:
-    "the file system is read-only; if systemd runs the server, allow the directory with ReadWritePaths= (see docs/deployment.md)",
+    "the file system is read-only; if systemd runs the server, allow the directory with ReadWritePaths= (see docs/operations/deployment.md)",
 };
 
 /**
@@ -61,7 +61,7 @@ export function toServerError(error: unknown, dataDir: string): KvServerError {
 /** Builds the message for committed writes that the other servers have lost. This directory may have the only copy. */
 function lostCommit({ message }: LostCommitError, dataDir: string): string {
   const what = "the others have lost writes that were acknowledged, and this server has them";
-  return `${message}: ${what}; copy ${dataDir} before anything else, and see "The others have lost" in docs/troubleshooting.md`;
+  return `${message}: ${what}; copy ${dataDir} before anything else, and see "The others have lost" in docs/operations/troubleshooting.md`;
 }
 
 /** Returns the file path in a system error, or undefined if it has none, as for a network error. */

@@ -238,7 +238,7 @@ export class ExtremeWorkload {
   }
 }
 
-/** As docs/operations.md has them. */
+/** As docs/operations/cluster.md has them. */
 function keepsLimits(machine: StateMachine): boolean {
   const { revision, oldestRevision, historyBytes, deletedBytes } = machine.store;
   const [limitBytes, changes] = [limitOf(machine, KV_HISTORY_BYTES), limitOf(machine, KV_HISTORY_CHANGES)];

@@ -1,7 +1,7 @@
 /**
  * `npm run planted [-- PART-OF-A-NAME …] [--seeds N] [--faults A,B]`: plants bugs in copies of the sources, one in each, and prints in
- * which seed the simulator notices it, as the table of docs/reliability.md. Exit code 0: all were found; 1: some were
- * not; 2: a mistake on the command line.
+ * which seed the simulator notices it, as the table of docs/internals/reliability.md. Exit code 0: all were found; 1:
+ * some were not; 2: a mistake on the command line.
  */
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";

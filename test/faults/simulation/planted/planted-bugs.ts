@@ -10,7 +10,7 @@ import { STORE_BUGS } from "./store-bugs.ts";
 import { TRANSACTION_BUGS } from "./transaction-bugs.ts";
 import { WATCH_BUGS } from "./watch-bugs.ts";
 
-/** All that the simulator must find out (docs/reliability.md). */
+/** All that the simulator must find out (docs/internals/reliability.md). */
 export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...CORE_BUGS,
   ...DETECTOR_BUGS,

@@ -14,7 +14,8 @@ const LOST_RECORDS_MAX = 100;
 
 /**
  * A bit is flipped while the server is down. It refuses to start, and says where the damage is; then the directory is
- * restored from a copy, as docs/operations.md says. Or the bit was in nothing that counts, and the server goes on.
+ * restored from a copy, as docs/operations/cluster.md says. Or the bit was in nothing that counts, and the server goes
+ * on.
  */
 export const FLIPPED_BIT: FaultKind = {
   name: "flipped bit",

@@ -12,7 +12,7 @@ const PATIENCE_MS = 30_000;
 
 /**
  * A new server on a host of its own takes the place of the one that has been there for longest, by the commands of
- * docs/operations.md alone. Every other time the one that is to go is made the leader before.
+ * docs/operations/cluster.md alone. Every other time the one that is to go is made the leader before.
  */
 export const REPLACED_MEMBER: FaultKind = {
   name: "replaced member",

@@ -16,7 +16,9 @@ export interface Stage {
   readonly secureServer: () => Promise<SecureServer>;
 }
 
-/** Each title starts with the numbers of the rules in docs/client-specification.md that the scenario checks. */
+/**
+ * Each title starts with the numbers of the rules in docs/reference/client-specification.md that the scenario checks.
+ */
 export type Scenarios = Readonly<Record<string, (stage: Stage) => Promise<void>>>;
 
 /** With these options, a driver that waits for a timeout is killed as stuck. */

@@ -4,7 +4,7 @@ export const PREVIOUS_RELEASE = { version: "0.4.0", commit: "881a863" } as const
 
 /** An edit changes only the assertion that differs, so that the rest of its test still runs. */
 export interface Difference {
-  /** Why no correct program breaks, or else the entry in docs/upgrading.md. */
+  /** Why no correct program breaks, or else the entry in docs/operations/upgrading.md. */
   readonly reason: string;
   readonly file: string;
   /** A text that occurs once in the release's file. */
@@ -39,7 +39,7 @@ export const DIFFERENCES: readonly Difference[] = [
     today: "flags: 1 << 20,",
   },
   {
-    reason: "a job's range deletion keeps the job's own lock (docs/upgrading.md)",
+    reason: "a job's range deletion keeps the job's own lock (docs/operations/upgrading.md)",
     file: "test/behaviour/jobs.test.ts",
     released: "...deletion).ended).code, 5);",
     today: "...deletion).ended).code, 1);",

@@ -251,7 +251,7 @@ export class HashCheck {
       const problem = `the store of this server differs from that of ${named(servers)}: ${subject.difference(at, own, hashes)}`;
       if (servers.length >= this.majority) return this.fail(problem);
       if (!subject.differing.has(server))
-        this.parts.tell(`${problem}; see "STORE DIFFERS" in docs/troubleshooting.md`);
+        this.parts.tell(`${problem}; see "STORE DIFFERS" in docs/operations/troubleshooting.md`);
       subject.differing.set(server, agreeing.length + 1 >= this.majority);
     }
     return agreeing.length === said.length || agreeing.length + 1 >= this.majority;
@@ -259,7 +259,7 @@ export class HashCheck {
 
   private fail(problem: string): false {
     const { server } = this.parts.membership.self;
-    const advice = `restart it. If the error recurs, replace it (kv_client member remove ${server}, then member add), but keep its data: the other servers may be wrong if they were upgraded from 0.2.0 or rolled back to older copies; see "differs from that of" in docs/troubleshooting.md`;
+    const advice = `restart it. If the error recurs, replace it (kv_client member remove ${server}, then member add), but keep its data: the other servers may be wrong if they were upgraded from 0.2.0 or rolled back to older copies; see "differs from that of" in docs/operations/troubleshooting.md`;
     this.stop();
     this.parts.onFailure(new KvServerError("DAMAGED", `${problem}; ${advice}`));
     return false;

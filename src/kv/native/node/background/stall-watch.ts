@@ -35,7 +35,7 @@ export class StallWatch {
       if (position !== undefined && position === seen?.position) seen.stillMs += passedMs;
       else this.seen.set(job, { position, stillMs: 0 });
       if (this.isStalled(job) === wasStalled) continue;
-      const stalled = `has made no progress for ${job.patienceMs / 1000} s; see "makes no progress" in docs/troubleshooting.md`;
+      const stalled = `has made no progress for ${job.patienceMs / 1000} s; see "makes no progress" in docs/operations/troubleshooting.md`;
       this.tell(`${job.name} ${wasStalled ? "continues" : stalled}`);
     }
   }
