@@ -1010,7 +1010,7 @@ struct kv_replicas_res {
 };
 
 /*
- * KV_METRICS returns a server's metrics under their Prometheus names, which docs/operations/monitoring.md explains.
+ * KV_METRICS returns a server's metrics under their Prometheus names, which docs/reference/metrics.md explains.
  * Counters start at 0 when the server starts. Histogram buckets are cumulative, as in Prometheus.
  */
 const KV_METRICS_MAX = 4096;

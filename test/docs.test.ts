@@ -52,6 +52,24 @@ test("links in the docs lead to files and headings that are there", () => {
   assert.equal(links.map(({ page, target }) => problemOf(page, target)).filter(Boolean), []);
 });
 
+test("the index lists every page of the manual", () => {
+  const index = readFileSync(join(ROOT, "docs/README.md"), "utf8");
+  const pages = PAGES.filter((page) => /^docs\/(?!adr\/|README)/.test(page));
+  assert.equal(
+    pages.filter((page) => !index.includes(`](${page.slice("docs/".length)})`)),
+    [],
+  );
+});
+
+test("the pages that messages and comments name exist", () => {
+  const named = filesUnder("src").flatMap(({ text }) => text.match(/\bdocs\/[\w/-]+\.md/g) ?? []);
+  assert.ok(named.length > 20);
+  assert.equal(
+    named.filter((page) => !PAGES.includes(page)),
+    [],
+  );
+});
+
 test("what messages and alerts quote of the troubleshooting page is in one of its headings", () => {
   const headings = readFileSync(join(ROOT, "docs/operations/troubleshooting.md"), "utf8")
     .match(/^## .*/gm)!

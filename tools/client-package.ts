@@ -1,11 +1,10 @@
 /** `npm run pack:client` makes `sundial-client-VERSION.tgz`: the store's client without the server or native code. */
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { editFile, finishManual } from "./package-manual.ts";
 import { type PartialPackage, pack } from "./partial-package.ts";
 
-/** A link to a page of the full manual, which this package does not contain. */
-const LINK_TO_OTHER_PAGE = /\[([^\]]+)\]\((?!#|https:)[\w./#-]+\)/g;
+const GUIDE = "docs/guides/client.md";
 
 const CLIENT: PartialPackage = {
   name: "sundial-client",
@@ -14,15 +13,14 @@ const CLIENT: PartialPackage = {
   // Programs need the other two modules for XDR values and for their own transports.
   modules: ["kv", "xdr", "oncrpc"],
   programs: [],
-  copied: ["LICENSE", "docs/guides/client.md"],
+  copied: ["LICENSE", GUIDE, "docs/reference/typescript.md"],
   writeDocuments(directory) {
-    const guide = readFileSync(join(directory, "docs/guides/client.md"), "utf8");
-    const readme = guide
-      .replace("Run `npm pack`", "Run `npm run pack:client`")
-      .replace(/If your program only needs the client[\s\S]*?\n\n/, "")
-      .replace(LINK_TO_OTHER_PAGE, "$1");
-    writeFileSync(join(directory, "README.md"), readme);
-    rmSync(join(directory, "docs"), { recursive: true });
+    editFile(join(directory, GUIDE), (text) =>
+      text
+        .replace("Run `npm pack`", "Run `npm run pack:client`")
+        .replace(/If your program only needs the client[\s\S]*?\n\n/, ""),
+    );
+    finishManual(directory, GUIDE);
   },
 };
 

@@ -29,13 +29,13 @@ const CHAPTERS = [
   {
     from: "sundial-kv/oncrpc",
     folder: "oncrpc",
-    manual: "../toolkit/toolkit.md#calling",
+    manual: "../toolkit/calling-and-serving.md#calling",
     classes: ["RpcClient"],
   },
   {
     from: "sundial-kv/oncrpc",
     folder: "oncrpc",
-    manual: "../toolkit/toolkit.md#serving",
+    manual: "../toolkit/calling-and-serving.md#serving",
     classes: ["RpcServer"],
   },
 ];

@@ -1,16 +1,15 @@
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-
+import { editFile, finishManual } from "./package-manual.ts";
 import { pack } from "./partial-package.ts";
 
 const MODULES: readonly string[] = ["xdr", "oncrpc", "gssapi", "rpcgen", "json", "rpcbind", "nfs"];
 const PROGRAMS: readonly string[] = ["rpcgen-ts", "rpcbind-ts", "rpcinfo-ts", "rpcjson-ts", "nfsd-ts"];
 const COPIED: readonly string[] = [
   "LICENSE",
-  "docs/toolkit/nfs.md",
-  "docs/toolkit/porting.md",
-  "docs/toolkit/toolkit.md",
+  "docs/toolkit",
+  "docs/reference/rpc.md",
+  "docs/reference/rpcgen.md",
   "docs/reference/wire.md",
   "examples/README.md",
   "examples/calculator",
@@ -25,28 +24,21 @@ const COPIED: readonly string[] = [
   "idl/rpcbind.x",
 ];
 
-/** Changes what a copied text says. */
-function edit(path: string, change: (text: string) => string): void {
-  writeFileSync(path, change(readFileSync(path, "utf8")));
-}
+const TUTORIAL = "docs/toolkit/tutorial.md";
 
 function writeDocuments(directory: string): void {
-  edit(join(directory, "examples/README.md"), (text) =>
+  editFile(join(directory, "examples/README.md"), (text) =>
     text.replace(/## With the store\n[\s\S]*?(?=## )/, ""),
   );
-  edit(join(directory, "docs/toolkit/nfs.md"), (text) => text.replace(/## Mounting the store\n[\s\S]*/, ""));
-  edit(join(directory, "docs/toolkit/porting.md"), (text) =>
-    text.replaceAll("](toolkit.md", "](../../README.md"),
+  editFile(join(directory, "docs/toolkit/nfs.md"), (text) =>
+    text.replace(/## Mounting the store\n[\s\S]*/, ""),
   );
-  const manual = readFileSync(join(directory, "docs/toolkit/toolkit.md"), "utf8");
-  const readme = manual
-    .replace(/## The toolkit without the store\n[\s\S]*?(?=## )/, "")
-    .replace("npm ci && npm pack`", "npm ci && npm run pack:toolkit`")
-    .replace(/\]\((nfs|porting)\.md\)/g, "](docs/toolkit/$1.md)")
-    .replaceAll("](../../", "](")
-    .replaceAll("](../", "](docs/");
-  writeFileSync(join(directory, "README.md"), readme);
-  rmSync(join(directory, "docs/toolkit/toolkit.md"));
+  editFile(join(directory, TUTORIAL), (text) =>
+    text
+      .replace(/## The toolkit without the store\n[\s\S]*?(?=## )/, "")
+      .replace("npm ci && npm pack`", "npm ci && npm run pack:toolkit`"),
+  );
+  finishManual(directory, TUTORIAL);
 }
 
 /** Makes the package in the directory `destination`, and returns the path of its `.tgz` file. */

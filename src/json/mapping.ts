@@ -53,7 +53,7 @@ export function tagOf(union: UnionModel, { value }: LabelModel): Json {
 }
 
 /**
- * Builds the JSON codec for each XDR type, and caches the codecs of named types. docs/toolkit/toolkit.md lists the
+ * Builds the JSON codec for each XDR type, and caches the codecs of named types. docs/reference/rpcgen.md lists the
  * forms.
  */
 export class Mapping {

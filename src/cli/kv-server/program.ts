@@ -68,7 +68,7 @@ export function buildServerProgram(
     )
     .option(
       "--accept-network-disk",
-      "allow a data directory on a network file system; see docs/operations/cluster.md",
+      "allow a data directory on a network file system; see docs/reference/servers.md",
     )
     .addOption(certsOption())
     .option(

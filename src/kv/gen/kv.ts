@@ -3061,7 +3061,7 @@ export const kvReplicasResCodec: Codec<KvReplicasRes> = {
 };
 
 /**
- * KV_METRICS returns a server's metrics under their Prometheus names, which docs/operations/monitoring.md
+ * KV_METRICS returns a server's metrics under their Prometheus names, which docs/reference/metrics.md
  * explains.
  * Counters start at 0 when the server starts. Histogram buckets are cumulative, as in Prometheus.
  */

@@ -1,6 +1,6 @@
 /**
  * What a user with one prefix can and cannot do to others. Each test is named after its row in
- * docs/operations/security.md.
+ * docs/reference/security.md.
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -196,7 +196,7 @@ test.after(async () => {
 });
 
 test("every row of the table in security.md has a test", () => {
-  const manual = readFileSync(join(ROOT, "docs", "operations/security.md"), "utf8");
+  const manual = readFileSync(join(ROOT, "docs", "reference/security.md"), "utf8");
   const table = /^\| Can bob.*\n.*\n((?:\|.*\n)+)/m.exec(manual)![1]!;
   const rows = [...table.matchAll(/^\| (.*?) \|/gm)].map(([, action]) => action);
   assert.equal(rows, Object.keys({ ...ON_BOTH_ENGINES, ...ON_A_GATEWAY }));

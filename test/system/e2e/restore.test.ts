@@ -1,7 +1,7 @@
 // test-limit-ms: 300000
 // test-budget-s: 40
 /**
- * Backup and restore as `docs/operations/backup.md` has it: everything is lost, and a new cluster goes on from the
+ * Backup and restore as `docs/operations/restore.md` has it: everything is lost, and a new cluster goes on from the
  * file.
  */
 import { readFileSync, rmSync, writeFileSync } from "node:fs";

@@ -2,7 +2,7 @@
 // test-limit-ms: 300000
 /**
  * Nobody looks after the size of a cluster: its history stays within its budget, and its quota holds
- * (docs/operations/cluster.md).
+ * (docs/operations/capacity.md).
  */
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";

@@ -1,7 +1,7 @@
 /**
- * The disasters of docs/operations/backup.md, one after the other on one cluster. Each is repaired by the commands that
- * the programs print and that docs/operations/deployment.md lists. Then every server is restarted, and must have every
- * write.
+ * The disasters of docs/operations/restore.md, one after the other on one cluster. Each is repaired by the commands
+ * that the programs print and that docs/operations/deployment.md lists. Then every server is restarted, and must have
+ * every write.
  */
 import { join } from "node:path";
 import * as assert from "uvu/assert";

@@ -70,9 +70,9 @@ test("each alert has a case in which it fires", () => {
   );
 });
 
-test("alerts and dashboard use metrics that docs/operations/monitoring.md has, and a panel has a place of its own", () => {
+test("alerts and dashboard use metrics that docs/reference/metrics.md has, and a panel has a place of its own", () => {
   const known = new Set(
-    [...read("docs/operations/monitoring.md").matchAll(/^\| `(\w+)/gm)].map(([, name]) => name),
+    [...read("docs/reference/metrics.md").matchAll(/^\| `(\w+)/gm)].map(([, name]) => name),
   );
   // The backup job writes this metric, not a server.
   known.add(/the gauge `(\w+)`/.exec(read("docs/operations/backup.md"))![1]!);

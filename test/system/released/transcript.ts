@@ -74,7 +74,7 @@ function withoutAddedFields(today: Exchange, released: Exchange): string {
 }
 
 /**
- * Removes the two differences from 0.4.0 that docs/operations/upgrading.md lists: the escapes, and the added field
+ * Removes the two differences from 0.4.0 that docs/reference/upgrade-notes.md lists: the escapes, and the added field
  * `keys`.
  */
 function comparableExportLine(line: string): string {

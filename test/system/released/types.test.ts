@@ -31,7 +31,7 @@ const ADDED_MEMBERS =
   /^ *(?:readonly allowsUnknownEnums: |enumValue: |get local\(\)|readonly timeoutMs: number;(?=\s*constructor\(transport)).*$/gm;
 
 /**
- * The options of these releases did not accept an explicit `undefined`. docs/operations/upgrading.md lists the
+ * The options of these releases did not accept an explicit `undefined`. docs/reference/upgrade-notes.md lists the
  * difference.
  */
 const BEFORE_EXPLICIT_UNDEFINED: ReadonlySet<string> = new Set(["0.1.0", "0.2.0", "0.3.0"]);

@@ -2988,7 +2988,7 @@ func WriteKvReplicasRes(w *xdr.Writer, v KvReplicasRes) {
 	WriteKvReplicasResult(w, v.Result)
 }
 
-// KV_METRICS returns a server's metrics under their Prometheus names, which docs/operations/monitoring.md explains.
+// KV_METRICS returns a server's metrics under their Prometheus names, which docs/reference/metrics.md explains.
 // Counters start at 0 when the server starts. Histogram buckets are cumulative, as in Prometheus.
 const KV_METRICS_MAX = 4096
 

@@ -2625,7 +2625,7 @@ def write_kv_replicas_res(w: xdr.Writer, v: KvReplicasRes) -> None:
     write_kv_replicas_result(w, v.result)
 
 
-# KV_METRICS returns a server's metrics under their Prometheus names, which docs/operations/monitoring.md explains.
+# KV_METRICS returns a server's metrics under their Prometheus names, which docs/reference/metrics.md explains.
 # Counters start at 0 when the server starts. Histogram buckets are cumulative, as in Prometheus.
 KV_METRICS_MAX: Final = 4096
 

@@ -168,7 +168,7 @@ function authorityIn(directory: string): MadeCertificate {
   if (asymmetricKeyType !== "ec" || asymmetricKeyDetails?.namedCurve !== "prime256v1")
     throw new CommandFailure(
       ExitCode.USAGE,
-      `${keyPath} was not created by kv_client cert ca: issue certificates with the tool that created it; docs/operations/security.md lists the requirements`,
+      `${keyPath} was not created by kv_client cert ca: issue certificates with the tool that created it; docs/reference/security.md lists the requirements`,
     );
   const all = certificatesIn(certificate, join(directory, AUTHORITY_FILE));
   const matching = all.filter((one) => one.checkPrivateKey(privateKey));

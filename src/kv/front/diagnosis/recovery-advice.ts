@@ -2,7 +2,7 @@ import type { UpReport } from "../../client/admin/server-report.ts";
 import { byNewestLog } from "./cluster-view.ts";
 
 const STEPS =
-  'Run "kv_server --data-dir=DIRECTORY --salvage=FILE" there, stop all servers, and start each with an empty data directory and --restore=FILE (see docs/operations/backup.md)';
+  'Run "kv_server --data-dir=DIRECTORY --salvage=FILE" there, stop all servers, and start each with an empty data directory and --restore=FILE (see docs/operations/restore.md)';
 
 /**
  * The warning that ends the recovery advice. A minority can never prove that it has every write: the lost servers were

@@ -109,7 +109,7 @@ const FAILURES: ReadonlySet<Outcome> = new Set<Outcome>([
   "failed",
 ]);
 
-/** Builds all of a server's metrics. `docs/operations/monitoring.md` lists them for operators. */
+/** Builds all of a server's metrics. `docs/reference/metrics.md` lists them for operators. */
 export function familiesOf(findings: Findings): readonly MetricFamily[] {
   return [
     ...clusterMetrics(findings),

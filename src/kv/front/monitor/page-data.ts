@@ -37,7 +37,7 @@ export interface ServerData {
   /** The number of committed log entries that the server has not applied yet. */
   readonly behind?: number;
   readonly startedMs?: number;
-  /** Selected metrics, by their names in docs/operations/monitoring.md without the prefix `sundial_`. */
+  /** Selected metrics, by their names in docs/reference/metrics.md without the prefix `sundial_`. */
   readonly values: Readonly<Record<string, number>>;
 }
 

@@ -160,7 +160,7 @@ function otherClusterError(disk: Disk, { path }: { readonly path: string }): KvS
   if (resolve(path) === disk.path)
     return new KvServerError(
       "USAGE",
-      `--restore=${path} is this server's own data directory; run "kv_server --data-dir=${path} --salvage=FILE", and restore FILE into an empty data directory on every server (see docs/operations/backup.md)`,
+      `--restore=${path} is this server's own data directory; run "kv_server --data-dir=${path} --salvage=FILE", and restore FILE into an empty data directory on every server (see docs/operations/restore.md)`,
     );
   return new KvServerError(
     "USAGE",

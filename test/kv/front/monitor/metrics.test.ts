@@ -178,7 +178,7 @@ test("Prometheus gets its text format, and OpenMetrics on request: _total, # EOF
   assert.match(open.contentType, "application/openmetrics-text");
 });
 
-test("KV_METRICS has the same numbers as Prometheus gets, and docs/operations/monitoring.md explains each", async () => {
+test("KV_METRICS has the same numbers as Prometheus gets, and docs/reference/metrics.md explains each", async () => {
   const bench = new Bench();
   const families = await bench.monitor.families();
   const told = await bench.monitor.metrics();
@@ -186,7 +186,7 @@ test("KV_METRICS has the same numbers as Prometheus gets, and docs/operations/mo
     told.find(({ labels }) => labels === 'file="log"'),
     { name: "sundial_file_bytes", labels: 'file="log"', value: HOLDINGS.logFileBytes },
   );
-  const manual = readFileSync(join(ROOT, "docs/operations/monitoring.md"), "utf8");
+  const manual = readFileSync(join(ROOT, "docs/reference/metrics.md"), "utf8");
   const explained = [...manual.matchAll(/^\| `(\w+)/gm)].map(([, name]) => name!);
   assert.equal(families.map(({ name }) => name).sort(), explained.sort());
   await bench.close();

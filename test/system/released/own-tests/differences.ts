@@ -4,7 +4,7 @@ export const PREVIOUS_RELEASE = { version: "0.4.0", commit: "881a863" } as const
 
 /** An edit changes only the assertion that differs, so that the rest of its test still runs. */
 export interface Difference {
-  /** Why no correct program breaks, or else the entry in docs/operations/upgrading.md. */
+  /** Why no correct program breaks, or else the entry in docs/reference/upgrade-notes.md. */
   readonly reason: string;
   readonly file: string;
   /** A text that occurs once in the release's file. */
@@ -39,7 +39,7 @@ export const DIFFERENCES: readonly Difference[] = [
     today: "flags: 1 << 20,",
   },
   {
-    reason: "a job's range deletion keeps the job's own lock (docs/operations/upgrading.md)",
+    reason: "a job's range deletion keeps the job's own lock (docs/reference/upgrade-notes.md)",
     file: "test/behaviour/jobs.test.ts",
     released: "...deletion).ended).code, 5);",
     today: "...deletion).ended).code, 1);",
@@ -69,13 +69,13 @@ export const DIFFERENCES: readonly Difference[] = [
     today: "await asyncio.create_task(shared.__aenter__())",
   },
   {
-    reason: "upgrading.md: garbage collection does not release a lock",
+    reason: "upgrade-notes.md: garbage collection does not release a lock",
     file: "test/clients/python/test_blocking.py",
     released: 'self.wait_for_queue("orphan", 0)',
     today: 'eventually(lambda: __import__("logging").getLogger("sundial").handlers[0].watcher.output)',
   },
   {
-    reason: "upgrading.md: garbage collection does not release a lock",
+    reason: "upgrade-notes.md: garbage collection does not release a lock",
     file: "test/clients/python/test_blocking.py",
     released: 'self.kv.lock("exiting", ttl=LONG):\n            pass',
     today: 'self.kv.lock("exiting", ttl=LONG) as lock:\n            lock.release()',
