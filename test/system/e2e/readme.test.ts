@@ -1,6 +1,9 @@
 // test-budget-s: 30
 // test-limit-ms: 400000
-/** The README, from its first command to its last, in a new directory. It names ports, hence a network of its own. */
+/**
+ * Runs the README from its first command to its last in a new directory, and then the first program of each language's
+ * guide. The commands name ports, so the test has its own network.
+ */
 import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -20,6 +23,15 @@ const lack = enterNamespaces();
 
 /** Of the commands that the README shows without what they print: what says that they are ready. */
 const READY = { "npm start": "Ctrl-C stops all three.", kv_server: "listening on" };
+
+const LANGUAGE_GUIDES = ["python.md", "go.md", "other-languages.md"];
+
+function firstProgramOf(guide: string): string {
+  const text = readFileSync(join(ROOT, "docs/guides", guide), "utf8");
+  const section = text.split("\n## ").find((part) => part.startsWith("A first program\n"));
+  assert.ok(section?.includes("```console"), `${guide} has no first program`);
+  return section!;
+}
 
 /** A clone after `npm ci`, which is how these tests begin. */
 function setUp(home: string) {
@@ -73,7 +85,8 @@ testThatNeeds(
       `export PATH=${home}/bin:\${PATH#*:} npm_config_prefix=${home} npm_config_offline=true PYTHONDONTWRITEBYTECODE=1`,
     );
     let commands = 0;
-    const blocks = readFileSync(join(ROOT, "README.md"), "utf8").matchAll(/^```(\w*)\n(.*?)^```/gms);
+    const pages = [readFileSync(join(ROOT, "README.md"), "utf8"), ...LANGUAGE_GUIDES.map(firstProgramOf)];
+    const blocks = pages.join("\n").matchAll(/^```(\w*)\n(.*?)^```/gms);
     for (const [, language, text = ""] of blocks) {
       if (language !== "console") {
         const directory = (await shell.run("pwd")).trim();
