@@ -8,6 +8,7 @@ const PROGRAMS: readonly string[] = ["rpcgen-ts", "rpcbind-ts", "rpcinfo-ts", "r
 const COPIED: readonly string[] = [
   "LICENSE",
   "docs/toolkit",
+  "docs/reference/libtirpc.md",
   "docs/reference/rpc.md",
   "docs/reference/rpcgen.md",
   "docs/reference/wire.md",

@@ -86,7 +86,7 @@ Python and Go:
     --target go --out-dir gen --share-types --package example.com/app/gen
 
 Flags of the standard rpcgen:
-  -C, -N and -M are not needed, and -h prints this help. For the others, see "The compiler" in docs/toolkit/porting.md.
+  -C, -N and -M are not needed, and -h prints this help. For the others, see "The compiler" in docs/reference/libtirpc.md.
 
 Exit status:
   0  success
@@ -227,7 +227,7 @@ const NO_FILE = "error: missing required argument";
 function usageError(message: string): string {
   const flag = STOCK_FLAG.exec(message)?.[1];
   if (flag !== undefined)
-    return `rpcgen-ts: ${flag} is a flag of the standard rpcgen; for its equivalent, see "The compiler" in docs/toolkit/porting.md of the package sundial-kv\n`;
+    return `rpcgen-ts: ${flag} is a flag of the standard rpcgen; for its equivalent, see "The compiler" in docs/reference/libtirpc.md of the package sundial-kv\n`;
   const problem = message.startsWith(NO_FILE) ? "no FILE is given (- is standard input)" : message;
   return `rpcgen-ts: ${usageText({ message: problem }, "rpcgen-ts")}\n`;
 }
