@@ -9,7 +9,7 @@ import { rangesOf, spanName } from "./keys.ts";
 import { dataPage } from "./lock-entries.ts";
 import type { EtcdPair } from "./pair.ts";
 import type { EtcdReader } from "./reader.ts";
-import type { WritePlan } from "./writer.ts";
+import type { WritePlan } from "./write-plan.ts";
 
 /** How long after a batch the next request for the same span counts as its continuation. */
 const CONTINUATION_MS = 5_000;

@@ -1,14 +1,17 @@
-import type { Compare, RangeRequest, RequestOp } from "../gen/etcd.ts";
+import type { RangeRequest, RequestOp } from "../gen/etcd.ts";
 import { KV_OPS_MAX, KvStatus } from "../gen/kv.ts";
 import { keyAfter } from "../protocol/key-prefix.ts";
+import type { EtcdClient } from "./client.ts";
 import { isAt, isPresent } from "./compares.ts";
 import { Refused, unless } from "./errors.ts";
+import type { EtcdCall } from "./etcd-call.ts";
 import { ENDS_WITH_KEYS, endingKey, endsWithKeysKey, isReserved } from "./keys.ts";
 import { mapInBatches, stateOf } from "./leases.ts";
 import { isOwnLease } from "./own-leases.ts";
 import { pairsIn } from "./pair.ts";
 import { LEASE_REVOKE, TXN } from "./protocol.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";
+import type { WritePlan } from "./write-plan.ts";
 
 /** Writes are collected for this long, and then examined together. */
 const COLLECT_MS = 250;
@@ -104,7 +107,7 @@ export class KeyLeases {
 
   /**
    * Closes leases to new keys, and returns those that this call has closed. etcd cannot revoke a lease on a condition,
-   * so the revocation could otherwise delete a key that has just been attached. See `attachmentCompares`.
+   * so the revocation could otherwise delete a key that has just been attached. See `withOpenLeases`.
    */
   private async close(ids: readonly string[]): Promise<readonly string[]> {
     const { etcd } = this.parts;
@@ -130,24 +133,43 @@ export class KeyLeases {
 }
 
 /**
- * Returns the comparison that keeps `ops` from attaching a key to a lease that `KeyLeases` has closed. One comparison
+ * Adds the comparison that keeps a plan from attaching a key to a lease that `KeyLeases` has closed. One comparison
  * covers all the leases, so it can also fail because of a lease that lies between them.
  * @param isFirst false after a conflict. The leases are then read, and a closed lease is reported with `Refused`.
  */
-export async function attachmentCompares(
+export async function withOpenLeases<Result>(
   reader: EtcdReader,
-  ops: readonly RequestOp[],
   isFirst: boolean,
-): Promise<Compare[]> {
-  const ids = new Set(
-    ops.map(({ put }) => String(put?.lease ?? "0")).filter((id) => id !== "0" && !isOwnLease(id)),
-  );
-  if (ids.size === 0) return [];
-  const keys = [...ids].map(endingKey).sort(Buffer.compare);
+  plan: WritePlan<Result>,
+): Promise<WritePlan<Result>> {
+  const attached = plan.ops
+    .map(({ put }) => String(put?.lease ?? "0"))
+    .filter((id) => id !== "0" && !isOwnLease(id));
+  if (attached.length === 0) return plan;
+  const ids = [...new Set(attached)];
+  const keys = ids.map(endingKey).sort(Buffer.compare);
   if (!isFirst && (await reader.read(keys.map((key) => ({ key })))).flatMap(pairsIn).length > 0)
     throw new Refused(KvStatus.KV_GONE);
   const createRevision = isFirst ? 1 : reader.revision + 1;
-  return [
-    { key: keys[0]!, rangeEnd: keyAfter(keys.at(-1)!), target: "CREATE", result: "LESS", createRevision },
-  ];
+  return {
+    ...plan,
+    compares: [
+      ...plan.compares,
+      { key: keys[0]!, rangeEnd: keyAfter(keys.at(-1)!), target: "CREATE", result: "LESS", createRevision },
+    ],
+    async shrink(etcd, call) {
+      const areOpen = await mapInBatches(ids, (id) => keepOpen(etcd, call, id));
+      return areOpen.includes(false) ? undefined : plan;
+    },
+  };
+}
+
+/**
+ * Makes a lease last until it expires, for a transaction that has no room for the comparison of `withOpenLeases`.
+ * Returns false if the lease is already closed.
+ */
+async function keepOpen(etcd: EtcdClient, call: EtcdCall, id: string): Promise<boolean> {
+  const compare = [isAt(endingKey(id), 0)];
+  const success = [{ deleteRange: { key: endsWithKeysKey(id) } }];
+  return (await etcd.ask(call, "repeatable", TXN, { compare, success })).succeeded;
 }

@@ -26,7 +26,7 @@ import { BulkDeletions, spanToEmpty } from "./bulk-deletion.ts";
 import { Counters } from "./counters.ts";
 import { hasCode, Refused } from "./errors.ts";
 import { FetchedStore } from "./fetched-store.ts";
-import { attachmentCompares } from "./key-leases.ts";
+import { withOpenLeases } from "./key-leases.ts";
 import { counterKey, rangesOf, requireOrdinary } from "./keys.ts";
 import { LeasePermissions } from "./lease-permissions.ts";
 import { leaseIdOf } from "./leases.ts";
@@ -43,7 +43,8 @@ import {
   readsKey,
   targetsSpan,
 } from "./transaction-compares.ts";
-import { type EtcdWrite, type WriteNotes, WriteOnce, type WritePlan, type WriterParts } from "./writer.ts";
+import type { WriteNotes, WritePlan } from "./write-plan.ts";
+import { type EtcdWrite, WriteOnce, type WriterParts } from "./writer.ts";
 
 /**
  * Returns the handler for KV_TXN. etcd has no multi-way branches, additions or numbered keys. The gateway therefore
@@ -128,12 +129,11 @@ async function planOf(
   // starve the deletion.
   const sweeps = isFirst ? [] : ops.filter((op, at) => !results[at]!.more && isSweep(store, op));
   const requests = requestsFor(store, ops, changes, sweeps);
-  return {
+  return withOpenLeases(reader, isFirst, {
     compares: [
       ...(await store.compute(() => comparesOf(store, deciding, ops, results, sweeps))),
       ...counters.compares,
       ...comparesOfChanges(store, changes),
-      ...(await attachmentCompares(reader, requests, isFirst)),
     ],
     ops: [...requests, ...counters.advance(numbered.length)],
     notes,
@@ -143,7 +143,7 @@ async function planOf(
       revision === reader.revision + 1 || !ops.some(targetsSpan)
         ? done(branch, revision, results)
         : replay(reader, ops, revision, notes),
-  };
+  });
 }
 
 /**
@@ -167,13 +167,12 @@ async function planWithoutReading(
   for (const { key } of ops) store.ignore(key);
   const draft = new Draft(store);
   const results = runOperations(draft, ops);
-  const requests = requestsFor(store, ops, draft.changes(), []);
-  return {
-    compares: [...compares, ...(await attachmentCompares(reader, requests, true))],
-    ops: requests,
+  return withOpenLeases(reader, true, {
+    compares,
+    ops: requestsFor(store, ops, draft.changes(), []),
     isSpeculative: true,
     result: (revision) => done(0, revision, results),
-  };
+  });
 }
 
 /** Returns the keys that can be overwritten without being read. Keys in lock queues are read, to keep their leases. */

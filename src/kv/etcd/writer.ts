@@ -1,6 +1,6 @@
 import { crc32 } from "node:zlib";
 import { type Codec, decodeXdr, encodeXdr, XdrError } from "../../xdr/index.ts";
-import type { Compare, RequestOp, ResponseOp__Output, TxnResponse__Output } from "../gen/etcd.ts";
+import type { TxnResponse__Output } from "../gen/etcd.ts";
 import { type GatewayWrite, gatewayWriteCodec } from "../gen/gateway.ts";
 import { type KvRight, KvStatus } from "../gen/kv.ts";
 import type { Random } from "../platform/ports.ts";
@@ -18,21 +18,8 @@ import type { OwnLeases } from "./own-leases.ts";
 import { type EtcdPair, pairsIn } from "./pair.ts";
 import { TXN } from "./protocol.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";
+import type { WriteNotes, WritePlan } from "./write-plan.ts";
 import { WritePriority } from "./write-priority.ts";
-
-/** The fields of a session record from which a retry reconstructs the write's result. See `idl/gateway.x`. */
-export type WriteNotes = Pick<GatewayWrite, "branch" | "number" | "readRevision">;
-
-/** The etcd transaction for one attempt at a write. */
-export interface WritePlan<Result> {
-  readonly compares: readonly Compare[];
-  readonly ops: readonly RequestOp[];
-  readonly notes?: Partial<WriteNotes>;
-  /** True if the write may turn out not to need these operations. If etcd rejects them, it is planned again. */
-  readonly isSpeculative?: boolean;
-  /** Builds the result after the commit, from etcd's responses to `ops`. */
-  result(revision: number, responses: readonly ResponseOp__Output[]): Result | Promise<Result>;
-}
 
 export interface EtcdWrite<Result> {
   readonly proc: number;
@@ -203,6 +190,10 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
         plan.ops.length > 0 && (hasCode(error, "NO_LEASE") || hasCode(error, "REQUEST_TOO_LARGE"));
       if (plan.isSpeculative === true && (isCausedByPlan || hasCode(error, "DENIED"))) return undefined;
       if (!isCausedByPlan) throw error;
+      if (error.code === "REQUEST_TOO_LARGE" && plan.shrink !== undefined) {
+        const smaller = await plan.shrink(etcd, call);
+        return smaller && this.commit(smaller);
+      }
       // Store the refusal in the session instead of throwing. That also detects a retry whose original call succeeded.
       return this.refuse(refusal(error.status, error.message) as unknown as Result);
     }
