@@ -5,7 +5,7 @@ import { type Envelope, EtcdConnection } from "./connection.ts";
 import type { EtcdTls } from "./dial.ts";
 import { hasCode, isFromLearner, unless } from "./errors.ts";
 import { ACCESS_KEY } from "./keys.ts";
-import { AUTHENTICATE, MEMBER_LIST, MEMBER_STATUS, RANGE } from "./protocol.ts";
+import { AUTHENTICATE, LEASE_LEASES, MEMBER_LIST, MEMBER_STATUS, RANGE } from "./protocol.ts";
 import type { RequestMeter } from "./request-meter.ts";
 
 export interface EtcdUser {
@@ -40,6 +40,8 @@ export const UNKNOWN_LEADER = "unknown";
  * measures the round trip.
  */
 const PROBE_TIMEOUT_MS = 10_000;
+/** The interval between calls of `leasesNeedToken`. etcd can be upgraded while the connection to its proxy lasts. */
+const LEASE_PROBE_MS = 60_000;
 export const SMALLEST_READ: RangeRequest = { key: ACCESS_KEY, countOnly: true };
 
 /** One address of etcd, with its connections and its login. All methods fail with an `EtcdError`. */
@@ -73,6 +75,8 @@ export class EtcdEndpoint {
   private unansweredRequests = 0;
   /** Whether the last login returned a token. Unlike `token`, it is kept when the token expires. */
   private hasPassword = false;
+  private leasesNeedToken = false;
+  private nextLeaseProbeMs = 0;
 
   constructor(url: string, options: EndpointOptions) {
     const { tls, clock, meter } = options;
@@ -96,12 +100,16 @@ export class EtcdEndpoint {
     return this.isLoggedIn && this.token !== "";
   }
 
+  get isProxyWithPassword(): boolean {
+    return this.isProxy && this.hasPassword;
+  }
+
   /**
-   * False for a gRPC proxy with a password. It renews leases without the token, which recent versions of etcd reject,
-   * and then reports the remaining time as if it had succeeded.
+   * Whether renewals take effect. A gRPC proxy sends them without the token. If etcd rejects that, the proxy reports
+   * the remaining time as if it had succeeded.
    */
   get renewsLeases(): boolean {
-    return !(this.isProxy && this.hasPassword);
+    return !(this.isProxyWithPassword && this.leasesNeedToken);
   }
 
   /** Runs `work` with a token. If etcd rejects the token, the next call logs in again. */
@@ -199,6 +207,10 @@ export class EtcdEndpoint {
     this.roundTripMs = Math.min(...this.latestDurationsMs);
     // Recognize a gRPC proxy by its member list, in which it lists itself with the id 0.
     this.isProxy = list?.members.some(({ id }) => id === "0") ?? false;
+    if (this.isProxyWithPassword && clock.nowMs() >= this.nextLeaseProbeMs) {
+      this.leasesNeedToken = await leasesNeedToken(connection);
+      this.nextLeaseProbeMs = clock.nowMs() + LEASE_PROBE_MS;
+    }
     const voters = list?.members.filter(({ id, isLearner }) => id !== "0" && !isLearner).map(({ id }) => id);
     const cluster = {
       id: status.header!.clusterId,
@@ -222,6 +234,15 @@ export class EtcdEndpoint {
       throw error;
     }
   }
+}
+
+/**
+ * Finds out whether etcd has the fix for CVE-2026-33413, with which both listing and renewing leases need a token.
+ * The version cannot decide this, because releases with and without the fix deny their status to ordinary users.
+ */
+async function leasesNeedToken(connection: EtcdConnection): Promise<boolean> {
+  const listing = connection.ask(LEASE_LEASES, {}, { token: "", needsLeader: false }, PROBE_TIMEOUT_MS);
+  return (await listing.catch(unless("TOKEN_OLD")).catch(unless("DENIED"))) === undefined;
 }
 
 /** Fetches a member's status. If that is denied, a read reveals the member's id and whether it has a leader. */

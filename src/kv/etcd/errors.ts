@@ -70,7 +70,7 @@ export const ETCD_CORRUPT =
   "etcd rejects writes because its members have different data (alarm CORRUPT); replace the member that etcdctl alarm list shows, then run etcdctl alarm disarm";
 
 export const PROXY_CANNOT_RENEW =
-  "with password authentication, etcd grpc-proxy cannot renew leases or locks; add etcd's members to the gateway's --etcd";
+  "with password authentication, etcd grpc-proxy cannot renew leases or locks on this version of etcd; add etcd's members to the gateway's --etcd";
 
 const ETCD_LEARNER = "this etcd member is a learner; list only voting members in --etcd";
 

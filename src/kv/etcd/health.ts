@@ -16,7 +16,7 @@ export type EtcdEvent =
   | { readonly kind: "failed"; readonly error: unknown };
 
 const PROXY_WITH_PASSWORD =
-  "with password authentication, etcd grpc-proxy can stall watches and cannot renew leases; locks and renewals are refused unless --etcd also lists a member; list etcd's members instead of the proxy";
+  "with password authentication, etcd grpc-proxy can stall watches, and cannot renew leases on recent versions of etcd; locks and renewals are then refused unless --etcd also lists a member; list etcd's members instead of the proxy";
 
 const LOOK_MS = 1_000;
 /** The maximum share of the time spent on counting keys, for which etcd has to visit every key. */
@@ -150,7 +150,7 @@ export class EtcdHealth {
     if (failure === undefined) await this.checkForRestore();
     if (this.isStopped) return;
     for (const version of cluster.versions) this.warnIfUntested(version);
-    if (this.parts.etcd.endpoints.some(({ renewsLeases }) => !renewsLeases))
+    if (this.parts.etcd.endpoints.some(({ isProxyWithPassword }) => isProxyWithPassword))
       this.warnOnce(PROXY_WITH_PASSWORD);
     const version = cluster.versions.join(" and ");
     const strays = this.parts.etcd.pin.id === undefined ? [] : cluster.strays;

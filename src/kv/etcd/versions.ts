@@ -12,6 +12,7 @@ import type { RangeRequest } from "../gen/etcd.ts";
  *   early (`revisions.ts`).
  * - 3.6.0 to 3.6.11, and some releases before 3.5.32, return their status only to root. 3.5.28 does the same with
  *   the member list (`endpoint.ts`).
+ * - Since 3.5.28 and 3.6.9, a renewal needs a token, which a gRPC proxy does not send (`endpoint.ts`).
  */
 
 const OLDEST_TESTED = "3.4.0";

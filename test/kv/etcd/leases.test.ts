@@ -3,9 +3,10 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { EtcdClient } from "../../../src/kv/etcd/client.ts";
-import { ENDS_WITH_KEYS, sessionKey } from "../../../src/kv/etcd/keys.ts";
+import { etcdErrorOf, PROXY_CANNOT_RENEW } from "../../../src/kv/etcd/errors.ts";
+import { ENDS_WITH_KEYS, endingKey, sessionKey } from "../../../src/kv/etcd/keys.ts";
 import { etcdLeaseAnswers, keepAlive, leaseIdOf, stateOf } from "../../../src/kv/etcd/leases.ts";
-import { LEASE_REVOKE } from "../../../src/kv/etcd/protocol.ts";
+import { LEASE_LEASES, LEASE_REVOKE } from "../../../src/kv/etcd/protocol.ts";
 import { transactionAnswers } from "../../../src/kv/etcd/transactions.ts";
 import { realClock } from "../../../src/kv/front/real-ports.ts";
 import type { TxnRequest } from "../../../src/kv/gen/etcd.ts";
@@ -90,6 +91,32 @@ testWithEtcd("the end of a lease never deletes a key that is attached at the sam
   }),
 );
 
+testWithEtcd(
+  "a transaction of the largest size can attach keys to a lease that is open",
+  {},
+  async (etcd) => {
+    const { stub } = await etcd.gateway([PATIENT]);
+    const lease = "lease-id";
+    await stub.leaseGrant({ lease: B(lease), ttlMs, endsWithKeys: true });
+    const commit = (checks: number): Promise<KvTxnResult> =>
+      new Caller(stub).txn([
+        {
+          checks: Array.from({ length: checks }, (_, at) => ({ key: `absent/${at}` })),
+          ops: Array.from({ length: 127 }, (_, at) => ({ kind: "KV_OP_PUT", key: `${at}`, lease })),
+        },
+      ]);
+    granted(await commit(126));
+    assert.is(
+      await etcd.ctl("get", "--prefix", String(ENDS_WITH_KEYS.key)),
+      "",
+      "the lease cannot be closed",
+    );
+    assertStatus(await commit(127), "KV_TOO_LARGE", /--max-txn-ops/);
+    await etcd.ctl("put", String(endingKey(leaseIdOf(B(lease)))), "closed");
+    assertStatus(await commit(126), "KV_GONE");
+  },
+);
+
 testWithEtcd("few sessions share a lease, and each keeps its own", {}, ({ urls }) =>
   inProcess(urls, async ({ writer }) => {
     const { leases } = writer();
@@ -100,8 +127,24 @@ testWithEtcd("few sessions share a lease, and each keeps its own", {}, ({ urls }
   }),
 );
 
+/** Returns a client to which the proxy at the first URL appears to need a token for leases, on any version of etcd. */
+function clientOfStrictProxy(urls: readonly string[]): EtcdClient {
+  const client = new EtcdClient({ urls, tls: {}, user: { name: "root", password: "pw" } }, realClock, 60_000);
+  for (const connection of client.endpoints[0]!.connections) {
+    const ask = connection.ask.bind(connection);
+    connection.ask = (method, ...rest) =>
+      method.path === LEASE_LEASES.path
+        ? Promise.reject(etcdErrorOf(connection.url, "etcdserver: user name is empty"))
+        : ask(method, ...rest);
+    connection.stream = () => {
+      throw new Error("a renewal was sent to the proxy");
+    };
+  }
+  return client;
+}
+
 testWithEtcd(
-  "through a proxy with a password, leases are renewed at a member or not at all",
+  "through a proxy with a password, leases are renewed only where etcd accepts the renewal",
   {},
   async (etcd) => {
     for (const command of ["user add root:pw", "user grant-role root root", "auth enable"])
@@ -115,17 +158,22 @@ testWithEtcd(
         (await stub.leaseGrant({ lease: leases[0]!, ttlMs, endsWithKeys: false })).result,
         "KV_OK",
       );
-      for (const result of [(await stub.leaseRenew({ leases })).result, await new Caller(stub).lock("job")])
-        assertStatus(result, "KV_INVALID", /add etcd's members/);
+      const renewal = (await stub.leaseRenew({ leases })).result;
+      const lock = await new Caller(stub).lock("job");
+      const anonymous = etcd.ctl("lease", "keep-alive", "--once", Buffer.from(leases[0]!).toString("hex"));
+      if (await anonymous.then(Boolean, () => false)) {
+        assert.equal(granted(renewal).ttlMs, [ttlMs]);
+        granted(lock);
+      } else {
+        for (const result of [renewal, lock]) assertStatus(result, "KV_INVALID", /add etcd's members/);
+      }
 
-      const user = { name: "root", password: "pw" };
-      const client = new EtcdClient({ urls: [url, etcd.urls[0]!], tls: {}, user }, realClock, 60_000);
-      const { control } = client.endpoints[0]!;
-      control.stream = () => {
-        throw new Error("a renewal was sent to the proxy");
-      };
-      const renewing = keepAlive(client, client.newCall(), leases.map(leaseIdOf));
-      assert.equal(await renewing.finally(() => client.close()), [ttlMs]);
+      for (const urls of [[url], [url, etcd.urls[0]!]]) {
+        const client = clientOfStrictProxy(urls);
+        const renewing = keepAlive(client, client.newCall(), leases.map(leaseIdOf));
+        const outcome = await renewing.catch(({ message }) => message).finally(() => client.close());
+        assert.equal(outcome, urls.length === 1 ? PROXY_CANNOT_RENEW : [ttlMs]);
+      }
     } finally {
       proxy.process.kill("SIGKILL");
     }
