@@ -1,5 +1,6 @@
 /*
- * The rules that decide which etcd cluster a gateway serves. See docs/operations/etcd.md, "Staying with one cluster".
+ * The rules that decide which etcd cluster a gateway serves.
+ * See docs/reference/etcd-gateway.md, "Staying with one cluster".
  */
 
 export interface ClusterIdentity {

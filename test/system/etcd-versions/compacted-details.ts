@@ -19,7 +19,7 @@ export class CompactingClient extends KvClient {
 
 /**
  * If etcd was compacted before a write was retried, the response lacks the key's version and previous revision
- * (docs/operations/etcd.md). This derives them from the key's previous write, so that the write is still checked in
+ * (docs/reference/etcd-gateway.md). This derives them from the key's previous write, so that the write is still checked in
  * full. Details that are missing without such a compaction remain a violation.
  */
 export function withCompactedDetails(
