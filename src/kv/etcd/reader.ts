@@ -214,7 +214,9 @@ export class EtcdReader {
     const sortOrder = isBackwards ? "DESCEND" : "NONE";
     const responses = await this.read(ranges.map((range) => ({ ...range, limit, keysOnly, sortOrder })));
     const more = responses.some(({ range }) => range!.more);
-    return { pairs: responses.flatMap(pairsIn), more, count: totalCount(responses) };
+    // `flatMap` would take longer to copy the pairs than it takes to decode them.
+    const pairs = ([] as EtcdPair[]).concat(...responses.map(pairsIn));
+    return { pairs, more, count: totalCount(responses) };
   }
 
   /** Splits the end of a range into small windows, because etcd loads and sorts a whole range to read it backwards. */
