@@ -45,6 +45,8 @@ export class GrpcSession {
   private readonly onRetired: (failure: GrpcFailure) => void;
   /** The calls that wait for the handshake. */
   private readonly waiting = new Set<() => void>();
+  /** The calls whose responses have arrived in this turn. */
+  private readonly answered: (() => void)[] = [];
   /** The error for new calls, once the session is retired. */
   private refusal: GrpcFailure | undefined;
   private openStreams = 0;
@@ -101,7 +103,7 @@ export class GrpcSession {
         stream.on("end", () => {
           if (response === undefined || !opened.isOk) return;
           cancelTimer();
-          resolve(response);
+          this.deliver(() => resolve(response!));
           isDone = true;
         });
         stream.on("close", () => isDone || abandon(opened.failure));
@@ -154,6 +156,17 @@ export class GrpcSession {
       this.releaseWaiting();
     }
     if (this.openStreams === 0) this.destroy();
+  }
+
+  /**
+   * Completes the calls of one turn together. Node runs the microtasks after each stream's event, so the gateway would
+   * otherwise make a system call for each reply to its clients.
+   */
+  private deliver(complete: () => void): void {
+    if (this.answered.push(complete) > 1) return;
+    this.clock.endOfTurn(() => {
+      for (const next of this.answered.splice(0)) next();
+    });
   }
 
   private whenConnected(action: () => void): void {

@@ -78,6 +78,23 @@ test("a failed call counts as not sent only if the server has certainly not proc
     assert.equal([id, ttl], ["-2", "5"]);
   }));
 
+test("calls whose responses arrive together complete in one tick, so that their replies share a write", () =>
+  withServer(async ({ connection, onStream }) => {
+    onStream((first) =>
+      onStream((second) => {
+        respond(first, RESPONSE);
+        respond(second, RESPONSE);
+      }),
+    );
+    let completed = 0;
+    const completedAtFlush = async (): Promise<number> => {
+      await connection.ask(LEASE_GRANT, {}, ENVELOPE, 60_000);
+      completed += 1;
+      return new Promise((resolve) => process.nextTick(() => resolve(completed)));
+    };
+    assert.equal(await Promise.all([completedAtFlush(), completedAtFlush()]), [2, 2]);
+  }));
+
 test("a call in flight survives GOAWAY, and the next call uses a new connection", () =>
   withServer(async ({ connection, ask }) => {
     await ask(async (stream) => {
