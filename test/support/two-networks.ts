@@ -4,6 +4,7 @@
  */
 import { execFileSync } from "node:child_process";
 import { networkInterfaces } from "node:os";
+import { eventually } from "./eventually.ts";
 
 /** The test's own address on the cable, and that of the other machine. */
 export const NEAR = "10.99.7.1";
@@ -13,7 +14,7 @@ export const FAR = "10.99.7.2";
 export const ON_FAR: readonly string[] = ["ip", "netns", "exec", "far"];
 
 /** Makes the other machine. */
-export function makeFarMachine(): void {
+export async function makeFarMachine(): Promise<void> {
   if (process.env["SUNDIAL_TEST_NAMESPACES"] === undefined) throw new Error("not in namespaces of its own");
   for (const command of [
     "ip netns add far",
@@ -27,6 +28,8 @@ export function makeFarMachine(): void {
     const [program, ...args] = command.split(" ");
     execFileSync(program!, args);
   }
+  // Node.js lists only running interfaces, and the kernel sets that flag in the background.
+  await eventually("the interface runs", () => networkInterfaces()["near0"]);
 }
 
 /** Sees to it that what is broadcast reaches nobody but the other machine. */

@@ -34,7 +34,7 @@ import { FAR, makeFarMachine, ON_FAR, requireOwnNetwork } from "../../support/tw
 
 const LACK = enterRpcbindNamespaces([...missingCPackages(), ...MISSING_RPCBIND]);
 if (LACK === undefined) {
-  makeFarMachine();
+  await makeFarMachine();
   requireOwnNetwork();
 }
 

@@ -3,6 +3,7 @@ import { execFileSync } from "node:child_process";
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { type AddressInfo, createServer, type Socket } from "node:net";
+import { networkInterfaces } from "node:os";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import {
@@ -22,6 +23,7 @@ import {
 import { RpcbindServer } from "../../../src/rpcbind/index.ts";
 import { concat, words } from "../../support/bytes.ts";
 import { ECHO, echoService, NULL } from "../../support/echo-service.ts";
+import { eventually } from "../../support/eventually.ts";
 import { failureOfClass } from "../../support/failure.ts";
 import { enterNamespaces } from "../../support/namespaces.ts";
 import { testThatNeeds } from "../../support/needs.ts";
@@ -153,6 +155,8 @@ testThatNeeds(
       "link set two up",
     ])
       execFileSync("ip", command.split(" "));
+    // Node.js lists only running interfaces, and the kernel sets that flag in the background.
+    await eventually("the interface runs", () => networkInterfaces()["one"]);
     const server = new RpcServer({ services: [echoService()] });
     const privileged = await server.listenUdp({ host: "0.0.0.0", port: 900 });
     const shared = await server.listenUdp({ host: "0.0.0.0" }, { oneSocket: false });

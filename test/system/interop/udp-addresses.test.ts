@@ -43,7 +43,7 @@ function addAddress(address: string) {
 
 let cClient: string;
 if (LACK === undefined) {
-  makeFarMachine();
+  await makeFarMachine();
   requireOwnNetwork();
   for (const address of [SECONDARY, "fd00::1", "fd00::3", "fe80::1", "fe80::3"]) addAddress(address);
   for (const address of ["fd00::2", "fe80::2"]) ip(`-n far addr add ${address}/64 dev far0 nodad`);
