@@ -1,130 +1,120 @@
 /**
- * Whether a change makes puts, gets and restarts cheaper: `npx tsx bench/builds.ts DIRECTORY DIRECTORY… [ROUNDS]`.
+ * Compares the CPU time per call of this checkout with other commits: `npm run compare -- COMMIT…`.
  *
- * Each directory holds `bin/`, `dist/` and `node_modules/` of one build. All clusters run all the time, and short
- * loads go to them in turns, so that a machine that is slower in one minute than in the next is so for all. Prints
- * medians; processor time is of all processes together, in microseconds a call, and its ratio to that of the first build
- * in the same round. Differences of less than three in a hundred are chance.
+ * The clusters and clients of all builds stay running and warm. They take turns in short bursts, so that a slow minute
+ * of the machine affects all builds equally.
  */
-import { resolve } from "node:path";
-import { setTimeout } from "node:timers/promises";
-import { type Load, SERVERS } from "./harness/kv-cluster.ts";
-import { cpuSeconds } from "./harness/machine.ts";
-import { median } from "./harness/median.ts";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Command } from "commander";
+import { integerParser } from "../src/cli/command-line.ts";
+import { type Comparison, judge } from "./harness/comparison.ts";
+import { cpuMicroseconds } from "./harness/machine.ts";
+import { formatTable } from "./harness/table.ts";
+import { runWork, startWork, type WorkClient, type WorkFigures } from "./harness/work.ts";
+import { kvWork, type Servers, serversOf } from "./harness/work-servers.ts";
+import { buildWorkers, ROOT } from "./harness/workers.ts";
+import { fillsFor, selectWorkloads, type Workload, workOf } from "./harness/workloads.ts";
 import { Workspace } from "./harness/workspace.ts";
+import { otherBuild } from "./sundial/other-build.ts";
+import { prepareSundial } from "./sundial/sundial.ts";
 import { SundialCluster } from "./sundial/sundial-cluster.ts";
 
-const SOME: Load = { operation: "put", clients: 64, connections: 8, total: 60_000, target: "leader" };
-const MANY: Load = { operation: "put", clients: 1000, connections: 100, total: 150_000, target: "leader" };
-const GETS = [SOME, MANY].map((load): Load => ({ ...load, operation: "get", total: 2 * load.total }));
-const LOADS = [SOME, MANY, ...GETS];
-const WARM_UP = [SOME, MANY, MANY, ...GETS];
-const DEFAULT_ROUNDS = 8;
-const RESTART_LOOK_MS = 10;
+const TIMES = { warmUpMs: 3_000, measureMs: 500 };
+const PAUSE_MS = 100;
 
-interface Build {
-  readonly label: string;
-  readonly cluster: SundialCluster;
+interface Options {
+  readonly only: string;
+  readonly rounds: number;
+  readonly build: boolean;
 }
 
-interface Figures {
-  readonly opsPerSecond: number;
-  readonly p99Ms: number;
-  readonly clientUs: number;
-  readonly leaderUs: number;
-  /** The mean of the two. */
-  readonly followerUs: number;
+/** One build's results for one workload. */
+interface Outcome {
+  /** The throughput of each burst. */
+  readonly rates: readonly number[];
+  /** The CPU time per call of the servers and the client, including checkpoints between the bursts. */
+  readonly cpuUs: number;
 }
 
-async function measure(cluster: SundialCluster, load: Load): Promise<Figures> {
-  const before = cluster.cpuSeconds();
-  const clientBefore = cpuSeconds("self").children;
-  const { opsPerSecond, p99Ms } = await cluster.load(load);
-  const perCall = (seconds: number): number => (seconds * 1e6) / load.total;
-  const servers = cluster.cpuSeconds().map((seconds, i) => perCall(seconds - before[i]!));
-  const [leaderUs = 0, ...followers] = servers.sort((a, b) => b - a);
-  const followerUs = followers.reduce((sum, us) => sum + us, 0) / followers.length;
-  return {
-    opsPerSecond,
-    p99Ms,
-    clientUs: perCall(cpuSeconds("self").children - clientBefore),
-    leaderUs,
-    followerUs,
-  };
-}
-
-function allUs({ clientUs, leaderUs, followerUs }: Figures): number {
-  return clientUs + leaderUs + 2 * followerUs;
-}
-
-function report(label: string, load: Load, figures: readonly Figures[], first: readonly Figures[]): string {
-  const of = (pick: (figure: Figures) => number): number => median(figures.map(pick))!;
-  const ratio = median(figures.map((figure, round) => allUs(figure) / allUs(first[round]!)))!;
-  const parts = [
-    `${Math.round(of((figure) => figure.opsPerSecond))} ${load.operation}s/s`,
-    `p99 ${of((figure) => figure.p99Ms).toFixed(1)} ms`,
-    `client ${of((figure) => figure.clientUs).toFixed(1)}`,
-    `leader ${of((figure) => figure.leaderUs).toFixed(1)}`,
-    `follower ${of((figure) => figure.followerUs).toFixed(1)}`,
-    `all ${of(allUs).toFixed(1)} µs`,
-    ...(figures === first ? [] : [`${ratio.toFixed(2)} of A`]),
-  ];
-  return `${label}, ${load.clients} clients: ${parts.join(", ")}`;
-}
-
-/** Of a follower, with all that the loads have written, until it knows the leader. */
-async function restartMs(cluster: SundialCluster): Promise<number> {
-  const follower = ((await cluster.leader()) + 1) % SERVERS;
-  await cluster.end(follower, "SIGTERM");
-  const beganMs = performance.now();
-  cluster.restart(follower);
-  while (!(await cluster.isServing(follower))) await setTimeout(RESTART_LOOK_MS);
-  return performance.now() - beganMs;
-}
-
-async function compareRestarts(builds: readonly Build[], rounds: number): Promise<void> {
-  const times = builds.map((): number[] => []);
-  for (let round = 0; round < rounds; round++)
-    for (const [at, { cluster }] of builds.entries()) times[at]!.push(await restartMs(cluster));
-  for (const [at, { label }] of builds.entries()) {
-    const ratio = median(times[at]!.map((ms, round) => ms / times[0]![round]!))!;
-    const relative = at === 0 ? "" : `, ${ratio.toFixed(2)} of A`;
-    console.log(`${label}, restart: ${Math.round(median(times[at]!)!)} ms${relative}`);
+async function runBursts(
+  workspace: Workspace,
+  builds: readonly Servers[],
+  workload: Workload,
+  rounds: number,
+): Promise<Outcome[]> {
+  const work = workOf(workload, TIMES);
+  const runs: { client: WorkClient; pids: readonly number[]; bursts: WorkFigures[] }[] = [];
+  for (const { client, pids } of builds) {
+    for (const fill of fillsFor(work)) await runWork(workspace, client(fill), fill, pids);
+    runs.push({ client: await startWork(workspace, client(work), work, pids), pids, bursts: [] });
   }
+  const runRound = async (round: number): Promise<void> => {
+    for (let turn = 0; turn < runs.length; turn++) {
+      const { client, bursts } = runs[(round + turn) % runs.length]!;
+      bursts.push(await client.measure());
+      await sleep(PAUSE_MS);
+    }
+  };
+  // Discard one round, so that no build's result includes the checkpoint of its warm-up.
+  await runRound(0);
+  const beforeUs = runs.map(({ pids }) => cpuMicroseconds(pids));
+  for (let round = 1; round <= rounds; round++) await runRound(round);
+  const outcomes = runs.map(({ pids, bursts }, at) =>
+    outcomeOf(bursts.slice(1), cpuMicroseconds(pids) - beforeUs[at]!),
+  );
+  for (const { client } of runs) await client.finish();
+  return outcomes;
 }
 
-async function main(): Promise<void> {
-  const directories = process.argv.slice(2);
-  const rounds = /^\d+$/.test(directories.at(-1) ?? "") ? Number(directories.pop()) : DEFAULT_ROUNDS;
-  if (directories.length < 2) throw new Error("usage: bench/builds.ts DIRECTORY DIRECTORY… [ROUNDS]");
+function outcomeOf(bursts: readonly WorkFigures[], serversUs: number): Outcome {
+  const operations = bursts.reduce((sum, burst) => sum + burst.operations, 0);
+  const clientUs = bursts.reduce((sum, burst) => sum + burst.operations * burst.clientUs, 0);
+  return { rates: bursts.map(({ rate }) => rate), cpuUs: (serversUs + clientUs) / operations };
+}
+
+function rowsOf({ name }: Workload, ours: Outcome, peer: Outcome, peerName: string): Comparison[] {
+  return [
+    { benchmark: name, unit: "1/s", peerName, sundial: ours.rates, peer: peer.rates },
+    { benchmark: "  CPU time per call", unit: "µs", peerName, sundial: [ours.cpuUs], peer: [peer.cpuUs] },
+  ];
+}
+
+async function compare(names: readonly string[], { only, rounds, build }: Options): Promise<void> {
+  const workloads = selectWorkloads(only.split(","));
   const workspace = new Workspace();
   process.on("exit", () => workspace.close());
   for (const signal of ["SIGINT", "SIGTERM"] as const) process.on(signal, () => process.exit(1));
-  const builds: Build[] = [];
-  for (const [at, directory] of directories.entries()) {
-    const label = String.fromCharCode("A".charCodeAt(0) + at);
-    builds.push({ label, cluster: await SundialCluster.start(workspace, resolve(directory), `${label}-`) });
+  const roots = [ROOT];
+  for (const name of names) roots.push(await otherBuild(workspace, name));
+  if (build) await prepareSundial(workspace);
+  await buildWorkers(workspace);
+  const builds: Servers[] = [];
+  for (const [at, root] of roots.entries()) {
+    const cluster = await SundialCluster.start(workspace, root, `${at}-`);
+    builds.push(await serversOf(cluster, (addresses) => kvWork(root, addresses)));
   }
-  for (const { cluster } of builds) for (const load of WARM_UP) await cluster.load(load);
-  const keyOf = (label: string, load: Load): string => `${label} ${LOADS.indexOf(load)}`;
-  const figures = new Map<string, Figures[]>();
-  for (let round = 0; round < rounds; round++) {
-    for (const load of LOADS) {
-      for (const { label, cluster } of round % 2 === 0 ? builds : [...builds].reverse()) {
-        const key = keyOf(label, load);
-        figures.set(key, [...(figures.get(key) ?? []), await measure(cluster, load)]);
-      }
-    }
+  const rows: Comparison[] = [];
+  for (const workload of workloads) {
+    console.error(`... ${workload.name}`);
+    const [ours, ...others] = await runBursts(workspace, builds, workload, rounds);
+    rows.push(...others.flatMap((other, at) => rowsOf(workload, ours!, other, names[at]!)));
   }
-  for (const load of LOADS)
-    for (const { label } of builds)
-      console.log(report(label, load, figures.get(keyOf(label, load))!, figures.get(keyOf("A", load))!));
-  await compareRestarts(builds, rounds);
-  process.exit(0);
+  console.log(`\n${formatTable(rows.map(judge))}`);
 }
 
 try {
-  await main();
+  await new Command("npm run compare --")
+    .argument("<builds...>", "git revisions, or directories with a build")
+    .option(
+      "--only <names>",
+      "workloads or groups of the work benchmark",
+      "put-1000,put-1,get-64,get-1,put-64",
+    )
+    .option("--rounds <count>", "bursts for each build and workload", integerParser(1, 1_000), 12)
+    .option("--no-build", "use this checkout's dist/ as it is")
+    .action(compare)
+    .parseAsync();
+  process.exit(0);
 } catch (error) {
   console.error(error instanceof Error ? error.message : error);
   process.exit(2);

@@ -2,15 +2,24 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Comparison, Target } from "./harness/comparison.ts";
 import { freePorts } from "./harness/free-port.ts";
-import type { KvCluster } from "./harness/kv-cluster.ts";
 import { peakMemoryBytes } from "./harness/machine.ts";
 import type { Part, PartContext, PartReport } from "./harness/part.ts";
 import { poll } from "./harness/poll.ts";
 import { runProgram } from "./harness/run-program.ts";
 import { runWork, type Work, type WorkFigures } from "./harness/work.ts";
 import { compareWork, type WorkResults } from "./harness/work-results.ts";
-import { buildWorkers, ROOT, workerArgs } from "./harness/workers.ts";
-import { AGED, FRESH, GROUPS, selectWorkloads, WORKLOADS, type Workload } from "./harness/workloads.ts";
+import { kvWork, type Servers, serversOf } from "./harness/work-servers.ts";
+import { buildWorkers, ROOT } from "./harness/workers.ts";
+import {
+  AGED,
+  FRESH,
+  fillsFor,
+  GROUPS,
+  selectWorkloads,
+  type Times,
+  type Workload,
+  workOf,
+} from "./harness/workloads.ts";
 import type { Workspace } from "./harness/workspace.ts";
 import { prepareEtcd } from "./peers/etcd/etcd.ts";
 import type { EtcdCluster } from "./peers/etcd/etcd-cluster.ts";
@@ -22,24 +31,19 @@ const LATENCY_TO_ETCD: Target = { kind: "alwaysAtMost", ratio: 0.5 };
 const THROUGHPUT_TO_BASE = 0.95;
 
 const ROUNDS = 3;
-const TIMES = { warmUpMs: 1_000, measureMs: 2_500 };
-/** Long enough for at least two checkpoints. */
-const STEADY_TIMES = { warmUpMs: 3_000, measureMs: 25_000 };
+/** Under these loads, a server writes a checkpoint at least once a second. */
+const TIMES = { warmUpMs: 2_000, measureMs: 5_000 };
+const STEADY_TIMES = { warmUpMs: 20_000, measureMs: 25_000 };
+const COLD_TIMES = { warmUpMs: 0, measureMs: 3_000 };
+/** A new cluster runs these workloads first, so that V8 has compiled the code for both single and batched calls. */
+const WARM_UP = selectWorkloads(["put-1", "get-1", "put-64"]);
+const WARM_UP_TIMES = { warmUpMs: 0, measureMs: 3_000 };
+/** Lets the servers finish the background work of one workload before the next begins. */
+const PAUSE_MS = 1_000;
 const QUICK_TIMES = { warmUpMs: 50, measureMs: 200 };
 const QUICK_KEYS = 2_000;
-/** A server starts a checkpoint at most 10 s after a write. */
-const CHECKPOINT_WAIT_MS = 12_000;
-/** Larger data sets are written in transactions. */
-const SINGLY_FILLED_KEYS_MAX = 10_000;
 const START_TIMEOUT_MS = 30_000;
 const MIB = 2 ** 20;
-
-/** Servers with empty data, and the client that calls them. */
-interface Servers {
-  readonly client: (work: Work) => readonly string[];
-  readonly pids: readonly number[];
-  readonly stop: () => Promise<void>;
-}
 
 interface Side extends WorkResults {
   readonly start: () => Promise<Servers>;
@@ -80,9 +84,10 @@ export const work: Part = {
       if (!without.includes("gateway"))
         sides.gateway = sideOf("gateway", forGateway, async () => gatewayTo(workspace, await etcd.start()));
     }
+    const order = Object.values(sides) as Side[];
     for (let round = 1; round <= rounds; round++)
       for (const [group, members] of Object.entries(GROUPS))
-        for (const side of Object.values(sides) as Side[]) {
+        for (const side of round % 2 === 1 ? order : order.toReversed()) {
           const selected = members.filter((one) => side.figures.has(one));
           if (selected.length === 0) continue;
           context.progress(`work, round ${round}, ${group}: ${side.name}`);
@@ -96,22 +101,6 @@ export const work: Part = {
 
 function sideOf(name: string, workloads: readonly Workload[], start: Side["start"]): Side {
   return { name, start, figures: new Map(workloads.map((one) => [one, []])), peakMib: [] };
-}
-
-function kvWork(root: string, addresses: string): string[] {
-  return [process.execPath, ...workerArgs("kv-work", [root, addresses])];
-}
-
-async function serversOf(cluster: KvCluster, client: (addresses: string) => string[]): Promise<Servers> {
-  const addresses = cluster.addresses.split(",");
-  const leader = addresses[await cluster.leader()]!;
-  // The leader has the same share of the connections in every round.
-  const all = [...addresses.filter((address) => address !== leader), leader].join();
-  return {
-    client: ({ connections }) => client(connections === undefined ? leader : all),
-    pids: cluster.pids,
-    stop: () => cluster.stop(),
-  };
 }
 
 async function gatewayTo(workspace: Workspace, etcd: EtcdCluster): Promise<Servers> {
@@ -130,19 +119,17 @@ async function gatewayTo(workspace: Workspace, etcd: EtcdCluster): Promise<Serve
   };
 }
 
-function workOf(workload: Workload, quick: boolean): Work {
-  const { kind, keys, historyPuts } = workload.work;
-  const full = {
-    prefix: `${WORKLOADS.indexOf(workload)}/`,
-    ...workload.work,
-    ...(kind === "steady" ? STEADY_TIMES : TIMES),
-  };
-  if (!quick) return full;
+function timesOf({ isCold, work: { kind } }: Workload): Times {
+  if (isCold) return COLD_TIMES;
+  return kind === "steady" ? STEADY_TIMES : TIMES;
+}
+
+function shortened(full: Work): Work {
   return {
     ...full,
     ...QUICK_TIMES,
-    keys: Math.min(keys, QUICK_KEYS),
-    ...(historyPuts && { historyPuts: QUICK_KEYS }),
+    keys: Math.min(full.keys, QUICK_KEYS),
+    ...(full.historyPuts && { historyPuts: QUICK_KEYS }),
   };
 }
 
@@ -153,25 +140,31 @@ async function runGroup(
   workloads: readonly Workload[],
 ): Promise<number> {
   const { client, pids, stop } = await side.start();
-  const run = (workload: Workload, changes: Partial<Work> = {}): Promise<WorkFigures> => {
-    const changed = { ...workOf(workload, quick), ...changes };
-    return runWork(workspace, client(changed), changed, pids);
+  const run = (one: Work): Promise<WorkFigures> =>
+    runWork(workspace, client(one), quick ? shortened(one) : one, pids);
+  const pause = async (): Promise<void> => {
+    if (!quick) await sleep(PAUSE_MS);
+    await runProgram(workspace, "sync", []);
   };
-  // The latency workload has its own warm-up. This one would leave a faster contestant more history to compact.
-  if (workloads[0]!.work.kind !== "steady") await run(FRESH, { prefix: "warm-up/" });
-  const reads = workloads.filter((one) => one.work.kind === "get" || one.work.kind === "range");
-  for (const one of reads)
-    await run(
-      one,
-      one.work.keys > SINGLY_FILLED_KEYS_MAX ? { kind: "bulk", clients: 8 } : { kind: "fill", clients: 64 },
-    );
-  if (reads.length > 0 && !quick) await sleep(CHECKPOINT_WAIT_MS);
-  for (const one of workloads) side.figures.get(one)!.push(await run(one));
+  const measured = workloads.map((one) => workOf(one, timesOf(one)));
+  const warmUps = warmUpsFor(workloads[0]!);
+  // Fill first, so that the warm-up's checkpoints move the records to disk before they are read.
+  for (const fill of [...measured, ...warmUps].flatMap(fillsFor)) await run(fill);
+  for (const warmUp of warmUps) await run(warmUp);
+  for (const [at, one] of workloads.entries()) {
+    await pause();
+    side.figures.get(one)!.push(await run(measured[at]!));
+  }
   const peakBytes = Math.max(...pids.map(peakMemoryBytes));
   await stop();
-  // What these servers still have to write or discard must not be the next ones' load.
-  await runProgram(workspace, "sync", []);
+  await pause();
   return peakBytes / MIB;
+}
+
+function warmUpsFor(first: Workload): Work[] {
+  // The latency workload has its own warm-up. This one would leave a faster contestant more history to compact.
+  if (first.isCold || first.work.kind === "steady") return [];
+  return WARM_UP.map((one) => ({ ...workOf(one, WARM_UP_TIMES), prefix: `warm-up/${one.id}/` }));
 }
 
 function atLeast(ratio: number | undefined): Target | undefined {
@@ -182,8 +175,8 @@ function compare({ ours, base, etcd, gateway }: Sides): Comparison[] {
   const rows: Comparison[] = [];
   for (const one of ours.figures.keys()) {
     const isLatency = one.work.kind === "steady";
-    if (etcd !== undefined || base === undefined)
-      rows.push(...compareWork(ours, etcd, one, isLatency ? LATENCY_TO_ETCD : atLeast(one.sundial)));
+    const target = isLatency && !one.isCold ? LATENCY_TO_ETCD : atLeast(one.sundial);
+    if (etcd !== undefined || base === undefined) rows.push(...compareWork(ours, etcd, one, target));
     if (base !== undefined)
       rows.push(...compareWork(ours, base, one, isLatency ? undefined : atLeast(THROUGHPUT_TO_BASE)));
   }

@@ -39,3 +39,8 @@ export function cpuSeconds(pid: number | "self"): { readonly own: number; readon
     children: (childUser! + childSystem!) / TICKS_PER_SECOND,
   };
 }
+
+/** The total CPU time that these processes have used. */
+export function cpuMicroseconds(pids: readonly number[]): number {
+  return pids.reduce((sum, pid) => sum + cpuSeconds(pid).own * 1e6, 0);
+}

@@ -2,7 +2,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
-import { cpuSeconds, ownMemoryBytes } from "./machine.ts";
+import { cpuMicroseconds, ownMemoryBytes } from "./machine.ts";
 import type { Workspace } from "./workspace.ts";
 
 /** What one client process does. `workers/kv-work.ts` and `peers/etcd-load/work.go` take it as JSON. */
@@ -53,6 +53,7 @@ export interface WorkDone {
 }
 
 export interface WorkFigures {
+  readonly operations: number;
   readonly rate: number;
   readonly bytesEach: number;
   /** Processor time for one operation, in microseconds. */
@@ -63,42 +64,65 @@ export interface WorkFigures {
   readonly calls: readonly CallTiming[];
 }
 
+/** A client process that has finished its warm-up. Both methods throw if a call or a check of the client fails. */
+export interface WorkClient {
+  /** Runs the work for `measureMs`. It can be called repeatedly. */
+  measure(): Promise<WorkFigures>;
+  /** Checks that the store has all of the client's writes, and ends the process. */
+  finish(): Promise<void>;
+}
+
 /**
- * Runs a client. It prints one line when it begins to measure and one when it is done, and waits for the end of its
- * input. Then it checks that the store has all its writes.
- * @throws Error when a call or that check fails
+ * Starts a client, which prints one line after its warm-up. For each line of input, it then measures once and prints a
+ * `WorkDone`. At the end of its input, it checks its writes and exits.
  */
-export async function runWork(
+export async function startWork(
   workspace: Workspace,
   [command, ...args]: readonly string[],
   work: Work,
   serverPids: readonly number[],
-): Promise<WorkFigures> {
+): Promise<WorkClient> {
   const child = workspace.adopt(spawn(command!, [...args, JSON.stringify(work)]));
   const ended = Promise.all([once(child, "close"), text(child.stderr)]);
-  const used = (): number[] =>
-    [serverPids, [child.pid!]].map((pids) => pids.reduce((sum, pid) => sum + cpuSeconds(pid).own, 0));
-  let before: number[] | undefined;
-  let figures: WorkFigures | undefined;
-  for await (const line of createInterface({ input: child.stdout })) {
-    if (before === undefined) {
-      before = used();
-      continue;
-    }
-    const { operations, seconds, valueBytes, calls = [] } = JSON.parse(line) as WorkDone;
-    const [serversUs = 0, clientUs = 0] = used().map((now, i) => ((now - before![i]!) * 1e6) / operations);
-    const memoryMib = Math.max(...serverPids.map(ownMemoryBytes)) / 2 ** 20;
-    figures = {
-      rate: operations / seconds,
-      bytesEach: valueBytes / operations,
-      serversUs,
-      clientUs,
-      memoryMib,
-      calls,
-    };
-    child.stdin.end();
-  }
-  const [[code], problem] = await ended;
-  if (code === 0 && figures !== undefined) return figures;
-  throw new Error(`${work.kind} by ${[command, ...args].join(" ")}: exit code ${code}\n${problem}`);
+  const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
+  const failure = async (): Promise<Error> => {
+    const [[code], problem] = await ended;
+    return new Error(`${work.kind} by ${[command, ...args].join(" ")}: exit code ${code}\n${problem}`);
+  };
+  const nextLine = async (): Promise<string> => {
+    const { done, value } = await lines.next();
+    if (done) throw await failure();
+    return value;
+  };
+  await nextLine();
+  return {
+    async measure() {
+      const serversBeforeUs = cpuMicroseconds(serverPids);
+      const clientBeforeUs = cpuMicroseconds([child.pid!]);
+      child.stdin.write("\n");
+      const { operations, seconds, valueBytes, calls = [] } = JSON.parse(await nextLine()) as WorkDone;
+      return {
+        operations,
+        rate: operations / seconds,
+        bytesEach: valueBytes / operations,
+        serversUs: (cpuMicroseconds(serverPids) - serversBeforeUs) / operations,
+        clientUs: (cpuMicroseconds([child.pid!]) - clientBeforeUs) / operations,
+        memoryMib: Math.max(...serverPids.map(ownMemoryBytes)) / 2 ** 20,
+        calls,
+      };
+    },
+    async finish() {
+      child.stdin.end();
+      const [[code]] = await ended;
+      if (code !== 0) throw await failure();
+    },
+  };
+}
+
+/** Starts a client, measures once, and ends the client. */
+export async function runWork(...args: Parameters<typeof startWork>): Promise<WorkFigures> {
+  const client = await startWork(...args);
+  const figures = await client.measure();
+  await client.finish();
+  return figures;
 }

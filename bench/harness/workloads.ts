@@ -10,7 +10,14 @@ export interface Workload {
   readonly sundial?: number;
   /** The same for the gateway, which runs only the workloads that have this target. */
   readonly gateway?: number;
+  /** Whether it measures the first seconds of new servers and a new client, without a warm-up. */
+  readonly isCold?: boolean;
 }
+
+export type Times = Pick<Work, "warmUpMs" | "measureMs">;
+
+/** Larger data sets are written in transactions. */
+const SINGLY_FILLED_KEYS_MAX = 10_000;
 
 const SMALL = { keys: 10_000, valueBytes: 256 };
 const SHORT = { keys: 10_000, valueBytes: 100 };
@@ -34,7 +41,7 @@ function workload(
   };
 }
 
-export const FRESH: Workload = workload("put-64", "put", { kind: "put", clients: 64, ...SMALL }, 4.5, 0.6);
+export const FRESH: Workload = workload("put-64", "put", { kind: "put", clients: 64, ...SMALL }, 6, 0.5);
 export const AGED: Workload = workload(
   "put-aged",
   "put, history at its budget",
@@ -45,17 +52,23 @@ export const AGED: Workload = workload(
 /** Each group runs on a new cluster, so that it does not pay for the writes of another group. */
 export const GROUPS: Readonly<Record<string, readonly Workload[]>> = {
   mixed: [
-    workload("put-1000", "put", { kind: "put", clients: 1000, ...SMALL }, 5.4),
-    workload("put-1", "put", { kind: "put", clients: 1, ...SMALL }, 1.3, 0.6),
-    workload("get-64", "get", { kind: "get", clients: 64, ...SMALL }, 4.4, 1),
-    workload("get-1", "get", { kind: "get", clients: 1, ...SMALL }, 1.8, 0.5),
-    workload("range", "range of 1,000 pairs", { kind: "range", clients: 4, ...SHORT }, 2, 0.5),
-    workload("txn", "check and three puts", { kind: "txn", clients: 64, ...SMALL }, 3, 0.5),
-    workload("watch", "put to 200 watchers", { kind: "watch", clients: 8, watchers: 200, ...SMALL }, 2.5, 1),
-    workload("lock", "lock and unlock", { kind: "lock", clients: 8, ...SMALL }, 3.4, 1),
-    workload("get-large", "get of 64 KiB", { kind: "get", clients: 8, ...LARGE }, 2),
+    workload("put-1000", "put", { kind: "put", clients: 1000, ...SMALL }, 6.5),
+    workload("put-1", "put", { kind: "put", clients: 1, ...SMALL }, 2, 0.5),
+    workload("get-64", "get", { kind: "get", clients: 64, ...SMALL }, 7.2, 2),
+    workload("get-1", "get", { kind: "get", clients: 1, ...SMALL }, 2, 0.55),
+    workload("range", "range of 1,000 pairs", { kind: "range", clients: 4, ...SHORT }, 2.5, 0.5),
+    workload("txn", "check and three puts", { kind: "txn", clients: 64, ...SMALL }, 3.5, 0.55),
+    workload(
+      "watch",
+      "put to 200 watchers",
+      { kind: "watch", clients: 8, watchers: 200, ...SMALL },
+      2.5,
+      0.96,
+    ),
+    workload("lock", "lock and unlock", { kind: "lock", clients: 8, ...SMALL }, 3, 0.82),
+    workload("get-large", "get of 64 KiB", { kind: "get", clients: 8, ...LARGE }, 2.6),
     workload("put-large", "put of 64 KiB", { kind: "put", clients: 8, ...LARGE }, 2),
-    workload("load", "load 100 new keys", { kind: "load", clients: 8, ...SHORT }, 2, 0.7),
+    workload("load", "load 100 new keys", { kind: "load", clients: 8, ...SHORT }, 2.4, 0.71),
   ],
   history: [FRESH, AGED],
   spread: [
@@ -67,6 +80,17 @@ export const GROUPS: Readonly<Record<string, readonly Workload[]>> = {
       id: "steady",
       name: "1,000 calls a second",
       work: { kind: "steady", clients: 64, keys: 5_000, valueBytes: 256, historyPuts: 5_000 },
+    },
+  ],
+  "cold-throughput": [
+    { ...workload("cold-put-1", "first seconds: put", { kind: "put", clients: 1, ...SMALL }), isCold: true },
+  ],
+  "cold-latency": [
+    {
+      id: "cold-steady",
+      name: "first seconds: 1,000 calls a second",
+      work: { kind: "steady", clients: 1, keys: 100, valueBytes: 256, historyPuts: 100 },
+      isCold: true,
     },
   ],
   uncached: [
@@ -90,4 +114,16 @@ export function selectWorkloads(names: readonly string[] = Object.keys(GROUPS)):
   if (unknown !== undefined)
     throw new Error(`unknown workload "${unknown}"; choose from ${known.join(", ")}`);
   return WORKLOADS.filter((one) => names.some((name) => name === one.id || GROUPS[name]?.includes(one)));
+}
+
+/** Returns the instructions for a workload's client. Each workload has its own keys. */
+export function workOf(one: Workload, times: Times): Work {
+  return { prefix: `${WORKLOADS.indexOf(one)}/`, ...one.work, ...times };
+}
+
+/** Returns the work that must run first, to write the keys that `work` reads. */
+export function fillsFor(work: Work): Work[] {
+  if (work.kind !== "get" && work.kind !== "range") return [];
+  if (work.keys > SINGLY_FILLED_KEYS_MAX) return [{ ...work, kind: "bulk", clients: 8 }];
+  return [{ ...work, kind: "fill", clients: 64 }];
 }

@@ -1,6 +1,7 @@
-/** Does a `Work` with the `KvClient` of the build in ROOT, as `runWork` expects: `kv-work.js ROOT SERVERS JSON`. */
+/** Does a `Work` with the `KvClient` of the build in ROOT, as `WorkClient` expects: `kv-work.js ROOT SERVERS JSON`. */
 import { randomBytes } from "node:crypto";
 import { EventEmitter, once } from "node:events";
+import { createInterface } from "node:readline";
 import { pathToFileURL } from "node:url";
 import type * as Sundial from "../../src/kv/index.ts";
 import type { Work, WorkDone } from "../harness/work.ts";
@@ -131,9 +132,9 @@ if (work.historyPuts !== undefined) {
   await run(() => next < 1.5 * work.historyPuts!, put);
 }
 await runFor(work.warmUpMs);
-console.log("measuring");
-console.log(JSON.stringify(await runFor(work.measureMs)));
-await once(process.stdin.resume(), "end");
+console.log("ready");
+for await (const _ of createInterface({ input: process.stdin }))
+  console.log(JSON.stringify(await runFor(work.measureMs)));
 if (written > 0) {
   let versions = 0;
   for await (const { pairs } of kv.pages({ prefix })) for (const pair of pairs) versions += pair.keyVersion;

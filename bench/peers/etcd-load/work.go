@@ -1,11 +1,11 @@
 package main
 
 import (
+	"bufio"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"math/rand"
 	"os"
 	"sync"
@@ -182,7 +182,7 @@ func (w *work) runFor(ctx context.Context, ms int) workDone {
 	return w.run(ctx, func() bool { return time.Now().Before(end) })
 }
 
-// runWork does the work that its last argument describes, as runWork of harness/work.ts expects.
+// runWork does the work that its last argument describes, as WorkClient of harness/work.ts expects.
 func runWork(ctx context.Context, s settings) (any, error) {
 	w := &work{etcd: must(connect(s.endpoints[0])), caughtUp: make(chan struct{}, 1)}
 	must(0, json.Unmarshal([]byte(os.Args[len(os.Args)-1]), w))
@@ -201,9 +201,10 @@ func runWork(ctx context.Context, s settings) (any, error) {
 		w.run(ctx, func() bool { return int(w.next.Load()) < w.HistoryPuts*3/2 })
 	}
 	w.runFor(ctx, w.WarmUpMs)
-	fmt.Println("measuring")
-	must(0, json.NewEncoder(os.Stdout).Encode(w.runFor(ctx, w.MeasureMs)))
-	must(io.ReadAll(os.Stdin))
+	fmt.Println("ready")
+	for requests := bufio.NewScanner(os.Stdin); requests.Scan(); {
+		must(0, json.NewEncoder(os.Stdout).Encode(w.runFor(ctx, w.MeasureMs)))
+	}
 	if w.written.Load() == 0 {
 		return nil, nil
 	}

@@ -1,0 +1,30 @@
+import type { KvCluster } from "./kv-cluster.ts";
+import type { Work } from "./work.ts";
+import { workerArgs } from "./workers.ts";
+
+/** Running servers, and the command line of the client that sends a `Work` to them. */
+export interface Servers {
+  readonly client: (work: Work) => readonly string[];
+  readonly pids: readonly number[];
+  readonly stop: () => Promise<void>;
+}
+
+/** Returns the command line of a client that uses the `KvClient` of the build in `root`. */
+export function kvWork(root: string, addresses: string): string[] {
+  return [process.execPath, ...workerArgs("kv-work", [root, addresses])];
+}
+
+export async function serversOf(
+  cluster: KvCluster,
+  client: (addresses: string) => string[],
+): Promise<Servers> {
+  const addresses = cluster.addresses.split(",");
+  const leader = addresses[await cluster.leader()]!;
+  // The leader has the same share of the connections in every round.
+  const all = [...addresses.filter((address) => address !== leader), leader].join();
+  return {
+    client: ({ connections }) => client(connections === undefined ? leader : all),
+    pids: cluster.pids,
+    stop: () => cluster.stop(),
+  };
+}
