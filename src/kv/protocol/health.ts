@@ -57,6 +57,7 @@ const CONDITIONS: readonly (readonly [alarms: number, health: Health])[] = [
 
 /** Returns the health that a server's alarms encode. Equal results are the same object. */
 export function healthOf(alarms: number): Health {
+  if (alarms === 0) return FIT;
   return CONDITIONS.find(([required]) => (alarms & required) === required)?.[1] ?? FIT;
 }
 

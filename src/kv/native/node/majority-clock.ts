@@ -41,6 +41,8 @@ export class MajorityClock {
   /** The range of offsets from the monotonic clock that no majority contradicts. */
   private lowMs = Number.NEGATIVE_INFINITY;
   private highMs = Number.POSITIVE_INFINITY;
+  /** The number of other members when that range was computed. A removed member's clock must stop counting. */
+  private rangePeers = 0;
 
   constructor(clock: Clock, peers: ReadonlyMap<ServerId, ClockPeer>) {
     this.clock = clock;
@@ -65,7 +67,7 @@ export class MajorityClock {
       this.readings.set(peer, reading);
       void this.read(peer, reading);
     }
-    this.updateRange();
+    if (this.peers.size !== this.rangePeers) this.updateRange();
   }
 
   /** Returns the majority's time if it overrules this server's clock, and otherwise undefined. */
@@ -85,6 +87,7 @@ export class MajorityClock {
   }
 
   private updateRange(): void {
+    this.rangePeers = this.peers.size;
     const offsets = [...this.peers.values()]
       .flatMap((peer) => this.readings.get(peer)?.offsetMs ?? [])
       .sort((a, b) => a - b);

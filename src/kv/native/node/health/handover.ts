@@ -92,7 +92,7 @@ export class Handover {
   private candidates(own: Health): ServerId[] {
     const { self, raft, health, followers, peers } = this.parts;
     const preferred = this.parts.preferredLeaders();
-    if (own.state === "fit" && preferred.includes(self)) return [];
+    if (own.state === "fit" && (preferred.length === 0 || preferred.includes(self))) return [];
     if (DISABLING.has(own.cause) && !this.canOthersElect(own)) return [];
     // A disk that keeps up with the quorum delays no write, even if it is slow.
     if (own.cause === "disk_slow" && !health.trailsQuorum) return [];
