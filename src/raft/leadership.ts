@@ -108,6 +108,7 @@ export class Leadership {
   /** See `Raft.quietTicks`. */
   get quietTicks(): number {
     const { config, electionElapsed, commitIndex, log, durability } = this.state;
+    if (this.reads.isRoundPartial) return 0;
     for (const progress of this.progress.values()) {
       if (progress.isIdle && progress.sentCommitIndex < commitIndex) return 0;
       if (progress.nextIndex <= log.lastIndex && progress.isGathering(durability.durableIndex)) return 0;
@@ -132,8 +133,10 @@ export class Leadership {
       state.electionElapsed = 0;
       if (!this.checkQuorum() || !this.checkDisk()) return false;
     }
-    if (this.heartbeatElapsed >= state.config.heartbeatTicks) this.heartbeatDue = true;
+    if (this.heartbeatElapsed >= state.config.heartbeatTicks || this.reads.isRoundPartial)
+      this.heartbeatDue = true;
     else this.shareCommitIndex();
+    this.reads.tick();
     return true;
   }
 
@@ -171,7 +174,12 @@ export class Leadership {
 
   /** Queues the heartbeats and entries that are due. Everything since the last call is batched into few messages. */
   flush(): void {
-    if (this.reads.beginRound() || this.heartbeatDue) {
+    const hasNewRound = this.reads.beginRound();
+    const { recipients } = this.reads;
+    if (hasNewRound && recipients !== undefined && !this.heartbeatDue) {
+      for (const [to, progress] of this.progress)
+        if (recipients.includes(to)) this.sendHeartbeat(to, progress);
+    } else if (hasNewRound || this.heartbeatDue) {
       this.heartbeatDue = false;
       this.heartbeatElapsed = 0;
       for (const [to, progress] of this.progress) this.sendHeartbeat(to, progress);

@@ -17,6 +17,9 @@ export interface ReadRequester {
  * Confirmations are numbered rounds of heartbeats. One round is on its way at a time; the reads that come in
  * meanwhile share the next one.
  *
+ * While rounds follow each other within a tick, they go only to the voters that confirmed the last round. If one of
+ * those is late, the next tick sends the round to all members.
+ *
  * A voter's request that carries the leader's term is itself a confirmation, but only for the reads in that request.
  * If the voter and the leader are a majority, those reads need no round (ADR 33).
  */
@@ -30,6 +33,8 @@ export class ReadIndexQueue {
   private waiting: number[] = [];
   private confirmed: ConfirmedRead[] = [];
   private refused: number[] = [];
+  /** The voters that confirmed the last round, or undefined if no round was confirmed since the last tick. */
+  private quickest: readonly ServerId[] | undefined;
 
   /** @param ackedRounds  the highest round that a member has answered in this term */
   constructor(state: ServerState, ackedRounds: (id: ServerId) => number) {
@@ -40,6 +45,20 @@ export class ReadIndexQueue {
   /** The current heartbeat sequence number. Followers echo it, which confirms leadership for pending reads. */
   get round(): number {
     return this.currentRound;
+  }
+
+  /** The voters to which a new round is sent, or undefined if it is sent to all members. */
+  get recipients(): readonly ServerId[] | undefined {
+    return this.quickest;
+  }
+
+  /** Whether an unconfirmed round may have been sent to only some of the voters. */
+  get isRoundPartial(): boolean {
+    return this.quickest !== undefined && this.confirming.length > 0;
+  }
+
+  tick(): void {
+    this.quickest = undefined;
   }
 
   add(id: number, requester?: ReadRequester): void {
@@ -83,6 +102,7 @@ export class ReadIndexQueue {
     const { voters, config } = this.state;
     const rounds = voters.map((id) => (id === config.id ? this.currentRound : this.ackedRounds(id)));
     if (reachedByMajority(rounds) < this.currentRound) return;
+    this.quickest = voters.filter((id) => id !== config.id && this.ackedRounds(id) === this.currentRound);
     for (const read of this.confirming) this.confirmed.push(read);
     this.confirming = [];
   }

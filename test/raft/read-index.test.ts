@@ -176,4 +176,44 @@ test("checklist 17: a leader that was replaced without knowing confirms nothing,
   assert.equal([ready.confirmedReads, ready.refusedReads], [[], [7]]);
 });
 
+/** A leader whose first round of reads was confirmed by servers 3 and 5. */
+function afterOneRound(): Solo {
+  const leader = leaderOfFive();
+  leader.raft.readIndex(7);
+  assert.equal(askedBy(leader), [2, 3, 4, 5]);
+  answerRound(leader, 1, [5, 3, 2, 4]);
+  return leader;
+}
+
+function askedBy(leader: Solo): number[] {
+  const sent = leader.work();
+  return [2, 3, 4, 5].filter((follower) => appendsTo(follower, sent).length > 0);
+}
+
+test("a second round within a tick goes only to the quorum that confirmed the first", () => {
+  const leader = afterOneRound();
+  leader.raft.readIndex(8);
+  assert.equal(askedBy(leader), [3, 5]);
+  assert.equal(answerRound(leader, 2, [3]), []);
+  assert.equal(answerRound(leader, 2, [5]), [{ id: 8, index: 1 }]);
+});
+
+test("if one of that quorum is silent, the next tick asks all followers", () => {
+  const leader = afterOneRound();
+  leader.raft.readIndex(8);
+  leader.work();
+  answerRound(leader, 2, [3]);
+  assert.is(leader.raft.quietTicks, 0);
+  leader.tick(1);
+  assert.equal(askedBy(leader), [2, 3, 4, 5]);
+  assert.equal(answerRound(leader, 2, [4]), [{ id: 8, index: 1 }]);
+});
+
+test("the first round after a tick goes to all followers", () => {
+  const leader = afterOneRound();
+  leader.tick(1);
+  leader.raft.readIndex(8);
+  assert.equal(askedBy(leader), [2, 3, 4, 5]);
+});
+
 test.run();
