@@ -32,6 +32,8 @@ const LOOSE_MIN_BYTES = 64 << 20;
 const COPY_SPARE_BYTES = 512 << 20;
 /** An estimate of the tree pages that a small transaction copies. */
 const TREE_BYTES = 64 << 10;
+/** The most sessions that are written with the meta item. Staging them would cost at least four more transactions. */
+const UNSTAGED_SESSIONS_MAX = 2 * SLICE_ITEMS;
 
 const META_KEY = Buffer.from([1]);
 /** The key of a marker that exists while staged sessions are committed, but not yet moved to the sessions database. */
@@ -43,7 +45,8 @@ const REMOVED = Buffer.alloc(0);
  *
  * A checkpoint is written as several small durable transactions, so that it blocks neither the event loop nor the disk
  * for long. The transaction that writes the meta item commits it atomically. Records beyond the meta item's revision
- * are ignored. Sessions have no revision, so they are staged in a separate database until the commit.
+ * are ignored. Sessions have no revision, so they are written with the meta item. If there are too many for that, they
+ * are staged in a separate database until the commit.
  */
 export class LmdbRecordStore implements RecordStore {
   readonly path: string;
@@ -189,6 +192,7 @@ export class LmdbRecordStore implements RecordStore {
     for (const state of writes.sessions.values()) sessionBytes += state?.length ?? 0;
     // Check for free disk space, except when removing records, which frees more space than it needs.
     if (writes.removed === undefined) await this.requireRoomFor(writes.recordBytes + 2 * sessionBytes);
+    const isStaged = writes.sessions.size > UNSTAGED_SESSIONS_MAX || sessionBytes > SLICE_BYTES;
     try {
       if (this.hasStagedSessions()) await this.applyStagedSessions();
       const { firstRevision, lastRevision, recordAt } = writes;
@@ -197,17 +201,18 @@ export class LmdbRecordStore implements RecordStore {
         (at) => firstRevision + at,
         (at) => recordAt(firstRevision + at),
       );
-      await this.stageSessions(writes.sessions);
+      if (isStaged) await this.stageSessions(writes.sessions);
       await this.transaction(() => {
         for (const revision of writes.removed ?? []) this.file.records.remove(revision);
         this.file.meta.put(META_KEY, writes.meta);
-        if (writes.sessions.size > 0) this.file.meta.put(STAGED_KEY, REMOVED);
+        if (isStaged) this.file.meta.put(STAGED_KEY, REMOVED);
+        else for (const [id, state] of writes.sessions) this.writeSession(fromLatin1(id), state ?? REMOVED);
       });
     } catch (error) {
       throw await this.explain(error);
     }
     // The checkpoint is now committed. If moving the staged sessions fails, it is retried later.
-    if (writes.sessions.size > 0) await this.applyStagedSessions().catch(() => {});
+    if (isStaged) await this.applyStagedSessions().catch(() => {});
   }
 
   get isLoose(): boolean {
@@ -311,7 +316,6 @@ export class LmdbRecordStore implements RecordStore {
   }
 
   private async stageSessions(sessions: ReadonlyMap<string, Uint8Array | null>): Promise<void> {
-    if (sessions.size === 0) return;
     // Clear any staged sessions that a failed checkpoint left behind.
     await this.transaction(() => {
       this.file.staged.clearAsync();
@@ -349,10 +353,7 @@ export class LmdbRecordStore implements RecordStore {
       const slice = this.sliceAfter(this.file.staged, last);
       if (slice.length === 0) break;
       await this.transaction(() => {
-        for (const { key, value } of slice) {
-          if (value.length === 0) this.file.sessions.remove(key);
-          else this.file.sessions.put(key, value);
-        }
+        for (const { key, value } of slice) this.writeSession(key, value);
       });
       last = slice[slice.length - 1]!.key;
     }
@@ -360,6 +361,11 @@ export class LmdbRecordStore implements RecordStore {
       this.file.meta.remove(STAGED_KEY);
       this.file.staged.clearAsync();
     });
+  }
+
+  private writeSession(id: Uint8Array, state: Uint8Array): void {
+    if (state.length === 0) this.file.sessions.remove(id);
+    else this.file.sessions.put(id, state);
   }
 
   /** Runs the puts and removals of `write` as one durable transaction. */

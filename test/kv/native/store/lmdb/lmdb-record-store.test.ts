@@ -374,4 +374,26 @@ test("making the file smaller is given up when something else needs the store, a
     });
   }));
 
+test("a small checkpoint takes two transactions, and writes and removes its sessions", () =>
+  withPath(async (path) => {
+    let transactions = 0;
+    const records = await LmdbRecordStore.open(path, undefined, undefined, () => transactions++);
+    const store = MvccStore.open(records);
+    await store.checkpoint(POSITION, [{ id: bytes("old"), state: bytes("1") }]);
+    fill(store, 500);
+    transactions = 0;
+    await store.checkpoint(POSITION, [
+      { id: bytes("old"), state: null },
+      { id: bytes("new"), state: bytes("2") },
+    ]);
+    await records.close();
+    assert.is(transactions, 2);
+    await withStore(path, async ({ recoveredSessions }) => {
+      assert.equal(
+        recoveredSessions.map(({ id, state }) => [text(id), text(state)]),
+        [["new", "2"]],
+      );
+    });
+  }));
+
 test.run();
