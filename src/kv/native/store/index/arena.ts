@@ -49,9 +49,12 @@ export class Arena {
   /** Copies an item to `target`, and returns its ref there. */
   copyTo(target: Arena, ref: number, units: number): number {
     const copy = target.allocate(units);
-    const from = unitOf(ref) * UNIT_BYTES;
-    const things = this.bytes[chunkOf(ref)]!.subarray(from, from + units * UNIT_BYTES);
-    target.bytes[chunkOf(copy)]!.set(things, unitOf(copy) * UNIT_BYTES);
+    const source = this.words[chunkOf(ref)]!;
+    const destination = target.words[chunkOf(copy)]!;
+    const from = 2 * unitOf(ref);
+    const to = 2 * unitOf(copy);
+    // Most items have a few words, which take less time to copy than a view of them takes to create.
+    for (let word = 0; word < 2 * units; word++) destination[to + word] = source[from + word]!;
     return copy;
   }
 

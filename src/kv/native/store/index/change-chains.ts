@@ -84,6 +84,7 @@ export class ChangeChains {
    * chain.
    */
   copyTo(target: ChangeChains, chain: number, start: number): number {
+    if (chain === 0) return 0;
     const blocks: number[] = [];
     for (let block = chain; block !== 0; block = this.before(block)) {
       blocks.push(block);
