@@ -13,6 +13,7 @@ import {
 import { StoreRecordKind } from "../../gen/store.ts";
 import type { Clock, Random } from "../../platform/ports.ts";
 import type { KvContext, KvHandlers } from "../../protocol/handlers.ts";
+import { keyOrSpan } from "../../protocol/key-prefix.ts";
 import { isWanted } from "../../protocol/model/events.ts";
 import { toLatin1 } from "../../protocol/model/latin1.ts";
 import { spanMatcher } from "../../protocol/model/span-index.ts";
@@ -49,6 +50,10 @@ export interface WatchAnswerParts extends AnswerHeaderParts, Pick<RouteParts, "h
  * How many past changes are scanned before a search is queued. This usually covers all since the client's last call.
  */
 const FIRST_SCAN_CHANGES = 200;
+/** Fewer changes than this are quicker to scan than to rule out with the key index. */
+const SKIPPED_CHANGES_MIN = 32;
+/** How many keys of the index may be visited to rule out changes. */
+const SKIP_KEYS_MAX = 1_000;
 /**
  * Waits are shortened at random by up to this part, so that waits that began together do not end together for
  * ever.
@@ -141,7 +146,7 @@ async function changesFrom(
       const isKept = obstacleTo(store, from) === undefined;
       if (isKept && store.changes.leapOver(from - 1) !== undefined)
         return refusal(KvStatus.KV_COMPACTED, LOST_IN_RESTORE);
-      if (isKept) from = store.changes.firstWith(from);
+      if (isKept) from = skipUnchanged(machine, args, store.changes.firstWith(from));
     }
     const known = finds.get(interest, from);
     if (known !== undefined) return known;
@@ -170,6 +175,17 @@ async function changesFrom(
     // An empty response asserts that nothing changed, so first confirm that this server is up to date.
     if (!(await reads.pass())) return refusal(KvStatus.KV_UNAVAILABLE, whyBehind(parts));
   }
+}
+
+/**
+ * Returns the next revision if the key index shows that no watched key has changed, and otherwise `from`. Without this,
+ * every watcher that returns after an outage would read all the changes that it has missed, whatever their keys.
+ */
+function skipUnchanged({ store, isInstalling }: StateMachine, { spans }: KvWatchArgs, from: number): number {
+  if (isInstalling || store.revision - from < SKIPPED_CHANGES_MIN) return from;
+  const looks = { left: SKIP_KEYS_MAX };
+  const isUnchanged = spans.every((span) => store.spans.since(keyOrSpan(span), from - 1, looks) === false);
+  return isUnchanged ? store.revision + 1 : from;
 }
 
 function interestOf(machine: StateMachine, args: KvWatchArgs): Interest {

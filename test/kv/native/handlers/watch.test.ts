@@ -337,4 +337,26 @@ test("watchers whose ranges match too often for one turn still receive every cha
   for (const { answer } of watchers) assert.equal(told(answer!), expected);
 });
 
+test("a watcher that is far behind reads no history if its keys have not changed, and misses no change", async () => {
+  const bench = new Bench();
+  const { store } = bench.machine;
+  const others = Array.from({ length: 100 }, (_, number) => `other/${number}`);
+  bench.fill("same/1", "put/1", "deleted/1");
+  bench.fill("put/1", "brief/1");
+  for (const key of ["deleted/1", "brief/1"]) deleteKey(store, Buffer.from(key));
+  bench.fill(...others);
+  const scan = store.changes.scan.bind(store.changes);
+  let scans = 0;
+  store.changes.scan = (...args) => {
+    scans += 1;
+    scan(...args);
+  };
+  const missed = async (...spans: KeySpan[]) => told(await bench.watch({ from: 4, spans, waitMs: 0 }));
+  assert.equal(await missed(spanOf("same/", "same0"), spanOf("never")), ["", 108]);
+  assert.is(scans, 0);
+  assert.equal(await missed(spanOf("same/1"), spanOf("put/1")), ["put put/1 4", 108]);
+  assert.equal(await missed(spanOf("deleted/", "deleted0")), ["delete deleted/1 6", 108]);
+  assert.equal(await missed(spanOf("brief/1")), ["put brief/1 5, delete brief/1 7", 108]);
+});
+
 test.run();
