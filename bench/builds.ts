@@ -19,7 +19,9 @@ import { otherBuild } from "./sundial/other-build.ts";
 import { prepareSundial } from "./sundial/sundial.ts";
 import { SundialCluster } from "./sundial/sundial-cluster.ts";
 
-const TIMES = { warmUpMs: 3_000, measureMs: 500 };
+const TIMES = { warmUpMs: 0, measureMs: 500 };
+/** The builds warm up in turns too, because V8 shrinks the heap of a process that has to wait for long. */
+const WARM_UP_ROUNDS = 8;
 const PAUSE_MS = 100;
 
 interface Options {
@@ -55,12 +57,11 @@ async function runBursts(
       await sleep(PAUSE_MS);
     }
   };
-  // Discard one round, so that no build's result includes the checkpoint of its warm-up.
-  await runRound(0);
+  for (let round = 0; round < WARM_UP_ROUNDS; round++) await runRound(round);
   const beforeUs = runs.map(({ pids }) => cpuMicroseconds(pids));
-  for (let round = 1; round <= rounds; round++) await runRound(round);
+  for (let round = 0; round < rounds; round++) await runRound(round);
   const outcomes = runs.map(({ pids, bursts }, at) =>
-    outcomeOf(bursts.slice(1), cpuMicroseconds(pids) - beforeUs[at]!),
+    outcomeOf(bursts.slice(WARM_UP_ROUNDS), cpuMicroseconds(pids) - beforeUs[at]!),
   );
   for (const { client } of runs) await client.finish();
   return outcomes;

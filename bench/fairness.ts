@@ -29,6 +29,10 @@ const LOADS: readonly Job[] = [
   { kind: "json", concurrency: 4 },
   { kind: "waiters", concurrency: 3_000 },
 ];
+/** The latency in the first seconds of a load is reported separately, because V8 is still compiling then. */
+const COLD_SECONDS = 8;
+/** The quiet client starts a hundred calls a second. */
+const COLD_CALLS = 100 * COLD_SECONDS;
 const HEAP_MIB = 256;
 const PROBE_TIMEOUT_MS = 60_000;
 /** By default, etcd would reject Sundial's largest transaction. */
@@ -42,6 +46,7 @@ const COLUMNS = [
   "failed calls",
   "p99 (ms)",
   "p99 / etcd",
+  "cold p99 (ms)",
   "heavy completed",
   "heavy failed",
   "longest turn (ms)",
@@ -85,7 +90,7 @@ async function measure({ pids, clientCommand, transactionUrl }: Subject, load: J
   const heavyClient = await prepareClient(workspace, heavyCommand, load);
   quietClient.start();
   heavyClient.start();
-  await pause(Number(options.seconds) * 1_000);
+  await pause((COLD_SECONDS + Number(options.seconds)) * 1_000);
   const [quiet, heavy] = await Promise.all([quietClient.finish(), heavyClient.finish()]);
   return { quiet, heavy, serversLost: pids.filter((pid) => !isRunning(pid)).length };
 }
@@ -144,8 +149,8 @@ async function measureEtcd(etcd: Contestant<EtcdCluster>, load: Job): Promise<Me
   return measurement;
 }
 
-function p99Ms({ quiet }: Measurement): number {
-  const sorted = (quiet.latenciesMs ?? []).toSorted((a, b) => a - b);
+function p99Ms({ quiet }: Measurement, firstCall: number = COLD_CALLS, endCall?: number): number {
+  const sorted = (quiet.latenciesMs ?? []).slice(firstCall, endCall).sort((a, b) => a - b);
   return sorted[Math.ceil(sorted.length * 0.99) - 1] ?? Number.NaN;
 }
 
@@ -160,12 +165,13 @@ function printRow(load: Job, store: string, measurement: Measurement, etcd?: Mea
     `${quiet.failed} of ${quiet.failed + quiet.completed}`,
     p99Ms(measurement).toFixed(1),
     etcd && (p99Ms(measurement) / p99Ms(etcd)).toFixed(2),
+    p99Ms(measurement, 0, COLD_CALLS).toFixed(1),
     heavy.completed,
     heavy.failed,
     longestTurnMs?.toFixed(0),
   ];
   const padded = cells.map((cell, column) => String(cell ?? "-").padEnd(COLUMNS[column]!.length));
-  console.log(padded.join("  ").trimEnd());
+  console.log(`| ${padded.join(" | ")} |`);
 }
 
 function loadNamed(name: string): Job {
@@ -182,7 +188,8 @@ async function main(): Promise<void> {
   const etcd = options["without-etcd"] ? undefined : await prepareEtcd(workspace);
   if (typeof etcd === "string") throw new Error(`use --without-etcd, or install ${etcd}`);
   await buildWorkers(workspace);
-  console.log(COLUMNS.join("  "));
+  console.log(`| ${COLUMNS.join(" | ")} |`);
+  console.log(`| ${COLUMNS.map((title) => "-".repeat(title.length)).join(" | ")} |`);
   for (const load of loads) {
     const ours = await measureSundial(load);
     const theirs = etcd && (await measureEtcd(etcd, load));
