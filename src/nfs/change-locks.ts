@@ -1,6 +1,8 @@
+import type { Interceptor } from "../oncrpc/index.ts";
 import { requireName } from "./checks.ts";
 import type { FileInfo, FileSystem } from "./file-system.ts";
 import * as nfs from "./gen/nfs.ts";
+import { ReadWriteLock } from "./read-write-lock.ts";
 
 /** What a change locks. */
 interface Subject {
@@ -37,6 +39,23 @@ const DIRECTORY_MOVES = "→";
 
 export function isChange(procedure: unknown): boolean {
   return SUBJECTS.has(procedure);
+}
+
+const EXCLUSIVE_PROCEDURES = new Set<unknown>([
+  nfs.NFSPROC3_REMOVE,
+  nfs.NFSPROC3_RMDIR,
+  nfs.NFSPROC3_RENAME,
+  nfs.NFSPROC3_SYMLINK,
+  nfs.NFSPROC3_LINK,
+]);
+
+/** Returns an interceptor that runs a call alone if it can redirect a path. See `FileWriter.allowsOverlap`. */
+export function exportLock(): Interceptor {
+  const lock = new ReadWriteLock();
+  return (call, next) =>
+    EXCLUSIVE_PROCEDURES.has(call.procedure)
+      ? lock.exclusive(() => next(call))
+      : lock.shared(() => next(call));
 }
 
 /** Runs the changes to each file or directory one at a time, in arrival order. Reads take no lock. */

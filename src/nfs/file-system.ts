@@ -134,13 +134,18 @@ export interface FileSystem<File extends FileInfo = FileInfo> {
 
 /**
  * The write operations of a file system. The server runs changes to the same file or directory one at a time.
- * Adding, removing or renaming a name is a change of its directory, and of a directory that it removes or replaces.
- * Directories also move one at a time. All other operations can overlap, so a file may be renamed or removed while
- * another call uses it.
+ * Unless `allowsOverlap` is true, no other operation runs during `remove`, `rename`, `link` or the creation of a
+ * symbolic link.
  *
  * Every change other than a `write` must be durable when its promise resolves.
  */
 export interface FileWriter<File extends FileInfo = FileInfo> {
+  /**
+   * Whether a file may be renamed or removed while another call uses it. If true, a slow call delays only its own file.
+   * Adding, removing or renaming a name then counts as a change of its directory, and of a directory that it removes or
+   * replaces. Directories still move one at a time. Default: false.
+   */
+  readonly allowsOverlap?: boolean | undefined;
   /**
    * Creates a file of any type.
    * @param attributes  the file's initial attributes. Applying them is optional, and saves calls to `change`

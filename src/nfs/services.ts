@@ -1,6 +1,6 @@
 /** Builds the NFS and MOUNT services for a file system, with locking, the reply cache and error mapping. */
 import { AuthFlavor, type Interceptor, interceptService, type RpcService } from "../oncrpc/index.ts";
-import { ChangeLocks, isChange } from "./change-locks.ts";
+import { ChangeLocks, exportLock, isChange } from "./change-locks.ts";
 import { requireDirectory } from "./checks.ts";
 import type { FileSystem } from "./file-system.ts";
 import { Mountstat3, mountV3Service } from "./gen/mount.ts";
@@ -71,5 +71,8 @@ export function servicesFor(
     umntall: () => {},
     export: () => ({ exDir: "/", exGroups: null, exNext: null }),
   });
-  return [interceptService(nfs.nfsV3Service(handlers), withLock), mount];
+  const services = [interceptService(nfs.nfsV3Service(handlers), withLock), mount];
+  if (writer === undefined || writer.allowsOverlap === true) return services;
+  const withExportLock = exportLock();
+  return services.map((service) => interceptService(service, withExportLock));
 }

@@ -2,7 +2,8 @@
 import { memfs } from "memfs";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { type FileSystem, fromPromises, type PromisesFs } from "../../src/nfs/index.ts";
+import { NFSPROC3_NULL } from "../../src/nfs/gen/nfs.ts";
+import { type FileSystem, type FileWriter, fromPromises, type PromisesFs } from "../../src/nfs/index.ts";
 import { eventually } from "../support/eventually.ts";
 import { type NfsCaller, resok, sattr, statusOf, withNfs } from "./support.ts";
 
@@ -115,7 +116,11 @@ test("a directory is not removed or replaced while a file is being created in it
     const writer = inner.writer!;
     const files: FileSystem = {
       ...inner,
-      writer: { ...writer, create: (...args) => gate.pass().then(() => writer.create(...args)) },
+      writer: {
+        ...writer,
+        allowsOverlap: true,
+        create: (...args) => gate.pass().then(() => writer.create(...args)),
+      },
     };
     await withNfs(files, {}, async (as) => {
       const nfs = as(0);
@@ -134,5 +139,36 @@ test("a directory is not removed or replaced while a file is being created in it
     });
   }
 });
+
+for (const how of ["copied", "patched"])
+  test(`no other operation runs during the removal of a ${how} writer`, async () => {
+    const gate = new Gate();
+    const inner = await fromPromises(volume(), "/");
+    const { remove } = inner.writer!;
+    const events: string[] = [];
+    const writer: FileWriter = how === "copied" ? { ...inner.writer! } : inner.writer!;
+    writer.remove = async (...args) => {
+      await gate.pass();
+      await remove(...args);
+      events.push("removed");
+    };
+    const read: FileSystem["read"] = (...args) => {
+      events.push("read");
+      return inner.read(...args);
+    };
+    await withNfs({ ...inner, read, writer }, {}, async (as) => {
+      const nfs = as(0);
+      const other = await nfs.at("b/other");
+      const calls: Promise<unknown>[] = [nfs.remove({ dir: await nfs.at("a"), name: "junk" })];
+      await gate.whileHeld(async () => {
+        calls.push(nfs.text(other));
+        // An unknown procedure takes no lock, so its refusal shows that the READ has arrived.
+        for (let i = 0; i < 5; i++)
+          await nfs.connection.call({ ...NFSPROC3_NULL, proc: 99 }, undefined).catch(String);
+      });
+      await Promise.all(calls);
+      assert.equal(events, ["removed", "read"]);
+    });
+  });
 
 test.run();

@@ -42,7 +42,21 @@ const UTIME_NOW = "Infinity" as unknown as number;
 /** A `catch` handler that ignores the errors from platforms and file systems that cannot sync a directory. */
 const ifUnsupported = ignoring("EINVAL", "EISDIR", "EPERM", "ENOTSUP", "ENOSYS");
 
+/**
+ * Creates the adapter's writer, which allows overlap only as long as it is unmodified. A program's own operations may
+ * rely on running alone, so a copy does not inherit the property.
+ */
 export function writerOf(volume: Volume): FileWriter<PathFile> {
+  const operations = operationsOf(volume);
+  return Object.defineProperty({ ...operations }, "allowsOverlap", {
+    enumerable: false,
+    get() {
+      return Object.entries(operations).every(([name, operation]) => this[name] === operation);
+    },
+  });
+}
+
+function operationsOf(volume: Volume): FileWriter<PathFile> {
   const { fs, opener, shouldSync } = volume;
   return {
     create: (directory, name, what, attributes = {}) => create(volume, directory, name, what, attributes),
