@@ -6,11 +6,12 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { ACL_PROGRAMS, AclReader } from "../../src/nfs/adapter/acl-reader.ts";
 import { ACCESS3_EXECUTE, ACCESS3_LOOKUP, ACCESS3_MODIFY, ACCESS3_READ } from "../../src/nfs/gen/nfs.ts";
+import { blockingFs, fromPromises } from "../../src/nfs/index.ts";
 import { testThatNeeds } from "../support/needs.ts";
 import { lackOfOtherUser } from "../support/other-user.ts";
 import { scratchDirectory } from "../support/scratch-directory.ts";
 import { SERVER_UID, startExport } from "./exports.ts";
-import { cookieverf, NfsCaller, sattr, statusOf } from "./support.ts";
+import { cookieverf, NfsCaller, sattr, statusOf, withNfs } from "./support.ts";
 
 const CALLER = 2000;
 /** Sets `user::rwx,user:3000:rwx,group::RIGHTS,mask::rwx,other::---`. */
@@ -84,6 +85,16 @@ for (const [setup, kind] of [
       await stop();
     }
   });
+
+testThatNeeds(lack, "by default, fromPromises lets no ACL entry grant more than the mode shows", async () => {
+  const directory = scratchDirectory();
+  writeFileSync(join(directory, "file"), "text");
+  assert.ok(setAcl("access", 0, join(directory, "file")));
+  await withNfs(await fromPromises(blockingFs, directory), {}, async (as) => {
+    const file = await as(0).at("file");
+    assert.is(await statusOf(as(3000).read({ file, offset: 0n, count: 1 })), "ACCES");
+  });
+});
 
 testThatNeeds(lack, "each installed program reads ACLs, and without a program they are unknown", async () => {
   const directory = scratchDirectory();

@@ -11,5 +11,5 @@ if (uid !== undefined) {
 }
 const files = await (directory === "memfs"
   ? fromPromises(memfs().fs.promises, "/")
-  : fromPromises(promises, directory!));
+  : fromPromises(promises, directory!, { aclGrants: true }));
 console.log(JSON.stringify(await serveNfs(files, { port: Number(port) })));

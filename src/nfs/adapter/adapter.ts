@@ -28,6 +28,11 @@ export interface FromPromisesOptions {
    * lose data even after a client's `fsync` has succeeded. Default: true.
    */
   readonly sync?: boolean | undefined;
+  /**
+   * Whether an ACL entry can grant access that the mode denies, as on a local disk. If false, both the mode and the ACL
+   * must allow an access. Default: false for `fromPromises`, and true for `serveDirectory`.
+   */
+  readonly aclGrants?: boolean | undefined;
 }
 
 /** The file system type that statfs(2) reports for overlayfs. */
@@ -43,16 +48,23 @@ export async function fromPromises(
   path: string,
   options: FromPromisesOptions = {},
 ): Promise<FileSystem> {
-  const { readOnly = false, sync = true, ...unknown } = options;
+  const { readOnly = false, sync = true, aclGrants = false, ...unknown } = options;
   refuseOptions(unknown);
-  requireBooleans({ sync });
-  return adapt(fs, path, { readOnly: Boolean(readOnly), sync, staysRoot: false, isVolatile: () => false });
+  requireBooleans({ sync, aclGrants });
+  return adapt(fs, path, {
+    readOnly: Boolean(readOnly),
+    sync,
+    aclGrants,
+    staysRoot: false,
+    isVolatile: () => false,
+  });
 }
 
 /** The options of `fromPromises`, and the facts that only a process of the server's own knows. */
 export interface AdapterSettings {
   readonly readOnly: boolean;
   readonly sync: boolean;
+  readonly aclGrants: boolean;
   /** Whether the process runs as root, and will not change its user. */
   readonly staysRoot: boolean;
   /** Checks whether a file is kept in memory by the kernel, so that a sync would do nothing. */
@@ -60,7 +72,7 @@ export interface AdapterSettings {
 }
 
 export async function adapt(fs: PromisesFs, path: string, settings: AdapterSettings): Promise<FileSystem> {
-  const { readOnly, sync, staysRoot, isVolatile } = settings;
+  const { readOnly, sync, aclGrants, staysRoot, isVolatile } = settings;
   const top = textOf(await fs.realpath(path));
   const stats = await fs.lstat(top, BIGINT);
   if (typeOf(stats) !== "directory")
@@ -87,10 +99,8 @@ export async function adapt(fs: PromisesFs, path: string, settings: AdapterSetti
     parent: (directory) => inodes.parent(directory),
     list: (directory, after, expected) => listings.list(directory, after, expected),
     allowedAccess: (file, wanted) => opener.allowedAccess(file, wanted),
-    ...(acls && {
-      permits: (file, user, rights) => acls.permits(file, user, rights),
-      grants: (file, user, rights) => acls.grants(file, user, rights),
-    }),
+    ...(acls && { permits: (file, user, rights) => acls.permits(file, user, rights) }),
+    ...(acls && aclGrants && { grants: (file, user, rights) => acls.grants(file, user, rights) }),
     read: (file, offset, count) => opener.using(file, "read", (open) => readFrom(open, offset, count)),
     readlink: (link) =>
       paths.using(link, async ({ path }) =>
@@ -111,7 +121,7 @@ export async function adapt(fs: PromisesFs, path: string, settings: AdapterSetti
           shouldSync: (file) => sync && !isVolatile(file.path),
         }),
   };
-  if (isLocal) recordLocalExport(files, fs, { path: top, readOnly, sync });
+  if (isLocal) recordLocalExport(files, fs, { path: top, readOnly, sync, aclGrants });
   return files;
 }
 

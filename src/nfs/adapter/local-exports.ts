@@ -8,6 +8,7 @@ export interface LocalDirectory {
   readonly path: string;
   readonly readOnly: boolean;
   readonly sync: boolean;
+  readonly aclGrants: boolean;
 }
 
 interface LocalExport {

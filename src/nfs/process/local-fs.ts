@@ -77,12 +77,11 @@ interface Mount {
 }
 
 /** Creates the file system for a directory. Only a process that does nothing else may use it. */
-export function localFileSystem({ path, readOnly, sync }: LocalDirectory): Promise<FileSystem> {
+export function localFileSystem({ path, ...options }: LocalDirectory): Promise<FileSystem> {
   const mounts = new LocalMounts(path);
   const staysRoot = process.geteuid?.() === 0;
   return adapt(localFs(mounts), path, {
-    readOnly,
-    sync,
+    ...options,
     staysRoot,
     isVolatile: (file) => mounts.isVolatile(file),
   });

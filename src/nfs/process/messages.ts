@@ -4,8 +4,9 @@ import { type HostPort, RpcTransportError } from "../../oncrpc/index.ts";
 import type { LocalDirectory } from "../adapter/local-exports.ts";
 import type { UserMappingOptions } from "../users.ts";
 
-export interface StartMessage extends LocalDirectory, HostPort {
+export interface StartMessage extends HostPort {
   readonly type: "start";
+  readonly directory: LocalDirectory;
   readonly users: UserMappingOptions;
   /** Whether the program has an `admit` function, and so answers "admit" messages. */
   readonly hasAdmit: boolean;

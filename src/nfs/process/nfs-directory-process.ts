@@ -22,9 +22,9 @@ function onError(error: unknown): void {
   send({ type: "error", error: sentErrorOf(error) });
 }
 
-async function start({ path, readOnly, sync, host, port, users, hasAdmit }: StartMessage): Promise<void> {
+async function start({ directory, host, port, users, hasAdmit }: StartMessage): Promise<void> {
   try {
-    const files = await localFileSystem({ path, readOnly, sync });
+    const files = await localFileSystem(directory);
     server = await startServer(files, { host, port, users, admit: hasAdmit ? admit : undefined, onError });
     send({ type: "listening", address: { host: server.host, port: server.port } });
   } catch (error) {

@@ -43,11 +43,16 @@ const MALLOC_SETTINGS = { MALLOC_MMAP_THRESHOLD_: String(4 << 20), MALLOC_TRIM_T
  * @throws TypeError if an option is invalid
  */
 export async function serveDirectory(path: string, options: DirectoryServerOptions = {}): Promise<NfsServer> {
-  const guards = ["readOnly", "admit", "squash", "anonymous"] as const;
-  const { readOnly = false, sync = true, ...serverOptions } = withInherited(options, guards);
-  requireBooleans({ readOnly, sync });
+  const guards = ["readOnly", "aclGrants", "admit", "squash", "anonymous"] as const;
+  const {
+    readOnly = false,
+    sync = true,
+    aclGrants = true,
+    ...serverOptions
+  } = withInherited(options, guards);
+  requireBooleans({ readOnly, sync, aclGrants });
   const settings = settingsOf(serverOptions);
-  return startProcess({ path: await realpath(path), readOnly, sync }, settings);
+  return startProcess({ path: await realpath(path), readOnly, sync, aclGrants }, settings);
 }
 
 /** @throws ProcessStartError */
@@ -94,7 +99,14 @@ class ServerProcess {
       // The ids are copied, because a message would lose inherited ones.
       const anonymous = users.anonymous && { uid: users.anonymous.uid, gid: users.anonymous.gid };
       const hasAdmit = admit !== undefined;
-      send(child, { type: "start", ...this.directory, host, port, users: { ...users, anonymous }, hasAdmit });
+      send(child, {
+        type: "start",
+        directory: this.directory,
+        host,
+        port,
+        users: { ...users, anonymous },
+        hasAdmit,
+      });
     });
     void exited.then((reason) => this.restart(address, reason));
     return address;
