@@ -9,7 +9,7 @@ import { EXECUTE, READ, WRITE } from "../checks.ts";
 import type { User } from "../users.ts";
 import { HelperProcess } from "./helper-process.ts";
 import { O_PATH } from "./identities.ts";
-import type { PathFile } from "./inodes.ts";
+import type { PathFile } from "./inode.ts";
 
 const { O_RDONLY, O_WRONLY, O_RDWR, O_NOATIME, O_NOFOLLOW, O_NONBLOCK, O_DIRECTORY } = constants;
 const O_TMPFILE = 0o20_000_000 | O_DIRECTORY;

@@ -4,7 +4,8 @@ import { ignoring } from "../status.ts";
 import type { User } from "../users.ts";
 import { kernelPermits } from "./access-probe.ts";
 import { type AclEntry, AclReader, AclTag } from "./acl-reader.ts";
-import { CLOCK_TICK_MS, type PathFile } from "./inodes.ts";
+import type { PathFile } from "./inode.ts";
+import { CLOCK_TICK_MS } from "./inodes.ts";
 import type { OwnerAccess } from "./owner-access.ts";
 import type { Paths } from "./paths.ts";
 

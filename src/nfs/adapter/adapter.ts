@@ -6,7 +6,9 @@ import { type FileSystem, fileError, type Space } from "../file-system.ts";
 import { refuseOptions, requireBooleans } from "../server.ts";
 import { Acls } from "./acls.ts";
 import { Identities } from "./identities.ts";
-import { Inodes, type PathFile } from "./inodes.ts";
+import type { PathFile } from "./inode.ts";
+import { InodeTable } from "./inode-table.ts";
+import { Inodes } from "./inodes.ts";
 import { Listings } from "./listings.ts";
 import { recordLocalExport } from "./local-exports.ts";
 import { isLocalFile } from "./local-programs.ts";
@@ -87,7 +89,8 @@ export async function adapt(fs: PromisesFs, path: string, settings: AdapterSetti
   const volume = isInMemory ? volumeNumberOf(fs) : 0n;
   const repeatedMounts = isLocal ? new RepeatedMounts(top) : undefined;
   const locks = new PathLocks();
-  const inodes = new Inodes(posixFs, identities, locks, { path: top, stats }, volume, repeatedMounts);
+  const table = new InodeTable(identities, { path: top, stats }, volume, repeatedMounts);
+  const inodes = new Inodes(posixFs, identities, locks, table);
   const paths = new Paths(inodes, locks);
   const acls = isLocal ? new Acls(paths, ownerAccess) : undefined;
   const listings = new Listings(posixFs, paths);
@@ -113,6 +116,7 @@ export async function adapt(fs: PromisesFs, path: string, settings: AdapterSetti
           fs: posixFs,
           identities,
           inodes,
+          table,
           paths,
           opener,
           ownerAccess,

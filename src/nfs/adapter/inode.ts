@@ -1,6 +1,6 @@
 /** The record that the adapter keeps for each file that it has seen. */
 import type { FileInfo } from "../file-system.ts";
-import type { Identity } from "./identities.ts";
+import type { IdentifiedFile, Identity } from "./identities.ts";
 import type { PromisesStats } from "./promises-fs.ts";
 import { typeOf } from "./stats.ts";
 
@@ -28,7 +28,19 @@ export interface Inode extends Identity {
   owner?: Owner | undefined;
 }
 
+/** The attributes of a file at one moment, with the path at which it was found. */
+export interface PathFile extends FileInfo, IdentifiedFile {
+  readonly inode: Inode;
+  readonly isInMemory: boolean;
+  /** The value of `PathLocks.version` before `path` was resolved. */
+  readonly pathVersion: number;
+}
+
 export type Owner = Pick<FileInfo, "uid" | "gid">;
+
+export function pathIn({ path }: Pick<PathFile, "path">, name: string): string {
+  return path === "/" ? path + name : `${path}/${name}`;
+}
 
 export function parentOf({ places }: Inode): Inode | undefined {
   return places[0]!.parent;

@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { LruCache } from "../../base/lru-cache.ts";
-import { type FileInfo, fileError } from "../file-system.ts";
+import { fileError } from "../file-system.ts";
 import { mountsStartingWith } from "../kernel-state.ts";
 import { ReadWriteLock } from "../read-write-lock.ts";
 import { ignoring } from "../status.ts";
-import { type IdentifiedFile, type Identities, stampOf } from "./identities.ts";
-import { hasHardLinks, type Inode, isWithin, type Owner, type Place, parentOf } from "./inode.ts";
-import { KeyFilter } from "./key-filter.ts";
+import { type Identities, stampOf } from "./identities.ts";
+import { hasHardLinks, type Inode, type PathFile, parentOf, pathIn } from "./inode.ts";
+import { decodeHandle, INODES_KEPT, type InodeTable } from "./inode-table.ts";
 import { isMemoryFile } from "./memfs.ts";
 import type { PathLocks } from "./path-locks.ts";
 import {
@@ -18,7 +18,6 @@ import {
   type PromisesStats,
   textOf,
 } from "./promises-fs.ts";
-import type { RepeatedMounts } from "./repeated-mounts.ts";
 import { deviceNumbersOf, nsOf, typeOf } from "./stats.ts";
 
 interface SearchResult {
@@ -27,26 +26,12 @@ interface SearchResult {
   readonly failure: unknown;
 }
 
-export interface PathFile extends FileInfo, IdentifiedFile {
-  readonly inode: Inode;
-  readonly isInMemory: boolean;
-  /** The value of `PathLocks.version` before `path` was resolved. */
-  readonly pathVersion: number;
-}
-
-/** At least this many of the most recently used files are remembered. */
-const INODES_KEPT = 500_000;
 /**
  * How many directory entries to search for a file that is no longer at its known path. The limit is low, because the
  * file was probably deleted.
  */
 const QUICK_SEARCH_ENTRIES = 1_000;
-const REMOVED_KEPT = 10_000;
-const PLACES_KEPT = 16;
-const HANDLE_BYTES = 28;
-/** The buffer in which handles are encoded. A DataView writes bigints much faster than a Buffer does. */
-const NEW_HANDLE = new DataView(new ArrayBuffer(HANDLE_BYTES));
-const NEW_HANDLE_BYTES = new Uint8Array(NEW_HANDLE.buffer);
+const MISSING_KEPT = 10_000;
 /** The value of an inode's `seenAt` after a search of the export has failed to find the file. */
 const LOST = -1;
 /**
@@ -58,50 +43,27 @@ export const CLOCK_TICK_MS = 20;
 const ifUnreachable = ignoring("ENOENT", "ENOTDIR", "ELOOP", "EACCES", "ENAMETOOLONG");
 
 /**
- * Finds files by their handles, in a file system that knows only paths. A handle contains the root's inode number,
- * and the file's inode number, stamp and generation. A remembered path is only a hint, and is verified on each use.
+ * Finds files by their handles, in a file system that knows only paths. A remembered path is only a hint,
+ * and is verified on each use. If it is out of date, the export is searched.
  */
 export class Inodes {
   private readonly fs: PromisesFs;
   private readonly identities: Identities;
   private readonly locks: PathLocks;
-  private top: Inode;
-  /** The ids of the directories that were the root until another process replaced them. */
-  private readonly formerRoots = new LruCache<bigint, true>(REMOVED_KEPT);
-  private readonly volume: bigint;
-  private readonly repeatedMounts: RepeatedMounts | undefined;
-  /** A Bloom filter of all files that were ever in the `known` cache. */
-  private readonly everKnown = new KeyFilter();
-  private readonly known = new LruCache<bigint, Inode>(INODES_KEPT);
-  /** The files whose owner is recorded only in memory. They are never evicted, because the owner would be lost. */
-  private readonly owned = new Map<bigint, Inode>();
-  /** The files that the server has removed. */
-  private readonly removed = new LruCache<bigint, Inode>(REMOVED_KEPT);
+  private readonly table: InodeTable;
   /** The keys of files that a search of the whole export did not find. It is reset when the export's mounts change. */
-  private missing = new LruCache<bigint, true>(REMOVED_KEPT);
+  private missing = new LruCache<bigint, true>(MISSING_KEPT);
   private mounts = "";
   private readonly searchLock = new ReadWriteLock();
-  /** The number of files in the `known` cache, plus those that the cache has evicted. */
-  private fileCount = 0;
   private searchesStarted = 0;
   /** The number of the last full search that reached the end of the export. */
   private lastCompleteSearch = 0;
 
-  /** @param volume  distinguishes the handles of file systems whose files could have the same identities */
-  constructor(
-    fs: PromisesFs,
-    identities: Identities,
-    locks: PathLocks,
-    root: { path: string; stats: PromisesStats },
-    volume: bigint,
-    repeatedMounts: RepeatedMounts | undefined,
-  ) {
+  constructor(fs: PromisesFs, identities: Identities, locks: PathLocks, table: InodeTable) {
     this.fs = fs;
     this.identities = identities;
     this.locks = locks;
-    this.volume = volume;
-    this.repeatedMounts = repeatedMounts;
-    this.top = this.newInode(root.stats, { parent: undefined, name: root.path });
+    this.table = table;
   }
 
   /**
@@ -109,19 +71,18 @@ export class Inodes {
    * @throws `ENOENT` if there is no directory, or if the path now leads through a symbolic link
    */
   async root(): Promise<PathFile> {
-    const known = await this.atKnownPlace(this.top);
+    const known = await this.atKnownPlace(this.table.top);
     if (known !== undefined) return known;
     const { version } = this.locks;
-    const place = this.top.places[0]!;
+    const place = this.table.top.places[0]!;
     const stats = await this.fs.lstat(nativeOf(place.name), BIGINT).catch(ifGone);
     if (stats === undefined || typeOf(stats) !== "directory") throw fileError("ENOENT");
     if (textOf(await this.fs.realpath(place.name)) !== place.name) throw fileError("ENOENT");
-    if (this.identities.idOf(stats) !== this.top.id) {
-      this.formerRoots.set(this.top.key, true);
-      this.top = this.newInode(stats, place);
+    if (this.identities.idOf(stats) !== this.table.top.id) {
+      this.table.replaceRoot(stats);
       this.forgetSearches();
     }
-    return this.fileOf(this.top, place.name, stats, version);
+    return this.fileOf(this.table.top, place.name, stats, version);
   }
 
   parent({ inode }: PathFile): Promise<PathFile> {
@@ -130,24 +91,19 @@ export class Inodes {
   }
 
   async find(handle: Uint8Array): Promise<PathFile> {
-    if (handle.length !== HANDLE_BYTES) throw fileError("EBADHANDLE");
-    const view = new DataView(handle.buffer, handle.byteOffset);
-    const rootKey = view.getBigUint64(0);
-    const key = view.getBigUint64(8);
-    if (key === rootKey && view.getBigInt64(16) === 0n) return await this.findRoot(key, handle);
-    if (rootKey !== this.top.key) throw fileError("ESTALE");
-    const inode = this.inodeOf(key) ?? (await this.recall(key)) ?? this.inRepeatedMount(key);
-    if (inode === undefined) throw fileError("ESTALE");
-    if (this.handleStampOf(inode) !== view.getBigInt64(16) || inode.generation > view.getUint32(24))
-      throw fileError("ESTALE");
+    const fields = decodeHandle(handle);
+    const { rootKey, key } = fields;
+    if (key === rootKey && fields.stamp === 0n) return await this.findRoot(key, handle);
+    if (rootKey !== this.table.top.key) throw fileError("ESTALE");
+    const inode = this.table.inodeOf(key) ?? (await this.recall(key)) ?? this.table.inRepeatedMount(key);
+    if (inode === undefined || !this.table.matches(inode, fields)) throw fileError("ESTALE");
     return await this.locate(inode);
   }
 
   /** A former root's handle stands for the current root, so that existing mounts keep working. */
   private async findRoot(key: bigint, handle: Uint8Array): Promise<PathFile> {
-    const isKnown = key === this.top.key || this.formerRoots.get(key) !== undefined;
-    if (!isKnown) throw fileError("ESTALE");
-    const root = (await this.atKnownPlace(this.top)) ?? (await this.root().catch(ifGone));
+    if (!this.table.wasEverRoot(key)) throw fileError("ESTALE");
+    const root = (await this.atKnownPlace(this.table.top)) ?? (await this.root().catch(ifGone));
     if (root === undefined) throw fileError("ESTALE");
     // Report the former inode number, because Linux treats a file whose number changes as stale.
     return root.id === key ? root : { ...root, id: key, handle };
@@ -163,7 +119,7 @@ export class Inodes {
     const place = { parent: directory.inode, name };
     let stats = await this.fs.lstat(nativeOf(path), BIGINT);
     if (this.mayShareNumber(stats, path)) await this.requireUniqueNumber(stats, path);
-    let inode = this.recognise(stats, place);
+    let inode = this.table.recognise(stats, place);
     if (
       inode === undefined &&
       !isOwn &&
@@ -174,27 +130,13 @@ export class Inodes {
       await sleep(CLOCK_TICK_MS);
       stats = await this.fs.lstat(nativeOf(path), BIGINT);
       if (this.mayShareNumber(stats, path)) await this.requireUniqueNumber(stats, path);
-      inode = this.recognise(stats, place);
+      inode = this.table.recognise(stats, place);
     }
-    return this.fileOf(inode ?? this.remember(stats, place), path, stats, version);
-  }
-
-  /** Records an owner that the file system cannot store. Undefined restores the file system's owner. */
-  setOwner({ inode }: PathFile, owner: Owner | undefined): void {
-    inode.owner = owner;
-    if (owner === undefined) this.owned.delete(inode.key);
-    else this.owned.set(inode.key, inode);
-  }
-
-  /** Records that the server has removed a name of the file. */
-  unlinked({ inode, type, links, path }: PathFile): void {
-    if (type !== "directory" && links > 1) {
-      const others = inode.places.filter((place) => this.pathOf(place) !== path);
-      if (others.length > 0) inode.places = others;
-      return;
+    if (inode === undefined) {
+      inode = this.table.remember(stats, place);
+      this.missing.delete(inode.key);
     }
-    this.forget(inode.key);
-    this.removed.set(inode.key, inode);
+    return this.fileOf(inode, path, stats, version);
   }
 
   /**
@@ -203,137 +145,44 @@ export class Inodes {
    */
   private mayShareNumber(stats: PromisesStats, path: string): boolean {
     if (!isMemoryFile(stats) || hasHardLinks(stats)) return false;
-    const known = this.inodeOf(this.identities.idOf(stats));
-    return known !== undefined && this.pathOf(known.places[0]!) !== path;
+    const known = this.table.inodeOf(this.identities.idOf(stats));
+    return known !== undefined && this.table.pathOf(known.places[0]!) !== path;
   }
 
   private async requireUniqueNumber(stats: PromisesStats, path: string): Promise<void> {
-    const known = this.inodeOf(this.identities.idOf(stats))!;
+    const known = this.table.inodeOf(this.identities.idOf(stats))!;
     const other = await this.atKnownPlace(known).catch(ifUnreachable);
     if (other !== undefined && other.path !== path && !known.hasHardLinks)
       throw new Error(`${path} and ${other.path} have the same inode number; export each volume separately`);
   }
 
-  private inodeOf(key: bigint): Inode | undefined {
-    return key === this.top.key ? this.top : (this.known.get(key) ?? this.owned.get(key));
-  }
-
-  private keyOf(stats: PromisesStats, place: Place): bigint {
-    return this.identities.idOf(stats) ^ this.mountTagOf(place);
-  }
-
-  /**
-   * Returns a number for the second mount of a file system (such as a bind mount) that contains `place`, or 0 if there
-   * is none. Two mounts of a file need separate handles, because their options and submounts can differ.
-   */
-  private mountTagOf(place: Place): bigint {
-    const mountPoints = this.repeatedMounts?.mountPoints();
-    if (!mountPoints?.size || place.parent === undefined) return 0n;
-    if (!mountPoints.has(this.pathOf(place))) return this.mountTagOf(place.parent.places[0]!);
-    return this.repeatedMounts!.tagOf(place.parent.key, place.name);
-  }
-
-  /**
-   * Finds a file by its untagged id in any repeated mount, such as a bind mount. Handles from version 0.3.0 have no
-   * mount tag, even if the file is visible only in a repeated mount.
-   */
-  private inRepeatedMount(id: bigint): Inode | undefined {
-    const tags = [...(this.repeatedMounts?.tags ?? [])];
-    return tags.map((tag) => this.inodeOf(id ^ tag)).find((inode) => inode !== undefined);
-  }
-
-  /** Returns the known file that `stats` describe, and records that it is at `place`. */
-  private recognise(stats: PromisesStats, place: Place): Inode | undefined {
-    const isElsewhere = ({ parent, name }: Place): boolean => parent !== place.parent || name !== place.name;
-    let inode = this.inodeOf(this.keyOf(stats, place));
-    if (inode?.places.every(isElsewhere)) {
-      // Reread the mount table, because a file that seems to have moved may instead be visible through a new bind
-      // mount.
-      this.repeatedMounts?.refresh();
-      inode = this.inodeOf(this.keyOf(stats, place));
-    }
-    if (inode === undefined) return undefined;
-    const others = inode.places.filter(isElsewhere);
-    if (!this.isSame(inode, stats, others.length < inode.places.length)) return undefined;
-    if (!isWithin(place.parent, inode))
-      inode.places = hasHardLinks(stats) ? [place, ...others].slice(0, PLACES_KEPT) : [place];
-    return inode;
-  }
-
-  private isSame(inode: Inode, stats: PromisesStats, hasSameName: boolean): boolean {
-    if (inode === this.top) inode.stampNs = stampOf(stats);
-    return this.identities.confirm(inode, stats, hasSameName);
-  }
-
-  private newInode(stats: PromisesStats, place: Place): Inode {
-    const key = this.keyOf(stats, place);
-    const stampNs = stampOf(stats);
-    const earlier = this.known.get(key) ?? this.removed.get(key);
-    const generation = earlier?.firstStampNs === stampNs ? earlier.generation + 1 : 0;
-    return {
-      id: this.identities.idOf(stats),
-      key,
-      type: typeOf(stats),
-      firstStampNs: stampNs,
-      stampNs,
-      pins: 0,
-      generation,
-      places: [place],
-      hasHardLinks: false,
-      seenAt: 0,
-    };
-  }
-
-  /** Returns the timestamp for a file's handle. It is 0 for the root, so that a new process can take over a mount. */
-  private handleStampOf(inode: Inode): bigint {
-    return inode === this.top ? 0n : inode.firstStampNs + this.volume;
-  }
-
-  private remember(stats: PromisesStats, place: Place): Inode {
-    const inode = this.newInode(stats, place);
-    this.forget(inode.key);
-    this.removed.delete(inode.key);
-    this.missing.delete(inode.key);
-    this.known.set(inode.key, inode);
-    this.everKnown.add(inode.key);
-    this.fileCount += 1;
-    return inode;
-  }
-
-  private forget(key: bigint): void {
-    if (this.known.get(key) !== undefined) this.fileCount -= 1;
-    this.known.delete(key);
-    this.owned.delete(key);
-  }
-
   /** Searches for a file that was last seen before a restart, or that was evicted from the cache. */
   private async recall(key: bigint): Promise<Inode | undefined> {
-    if (this.removed.get(key) !== undefined) return undefined;
+    if (this.table.removedInodeOf(key) !== undefined) return undefined;
     await this.checkMounts();
-    const mayBeEvicted = (): boolean => this.fileCount >= INODES_KEPT && this.everKnown.mayHave(key);
-    const isRuledOut = (): boolean => this.lastCompleteSearch > 0 && !mayBeEvicted();
+    const isRuledOut = (): boolean => this.lastCompleteSearch > 0 && !this.table.mayBeEvicted(key);
     const isSettled = (): boolean =>
-      isRuledOut() || this.inodeOf(key) !== undefined || this.missing.get(key) !== undefined;
+      isRuledOut() || this.table.inodeOf(key) !== undefined || this.missing.get(key) !== undefined;
     if (!isSettled()) await this.locks.run("search", [], () => this.searchExport(isSettled));
-    const inode = this.inodeOf(key);
+    const inode = this.table.inodeOf(key);
     if (inode === undefined) this.missing.set(key, true);
     return inode;
   }
 
   /** Discards earlier search results if the mounts within the export have changed, because that can reveal files. */
   private async checkMounts(): Promise<void> {
-    const mounts = mountsStartingWith(this.top.places[0]!.name).join("\n");
+    const mounts = mountsStartingWith(this.table.top.places[0]!.name).join("\n");
     if (mounts === this.mounts) return;
     await this.searchLock.exclusive(async () => {
       if (mounts === this.mounts) return;
       this.mounts = mounts;
-      this.repeatedMounts?.refresh();
+      this.table.refreshMounts();
       this.forgetSearches();
     });
   }
 
   private forgetSearches(): void {
-    this.missing = new LruCache(REMOVED_KEPT);
+    this.missing = new LruCache(MISSING_KEPT);
     this.lastCompleteSearch = 0;
   }
 
@@ -351,10 +200,10 @@ export class Inodes {
     let file = await this.atKnownPlace(inode);
     const parent = parentOf(inode);
     const isGone = (): boolean =>
-      inode.seenAt < this.lastCompleteSearch || this.removed.get(inode.key) === inode;
+      inode.seenAt < this.lastCompleteSearch || this.table.removedInodeOf(inode.key) === inode;
     if (file !== undefined || parent === undefined || isGone()) return file;
     let failure: unknown;
-    for (const start of new Set([parent, this.top])) {
+    for (const start of new Set([parent, this.table.top])) {
       if ((await this.locateOrSearch(start)) === undefined) continue;
       const result = await this.search(start, (count) => count >= QUICK_SEARCH_ENTRIES);
       failure ??= result.failure;
@@ -376,10 +225,10 @@ export class Inodes {
     for (const place of inode.places) {
       const { parent } = place;
       if (parent !== undefined && !this.isTrustedRoot(parent) && !(await this.isInExport(parent))) continue;
-      const path = this.pathOf(place);
+      const path = this.table.pathOf(place);
       const isLast = place === inode.places.at(-1);
       const stats = await this.fs.lstat(nativeOf(path), BIGINT).catch(isLast ? ifGone : ifUnreachable);
-      if (stats !== undefined && this.isSame(inode, stats, true))
+      if (stats !== undefined && this.table.isSame(inode, stats, true))
         return this.fileOf(inode, path, stats, version);
     }
     return undefined;
@@ -387,7 +236,7 @@ export class Inodes {
 
   /** The root needs no check of its own, once the file system is known to record birth times. */
   private isTrustedRoot(directory: Inode): boolean {
-    return directory === this.top && this.identities.hasBirthTimes;
+    return directory === this.table.top && this.identities.hasBirthTimes;
   }
 
   /** Checks that no part of a directory's remembered path has been replaced with a symbolic link. */
@@ -395,7 +244,7 @@ export class Inodes {
     // Check all ancestors with one realpath call if the file system is known to record birth times. Otherwise, stat
     // each ancestor, which may also reveal that birth times are recorded.
     if (this.identities.hasBirthTimes) {
-      const path = this.pathOf(directory.places[0]!);
+      const path = this.table.pathOf(directory.places[0]!);
       if ((await this.fs.realpath(path).catch(ifUnreachable)) === path) return true;
     }
     return (await this.atKnownPlace(directory)) !== undefined;
@@ -409,10 +258,10 @@ export class Inodes {
     if (isSettled()) return;
     await this.searchLock.exclusive(async () => {
       if (isSettled()) return;
-      if ((await this.atKnownPlace(this.top)) === undefined) throw fileError("ESTALE");
+      if ((await this.atKnownPlace(this.table.top)) === undefined) throw fileError("ESTALE");
       this.searchesStarted += 1;
       const { isComplete, failure } = await this.search(
-        this.top,
+        this.table.top,
         (count) => count >= INODES_KEPT && isSettled(),
       );
       if (isComplete) this.lastCompleteSearch = this.searchesStarted;
@@ -443,27 +292,10 @@ export class Inodes {
     return { isComplete: failure === undefined, failure };
   }
 
-  private pathOf({ parent, name }: Place): string {
-    if (parent === undefined) return name;
-    // Mark the parent directory as recently used, so that it stays in the cache for as long as its files are used.
-    this.known.get(parent.key);
-    return pathIn({ path: this.pathOf(parent.places[0]!) }, name);
-  }
-
-  private handleOf(inode: Inode): Uint8Array {
-    NEW_HANDLE.setBigUint64(0, this.top.key);
-    NEW_HANDLE.setBigUint64(8, inode.key);
-    NEW_HANDLE.setBigInt64(16, this.handleStampOf(inode));
-    NEW_HANDLE.setUint32(24, inode.generation);
-    const handle = Buffer.allocUnsafe(HANDLE_BYTES);
-    handle.set(NEW_HANDLE_BYTES);
-    return handle;
-  }
-
   private fileOf(inode: Inode, path: string, stats: PromisesStats, pathVersion: number): PathFile {
     inode.seenAt = this.searchesStarted;
     inode.hasHardLinks = hasHardLinks(stats);
-    const handle = this.handleOf(inode);
+    const handle = this.table.handleOf(inode);
     return {
       handle,
       id: inode.id,
@@ -485,8 +317,4 @@ export class Inodes {
       hasFixedStamp: this.identities.hasFixedStamp(stats),
     };
   }
-}
-
-export function pathIn({ path }: Pick<PathFile, "path">, name: string): string {
-  return path === "/" ? path + name : `${path}/${name}`;
 }

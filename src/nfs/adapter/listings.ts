@@ -3,7 +3,7 @@ import { LruCache } from "../../base/lru-cache.ts";
 import type { DirectoryEntry } from "../file-system.ts";
 import { Nfsstat3 } from "../gen/nfs.ts";
 import { statusOf } from "../status.ts";
-import { type PathFile, pathIn } from "./inodes.ts";
+import { type PathFile, pathIn } from "./inode.ts";
 import type { Paths } from "./paths.ts";
 import { ifGone, namesIn, nativeOf, type PromisesFs } from "./promises-fs.ts";
 

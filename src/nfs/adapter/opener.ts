@@ -4,7 +4,7 @@ import { errnoOf } from "../../base/system-error.ts";
 import { EXECUTE, READ, WRITE } from "../checks.ts";
 import { fileError } from "../file-system.ts";
 import type { Identities } from "./identities.ts";
-import type { PathFile } from "./inodes.ts";
+import type { PathFile } from "./inode.ts";
 import { canRestoreMode } from "./owner-access.ts";
 import type { Paths } from "./paths.ts";
 import { BIGINT, ifGone, nativeOf, type PromisesFile, type PromisesFs } from "./promises-fs.ts";

@@ -1,5 +1,6 @@
 import { fileError } from "../file-system.ts";
-import { type Inodes, type PathFile, pathIn } from "./inodes.ts";
+import { type PathFile, pathIn } from "./inode.ts";
+import type { Inodes } from "./inodes.ts";
 import type { LockKind, PathLocks } from "./path-locks.ts";
 
 /** A file, or the entry `name` in a directory. */

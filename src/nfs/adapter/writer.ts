@@ -6,8 +6,9 @@ import { type FileChanges, type FileWriter, fileError, type NewFile } from "../f
 import { ignoring } from "../status.ts";
 import type { Acls } from "./acls.ts";
 import type { Identities } from "./identities.ts";
-import type { Owner } from "./inode.ts";
-import { type Inodes, type PathFile, pathIn } from "./inodes.ts";
+import { type Owner, type PathFile, pathIn } from "./inode.ts";
+import type { InodeTable } from "./inode-table.ts";
+import type { Inodes } from "./inodes.ts";
 import { runOnFile } from "./local-programs.ts";
 import type { Opener } from "./opener.ts";
 import { canRestoreMode, type OwnerAccess } from "./owner-access.ts";
@@ -20,6 +21,7 @@ export interface Volume {
   readonly fs: PromisesFs;
   readonly identities: Identities;
   readonly inodes: Inodes;
+  readonly table: InodeTable;
   readonly paths: Paths;
   readonly opener: Opener;
   readonly ownerAccess: OwnerAccess;
@@ -118,7 +120,7 @@ async function create(
   what: NewFile,
   attributes: FileChanges,
 ): Promise<PathFile> {
-  const { inodes } = volume;
+  const { inodes, table } = volume;
   const file = await (what.type === "directory"
     ? makeDirectory(volume, directory, name, what.mode)
     : makeEntry(volume, directory, name, (path) => makeFile(volume, path, what)));
@@ -133,7 +135,7 @@ async function create(
   if (needsOwner) {
     const isStored = await setOwner(volume, file, { uid, gid }).then(() => true, ignoring("EPERM", "EINVAL"));
     // If chown failed, as it does without root, record the owner in memory so that the creator can use the file.
-    if (!isStored) inodes.setOwner(file, { uid, gid });
+    if (!isStored) table.setOwner(file, { uid, gid });
   }
   if (needsChanges) await setAttributes(volume, file, changes);
   await syncMetadata(volume, file, directory);
@@ -207,12 +209,12 @@ async function link(volume: Volume, file: PathFile, directory: PathFile, name: s
 }
 
 async function remove(volume: Volume, directory: PathFile, name: string): Promise<void> {
-  const { fs, identities, inodes, paths } = volume;
+  const { fs, identities, inodes, paths, table } = volume;
   await paths.locking("change", [{ file: directory, name }], async ([parent]) => {
     const file = await inodes.lookup(parent!, name);
     const path = nativeOf(file.path);
     await identities.pinned(file, () => (file.type === "directory" ? fs.rmdir(path) : fs.unlink(path)));
-    inodes.unlinked(file);
+    table.unlinked(file);
   });
   await syncMetadata(volume, directory);
 }
@@ -224,7 +226,7 @@ async function rename(
   to: PathFile,
   newName: string,
 ): Promise<void> {
-  const { fs, identities, inodes, paths } = volume;
+  const { fs, identities, inodes, paths, table } = volume;
   const entries = [
     { file: from, name },
     { file: to, name: newName },
@@ -238,7 +240,7 @@ async function rename(
     const move = (): Promise<void> =>
       identities.pinned(file, () => fs.rename(nativeOf(file.path), nativeOf(newPath)), newPath);
     await (replaced === undefined ? move() : identities.pinned(replaced, move));
-    if (replaced !== undefined) inodes.unlinked(replaced);
+    if (replaced !== undefined) table.unlinked(replaced);
     await inodes.lookup(target!, newName).catch(ifGone);
   });
   await syncMetadata(volume, ...(from.id === to.id ? [to] : [to, from]));
@@ -308,7 +310,7 @@ function setOwner(volume: Volume, file: PathFile, owner: Owner): Promise<unknown
   return modify(volume, file, (current) => storeOwner(volume, current, owner));
 }
 
-async function storeOwner({ fs, inodes }: Volume, file: PathFile, owner: Owner): Promise<void> {
+async function storeOwner({ fs, table }: Volume, file: PathFile, owner: Owner): Promise<void> {
   const path = nativeOf(file.path);
   // If the user or group is recorded only in memory and does not change, pass the value on disk to chown. The server
   // may lack the permission to store the recorded value.
@@ -317,7 +319,7 @@ async function storeOwner({ fs, inodes }: Volume, file: PathFile, owner: Owner):
   const uid = owner.uid === recorded?.uid ? Number(stored.uid) : owner.uid;
   const gid = owner.gid === recorded?.gid ? Number(stored.gid) : owner.gid;
   await fs.lchown(path, uid, gid);
-  inodes.setOwner(file, file.isInMemory || uid !== owner.uid || gid !== owner.gid ? owner : undefined);
+  table.setOwner(file, file.isInMemory || uid !== owner.uid || gid !== owner.gid ? owner : undefined);
 }
 
 function requireRoom(file: PathFile, offset: number): void {
