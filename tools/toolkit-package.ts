@@ -9,6 +9,7 @@ const COPIED: readonly string[] = [
   "LICENSE",
   "docs/toolkit",
   "docs/reference/libtirpc.md",
+  "docs/reference/nfs.md",
   "docs/reference/rpc.md",
   "docs/reference/rpcgen.md",
   "docs/reference/wire.md",
@@ -31,9 +32,7 @@ function writeDocuments(directory: string): void {
   editFile(join(directory, "examples/README.md"), (text) =>
     text.replace(/## With the store\n[\s\S]*?(?=## )/, ""),
   );
-  editFile(join(directory, "docs/toolkit/nfs.md"), (text) =>
-    text.replace(/## Mounting the store\n[\s\S]*/, ""),
-  );
+  editFile(join(directory, "docs/toolkit/nfs.md"), (text) => text.replace(/To read the store's .*\n\n/, ""));
   editFile(join(directory, TUTORIAL), (text) =>
     text
       .replace(/## The toolkit without the store\n[\s\S]*?(?=## )/, "")

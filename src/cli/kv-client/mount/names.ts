@@ -1,5 +1,5 @@
 /**
- * Converts between file names and the parts of keys between slashes (docs/toolkit/nfs.md#names). Keys and their parts
+ * Converts between file names and the parts of keys between slashes (docs/guides/mount.md#names). Keys and their parts
  * are Latin-1 strings, with one character for each byte.
  */
 import { stringFromBytes, stringToBytes } from "../../../xdr/index.ts";

@@ -52,7 +52,7 @@ const SLASH = "/";
  */
 const EMPTY_STORE = 0;
 
-/** A read-only file system that presents keys as files (docs/toolkit/nfs.md#mounting-the-store). */
+/** A read-only file system that presents keys as files (docs/guides/mount.md). */
 export class StoreFiles implements FileSystem<StoreFile> {
   private readonly keys: Keys;
   private readonly times: FileTimes;
