@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { KvClient } from "../src/kv/index.ts";
 import type { Comparison } from "./harness/comparison.ts";
@@ -34,6 +34,8 @@ type Side = (typeof OURS)[number] | "ganesha";
 const OURS = ["nfsd-ts", "blockingFs", "fs.promises"] as const;
 const GANESHA = findTool("ganesha.nfsd");
 const START_MS = 60_000;
+/** V8 needs a few thousand calls of each procedure to optimise it. Every server gets the same warm-up. */
+const WARM_UP_FILES = 3_000;
 const LISTED = 100_000;
 
 /** The library beside nfs-ganesha on a tmpfs and on disk, and what large directories cost it and `kv_client mount`. */
@@ -132,6 +134,7 @@ async function rates(
   hasPeer: boolean,
 ): Promise<Comparison[]> {
   const { files, mib } = quick ? { files: 50, mib: 4 } : storage;
+  const warmUpFiles = quick ? files : WARM_UP_FILES;
   const works = [
     { work: "create", count: files, benchmark: "create, write and close files of 4 KiB", unit: "1/s" },
     { work: "cat", count: files, benchmark: "open and read them", unit: "1/s" },
@@ -150,13 +153,14 @@ async function rates(
         directory,
         side,
       );
+      await load("prime", warmUpFiles);
       for (const one of works) one.rates[side].push(one.count / (await load(one.work, one.count)));
       await running.stop("SIGKILL");
       const bytes = readdirSync(directory).reduce(
         (sum, name) => sum + statSync(join(directory, name)).size,
         0,
       );
-      if (bytes !== 2 * (files * 4096 + mib * 2 ** 20))
+      if (bytes !== warmUpFiles * 4096 + 2 * (files * 4096 + mib * 2 ** 20))
         throw new Error(`${running.name} has written ${bytes} bytes`);
       rmSync(directory, { recursive: true });
     }
@@ -173,6 +177,11 @@ async function rates(
   );
 }
 
+/** Returns the process that handles the calls, which for `nfsd-ts` is a child. */
+function servingPidOf({ pid }: Running): number {
+  return Number.parseInt(readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8"), 10) || pid;
+}
+
 /** Lists a tenth of the entries and then all, each with a new server. */
 async function growth(
   what: string,
@@ -184,7 +193,7 @@ async function growth(
   for (const size of [count / 10, count]) {
     const { running, load } = await start(size);
     microseconds.push((1e6 * (await load("list", size))) / size);
-    peakMb = peakMemoryBytes(running.pid) / 1e6;
+    peakMb = peakMemoryBytes(servingPidOf(running)) / 1e6;
     await running.stop();
   }
   const [tenth, all] = [microseconds.slice(0, 1), microseconds.slice(1)];
@@ -214,11 +223,11 @@ function directories(
   listed: number,
 ): Promise<Comparison[]> {
   progress("nfs: large directories");
-  return growth("NFS", listed, (count) => {
+  return growth("nfsd-ts", listed, (count) => {
     const directory = join(tmpfs, String(count));
     mkdirSync(directory);
     for (let i = 0; i < count; i++) writeFileSync(join(directory, `file-${i}`), "");
-    return startOurs(workspace, directory, "fs.promises");
+    return startOurs(workspace, directory, "nfsd-ts");
   });
 }
 

@@ -4,8 +4,9 @@
  *   create  makes COUNT files of 4 KiB       cat   reads them, and checks each byte
  *   write   makes a file of COUNT MiB        read  reads it, and checks each page
  *   list    lists the directory with attributes, which must have COUNT files
+ *   prime   makes and reads COUNT more files of 4 KiB, for a server that has just started
  *
- * All but the listing are done once before, with other files, to warm the server up.
+ * The first four are done once before, with other files, to warm the server up.
  */
 #include <fcntl.h>
 #include <stdio.h>
@@ -71,7 +72,10 @@ int main(int argc, char **argv) {
     CHECK(!strcmp(work, "list") || (nfs_get_readmax(nfs) >= MIB && nfs_get_writemax(nfs) >= MIB));
     double began = now();
     if (!strcmp(work, "list")) list(count);
-    else {
+    else if (!strcmp(work, "prime")) {
+        use_files("create", count, work);
+        use_files("cat", count, work);
+    } else {
         use_files(work, count, "warm");
         began = now();
         use_files(work, count, "timed");
