@@ -16,11 +16,14 @@ export function serveOnUsualPort(
   given: number | undefined,
   serve: (port: number) => Promise<NfsServer>,
 ): Promise<NfsServer> {
-  const usual = 20_000 + (createHash("sha256").update(path).digest().readUInt32BE() % 10_000);
-  return serve(given ?? usual).catch((error) => {
+  return serve(given ?? usualPortOf(path)).catch((error) => {
     if (given !== undefined || errnoOf(error) !== "LISTEN_FAILED") throw error;
     return serve(0);
   });
+}
+
+export function usualPortOf(path: string): number {
+  return 20_000 + (createHash("sha256").update(path).digest().readUInt32BE() % 10_000);
 }
 
 /** Builds the command for Linux. With an IP address, it works without mount.nfs(8), which resolves host names. */

@@ -1,5 +1,5 @@
 /** `nfsd-ts`, and the process in which it and the built library serve a local directory. */
-import { readFileSync, statSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
@@ -53,6 +53,54 @@ testThatNeeds(LACK, "nfsd-ts is read-only by default, restarts its server, and k
   writer.process.kill("SIGKILL");
   await writer.ended;
 });
+
+/** Runs `body` while a server runs. */
+async function withServer<Result>(
+  server: RunningProgram,
+  body: (port: number) => Promise<Result>,
+): Promise<Result> {
+  try {
+    return await body(await portOf(server));
+  } finally {
+    server.process.kill("SIGKILL");
+    await server.ended;
+  }
+}
+
+testThatNeeds(LACK, "a server that cannot restart keeps trying", async () => {
+  const directory = scratchDirectory();
+  const server = start([process.execPath, NFSD, directory, "--port=0"]);
+  await withServer(server, async (port) => {
+    rmSync(directory, { recursive: true });
+    process.kill(childrenOf(server)[0]!, "SIGKILL");
+    await eventually("the restart fails", () => /no such file/.exec(server.stderr()) ?? undefined);
+    mkdirSync(directory);
+    await eventually("the server is back", () => asOwnUser(port, (nfs) => nfs.root()));
+  });
+});
+
+testThatNeeds(LACK, "the server starts in the environment of node --watch", async () => {
+  const env = { WATCH_REPORT_DEPENDENCIES: "1" };
+  const server = start([process.execPath, NFSD, scratchDirectory(), "--port=0"], { env });
+  await withServer(server, (port) => asOwnUser(port, (nfs) => nfs.root()));
+});
+
+testThatNeeds(
+  LACK,
+  "the default port survives a change of the link's target, and its loss is reported",
+  async () => {
+    const link = join(scratchDirectory(), "current");
+    const command = [process.execPath, NFSD, link];
+    symlinkSync(scratchDirectory(), link);
+    await withServer(start(command), async (port) => {
+      rmSync(link);
+      symlinkSync(scratchDirectory(), link);
+      const second = start(command);
+      await withServer(second, async () => {});
+      assert.match(second.stderr(), `port ${port} is in use`);
+    });
+  },
+);
 
 test("nfsd-ts explains wrong arguments", async () => {
   for (const [args, code, message] of [

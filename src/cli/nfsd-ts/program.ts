@@ -2,12 +2,13 @@
 import { realpath } from "node:fs/promises";
 import { BlockList, isIP } from "node:net";
 import { hostname } from "node:os";
+import { resolve } from "node:path";
 import { Command, CommanderError, InvalidArgumentError, Option } from "commander";
 import { isLoopbackHost } from "../../base/loopback-host.ts";
 import { describeSystemError, errnoOf } from "../../base/system-error.ts";
 import { SOFTWARE } from "../../base/version.ts";
 import { type DirectoryServerOptions, type NfsServer, serveDirectory } from "../../nfs/index.ts";
-import { LOOPBACK, mountCommand, serveOnUsualPort, shellLine } from "../../nfs/mount-command.ts";
+import { LOOPBACK, mountCommand, serveOnUsualPort, shellLine, usualPortOf } from "../../nfs/mount-command.ts";
 import { ID_MAX } from "../../nfs/users.ts";
 import { formatAddress, type HostPort } from "../../oncrpc/address.ts";
 import { integerParser, parseCommandLine } from "../command-line.ts";
@@ -131,10 +132,12 @@ async function serve(directory: string, flags: Flags): Promise<void> {
   const admit = allow && ((client: HostPort): boolean => admits(allow, flags.insecure === true, client));
   const onError = (error: unknown): void => say(describeSystemError(error));
   const options: DirectoryServerOptions = { host, admit, squash, anonymous, readOnly, sync, onError };
+  // The port must not depend on the target of a symbolic link, which a deployment changes.
+  const name = resolve(directory);
   let server: NfsServer;
   try {
     const path = await realpath(directory);
-    server = await serveOnUsualPort(path, flags.port, (port) => serveDirectory(path, { ...options, port }));
+    server = await serveOnUsualPort(name, flags.port, (port) => serveDirectory(path, { ...options, port }));
     say(
       `serving ${path} (${readOnly ? "read-only" : "writable"}) on ${formatAddress(server.host, server.port)}`,
     );
@@ -142,8 +145,10 @@ async function serve(directory: string, flags: Flags): Promise<void> {
     if (errnoOf(error) === "LISTEN_FAILED") exitWith(Exit.CANNOT_LISTEN, (error as Error).message);
     exitWith(Exit.FAILED, `cannot serve ${directory}: ${describeSystemError(error)}`);
   }
-  // The process ends by itself only if the server has died and could not be restarted.
-  process.exitCode = Exit.FAILED;
+  if (flags.port === undefined && server.port !== usualPortOf(name))
+    say(
+      `port ${usualPortOf(name)} is in use, so mounts will not survive a restart; choose a port with --port`,
+    );
   onStop(async (signal) => {
     // A second signal does not wait for the calls in progress.
     onStop(() => process.exit(Exit.STOPPED));

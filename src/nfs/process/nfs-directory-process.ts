@@ -43,7 +43,7 @@ process.on("disconnect", () => process.kill(process.pid, "SIGKILL"));
 process.on("message", async (message: ProgramMessage) => {
   if (message.type === "start") await start(message);
   else if (message.type === "decision") undecided.shift()?.(message.isAdmitted);
-  else {
+  else if (message.type === "close") {
     await server?.close();
     process.disconnect();
   }

@@ -27,6 +27,7 @@ export class ProcessStartError extends Error {}
 
 /** Each slow read, write or sync occupies a thread. Other files are delayed only if all threads are occupied. */
 const THREADS = 32;
+const RETRY_MS = 1_000;
 /**
  * V8 counts the buffers of reads and writes towards the size of its heap. With the small limit that it would choose, a
  * transfer spends more than half of its CPU time in full garbage collections.
@@ -68,6 +69,7 @@ class ServerProcess {
   private child: ChildProcess | undefined;
   private ended: Promise<void> = Promise.resolve();
   private isClosing = false;
+  private retryTimer: NodeJS.Timeout | undefined;
 
   constructor(directory: LocalDirectory, settings: ServerSettings) {
     this.directory = directory;
@@ -91,7 +93,7 @@ class ServerProcess {
         if (message.type === "listening") resolve(message.address);
         else if (message.type === "admit") this.decide(child, message.client);
         else if (message.type === "error") onError(errorOf(message.error));
-        else {
+        else if (message.type === "failed") {
           child.kill("SIGKILL");
           reject(errorOf(message.error));
         }
@@ -115,16 +117,24 @@ class ServerProcess {
   close(): Promise<void> {
     if (!this.isClosing) send(this.child!, { type: "close" });
     this.isClosing = true;
+    clearTimeout(this.retryTimer);
     return this.ended;
   }
 
   private restart(address: HostPort, reason: string): void {
     if (this.isClosing) return;
     const { onError } = this.settings;
-    this.start(address).catch((error) => {
-      if (!this.isClosing) onError(error);
-    });
+    this.keepStarting(address);
     onError(new Error(`the NFS server's process has ended (${reason}), and is being restarted`));
+  }
+
+  /** Starts the process until that succeeds, and reports each new reason for a failure. */
+  private keepStarting(address: HostPort, lastFailure?: string): void {
+    this.start(address).catch((error) => {
+      if (this.isClosing) return;
+      this.retryTimer = setTimeout(() => this.keepStarting(address, error.message), RETRY_MS);
+      if (error.message !== lastFailure) this.settings.onError(error);
+    });
   }
 
   private decide(child: ChildProcess, client: HostPort): void {
@@ -147,7 +157,13 @@ function forkServer(): ChildProcess {
       // The working directory could be in a mount, and the program's own options could load its code or open a debugger.
       cwd: "/",
       execArgv: V8_FLAGS,
-      env: { ...process.env, ...MALLOC_SETTINGS, NODE_OPTIONS: "", UV_THREADPOOL_SIZE: String(THREADS) },
+      env: {
+        ...process.env,
+        ...MALLOC_SETTINGS,
+        NODE_OPTIONS: "",
+        WATCH_REPORT_DEPENDENCIES: undefined,
+        UV_THREADPOOL_SIZE: String(THREADS),
+      },
       stdio: ["ignore", "ignore", "inherit", "ipc"],
       // In its own session, the server keeps responding when the terminal suspends the program.
       detached: true,
