@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { ACL_PROGRAMS, AclReader } from "../../src/nfs/adapter/acl-reader.ts";
+import { HelperProcess } from "../../src/nfs/adapter/helper-process.ts";
 import { ACCESS3_EXECUTE, ACCESS3_LOOKUP, ACCESS3_MODIFY, ACCESS3_READ } from "../../src/nfs/gen/nfs.ts";
 import { blockingFs, fromPromises } from "../../src/nfs/index.ts";
 import { testThatNeeds } from "../support/needs.ts";
@@ -108,6 +109,14 @@ testThatNeeds(lack, "each installed program reads ACLs, and without a program th
   }
   for (const programs of [[], [["/bin/false", []] as const]])
     assert.is(await new AclReader(programs).read(directory, "access"), undefined);
+});
+
+test("a killed helper makes the client retry, and is replaced at once", async () => {
+  const script = 'read line; [ "$line" = stop ] && kill $$; echo "$line"; read line';
+  const helper = new HelperProcess(["/bin/sh", ["-c", script]]);
+  assert.is(await helper.ask("stop").catch((error) => error.code), "EAGAIN");
+  assert.is(await helper.ask("again"), "again");
+  assert.is(await new HelperProcess([join(scratchDirectory(), "missing"), []]).ask(""), undefined);
 });
 
 test.run();

@@ -27,7 +27,7 @@ export class Acls {
     this.ownerAccess = ownerAccess;
   }
 
-  /** Implements `FileSystem.permits`. It refuses an access that it cannot check. */
+  /** Implements `FileSystem.permits`. It refuses an access that it cannot check, unless a retry can help. */
   async permits(file: PathFile, user: User, rights: number): Promise<boolean> {
     // Symbolic links have no ACL. The server's own user needs no check here, as the kernel checks it in each operation.
     if (file.type === "symlink" || user.uid === process.geteuid!()) return true;
@@ -51,7 +51,8 @@ export class Acls {
 
   /** Returns false only if the directory is known to have no default ACL. */
   async mayHaveDefaultAcl(directory: PathFile): Promise<boolean> {
-    return (await this.aclOf(directory, "default"))?.length !== 0;
+    // The client must not retry, because the new file may already exist.
+    return (await this.aclOf(directory, "default").catch(ignoring("EAGAIN")))?.length !== 0;
   }
 
   private async askKernel(file: PathFile, user: User, rights: number): Promise<boolean | undefined> {

@@ -1,6 +1,8 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import type { Socket } from "node:net";
 import { createInterface } from "node:readline";
+import { errnoOf } from "../../base/system-error.ts";
+import { fileError } from "../file-system.ts";
 
 /** A program and its arguments. */
 export type Program = readonly [path: string, args: readonly string[]];
@@ -8,12 +10,13 @@ export type Program = readonly [path: string, args: readonly string[]];
 interface Running {
   readonly child: ChildProcess;
   /** The callbacks of the unanswered requests, oldest first. */
-  readonly waiting: ((response: string | undefined) => void)[];
+  readonly waiting: { resolve(response: string): void; reject(error: Error): void }[];
 }
 
 const IDLE_MS = 30_000;
 /** How long to wait before restarting a program that has failed, so that a broken program is not started for each call. */
 const RESTART_MS = 1_000;
+const TEMPORARY_FAILURES = new Set(["EAGAIN", "ENOMEM", "EMFILE", "ENFILE"]);
 
 /**
  * A child process that answers each line of its input with one line. It starts on demand, and ends when it is idle or
@@ -28,59 +31,56 @@ export class HelperProcess {
     this.program = program;
   }
 
-  /** Returns the response, or undefined if the program has failed. */
+  /**
+   * Returns the response, or undefined if the program does not work on this machine.
+   * @throws `EAGAIN` if the process was killed, or could not start for lack of resources
+   */
   async ask(request: string): Promise<string | undefined> {
-    if (performance.now() - this.failedAtMs > RESTART_MS) this.running ??= this.start();
-    if (this.running === undefined) return undefined;
-    const { child, waiting } = this.running;
-    (child.stdout as Socket).ref();
-    child.stdin!.write(`${request}\n`);
-    return new Promise((resolve) => waiting.push(resolve));
-  }
-
-  private start(): Running | undefined {
-    const child = this.spawn();
-    if (child === undefined) {
+    if (performance.now() - this.failedAtMs <= RESTART_MS) return undefined;
+    try {
+      this.running ??= this.start();
+      const { child, waiting } = this.running;
+      child.ref();
+      child.stdin?.write(`${request}\n`);
+      return await new Promise((resolve, reject) => waiting.push({ resolve, reject }));
+    } catch (error) {
+      if (TEMPORARY_FAILURES.has(errnoOf(error) ?? "")) throw fileError("EAGAIN");
       this.failedAtMs = performance.now();
       return undefined;
     }
-    const output = child.stdout as Socket;
+  }
+
+  /** Starts the program in its own session, so that Ctrl-C does not end it while the server still needs it. */
+  private start(): Running {
+    const child = spawn(...this.program, {
+      cwd: "/",
+      env: {},
+      stdio: ["pipe", "pipe", "ignore"],
+      detached: true,
+    });
     const waiting: Running["waiting"] = [];
+    const fail = (error: Error): void => {
+      if (this.running?.child === child) this.running = undefined;
+      for (const { reject } of waiting.splice(0)) reject(error);
+    };
+    child.on("error", fail);
+    child.on("exit", (_, signal) => fail(fileError(signal === null ? "EIO" : "EAGAIN")));
+    // A write fails only if the process is gone, which the listeners above handle.
+    child.stdin?.on("error", () => {});
+    if (child.pid !== undefined) this.readResponses({ child, waiting });
+    return { child, waiting };
+  }
+
+  private readResponses({ child, waiting }: Running): void {
     const idleTimer = setTimeout(() => {
       if (waiting.length > 0 || this.running?.child !== child) return;
       this.running = undefined;
       child.stdin!.end();
     }, IDLE_MS).unref();
-    createInterface({ input: output }).on("line", (line) => {
-      waiting.shift()?.(line);
+    createInterface({ input: (child.stdout as Socket).unref() }).on("line", (line) => {
+      waiting.shift()?.resolve(line);
       idleTimer.refresh();
-      if (waiting.length === 0) output.unref();
+      if (waiting.length === 0) child.unref();
     });
-    output.on("close", () => {
-      if (this.running?.child !== child) return;
-      this.running = undefined;
-      this.failedAtMs = performance.now();
-      for (const resolve of waiting.splice(0)) resolve(undefined);
-    });
-    return { child, waiting };
-  }
-
-  /** Starts the program in its own session, so that Ctrl-C does not end it while the server still needs it. */
-  private spawn(): ChildProcess | undefined {
-    try {
-      const child = spawn(...this.program, {
-        cwd: "/",
-        env: {},
-        stdio: ["pipe", "pipe", "ignore"],
-        detached: true,
-      });
-      // Every failure also closes the program's output, which `start` handles.
-      for (const emitter of [child, child.stdin]) emitter?.on("error", () => {});
-      child.unref();
-      return child.pid === undefined ? undefined : child;
-    } catch {
-      // The permission model of Node.js can forbid child processes.
-      return undefined;
-    }
   }
 }
