@@ -65,4 +65,18 @@ test("a missing directory is reported, and a link in its place is not followed",
   });
 });
 
+test("no directory shares its inode number with the root of an existing mount", async () => {
+  const path = join(scratchDirectory(), "dist");
+  build(path, "first");
+  await withNfs(await fromPromises(promises, path), {}, async (as) => {
+    const nfs = as(0);
+    const oldRoot = await nfs.root();
+    renameSync(path, `${path}.old`);
+    build(path, "second");
+    renameSync(`${path}.old`, join(path, "assets"));
+    assert.is.not((await nfs.stat(await nfs.at("assets"))).fileid, (await nfs.stat(oldRoot)).fileid);
+    assert.is(await nfs.text(await nfs.at("assets/first")), "first");
+  });
+});
+
 test.run();

@@ -86,6 +86,15 @@ export class InodeTable {
     return key === this.top.key || this.formerRoots.get(key) !== undefined;
   }
 
+  /**
+   * Returns the inode number that clients see. Existing mounts keep a former root's number, so a file that reuses it needs
+   * another. Programs such as find(1) would take it for a loop.
+   */
+  fileIdOf(inode: Inode): bigint {
+    const isTaken = inode !== this.top && this.formerRoots.get(inode.id) !== undefined;
+    return isTaken ? inode.id ^ (1n << 63n) : inode.id;
+  }
+
   refreshMounts(): void {
     this.repeatedMounts?.refresh();
   }

@@ -298,7 +298,7 @@ export class Inodes {
     const handle = this.table.handleOf(inode);
     return {
       handle,
-      id: inode.id,
+      id: this.table.fileIdOf(inode),
       type: inode.type,
       mode: Number(stats.mode) & 0o7777,
       links: Number(stats.nlink),

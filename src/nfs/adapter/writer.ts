@@ -109,7 +109,7 @@ async function requireStableLinks(volume: Volume, file: PathFile): Promise<void>
     const isCopied =
       file.type !== "symlink" && (await fs.chmod(path, file.mode).then(() => true, ignoring("EPERM")));
     if (!isCopied) await fs.lchown(path, -1, -1);
-    if (identities.idOf(await fs.lstat(path, BIGINT)) !== file.id) throw fileError("ESTALE");
+    if (identities.idOf(await fs.lstat(path, BIGINT)) !== file.inode.id) throw fileError("ESTALE");
   });
 }
 
