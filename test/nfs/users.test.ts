@@ -231,4 +231,30 @@ test("linking another user's file follows the kernel's protected_hardlinks setti
   });
 });
 
+testThatNeeds(
+  lackOfOtherUser(),
+  "without root, the server's group never gets another group's permissions",
+  () =>
+    withoutRoot(0, async (nfs, directory) => {
+      const root = await nfs.root();
+      await nfs.file(root, "f", "text", 0o660);
+      await nfs.directory(root, "d", 0o660);
+      for (const name of ["f", "d"]) {
+        const object = await nfs.at(name);
+        for (const [changes, shown, stored] of [
+          [{}, 0o660, 0o600],
+          [{ mode: 0o775 }, 0o775, 0o755],
+          [{ gid: SERVER_UID }, 0o775, 0o775],
+        ] as const) {
+          assert.is(
+            await statusOf(nfs.setattr({ object, newAttributes: sattr(changes), guard: null })),
+            "OK",
+          );
+          assert.is((await nfs.stat(object)).mode, shown);
+          assert.is(statSync(join(directory, name)).mode & 0o777, stored);
+        }
+      }
+    }),
+);
+
 test.run();

@@ -26,6 +26,8 @@ export interface Inode extends Identity {
   seenAt: number;
   /** Overrides the owner that the file system reports. */
   owner?: Owner | undefined;
+  /** The permissions of a group that is recorded only in memory. They apply while the file has `storedMode` on disk. */
+  groupMode?: { readonly bits: number; readonly storedMode: number } | undefined;
 }
 
 /** The attributes of a file at one moment, with the path at which it was found. */
@@ -44,6 +46,12 @@ export function pathIn({ path }: Pick<PathFile, "path">, name: string): string {
 
 export function parentOf({ places }: Inode): Inode | undefined {
   return places[0]!.parent;
+}
+
+/** Returns the mode that clients see. */
+export function modeOf({ groupMode }: Inode, stats: PromisesStats): number {
+  const mode = Number(stats.mode) & 0o7777;
+  return groupMode?.storedMode === (mode & 0o777) ? mode | groupMode.bits : mode;
 }
 
 export function hasHardLinks(stats: PromisesStats): boolean {

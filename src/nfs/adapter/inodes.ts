@@ -5,7 +5,7 @@ import { mountsStartingWith } from "../kernel-state.ts";
 import { ReadWriteLock } from "../read-write-lock.ts";
 import { ignoring } from "../status.ts";
 import { type Identities, stampOf } from "./identities.ts";
-import { hasHardLinks, type Inode, type PathFile, parentOf, pathIn } from "./inode.ts";
+import { hasHardLinks, type Inode, modeOf, type PathFile, parentOf, pathIn } from "./inode.ts";
 import { decodeHandle, INODES_KEPT, type InodeTable } from "./inode-table.ts";
 import { isMemoryFile } from "./memfs.ts";
 import type { PathLocks } from "./path-locks.ts";
@@ -300,7 +300,7 @@ export class Inodes {
       handle,
       id: this.table.fileIdOf(inode),
       type: inode.type,
-      mode: Number(stats.mode) & 0o7777,
+      mode: modeOf(inode, stats),
       links: Number(stats.nlink),
       uid: inode.owner?.uid ?? Number(stats.uid),
       gid: inode.owner?.gid ?? Number(stats.gid),

@@ -6,7 +6,7 @@ import { type FileChanges, type FileWriter, fileError, type NewFile } from "../f
 import { ignoring } from "../status.ts";
 import type { Acls } from "./acls.ts";
 import type { Identities } from "./identities.ts";
-import { type Owner, type PathFile, pathIn } from "./inode.ts";
+import { modeOf, type Owner, type PathFile, pathIn } from "./inode.ts";
 import type { InodeTable } from "./inode-table.ts";
 import type { Inodes } from "./inodes.ts";
 import { runOnFile } from "./local-programs.ts";
@@ -107,7 +107,8 @@ async function requireStableLinks(volume: Volume, file: PathFile): Promise<void>
     // Make overlayfs copy the file up, with a chmod that changes nothing. chown is only the fallback, because it clears
     // the set-user-ID bit even if the owner stays the same.
     const isCopied =
-      file.type !== "symlink" && (await fs.chmod(path, file.mode).then(() => true, ignoring("EPERM")));
+      file.type !== "symlink" &&
+      (await storeMode(fs, current, file.mode).then(() => true, ignoring("EPERM")));
     if (!isCopied) await fs.lchown(path, -1, -1);
     if (identities.idOf(await fs.lstat(path, BIGINT)) !== file.inode.id) throw fileError("ESTALE");
   });
@@ -135,7 +136,7 @@ async function create(
   if (needsOwner) {
     const isStored = await setOwner(volume, file, { uid, gid }).then(() => true, ignoring("EPERM", "EINVAL"));
     // If chown failed, as it does without root, record the owner in memory so that the creator can use the file.
-    if (!isStored) table.setOwner(file, { uid, gid });
+    if (!isStored) await recordOwner(volume, file, { uid, gid });
   }
   if (needsChanges) await setAttributes(volume, file, changes);
   await syncMetadata(volume, file, directory);
@@ -263,7 +264,7 @@ async function setAttributes(volume: Volume, file: PathFile, changes: FileChange
   // Skip symbolic links: chmod would change the link's target, and the link's own mode has no effect.
   if (mode !== undefined && !hasMode && file.type !== "symlink") {
     const stored = hasVirtualOwner && file.type === "file" ? mode & ~(SET_UID | SET_GID) : mode;
-    await modify(volume, current, ({ path }) => fs.chmod(nativeOf(path), stored));
+    await modify(volume, current, (one) => storeMode(fs, one, stored));
   }
   if ((atimeNs ?? mtimeNs) !== undefined)
     await modify(volume, current, (one) => setTimes(volume, one, changes));
@@ -320,6 +321,32 @@ async function storeOwner({ fs, table }: Volume, file: PathFile, owner: Owner): 
   const gid = owner.gid === recorded?.gid ? Number(stored.gid) : owner.gid;
   await fs.lchown(path, uid, gid);
   table.setOwner(file, file.isInMemory || uid !== owner.uid || gid !== owner.gid ? owner : undefined);
+  if (file.inode.groupMode !== undefined)
+    await storeMode(fs, file, modeOf(file.inode, await fs.lstat(path, BIGINT)));
+}
+
+async function recordOwner(volume: Volume, file: PathFile, owner: Owner): Promise<void> {
+  volume.table.setOwner(file, owner);
+  if (owner.gid === file.gid || file.type === "symlink" || groupOnlyBitsOf(file.mode) === 0) return;
+  await modify(volume, file, (current) => storeMode(volume.fs, current, file.mode)).catch(ignoring("EPERM"));
+}
+
+/**
+ * Changes a file's mode. If its group is recorded only in memory, so are that group's permissions. On disk, they would
+ * apply to the server's group.
+ */
+async function storeMode(fs: PromisesFs, file: PathFile, mode: number): Promise<void> {
+  const path = nativeOf(file.path);
+  const recorded = file.isInMemory ? undefined : file.inode.owner;
+  const isGroupStored = recorded === undefined || recorded.gid === Number((await fs.lstat(path, BIGINT)).gid);
+  const bits = isGroupStored ? 0 : groupOnlyBitsOf(mode);
+  await fs.chmod(path, mode & ~bits);
+  file.inode.groupMode = bits === 0 ? undefined : { bits, storedMode: mode & ~bits & 0o777 };
+}
+
+/** Returns the permissions that the group has and other users lack. */
+function groupOnlyBitsOf(mode: number): number {
+  return mode & ~(mode << 3) & constants.S_IRWXG;
 }
 
 function requireRoom(file: PathFile, offset: number): void {
