@@ -171,6 +171,11 @@ export interface FileWriter<File extends FileInfo = FileInfo> {
    */
   rename(from: File, name: string, to: File, newName: string): Promise<void>;
   link?(file: File, directory: File, name: string): Promise<void>;
+  /**
+   * Checks whether adding `bytes` to a file or directory would use space that is reserved for root. If so, other callers
+   * get `ENOSPC`.
+   */
+  needsReservedSpace?(file: File, bytes: number): Promise<boolean>;
 }
 
 /**

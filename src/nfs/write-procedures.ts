@@ -89,6 +89,8 @@ export class WriteProcedures {
     await requireData(this.files, user, file, WRITE);
     if (count > data.length) throw fileError("EINVAL");
     if (!Number.isSafeInteger(Number(offset) + count)) throw fileError("EFBIG");
+    const hasHoles = (file.allocatedBytes ?? file.size) < file.size;
+    if (hasHoles || Number(offset) + count > file.size) await this.requireSpace(user, file, count);
     const mode = modeAfterWrite(user, file);
     if (mode !== undefined) await this.writer.change(file, { mode }).catch(ignoring("EPERM"));
     const isDurable = stable !== nfs.StableHow.UNSTABLE;
@@ -190,6 +192,10 @@ export class WriteProcedures {
     }
   }
 
+  private async requireSpace(user: User, file: FileInfo, bytes: number): Promise<void> {
+    if (user.uid !== 0 && (await this.writer.needsReservedSpace?.(file, bytes))) throw fileError("ENOSPC");
+  }
+
   /** Returns the caller and the directory, after checking that the caller may add or remove the name there. */
   private async directoryAt(
     { dir, name }: nfs.Diropargs3,
@@ -211,6 +217,7 @@ export class WriteProcedures {
     what: NewFile,
     changes: FileChanges,
   ): Promise<FileInfo> {
+    if (what.type !== "file") await this.requireSpace(user, directory, 1);
     const inherited = directory.mode & SET_GID;
     const owner = { uid: user.uid, gid: inherited ? directory.gid : user.gid };
     if (!Number.isSafeInteger(changes.size ?? 0)) throw fileError("EFBIG");

@@ -5,10 +5,18 @@ import { memfs } from "memfs";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { ACCESS3_MODIFY, ACCESS3_READ, Createmode3, TimeHow } from "../../src/nfs/gen/nfs.ts";
-import { type FileSystem, type FileWriter, fileError, fromPromises, serveNfs } from "../../src/nfs/index.ts";
+import {
+  blockingFs,
+  type FileSystem,
+  type FileWriter,
+  fileError,
+  fromPromises,
+  serveNfs,
+} from "../../src/nfs/index.ts";
 import { protectsHardLinks } from "../../src/nfs/kernel-state.ts";
 import { testThatNeeds } from "../support/needs.ts";
 import { lackOfOtherUser } from "../support/other-user.ts";
+import { scratchDirectory } from "../support/scratch-directory.ts";
 import { SERVER_UID, startExport, startServer } from "./exports.ts";
 import { NfsCaller, sattr, statusOf, withNfs } from "./support.ts";
 
@@ -256,5 +264,20 @@ testThatNeeds(
       }
     }),
 );
+
+testThatNeeds(lackOfOtherUser(), "only root can use the space that is reserved for root", async () => {
+  const directory = scratchDirectory();
+  chmodSync(directory, 0o777);
+  const statfs = async () => ({ ...(await blockingFs.statfs!(directory)), bavail: 0, bfree: 100 });
+  await withNfs(await fromPromises({ ...blockingFs, statfs }, directory), {}, async (as) => {
+    const nfs = as(1234);
+    const dir = await nfs.root();
+    const file = await nfs.file(dir, "f");
+    assert.is(await statusOf(nfs.put(file, "text")), "NOSPC");
+    assert.is(await statusOf(nfs.mkdir({ where: { dir, name: "d" }, attributes: sattr() })), "NOSPC");
+    assert.is(await statusOf(as(0).put(file, "text")), "OK");
+    assert.is(await statusOf(nfs.put(file, "over")), "OK");
+  });
+});
 
 test.run();

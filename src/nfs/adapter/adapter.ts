@@ -95,6 +95,7 @@ export async function adapt(fs: PromisesFs, path: string, settings: AdapterSetti
   const acls = isLocal ? new Acls(paths, ownerAccess) : undefined;
   const listings = new Listings(posixFs, paths);
   const opener = new Opener(posixFs, identities, paths, readOnly);
+  const space = fs.statfs && ((file?: PathFile): Promise<Space> => spaceAt(fs, top, file));
   const files: FileSystem<PathFile> = {
     root: () => inodes.root(),
     find: (handle) => inodes.find(handle),
@@ -109,7 +110,7 @@ export async function adapt(fs: PromisesFs, path: string, settings: AdapterSetti
       paths.using(link, async ({ path }) =>
         textOf(await posixFs.readlink(nativeOf(path), { encoding: "buffer" })),
       ),
-    ...(fs.statfs && { space: (file) => spaceAt(fs, top, file) }),
+    ...(space && { space }),
     writer: readOnly
       ? undefined
       : writerOf({
@@ -122,6 +123,7 @@ export async function adapt(fs: PromisesFs, path: string, settings: AdapterSetti
           ownerAccess,
           acls,
           isLocal,
+          space,
           shouldSync: (file) => sync && !isVolatile(file.path),
         }),
   };

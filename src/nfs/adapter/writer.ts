@@ -2,7 +2,7 @@
 import { constants } from "node:fs";
 import { errnoOf } from "../../base/system-error.ts";
 import { SET_GID, SET_UID } from "../checks.ts";
-import { type FileChanges, type FileWriter, fileError, type NewFile } from "../file-system.ts";
+import { type FileChanges, type FileWriter, fileError, type NewFile, type Space } from "../file-system.ts";
 import { ignoring } from "../status.ts";
 import type { Acls } from "./acls.ts";
 import type { Identities } from "./identities.ts";
@@ -29,6 +29,7 @@ export interface Volume {
   /** Whether other programs can reach the files by their paths. */
   readonly isLocal: boolean;
   readonly shouldSync: (file: PathFile) => boolean;
+  readonly space: ((file: PathFile) => Promise<Space>) | undefined;
 }
 
 const { O_WRONLY, O_CREAT, O_EXCL } = constants;
@@ -77,6 +78,12 @@ function operationsOf(volume: Volume): FileWriter<PathFile> {
       await setAttributes(volume, file, changes);
       await syncMetadata(volume, file);
     },
+    async needsReservedSpace(file, bytes) {
+      // Without root, the kernel keeps the server out of the reserve.
+      if (!volume.isLocal || process.geteuid?.() !== 0) return false;
+      const space = await volume.space?.(file).catch(() => undefined);
+      return space !== undefined && space.reservedBytes !== 0 && space.freeBytes < bytes;
+    },
     remove: (directory, name) => remove(volume, directory, name),
     rename: (from, name, to, newName) => rename(volume, from, name, to, newName),
     ...(fs.link && { link: (file, directory, name) => link(volume, file, directory, name) }),
@@ -121,7 +128,7 @@ async function create(
   what: NewFile,
   attributes: FileChanges,
 ): Promise<PathFile> {
-  const { inodes, table } = volume;
+  const { inodes } = volume;
   const file = await (what.type === "directory"
     ? makeDirectory(volume, directory, name, what.mode)
     : makeEntry(volume, directory, name, (path) => makeFile(volume, path, what)));
