@@ -74,7 +74,8 @@ export function requireName(name: string, dotNameError: string): void {
   if (name === "." || name === "..") throw fileError(dotNameError);
   if (name === "" || name.includes("/") || name.includes(sep) || name.includes("\0"))
     throw fileError("EACCES");
-  if (name.length > NAME_MAX_BYTES || stringToBytes(name).length > NAME_MAX_BYTES)
+  // A UTF-16 code unit takes at most three bytes, so a short name need not be encoded.
+  if (name.length * 3 > NAME_MAX_BYTES && stringToBytes(name).length > NAME_MAX_BYTES)
     throw fileError("ENAMETOOLONG");
 }
 

@@ -34,7 +34,7 @@ export async function lookUp(
   if (name === ".") return directory;
   if (name === "..") return files.parent(directory);
   requireName(name, "EINVAL");
-  return files.lookup(directory, name);
+  return await files.lookup(directory, name);
 }
 
 export function readingHandlers(files: FileSystem, userOf: UserMapping): Partial<nfs.NfsV3Handlers> {

@@ -1,4 +1,4 @@
-import { hash } from "node:crypto";
+import { crc32 } from "node:zlib";
 import { LruCache } from "../base/lru-cache.ts";
 import type { CallContext, InterceptedCall } from "../oncrpc/index.ts";
 import { decodeXdr, XdrWriter } from "../xdr/index.ts";
@@ -49,9 +49,9 @@ function keyOf(proc: number, context: CallContext): string {
   const { peer, xid, credential, argBytes } = context;
   const machine = credential.flavor === "sys" ? credential.machineName : "";
   const host = peer.slice(0, peer.lastIndexOf(":"));
-  const args = latin1Of(argBytes.subarray(0, COMPARED_BYTES));
+  const args = crc32(argBytes.subarray(0, COMPARED_BYTES));
   const { uid } = claimedUserOf(context);
-  return hash("sha256", `${host} ${uid} ${xid} ${proc} ${argBytes.length} ${args}${machine}`, "base64");
+  return [host, uid, xid, proc, argBytes.length, args, machine].join(" ");
 }
 
 function latin1Of({ buffer, byteOffset, length }: Uint8Array): string {

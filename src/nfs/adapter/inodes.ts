@@ -85,9 +85,10 @@ export class Inodes {
     return this.fileOf(this.table.top, place.name, stats, version);
   }
 
-  parent({ inode }: PathFile): Promise<PathFile> {
+  async parent({ inode }: PathFile): Promise<PathFile> {
     const parent = parentOf(inode) ?? inode;
-    return parentOf(parent) === undefined ? this.root() : this.locate(parent);
+    if (parentOf(parent) === undefined) return this.root();
+    return (await this.atKnownPlace(parent)) ?? this.relocate(parent);
   }
 
   async find(handle: Uint8Array): Promise<PathFile> {
@@ -97,7 +98,7 @@ export class Inodes {
     if (rootKey !== this.table.top.key) throw fileError("ESTALE");
     const inode = this.table.inodeOf(key) ?? (await this.recall(key)) ?? this.table.inRepeatedMount(key);
     if (inode === undefined || !this.table.matches(inode, fields)) throw fileError("ESTALE");
-    return await this.locate(inode);
+    return (await this.atKnownPlace(inode)) ?? (await this.relocate(inode));
   }
 
   /** A former root's handle stands for the current root, so that existing mounts keep working. */
@@ -186,12 +187,9 @@ export class Inodes {
     this.lastCompleteSearch = 0;
   }
 
-  private async locate(inode: Inode): Promise<PathFile> {
-    // The first attempt needs no lock, because it verifies the file's identity. If the server is just renaming the file,
-    // the second attempt waits for the new path.
-    const file =
-      (await this.atKnownPlace(inode)) ??
-      (await this.locks.run("search", [], () => this.locateOrSearch(inode)));
+  /** Finds a file that was not at its known place. If the server is just renaming it, this waits for the new path. */
+  private async relocate(inode: Inode): Promise<PathFile> {
+    const file = await this.locks.run("search", [], () => this.locateOrSearch(inode));
     if (file === undefined) throw fileError("ESTALE");
     return file;
   }
@@ -220,16 +218,20 @@ export class Inodes {
     return file;
   }
 
+  /** Tries a file's remembered paths. This needs no lock, because it verifies the file's identity. */
   private async atKnownPlace(inode: Inode): Promise<PathFile | undefined> {
     const { version } = this.locks;
     for (const place of inode.places) {
       const { parent } = place;
       if (parent !== undefined && !this.isTrustedRoot(parent) && !(await this.isInExport(parent))) continue;
       const path = this.table.pathOf(place);
-      const isLast = place === inode.places.at(-1);
-      const stats = await this.fs.lstat(nativeOf(path), BIGINT).catch(isLast ? ifGone : ifUnreachable);
-      if (stats !== undefined && this.table.isSame(inode, stats, true))
-        return this.fileOf(inode, path, stats, version);
+      const ignore = place === inode.places.at(-1) ? ifGone : ifUnreachable;
+      try {
+        const stats = await this.fs.lstat(nativeOf(path), BIGINT);
+        if (this.table.isSame(inode, stats, true)) return this.fileOf(inode, path, stats, version);
+      } catch (error) {
+        ignore(error);
+      }
     }
     return undefined;
   }

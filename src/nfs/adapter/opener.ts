@@ -34,37 +34,34 @@ export class Opener {
     purpose: "read" | "write",
     use: (open: PromisesFile) => Promise<Result>,
   ): Promise<Result> {
-    return this.paths.using(file, (current, release) =>
-      this.opening(current, purpose, (open) => {
-        release();
-        return use(open);
-      }),
-    );
+    return this.paths.using(file, (current, release) => {
+      const operation = (): Promise<Result> => this.whileOpen(current, purpose, release, use);
+      // Use `pinned` if the operation may change the timestamp that identifies the file. Even a read can do so if the
+      // server must first make the file readable, or if that timestamp is the change time of a virtual file system.
+      const keepsStamp = purpose === "read" && this.identities.hasBirthTimes && current.mode & S_IRUSR;
+      return keepsStamp ? operation() : this.identities.pinned(current, operation);
+    });
   }
 
-  private opening<Result>(
+  private async whileOpen<Result>(
     file: PathFile,
     purpose: "read" | "write",
+    onOpen: () => void,
     use: (open: PromisesFile) => Promise<Result>,
   ): Promise<Result> {
-    const operation = async (): Promise<Result> => {
-      const flags = (purpose === "read" ? O_RDONLY : O_WRONLY) | O_NOFOLLOW | O_NONBLOCK;
-      const open = await this.fs.open(nativeOf(file.path), flags).catch(ifGone);
-      try {
-        if (open === undefined || !this.identities.confirm(file.inode, await open.stat(BIGINT), true))
-          throw fileError("ESTALE");
-        return await use(open);
-      } catch (error) {
-        // memfs throws ERR_OUT_OF_RANGE for a file that is too large for a buffer. Report that as EFBIG.
-        throw errnoOf(error) === "ERR_OUT_OF_RANGE" ? fileError("EFBIG") : error;
-      } finally {
-        await open?.close();
-      }
-    };
-    // Use `pinned` if the operation may change the timestamp that identifies the file. Even a read can do so if the
-    // server must first make the file readable, or if that timestamp is the change time of a virtual file system.
-    const keepsStamp = purpose === "read" && this.identities.hasBirthTimes && file.mode & S_IRUSR;
-    return keepsStamp ? operation() : this.identities.pinned(file, operation);
+    const flags = (purpose === "read" ? O_RDONLY : O_WRONLY) | O_NOFOLLOW | O_NONBLOCK;
+    const open = await this.fs.open(nativeOf(file.path), flags).catch(ifGone);
+    try {
+      if (open === undefined || !this.identities.confirm(file.inode, await open.stat(BIGINT), true))
+        throw fileError("ESTALE");
+      onOpen();
+      return await use(open);
+    } catch (error) {
+      // memfs throws ERR_OUT_OF_RANGE for a file that is too large for a buffer. Report that as EFBIG.
+      throw errnoOf(error) === "ERR_OUT_OF_RANGE" ? fileError("EFBIG") : error;
+    } finally {
+      await open?.close();
+    }
   }
 
   /**
@@ -73,7 +70,7 @@ export class Opener {
    */
   async allowedAccess(file: PathFile, wanted: number): Promise<number> {
     if (file.type !== "file" && file.type !== "directory") return wanted;
-    return this.paths.using(file, async (current) => {
+    return await this.paths.using(file, async (current) => {
       if (await this.allows(current, wanted)) return wanted;
       let allowed = 0;
       for (const permission of [READ, WRITE, EXECUTE])

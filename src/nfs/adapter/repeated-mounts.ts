@@ -1,4 +1,5 @@
 import { createHash } from "node:crypto";
+import { performance } from "node:perf_hooks";
 import { mountedDevices } from "../kernel-state.ts";
 import { contains } from "./path-locks.ts";
 import { textOf } from "./promises-fs.ts";

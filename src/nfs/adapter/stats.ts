@@ -34,10 +34,17 @@ export function secondsOf(ns: bigint): number {
   return (Number(ns / 1000n) + (ns % 1_000_000_000n === 0n ? 0 : 0.5)) / 1e6;
 }
 
-const NS_FIELDS = { a: "atimeNs", m: "mtimeNs", c: "ctimeNs", birth: "birthtimeNs" } as const;
+type Time = "a" | "m" | "c" | "birth";
 
-export function nsOf(stats: PromisesStats, time: "a" | "m" | "c" | "birth"): bigint {
-  const ns = stats[NS_FIELDS[time]];
+/** Names each field, because V8 cannot optimise an access with a varying key. */
+function nsFieldOf(stats: PromisesStats, time: Time): PromisesStats["ctimeNs"] {
+  if (time === "birth") return stats.birthtimeNs;
+  if (time === "c") return stats.ctimeNs;
+  return time === "m" ? stats.mtimeNs : stats.atimeNs;
+}
+
+export function nsOf(stats: PromisesStats, time: Time): bigint {
+  const ns = nsFieldOf(stats, time);
   return typeof ns === "bigint"
     ? ns
     : BigInt(ns ?? BigInt(Math.round(Number(stats[`${time}timeMs`] ?? 0) * 1e3)) * 1000n);

@@ -3,6 +3,7 @@
  * thread makes the calls that only touch one inode on a local disk. Every call that can be slow runs in a thread.
  */
 import * as fs from "node:fs";
+import { performance } from "node:perf_hooks";
 import { promisify } from "node:util";
 import { adapt } from "../adapter/adapter.ts";
 import { blockingFs } from "../adapter/blocking-fs.ts";
