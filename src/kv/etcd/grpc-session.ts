@@ -163,10 +163,11 @@ export class GrpcSession {
    * otherwise make a system call for each reply to its clients.
    */
   private deliver(complete: () => void): void {
-    if (this.answered.push(complete) > 1) return;
-    this.clock.endOfTurn(() => {
-      for (const next of this.answered.splice(0)) next();
-    });
+    if (this.openStreams === 1 && this.answered.length === 0) complete();
+    else if (this.answered.push(complete) === 1)
+      this.clock.endOfTurn(() => {
+        for (const next of this.answered.splice(0)) next();
+      });
   }
 
   private whenConnected(action: () => void): void {

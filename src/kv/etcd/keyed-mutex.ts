@@ -9,7 +9,8 @@ export class KeyedMutex {
 
   async take<T>(keys: readonly Uint8Array[], work: () => Promise<T>): Promise<T> {
     const names = keys.map(toLatin1);
-    const turn = Promise.allSettled(names.map((name) => this.lasts.get(name))).then(work);
+    const earlier = names.map((name) => this.lasts.get(name));
+    const turn = earlier.some(Boolean) ? Promise.allSettled(earlier).then(work) : work();
     for (const name of names) this.lasts.set(name, turn);
     try {
       return await turn;

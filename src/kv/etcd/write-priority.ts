@@ -46,9 +46,10 @@ export class WritePriority {
   guards(compares: readonly Compare[], ops: readonly RequestOp[]): Compare[] {
     if (this.isHeld) return [];
     return ops
-      .flatMap(({ put, deleteRange }) => put ?? deleteRange ?? [])
+      .map(({ put, deleteRange }) => (put ?? deleteRange)?.key)
+      .filter((key) => key !== undefined)
       .slice(0, Math.max(0, COMPARES_MAX - compares.length))
-      .map(({ key }) => isAt(priorityKey(key!), 0));
+      .map((key) => isAt(priorityKey(key), 0));
   }
 
   async noteConflict(compares: readonly Compare[]): Promise<void> {
