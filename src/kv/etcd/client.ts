@@ -79,13 +79,17 @@ export class EtcdClient {
     return this.endpoints[this.preferred]!.roundTripMs;
   }
 
+  get hasProxy(): boolean {
+    return this.endpoints.some(({ isProxy }) => isProxy);
+  }
+
   /**
    * A number that changes whenever etcd may have been restored. A restore breaks direct connections. Connections to a
    * proxy survive it, so there the number follows the clock.
    */
   get period(): number {
     const { endpoints, clock } = this;
-    if (endpoints.some(({ isProxy }) => isProxy)) return Math.floor(clock.nowMs() / PROXY_PERIOD_MS);
+    if (this.hasProxy) return Math.floor(clock.nowMs() / PROXY_PERIOD_MS);
     return endpoints.reduce((sum, { disruptions }) => sum + disruptions, this.pin.admissions);
   }
 

@@ -123,7 +123,7 @@ function placeFor(
       if (refused !== undefined) return refused;
       const outerHolder = await holderOfAny(reader, queuesAround(name));
       if (outerHolder !== undefined) return insideQueue(outerHolder);
-      const grace = await parts.restores.grace(call);
+      const grace = await parts.restores.knownGrace(call);
       if (grace !== undefined && onlyIfFree) return LOCKS_PAUSED;
       // An entry that has joined during the grace period is a barrier, or stood behind one.
       const needsBarrier = grace !== undefined && (first?.createRevision ?? 0) < grace.revision;

@@ -44,7 +44,7 @@ interface Check {
   finding?: Finding;
 }
 
-/** The epoch record and the marker of the grace period, and etcd's position after they were read. */
+/** The epoch record and the marker of the grace period, and etcd's position at or after the record. */
 interface Inspection {
   readonly record: EtcdPair | undefined;
   readonly marker: EtcdPair | undefined;
@@ -59,6 +59,8 @@ export class RestoreGuard {
   private readonly leases: OwnLeases;
   /** The latest check that has started. It is valid until `EtcdClient.period` changes. */
   private latest: Check | undefined;
+  /** The result of the latest check that has ended, unless it failed. */
+  private lastFinding: Finding | undefined;
   /** The check that starts when `latest` has ended. One runs at a time, so that a restore gets one grace period. */
   private next: Promise<Finding> | undefined;
   private nextCreatesRecord = false;
@@ -77,15 +79,30 @@ export class RestoreGuard {
    * no request. Rejects with `Refused`.
    */
   async grace(call: EtcdCall): Promise<GracePeriod | undefined> {
-    const { grace } = await this.finding(call);
-    return grace !== undefined && this.parts.etcd.clock.nowMs() < grace.endsMs ? grace : undefined;
+    return this.runningGrace(await this.finding(call));
+  }
+
+  /** Like `grace`, but it can miss a very recent restore. It serves to plan a lock, and never to promise one. */
+  async knownGrace(call: EtcdCall): Promise<GracePeriod | undefined> {
+    return this.runningGrace(await this.recentFinding(call));
   }
 
   /** Creates the epoch record unless it exists. Only locks need it, so a gateway does not write it at startup. */
   async requireRecord(call: EtcdCall): Promise<void> {
-    if ((await this.finding(call)).hasRecord) return;
+    if ((await this.recentFinding(call)).hasRecord) return;
     this.nextCreatesRecord = true;
     await this.within(call, this.nextCheck());
+  }
+
+  private runningGrace({ grace }: Finding): GracePeriod | undefined {
+    return grace !== undefined && this.parts.etcd.clock.nowMs() < grace.endsMs ? grace : undefined;
+  }
+
+  /** Behind a distant proxy, a check is outdated before it ends, so a call must not wait for several of them. */
+  private async recentFinding(call: EtcdCall): Promise<Finding> {
+    const { hasProxy, pin } = this.parts.etcd;
+    const mayReuse = hasProxy && this.guardedEpoch === pin.timeline.progress.epoch;
+    return (mayReuse ? this.lastFinding : undefined) ?? this.finding(call);
   }
 
   private async finding(call: EtcdCall): Promise<Finding> {
@@ -121,6 +138,8 @@ export class RestoreGuard {
       } catch (error) {
         if (this.latest === check) this.latest = undefined;
         throw error;
+      } finally {
+        this.lastFinding = check.finding;
       }
     });
     return this.next;
@@ -160,17 +179,19 @@ export class RestoreGuard {
     const { etcd } = this.parts;
     while (call.leftMs > 0) {
       const reader = new EtcdReader(this.parts, call);
-      const responses = await reader.read([{ key: EPOCH_KEY }, { key: GRACE_KEY }]);
+      const [responses, status] = await Promise.all([
+        reader.read([{ key: EPOCH_KEY }, { key: GRACE_KEY }]),
+        etcd.ask(call, "renewal", MEMBER_STATUS, {}).catch(unless("DENIED")),
+      ]);
       const [record, marker] = responses.map((response) => pairsIn(response)[0]);
-      const status = await etcd.ask(call, "renewal", MEMBER_STATUS, {}).catch(unless("DENIED"));
       if (status === undefined) this.onNotice(STATUS_DENIED, true);
       const position = {
         cluster: clusterOf(status?.header ?? etcd.header),
         revision: status === undefined ? reader.revision : Number(status.header!.revision),
         raftIndex: status && Number(status.raftIndex),
       };
-      // A proxy or a failover can send the two requests to different members.
-      if (position.revision >= reader.revision && position.raftIndex !== 0)
+      // The status can be older than the read, because a member returns it without catching up.
+      if (position.revision >= (record?.modRevision ?? 0) && position.raftIndex !== 0)
         return { record, marker, position };
       await sleep(etcd.clock, LAG_PAUSE_MS);
     }

@@ -194,7 +194,7 @@ export class EtcdWatchers {
    */
   private ensureProgress(revision: number, waiting: Promise<void>): Promise<void> {
     const { etcd } = this.parts;
-    if (!etcd.endpoints.some(({ isProxy }) => isProxy)) return waiting;
+    if (!etcd.hasProxy) return waiting;
     const cancel = etcd.clock.after(HIDDEN_AFTER_MS, () => {
       if (revision <= this.markedAfter) return;
       this.markedAfter = revision;

@@ -4,11 +4,15 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { epochRecordAt, evidenceOfRestore } from "../../../src/kv/etcd/epoch-record.ts";
+import { LockWaiters } from "../../../src/kv/etcd/lock-waiters.ts";
+import { lockAnswers } from "../../../src/kv/etcd/locks.ts";
 import type { KvLockOk } from "../../../src/kv/gen/kv.ts";
+import type { CallContext } from "../../../src/oncrpc/procedure.ts";
 import { eventually } from "../../support/eventually.ts";
 import { type RealEtcd, testWithEtcd } from "../../support/real-etcd.ts";
-import { assertStatus, B, Caller, granted, T } from "../../system/behaviour/caller.ts";
+import { assertStatus, B, Caller, firstTurn, granted, T } from "../../system/behaviour/caller.ts";
 import { Release } from "../../system/released/release.ts";
+import { inProcess } from "./support.ts";
 
 const PATIENT = "--request-timeout-ms=60000";
 
@@ -114,5 +118,27 @@ testWithEtcd("a restart and a defragmentation are not taken for a restore", {}, 
     assert.ok(granted(await new Caller(stub).lockWait(place, 0)).held);
   assert.not.match(etcd.said, "restored");
 });
+
+testWithEtcd("behind a distant proxy, a request for a lock checks for a restore once", {}, ({ urls }) =>
+  inProcess(urls, async (parts) => {
+    const { etcd } = parts;
+    const { lock } = lockAnswers(parts.writer(), new LockWaiters(parts));
+    const take = async (name: string): Promise<KvLockOk> => {
+      const args = { ...firstTurn(), name: B(name), value: B(""), ttlMs: 60_000, onlyIfFree: true };
+      return granted(await lock(args, etcd.newCall(), { argBytes: B("") } as unknown as CallContext));
+    };
+    await take("first");
+    let period = 1_000;
+    Object.defineProperties(etcd, { hasProxy: { value: true }, period: { get: () => period++ } });
+    let checks = 0;
+    const ask = etcd.ask.bind(etcd);
+    etcd.ask = (call, requestKind, method, request) => {
+      if (method.name === "Status") checks += 1;
+      return ask(call, requestKind, method, request);
+    };
+    assert.ok((await take("second")).held);
+    assert.is(checks, 1);
+  }),
+);
 
 test.run();
