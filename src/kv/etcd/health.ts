@@ -4,6 +4,7 @@ import { KvServerError } from "../platform/server-error.ts";
 import type { ClusterParts } from "./cluster-answers.ts";
 import { EtcdError, Refused, strayText } from "./errors.ts";
 import { NO_KEY } from "./keys.ts";
+import { type BarrierParts, shortenVoidEntries } from "./lock-barriers.ts";
 import { alarmsOf } from "./members.ts";
 import { EtcdReader } from "./reader.ts";
 import { TESTED_VERSIONS, traitsOf } from "./versions.ts";
@@ -24,15 +25,17 @@ const COUNTING_SHARE = 0.01;
 
 /** Checks etcd every second. It reports changes in health, refreshes the permissions and restarts stalled watches. */
 export class EtcdHealth {
-  private readonly parts: ClusterParts;
+  private readonly parts: ClusterParts & BarrierParts;
   private readonly onEvent: (event: EtcdEvent) => void;
   private reportedState: string | undefined;
   private readonly warnings = new Set<string>();
   private counted = { keys: 0, againMs: 0 };
   private cancel: () => void = () => {};
+  /** The revision of the latest grace period for which `shortenVoidEntries` has run. */
+  private sweptGrace = 0;
   private isStopped = false;
 
-  constructor(parts: ClusterParts, onEvent: (event: EtcdEvent) => void) {
+  constructor(parts: ClusterParts & BarrierParts, onEvent: (event: EtcdEvent) => void) {
     this.parts = parts;
     this.onEvent = onEvent;
     parts.etcd.pin.timeline.onRestored = (lostRevision, evidence) => this.restored(lostRevision, evidence);
@@ -104,16 +107,22 @@ export class EtcdHealth {
     watchers.restored(lostRevision);
     lockWaiters.clear();
     rights.restored();
+    this.sweptGrace = 0;
     this.onEvent({ kind: "etcdProblem", message: `etcd was restored or replaced: ${evidence}` });
   }
 
   /** Lets a grace period start as soon as etcd is back, and not with the first request for a lock. */
   private async checkForRestore(): Promise<void> {
     const { restores, etcd } = this.parts;
-    await restores.grace(etcd.newCall()).catch((error: unknown) => {
+    try {
+      const grace = await restores.grace(etcd.newCall());
+      if (grace === undefined || grace.keepsHolders || grace.revision === this.sweptGrace) return;
+      await shortenVoidEntries(this.parts, grace);
+      this.sweptGrace = grace.revision;
+    } catch (error) {
       // The next check or request for a lock tries again.
       if (!(error instanceof Refused)) throw error;
-    });
+    }
   }
 
   private warnIfUntested(version: string): void {

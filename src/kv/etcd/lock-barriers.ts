@@ -7,9 +7,11 @@ import { type KvLockResult, KvStatus } from "../gen/kv.ts";
 import { refusal } from "../protocol/refusal.ts";
 import type { EtcdClient } from "./client.ts";
 import { isPresent } from "./compares.ts";
+import { unless } from "./errors.ts";
 import type { EtcdCall } from "./etcd-call.ts";
-import type { OwnLeases } from "./own-leases.ts";
-import { TXN } from "./protocol.ts";
+import { mapInBatches } from "./leases.ts";
+import { isOwnLease, type OwnLeases } from "./own-leases.ts";
+import { LEASE_LEASES, LEASE_TIME_TO_LIVE, TXN } from "./protocol.ts";
 import { GRACE_MS, type GracePeriod, type RestoreGuard } from "./restore-guard.ts";
 
 export interface BarrierParts {
@@ -41,6 +43,24 @@ export async function barrierAt(
 ): Promise<RequestOp> {
   const ttlMs = Math.max(0, endsMs - etcd.clock.nowMs()) + BARRIER_MARGIN_MS;
   return { put: { key, value: BARRIER_VALUE, lease: await leases.grant(call, "place", ttlMs) } };
+}
+
+/**
+ * Turns the backup's entries into barriers if they would outlast the grace period. Their owners may have finished long
+ * ago, so nobody else would remove them. Rejects with `Refused`.
+ */
+export async function shortenVoidEntries(parts: BarrierParts, grace: GracePeriod): Promise<void> {
+  const { etcd } = parts;
+  const listed = await etcd.ask(etcd.newCall(), "repeatable", LEASE_LEASES, {}).catch(unless("DENIED"));
+  await mapInBatches(listed?.leases.filter(({ id }) => isOwnLease(id, "place")) ?? [], async ({ id }) => {
+    const call = etcd.newCall();
+    const { ttl, keys } = await etcd.ask(call, "repeatable", LEASE_TIME_TO_LIVE, { id, keys: true });
+    const [key] = keys;
+    if (key === undefined || Number(ttl) * 1_000 <= GRACE_MS) return;
+    const isOld = { key, target: "CREATE", result: "LESS", createRevision: grace.revision } as const;
+    const success = [await barrierAt(parts, call, key, grace)];
+    await etcd.ask(call, "repeatable", TXN, { compare: [isPresent(key), isOld], success });
+  });
 }
 
 /**

@@ -47,6 +47,7 @@ testWithEtcd(
     const savedWaiter = granted(await before.lock("saved", { ttlMs: 600_000 }));
     assert.equal([saved.held, saved.validMs], [true, 60_000]);
     assert.is(granted(await before.lockWait(saved.place, 0)).validMs, 60_000);
+    const abandoned = granted(await before.lock("abandoned", { ttlMs: 600_000 }));
     const snapshot = await etcd.backUp();
     assert.ok(granted(await before.lock("job")).held);
     first.program.process.kill("SIGKILL");
@@ -77,6 +78,10 @@ testWithEtcd(
       assertStatus(await caller.lockWait(place, 0), "KV_GONE", /restored/);
       assert.ok((await leaseOf(etcd, T(place))).ttl <= 63);
     }
+    await eventually(
+      "an entry without an owner is shortened too",
+      async () => (await leaseOf(etcd, T(abandoned.place))).ttl <= 63 || undefined,
+    );
     const barrier = await leaseOf(etcd, T(waiter.behind));
     assert.ok(barrier.ttl > 1 && barrier.ttl <= 63);
 
