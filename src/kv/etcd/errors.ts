@@ -99,7 +99,13 @@ const KNOWN: readonly (readonly [RegExp, EtcdErrorCode, KvStatus, string?])[] = 
   [/not supported for learner/, "UNREACHABLE", KV_UNAVAILABLE, ETCD_LEARNER],
   [/too many requests/, "BUSY", KvStatus.KV_BUSY, "etcd is overloaded; retry later"],
   [
-    /invalid auth token|revision (of auth store|in header) is old|user name is empty/,
+    /invalid auth token|revision (of auth store|in header) is old/,
+    "TOKEN_OLD",
+    KV_UNAVAILABLE,
+    "the gateway's login to etcd has expired; try again",
+  ],
+  [
+    /user name is empty/,
     "TOKEN_OLD",
     KV_UNAVAILABLE,
     "etcd requires authentication; start kv_server with --etcd-user or --etcd-cert",
@@ -163,6 +169,7 @@ export function unreachable(url: string, details: string): EtcdError {
 
 function commonReasonIn(details: string): string | undefined {
   if (/deadline exceeded/i.test(details)) return "no answer in time";
+  if (details.includes("REFUSED_STREAM")) return "the member is stopping or overloaded (REFUSED_STREAM)";
   if (details.includes("ECONNREFUSED")) return "connection refused";
   return details.startsWith("getaddrinfo") ? "the name was not found" : undefined;
 }

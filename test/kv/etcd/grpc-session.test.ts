@@ -62,7 +62,12 @@ test("a failed call counts as not sent only if the server has certainly not proc
     const status = { "grpc-status": "14", "grpc-message": "etcdserver%3A no leader" };
     const failures: [(stream: ServerHttp2Stream) => void, string, RegExp][] = [
       [(stream) => stream.respond(status, { endStream: true }), "NO_LEADER", /no leader/],
-      [(stream) => stream.close(constants.NGHTTP2_REFUSED_STREAM), "UNREACHABLE", /REFUSED/],
+      [(stream) => stream.close(constants.NGHTTP2_REFUSED_STREAM), "UNREACHABLE", /REFUSED_STREAM\)$/],
+      [
+        (stream) => stream.respond({ ...status, "grpc-message": "invalid auth token" }, { endStream: true }),
+        "TOKEN_OLD",
+        /expired/,
+      ],
       [(stream) => stream.respond({ ":status": 502 }, { endStream: true }), "NO_ANSWER", /HTTP status 502/],
       [(stream) => respond(stream, RESPONSE.subarray(0, 10)), "NO_ANSWER", /ended/],
       [(stream) => respond(stream, Buffer.from("00000000020a7f", "hex")), "NO_ANSWER", /malformed/],
