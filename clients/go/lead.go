@@ -55,7 +55,12 @@ func (c *Client) serveTerm(
 		defer c.runningLeaders.Add(-1)
 		return work(ctx, lock)
 	})
-	return lock.loss() != nil || section.wasDeleted.Load(), err
+	wasLost = lock.loss() != nil || section.wasDeleted.Load()
+	if (wasLost || isOutage(err)) && !lock.isReleased.Load() && ctx.Err() == nil {
+		// On a gateway, the entry can outlast an outage by its whole TTL, and would block every candidate.
+		_, _ = retryWhile(ctx, c, isOutageOrFull, func() (any, error) { return nil, lock.giveBack(ctx) })
+	}
+	return wasLost, err
 }
 
 // isStoppedBy reports whether err only reflects the end of ctx or of the client.

@@ -232,7 +232,7 @@ class Namespace(Generic[V]):
         cancel: Cancellation | None = None,
     ) -> T | None:
         require_plain_function("work", work)
-        candidate = Candidate(lambda: self._inner.lock(name, ttl=ttl, value=value))
+        candidate = Candidate(lambda: self._inner.lock(name, ttl=ttl, value=value), self._inner.delete)
         while lock := _campaign(candidate, cancel):
             with term(lock), lock, on_cancel(cancel, lock._hold.interrupt):
                 lock.check()

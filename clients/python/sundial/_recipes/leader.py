@@ -20,8 +20,10 @@ _logger = logging.getLogger("sundial")
 
 
 class Candidate(Generic[L]):
-    def __init__(self, acquire: Callable[[], Awaitable[L]]) -> None:
+    def __init__(self, acquire: Callable[[], Awaitable[L]], delete: Callable[[bytes], Awaitable[object]]) -> None:
         self._acquire = acquire
+        self._delete = delete
+        self._previous_place: bytes | None = None
         self._has_campaigned = False
 
     async def campaign(self) -> L | None:
@@ -32,6 +34,9 @@ class Candidate(Generic[L]):
                 await asyncio.sleep(_PAUSE)
             self._has_campaigned = True
             try:
+                # On a gateway, a lost entry can outlast an outage by its whole TTL, and would block every candidate.
+                if self._previous_place is not None:
+                    await self._delete(self._previous_place)
                 lock = await self._acquire()
             except ClosedError:
                 return None
@@ -44,6 +49,7 @@ class Candidate(Generic[L]):
                     raise
             else:
                 lock._hold.is_for_leader = True
+                self._previous_place = lock.place
                 return lock
 
 

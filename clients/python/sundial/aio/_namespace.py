@@ -173,7 +173,7 @@ class Namespace(Generic[V]):
     async def lead(
         self, name: Bytes, work: Callable[[Lock], Awaitable[T]], *, ttl: float = 10, value: Bytes = b""
     ) -> T | None:
-        candidate = Candidate(lambda: self.lock(name, ttl=ttl, value=value))
+        candidate = Candidate(lambda: self.lock(name, ttl=ttl, value=value), self.delete)
         while lock := await candidate.campaign():
             with term(lock):
                 async with lock:

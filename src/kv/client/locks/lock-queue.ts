@@ -76,9 +76,9 @@ function lockOutcome(result: KvLockRes["result"]): Placing | typeof REFUSED {
  * Deletes an entry from a lock's queue. The call bypasses the `CallQueue`, because other clients are waiting for the
  * lock.
  */
-export function leaveQueue(core: ClientCore, place: Uint8Array): Promise<unknown> {
+export function leaveQueue(core: ClientCore, place: Uint8Array, signal?: AbortSignal): Promise<unknown> {
   const args = { session: NO_SESSION, sequence: 0, key: place, condition: conditionOf({}) };
-  const delivery = core.controlDelivery(KV_DELETE, {}, { usesQueue: false });
+  const delivery = core.controlDelivery(KV_DELETE, { signal }, { usesQueue: false });
   return writeInSession(core.sessions, delivery, KV_DELETE, args, deleteOutcome);
 }
 

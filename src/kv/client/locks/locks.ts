@@ -122,6 +122,11 @@ export class KvLock {
     return this.release();
   }
 
+  /** @internal Deletes the entry of a released lock again, because the release may have reached no server. */
+  async removeEntry(signal: AbortSignal): Promise<void> {
+    await leaveQueue(this.core, this.entry.place, signal);
+  }
+
   /** @internal See `KeepAlive.interrupt`. */
   interrupt(reason: unknown): void {
     this.alive.interrupt(reason);

@@ -27,9 +27,16 @@ export async function lead<Result>(
   lifecycle.requireOpen();
   const stop = lifecycle.controller(signalOf(options));
   const { signal } = stop;
+  let previous: KvLock | undefined;
+  const join = async (): Promise<KvLock> => {
+    // On a gateway, the entry of a lost lock can outlast an outage by its whole TTL, and would block every candidate.
+    await previous?.removeEntry(signal);
+    previous = await acquire({ ttlMs, value, signal });
+    return previous;
+  };
   try {
     while (!signal.aborted) {
-      const lock = await campaign(core, () => acquire({ ttlMs, value, signal }), signal);
+      const lock = await campaign(core, join, signal);
       const outcome = await lifecycle.criticalSections.track(serveTerm(lock, work, signal));
       if (outcome?.status === "fulfilled") return outcome.value;
       if (outcome !== undefined && !isOutage(outcome.reason)) throw outcome.reason;

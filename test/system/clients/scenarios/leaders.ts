@@ -1,6 +1,9 @@
 import * as assert from "uvu/assert";
+import { KvV1Client } from "../../../../src/kv/gen/kv.ts";
+import { RpcClient } from "../../../../src/oncrpc/client/client.ts";
+import { tcpTransport } from "../../../../src/oncrpc/stream/tcp-stream.ts";
 import { eventually } from "../../../support/eventually.ts";
-import { LONG, queueLength, repeatUntil, type Scenarios, timesSent } from "./stage.ts";
+import { LONG, outliveLease, queueLength, repeatUntil, type Scenarios, timesSent } from "./stage.ts";
 
 export const LEADER_SCENARIOS: Scenarios = {
   async "15.1: a candidate outlasts an outage at its start, and campaigns again after a loss"({
@@ -20,6 +23,33 @@ export const LEADER_SCENARIOS: Scenarios = {
     await repeatUntil(client, "paused", /true/);
     await client.says("runs → 1", "resume → -");
     await repeatUntil(client, "runs", /^2$/);
+  },
+
+  async "15.1: a candidate deletes its earlier entry if that has outlasted an outage"({
+    drive,
+    proxy,
+    port,
+    kv,
+  }) {
+    const client = drive({ timeoutMs: 500 });
+    await client.says("start lead locks/outlasting 3000 → -");
+    await repeatUntil(client, "runs", /^1$/);
+    const { pairs } = await kv.range({ prefix: "locks/outlasting/" });
+    // These renewals stand for the lease of a gateway, which can be much longer than `valid_ms`.
+    const rpc = new RpcClient(tcpTransport({ host: "127.0.0.1", port }));
+    const renewal = { place: pairs[0]!.key, waitMs: 0 };
+    const renewing = setInterval(() => new KvV1Client(rpc).lockWait(renewal).catch(() => {}), 200);
+    try {
+      proxy.redirect(undefined);
+      await repeatUntil(client, "paused", /true/);
+      await client.says("resume → -");
+      await outliveLease(kv, 4_000);
+      proxy.redirect(port);
+      await repeatUntil(client, "runs", /^2$/);
+    } finally {
+      clearInterval(renewing);
+      rpc.close();
+    }
   },
 
   async "15.1: a candidate waits while a full store refuses its lock"({ drive, proxy, kv }) {
