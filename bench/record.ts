@@ -1,5 +1,5 @@
 /**
- * `npm run record -- NAME COMMAND…`: runs a measurement and writes its results to the docs, with the command, the date,
+ * `npm run record -- NAME COMMAND…`: runs a measurement and writes its results to a page in bench/, with the command, the date,
  * the commit and the machine. An existing section of the same name is replaced.
  *
  * npm run record -- codec npm run bench -- codec
@@ -11,8 +11,8 @@ import { fileURLToPath } from "node:url";
 import { describeMachine } from "./harness/machine.ts";
 import { ROOT } from "./harness/workers.ts";
 
-const STORE_PAGE = join(ROOT, "docs", "reference/figures.md");
-const TOOLKIT_PAGE = join(ROOT, "docs", "reference/toolkit-figures.md");
+const STORE_PAGE = join(ROOT, "bench", "store-figures.md");
+const TOOLKIT_PAGE = join(ROOT, "bench", "toolkit-figures.md");
 
 /** Returns the path of the page that has the section `name`. A new section goes to the store's page. */
 export function pageFor(name: string): string {

@@ -9,6 +9,7 @@ import { filesUnder } from "./support/source-files.ts";
 
 const PAGES: readonly string[] = [
   ...["README.md", "CHANGELOG.md", "bench/README.md", "examples/README.md", "test/support/README.md"],
+  ...["bench/store-figures.md", "bench/toolkit-figures.md"],
   ...readdirSync(join(ROOT, "docs"), { recursive: true, encoding: "utf8" })
     .filter((name) => name.endsWith(".md"))
     .map((name) => `docs/${name}`),
@@ -93,16 +94,15 @@ test("the reference is what the declarations say: npm run reference", () => {
   assert.is(readFileSync(join(ROOT, "docs/reference/api.md"), "utf8"), reference(ROOT));
 });
 
-test("the README's figures are those at the top of docs/reference/figures.md, which were all recorded below", () => {
-  const [, glance, ...recorded] = readFileSync(join(ROOT, "docs/reference/figures.md"), "utf8").split(
-    "\n## ",
-  );
+test("the README's figures are those at the top of docs/reference/figures.md, which were all recorded", () => {
+  const [, glance] = readFileSync(join(ROOT, "docs/reference/figures.md"), "utf8").split("\n## ");
+  const recorded = readFileSync(join(ROOT, "bench/store-figures.md"), "utf8");
   const table = glance!.slice(glance!.indexOf("|"));
   assert.ok(readFileSync(join(ROOT, "README.md"), "utf8").includes(table));
   const rows = [...table.matchAll(/\| ([\d,.]+) \| ([\d,.]+) \| ([\d.]+x) \|/g)];
   assert.ok(rows.length > 3);
   for (const [, ours, theirs, ratio] of rows)
-    assert.match(recorded.join(), new RegExp(` ${ours} \\| +etcd [^|]*${theirs} \\| +${ratio} \\|`));
+    assert.match(recorded, new RegExp(` ${ours} \\| +etcd [^|]*${theirs} \\| +${ratio} \\|`));
 });
 
 test.run();

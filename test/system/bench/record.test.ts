@@ -48,10 +48,10 @@ What was measured.
   assert.not.match(again, "4 faults");
 });
 
-test("a run is recorded on the page that already has its section, or else in figures.md", () => {
+test("a run is recorded on the page that already has its section, or else in store-figures.md", () => {
   assert.is(basename(pageFor("codec")), "toolkit-figures.md");
-  assert.is(basename(pageFor("cluster")), "figures.md");
-  assert.is(basename(pageFor("a-new-benchmark")), "figures.md");
+  assert.is(basename(pageFor("cluster")), "store-figures.md");
+  assert.is(basename(pageFor("a-new-benchmark")), "store-figures.md");
 });
 
 test.run();
