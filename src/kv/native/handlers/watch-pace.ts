@@ -11,6 +11,8 @@ const LARGE_ANSWER_WEIGHT = 10;
 const TIME_SHARE = 0.1;
 /** How much unused time watchers can save up, so that an occasional change reaches all of them without a pause. */
 const BURST_MS = 100;
+/** The most time that one turn is charged. A longer turn includes a pause of the process, which no watcher caused. */
+const CHARGED_MS_MAX = 100;
 
 /**
  * Limits the rate of watch responses. Clients that watch busy keys call again as soon as they get an answer. Many such
@@ -62,7 +64,7 @@ export class WatchPace {
     this.creditMs = Math.min(BURST_MS, this.creditMs + TIME_SHARE * (beganMs - this.creditedAtMs));
     this.creditedAtMs = beganMs;
     clock.endOfTurn(() => {
-      const tookMs = clock.nowMs() - beganMs;
+      const tookMs = Math.min(clock.nowMs() - beganMs, CHARGED_MS_MAX);
       this.answers = 0;
       this.creditMs -= tookMs;
       const restMs = -this.creditMs / TIME_SHARE - tookMs;

@@ -27,6 +27,7 @@ import type { Change } from "../store/change.ts";
 import { ChangeSearch } from "../store/change-search.ts";
 import { isLeap } from "../store/format/leap.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
+import type { SpanRecords } from "../store/span-changes.ts";
 import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
 import { INSTALLING_SNAPSHOT, LOST_IN_RESTORE } from "./pairs.ts";
 import { type RouteParts, whyBehind } from "./routes.ts";
@@ -50,10 +51,10 @@ export interface WatchAnswerParts extends AnswerHeaderParts, Pick<RouteParts, "h
  * How many past changes are scanned before a search is queued. This usually covers all since the client's last call.
  */
 const FIRST_SCAN_CHANGES = 200;
-/** Fewer changes than this are quicker to scan than to rule out with the key index. */
-const SKIPPED_CHANGES_MIN = 32;
-/** How many keys of the index may be visited to rule out changes. */
-const SKIP_KEYS_MAX = 1_000;
+/** Fewer changes than this are quicker to scan than to look up in the key index. */
+const INDEXED_CHANGES_MIN = 32;
+/** How many keys and changes one watch may visit in the key index. */
+const INDEX_LOOKS_MAX = 1_000;
 /**
  * Waits are shortened at random by up to this part, so that waits that began together do not end together for
  * ever.
@@ -146,11 +147,12 @@ async function changesFrom(
       const isKept = obstacleTo(store, from) === undefined;
       if (isKept && store.changes.leapOver(from - 1) !== undefined)
         return refusal(KvStatus.KV_COMPACTED, LOST_IN_RESTORE);
-      if (isKept) from = skipUnchanged(machine, args, store.changes.firstWith(from));
+      if (isKept) from = store.changes.firstWith(from);
     }
     const known = finds.get(interest, from);
     if (known !== undefined) return known;
-    const search = new ChangeSearch(store, { from, isSought, limitBytes: limits.rangeBytes });
+    const candidates = candidatesFor(machine, args, from);
+    const search = new ChangeSearch(store, { from, candidates, isSought, limitBytes: limits.rangeBytes });
     search.advance(FIRST_SCAN_CHANGES);
     const isWhole = search.isDone || (await searches.complete(search));
     const { revisions, next } = search;
@@ -178,14 +180,17 @@ async function changesFrom(
 }
 
 /**
- * Returns the next revision if the key index shows that no watched key has changed, and otherwise `from`. Without this,
- * every watcher that returns after an outage would read all the changes that it has missed, whatever their keys.
+ * Finds the changes of the watched keys in the key index, if that is cheaper than scanning. Without this, every watcher
+ * that returns after an outage would read all the changes that it has missed, whatever their keys.
  */
-function skipUnchanged({ store, isInstalling }: StateMachine, { spans }: KvWatchArgs, from: number): number {
-  if (isInstalling || store.revision - from < SKIPPED_CHANGES_MIN) return from;
-  const looks = { left: SKIP_KEYS_MAX };
-  const isUnchanged = spans.every((span) => store.spans.since(keyOrSpan(span), from - 1, looks) === false);
-  return isUnchanged ? store.revision + 1 : from;
+function candidatesFor(
+  { store, isInstalling }: StateMachine,
+  { spans }: KvWatchArgs,
+  from: number,
+): SpanRecords | undefined {
+  const missed = store.revision + 1 - from;
+  if (isInstalling || missed < INDEXED_CHANGES_MIN) return undefined;
+  return store.spans.recordsFrom(spans.map(keyOrSpan), from, Math.min(missed, INDEX_LOOKS_MAX));
 }
 
 function interestOf(machine: StateMachine, args: KvWatchArgs): Interest {

@@ -1,6 +1,7 @@
 import { KV_EVENTS_MAX } from "../../gen/kv.ts";
 import { type Change, isLast } from "./change.ts";
 import type { MvccStore } from "./mvcc-store.ts";
+import type { SpanRecords } from "./span-changes.ts";
 
 /** Scanning a change costs `COST`, plus 1 for every `COST_BYTES` of data. Visiting a key in the index costs 1. */
 const COST = 4;
@@ -10,6 +11,8 @@ export interface SoughtChanges {
   /** The first revision to scan, which must not be in the middle of a transaction. */
   readonly from: number;
   readonly isSought: (change: Change) => boolean;
+  /** The only records that can be sought, if they are known. Transactions without any of them are skipped. */
+  readonly candidates?: SpanRecords | undefined;
   /**
    * The most bytes of changes to find. The search ends there, or at KV_EVENTS_MAX changes, but never in the
    * middle of a transaction.
@@ -33,6 +36,8 @@ export class ChangeSearch {
    */
   private unscannedRevision: number;
   private foundInTransaction: number[] = [];
+  /** The number of candidates that the search has passed. */
+  private passedCandidates = 0;
 
   constructor(store: SearchedStore, sought: SoughtChanges) {
     this.store = store;
@@ -63,7 +68,31 @@ export class ChangeSearch {
    */
   advance(cost: number): number {
     let spent = 0;
-    if (this.isDone) return spent;
+    while (spent < cost && !this.isDone) {
+      if (this.mayJump) this.jumpToCandidate();
+      if (!this.isDone) spent += this.scan(cost - spent);
+      // While a snapshot is being installed, the store can end inside a transaction.
+      if (this.unscannedRevision > this.store.revision) break;
+    }
+    return spent;
+  }
+
+  /** Whether the search is between two transactions, in the part of the history for which it has candidates. */
+  private get mayJump(): boolean {
+    return this.unscannedRevision === this.next && this.next <= (this.sought.candidates?.lastRevision ?? 0);
+  }
+
+  private jumpToCandidate(): void {
+    const { records, lastRevision } = this.sought.candidates!;
+    let record = records[this.passedCandidates];
+    while (record !== undefined && record < this.next) record = records[++this.passedCandidates];
+    this.nextRevision = record === undefined ? lastRevision + 1 : this.store.changes.firstWith(record);
+    this.unscannedRevision = this.nextRevision;
+  }
+
+  /** Reads consecutive changes, and returns the amount of work done. */
+  private scan(cost: number): number {
+    let spent = 0;
     this.store.changes.scan(this.unscannedRevision, this.store.revision, (change) => {
       const bytes = change.key.length + change.value.length;
       spent += COST + bytes / COST_BYTES;
@@ -73,7 +102,7 @@ export class ChangeSearch {
         this.bytes += bytes;
       }
       if (isLast(change)) this.endTransaction();
-      return spent < cost && !this.isDone;
+      return spent < cost && !this.isDone && !this.mayJump;
     });
     return spent;
   }

@@ -12,6 +12,13 @@ export interface SpanChangesParts {
   readonly now: () => { readonly revision: number; readonly oldestRevision: number };
 }
 
+/** All records of some key ranges, from some revision up to `lastRevision`. */
+export interface SpanRecords {
+  /** The records' revisions in ascending order. A record occurs once for each range that contains its key. */
+  readonly records: readonly number[];
+  readonly lastRevision: number;
+}
+
 /**
  * Determines whether any key in a range was put or deleted after a revision. All servers get the same answer, however
  * much history each has purged. The cost is the number of existing keys in the range or the number of later changes,
@@ -50,6 +57,31 @@ export class SpanChanges {
     // Ignore deletions before the oldest readable revision, because servers differ in which of those they have purged.
     isChanged ||= index.hasDeleted(span.start, end, Math.max(asked, oldestRevision));
     return isChanged || (isPastKnown ? false : "gone");
+  }
+
+  /**
+   * Lists the records of the keys in some ranges from revision `from` on, without reading the disk. The list is complete
+   * only if that history has not been compacted.
+   * @returns undefined if there are more than `looksMax` keys and records to visit
+   */
+  recordsFrom(spans: readonly KeySpan[], from: number, looksMax: number): SpanRecords | undefined {
+    const { index, now } = this.parts;
+    const lastRevision = now().revision;
+    const records: number[] = [];
+    let looks = 0;
+    const visit = (ref: number): boolean => {
+      let record = index.entries.modRevision(ref);
+      while (++looks <= looksMax && record >= from) {
+        records.push(record);
+        record = Math.abs(index.changeAt(ref, record - 1));
+      }
+      return looks <= looksMax;
+    };
+    for (const { start, end } of spans) {
+      index.walk(start, end.length === 0 ? undefined : end, from - 1, visit);
+      if (looks > looksMax) return undefined;
+    }
+    return { records: records.sort((a, b) => a - b), lastRevision };
   }
 
   /** Counts the changes after a revision. If the revision is inside a transaction, the whole transaction counts. */

@@ -52,6 +52,15 @@ test("a burst of responses needs no pause, but a steady load gets a tenth of the
   assert.is(sent, 3 * perTurn + 1, "lookups for the audit log must not wait");
 });
 
+test("a pause of the process during a turn does not silence the watchers afterwards", async () => {
+  const clock = new ManualClock();
+  const pace = new WatchPace(clock);
+  let sent = 0;
+  for (let i = 0; i < 20; i++) void pace.turn("client").then(() => sent++);
+  await clock.spendTurn(2_000);
+  assert.equal([sent, clock.timer], [20, undefined]);
+});
+
 test("a turn has room for a hundred small responses, or for ten large responses", async () => {
   for (const [bytes, expected] of [
     [100, 100],

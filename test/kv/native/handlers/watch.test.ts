@@ -11,7 +11,12 @@ import {
   KvStatus,
   type KvWatchArgs,
 } from "../../../../src/kv/gen/kv.ts";
+import type { Change } from "../../../../src/kv/native/store/change.ts";
+import { ChangeSearch } from "../../../../src/kv/native/store/change-search.ts";
+import { keyOrSpan } from "../../../../src/kv/protocol/key-prefix.ts";
+import { spanMatcher } from "../../../../src/kv/protocol/model/span-index.ts";
 import type { KeySpan } from "../../../../src/kv/protocol/procedures.ts";
+import { Dice } from "../../../faults/simulation/dice.ts";
 import { callContext } from "../../../support/call-context.ts";
 import { deleteKey } from "../../../support/store-calls.ts";
 import { KvServiceBench as Bench, EMPTY, failure, type Settled } from "../support/kv-service-bench.ts";
@@ -337,7 +342,7 @@ test("watchers whose ranges match too often for one turn still receive every cha
   for (const { answer } of watchers) assert.equal(told(answer!), expected);
 });
 
-test("a watcher that is far behind reads no history if its keys have not changed, and misses no change", async () => {
+test("a watcher that is far behind reads only the changes of its keys, and misses none", async () => {
   const bench = new Bench();
   const { store } = bench.machine;
   const others = Array.from({ length: 100 }, (_, number) => `other/${number}`);
@@ -346,17 +351,45 @@ test("a watcher that is far behind reads no history if its keys have not changed
   for (const key of ["deleted/1", "brief/1"]) deleteKey(store, Buffer.from(key));
   bench.fill(...others);
   const scan = store.changes.scan.bind(store.changes);
-  let scans = 0;
-  store.changes.scan = (...args) => {
-    scans += 1;
-    scan(...args);
-  };
+  const read: number[] = [];
+  store.changes.scan = (first, last, visit) =>
+    scan(first, last, (change) => {
+      read.push(change.revision);
+      return visit(change);
+    });
   const missed = async (...spans: KeySpan[]) => told(await bench.watch({ from: 4, spans, waitMs: 0 }));
   assert.equal(await missed(spanOf("same/", "same0"), spanOf("never")), ["", 108]);
-  assert.is(scans, 0);
   assert.equal(await missed(spanOf("same/1"), spanOf("put/1")), ["put put/1 4", 108]);
   assert.equal(await missed(spanOf("deleted/", "deleted0")), ["delete deleted/1 6", 108]);
   assert.equal(await missed(spanOf("brief/1")), ["put brief/1 5, delete brief/1 7", 108]);
+  assert.equal(read, [4, 6, 5, 7]);
+});
+
+test("a search with candidates from the key index finds what a scan finds, in steps of any size", () => {
+  const dice = new Dice(1, "candidates");
+  const { store } = new Bench().machine;
+  const anyKey = () => `k${dice.between(10, 49)}`;
+  for (let round = 0; round < 300; round++) {
+    const keys = new Set(Array.from({ length: dice.between(1, 4) }, anyKey));
+    const places = [...keys].map((key) => store.locate(Buffer.from(key)));
+    store.changeTogether(
+      places.map((at) => ({ at, value: at.modRevision > 0 && dice.oneIn(3) ? null : EMPTY })),
+    );
+    const spans = [spanOf(anyKey()), spanOf(anyKey(), dice.oneIn(10) ? "" : anyKey())];
+    const from = store.changes.firstWith(dice.between(1, store.revision));
+    const hasKey = spanMatcher(spans);
+    const sought = { from, isSought: ({ key }: Change) => hasKey(key), limitBytes: dice.between(1, 300) };
+    const candidates = store.spans.recordsFrom(spans.map(keyOrSpan), from, 10_000);
+    assert.ok(candidates);
+    store.put(Buffer.from(anyKey()), EMPTY);
+    const [indexed, scanned] = [{ ...sought, candidates }, sought].map((one) => {
+      const search = new ChangeSearch(store, one);
+      while (!search.isDone) search.advance(dice.between(1, 30));
+      return { revisions: search.revisions, next: search.next };
+    });
+    assert.equal(indexed, scanned);
+  }
+  assert.is(store.spans.recordsFrom([spanOf("k", "")], 1, 100), undefined);
 });
 
 test.run();
