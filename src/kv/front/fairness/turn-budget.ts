@@ -2,10 +2,8 @@ import type { Clock } from "../../platform/ports.ts";
 
 /** The time that all clients together may use in one turn of the event loop. A step that has begun always finishes. */
 export const TURN_MS = 10;
-/** The time that one client may use in one turn of the event loop while other clients are active. */
+/** The time that one client may use in one turn of the event loop. */
 export const SLICE_MS = 2;
-/** A client counts as alone, and may use a whole budget, when no other client has called for this long. */
-export const ALONE_AFTER_MS = 250;
 /**
  * Throttled clients resume only until this much of an event loop turn is used. The rest is kept for newly arriving
  * work.
@@ -32,8 +30,6 @@ export class TurnBudget {
   /** The budget of the client whose work is being timed, and when that work began. */
   private running: TurnShare | undefined;
   private runningSinceMs = 0;
-  private lastShare: TurnShare | undefined;
-  private sharedUntilMs = 0;
 
   constructor(clock: Pick<Clock, "nowMs" | "endOfTurn">) {
     this.clock = clock;
@@ -53,11 +49,7 @@ export class TurnBudget {
     this.openTurn();
     this.chargeRunning();
     share.enterTurn(this.turn);
-    if (share !== (this.lastShare ?? share)) this.sharedUntilMs = this.runningSinceMs + ALONE_AFTER_MS;
-    this.lastShare = share;
-    // Slicing a lone client's calls would help nobody, and would make the batches for the log smaller.
-    const isAlone = this.runningSinceMs >= this.sharedUntilMs;
-    if ((isAlone || share.turnMs < SLICE_MS) && this.usedMs < TURN_MS) {
+    if (share.turnMs < SLICE_MS && this.usedMs < TURN_MS) {
       this.running = share;
       return true;
     }

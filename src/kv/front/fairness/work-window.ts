@@ -1,6 +1,5 @@
 import type { Clock } from "../../platform/ports.ts";
 import { RoundRobinQueue } from "../../protocol/model/round-robin-queue.ts";
-import { ALONE_AFTER_MS } from "./turn-budget.ts";
 
 /** The total cost of the calls that the engine works on at a time. */
 export const WINDOW_BYTES: number = 8 << 20;
@@ -8,6 +7,8 @@ export const WINDOW_BYTES: number = 8 << 20;
 const SHARE_BYTES = 512 << 10;
 /** The total cost of calls that one connection may have in the engine even when the window is full. */
 const GUARANTEED_BYTES = 128 << 10;
+/** A connection may use the whole window when no other connection has called for this long. */
+const ALONE_AFTER_MS = 250;
 const EXPIRY_CHECK_MS = 100;
 
 export interface WindowUser {

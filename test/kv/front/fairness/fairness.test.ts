@@ -2,7 +2,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { Fairness } from "../../../../src/kv/front/fairness/fairness.ts";
-import { ALONE_AFTER_MS, SLICE_MS, TURN_MS } from "../../../../src/kv/front/fairness/turn-budget.ts";
+import { SLICE_MS, TURN_MS } from "../../../../src/kv/front/fairness/turn-budget.ts";
 import { withHandlers } from "../../../../src/kv/front/guard.ts";
 import { KV_NULL, KV_VALUE_MAX, KvStatus, KvV1Client, KvWhen } from "../../../../src/kv/gen/kv.ts";
 import { handlersFrom, kvService } from "../../../../src/kv/protocol/handlers.ts";
@@ -117,18 +117,6 @@ class Bench {
     return result;
   }
 
-  /** Runs `load` while another client takes one free step in each turn. */
-  async besideQuietClient(load: () => Promise<unknown>): Promise<void> {
-    const share = this.fairness.turns.newShare(() => {});
-    let next: NodeJS.Immediate | undefined;
-    const step = () => {
-      void share.run(() => {});
-      next = setImmediate(step);
-    };
-    step();
-    await load().finally(() => clearImmediate(next));
-  }
-
   rpc(peer: string): RpcClient {
     const client = new RpcClient(memoryTransport((stream) => this.server.serve(stream), { peer }));
     this.clients.push(client);
@@ -167,7 +155,7 @@ for (const name of NAMES) {
       });
       bench.engine = () => bench.work(barrier.then(() => reply));
       const client = bench.rpc("heavy");
-      await bench.besideQuietClient(() => Promise.all(times(400, () => client.call(procedure, args))));
+      await Promise.all(times(400, () => client.call(procedure, args)));
       // Renewals may overtake, but only a limited number in each turn.
       const urgentMs = name === "leaseRenew" || name === "lockWait" ? 128 : 0;
       assert.ok(bench.longestTurnMs <= SLICE_MS + urgentMs, `a turn took ${bench.longestTurnMs} ms`);
@@ -193,17 +181,6 @@ benchTest(
     assert.equal(bench.named, ["heavy"]);
   },
 );
-
-benchTest("a client may use a whole turn once no other client has called for a while", async (bench) => {
-  bench.engine = () => bench.work(SERVED);
-  const heavy = bench.kv("heavy");
-  await bench.kv("quiet").get(GET);
-  await new Promise(setImmediate);
-  await Promise.all(times(ALONE_AFTER_MS / 2, () => heavy.get(GET)));
-  assert.is(bench.longestTurnMs, SLICE_MS);
-  await Promise.all(times(ALONE_AFTER_MS, () => heavy.get(GET)));
-  assert.is(bench.longestTurnMs, TURN_MS);
-});
 
 benchTest("a renewal overtakes the waiting calls of its own connection", async (bench) => {
   bench.engine = async () => new LateResult(() => bench.work(SERVED));
