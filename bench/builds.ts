@@ -21,7 +21,7 @@ import { SundialCluster } from "./sundial/sundial-cluster.ts";
 
 const TIMES = { warmUpMs: 0, measureMs: 500 };
 /** The builds warm up in turns too, because V8 shrinks the heap of a process that has to wait for long. */
-const WARM_UP_ROUNDS = 8;
+const WARM_UP_MS = 4_000;
 const PAUSE_MS = 100;
 
 interface Options {
@@ -57,11 +57,12 @@ async function runBursts(
       await sleep(PAUSE_MS);
     }
   };
-  for (let round = 0; round < WARM_UP_ROUNDS; round++) await runRound(round);
+  const warmUpRounds = (workload.warmUpMs ?? WARM_UP_MS) / TIMES.measureMs;
+  for (let round = 0; round < warmUpRounds; round++) await runRound(round);
   const beforeUs = runs.map(({ pids }) => cpuMicroseconds(pids));
   for (let round = 0; round < rounds; round++) await runRound(round);
   const outcomes = runs.map(({ pids, bursts }, at) =>
-    outcomeOf(bursts.slice(WARM_UP_ROUNDS), cpuMicroseconds(pids) - beforeUs[at]!),
+    outcomeOf(bursts.slice(warmUpRounds), cpuMicroseconds(pids) - beforeUs[at]!),
   );
   for (const { client } of runs) await client.finish();
   return outcomes;

@@ -37,7 +37,7 @@ const STEADY_TIMES = { warmUpMs: 20_000, measureMs: 25_000 };
 const COLD_TIMES = { warmUpMs: 0, measureMs: 3_000 };
 /** A new cluster runs these workloads first, so that V8 has compiled the code for both single and batched calls. */
 const WARM_UP = selectWorkloads(["put-1", "get-1", "put-64"]);
-const WARM_UP_TIMES = { warmUpMs: 0, measureMs: 4_000 };
+const WARM_UP_TIMES = { warmUpMs: 0, measureMs: 3_000 };
 /** Lets the servers finish the background work of one workload before the next begins. */
 const PAUSE_MS = 1_000;
 const QUICK_TIMES = { warmUpMs: 50, measureMs: 200 };
@@ -119,9 +119,9 @@ async function gatewayTo(workspace: Workspace, etcd: EtcdCluster): Promise<Serve
   };
 }
 
-function timesOf({ isCold, work: { kind } }: Workload): Times {
+function timesOf({ isCold, warmUpMs = TIMES.warmUpMs, work: { kind } }: Workload): Times {
   if (isCold) return COLD_TIMES;
-  return kind === "steady" ? STEADY_TIMES : TIMES;
+  return kind === "steady" ? STEADY_TIMES : { ...TIMES, warmUpMs };
 }
 
 function shortened(full: Work): Work {

@@ -12,6 +12,8 @@ export interface Workload {
   readonly gateway?: number;
   /** Whether it measures the first seconds of new servers and a new client, without a warm-up. */
   readonly isCold?: boolean;
+  /** A longer warm-up for a workload with few calls per second. V8 optimises a function after thousands of calls. */
+  readonly warmUpMs?: number;
 }
 
 export type Times = Pick<Work, "warmUpMs" | "measureMs">;
@@ -53,9 +55,9 @@ export const AGED: Workload = workload(
 export const GROUPS: Readonly<Record<string, readonly Workload[]>> = {
   mixed: [
     workload("put-1000", "put", { kind: "put", clients: 1000, ...SMALL }, 6.5),
-    workload("put-1", "put", { kind: "put", clients: 1, ...SMALL }, 2, 0.5),
+    { ...workload("put-1", "put", { kind: "put", clients: 1, ...SMALL }, 2, 0.5), warmUpMs: 15_000 },
     workload("get-64", "get", { kind: "get", clients: 64, ...SMALL }, 7.2, 2),
-    workload("get-1", "get", { kind: "get", clients: 1, ...SMALL }, 2, 0.55),
+    { ...workload("get-1", "get", { kind: "get", clients: 1, ...SMALL }, 2, 0.55), warmUpMs: 5_000 },
     workload("range", "range of 1,000 pairs", { kind: "range", clients: 4, ...SHORT }, 2.5, 0.5),
     workload("txn", "check and three puts", { kind: "txn", clients: 64, ...SMALL }, 3.5, 0.55),
     workload(
@@ -65,7 +67,10 @@ export const GROUPS: Readonly<Record<string, readonly Workload[]>> = {
       2.5,
       0.96,
     ),
-    workload("lock", "lock and unlock", { kind: "lock", clients: 8, ...SMALL }, 3, 0.82),
+    {
+      ...workload("lock", "lock and unlock", { kind: "lock", clients: 8, ...SMALL }, 3, 0.82),
+      warmUpMs: 15_000,
+    },
     workload("get-large", "get of 64 KiB", { kind: "get", clients: 8, ...LARGE }, 2.6),
     workload("put-large", "put of 64 KiB", { kind: "put", clients: 8, ...LARGE }, 2),
     workload("load", "load 100 new keys", { kind: "load", clients: 8, ...SHORT }, 2.4, 0.71),
