@@ -3,12 +3,12 @@ import { opendir, readlink, realpath } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { isUnderNohup } from "../base/nohup.ts";
 import { withInherited } from "../base/with-inherited.ts";
-import { localRootOf, plainDirectoryOf } from "./adapter/local-exports.ts";
+import { localRootOf } from "./adapter/local-exports.ts";
 import { type FileSystem, fileError } from "./file-system.ts";
 import { escapeMountPoint, mountsStartingWith } from "./kernel-state.ts";
 import { LOOPBACK, mountCommand, serveOnUsualPort, shellLine } from "./mount-command.ts";
-import { ProcessStartError, startProcess } from "./process/serve-directory.ts";
-import { type NfsServer, type NfsServerOptions, requireBooleans, serveNfs, settingsOf } from "./server.ts";
+import { serveForMount } from "./process/serve-for-mount.ts";
+import { type NfsServerOptions, requireBooleans } from "./server.ts";
 import { ignoring } from "./status.ts";
 
 export interface NfsMountOptions extends Pick<NfsServerOptions, "onError" | "squash" | "anonymous"> {
@@ -72,7 +72,7 @@ export async function mountNfs(
   requireVisibleExport(files, directory);
   const oldPort = portMountedAt(directory);
   const server = await serveOnUsualPort(directory, oldPort ?? options.port, (port) =>
-    serve(files, { ...serverOptions, port }),
+    serveForMount(files, { ...serverOptions, port }),
   );
   const { port } = server;
   const mount = mountCommand({ host: LOOPBACK, port }, directory, {
@@ -113,16 +113,6 @@ export async function mountNfs(
   activeMounts.add(active);
   const failure = await mounted;
   return { directory, port, command, failure, close };
-}
-
-/** Serves a local directory in its own process if that can start, and any other file system in this thread. */
-async function serve(files: FileSystem, options: NfsServerOptions): Promise<NfsServer> {
-  const directory = plainDirectoryOf(files);
-  if (directory === undefined) return serveNfs(files, options);
-  return startProcess(directory, settingsOf(options)).catch((error) => {
-    if (!(error instanceof ProcessStartError)) throw error;
-    return serveNfs(files, options);
-  });
 }
 
 /** Throws if the mount would hide the exported directory. The server would deadlock by accessing its own mount. */

@@ -1,6 +1,6 @@
 /** `nfsd-ts`, and the process in which it and the built library serve a local directory. */
-import { mkdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { chmodSync, mkdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { ROOT, type RunningProgram, run, start } from "../support/child-programs.ts";
@@ -98,6 +98,49 @@ testThatNeeds(
       const second = start(command);
       await withServer(second, async () => {});
       assert.match(second.stderr(), `port ${port} is in use`);
+    });
+  },
+);
+
+testThatNeeds(
+  LACK ?? (process.getuid!() === 0 ? undefined : "requires root"),
+  "the server of mountNfs loses root when the program gives it up, and keeps its handles",
+  async () => {
+    const directory = scratchDirectory();
+    for (const path of [directory, dirname(directory)]) chmodSync(path, 0o755);
+    writeFileSync(join(directory, "public"), "text", { mode: 0o644 });
+    writeFileSync(join(directory, "private"), "secret", { mode: 0o600 });
+    const program = `
+      import fs from "node:fs/promises";
+      import { fromPromises, mountNfs } from ${JSON.stringify(join(ROOT, "dist/nfs/index.js"))};
+      // Without a mount program, the server runs and nothing is mounted.
+      process.env.PATH = "/nonexistent";
+      process.on("SIGUSR2", () => process.setuid(65534));
+      const files = await fromPromises(fs, process.argv[1]);
+      console.log((await mountNfs(files, process.argv[2], { port: 0, squash: "none" })).command);`;
+    const server = start([
+      process.execPath,
+      "--input-type=module",
+      "-e",
+      program,
+      directory,
+      scratchDirectory(),
+    ]);
+    await withServer(server, async (port) => {
+      const open = await asOwnUser(port, (nfs) => nfs.at("public"));
+      const closed = await asOwnUser(port, (nfs) => nfs.at("private"));
+      const readClosed = () =>
+        asOwnUser(port, (nfs) => statusOf(nfs.read({ file: closed, offset: 0n, count: 6 })));
+      assert.is(await readClosed(), "OK");
+      const [child] = childrenOf(server);
+      assert.ok(child);
+      server.process.kill("SIGUSR2");
+      await eventually("the child has ended", () => !childrenOf(server).includes(child) || undefined);
+      assert.is(
+        await eventually("the server is back", () => asOwnUser(port, (nfs) => nfs.text(open))),
+        "text",
+      );
+      assert.is(await readClosed(), "ACCES");
     });
   },
 );
