@@ -101,6 +101,8 @@ const APPLY_SLICE_BYTES = 1 << 19;
 const APPLY_SLICE_MS = 20;
 /** After this long without a commit, the commit index is saved by itself instead of with the next log record. */
 const IDLE_MS = 100;
+/** A leader's sweep waits this many ticks for the next heartbeat, so that both share one wake-up of the process. */
+const SWEEP_SLACK_TICKS = 4;
 /** The round trips in a leadership transfer: the last entries, the TimeoutNow request, and the vote. */
 const HAND_OVER_ROUND_TRIPS = 3;
 
@@ -427,7 +429,9 @@ export class Node {
   private quietTicks(): number {
     if (this.isDeferring) return 0;
     const { raft, detector } = this.parts;
-    return Math.min(raft.quietTicks, detector.quietTicks, SWEEP_TICKS - 1 - (this.ticks % SWEEP_TICKS));
+    const ticksToSweep = SWEEP_TICKS - (this.ticks % SWEEP_TICKS);
+    const slackTicks = raft.role === "leader" ? SWEEP_SLACK_TICKS : 0;
+    return Math.min(raft.quietTicks, detector.quietTicks, ticksToSweep + slackTicks - 1);
   }
 
   private tick(isLate: boolean): void {
