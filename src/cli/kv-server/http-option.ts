@@ -97,8 +97,9 @@ export async function openSite(
   const certificates = directory && { read: () => rpcPort()?.certificates?.current() ?? directory.read() };
   const own = isLoopbackHost(address.host) ? [] : [address.host, parseAddress(advertise).host, hostname()];
   const names = [...own, ...given].map((name) => name.toLowerCase());
+  const onConnection = (): void => rpcPort()?.fairness.turns.noteConnection();
   const site = await Site.open(
-    { address, certificates, api, names, origins, onDenied, onError: errorsTo(onEvent) },
+    { address, certificates, api, names, origins, onDenied, onConnection, onError: errorsTo(onEvent) },
     realClock,
   );
   const { ip } = site;

@@ -65,7 +65,10 @@ export class Fairness {
     this.log = new ThrottleLog(clock, onHeavyClient);
   }
 
-  readonly budgetFor: BudgetFactory = (connection, resume) => new ClientBudget(this, connection, resume);
+  readonly budgetFor: BudgetFactory = (connection, resume) => {
+    this.turns.noteConnection();
+    return new ClientBudget(this, connection, resume);
+  };
 
   /** Counts that a client was delayed or refused, and names it in the log if that goes on. */
   report(client: string, reason: ThrottleReason): void {

@@ -9,6 +9,8 @@ export const SLICE_MS = 2;
  * work.
  */
 const RESUME_MS = TURN_MS / 2;
+/** How long clients' work may pause while new connections keep arriving. An ordinary turn follows each pause. */
+export const ACCEPT_MS = 10;
 /** How many small, urgent units of work may bypass the CPU budget in one turn of the event loop. */
 const URGENT_STEPS = 128;
 /** The half-life of a client's recorded CPU usage, in turns of the event loop. */
@@ -30,6 +32,9 @@ export class TurnBudget {
   /** The budget of the client whose work is being timed, and when that work began. */
   private running: TurnShare | undefined;
   private runningSinceMs = 0;
+  private hasNewConnection = false;
+  /** When clients' work paused for new connections, or undefined if it is not paused. */
+  private pausedSinceMs: number | undefined;
 
   constructor(clock: Pick<Clock, "nowMs" | "endOfTurn">) {
     this.clock = clock;
@@ -65,6 +70,16 @@ export class TurnBudget {
     return this.urgentSteps <= URGENT_STEPS;
   }
 
+  /**
+   * Keeps the next turn of a busy server free of clients' work, because more connections may be waiting. Node.js accepts
+   * only one per turn. At the pace of full turns, a crowd of clients would time out and reconnect faster than the
+   * server accepts them.
+   */
+  noteConnection(): void {
+    this.openTurn();
+    this.hasNewConnection = true;
+  }
+
   endSteps(): void {
     if (this.running !== undefined) this.chargeRunning();
   }
@@ -90,10 +105,26 @@ export class TurnBudget {
     this.endSteps();
     this.isTurnOpen = false;
     this.turn += 1;
-    this.usedMs = 0;
     this.urgentSteps = 0;
-    if (this.throttled.size > 0) this.resumeLightestFirst();
+    const isPaused = this.updatePause();
+    // A paused turn begins with its budget used up.
+    this.usedMs = isPaused ? TURN_MS : 0;
+    if (isPaused) this.openTurn();
+    else if (this.throttled.size > 0) this.resumeLightestFirst();
   };
+
+  /** Starts, continues or ends the pause for new connections. Returns whether it covers the next turn. */
+  private updatePause(): boolean {
+    const needsPause = this.hasNewConnection && this.usedMs >= SLICE_MS;
+    this.hasNewConnection = false;
+    if (needsPause) {
+      const nowMs = this.clock.nowMs();
+      this.pausedSinceMs ??= nowMs;
+      if (nowMs - this.pausedSinceMs < ACCEPT_MS) return true;
+    }
+    this.pausedSinceMs = undefined;
+    return false;
+  }
 
   private resumeLightestFirst(): void {
     this.openTurn();

@@ -53,6 +53,7 @@ export interface HttpOptions {
   /** Receives an internal error, which affects only its own request or connection. */
   readonly onError: OnConnectionError;
   readonly onDenied?: (denial: HttpDenial) => void;
+  readonly onConnection?: () => void;
 }
 
 /** The connection limit without the API. Viewers are few, and must never get in the way of clients. */
@@ -96,6 +97,7 @@ export class HttpServer {
       api?.connectionsLimit ?? CONNECTIONS_LIMIT,
       hasApi && !hasTls,
     );
+    this.server.on("connection", () => options.onConnection?.());
     this.server.on("request", (_message, response) => this.accept(response, false));
     this.server.on("checkExpectation", (_message, response) => this.accept(response, false));
     this.server.on("checkContinue", (_message, response) => this.accept(response, true));
