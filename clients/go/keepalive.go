@@ -110,9 +110,9 @@ func (k *kept) endCause() error {
 	return context.Cause(k.ctx)
 }
 
-// Release releases the lock or revokes the lease, even if ctx is already canceled. If the request fails, the lock or
-// lease expires after its TTL. Release may be called more than once, and from any goroutine. It first waits for the
-// writes that the client began earlier.
+// Release releases the lock or revokes the lease, even if ctx is already canceled. If the request fails, a lease expires
+// after its TTL, and a lock's release is repeated in the background for that long. Release may be called more than
+// once, and from any goroutine. It first waits for the writes that the client began earlier.
 func (k *kept) Release(ctx context.Context) error {
 	return k.release(ctx, k.releaseCause())
 }

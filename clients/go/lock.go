@@ -100,7 +100,7 @@ func (c *Client) acquire(ctx context.Context, name string, options LockOptions, 
 			place = ok.Place
 		// An answer that took long would give a lock that is about to be lost.
 		case ok.Held && now()-since < duration(ok.ValidMs)/2:
-			return c.hold(name, ok, since, section), nil
+			return c.hold(name, ok, since, ttl, section), nil
 		case place == nil:
 			place = ok.Place
 		// A server with too many waiters answers at once.
@@ -155,12 +155,12 @@ func runAndRelease(ctx context.Context, lock *Lock, work func(context.Context, *
 	}
 	stop := context.AfterFunc(lock.ctx, check)
 	defer stop()
-	// A failed release does not undo the work, and the lock then expires.
+	// A failed release does not undo the work, and is repeated in the background.
 	defer lock.Release(ctx)
 	return work(&heldContext{guarded, check}, lock)
 }
 
-// abandon deletes the queue entry of a waiter that has given up. It keeps trying until the entry would expire anyway.
+// abandon deletes the queue entry of a waiter or a former holder. It keeps trying until the entry would expire anyway.
 func (c *Client) abandon(ctx context.Context, place []byte, ttl time.Duration) {
 	ended, cancel := context.WithCancel(ctx)
 	cancel()
@@ -182,7 +182,7 @@ func (c *Client) askTurn(ctx context.Context, place []byte, l callOptions) (wire
 	return call(ctx, c, wire.KvV1Client.LockWait, wire.KvLockWaitArgs{Place: place, WaitMs: milliseconds(l.wait)}, l)
 }
 
-func (c *Client) hold(name string, ok *wire.KvLockOk, since time.Duration, section *criticalSection) *Lock {
+func (c *Client) hold(name string, ok *wire.KvLockOk, since, ttl time.Duration, section *criticalSection) *Lock {
 	renew := func(ctx context.Context, l callOptions) (time.Duration, error) {
 		res, err := c.askTurn(ctx, ok.Place, l)
 		if err != nil {
@@ -193,9 +193,13 @@ func (c *Client) hold(name string, ok *wire.KvLockOk, since time.Duration, secti
 	var held *kept
 	var releases atomic.Int32
 	leave := func(ctx context.Context) error {
-		releases.Add(1)
+		isFirst := releases.Add(1) == 1
 		err := c.leaveQueue(ctx, ok.Place)
 		if !errors.Is(err, ErrNotFound) {
+			if err != nil && isFirst {
+				// The entry survives an outage, and would block the lock for its whole TTL.
+				go c.abandon(ctx, ok.Place, ttl)
+			}
 			return err
 		}
 		// A repeated or late release proves nothing: another one may have deleted the entry, or it may have expired.

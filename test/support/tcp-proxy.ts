@@ -34,6 +34,8 @@ export class TcpProxy {
   isHung = false;
   /** The port that new connections go to. */
   targetPort: number | undefined;
+  /** Can change the server's bytes in place before they are passed on. */
+  editReply: ((bytes: Buffer) => void) | undefined;
   private readonly dropped = new WeakSet<Socket>();
   private heldReplies: (() => void)[] | undefined;
   private readonly server: Server;
@@ -115,6 +117,7 @@ export class TcpProxy {
         this.cut();
         return;
       }
+      if (from === "server") this.editReply?.(bytes);
       this.passed.push({ from, bytes });
       const deliver = (): void => this.later(() => sink.write(bytes));
       if (from === "server" && this.heldReplies !== undefined) this.heldReplies.push(deliver);

@@ -5,12 +5,14 @@ import { copyFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { CAPPED_TTL_MS, capLockValidity } from "../../support/capped-validity.ts";
 import { KV_CLIENT, ROOT, run, start } from "../../support/child-programs.ts";
 import { eventually } from "../../support/eventually.ts";
 import { lackOf, testThatNeeds } from "../../support/needs.ts";
 import { withCluster } from "../../support/real-cluster.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { compileGenerated, compileProgram, missingCPackages, rpcgen } from "../../support/stock-rpcgen.ts";
+import { TcpProxy } from "../../support/tcp-proxy.ts";
 
 test("one command at a time; it ends the command when the lock is lost, and says so", () =>
   withCluster({}, async (cluster) => {
@@ -33,6 +35,39 @@ test("one command at a time; it ends the command when the lock is lost, and says
     const lost = await second.ended;
     assert.is(lost.code, 5);
     assert.match(lost.stderr, /^kv_client: the lock jobs is lost: .*; sh was terminated\n$/);
+  }));
+
+test("lock and elect delete an entry that would outlast the lost lock, unless they are interrupted", () =>
+  withCluster({ size: 1 }, async (cluster) => {
+    const { port } = cluster.server(1);
+    const proxy = await TcpProxy.listen(port);
+    capLockValidity(proxy);
+    const program = [process.execPath, KV_CLIENT, `--server=${proxy.host}:${proxy.port}`, "--timeout=2s"];
+    const ttl = `--ttl=${CAPPED_TTL_MS}ms`;
+    const interrupted = start([...program, "elect", "interrupted", "me", ttl]);
+    const holders = [
+      start([...program, "lock", "locks/job", ttl, "--", "sh", "-c", "echo held; exec sleep 600"]),
+      start([...program, "elect", "locks/leader", "me", ttl]),
+      interrupted,
+    ];
+    try {
+      await eventually(
+        "all hold their locks",
+        () => holders.every((one) => one.stdout() !== "") || undefined,
+      );
+      proxy.redirect(undefined);
+      await eventually(
+        "all wait",
+        () => holders.every((one) => one.stderr().includes("still blocks")) || undefined,
+      );
+      interrupted.process.kill("SIGTERM");
+      await interrupted.ended;
+      proxy.redirect(port);
+      for (const holder of holders) assert.is((await holder.ended).code, 5);
+      assert.is(await cluster.client().count({ prefix: "locks/" }), 0);
+    } finally {
+      await proxy.close();
+    }
   }));
 
 testThatNeeds(lackOf(missingCPackages()), "a C program takes a lock with three calls", () =>

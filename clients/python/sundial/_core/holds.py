@@ -73,6 +73,8 @@ class Hold(ABC):
         self._awaits_writes = False
         self._since = since
         self._ttl = ttl
+        #: The least time for which a release keeps trying.
+        self._release_timeout = ttl
         self._renewed_at = time.time()
         self._first_entry = threading.Lock()
         #: The task or thread that may nest further `with` blocks, and the number of those that are open.
@@ -188,7 +190,8 @@ class Hold(ABC):
         self.end("it was released")
         self.entered_by = None
         if self._releasing is None:
-            self._releasing = self.engine.start(cleanup_for(self.engine, self._ttl), self._release_after_writes)
+            cleanup = cleanup_for(self.engine, max(self._ttl, self._release_timeout))
+            self._releasing = self.engine.start(cleanup, self._release_after_writes)
         return self._releasing
 
     async def _release_after_writes(self, operation: Operation) -> None:

@@ -27,8 +27,10 @@ _REQUEST_GRACE = 3
 
 
 class LockHold(Hold):
-    def __init__(self, engine: Engine, name: bytes, entry: kv.KvLockOk, since: float) -> None:
+    def __init__(self, engine: Engine, name: bytes, entry: kv.KvLockOk, since: float, ttl: float) -> None:
         super().__init__(engine, f"the lock at {entry.place!r}", since, entry.valid_ms / 1000)
+        # On a gateway, the entry lasts for the requested TTL even if `valid_ms` is shorter.
+        self._release_timeout = ttl
         self.place = entry.place
         #: The prefix of the namespace that has acquired the lock.
         self.namespace = b""
@@ -117,7 +119,7 @@ class LockWaiter:
             if self._entry is None:
                 continue
             if self._entry.held and is_fresh(since, self._entry.valid_ms / 1000):
-                return LockHold(self._engine, self._args.name, self._entry, since)
+                return LockHold(self._engine, self._args.name, self._entry, since, self._ttl)
             if not self._entry.held and time.monotonic() >= self._wait_ends:
                 raise self._taken()
 

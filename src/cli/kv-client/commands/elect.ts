@@ -4,7 +4,7 @@ import { CommandEnd, CommandFailure, EXIT_INTERRUPTED, ExitCode } from "../../ex
 import { commandAfterDashes } from "../arguments/dashes.ts";
 import type { CommandContext, GlobalOptions } from "../command-context.ts";
 import { formatData, jsonData, parseData } from "../data-text.ts";
-import { acquireLock, type LockCommandOptions, runHeld } from "./lock.ts";
+import { acquireLock, type LockCommandOptions, removeLingeringEntry, runHeld } from "./lock.ts";
 
 /** Campaigns in an election, and stays the leader until the user interrupts or the command after `--` exits. */
 export async function elect(
@@ -33,7 +33,8 @@ export async function elect(
     if ((await io.orInterrupted(lost)) === "lost")
       throw new CommandFailure(ExitCode.LOCK_LOST, (leadership.signal.reason as Error).message);
   } finally {
-    if (!leadership.signal.aborted) await leadership.release();
+    if (leadership.signal.aborted) await removeLingeringEntry(context, leadership);
+    else await leadership.release();
   }
 }
 

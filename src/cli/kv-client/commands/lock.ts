@@ -2,6 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Command } from "commander";
 import { KvTakenError } from "../../../kv/client/errors.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
+import { TIMER_MAX_MS } from "../../../kv/client/locks/lock-waiter.ts";
 import type { KvLock, KvLockOptions } from "../../../kv/client/locks/locks.ts";
 import { CommandEnd, CommandFailure, EXIT_INTERRUPTED, ExitCode } from "../../exit-codes.ts";
 import { atDashes, typedWords } from "../arguments/dashes.ts";
@@ -9,6 +10,9 @@ import type { CommandContext } from "../command-context.ts";
 import { formatData, parseData, quoteData } from "../data-text.ts";
 import { heldLocksVariable } from "../job/held-locks.ts";
 import { runJob } from "../job/job-runner.ts";
+
+/** An entry that outlasts its lost lock by at most this long is left to expire. */
+const LINGER_IGNORED_MS = 2_000;
 
 interface HoldOptions {
   /** The least time for which to hold the lock, in milliseconds from its acquisition. */
@@ -104,7 +108,7 @@ export async function runHeld(
     ...heldLocksVariable(held.place),
   };
   // Run the command inside `guard`, which also detects a lock that was deleted after its last renewal.
-  const exitCode = await held.guard(async () => {
+  const guarded = held.guard(async () => {
     const { code, how, wasInterrupted } = await runJob(context, toRun, { env, lock: held, leaveBackground });
     const why = (held.signal.reason as Error | undefined)?.message ?? `the lock ${held.renewalProblem}`;
     if (held.warning.aborted || !held.isHeld)
@@ -117,7 +121,31 @@ export async function runHeld(
       );
     return code;
   });
+  const exitCode = await guarded.catch(async (error: unknown) => {
+    if (held.warning.aborted || held.signal.aborted) await removeLingeringEntry(context, held);
+    throw error;
+  });
   if (exitCode !== 0) throw new CommandEnd(exitCode);
+}
+
+/**
+ * Deletes the entry of a lock that was lost long before its TTL had passed, as happens on a gateway. It waits for a
+ * server for the rest of the TTL, because no other process would delete the entry.
+ */
+export async function removeLingeringEntry(
+  { io, note, options }: CommandContext,
+  lost: KvLock,
+): Promise<void> {
+  if (lost.lingersMs > LINGER_IGNORED_MS) await lost.release();
+  if (lost.lingersMs <= LINGER_IGNORED_MS) return;
+  await note(
+    `the lock is lost, but its entry ${quoteData(lost.place, options.hex)} still blocks other clients; waiting up to ${Math.round(lost.lingersMs / 1_000)} s for a server to delete it`,
+  );
+  const stop = new AbortController();
+  const timer = setTimeout(() => stop.abort(), Math.min(lost.lingersMs, TIMER_MAX_MS));
+  await io.orInterrupted(lost.removeEntry(stop.signal).catch(() => {}));
+  clearTimeout(timer);
+  stop.abort();
 }
 
 /** Waits until the time has passed, the lock is lost or the user interrupts. Returns true if the lock is lost. */

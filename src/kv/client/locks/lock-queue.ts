@@ -11,9 +11,11 @@ import {
 import { lockOf } from "../../protocol/lease.ts";
 import type { KvCallOptions } from "../arguments/call-options.ts";
 import { Delivery } from "../calls/delivery.ts";
+import { isOutage } from "../calls/outages.ts";
 import type { ServerList } from "../calls/server-list.ts";
 import type { SessionSource } from "../calls/session-pool.ts";
 import { conditionOf, deleteOutcome, NO_SESSION, REFUSED, writeInSession } from "../calls/session-writes.ts";
+import { isHopeless } from "../calls/try-failure.ts";
 import type { ClientCore } from "../client-core.ts";
 import { KvTakenError, KvUnavailableError } from "../errors.ts";
 import { noteCancelled } from "../watches/watch-lines.ts";
@@ -46,6 +48,8 @@ const WAIT_MS = 20_000;
 const WAIT_PART = 2 / 5;
 /** The pause between calls when a server does not wait, for example because it has too many waiters. */
 const PAUSE_MS = 200;
+/** The pause before a failed deletion of a queue entry is repeated. */
+const LEAVE_PAUSE_MS = 1_000;
 /** The largest lock value that is sent on the control connection. A larger value would delay renewals. */
 const CONTROL_VALUE_MAX_BYTES = 16 << 10;
 
@@ -80,6 +84,33 @@ export function leaveQueue(core: ClientCore, place: Uint8Array, signal?: AbortSi
   const args = { session: NO_SESSION, sequence: 0, key: place, condition: conditionOf({}) };
   const delivery = core.controlDelivery(KV_DELETE, { signal }, { usesQueue: false });
   return writeInSession(core.sessions, delivery, KV_DELETE, args, deleteOutcome);
+}
+
+/**
+ * Like `leaveQueue`, but after it has failed in an outage, it keeps trying in the background for up to `ttlMs`. The
+ * entry survives the outage, and would otherwise block the lock for its whole TTL.
+ */
+export async function leaveQueueEventually(
+  core: ClientCore,
+  place: Uint8Array,
+  ttlMs: number,
+): Promise<unknown> {
+  const { world, lifecycle } = core;
+  const endMs = world.nowMs() + ttlMs;
+  const retryAfter = (error: unknown): void => {
+    if (!isOutage(error) || isHopeless(error) || world.nowMs() >= endMs) return;
+    // Unlike `after`, `every` lets a program exit that has nothing else to do.
+    const stop = world.every(LEAVE_PAUSE_MS, () => {
+      stop();
+      if (!lifecycle.signal.aborted) leaveQueue(core, place).catch(retryAfter);
+    });
+  };
+  try {
+    return await leaveQueue(core, place);
+  } catch (error) {
+    retryAfter(error);
+    throw error;
+  }
 }
 
 /** Retries a call while no server responds, until the wait for the lock ends. */

@@ -12,7 +12,7 @@ import {
   joinQueue,
   type LockRequest,
   type LockWait,
-  leaveQueue,
+  leaveQueueEventually,
   outlast,
   taken,
   waitForTurn,
@@ -125,9 +125,9 @@ export class LockWaiter {
       const held =
         entry.held && isFresh(core.world, granted) ? granted : await waitForTurn(core, entry, this.wait);
       this.stop.signal.throwIfAborted();
-      return held && new KvLock(core, this.request.name, entry, held, this.scope);
+      return held && new KvLock(core, this.request, entry, held, this.scope);
     } catch (error) {
-      await core.lifecycle.cleanUp(leaveQueue(core, entry.place));
+      await core.lifecycle.cleanUp(leaveQueueEventually(core, entry.place, this.request.ttlMs));
       throw error;
     }
   }

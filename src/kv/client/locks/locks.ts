@@ -11,7 +11,7 @@ import { KvLostError } from "../errors.ts";
 import type { KeyScope } from "../keys/scope.ts";
 import { renewWithBackup } from "./backup-renewal.ts";
 import { type Held, KeepAlive } from "./keep-alive.ts";
-import { leaveQueue, renewPlace } from "./lock-queue.ts";
+import { type LockRequest, leaveQueue, leaveQueueEventually, renewPlace } from "./lock-queue.ts";
 import { OwnEntry } from "./own-entry.ts";
 
 export interface KvLockOptions extends KvCallOptions {
@@ -46,13 +46,27 @@ export class KvLock {
   private readonly entry: OwnEntry;
   private readonly core: ClientCore;
   private readonly alive: KeepAlive;
+  private readonly ttlMs: number;
   private released: Promise<void> | undefined;
   /** @internal True if the release found that another client had deleted the entry. */
   wasDeleted = false;
+  /**
+   * @internal How long the entry can outlast the loss of the lock, because a gateway promises less than a long TTL. It
+   * is 0 once a server has confirmed the release.
+   */
+  lingersMs: number;
 
   /** @internal See `KvClient.lock`. */
-  constructor(core: ClientCore, name: Uint8Array, { place, ticket }: KvLockOk, held: Held, scope: KeyScope) {
+  constructor(
+    core: ClientCore,
+    { name, ttlMs }: LockRequest,
+    { place, ticket }: KvLockOk,
+    held: Held,
+    scope: KeyScope,
+  ) {
     this.core = core;
+    this.ttlMs = ttlMs;
+    this.lingersMs = Math.max(0, ttlMs - held.validMs);
     this.name = scope.relative(Buffer.from(name));
     this.place = scope.relative(Buffer.from(place));
     // Keep a private copy of the lock's key, because the application may modify the public buffer `this.place`.
@@ -109,8 +123,8 @@ export class KvLock {
   }
 
   /**
-   * Releases the lock, after the writes that this client has already started. If no server responds, the lock expires
-   * after its TTL.
+   * Releases the lock, after the writes that this client has already started. If no server responds, the client keeps
+   * trying in the background until it is closed. The lock otherwise expires after its TTL.
    */
   release(): Promise<void> {
     this.released ??= this.leave();
@@ -122,9 +136,9 @@ export class KvLock {
     return this.release();
   }
 
-  /** @internal Deletes the entry of a released lock again, because the release may have reached no server. */
+  /** @internal Deletes the entry of a released lock again, and waits for that through an outage. */
   async removeEntry(signal: AbortSignal): Promise<void> {
-    await leaveQueue(this.core, this.entry.place, signal);
+    await this.core.outages.outlast({ signal }, () => leaveQueue(this.core, this.entry.place, signal));
   }
 
   /** @internal See `KeepAlive.interrupt`. */
@@ -166,7 +180,10 @@ export class KvLock {
     const { core, entry } = this;
     this.alive.end();
     try {
-      if (entry.isDeleted || (await leaveQueue(core, entry.place)) !== undefined) return;
+      const isReleased =
+        entry.isDeleted || (await leaveQueueEventually(core, entry.place, this.ttlMs)) !== undefined;
+      this.lingersMs = 0;
+      if (isReleased) return;
       await entry.deletions.idle();
       // The lock's key was already gone. Blame another client only if the TTL has not run out, because the key may
       // simply have expired during a slow release.

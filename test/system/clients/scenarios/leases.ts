@@ -1,7 +1,17 @@
 import * as assert from "uvu/assert";
+import { CAPPED_TTL_MS, CAPPED_VALID_MS, capLockValidity } from "../../../support/capped-validity.ts";
 import { eventually } from "../../../support/eventually.ts";
 import { TcpProxy } from "../../../support/tcp-proxy.ts";
-import { addressesOf, gone, LONG, leaseWithTtl, outliveLease, queueLength, type Scenarios } from "./stage.ts";
+import {
+  addressesOf,
+  gone,
+  LONG,
+  leaseWithTtl,
+  outliveLease,
+  queueLength,
+  type Scenarios,
+  timesSent,
+} from "./stage.ts";
 
 export const LEASE_SCENARIOS: Scenarios = {
   async "6.1: keys go away with their lease"({ drive }) {
@@ -61,6 +71,36 @@ export const LEASE_SCENARIOS: Scenarios = {
     );
     assert.ok(Number(await second) > Number(first));
     await bob.says("close → -", "lost → -", "held → false");
+  },
+
+  async "6.14: the entry of a lost lock is deleted after the outage"({ drive, proxy, port, kv }) {
+    capLockValidity(proxy);
+    const client = drive({ timeoutMs: 1_000 });
+    await client.says(`lock lingering ${CAPPED_TTL_MS} me → #`);
+    proxy.redirect(undefined);
+    await client.says("lost → -");
+    await client.ask("release");
+    await outliveLease(kv, CAPPED_VALID_MS);
+    await queueLength(kv, "lingering", 1);
+    proxy.redirect(port);
+    await queueLength(kv, "lingering", 0);
+  },
+
+  async "6.14, 8.2: a waiter that is cancelled in an outage leaves the queue afterwards"({
+    drive,
+    proxy,
+    port,
+    kv,
+  }) {
+    await kv.lock("deserted", { ttlMs: LONG });
+    const client = drive({ timeoutMs: 1_000 });
+    await client.says(`start lock deserted ${LONG} me → -`);
+    await eventually("the client knows its entry", () => timesSent(proxy, "deserted/00") > 0 || undefined);
+    proxy.redirect(undefined);
+    await client.ask("cancel");
+    await outliveLease(kv, 2_000);
+    proxy.redirect(port);
+    await queueLength(kv, "deserted", 1);
   },
 
   async "6.7: a job in a queue is not taken for the holder of a lock"({ drive }) {
