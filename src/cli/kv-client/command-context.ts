@@ -101,6 +101,11 @@ export type Runner = <Module, Name extends keyof Module, Passed extends unknown[
   name: Name,
 ) => (...passed: Passed) => Promise<void>;
 
+function retryText({ timeout, limit }: GlobalOptions): string {
+  const extension = limit.timeoutMs === undefined ? ", or longer if DNS or the network is slow" : "";
+  return `retrying for up to ${durationText(timeout)}${extension}`;
+}
+
 /** Runs a command, and closes its clients however it ends. */
 export async function runCommand(
   environment: ClientEnvironment,
@@ -123,9 +128,7 @@ export async function runCommand(
   let world: ClientWorld | undefined;
   const clients: (KvClient | ServerLink)[] = [];
   const note = (text: string): Promise<void> => io.stderr.write(noteLine(text, options));
-  const silence = new SilenceNote((why) => {
-    void note(`${why}; retrying for up to ${durationText(options.timeout)}`);
-  });
+  const silence = new SilenceNote((why) => void note(`${why}; ${retryText(options)}`));
   const onOutage: OnOutage = (error) =>
     void note(
       error === undefined ? "the servers are reachable again" : `${error.message}; waiting for the servers`,

@@ -198,7 +198,7 @@ test("a put to a cluster that is not formed says so at once, and succeeds when t
   assert.equal([exitCode, stdout], [0, "OK (replicated to 3 nodes)\n"]);
   assert.match(
     stderr,
-    /^kv_client: the cluster is not formed yet: start all servers that --peers names [^\n]+; .* 5s\n$/,
+    /^kv_client: the cluster is not formed yet: start all servers that --peers names [^\n]+; .* 5s, or longer if DNS or the network is slow\n$/,
   );
 });
 
