@@ -156,6 +156,12 @@ groups:
         annotations:
           summary: "The certificate of the user {{ $labels.user }} is valid only until {{ $value | humanizeTimestamp }}"
           action: "Renew it with kv_client cert client. Then run kv_client status with the new certificate, so that all servers see it."
+      - alert: SundialAuditLinesDropped
+        expr: increase(sundial_audit_lines_dropped_total[1h]) > 0
+        labels: { severity: look }
+        annotations:
+          summary: "{{ $labels.instance }} has dropped lines of its audit log"
+          action: "Free space on the audit log's disk, or restart the program that reads its pipe."
       # The first metric comes from sundial-backup.service, and the second from kube-state-metrics.
       - alert: SundialBackupOld
         expr: >-

@@ -31,6 +31,7 @@ export class AuditFile {
   /** The file's path, or undefined for standard output or standard error. */
   private readonly path: string | undefined;
   private readonly onProblem: (problem: string) => void;
+  private readonly onDropped: (() => void) | undefined;
   private fd: number;
   /** The lines of the current write that are not completely written yet. */
   private begun: Buffer = NOTHING;
@@ -48,11 +49,12 @@ export class AuditFile {
   private problem = "";
 
   /** @throws the system's error when the file cannot be opened */
-  constructor(path: string, onProblem: (problem: string) => void) {
+  constructor(path: string, onProblem: (problem: string) => void, onDropped?: () => void) {
     const standard = Object.hasOwn(STANDARD, path) ? STANDARD[path] : undefined;
     this.path = standard === undefined ? path : undefined;
     this.fd = standard === undefined ? openSync(path, FLAGS, MODE) : openStandard(standard);
     this.onProblem = onProblem;
+    this.onDropped = onDropped;
     if (standard === undefined && endsInPartialLine(path)) this.add("");
   }
 
@@ -64,6 +66,7 @@ export class AuditFile {
   add(line: string): void {
     if (this.waiting.length > WAITING_MAX) {
       this.dropped += 1;
+      this.onDropped?.();
       this.reportProblem("writing is too slow, so audit lines are being dropped");
     } else {
       this.waiting += `${line}\n`;

@@ -45,10 +45,15 @@ export class Audit implements Guard {
 
   /**
    * @param onProblem  called when lines cannot be written; the server continues
+   * @param onDropped  called for each line that does not fit in the buffer
    * @throws the system's error when the file cannot be opened
    */
-  constructor(path: string, onProblem: (problem: string) => void) {
-    this.file = new AuditFile(path, (problem) => onProblem(`--audit=${path} cannot be written: ${problem}`));
+  constructor(path: string, onProblem: (problem: string) => void, onDropped?: () => void) {
+    this.file = new AuditFile(
+      path,
+      (problem) => onProblem(`--audit=${path} cannot be written: ${problem}`),
+      onDropped,
+    );
     process.on("exit", () => {
       for (const line of this.unfinished) this.file.add(JSON.stringify({ ...line, changes: null }));
       this.file.finish();

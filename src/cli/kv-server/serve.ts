@@ -40,7 +40,7 @@ export async function serve(options: EngineOptions, run: ServerRun): Promise<voi
   const { rpcbind, http } = run;
   const { observation, log } = observationAndLog(options, run.logFormat);
   const say = (text: string): void => log.say({ text });
-  const audit = openAudit(run.audit, log);
+  const audit = openAudit(run.audit, log, observation);
   sendLogTo(sayLine);
   // Ignore write errors, so that the server keeps running if the reader of standard error exits.
   process.stderr.on("error", () => {});
@@ -125,10 +125,14 @@ function observationAndLog(
   return { observation, log };
 }
 
-function openAudit(path: string | undefined, log: ServerLog): Audit | undefined {
+function openAudit(path: string | undefined, log: ServerLog, { meters }: Observation): Audit | undefined {
   if (path === undefined) return undefined;
   try {
-    return new Audit(path, (text) => log.say({ text, severity: KvSeverity.KV_ERROR, event: "audit" }));
+    return new Audit(
+      path,
+      (text) => log.say({ text, severity: KvSeverity.KV_ERROR, event: "audit" }),
+      () => meters.droppedAuditLines++,
+    );
   } catch (error) {
     throw new KvServerError(
       "USAGE",

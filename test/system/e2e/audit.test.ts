@@ -74,11 +74,11 @@ testWithEtcd("a gateway's audit log names the keys that were written", {}, async
   await saysWhatWasWritten((await etcd.gateway([`--audit=${path}`])).kv, path);
 });
 
-async function alone(audit: string) {
+async function alone(audit: string, ...more: string[]) {
   const port = (await freePorts(1))[0]!;
   const flags = ["--id=1", `--port=${port}`, `--data-dir=${scratchDirectory()}`, `--audit=${audit}`];
   return {
-    server: start([process.execPath, KV_SERVER, ...flags]),
+    server: start([process.execPath, KV_SERVER, ...flags, ...more]),
     kv: new KvClient({ servers: [`localhost:${port}`], timeoutMs: 60_000 }),
   };
 }
@@ -107,6 +107,24 @@ test("a pipe that nobody reads holds up neither writes nor the shutdown", async 
   closeSync(reader);
   assert.is(code, 0);
   assert.match(stderr, "audit lines are being dropped");
+});
+
+test("a metric counts the lines that are dropped", async () => {
+  const path = join(scratchDirectory(), "pipe");
+  execFileSync("mkfifo", [path]);
+  const reader = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
+  const http = `127.0.0.1:${(await freePorts(1))[0]}`;
+  const { server, kv } = await alone(path, `--http=${http}`);
+  await eventually("lines are dropped", async () => {
+    // The audit log escapes these bytes, so few writes fill its buffer.
+    await Promise.all(Array.from({ length: 100 }, () => kv.put(Buffer.alloc(4_000, 1), "")));
+    const metrics = await (await fetch(`http://${http}/metrics`)).text();
+    return /^sundial_audit_lines_dropped_total [1-9]/m.test(metrics) || undefined;
+  });
+  kv.close();
+  server.process.kill("SIGTERM");
+  await server.ended;
+  closeSync(reader);
 });
 
 test.run();

@@ -310,6 +310,15 @@ tests:
       - expr: count by (instance) (ALERTS{alertname="SundialBusy",alertstate="firing"})
         eval_time: 18m
         exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
+  - name: audit lines that are being dropped, but not those of the past
+    interval: 1m
+    input_series:
+      - { series: 'sundial_audit_lines_dropped_total{instance="bad"}', values: "0+5x3" }
+      - { series: 'sundial_audit_lines_dropped_total{instance="good"}', values: "7x3" }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="SundialAuditLinesDropped",alertstate="firing"})
+        eval_time: 2m
+        exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
   - name: a certificate near its end, but not a new one for a day
     interval: 1m
     input_series:

@@ -294,6 +294,11 @@ function processMetrics({ meters, status: { status }, holdings }: Findings): Met
     ...certificates,
     gauge("connections", "Number of open connections from clients and peers.", connections),
     counter(
+      "audit_lines_dropped_total",
+      "Number of audit log lines that were dropped because they could not be written.",
+      meters.droppedAuditLines,
+    ),
+    counter(
       "busy_seconds_total",
       "Time that the main thread was busy. A rate of 1 means that it is saturated.",
       busyMs / 1_000,

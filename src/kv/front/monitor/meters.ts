@@ -21,6 +21,7 @@ export class Meters {
   readonly peers: ReadonlyMap<string, PeerMeter>;
   /** How often the leader has changed. */
   leaderChanges = 0;
+  droppedAuditLines = 0;
   private leader = 0;
   /** The number of log syncs in progress. */
   private syncing = 0;
