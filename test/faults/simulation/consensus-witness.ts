@@ -56,6 +56,8 @@ export class ConsensusWitness {
   private readonly known: Map<Term, KnownEntry>[] = [];
   /** By index: the term of the entry that is committed there. */
   private readonly committed: Term[] = [0];
+  /** By index: the term of the server that first committed the entry. */
+  private readonly committedIn: Term[] = [0];
   /** By whose disks the last of them was committed. */
   private quorum: readonly ServerId[] = [];
   /** All members of the time had the log up to here. */
@@ -317,6 +319,8 @@ export class ConsensusWitness {
     if (votes < majorityOf(voters.length))
       this.violations.add(`server ${id} leads term ${raft.term} with ${votes} of ${voters.length} votes`);
     for (let index = this.commitIndex; index > 0; index--) {
+      // Delayed votes can elect a leader after a later term has begun. It need not have what that term committed.
+      if (this.committedIn[index]! > raft.term) continue;
       const term = termAt(raft, index);
       if (term === undefined && index <= raft.commitIndex) break;
       if (term !== this.committed[index])
@@ -336,6 +340,7 @@ export class ConsensusWitness {
       const term = termAt(raft, index);
       // What the log does not hold any more was committed by others before.
       if (term === undefined) continue;
+      this.committedIn[index] ??= raft.term;
       const committed = this.committed[index];
       if (committed === undefined) this.committed[index] = term;
       else if (committed !== term)
