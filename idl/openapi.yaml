@@ -288,6 +288,10 @@ paths:
         description: The revision to reverse. A time selects the last change under the prefix up to then.
         schema: { oneOf: [{ type: integer, minimum: 1 }, { $ref: "#/components/schemas/Timestamp" }] }
       - $ref: "#/components/parameters/prefix"
+      - name: readableOnly
+        in: query
+        description: Leaves out the keys that the caller may not read, so the undo may be partial.
+        schema: { type: boolean, default: false }
     get:
       operationId: previewUndo
       summary: Show what undoing a revision would change
@@ -299,8 +303,8 @@ paths:
       summary: Reverse the changes of one revision
       description: >-
         Runs as one transaction, and needs permission to read every key under the prefix, or the whole store without
-        a prefix. If one of the revision's keys has changed again, the status is 409 and nothing is written.
-        Lock entries and keys with a lease are skipped.
+        a prefix, unless `readableOnly` is set. If one of the revision's keys has changed again, the status is 409 and
+        nothing is written. Lock entries and keys with a lease are skipped.
       parameters:
         - $ref: "#/components/parameters/idempotencyKey"
       responses:
@@ -732,7 +736,7 @@ components:
           description: The number of readable keys outside the prefix that the revision also changed.
         mayHaveHiddenKeys:
           type: boolean
-          description: True if the caller may not read some keys outside the prefix, so `otherKeys` may be too low.
+          description: True if the caller may not read some keys, which the revision may have changed too.
     PreviousValue:
       type: object
       required: [modRevision]

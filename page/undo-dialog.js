@@ -25,7 +25,8 @@ export class UndoDialog {
 
   /** @param {number} revision @param {string} prefix @param {() => void} onUndone */
   constructor(revision, prefix, onUndone) {
-    this.query = { revision, prefix };
+    // The dialog warns of unreadable keys before the user confirms.
+    this.query = { revision, prefix, readableOnly: "true" };
     this.dialog.append(
       element("h2", { id: "undo-title" }, `Undo revision ${revision}`),
       this.status,
@@ -89,7 +90,7 @@ export class UndoDialog {
       );
     if (mayHaveHiddenKeys)
       this.warn(
-        "The undo covers only this prefix. The revision may also have changed keys that you may not read.",
+        "The undo covers only the keys above. The revision may also have changed keys that you may not read.",
       );
   }
 

@@ -105,18 +105,42 @@ test("import, diff and rollback with --exclude leave the denied keys alone", asy
   }
 });
 
-test("an undo over HTTP is refused if it could miss a denied key, and a narrower one says that it may", async () => {
+async function annOverHttp(): Promise<HttpCaller> {
   const certs = await tenantCerts("ann");
   const [ca, cert, key] = ["ca.crt", "client.crt", "client.key"].map((name) =>
     readFileSync(join(certs, name)),
   );
-  const ann = new HttpCaller(ports[0]!, { ca, cert, key });
+  return new HttpCaller(ports[0]!, { ca, cert, key });
+}
+
+test("an undo over HTTP is refused if it could miss a denied key, and a narrower one says that it may", async () => {
+  const ann = await annOverHttp();
   const { revision } = JSON.parse((await as("root", "-o json del --prefix ann/db/")).stdout);
   for (const request of ["GET undo?", "POST undo?", "POST undo?prefix=ann/db/&"])
     assert.is(await ann.outcome(`${request}revision=${revision}`), "403 DENIED", request);
   assert.equal(await lines("root", "count --prefix ann/db/"), ["0"]);
   const { json } = await ann.ask(`POST undo?prefix=ann/db/host&revision=${revision}`);
   assert.equal([json.restored, json.otherKeys, json.mayHaveHiddenKeys], [[{ key: "ann/db/host" }], 1, true]);
+});
+
+test("an undo with readableOnly answers the same whether or not the revision changed a denied key", async () => {
+  const ann = await annOverHttp();
+  for (const selection of ["prefix=ann/&", ""])
+    for (const deletion of ["del ann/z", "del --range ann/secrets/ ann/zz"]) {
+      await as("root", "put ann/secrets/pw old");
+      const { revision } = JSON.parse((await as("root", `-o json ${deletion}`)).stdout);
+      const request = `POST undo?${selection}revision=${revision}`;
+      assert.match((await ann.ask(request)).json.detail, "add readableOnly=true");
+      assert.equal((await ann.ask(`${request}&readableOnly=true`)).json, {
+        revision: revision + 1,
+        restored: [{ key: "ann/z" }],
+        deleted: [],
+        skipped: [],
+        otherKeys: 0,
+        mayHaveHiddenKeys: true,
+      });
+    }
+  await as("root", "get ann/secrets/pw", 1);
 });
 
 test.run();

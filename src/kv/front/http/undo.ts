@@ -11,7 +11,7 @@ import type { ApiRequest, Route } from "./route.ts";
 import type { Store } from "./store.ts";
 import { parseTimestamp, revisionOf, TIMESTAMP_FORM } from "./times.ts";
 
-const PARAMETERS = ["revision", "prefix"];
+const PARAMETERS = ["revision", "prefix", "readableOnly"];
 
 export const UNDO_ROUTES: readonly Route[] = [
   { method: "GET", path: "undo", parameters: PARAMETERS, lane: "listings", answer: preview },
@@ -46,7 +46,7 @@ interface UndoPlan {
   readonly skipped: { readonly key: Buffer; readonly reason: string }[];
   /** The number of readable keys that the revision changed outside the prefix. */
   readonly otherKeys: number;
-  /** Whether the caller may not read some keys outside the prefix, which the revision may have changed too. */
+  /** Whether the caller may not read some keys, which the revision may have changed too. */
   readonly mayHaveHiddenKeys: boolean;
 }
 
@@ -88,11 +88,11 @@ async function planUndo(request: ApiRequest): Promise<UndoPlan> {
     throw invalid(`revision must be a revision, or ${TIMESTAMP_FORM}; got "${text}"`);
   const prefix = query.bytes("prefix") ?? ALL_KEYS;
   // The log leaves out keys that the caller may not read, so a plan could otherwise miss a part of the revision.
-  const denial = await denialOf(kv, prefix);
+  const denial = query.flag("readableOnly") ? undefined : await denialOf(kv, prefix);
   if (denial !== undefined)
     throw new Problem(
       "DENIED",
-      `${denial.message}; use a prefix to limit the undo to keys that you may read`,
+      `${denial.message}; add readableOnly=true to undo only the changes of keys that you may read`,
     );
   const named = (await revisionOf(request, "revision"))!;
   const revision = isTime ? await lastRevisionUpTo(kv, prefix, named) : named;
@@ -102,7 +102,7 @@ async function planUndo(request: ApiRequest): Promise<UndoPlan> {
     throw new Problem("NOT_FOUND", `revision ${revision} changed none of the selected keys`);
   if (keys.length > KV_OPS_MAX) throw tooLarge(revision);
   const otherKeys = changed.length - keys.length;
-  const mayHaveHiddenKeys = prefix.length > 0 && (await denialOf(kv, ALL_KEYS)) !== undefined;
+  const mayHaveHiddenKeys = (await denialOf(kv, ALL_KEYS)) !== undefined;
   const plan: UndoPlan = {
     revision,
     keys,
