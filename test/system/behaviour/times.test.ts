@@ -61,6 +61,7 @@ test("log lists changes newest first with their authors, without locks and forbi
   assert.equal(await log("--since 1h", "bob"), ALL);
   assert.equal(await log("app/old"), ALL.slice(2, 4));
   assert.equal(await log("--user ann"), ALL.slice(1, 3));
+  assert.equal(await log("--user user:ann"), ALL.slice(1, 3));
   assert.is((await log("--prefix app/ --with-locks")).length, ALL.length + 2);
   assert.ok(changes.every(({ time }) => Math.abs(Date.now() - Date.parse(time)) < 600_000));
 });

@@ -20,7 +20,7 @@ export function addLog(program: Command, run: Runner): void {
       "start at this revision or time, and go back from there",
       revisionOrTimeParser(1),
     )
-    .option("--user <user>", "list only the changes of the user with this certificate name", parseUser)
+    .option("--user <user>", "list only the changes of this user, given as NAME or user:NAME", parseUser)
     .option("-p, --patch", "also print the old and new values as a unified diff")
     .option("-n, --limit <number>", "print at most this many revisions", integerParser(1))
     .option("--with-locks", "include the keys of locks and elections")
@@ -29,6 +29,7 @@ export function addLog(program: Command, run: Runner): void {
 }
 
 function parseUser(text: string): string {
-  if (text !== "" && Buffer.byteLength(text) <= KV_USER_MAX) return text;
+  const name = text.replace(/^user:/, "");
+  if (name !== "" && Buffer.byteLength(name) <= KV_USER_MAX) return name;
   throw new InvalidArgumentError(`Name a user in at most ${KV_USER_MAX} bytes, as in --user ann.`);
 }
