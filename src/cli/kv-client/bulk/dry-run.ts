@@ -9,7 +9,7 @@ export interface DryRunOptions {
   readonly dryRun?: boolean;
   /** Whether to print the old and new values. */
   readonly diff?: boolean;
-  /** Whether to fail if the command would change a key. */
+  /** Whether to fail if a key differs from the wanted state. */
   readonly exitCode?: boolean;
 }
 
@@ -22,9 +22,9 @@ export function checkDryRunOptions({ dryRun, diff, exitCode }: DryRunOptions): v
     throw new CommandFailure(ExitCode.USAGE, `${diff ? "--diff" : "--exit-code"} needs --dry-run`);
 }
 
-/** @throws CommandFailure NO if `--exit-code` is given and the dry run found a key to change */
-export function checkForDrift({ written, deleted }: BulkResult, { exitCode }: DryRunOptions): void {
-  if (exitCode && written + deleted > 0)
+/** @throws CommandFailure NO if `--exit-code` is given and the dry run found a key that differs */
+export function checkForDrift({ written, deleted, skipped }: BulkResult, { exitCode }: DryRunOptions): void {
+  if (exitCode && written + deleted + skipped.differences > 0)
     throw new CommandFailure(ExitCode.NO, "the store differs from the wanted state", "DIFFERENT");
 }
 

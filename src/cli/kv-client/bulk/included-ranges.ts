@@ -87,6 +87,6 @@ function commonPrefixOf({ start, end }: KeySpan): Buffer {
 }
 
 /** Returns the prefixes of a key that end with a slash, shortest first. */
-function levelsOf(key: Buffer): Buffer[] {
+export function levelsOf(key: Buffer): Buffer[] {
   return [...key.keys()].filter((at) => key[at] === SLASH).map((at) => key.subarray(0, at + 1));
 }

@@ -30,6 +30,8 @@ export interface ExpiryPolicy {
   readonly writesPossibleLocks?: boolean | undefined;
   /** Overwrite keys that currently have a lease. */
   readonly replacesExpiring?: boolean | undefined;
+  /** Warn of each such key, because the user did not ask to overwrite it. */
+  readonly warnsOfReplacing?: boolean | undefined;
   /** Delete keys that currently have a lease. */
   readonly deletesExpiring?: boolean | undefined;
 }
@@ -45,6 +47,10 @@ export const UNKNOWN_EXPIRY: SkipReason = {
 };
 export const HAD_LEASE: SkipReason = {
   message: "skipped keys that had a lease, so that they do not become permanent",
+  isFailure: false,
+};
+export const LOSES_LEASE: SkipReason = {
+  message: "warning: the input replaces keys that have a lease, and a rollback cannot restore their values",
   isFailure: false,
 };
 const POSSIBLE_LOCK: SkipReason = {
@@ -75,6 +81,8 @@ export class Plan {
   /** The revision at which the command started. A key that was written later belongs to another client. */
   readonly revision: number;
   readonly skipped: SkippedKeys = new SkippedKeys();
+  /** The keys that are written or deleted despite a doubt. */
+  readonly warnings: SkippedKeys = new SkippedKeys();
   unchanged = 0;
   private readonly policy: ExpiryPolicy;
   private steps: Step[] = [];
@@ -101,18 +109,23 @@ export class Plan {
     else if (target === "deleted") this.skipped.add(CHANGED, key);
     else if (hasValue(current, value) && !mustLoseLease) this.unchanged += 1;
     else if (this.mayOverwrite(current)) {
+      if (hasLease && this.policy.warnsOfReplacing) this.warnings.add(LOSES_LEASE, key);
       const checks = [{ key, modRevision: current?.modRevision ?? 0 }];
       this.steps.push({ writes: [{ key, value }], checks, onConflict: CHANGED });
     }
   }
 
-  delete(current: KvEntry, onConflict: SkipReason = CHANGED): void {
+  /** @param warning  the doubt to report unless the key is skipped */
+  delete(current: KvEntry, onConflict: SkipReason = CHANGED, warning?: SkipReason): void {
     const { key, modRevision } = current;
     const expiry = expiryOf(current);
     if (expiry === "lock") this.skipped.add(LOCK_KEY, key);
     else if (expiry === "expiring" && !this.policy.deletesExpiring) this.skipped.add(NOT_DELETED, key);
     else if (modRevision > this.revision) this.skipped.add(onConflict, key);
-    else this.steps.push({ writes: [{ key, value: undefined }], checks: [{ key, modRevision }], onConflict });
+    else {
+      if (warning !== undefined) this.warnings.add(warning, key);
+      this.steps.push({ writes: [{ key, value: undefined }], checks: [{ key, modRevision }], onConflict });
+    }
   }
 
   /**

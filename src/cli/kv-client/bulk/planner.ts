@@ -12,7 +12,7 @@ import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { Progress } from "../output/progress.ts";
 import { printDiffs, printWrites } from "./dry-run.ts";
-import { CHANGED, type ExpiryPolicy, Plan, type Step, UNKNOWN_EXPIRY } from "./plan.ts";
+import { CHANGED, type ExpiryPolicy, Plan, type Step } from "./plan.ts";
 import { bytesOf, isConflict, isTooLarge, StepWriter } from "./step-writer.ts";
 import { hasCode, type StoreReader } from "./store-reader.ts";
 import type { BulkResult } from "./summary.ts";
@@ -22,8 +22,8 @@ export interface BulkChange {
   /** Set if a dry run prints the old and new values. */
   readonly diff?: boolean | undefined;
   readonly policy: ExpiryPolicy;
-  /** Set if a key of unknown expiry stops the change before its first write. `describe` may then run twice. */
-  readonly needsKnownExpiry?: boolean;
+  /** Set if `review` can reject the change. For a change that needs batches, `describe` then runs twice. */
+  readonly plansAhead?: boolean | undefined;
   /** The number of keys to process, if it is known. */
   readonly total?: number;
   /** Set if the change must fit in one transaction. The text is the advice for a change that does not. */
@@ -38,6 +38,11 @@ export interface BulkChange {
   revision(): Promise<number>;
   /** Adds the changes to the plan page by page, and yields the number of keys in each page. */
   describe(plan: Plan): AsyncIterable<number>;
+  /**
+   * Examines the complete plan before the first write, and throws to reject it. Without `plansAhead`, a plan that needs
+   * batches is complete only after its last write, and is examined then.
+   */
+  review?(plan: Plan): Promise<void>;
   /** Runs after the last write, and may add skipped keys to the plan. */
   verify?(plan: Plan): Promise<void>;
 }
@@ -91,9 +96,12 @@ class Attempt {
   private readonly plan: Plan;
   private readonly writer: StepWriter;
   private readonly held: Step[] = [];
+  private readonly printedLines = new Set<string>();
+  private progress: Progress | undefined;
   private heldWrites = 0;
   private heldBytes = 0;
   private isAtomic = true;
+  private reviewState: "pending" | "accepted" | "rejected" = "pending";
 
   constructor(context: CommandContext, reader: StoreReader, change: BulkChange, plan: Plan) {
     this.context = context;
@@ -111,7 +119,7 @@ class Attempt {
       if (!dryRun) await change.verify?.(plan);
     } catch (error) {
       await writer.settle();
-      if (!isConflict(error)) await plan.skipped.print(context);
+      if (!isConflict(error) && this.reviewState !== "rejected") await this.printKeys(plan);
       const { written, deleted, transactions } = writer.counts;
       const advice = hasCode(error, "COMPACTED") ? change.compactedAdvice : undefined;
       if (transactions > 0)
@@ -120,12 +128,14 @@ class Attempt {
         );
       throw error;
     }
-    await plan.skipped.print(context);
+    await this.printKeys(plan);
+    await this.review(plan);
     return {
       ...writer.counts,
       startRevision: plan.revision,
       unchanged: plan.unchanged,
       skipped: plan.skipped,
+      warnings: plan.warnings,
       isAtomic: this.isAtomic,
       dryRun,
     };
@@ -133,6 +143,7 @@ class Attempt {
 
   private async apply(progress: Progress): Promise<void> {
     const { change, plan } = this;
+    this.progress = progress;
     let processed = 0;
     for await (const count of change.describe(plan)) {
       await (this.isAtomic ? this.hold(plan.takeSteps()) : this.stream(plan.takeSteps()));
@@ -157,7 +168,7 @@ class Attempt {
     const { change, held } = this;
     const { skipped } = this.plan;
     if (skipped.has(CHANGED)) throw conflict(KEYS_CHANGED);
-    this.requireKnownExpiry(this.plan);
+    await this.review(this.plan);
     if (change.dryRun || held.length === 0) return this.stream(held);
     try {
       await this.writer.writeAtomically(held, change.unchanged);
@@ -174,7 +185,7 @@ class Attempt {
         ExitCode.REFUSED,
         `nothing written: the change does not fit in one transaction (${limit}); ${tooLargeAdvice}`,
       );
-    if (this.change.needsKnownExpiry) await this.checkAllExpiries();
+    if (this.change.plansAhead && this.reviewState === "pending") await this.review(await this.planAhead());
     this.isAtomic = false;
     await this.context.note(
       `this change is not atomic: it needs several transactions, starting after revision ${this.plan.revision}. If it is interrupted, run the same command again.`,
@@ -182,21 +193,33 @@ class Attempt {
     await this.stream(this.held.splice(0));
   }
 
-  /** Plans the whole change without applying it, to detect any key of unknown expiry before the first write. */
-  private async checkAllExpiries(): Promise<void> {
+  /** Plans the whole change without applying it, and discards the steps. */
+  private async planAhead(): Promise<Plan> {
     const plan = new Plan(this.plan.revision, this.change.policy);
-    for await (const _ of this.change.describe(plan)) {
-      plan.takeSteps();
-      this.requireKnownExpiry(plan);
+    for await (const _ of this.change.describe(plan)) plan.takeSteps();
+    return plan;
+  }
+
+  private async review(plan: Plan): Promise<void> {
+    if (this.change.review === undefined || this.reviewState !== "pending") return;
+    await this.progress?.clear();
+    await this.printKeys(plan);
+    try {
+      await this.change.review(plan);
+      this.reviewState = "accepted";
+    } catch (error) {
+      this.reviewState = "rejected";
+      throw error;
     }
   }
 
-  private requireKnownExpiry(plan: Plan): void {
-    if (!this.change.needsKnownExpiry || !plan.skipped.has(UNKNOWN_EXPIRY)) return;
-    throw new CommandFailure(
-      ExitCode.NO,
-      "nothing written: the expiry of some keys is unknown; add --assume-permanent if they had no lease",
-    );
+  /** Prints the skipped and doubtful keys, without repeating the lines that the review has printed. */
+  private async printKeys({ skipped, warnings }: Plan): Promise<void> {
+    const { note, options } = this.context;
+    for (const line of [...skipped.lines(options.hex), ...warnings.lines(options.hex)]) {
+      if (!this.printedLines.has(line)) await note(line);
+      this.printedLines.add(line);
+    }
   }
 
   private stream(steps: readonly Step[]): Promise<void> {

@@ -8,6 +8,8 @@ export interface SkipReason {
   readonly message: string;
   /** True if the command should have handled the key, so that it must not exit with 0. */
   readonly isFailure: boolean;
+  /** True if the key keeps an unwanted value. Only `--strict` and `--exit-code` treat that as a failure. */
+  readonly leavesDifference?: boolean;
 }
 
 export const LOCK_KEY: SkipReason = { message: "skipped lock keys", isFailure: false };
@@ -22,6 +24,7 @@ export function keysText(count: number): string {
 export class SkippedKeys {
   count = 0;
   failures = 0;
+  differences = 0;
   private readonly reasons = new Map<SkipReason, { count: number; readonly keys: Buffer[] }>();
 
   add(reason: SkipReason, key: Uint8Array): void {
@@ -31,12 +34,14 @@ export class SkippedKeys {
     this.reasons.set(reason, group);
     this.count += 1;
     if (reason.isFailure) this.failures += 1;
+    if (reason.leavesDifference) this.differences += 1;
   }
 
   clear(): void {
     this.reasons.clear();
     this.count = 0;
     this.failures = 0;
+    this.differences = 0;
   }
 
   countOf(reason: SkipReason): number {
@@ -47,12 +52,17 @@ export class SkippedKeys {
     return this.reasons.has(reason);
   }
 
-  async print({ note, options }: CommandContext): Promise<void> {
-    for (const [{ message }, { count, keys }] of this.reasons) {
-      const names = keys.map((key) => quoteData(key, options.hex)).join(", ");
+  /** Returns a line for each reason, with its keys. */
+  lines(isHex: boolean): string[] {
+    return [...this.reasons].map(([{ message }, { count, keys }]) => {
+      const names = keys.map((key) => quoteData(key, isHex)).join(", ");
       const rest = count > keys.length ? ` and ${count - keys.length} more` : "";
-      await note(`${message}: ${names}${rest}`);
-    }
+      return `${message}: ${names}${rest}`;
+    });
+  }
+
+  async print({ note, options }: CommandContext): Promise<void> {
+    for (const line of this.lines(options.hex)) await note(line);
   }
 
   /** @throws CommandFailure INCOMPLETE if a key was skipped that the command should have handled */

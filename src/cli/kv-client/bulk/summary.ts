@@ -8,6 +8,7 @@ export interface BulkResult extends Readonly<WriteCounts> {
   readonly startRevision: number;
   readonly unchanged: number;
   readonly skipped: SkippedKeys;
+  readonly warnings: SkippedKeys;
   readonly isAtomic: boolean;
   readonly dryRun: boolean;
 }
@@ -41,10 +42,17 @@ export function countViews(
   };
 }
 
-/** Returns the advice for reversing a change that has written keys. */
-export function reversalAdvice({ isAtomic, revision, startRevision }: BulkResult): string {
+/**
+ * Returns the advice for reversing a change that has written keys.
+ * @param replacedExpiring  whether the change may have replaced values that had a lease
+ */
+export function reversalAdvice(
+  { isAtomic, revision, startRevision }: BulkResult,
+  replacedExpiring: boolean,
+): string {
   const option = isAtomic ? `--undo ${revision}` : `--to ${startRevision}`;
-  return `to reverse the writes of this run, roll the same keys back with ${option}`;
+  const limit = replacedExpiring ? ", which does not restore values that had a lease" : "";
+  return `to reverse the writes of this run, roll the same keys back with ${option}${limit}`;
 }
 
 /** @throws CommandFailure INCOMPLETE after printing, if part of the job was not done */

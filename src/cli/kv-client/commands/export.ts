@@ -135,7 +135,7 @@ class Export {
   async report(file: string | undefined): Promise<void> {
     const { context, skipped } = this;
     await skipped.print(context);
-    await this.exclusions.warnOfUnmatched(context);
+    for (const message of this.exclusions.unmatchedMessages()) await context.note(`warning: ${message}`);
     const destination = file === undefined ? "" : ` to the file ${file}`;
     await context.note(`exported ${keysText(this.keys)} of revision ${this.revision}${destination}`);
     skipped.requireComplete();

@@ -1,9 +1,10 @@
 import { describeSystemError } from "../../../base/system-error.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { LineError } from "../../json-splitter.ts";
+import { Doubts, rejection } from "../bulk/doubts.ts";
 import { checkDryRunOptions, checkForDrift, type DryRunOptions } from "../bulk/dry-run.ts";
 import { includedRanges, pagesOfRanges } from "../bulk/included-ranges.ts";
-import type { Plan } from "../bulk/plan.ts";
+import { LOSES_LEASE, type Plan } from "../bulk/plan.ts";
 import { applyChange } from "../bulk/planner.ts";
 import type { SkipReason } from "../bulk/skipped-keys.ts";
 import { StoreReader, spanAround } from "../bulk/store-reader.ts";
@@ -23,6 +24,7 @@ export interface ImportOptions extends DryRunOptions {
   readonly addPrefix?: string;
   readonly exclude?: readonly string[];
   readonly deleteOthers?: boolean;
+  readonly strict?: boolean;
   readonly wholeStore?: boolean;
   readonly assumeComplete?: boolean;
   readonly withExpiring?: boolean;
@@ -34,6 +36,15 @@ export interface ImportOptions extends DryRunOptions {
 
 const WRITTEN_SINCE_START: SkipReason = {
   message: "did not delete keys that another client changed during the import",
+  isFailure: false,
+};
+const BELOW_EMPTY_DIRECTORY: SkipReason = {
+  message: "the store has keys below a directory that is empty in the input",
+  isFailure: false,
+};
+const OUTSIDE_EXPORT: SkipReason = {
+  message:
+    "warning: the prefix or --exclude patterns that the export recorded (for a directory, in .sundial-export) leave out keys of the input, so --delete-others will never delete them",
   isFailure: false,
 };
 const CUT_SHORT =
@@ -54,6 +65,7 @@ export async function importPairs(
   // Read the store's revision before the input, so that other clients' writes during a slow read count as conflicts.
   const revision = reader.revisionWithoutKey();
   revision.catch(() => {});
+  const doubts = new Doubts(context, options.strict === true);
   let source: ImportSource | undefined;
   try {
     source = await openSource(context.io, path, {
@@ -64,9 +76,14 @@ export async function importPairs(
       throw usage(
         "--delete-others needs a file or a directory, because a broken pipe looks like a shorter list",
       );
-    if (source.tree !== undefined && !context.options.hex) await checkDirectoryPrefix(context, options);
-    if (options.deleteOthers && !context.options.hex) await checkDeletionPrefix(context, options);
-    await importInput(context, { reader, revision }, new ImportInput(source, selection), selection, options);
+    if (source.tree !== undefined && !context.options.hex) await checkDirectoryPrefix(doubts, options);
+    if (options.deleteOthers && !context.options.hex) await checkDeletionPrefix(doubts, options);
+    await importInput(
+      context,
+      { reader, revision, selection, doubts },
+      new ImportInput(source, selection),
+      options,
+    );
   } catch (error) {
     if (error instanceof LineError) throw usage(`${name}:${error.line}: ${error.message}`);
     if (!(error instanceof Error && "syscall" in error)) throw error;
@@ -96,6 +113,7 @@ function selectionOf(options: ImportOptions, isHex: boolean): Selection {
       writesPossibleLocks: options.assumeNoLocks,
       writesUnknown: withExpiring ?? options.assumePermanent,
       replacesExpiring: true,
+      warnsOfReplacing: true,
     },
     trimsNewline: options.trimNewline === true,
   };
@@ -106,7 +124,7 @@ function selectionOf(options: ImportOptions, isHex: boolean): Selection {
  * become `cfgport`, and `--delete-others` would reach `cfg-dev/`.
  */
 async function checkDirectoryPrefix(
-  { note }: CommandContext,
+  doubts: Doubts,
   { prefix, addPrefix, deleteOthers }: ImportOptions,
 ): Promise<void> {
   const text = prefix ?? (deleteOthers ? addPrefix : undefined) ?? "";
@@ -116,8 +134,8 @@ async function checkDirectoryPrefix(
     throw usage(
       `with --delete-others, the prefix of a directory must end with a separator, as in ${quote(`${text}/`)}`,
     );
-  await note(
-    `warning: the prefix ${quote(text)} does not end with a separator, so a file named port becomes the key ${quote(`${text}port`)}`,
+  await doubts.warn(
+    `the prefix ${quote(text)} does not end with a separator, so a file named port becomes the key ${quote(`${text}port`)}`,
   );
 }
 
@@ -126,7 +144,7 @@ async function checkDirectoryPrefix(
  * a separator and `--add-prefix` does not.
  */
 async function checkDeletionPrefix(
-  { note }: CommandContext,
+  doubts: Doubts,
   { prefix, addPrefix = "", stripPrefix }: ImportOptions,
 ): Promise<void> {
   const quote = (text: string): string => quoteData(Buffer.from(text), false);
@@ -136,12 +154,14 @@ async function checkDeletionPrefix(
     throw usage(
       `--strip-prefix ends with a separator, but --add-prefix ${quote(scope)} does not; add the separator, or confirm the range of --delete-others with --prefix ${quote(scope)}`,
     );
-  await note(
-    `warning: the prefix ${quote(scope)} does not end with a separator, so --delete-others can also reach keys such as ${quote(`${scope}-old/a`)}`,
+  await doubts.warn(
+    `the prefix ${quote(scope)} does not end with a separator, so --delete-others can also reach keys such as ${quote(`${scope}-old/a`)}`,
   );
 }
 
-interface Destination {
+interface ImportRun {
+  readonly selection: Selection;
+  readonly doubts: Doubts;
   readonly reader: StoreReader;
   /** The revision at which the command started, unless the servers are too old to report it. */
   readonly revision: Promise<number | undefined>;
@@ -149,9 +169,8 @@ interface Destination {
 
 async function importInput(
   context: CommandContext,
-  { reader, revision }: Destination,
+  { reader, revision, selection, doubts }: ImportRun,
   input: ImportInput,
-  selection: Selection,
   options: ImportOptions,
 ): Promise<void> {
   const { deleteOthers, assumeComplete, dryRun = false } = options;
@@ -171,20 +190,30 @@ async function importInput(
     throw new CommandFailure(ExitCode.NO, "the input is empty; add --assume-complete if that is expected");
   const prefixes = deleteOthers ? await prefixesToClean(context, input, selection, options) : [];
   const filterWarning = assumeComplete ? undefined : input.filterCheck.warning(context.options.hex);
-  if (filterWarning !== undefined) await context.note(`warning: ${filterWarning}`);
+  if (filterWarning !== undefined) await doubts.warn(filterWarning);
+  if (options.strict && input.isCutShort && !assumeComplete) throw rejection(CUT_SHORT);
+  await input.warnings.print(context);
+  doubts.add(input.doubtCount);
   const result = await applyChange(context, reader, {
     dryRun,
     diff: options.diff,
     policy: selection.policy,
     total: input.total,
+    plansAhead: options.strict || deleteOthers,
     revision: () => startRevision,
     async *describe(plan) {
-      yield* planPuts(plan, reader, input);
-      for (const prefix of prefixes) yield* planDeletions(plan, reader, input, prefix);
+      yield* planPuts(plan, reader, input, options);
+      for (const prefix of prefixes) yield* planDeletions(plan, reader, input, prefix, options);
+    },
+    async review(plan) {
+      for (const message of selection.exclusions.unmatchedMessages()) await doubts.warn(message);
+      if (plan.warnings.has(BELOW_EMPTY_DIRECTORY))
+        throw rejection(
+          "an empty directory may be a missing submodule or an unmounted volume; to delete its keys, remove the directory or add --assume-complete",
+        );
+      doubts.check(plan);
     },
   });
-  await input.warnings.print(context);
-  await selection.exclusions.warnOfUnmatched(context);
   await report(context, input, result, options);
 }
 
@@ -196,7 +225,7 @@ async function report(
 ): Promise<void> {
   const isCutShort = input.isCutShort && !options.assumeComplete;
   const hasWritten = result.transactions > 0;
-  if (hasWritten) await context.note(reversalAdvice(result));
+  if (hasWritten) await context.note(reversalAdvice(result, result.warnings.has(LOSES_LEASE)));
   const fields = {
     leftOut: result.skipped.count + input.warnings.countOf(CONSUL_FLAGS),
     // Without a write, the latest revision belongs to another client, and a script must not undo it.
@@ -220,21 +249,20 @@ async function prefixesToClean(
   { rename, prefix }: Selection,
   { assumeComplete, wholeStore, prefix: statedPrefix }: ImportOptions,
 ): Promise<Buffer[]> {
-  if ((isCutShort || coverage.lacksFirstLine) && !assumeComplete)
-    throw usage(`nothing written or deleted: ${CUT_SHORT}`);
+  if ((isCutShort || coverage.lacksFirstLine) && !assumeComplete) throw rejection(CUT_SHORT);
   const areKeysRenamed = coverage.hasRangeWithoutKeys && !coverage.isRecorded;
   if (areKeysRenamed && coverage.hasExclusions)
-    throw usage(
-      "nothing written or deleted: the keys of the export were renamed, so its --exclude patterns may not match them; import the original export with --strip-prefix and --add-prefix",
+    throw rejection(
+      "the keys of the export were renamed, so its --exclude patterns may not match them; import the original export with --strip-prefix and --add-prefix",
     );
   if (areKeysRenamed && !statedPrefix && !wholeStore)
-    throw usage(
-      "nothing written or deleted: the keys of the export were renamed, so its range is unknown; give their new prefix with --prefix, or add --whole-store",
+    throw rejection(
+      "the keys of the export were renamed, so its range is unknown; give their new prefix with --prefix, or add --whole-store",
     );
   const prefixes = coverage.prefixes(rename, prefix);
   if (prefixes.length === 0)
-    throw usage(
-      "nothing written or deleted: the export covers a different prefix; use --strip-prefix and --add-prefix to rename its keys",
+    throw rejection(
+      "the export covers a different prefix; use --strip-prefix and --add-prefix to rename its keys",
     );
   const isWholeStore = prefixes[0]!.length === 0;
   const isExportOfWholeStore = coverage.isRecorded && rename.from.length === 0;
@@ -251,14 +279,22 @@ async function prefixesToClean(
   return prefixes;
 }
 
-async function* planPuts(plan: Plan, reader: StoreReader, input: ImportInput): AsyncGenerator<number> {
+async function* planPuts(
+  plan: Plan,
+  reader: StoreReader,
+  input: ImportInput,
+  { deleteOthers }: ImportOptions,
+): AsyncGenerator<number> {
   const batches = mapAhead(input.batches(plan.skipped), CONCURRENT_LOOKUPS, async (pairs) => {
     const keys = pairs.map(({ key }) => key);
     const entries = await reader.lookUp(keys, { values: true }, pairs);
     return { pairs, current: await reader.markDeletedSince(plan.revision, keys, entries) };
   });
   for await (const { pairs, current } of batches) {
-    for (const [at, { key, value, expiry }] of pairs.entries()) plan.put(key, value, expiry, current[at]);
+    for (const [at, { key, value, expiry }] of pairs.entries()) {
+      plan.put(key, value, expiry, current[at]);
+      if (deleteOthers && input.isOutsideExport(key)) plan.warnings.add(OUTSIDE_EXPORT, key);
+    }
     yield pairs.length;
   }
 }
@@ -268,11 +304,15 @@ async function* planDeletions(
   reader: StoreReader,
   input: ImportInput,
   prefix: Buffer,
+  { assumeComplete }: ImportOptions,
 ): AsyncGenerator<number> {
   const ranges = await includedRanges(reader.kv, { prefix }, (denied) => input.excludesAll(denied));
   for await (const { entries } of pagesOfRanges(reader, ranges, {})) {
-    for (const entry of entries)
-      if (input.provesAbsent(entry.key, plan.skipped)) plan.delete(entry, WRITTEN_SINCE_START);
+    for (const entry of entries) {
+      if (!input.provesAbsent(entry, plan.skipped)) continue;
+      const isDoubtful = !assumeComplete && input.isBelowEmptyDirectory(entry.key);
+      plan.delete(entry, WRITTEN_SINCE_START, isDoubtful ? BELOW_EMPTY_DIRECTORY : undefined);
+    }
     yield entries.length;
   }
 }

@@ -6,10 +6,11 @@ import type { KvSpanOptions } from "../../../kv/client/keys/transaction.ts";
 import type { KeySpan } from "../../../kv/protocol/arguments.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { joinByKey, type KeyVersions, keysChangedAt } from "../bulk/differences.ts";
+import { Doubts, rejection } from "../bulk/doubts.ts";
 import { checkDryRunOptions, checkForDrift, type DryRunOptions } from "../bulk/dry-run.ts";
 import { pagesOfRanges } from "../bulk/included-ranges.ts";
 import { KeySet } from "../bulk/key-set.ts";
-import type { Plan } from "../bulk/plan.ts";
+import { type Plan, UNKNOWN_EXPIRY } from "../bulk/plan.ts";
 import { applyChange, conflict } from "../bulk/planner.ts";
 import { keysText, type SkipReason } from "../bulk/skipped-keys.ts";
 import { type EntryPage, hasCode, hasValue, StoreReader, spanAround } from "../bulk/store-reader.ts";
@@ -27,6 +28,7 @@ export interface RollbackOptions extends DryRunOptions {
   readonly wholeStore?: boolean;
   readonly to?: RevisionOrTime;
   readonly undo?: RevisionOrTime;
+  readonly strict?: boolean;
   readonly batches?: boolean;
   readonly replaceExpiring?: boolean;
   readonly assumePermanent?: boolean;
@@ -41,6 +43,12 @@ const MOVED_WITH_LEASE: SkipReason = {
   message:
     "kept expiring keys that seem to have been moved here (move them back with mv, or delete them with del)",
   isFailure: true,
+};
+const REPLACED_EXPIRING: SkipReason = {
+  message:
+    "kept the current value of keys that had a lease (read the old value with get --at, and restore it with put --ttl)",
+  isFailure: false,
+  leavesDifference: true,
 };
 
 /** An undo reads this many keys at a time, so that large values do not fill the memory. */
@@ -95,14 +103,38 @@ export async function rollback(
       undo !== undefined && !options.batches ? "add --batches to use several transactions" : undefined,
     compactedAdvice: `the rollback cannot be finished; to reverse its writes, roll the same keys back with --to ${before}, unless that revision was compacted too`,
     attempts: 1,
-    needsKnownExpiry: !options.assumePermanent,
+    plansAhead: true,
     revision: async () => before,
     describe: (plan) => restore(plan, versions, exclusions, replaceExpiring === true),
+    async review(plan) {
+      requireKnownExpiry(plan);
+      await requireMatches(exclusions, pagesOfRanges(reader, ranges, { revision: before }));
+      new Doubts(context, options.strict === true).check(plan);
+    },
   });
   if (undo !== undefined && (keyText ?? options.prefix) !== undefined)
     await warnOfPartialUndo(context, reader, span, undo);
-  await exclusions.warnOfUnmatched(context);
   await report(context, result, named, options);
+}
+
+function requireKnownExpiry({ skipped }: Plan): void {
+  if (!skipped.has(UNKNOWN_EXPIRY)) return;
+  throw new CommandFailure(
+    ExitCode.NO,
+    "nothing written: the expiry of some keys is unknown; add --assume-permanent if they had no lease",
+  );
+}
+
+/**
+ * Rejects a pattern that matches no key, because the rollback would change the keys that it was meant to protect.
+ * @param selected  all selected keys. An undo has tried the patterns only on the keys of its revision.
+ */
+async function requireMatches(exclusions: Exclusions, selected: AsyncIterable<EntryPage>): Promise<void> {
+  if (exclusions.unmatchedMessages().length === 0) return;
+  for await (const { entries } of selected)
+    for (const { key } of entries)
+      if (exclusions.has(key) && exclusions.unmatchedMessages().length === 0) return;
+  throw rejection(`${exclusions.unmatchedMessages().join("; ")}; correct or remove the pattern`);
 }
 
 /** Returns the revision that `--to` or `--undo` names. For `--undo`, a time names the last change of the selected keys. */
@@ -169,8 +201,7 @@ async function* pagesAt(
 
 function adviceToReverse(result: BulkResult, options: RollbackOptions): string {
   const { undo, batches, prefix, wholeStore, replaceExpiring } = options;
-  let advice = reversalAdvice(result);
-  if (replaceExpiring) advice += ", which does not restore values that had a lease";
+  let advice = reversalAdvice(result, replaceExpiring === true);
   const mayBeResumed = undo === undefined ? prefix !== undefined || wholeStore : batches;
   if (mayBeResumed)
     advice +=
@@ -210,10 +241,17 @@ async function* restore(
       else if (current !== undefined && mayHaveMoved(current))
         plan.skipped.add(MOVED_WITH_LEASE, current.key);
       else if (past === undefined) plan.delete(current!);
+      else if (isReplacedPermanently(past, current)) plan.skipped.add(REPLACED_EXPIRING, past.key);
       else plan.put(past.key, past.value, expiryOf(past), current);
     }
     yield page.length;
   }
+}
+
+/** Whether a different, permanent value has replaced an expiring value. */
+function isReplacedPermanently(past: KvEntry, current: KvEntry | undefined): boolean {
+  if (current === undefined || current.value.equals(past.value)) return false;
+  return expiryOf(past) === "expiring" && expiryOf(current) === "permanent";
 }
 
 /**
@@ -284,7 +322,7 @@ async function versionsToUndo(
     if (!unchanged.delete(key.toString("latin1"))) continue;
     if (resumes && (await read([key])).every(isRestored)) continue;
     throw conflict(
-      `the key ${quoteData(key, hex)} changed again at revision ${modRevision}; to discard later changes too, use --to with an earlier revision`,
+      `the key ${quoteData(key, hex)} changed again at revision ${modRevision}; to discard later changes too, roll the same keys back with --to ${undo - 1}`,
     );
   }
   return async function* () {

@@ -1,6 +1,6 @@
 import type { Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
-import { diffOption, excludeOption, exitCodeOption } from "./shared-options.ts";
+import { diffOption, excludeOption, exitCodeOption, strictOption } from "./shared-options.ts";
 
 export function addImport(program: Command, run: Runner): void {
   program
@@ -21,7 +21,10 @@ export function addImport(program: Command, run: Runner): void {
       "delete permanent keys that are missing from the input, within the prefix that it covers",
     )
     .option("--whole-store", "allow --delete-others without a prefix")
-    .option("--assume-complete", "accept empty input, or an export without its first or last line")
+    .option(
+      "--assume-complete",
+      "accept empty input, empty directories, or an export without its first or last line",
+    )
     .option("--with-expiring", "also import keys that had a lease, as permanent keys")
     .option("--assume-permanent", "also import keys whose expiry the export marks as unknown")
     .option("--empty-values", "accept an etcdctl file in which all values are empty")
@@ -30,6 +33,7 @@ export function addImport(program: Command, run: Runner): void {
       "--assume-no-locks",
       "treat keys of unknown expiry that look like lock keys as permanent numbered keys",
     )
+    .addOption(strictOption())
     .option("--dry-run", "print the changes without making them")
     .addOption(diffOption())
     .addOption(exitCodeOption())

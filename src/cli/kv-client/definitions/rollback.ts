@@ -1,7 +1,13 @@
 import type { Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
 import { revisionOrTimeParser } from "../time/time-text.ts";
-import { diffOption, excludeOption, exitCodeOption, REVISION_OR_TIME } from "./shared-options.ts";
+import {
+  diffOption,
+  excludeOption,
+  exitCodeOption,
+  REVISION_OR_TIME,
+  strictOption,
+} from "./shared-options.ts";
 
 export function addRollback(program: Command, run: Runner): void {
   program
@@ -30,6 +36,7 @@ export function addRollback(program: Command, run: Runner): void {
       "--assume-no-locks",
       "treat keys of unknown expiry that look like lock keys as permanent numbered keys",
     )
+    .addOption(strictOption())
     .option("--dry-run", "print the changes without making them")
     .addOption(diffOption())
     .addOption(exitCodeOption())

@@ -39,12 +39,16 @@ function collectPatterns(pattern: string, earlier: readonly string[] = []): read
   return [...earlier, pattern];
 }
 
+export function strictOption(): Option<"--strict"> {
+  return new Option("--strict", "write nothing if the input is doubtful or the result would be incomplete");
+}
+
 export function diffOption(): Option<"--diff"> {
   return new Option("--diff", "with --dry-run, print the old and new values as a unified diff");
 }
 
 export function exitCodeOption(): Option<"--exit-code"> {
-  return new Option("--exit-code", "with --dry-run, exit with 1 if any key would change");
+  return new Option("--exit-code", "with --dry-run, exit with 1 if any key differs");
 }
 
 export function ifRevisionOption(): Option<"--if-revision <revision>", RevisionOrTime> {

@@ -6,7 +6,6 @@ import type { KeySpan } from "../../../kv/protocol/arguments.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { includedRanges } from "../bulk/included-ranges.ts";
 import type { SkipReason } from "../bulk/skipped-keys.ts";
-import type { CommandContext } from "../command-context.ts";
 import { quoteData } from "../data-text.ts";
 import { AFTER_SLASH, matches } from "../wildcard.ts";
 
@@ -69,9 +68,11 @@ export class Exclusions {
     };
   }
 
-  async warnOfUnmatched({ note }: CommandContext): Promise<void> {
-    for (const text of this.unmatched)
-      await note(`warning: --exclude ${quoteData(Buffer.from(text), false)} did not exclude any key`);
+  /** Returns a message for each pattern that has matched nothing so far. */
+  unmatchedMessages(): string[] {
+    return [...this.unmatched].map(
+      (text) => `--exclude ${quoteData(Buffer.from(text), false)} did not exclude any key`,
+    );
   }
 
   private matchesAny(patterns: readonly Pattern[], key: Buffer): boolean {

@@ -2,6 +2,8 @@
  * This folder reads and writes the formats of `import` and `export`: JSON files and directory trees. Start reading at
  * `ImportInput` for imports, and at `export-lines.ts` for exports.
  */
+import type { KvEntry } from "../../../kv/client/keys/entries.ts";
+import { expiryOf } from "../../../kv/client/keys/expiry.ts";
 import { KV_KEY_MAX, KV_VALUE_MAX } from "../../../kv/gen/kv.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { LineError } from "../../json-splitter.ts";
@@ -49,6 +51,12 @@ const NOT_COVERED: SkipReason = {
   message: "did not delete keys that the input could not contain",
   isFailure: false,
 };
+const NOW_A_DIRECTORY: SkipReason = {
+  message:
+    "did not delete keys that have the name of a directory (if they are obsolete, delete them with del)",
+  isFailure: false,
+  leavesDifference: true,
+};
 
 const GATEWAY_PREFIX = Buffer.from("__sundial/");
 const BATCH_KEYS = 500;
@@ -76,6 +84,11 @@ export class ImportInput {
 
   get isCutShort(): boolean {
     return this.coverage.lacksLastLine || this.source.tree?.isCutShort === true;
+  }
+
+  /** The number of warnings that `--strict` rejects. A final newline is normal in a text file, so it does not count. */
+  get doubtCount(): number {
+    return this.warnings.count - this.warnings.countOf(NUMBER_WITH_NEWLINE);
   }
 
   /**
@@ -143,15 +156,28 @@ export class ImportInput {
   }
 
   /** Returns true if the input shows that a key of the store should not exist. A doubtful key is added to `skipped`. */
-  provesAbsent(key: Buffer, skipped: SkippedKeys): boolean {
-    const { rename, exclusions } = this.selection;
-    const inputKey = withPrefixChanged(key, { from: rename.to, to: rename.from });
+  provesAbsent(entry: KvEntry, skipped: SkippedKeys): boolean {
+    const { key } = entry;
+    const { exclusions } = this.selection;
+    const inputKey = this.inputKeyOf(key);
     if (this.keys.has(inputKey)) return false;
     if (exclusions.has(key) || exclusions.has(inputKey)) skipped.add(EXCLUDED, key);
+    else if (this.source.tree?.isDirectory(inputKey) && expiryOf(entry) === "permanent")
+      skipped.add(NOW_A_DIRECTORY, key);
     else if (!this.coverage.includes(inputKey) || this.source.tree?.provesAbsent(inputKey) === false)
       skipped.add(NOT_COVERED, key);
     else return true;
     return false;
+  }
+
+  isBelowEmptyDirectory(key: Buffer): boolean {
+    return this.source.tree?.isBelowEmptyDirectory(this.inputKeyOf(key)) === true;
+  }
+
+  /** Whether an imported key was added to an export whose prefix or exclusions leave it out. */
+  isOutsideExport(key: Buffer): boolean {
+    const inputKey = this.inputKeyOf(key);
+    return !this.coverage.includes(inputKey) || this.source.tree?.isExcludedByExport(inputKey) === true;
   }
 
   /** Whether the input says nothing about any key of the store that starts with `prefix`, because all are excluded. */
@@ -159,12 +185,18 @@ export class ImportInput {
     const { rename, exclusions } = this.selection;
     if (exclusions.hasAll(prefix)) return true;
     if (!startsWith(prefix, rename.to)) return false;
-    const inputPrefix = withPrefixChanged(prefix, { from: rename.to, to: rename.from });
+    const inputPrefix = this.inputKeyOf(prefix);
     return (
       exclusions.hasAll(inputPrefix) ||
       this.coverage.excludesAll(inputPrefix) ||
       this.source.tree?.excludesAll(inputPrefix) === true
     );
+  }
+
+  /** Returns the name that a key of the store has in the input. */
+  private inputKeyOf(key: Buffer): Buffer {
+    const { rename } = this.selection;
+    return withPrefixChanged(key, { from: rename.to, to: rename.from });
   }
 
   /** @param key  the pair's key after it is renamed */

@@ -29,15 +29,15 @@ export const VALUE_TOO_LARGE: SkipReason = {
   message: `skipped values larger than ${KV_VALUE_MAX} bytes`,
   isFailure: true,
 };
-export const CONSUL_FLAGS: SkipReason = { message: "imported without their Consul flags", isFailure: false };
+export const CONSUL_FLAGS: SkipReason = { message: "importing without their Consul flags", isFailure: false };
 const EXPIRY_NOT_RECORDED: SkipReason = {
   message:
-    "imported as permanent keys, because their expiry is unknown (export records it, but range and get do not)",
+    "importing as permanent keys, because their expiry is unknown (export records it, but range and get do not)",
   isFailure: false,
 };
 const LOCK_NOT_RECORDED: SkipReason = {
   message:
-    "imported keys that are either numbered keys or lock keys (delete any lock keys, because they block their locks)",
+    "importing keys that are either numbered keys or lock keys (delete any lock keys, because they block their locks)",
   isFailure: false,
 };
 

@@ -3,6 +3,7 @@ import { dirname, join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { errnoOf } from "../../../base/system-error.ts";
 import { KV_VALUE_MAX } from "../../../kv/gen/kv.ts";
+import { levelsOf } from "../bulk/included-ranges.ts";
 import { startsWith } from "../bulk/key-prefix.ts";
 import type { SkipReason } from "../bulk/skipped-keys.ts";
 import { EXCLUDED, Exclusions } from "./exclusions.ts";
@@ -15,11 +16,11 @@ const NOT_A_FILE: SkipReason = {
   isFailure: true,
 };
 const STRAY_FILE: SkipReason = {
-  message: "imported hidden or backup files (--exclude skips them)",
+  message: "the input has hidden or backup files (--exclude skips them)",
   isFailure: false,
 };
 export const NUMBER_WITH_NEWLINE: SkipReason = {
-  message: "imported numbers that end with a newline, which incr rejects (--trim-newline removes it)",
+  message: "the input has numbers that end with a newline, which incr rejects (--trim-newline removes it)",
   isFailure: false,
 };
 
@@ -37,6 +38,8 @@ export class TreeReader {
   private readonly excludedPaths: Pick<Exclusions, "has" | "hasAll">;
   /** The finished exports that had exclusions, by the real path of their directory. */
   private readonly exports = new Map<string, { readonly prefix: Buffer; readonly exclusions: Exclusions }>();
+  /** The directories that have been read, by the prefix of their keys in Latin-1. */
+  private readonly directories = new Map<string, { readonly isEmpty: boolean }>();
 
   constructor(directory: string, prefix: Buffer, exclusions: Exclusions) {
     this.root = contentOf(realpathSync(directory));
@@ -58,8 +61,7 @@ export class TreeReader {
   provesAbsent(key: Buffer): boolean {
     if (!startsWith(key, this.prefix)) return false;
     const rest = key.subarray(this.prefix.length);
-    if (!isPath(rest) || this.isExcluded(key) || this.wasExcluded(join(this.root, rest.toString()), "has"))
-      return false;
+    if (!isPath(rest) || this.isExcluded(key) || this.isExcludedByExport(key)) return false;
     let path = this.root;
     try {
       for (const name of rest.toString().split("/")) {
@@ -71,6 +73,21 @@ export class TreeReader {
     } catch (error) {
       return errnoOf(error) === "ENOENT" || errnoOf(error) === "ENOTDIR";
     }
+  }
+
+  /** Whether a directory has the path of this key's file. */
+  isDirectory(key: Buffer): boolean {
+    return this.directories.has(`${key.toString("latin1")}/`);
+  }
+
+  /** Whether the key's file would be below an empty directory, such as a missing submodule or an unmounted volume. */
+  isBelowEmptyDirectory(key: Buffer): boolean {
+    return levelsOf(key).some((level) => this.directories.get(level.toString("latin1"))?.isEmpty);
+  }
+
+  /** Whether the export that wrote the directory excluded this key, which must have the directory's prefix. */
+  isExcludedByExport(key: Buffer): boolean {
+    return this.wasExcluded(join(this.root, key.subarray(this.prefix.length).toString()), "has");
   }
 
   /** Whether the import, or the export that wrote the directory, excludes every key that starts with `prefix`. */
@@ -93,9 +110,13 @@ export class TreeReader {
   private *walk(directory: Buffer | string, prefix: Buffer, isInStray: boolean): Generator<InputPair, void> {
     this.readMarker(directory.toString());
     const content = contentOf(directory);
-    for (const name of readdirSync(content, { encoding: "buffer" }).sort(Buffer.compare)) {
+    const names = readdirSync(content, { encoding: "buffer" }).filter(
+      (name) => !isGitDirectory(name.toString()),
+    );
+    this.directories.set(prefix.toString("latin1"), { isEmpty: names.length === 0 });
+    for (const name of names.sort(Buffer.compare)) {
       const text = name.toString();
-      if (isGitDirectory(text) || text === MARKER_FILE) continue;
+      if (text === MARKER_FILE) continue;
       const path = Buffer.concat([Buffer.from(content), SLASH, name]);
       const key = Buffer.concat([prefix, name]);
       const stats = lstatSync(path);

@@ -29,8 +29,14 @@ export class Progress {
     try {
       return await work(progress);
     } finally {
-      if (progress.isShown) await output.write(CLEAR_LINE);
+      await progress.clear();
     }
+  }
+
+  /** Removes the line until the next update, so that a message can take its place. */
+  async clear(): Promise<void> {
+    if (this.isShown) await this.output.write(CLEAR_LINE);
+    this.isShown = false;
   }
 
   /**

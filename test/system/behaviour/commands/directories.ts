@@ -1,19 +1,10 @@
-import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { mkdirSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
+import { join } from "node:path";
 import * as assert from "uvu/assert";
 import { SkippedKeys } from "../../../../src/cli/kv-client/bulk/skipped-keys.ts";
 import { TreeWriter } from "../../../../src/cli/kv-client/import-export/tree-writer.ts";
 import { scratchDirectory } from "../../../support/scratch-directory.ts";
-import { type CommandTests, contents, exitsWith, file, fill, output } from "./support.ts";
-
-function directory(files: Readonly<Record<string, string>>): string {
-  const root = scratchDirectory();
-  for (const [name, content] of Object.entries(files)) {
-    mkdirSync(dirname(join(root, name)), { recursive: true });
-    writeFileSync(join(root, name), content);
-  }
-  return root;
-}
+import { type CommandTests, contents, directory, exitsWith, file, fill, output } from "./support.ts";
 
 export const DIRECTORIES: CommandTests = {
   async "export --dir skips keys that are not paths, and import does not delete them"(site) {

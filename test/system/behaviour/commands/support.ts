@@ -1,5 +1,5 @@
-import { writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { mkdirSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import * as assert from "uvu/assert";
 import { KvTransaction } from "../../../../src/kv/client/keys/transaction.ts";
 import type { KvClient } from "../../../../src/kv/index.ts";
@@ -16,6 +16,16 @@ export function file(content: string | Buffer): string {
   const path = join(scratchDirectory(), "input");
   writeFileSync(path, content);
   return path;
+}
+
+/** Writes files into a temporary directory, and returns its path. */
+export function directory(files: Readonly<Record<string, string>>): string {
+  const root = scratchDirectory();
+  for (const [name, content] of Object.entries(files)) {
+    mkdirSync(dirname(join(root, name)), { recursive: true });
+    writeFileSync(join(root, name), content);
+  }
+  return root;
 }
 
 /** Runs a command in this process. Its arguments are separated by spaces. */
