@@ -51,7 +51,8 @@ const registration = await registerWithRpcbind([
 ]);
 
 async function stop(): Promise<void> {
-  await registration.unregister();
+  // Finish the calls in progress even if rpcbind is down.
+  await registration.unregister().catch((error) => console.error(`cannot unregister: ${error.message}`));
   await server.close();
 }
 

@@ -113,14 +113,14 @@ for (const clientLanguage of ["C", "TypeScript"] as const) {
   const example = (
     title: string,
     serverFlags: string[],
-    body: (server: RunningProgram) => Promise<void>,
+    body: (server: RunningProgram, rpcbind: RunningProgram) => Promise<void>,
   ): void =>
     testThatNeeds(LACK, `${clientLanguage} client, ${serverLanguage} server: ${title}`, () =>
-      withRpcbindProgram("debian", [], async () => {
+      withRpcbindProgram("debian", [], async (rpcbind) => {
         const server = startExample(serverLanguage, "server", serverFlags);
         try {
           await printed(server, "ready");
-          await body(server);
+          await body(server, rpcbind);
         } finally {
           server.process.kill("SIGKILL");
           await server.ended;
@@ -171,6 +171,16 @@ for (const clientLanguage of ["C", "TypeScript"] as const) {
   });
 
   if (serverLanguage === "TypeScript") {
+    example("a stopping server finishes its calls although rpcbind is down", [], async (server, rpcbind) => {
+      const waiting = client("tcp slow-add 5 1000 60000");
+      await printed(server, "slow call started");
+      rpcbind.process.kill("SIGTERM");
+      await rpcbind.ended;
+      server.process.kill("SIGTERM");
+      assert.is(await outputOf(waiting), "5");
+      assert.is((await server.ended).code, 0);
+    });
+
     example("onGone reports a client that is killed", [], async (server) => {
       const waiting = client(`tcp slow-add 5 ${FOREVER_MS} ${FOREVER_MS}`);
       await printed(server, "slow call started");
