@@ -101,6 +101,8 @@ export async function startServer(files: FileSystem, settings: ServerSettings): 
     ),
     limits: LIMITS,
     xdr: { allowNonZeroPadding: true, allowTrailingBytes: true },
+    // A client's malformed call is no failure of this server.
+    onDroppedCall: () => {},
     onHandlerError: onError,
   });
   // If the root is inaccessible, fail at startup instead of in each client's calls.

@@ -9,7 +9,7 @@ import { isPromise } from "./late-result.ts";
 
 /**
  * Receives an unexpected error, which indicates a bug in the program. Network failures and misbehaving peers are
- * not reported here, except for a wrong record mark (see `RpcServerOptions.onConnectionError`).
+ * not reported here.
  * @param peer  the remote address of the connection, handshake or datagram
  */
 export type OnConnectionError = (error: unknown, peer: string) => void;

@@ -20,6 +20,7 @@ export type { AuthAcceptance, Authenticate, AuthRequest } from "./dispatch/authe
 export { CallRefusal, type RefusedWith } from "./dispatch/call-refusal.ts";
 export type { FailedCall } from "./dispatch/dispatcher.ts";
 export type { GssServerOptions } from "./dispatch/gss-gate.ts";
+export type { DroppedCall } from "./dropped-calls.ts";
 export * from "./errors.ts";
 export { AcceptStat, AuthFlavor, AuthStat, type OpaqueAuth, RejectStat } from "./gen/rpc.ts";
 export { GssCaller, type GssCallerOptions } from "./gss/gss-caller.ts";

@@ -104,6 +104,8 @@ export class RpcbindServer {
         await this.ready;
         return authorize(request.proc, callerOf(request));
       },
+      // A client's malformed call is no failure of this server.
+      onDroppedCall: () => {},
       onHandlerError: (error, { procedure, peer }) => this.warn(`${procedure} for ${peer} failed: ${error}`),
       onConnectionError: (error, peer) => this.warn(`the connection with ${peer} failed: ${error}`),
     });

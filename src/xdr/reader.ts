@@ -15,6 +15,11 @@ export interface XdrReaderOptions {
    * select the default arm of a union. Any nonzero bool is decoded as true. Default: false.
    */
   readonly allowUnknownEnums?: boolean | undefined;
+  /**
+   * Decode any nonzero bool as true, as C does. `allowUnknownEnums` implies this option. Default: true in RPC clients
+   * and servers, and false elsewhere.
+   */
+  readonly allowAnyBool?: boolean | undefined;
   /** The maximum nesting of recursive types. The length of a linked list does not count. Default: 128. */
   readonly depthLimit?: number | undefined;
 }
@@ -52,6 +57,7 @@ export class XdrReader {
   private end: number;
   private depth = 0;
   private zeroWidthElements = 0;
+  private readonly checkBools: boolean;
   private readonly checkPadding: boolean;
   private readonly checkTrailing: boolean;
   private readonly depthLimit: number;
@@ -62,6 +68,7 @@ export class XdrReader {
     this.buffer = undefined;
     this.offset = 0;
     this.end = bytes.length;
+    this.checkBools = options.allowAnyBool !== true && !this.allowsUnknownEnums;
     this.checkPadding = options.allowNonZeroPadding !== true;
     this.checkTrailing = options.allowTrailingBytes !== true;
     this.depthLimit = options.depthLimit ?? DEFAULT_DEPTH_LIMIT;
@@ -112,11 +119,10 @@ export class XdrReader {
     return this.int32(field) >>> 0;
   }
 
-  /** Reads a bool: 0 or 1, nothing else (RFC 4506 §4.4). */
+  /** Reads a bool: 0 or 1 (RFC 4506 §4.4), or any value with `allowAnyBool`. */
   bool(field?: string): boolean {
     const value = this.int32(field);
-    if (value >>> 0 > 1 && !this.allowsUnknownEnums)
-      throw new XdrError("XDR_BAD_BOOL", `bool is ${value}`, field);
+    if (value >>> 0 > 1 && this.checkBools) throw new XdrError("XDR_BAD_BOOL", `bool is ${value}`, field);
     return value !== 0;
   }
 

@@ -182,4 +182,12 @@ test("authenticate applies when it is a method of the options' class", async () 
   }
 });
 
+test("a limit at the top level of a server's options causes a warning, unless limits sets it too", async () => {
+  const options = { recordLimitBytes: 1, replyLimitBytes: 1, guestsLimit: 1, limits: { guestsLimit: 1 } };
+  assert.equal(await optionWarningsOf(() => withServer(options)), [
+    "RpcServer ignores the option recordLimitBytes; use limits: { recordLimitBytes }",
+    "RpcServer ignores the option replyLimitBytes; it is an option of listenUdp",
+  ]);
+});
+
 test.run();

@@ -6,7 +6,6 @@
  */
 import { isLoopbackHost } from "../../base/loopback-host.ts";
 import { formatAddress, type HostPort } from "../../oncrpc/address.ts";
-import { RpcProtocolError } from "../../oncrpc/errors.ts";
 import type { RpcService } from "../../oncrpc/procedure.ts";
 import { RpcServer } from "../../oncrpc/server/server.ts";
 import type { ByteStream, ClientTransport } from "../../oncrpc/stream/byte-stream.ts";
@@ -160,10 +159,11 @@ export class ClientPort {
         idleTimeoutMs: IDLE_TIMEOUT_MS,
       },
       ...(this.certificates !== undefined && { tls: this.certificates.serving }),
-      // A client's wrong record mark is no failure of this server.
-      onConnectionError: (error, peer) => {
-        if (!(error instanceof RpcProtocolError)) onConnectionError(error, peer);
-      },
+      // A write's arguments go into the log unchanged, and every member decodes the log strictly.
+      xdr: { allowAnyBool: false },
+      // A client's malformed call is no failure of this server.
+      onDroppedCall: () => {},
+      onConnectionError,
       onHandlerError: (error, { procedure, peer }) => onEvent({ kind: "callFailed", procedure, peer, error }),
     });
   }

@@ -8,6 +8,7 @@ import {
   RpcTimeoutError,
 } from "../errors.ts";
 import { encodeCallHeader } from "../message/call-header.ts";
+import { withEnumRemedy, withRpcDefaults } from "../message/leniency.ts";
 import { beginRecord, endRecord } from "../message/record-writer.ts";
 import { decodeReply, isRejectedCredential, replyXid } from "../message/reply.ts";
 import type { Procedure, RpcCaller, SendOptions } from "../procedure.ts";
@@ -80,7 +81,7 @@ export class CallTable {
   constructor(options: CallTableOptions, owner: CallTableOwner) {
     this.options = options;
     this.owner = owner;
-    this.reader = new XdrReader(new Uint8Array(0), options.xdr);
+    this.reader = new XdrReader(new Uint8Array(0), withRpcDefaults(options.xdr));
   }
 
   /** The number of pending calls. */
@@ -91,6 +92,11 @@ export class CallTable {
   /** The number of replies that matched no pending call. */
   get repliesDropped(): number {
     return this.dropped;
+  }
+
+  /** The latest xid from {@link nextXid}. */
+  get newestXid(): number {
+    return this.pending.newestXid;
   }
 
   nextXid(): number {
@@ -148,7 +154,7 @@ export class CallTable {
       procedure.args.encode(writer, args);
     } catch (error) {
       writer.truncate(start);
-      throw error;
+      throw withEnumRemedy(error, this.reader);
     }
     const { messageLimitBytes: limitBytes, messageLimitOption: option } = this.options;
     const bytes = writer.position - start;

@@ -72,6 +72,10 @@ export class PendingCalls {
     return this.xid;
   }
 
+  get newestXid(): number {
+    return this.xid;
+  }
+
   add(call: PendingCall): void {
     this.slots[call.xid & this.mask] = call;
     this.waiting += 1;

@@ -6,6 +6,7 @@
 import { logFor } from "../../base/debug-log.ts";
 import { XdrError, XdrReader, type XdrReaderOptions } from "../../xdr/index.ts";
 import { contain, errorDetail, type OnConnectionError } from "../contain.ts";
+import type { OnDroppedCall } from "../dropped-calls.ts";
 import { RpcCancelledError, RpcProtocolError } from "../errors.ts";
 import {
   type AcceptedReplyData,
@@ -19,7 +20,7 @@ import {
 import type { SecuredCall } from "../gss-context.ts";
 import { isPromise, writeResult } from "../late-result.ts";
 import { CallHeader, CallStatus } from "../message/call-header.ts";
-import { leniencyFor } from "../message/leniency.ts";
+import { leniencyFor, withEnumRemedy, withRpcDefaults } from "../message/leniency.ts";
 import { encodeSuccessHeader, encodeVerifiedHeader } from "../message/reply-header.ts";
 import { PendingResult } from "../pending-result.ts";
 import { type Credential, type Procedure, Unanswered } from "../procedure.ts";
@@ -62,6 +63,8 @@ export interface DispatcherOptions {
   readonly requireCertificate?: boolean | undefined;
   /** Receives the exceptions that `onHandlerError` throws. */
   readonly onError: OnConnectionError;
+  /** Receives every call whose arguments cannot be decoded. It must not throw. */
+  readonly onDroppedCall?: OnDroppedCall | undefined;
 }
 
 // biome-ignore lint/suspicious/noExplicitAny: see DispatchRow
@@ -87,7 +90,7 @@ export class Dispatcher {
   constructor(table: DispatchTable, options: DispatcherOptions) {
     this.table = table;
     this.options = options;
-    this.reader = new XdrReader(new Uint8Array(0), options.xdr);
+    this.reader = new XdrReader(new Uint8Array(0), withRpcDefaults(options.xdr));
     if (options.authenticate !== undefined)
       this.auth = new AuthGate(options.authenticate, {
         admit: ({ called, message, origin, secured }, credential, verifier) =>
@@ -300,7 +303,7 @@ export class Dispatcher {
       call.ended(written, bytes);
     } catch (error) {
       writer.truncate(start);
-      this.handlerFailed(procedure, call, error);
+      this.handlerFailed(procedure, call, withEnumRemedy(error, this.reader));
       return;
     }
     origin.endReply(start);
@@ -314,6 +317,8 @@ export class Dispatcher {
     }
     log("%s from %s: garbage arguments: %s%s", procedure.name, call.peer, error.message, leniencyFor(error));
     fail(call, GARBAGE_ARGS);
+    const message = `the arguments of ${procedure.name} cannot be decoded: ${error.message}${leniencyFor(error)}`;
+    this.options.onDroppedCall?.({ cause: "arguments", peer: call.peer, message });
   }
 
   private handlerFailed(procedure: AnyProcedure, call: ServedCall, error: unknown): void {

@@ -7,6 +7,7 @@ import {
   PMAPPROC_GETPORT,
   RPCB_PORT,
 } from "../gen/rpcbind.ts";
+import { withRpcDefaults } from "../message/leniency.ts";
 import type { Procedure } from "../procedure.ts";
 import { type BroadcastOptions, type BroadcastReply, broadcastCall } from "../udp/broadcast-call.ts";
 import { AS_DEVICES_ANSWER } from "./find-port.ts";
@@ -36,7 +37,7 @@ export async function* broadcast<Args, Result>(
   const passed = { prog, vers, proc, args: encodeXdr(procedure.args, args) };
   for await (const { from, result } of broadcastCall(PMAPPROC_CALLIT, passed, RPCB_PORT, options)) {
     try {
-      const ownResult = decodeXdr(procedure.result, result.res, options.xdr);
+      const ownResult = decodeXdr(procedure.result, result.res, withRpcDefaults(options.xdr));
       yield { from: { host: from.host, port: result.port }, result: ownResult };
     } catch (error) {
       // Skip a reply that cannot be decoded, so that one server with a different `.x` file does not end the broadcast.

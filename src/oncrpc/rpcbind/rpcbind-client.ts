@@ -17,6 +17,7 @@ import {
   RpcbV3Client,
   RpcbV4Client,
 } from "../gen/rpcbind.ts";
+import { withRpcDefaults } from "../message/leniency.ts";
 import type { CallOptions, Procedure, RpcCaller } from "../procedure.ts";
 import { listOf } from "./linked-list.ts";
 import type { BoundProgram, PassedReply, Registration, TransportAddress } from "./registration.ts";
@@ -317,7 +318,7 @@ function passedReply<Args, Result>(
 
 function passedResult<Args, Result>(procedure: Procedure<Args, Result>, bytes: Uint8Array): Result {
   try {
-    return decodeXdr(procedure.result, bytes);
+    return decodeXdr(procedure.result, bytes, withRpcDefaults());
   } catch (error) {
     if (!(error instanceof XdrError)) throw error;
     throw new RpcProtocolError("BAD_REPLY", `${procedure.name}: ${error.message}`, error);

@@ -2,6 +2,7 @@ import type { XdrReaderOptions } from "../../xdr/index.ts";
 import type { ConnectionBudget } from "../connection-budget.ts";
 import type { OnConnectionError } from "../contain.ts";
 import type { Dispatcher } from "../dispatch/dispatcher.ts";
+import type { OnDroppedCall } from "../dropped-calls.ts";
 import type { Credential, RpcCaller, RpcSender, TransportKind } from "../procedure.ts";
 import type { TlsOffer } from "../tls/tls-offer.ts";
 import type { TlsSession } from "../tls-session.ts";
@@ -56,8 +57,8 @@ export interface ServerConnectionOwner<Connection extends RpcConnection> {
   readonly credential: Credential | undefined;
   /** Reports an unexpected exception. It never throws. */
   readonly onError: OnConnectionError;
-  /** Reports a connection that has ended because a record mark announced more bytes than the peer sent. */
-  onWrongMark(missingBytes: number, peer: string): void;
+  /** Reports a call that could not be read. It never throws. */
+  readonly onDroppedCall: OnDroppedCall;
   /** Called once for each connection, when it is closed for whatever reason. */
   onClosed(connection: Connection): void;
 }

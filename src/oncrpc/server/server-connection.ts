@@ -16,6 +16,7 @@ import type { TlsSession } from "../tls-session.ts";
 import { CallInput } from "./call-input.ts";
 import { ConnectionCaller } from "./connection-caller.ts";
 import { ConnectionTls } from "./connection-tls.ts";
+import { droppedRecord } from "./dropped-record.ts";
 import { ReplyOutput } from "./reply-output.ts";
 import type { RpcConnection, ServerConnectionOwner } from "./rpc-connection.ts";
 import { isOverdue, type ServerLimits } from "./server-limits.ts";
@@ -481,8 +482,8 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     if (wasSecuring) this.securing?.failed(reason, error);
     this.held.clear();
     this.output.close();
-    const { surplusBytes } = this.reader;
-    if (surplusBytes > 0) this.owner.onWrongMark(surplusBytes, this.peer);
+    const dropped = droppedRecord(this.reader, this.limits.recordTimeoutMs);
+    if (dropped !== undefined) this.owner.onDroppedCall({ ...dropped, peer: this.peer });
     this.reader.close();
     this.owner.onClosed(this);
     for (const write of this.deferredReplies.splice(0)) write();

@@ -1,4 +1,6 @@
+import { warnOfOption } from "../ignored-options.ts";
 import { DEFAULT_FRAGMENTS_LIMIT, DEFAULT_RECORD_LIMIT_BYTES } from "../message/record-reader.ts";
+import { DEFAULT_UDP_LIMITS } from "../udp/udp-limits.ts";
 import { DEFAULT_ALL_UNSENT_LIMIT_BYTES } from "./unread-replies.ts";
 
 /**
@@ -86,6 +88,21 @@ export const DEFAULT_SERVER_LIMITS: ServerLimits = {
   callTimeoutMs: 30 * SECOND_MS,
   closeTimeoutMs: 5 * SECOND_MS,
 };
+
+/** Warns about each limit at the top level of a server's options, unless `limits` sets it too. */
+export function warnOfMisplacedLimits(options: {
+  readonly limits?: Partial<ServerLimits> | undefined;
+}): void {
+  for (const name of Object.keys({ ...DEFAULT_SERVER_LIMITS, ...DEFAULT_UDP_LIMITS })) {
+    if (
+      Reflect.get(options, name) === undefined ||
+      options.limits?.[name as keyof ServerLimits] !== undefined
+    )
+      continue;
+    const advice = name in DEFAULT_SERVER_LIMITS ? `use limits: { ${name} }` : "it is an option of listenUdp";
+    warnOfOption(`RpcServer ignores the option ${name}; ${advice}`);
+  }
+}
 
 const SWEEP_MIN_MS = 5;
 

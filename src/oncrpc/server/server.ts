@@ -14,6 +14,7 @@ import type { Authenticate } from "../dispatch/authenticate.ts";
 import { DispatchTable } from "../dispatch/dispatch-table.ts";
 import { Dispatcher, type FailedCall } from "../dispatch/dispatcher.ts";
 import type { GssServerOptions } from "../dispatch/gss-gate.ts";
+import { type DroppedCall, droppedCallReporter } from "../dropped-calls.ts";
 import { RpcTransportError } from "../errors.ts";
 import { warnOfIgnoredOptions, warnOfOption } from "../ignored-options.ts";
 import { encodeCredential } from "../message/credential.ts";
@@ -36,10 +37,14 @@ import { listenUdpWithWorkers, type WorkerPortOwner } from "../udp/worker-port.t
 import { ConnectionSlots } from "./connection-slots.ts";
 import type { BudgetFactory, RpcConnection, ServeOptions, ServerConnectionOwner } from "./rpc-connection.ts";
 import { ServerConnection } from "./server-connection.ts";
-import { DEFAULT_SERVER_LIMITS, type ServerLimits, sweepIntervalMs } from "./server-limits.ts";
+import {
+  DEFAULT_SERVER_LIMITS,
+  type ServerLimits,
+  sweepIntervalMs,
+  warnOfMisplacedLimits,
+} from "./server-limits.ts";
 import { UnfinishedRecords } from "./unfinished-records.ts";
 import { UnreadReplies } from "./unread-replies.ts";
-import { wrongMarkReporter } from "./wrong-marks.ts";
 
 const log = logFor("oncrpc:server");
 
@@ -65,11 +70,15 @@ export interface RpcServerOptions {
   readonly onHandlerError?: ((error: unknown, call: FailedCall) => void) | undefined;
   /**
    * Receives errors thrown outside handlers, by a hook, a listener, a stream or the runtime. Such an error closes
-   * the connection or drops the UDP call, unless it comes from `onHandlerError` or `tls.renewal`. It also
-   * receives an `RpcProtocolError`, at most once a minute, if calls are lost because a peer's record mark is a few bytes
-   * too long. Default: a process warning.
+   * the connection or drops the UDP call, unless it comes from `onHandlerError` or `tls.renewal`. Default: a
+   * process warning.
    */
   readonly onConnectionError?: OnConnectionError | undefined;
+  /**
+   * Called when the server drops a call that is malformed, too large, or too slow to arrive. Any peer can trigger this,
+   * so each cause is reported at most once a minute. Default: a process warning with the code `SUNDIAL_DROPPED_CALL`.
+   */
+  readonly onDroppedCall?: ((call: DroppedCall) => void) | undefined;
   /**
    * Accepts or denies each call, and can replace its credential. RPCSEC_GSS calls reach this hook only after
    * verification. By default, AUTH_NONE and AUTH_SYS are accepted, and other flavors are denied with
@@ -150,8 +159,10 @@ export class RpcServer {
     this.options = withInherited(options, ["tls", "authenticate", "gss"]);
     warnOfIgnoredOptions("RpcServer", options, { reads: SECURITY_OPTION_NAMES, applied: tls });
     warnOfIgnoredOptions("gss", options.gss);
+    warnOfMisplacedLimits(options);
     if (credential !== undefined) encodeCredential(credential);
     const onError = reporter(options.onConnectionError);
+    const onDroppedCall = droppedCallReporter(options.onDroppedCall);
     this.tls = tls === undefined ? undefined : new TlsOffer(tls, onError);
     this.limits = withDefaults(DEFAULT_SERVER_LIMITS, options.limits);
     this.connections = new ConnectionSlots(this.limits);
@@ -160,6 +171,7 @@ export class RpcServer {
       requireTls: this.tls?.isRequired,
       requireCertificate: this.tls?.policy === "required",
       onError,
+      onDroppedCall,
     });
     this.owner = {
       dispatcher,
@@ -171,7 +183,7 @@ export class RpcServer {
       xdr: options.xdr,
       credential,
       onError,
-      onWrongMark: wrongMarkReporter(options.onConnectionError),
+      onDroppedCall,
       onClosed: (connection) => this.forget(connection),
     };
     this.udpOwner = {
@@ -180,6 +192,7 @@ export class RpcServer {
       closeTimeoutMs: this.limits.closeTimeoutMs,
       stats: noUdpStats(),
       onError,
+      onDroppedCall,
       onClosed: (listener) => this.forgetUdp(listener),
     };
     this.sweeper = setInterval(() => this.sweep(), sweepIntervalMs(this.limits));

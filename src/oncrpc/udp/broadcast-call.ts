@@ -7,6 +7,7 @@ import { RpcError, RpcProtocolError, RpcTransportError } from "../errors.ts";
 import { warnOfIgnoredOptions } from "../ignored-options.ts";
 import { encodeCallHeader } from "../message/call-header.ts";
 import { encodeCredential } from "../message/credential.ts";
+import { withRpcDefaults } from "../message/leniency.ts";
 import { decodeReply, replyXid } from "../message/reply.ts";
 import type { Credential, Procedure } from "../procedure.ts";
 import { broadcastAddresses } from "./broadcast-addresses.ts";
@@ -94,7 +95,7 @@ class Replies<Result> {
   constructor(xid: number, procedure: Answered<Result>, xdr: XdrReaderOptions | undefined) {
     this.xid = xid;
     this.procedure = procedure;
-    this.reader = new XdrReader(new Uint8Array(0), xdr);
+    this.reader = new XdrReader(new Uint8Array(0), withRpcDefaults(xdr));
   }
 
   receive(message: Uint8Array, { address: host, port }: RemoteInfo): void {

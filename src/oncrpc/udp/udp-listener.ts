@@ -5,6 +5,7 @@ import { XdrWriter } from "../../xdr/index.ts";
 import { formatAddress, type HostPort } from "../address.ts";
 import type { OnConnectionError } from "../contain.ts";
 import type { Dispatcher } from "../dispatch/dispatcher.ts";
+import type { OnDroppedCall } from "../dropped-calls.ts";
 import { CredentialReader } from "../message/credential.ts";
 import { type InheritedSocket, inheritedName, isInherited } from "../stream/inherited-socket.ts";
 import { checkListenPort, type ListenAddress, type Listener, listenFailed } from "../stream/listener.ts";
@@ -67,6 +68,8 @@ export interface UdpListenerOwner {
   readonly stats: UdpServerStats;
   /** Reports an unexpected exception. It never throws. */
   readonly onError: OnConnectionError;
+  /** Receives every datagram that exceeds `callLimitBytes`. It must not throw. */
+  readonly onDroppedCall?: OnDroppedCall | undefined;
   /** Called once for each listener when it closes, for any reason. */
   onClosed(listener: UdpPort): void;
 }
@@ -245,6 +248,7 @@ export class UdpListener implements UdpPort, UdpCallOwner {
     // Ignore oversized calls, and calls from port 0, to which no reply can be sent.
     if (message.length > this.settings.callLimitBytes || port === 0) {
       stats.datagramsIgnored += 1;
+      if (port !== 0) this.reportOversized(call);
       return;
     }
     const duplicates = isCacheable(message) ? this.duplicates : undefined;
@@ -260,6 +264,12 @@ export class UdpListener implements UdpPort, UdpCallOwner {
     call.shouldCache = duplicates !== undefined;
     if (dispatcher.dispatch(message, call)) stats.calls += 1;
     else stats.datagramsIgnored += 1;
+  }
+
+  private reportOversized(call: UdpCall): void {
+    const problem = `a datagram has ${call.message.length} bytes, the limit is ${this.settings.callLimitBytes}`;
+    const message = `${problem}; raise callLimitBytes in listenUdp to accept it`;
+    this.owner.onDroppedCall?.({ cause: "size", peer: call.peer, message });
   }
 
   private endIfDone(): void {

@@ -49,17 +49,17 @@ const functions = {
     server = new RpcServer({
       services: gauntletServices(),
       limits: limits ?? {},
+      // The oracle judges arguments by RFC 4506, and expects valid arguments to come back unchanged.
+      xdr: { allowAnyBool: false },
       onHandlerError: (error, { procedure }) => {
         // That one is told to fail, and a datagram holds only so much. Nothing else can go wrong.
         const isTooLarge = error instanceof RpcProtocolError && error.code === "RECORD_TOO_LARGE";
         if (procedure !== "GAUNTLET_FAIL" && !isTooLarge)
           fault(`${procedure} failed: ${(error as Error).stack}`);
       },
-      onConnectionError: (error) => {
-        // The fuzzer sends wrong record marks on purpose, and the server must report them.
-        const { message, stack } = error as Error;
-        if (!message.startsWith("a record mark announced")) fault(`a connection failed: ${stack}`);
-      },
+      onConnectionError: (error) => fault(`a connection failed: ${(error as Error).stack}`),
+      // The fuzzer sends malformed calls on purpose.
+      onDroppedCall: () => {},
       ...(tls === undefined ? {} : { tls }),
       ...withDefect(defect),
     });

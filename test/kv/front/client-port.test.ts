@@ -20,7 +20,11 @@ import {
 import { KvServer } from "../../../src/kv/native/process/server.ts";
 import { handlersFrom } from "../../../src/kv/protocol/handlers.ts";
 import { Access } from "../../../src/kv/protocol/model/access.ts";
+import { RpcAcceptedError, RpcClient, type RpcService } from "../../../src/oncrpc/index.ts";
+import { boolCodec, int32Codec, voidCodec } from "../../../src/xdr/index.ts";
 import { Authority, CERTIFICATE_TOOLS_MISSING, certificateFolder } from "../../support/certificates.ts";
+import { ECHO, echoService } from "../../support/echo-service.ts";
+import { failureOfClass } from "../../support/failure.ts";
 import { freePorts } from "../../support/free-ports.ts";
 import { lackOf, testThatNeeds } from "../../support/needs.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
@@ -106,9 +110,9 @@ testThatNeeds(
   },
 );
 
-function portWithoutEngine(options: Partial<PortOptions>): ClientPort {
+function portWithoutEngine(options: Partial<PortOptions>, forServers: RpcService[] = []): ClientPort {
   const defaults = { advertise: "127.0.0.1:1", connectionsLimit: 10, requestTimeoutMs: 30_000, onEvent() {} };
-  return new ClientPort({ ...defaults, ...options } as PortOptions, { dataFiles: 0, forServers: [] });
+  return new ClientPort({ ...defaults, ...options } as PortOptions, { dataFiles: 0, forServers });
 }
 
 test("a server without TLS reports once that its cluster has permissions", async () => {
@@ -164,5 +168,25 @@ testThatNeeds(
     }
   },
 );
+
+test("the port quietly rejects a bool of 4, which members could not decode from the log", async () => {
+  const reports: unknown[] = [];
+  const report = (event: unknown): void => void reports.push(event);
+  const procedure = { ...ECHO, args: boolCodec, result: voidCodec };
+  const service = { ...echoService(), procedures: new Map([[ECHO.proc, { procedure, handler() {} }]]) };
+  const port = portWithoutEngine({ onEvent: report }, [service]);
+  const client = new RpcClient(port.transportFor({ peer: "client.test:1", tls: undefined }));
+  const send = (bool: number): Promise<void> => client.call({ ...procedure, args: int32Codec }, bool);
+  process.on("warning", report);
+  try {
+    await send(1);
+    assert.is((await failureOfClass(RpcAcceptedError, send(4))).code, "GARBAGE_ARGS");
+  } finally {
+    client.close();
+    await port.close();
+    process.off("warning", report);
+  }
+  assert.equal(reports, []);
+});
 
 test.run();

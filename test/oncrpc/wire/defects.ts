@@ -73,6 +73,17 @@ const garbage = (title: string, proc: number, args: Uint8Array): Defect => ({
   answer: GARBAGE_ARGS,
 });
 
+const readAsTrue = (
+  title: string,
+  value: number,
+  proc: number,
+  argsWith: (bool: number) => Uint8Array,
+): Defect => ({
+  title: `${title} of ${value} is read as true, as libtirpc does`,
+  message: callOf(proc, argsWith(value)),
+  answer: success(argsWith(1)),
+});
+
 export const SOUND: readonly Defect[] = [
   {
     title: "a call of procedure 0 is answered",
@@ -336,17 +347,11 @@ export const ITEM_DEFECTS: readonly Defect[] = [
     ),
   ),
   ...[2, 0x100, 0x0100_0000, 0xffff_ffff].flatMap((value) => [
-    garbage(
-      `RFC 4506 §4.4: a bool of ${value}`,
-      PROC.SCALARS,
-      concat(SCALARS.subarray(0, 36), words(value, 1)),
+    readAsTrue("RFC 4506 §4.4: a bool", value, PROC.SCALARS, (bool) =>
+      concat(SCALARS.subarray(0, 36), words(bool, 1)),
     ),
-    garbage(`RFC 4506 §4.15: a union that switches on the bool ${value}`, PROC.FLAG, words(value, 0, 5)),
-    garbage(
-      `RFC 4506 §4.19: an optional that is neither there nor not (${value})`,
-      PROC.LIST,
-      words(1, value, 0),
-    ),
+    readAsTrue("RFC 4506 §4.15: a union's bool", value, PROC.FLAG, (bool) => words(bool, 0, 5)),
+    readAsTrue("RFC 4506 §4.19: an optional's flag", value, PROC.LIST, (bool) => words(1, bool, 2, 0)),
   ]),
   ...[0, 3, 6, 0xffff_ffff].flatMap((value) => [
     garbage(

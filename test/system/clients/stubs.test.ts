@@ -281,7 +281,7 @@ function testStubs(language: Language, lack: string | undefined): () => Promise<
 }
 
 test("typescript: it reads odd devices with the same options as the other languages", () =>
-  checkDevices(queryInTypeScript, true));
+  checkDevices(queryInTypeScript));
 
 const inPython = testStubs("python", lackOfPython());
 const inGo = testStubs("go", lackOfGo());

@@ -33,14 +33,13 @@ interface Device {
 
 const STATUS = "00000001 00000001 00000001 61000000 00000000";
 const LAST_FRAGMENT = 0x8000_0000;
-const ODD_BOOL: Device = {
-  name: "a bool of 128",
-  status: "00000080 00000001 00000001 61000000 00000000",
-  result: "true 1 a",
-};
 
 const DEVICES: readonly Device[] = [
-  ODD_BOOL,
+  {
+    name: "a bool of 128",
+    status: "00000080 00000001 00000001 61000000 00000000",
+    result: "true 1 a",
+  },
   {
     name: "extra bytes",
     status: `${STATUS} 00000000`,
@@ -86,13 +85,8 @@ const DEVICES: readonly Device[] = [
 const LONG_TIMEOUT_MS = 60_000;
 const SHORT_TIMEOUT_MS = 100;
 
-/** @param needsEnumsForBools  whether the language rejects odd bools by default, as TypeScript does for its servers' sake */
-export async function checkDevices(query: Query, needsEnumsForBools: boolean = false): Promise<void> {
-  for (const listed of DEVICES) {
-    const device: Device =
-      listed === ODD_BOOL && needsEnumsForBools
-        ? { ...listed, needs: "enums", error: /bool is 128/ }
-        : listed;
+export async function checkDevices(query: Query): Promise<void> {
+  for (const device of DEVICES) {
     const { name, needs, result, error } = device;
     await withReplies(replyOf(device), "write", async (address) => {
       if (result !== undefined)

@@ -1,0 +1,36 @@
+import { contain, warn } from "./contain.ts";
+
+/** The least time between two reports with the same cause, because any peer can trigger them. */
+const INTERVAL_MS = 60_000;
+
+/** A call that a server did not execute, because it could not read the call. */
+export interface DroppedCall {
+  readonly cause: "arguments" | "size" | "fragments" | "memory" | "timeout" | "recordMark";
+  /** The address of the caller. */
+  readonly peer: string;
+  /** Describes the problem, and names the option that would accept the call, if there is one. */
+  readonly message: string;
+}
+
+export type OnDroppedCall = (call: DroppedCall) => void;
+
+function warnOfDroppedCall({ peer, message }: DroppedCall): void {
+  process.emitWarning(`dropped a call from ${peer}: ${message}`, { code: "SUNDIAL_DROPPED_CALL" });
+}
+
+/**
+ * Wraps the application's hook so that it is rate-limited and never throws. Each cause has its own interval, so that a
+ * port scanner's invalid records do not hide a real client's invalid arguments.
+ */
+export function droppedCallReporter(hook: OnDroppedCall = warnOfDroppedCall): OnDroppedCall {
+  const reportedAtMs = new Map<DroppedCall["cause"], number>();
+  return (call) => {
+    const nowMs = performance.now();
+    if (nowMs - (reportedAtMs.get(call.cause) ?? -Infinity) < INTERVAL_MS) return;
+    reportedAtMs.set(call.cause, nowMs);
+    contain(
+      () => hook(call),
+      (fault) => warn(fault, call.peer),
+    );
+  };
+}

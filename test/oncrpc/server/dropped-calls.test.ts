@@ -1,0 +1,98 @@
+/** A server reports the calls that it cannot read. */
+// test-alone
+import { once } from "node:events";
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { type DroppedCall, RpcServer, RpcUdpClient } from "../../../src/oncrpc/index.ts";
+import { bytes, concat, words } from "../../support/bytes.ts";
+import { echoCall } from "../../support/echo-messages.ts";
+import { ECHO, echoService } from "../../support/echo-service.ts";
+import { MemoryPeer } from "../../support/memory-peer.ts";
+import { record } from "../../support/raw-peer.ts";
+import { until } from "../../support/until.ts";
+
+/** Sends calls with wrong marks on two connections, and returns the server's reports. */
+async function reportsFor(surplusBytes: number, calls: number): Promise<string[]> {
+  const reports: string[] = [];
+  const server = new RpcServer({
+    services: [echoService()],
+    onDroppedCall: ({ message }) => reports.push(message),
+  });
+  for (const peer of [new MemoryPeer(), new MemoryPeer()]) {
+    const connection = server.serve(peer.far)!;
+    for (let xid = 1; xid <= calls; xid++) {
+      const call = Buffer.from(record(echoCall(xid, bytes("61"))));
+      call.writeUInt32BE(call.readUInt32BE(0) + surplusBytes);
+      peer.send(call);
+    }
+    peer.end();
+    await until(() => !connection.isOpen, "the connection is closed");
+  }
+  await server.close();
+  return reports;
+}
+
+test("a mark that is too long is reported once, with the number of missing bytes", async () => {
+  const report = "a record mark announced 4 more bytes than arrived with its record";
+  assert.equal(await reportsFor(4, 1), [report]);
+  // The first record takes in the mark of the second, so both calls are dropped.
+  const [first, ...others] = await reportsFor(4, 2);
+  assert.match(first!, "4 bytes left over");
+  assert.equal(others, [report]);
+});
+
+test("correct marks, and a connection that ends in the middle of a record, are not reported", async () => {
+  assert.equal(await reportsFor(0, 2), []);
+  assert.equal(await reportsFor(1000, 1), []);
+});
+
+const TRAILING = record(concat(echoCall(1, bytes("61")), words(0)));
+const LARGE = record(echoCall(1, new Uint8Array(1000)));
+
+for (const [cause, limits, input, option] of [
+  ["arguments", {}, TRAILING, "allowTrailingBytes"],
+  ["size", { recordLimitBytes: 100 }, LARGE, "limits.recordLimitBytes"],
+  ["timeout", { recordTimeoutMs: 1 }, LARGE.subarray(0, 100), "limits.recordTimeoutMs"],
+  ["fragments", { fragmentsLimit: 1 }, words(4, 0, 4, 0), "limits.fragmentsLimit"],
+  ["memory", { unfinishedLimitBytes: 10 }, LARGE.subarray(0, 100), "limits.unfinishedLimitBytes"],
+] as const) {
+  test(`${cause}: one report names the option that helps, and the error hooks are not called`, async () => {
+    const reports: DroppedCall[] = [];
+    const errors: unknown[] = [];
+    const server = new RpcServer({
+      services: [echoService()],
+      limits,
+      onDroppedCall: (call) => reports.push(call),
+      onConnectionError: (error) => errors.push(error),
+      onHandlerError: (error) => errors.push(error),
+    });
+    for (const peer of [new MemoryPeer(), new MemoryPeer()]) {
+      const connection = server.serve(peer.far)!;
+      peer.send(input);
+      if (cause === "arguments") peer.end();
+      await until(() => !connection.isOpen, "the connection is closed");
+    }
+    await server.close();
+    assert.equal(
+      reports.map((report) => report.cause),
+      [cause],
+    );
+    assert.match(reports[0]!.message, option);
+    assert.equal(errors, []);
+  });
+}
+
+test("reports are process warnings by default, and one cause does not hide another", async () => {
+  const server = new RpcServer({ services: [echoService()] });
+  const client = new RpcUdpClient(await server.listenUdp({}, { callLimitBytes: 100 }));
+  const peer = new MemoryPeer();
+  server.serve(peer.far);
+  const [[first]] = await Promise.all([once(process, "warning"), peer.send(TRAILING)]);
+  const [[second]] = await Promise.all([once(process, "warning"), client.send(ECHO, LARGE)]);
+  client.close();
+  await server.close();
+  assert.is(first.code, "SUNDIAL_DROPPED_CALL");
+  assert.match(second.message, "raise callLimitBytes");
+});
+
+test.run();
