@@ -47,7 +47,7 @@ export class ClientSocket {
    * from the start ("called"), or since a reply came from that address ("learned").
    */
   private accepted: "any" | "learned" | "called" = "any";
-  private isConnected = false;
+  isConnected = false;
 
   constructor(server: HostPort, origin: UdpOrigin, owner: ClientSocketOwner) {
     this.server = server;

@@ -8,13 +8,14 @@ import { describeSystemError, errnoOf } from "../../base/system-error.ts";
 import { type XdrReaderOptions, XdrWriter } from "../../xdr/index.ts";
 import type { HostPort } from "../address.ts";
 import type { CallCredential } from "../call-credential.ts";
-import type { CallDatagram } from "../client/call-datagram.ts";
+import type { CallDatagram, DatagramSocket } from "../client/call-datagram.ts";
 import { abortedError, CallTable } from "../client/call-table.ts";
 import { ClientCredential } from "../client/client-credential.ts";
 import type { PendingCall } from "../client/pending-calls.ts";
 import { RpcCancelledError, RpcProtocolError, RpcTransportError } from "../errors.ts";
 import { warnOfIgnoredOptions } from "../ignored-options.ts";
 import type { CallOptions, Credential, Procedure, RpcCaller, RpcSender, SendOptions } from "../procedure.ts";
+import { RefusedSends } from "./refused-sends.ts";
 import { type RetransmissionOptions, retransmissionDelayMs } from "./retransmission.ts";
 import { UdpLink, type UdpLinkOwner } from "./udp-link.ts";
 import { UDP_MESSAGE_MAX, UDP_MESSAGE_STOCK } from "./udp-socket.ts";
@@ -80,6 +81,7 @@ export class RpcUdpClient implements RpcCaller, RpcSender {
   private readonly retransmission: RetransmissionOptions;
   private readonly link: UdpLink;
   private readonly calls: CallTable;
+  private readonly refusedSends = new RefusedSends();
   private writer = new XdrWriter(SLAB_BYTES);
   private waiters: Waiter[] = [];
   private retransmissions = 0;
@@ -95,6 +97,7 @@ export class RpcUdpClient implements RpcCaller, RpcSender {
       onLinkUp: () => this.linkUp(),
       onMessage: (message) => this.receive(message),
       onPortClosed: (delayMs) => this.resendEarly(delayMs),
+      onRefused: (socket) => this.countRefusal(socket),
       onLinkDown: (error) => this.linkDown(error),
     };
     this.link = new UdpLink("locate" in server ? server : portTarget(server), owner, options);
@@ -205,9 +208,24 @@ export class RpcUdpClient implements RpcCaller, RpcSender {
     datagram.sends += 1;
     const unanswered = Math.max(datagram.sends - datagram.refusals, 1);
     datagram.nextMs = nowMs + retransmissionDelayMs(unanswered, Math.random(), this.retransmission);
-    if (datagram.sends > 1) this.retransmissions += 1;
+    if (datagram.sends > 1) {
+      this.retransmissions += 1;
+      if (call.xid !== this.calls.newestXid) this.refusedSends.overtaken(this.calls.newestXid);
+    }
     call.isSent = true;
     this.calls.arm(datagram.nextMs, nowMs);
+  }
+
+  /** Returns whether only one call is waiting, and it can be sent to another port without running twice. */
+  private countRefusal(socket: DatagramSocket): boolean {
+    const call = this.calls.size === 1 ? this.calls.list()[0] : undefined;
+    if (call?.datagram?.via !== socket || call.xid !== this.calls.newestXid) return false;
+    return this.refusedSends.count(call.xid, call.datagram.sends) && this.allowsResending(call);
+  }
+
+  /** A timeout that is at most the first retransmission delay disables resending. */
+  private allowsResending({ timeoutMs }: PendingCall): boolean {
+    return retransmissionDelayMs(1, 0, this.retransmission) < timeoutMs;
   }
 
   /** Brings the next retransmission of the waiting calls forward. Returns false unless every call allows that. */
@@ -215,10 +233,8 @@ export class RpcUdpClient implements RpcCaller, RpcSender {
     const nowMs = performance.now();
     const resendMs = nowMs + delayMs;
     const calls = this.calls.list().filter(({ datagram }) => !this.link.isRetired(datagram?.via));
-    // Do not resend a call whose timeout is at most the first retransmission delay: that setting disables resending.
-    const firstDelayMs = retransmissionDelayMs(1, 0, this.retransmission);
     const mayResend = (call: PendingCall): boolean =>
-      firstDelayMs < call.timeoutMs && resendMs < call.deadlineMs;
+      this.allowsResending(call) && resendMs < call.deadlineMs;
     if (calls.length === 0 || !calls.every(mayResend)) return false;
     for (const { datagram } of calls) {
       if (datagram === undefined || datagram.nextMs <= resendMs) continue;

@@ -27,6 +27,11 @@ export interface UdpLinkOwner {
    * @returns whether the waiting calls will be resent within `delayMs`. If not, the link goes down.
    */
   onPortClosed(delayMs: number): boolean;
+  /**
+   * Called when a closed port has refused a datagram of `socket`.
+   * @returns whether the waiting calls have certainly not reached the server, and may be sent to another port
+   */
+  onRefused(socket: DatagramSocket): boolean;
   /** The server cannot be reached. */
   onLinkDown(error: RpcTransportError): void;
 }
@@ -38,7 +43,7 @@ export interface UdpLinkOwner {
  * |---|---|
  * | idle: there is no socket | `open` → opening |
  * | opening: the server is looked up, or a socket made | success → up; failure → opening with the next address, or else idle |
- * | up | a socket error → opening with the next address if this one has never replied, or else idle, after a grace period if the port is closed. Timeouts → opening, if another address or a new socket could help |
+ * | up | a socket error → opening with the next address if this one has never replied, or else idle, after a grace period if the port is closed. A closed port that no waiting call has reached → opening, after that period. Timeouts → opening, if another address or a new socket could help |
  * | closed | nothing; every state goes there by `close` |
  */
 export class UdpLink {
@@ -167,7 +172,8 @@ export class UdpLink {
   /** Handles an error that shows that `socket` cannot reach the server. Errors from previous sockets are ignored. */
   abandon(socket: DatagramSocket | undefined, error: Error): void {
     if (this.socket === undefined || this.socket !== socket) return;
-    if (!this.retryClosedPort(error)) this.failed(error);
+    if (this.hasHeard && errnoOf(error) === "ECONNREFUSED") this.portClosed(this.socket, error);
+    else this.failed(error);
   }
 
   /** Closes the link permanently, without calling `onLinkDown`. */
@@ -203,12 +209,25 @@ export class UdpLink {
     }
   }
 
+  /** Handles "port unreachable" from a server that has replied before. It may have restarted on another port. */
+  private portClosed(socket: ClientSocket, error: Error): void {
+    // On an unconnected socket, the refusal belongs to a probe, and proves nothing about the calls.
+    const mayMove = socket.isConnected && this.owner.onRefused(socket);
+    if (this.retryClosedPort()) return;
+    if (mayMove) {
+      this.closeSocket();
+      this.state = "idle";
+      this.open();
+    } else {
+      this.failed(error);
+    }
+  }
+
   /**
    * Schedules a retry after "port unreachable", in case another worker of the server is about to reopen the port.
    * Returns whether it has done so.
    */
-  private retryClosedPort(error: Error): boolean {
-    if (!this.hasHeard || errnoOf(error) !== "ECONNREFUSED") return false;
+  private retryClosedPort(): boolean {
     this.portClosedSinceMs ??= performance.now();
     const closedMs = performance.now() - this.portClosedSinceMs;
     if (closedMs >= CLOSED_PORT_GRACE_MS) return false;

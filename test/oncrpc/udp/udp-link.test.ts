@@ -1,6 +1,12 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { type HostPort, RpcServer, RpcTimeoutError, RpcUdpClient } from "../../../src/oncrpc/index.ts";
+import {
+  type HostPort,
+  RpcServer,
+  RpcTimeoutError,
+  RpcTransportError,
+  RpcUdpClient,
+} from "../../../src/oncrpc/index.ts";
 import { ECHO, echoService, NULL } from "../../support/echo-service.ts";
 import { failureOfClass } from "../../support/failure.ts";
 import { until } from "../../support/until.ts";
@@ -21,7 +27,7 @@ async function withServers(
   const released = new Promise<Uint8Array>((resolve) => {
     release = () => resolve(ONE);
   });
-  const slow = new RpcServer({ services: [echoService(() => released)] });
+  const slow = new RpcServer({ services: [echoService(() => released)], limits: { closeTimeoutMs: 1 } });
   const healthy = new RpcServer({ services: [echoService()] });
   const places = [await slow.listenUdp(), await healthy.listenUdp()];
   const client = new RpcUdpClient(
@@ -72,6 +78,38 @@ test("after a timeout the server is looked up again, and found at its new port",
     places[0] = newPlace;
     await timeOut(client);
     assert.equal(await client.call(ECHO, ONE), ONE);
+  }));
+
+test("an idle client's first call finds a server that has restarted on another port", () =>
+  withServers(async ({ client, places, slow }) => {
+    await client.call(NULL, undefined);
+    await slow.close();
+    places.shift();
+    assert.equal(await client.call(ECHO, ONE), ONE);
+  }));
+
+test("a call that the old server may have executed is not sent to the new port", () =>
+  withServers(async ({ client, places, slow, healthy }) => {
+    await client.call(NULL, undefined);
+    const failure = failureOfClass(RpcTransportError, client.call(ECHO, ONE));
+    await until(() => slow.stats.udp.calls === 2, "the call has started");
+    places.shift();
+    await slow.close();
+    await failure;
+    assert.is(healthy.stats.udp.calls, 0);
+  }));
+
+test("the refusal of a later one-way call does not move an executed call to the new port", () =>
+  withServers(async ({ places, slow, healthy }) => {
+    const options = { timeoutMs: 7_200_000, retransmission: { minMs: 3_600_000, maxMs: 3_600_000 } };
+    const client = new RpcUdpClient({ target: "test", locate: async () => [places.shift()!] }, options);
+    await client.call(NULL, undefined);
+    const failure = failureOfClass(RpcTransportError, client.call(ECHO, ONE));
+    await until(() => slow.stats.udp.calls === 2, "the call has started");
+    await slow.close();
+    await client.send(ECHO, ONE);
+    await failure.finally(() => client.close());
+    assert.is(healthy.stats.udp.calls, 0);
   }));
 
 test.run();
