@@ -101,8 +101,8 @@ const APPLY_SLICE_BYTES = 1 << 19;
 const APPLY_SLICE_MS = 20;
 /** After this long without a commit, the commit index is saved by itself instead of with the next log record. */
 const IDLE_MS = 100;
-/** A leader's sweep waits this many ticks for the next heartbeat, so that both share one wake-up of the process. */
-const SWEEP_SLACK_TICKS = 4;
+/** A leader's sweep waits up to this many ticks for the next heartbeat, so that both share one wake-up. */
+const SWEEP_SLACK_TICKS = SWEEP_TICKS - 1;
 /** The round trips in a leadership transfer: the last entries, the TimeoutNow request, and the vote. */
 const HAND_OVER_ROUND_TRIPS = 3;
 
