@@ -68,7 +68,7 @@ func (c *Client) update(ctx context.Context, work func(*updateAttempt) error) er
 		if isComplete && !hasQueue {
 			var isApplied bool
 			commitBegan := time.Now()
-			if isApplied, known, err = attempt.commit(); err != nil {
+			if isApplied, known, err = attempt.commitWithRechecks(); err != nil {
 				return err
 			}
 			if isApplied {
@@ -154,7 +154,7 @@ func (tx *Tx[T]) Range(span Span) (items []Item[T], err error) {
 	return items, err
 }
 
-// Put sets a key when the update commits. The key keeps its expiry.
+// Put sets a key when the update commits. The key keeps its expiry, unless the update has deleted it.
 func (tx *Tx[T]) Put(key string, value T) error {
 	return tx.attempt.step(func() error {
 		data, err := tx.namespace.Encode(value)

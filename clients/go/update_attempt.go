@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,15 @@ import (
 )
 
 var errTxEnded = fmt.Errorf("%w: the update's function has returned; finish all work that uses the Tx first", ErrInvalid)
+
+var errTxInUse = fmt.Errorf("%w: the update's function returned during a read; finish all work that uses the Tx first", ErrInvalid)
+
+// rangeRead is a range that an attempt has read.
+type rangeRead struct {
+	Span
+	// modRevisions has the keys of the range, without lock entries.
+	modRevisions map[string]uint64
+}
 
 // snapshot is the state of some keys at one revision. A missing key is nil. A snapshot is never modified.
 type snapshot struct {
@@ -31,19 +41,28 @@ type updateAttempt struct {
 	base *snapshot
 	// A missing or deleted key is nil.
 	reads, writes map[string]*Pair
-	ranges        []Span
+	ranges        []rangeRead
+	// deleted has the keys that were deleted at any point. They lose their leases, even if they were then put again.
+	deleted map[string]bool
 	// err is the first failure, which all later steps return.
 	err error
 }
 
 func newUpdateAttempt(ctx context.Context, c *Client, base *snapshot) *updateAttempt {
-	return &updateAttempt{ctx: ctx, client: c, base: base, reads: map[string]*Pair{}, writes: map[string]*Pair{}}
+	return &updateAttempt{
+		ctx: ctx, client: c, base: base,
+		reads: map[string]*Pair{}, writes: map[string]*Pair{}, deleted: map[string]bool{},
+	}
 }
 
 // run returns false without an error if the attempt must be repeated at a newer revision.
 func (a *updateAttempt) run(work func(*updateAttempt) error) (isComplete bool, _ error) {
 	err := work(a)
-	a.mu.Lock()
+	if !a.mu.TryLock() {
+		// Another goroutine is still in a step.
+		err = cmp.Or(err, errTxInUse)
+		a.mu.Lock()
+	}
 	defer a.mu.Unlock()
 	failure := a.err
 	a.err = errTxEnded
@@ -88,6 +107,7 @@ func (a *updateAttempt) get(key string) (pair *Pair, err error) {
 
 func (a *updateAttempt) getRange(span Span) ([]Pair, error) {
 	pairs := map[string]*Pair{}
+	modRevisions := map[string]uint64{}
 	err := a.read(func(at ReadOption) (revision uint64, _ error) {
 		for page, err := range a.client.entryPages(a.ctx, entriesArgs(span, wire.KV_WITH_VALUES, []ReadOption{at})) {
 			if err != nil {
@@ -96,6 +116,7 @@ func (a *updateAttempt) getRange(span Span) ([]Pair, error) {
 			for _, entry := range entriesOf(page) {
 				if !entry.IsLock {
 					pairs[string(entry.Key)] = &entry.Pair
+					modRevisions[string(entry.Key)] = entry.ModRevision
 				}
 			}
 			revision = page.Revision
@@ -105,7 +126,7 @@ func (a *updateAttempt) getRange(span Span) ([]Pair, error) {
 	if err != nil {
 		return nil, err
 	}
-	a.ranges = append(a.ranges, span)
+	a.ranges = append(a.ranges, rangeRead{span, modRevisions})
 	for key, written := range a.writes {
 		if span.contains(key) {
 			pairs[key] = written
@@ -138,5 +159,6 @@ func (a *updateAttempt) put(key string, value []byte) error {
 
 func (a *updateAttempt) delete(key string) error {
 	a.writes[key] = nil
+	a.deleted[key] = true
 	return checkPair(key, nil)
 }

@@ -10,9 +10,9 @@ import (
 
 // commit applies the writes, unless something that was read has changed. If possible, it also returns the latest state
 // of the keys that were read, which saves the next attempt a round trip.
-func (a *updateAttempt) commit() (isApplied bool, latest *snapshot, _ error) {
+func (a *updateAttempt) commit(rangesRevision uint64) (isApplied bool, latest *snapshot, _ error) {
 	keys := slices.Sorted(maps.Keys(a.reads))
-	branches := []Branch{a.guardedWrites()}
+	branches := []Branch{a.guardedWrites(rangesRevision)}
 	if len(keys) > 0 && len(keys)+len(a.writes) <= wire.KV_OPS_MAX {
 		branches = append(branches, Do(mapSlice(keys, Get)...))
 	}
@@ -38,18 +38,21 @@ func (a *updateAttempt) commit() (isApplied bool, latest *snapshot, _ error) {
 	return false, latest, nil
 }
 
-func (a *updateAttempt) guardedWrites() (branch Branch) {
+func (a *updateAttempt) guardedWrites(rangesRevision uint64) (branch Branch) {
 	for key, pair := range a.reads {
 		branch.Checks = append(branch.Checks, HasRevision(key, modRevisionOf(pair)))
 	}
-	for _, span := range a.ranges {
-		branch.Checks = append(branch.Checks, UnchangedSince(span, a.base.revision))
+	for _, read := range a.ranges {
+		branch.Checks = append(branch.Checks, UnchangedSince(read.Span, rangesRevision))
 	}
 	for _, key := range slices.Sorted(maps.Keys(a.writes)) {
-		if pair := a.writes[key]; pair != nil {
-			branch.Ops = append(branch.Ops, PutKeepingExpiry(key, pair.Value))
-		} else {
+		switch pair := a.writes[key]; {
+		case pair == nil:
 			branch.Ops = append(branch.Ops, Delete(key))
+		case a.deleted[key]:
+			branch.Ops = append(branch.Ops, Put(key, pair.Value))
+		default:
+			branch.Ops = append(branch.Ops, PutKeepingExpiry(key, pair.Value))
 		}
 	}
 	return branch

@@ -11,7 +11,7 @@ from typing import Any, Generic, TypeVar, overload
 from .. import check, op
 from .._core import reads
 from .._core.engine import Operation, Write
-from .._core.lists import Entries
+from .._core.lists import Entries, Entry
 from .._core.transactions import Branch, transact
 from .._errors import CompactedError, ConflictError, RefusedError, UncertainError
 from .._keys import Bytes, Span, contains
@@ -24,6 +24,9 @@ V = TypeVar("V")
 #: A key's value and `mod_revision`.
 State = tuple[bytes | None, int]
 _MISSING: State = (None, 0)
+
+# After this many repetitions, a failed commit counts as a conflict, so that the update pauses and eventually warns.
+_RECHECKS_MAX = 8
 
 
 @dataclass
@@ -40,6 +43,10 @@ def _state_of(pair: kv.KvPair | None) -> State:
     return _MISSING if pair is None else (pair.value, pair.mod_revision)
 
 
+def _mod_revisions(entries: list[Entry]) -> dict[bytes, int]:
+    return {entry.key: entry.mod_revision for entry in entries}
+
+
 class UpdateAttempt:
     """A context manager around the callback. `known` has keys that need not be read again."""
 
@@ -53,7 +60,11 @@ class UpdateAttempt:
         self.is_void = False
         self._new_operation = new_operation
         self._known = {} if known is None else known.keys
-        self._spans: list[Span] = []
+        #: The ranges that were read, each with the `mod_revision` of its keys.
+        self._ranges: list[tuple[Span, dict[bytes, int]]] = []
+        #: The keys that were deleted at any point. They lose their leases, even if they were then put again.
+        self._deleted: set[bytes] = set()
+        self._pending_reads = 0
         self._first_read = asyncio.Lock()
         self._has_ended = False
 
@@ -62,11 +73,15 @@ class UpdateAttempt:
 
     def __exit__(self, _kind: object, error: object, _traceback: object) -> bool:
         self._has_ended = True
+        if error is None and self._pending_reads > 0 and not self.is_void:
+            raise RuntimeError("the update's callback ended during a read; finish all work that uses tx inside it")
         return self.is_void and isinstance(error, Exception)
 
     def write(self, key: bytes, value: bytes | None) -> None:
         self._require_running()
         self.writes[key] = value
+        if value is None:
+            self._deleted.add(key)
 
     async def get(self, key: bytes) -> bytes | None:
         self._require_running()
@@ -78,26 +93,50 @@ class UpdateAttempt:
         return state[0]
 
     async def scan(self, span: Span) -> list[tuple[bytes, bytes]]:
-        values: dict[bytes, bytes | None] = {}
         async with self._reading():
-            listing = Entries(span, values=True, separator=b"", revision=self.revision or 0)
-            while not listing.is_done and self.revision != reads.EMPTY_STORE:
-                with self._new_operation(Operation) as operation:
-                    entries = await listing.fetch(operation)
-                self.revision = listing.revision
-                values.update((entry.key, entry.value) for entry in entries if not entry.is_lock)
+            entries, self.revision = await self._list(span, self.revision, values=True)
         self._require_running()
-        self._spans.append(span)
+        self._ranges.append((span, _mod_revisions(entries)))
+        values: dict[bytes, bytes | None] = {entry.key: entry.value for entry in entries}
         values.update((key, value) for key, value in self.writes.items() if contains(span, key))
         return sorted((key, value) for key, value in values.items() if value is not None)
 
     def contended_keys(self) -> list[bytes]:
         """Returns the keys, and the starts of the ranges, that were both read and written."""
-        starts = [span.start for span in self._spans if any(contains(span, key) for key in self.writes)]
+        starts = [span.start for span, _ in self._ranges if any(contains(span, key) for key in self.writes)]
         return starts + [key for key in self.writes if key in self.reads]
 
-    async def commit(self, *, refetches: bool = True) -> tuple[bool, Snapshot | None]:
-        """Returns whether the writes were applied, and the state of the keys afterwards if it is known."""
+    async def commit(self) -> tuple[bool, Snapshot | None]:
+        """Returns whether the writes were applied, and the state of the keys afterwards if it is known.
+
+        Repeats a commit that failed because of changes that the callback cannot see, such as lock entries (rule 16.2).
+        """
+        is_applied, latest = await self._commit_once()
+        for _ in range(_RECHECKS_MAX):
+            if is_applied or not self._may_be_range_conflict(latest) or not await self._confirm_ranges():
+                break
+            is_applied, latest = await self._commit_once()
+        return is_applied, latest
+
+    def _may_be_range_conflict(self, latest: Snapshot | None) -> bool:
+        return bool(self._ranges) and (latest is None or latest.keys == self.reads)
+
+    async def _confirm_ranges(self) -> bool:
+        """Moves the attempt to the latest revision, if its ranges have the same contents there."""
+        revision = None
+        for span, mod_revisions in self._ranges:
+            try:
+                entries, revision = await self._list(span, revision, values=False)
+            except RefusedError as error:
+                if error.code in reads.UNREADABLE_REVISION:
+                    return False
+                raise
+            if _mod_revisions(entries) != mod_revisions:
+                return False
+        self.revision = revision
+        return True
+
+    async def _commit_once(self, *, refetches: bool = True) -> tuple[bool, Snapshot | None]:
         # Reading the keys again in a failed commit saves the next attempt a round trip.
         otherwise = [Branch(then=[op.get(key) for key in self.reads])] if refetches and self.reads else []
         try:
@@ -113,7 +152,7 @@ class UpdateAttempt:
             return False, None
         except RefusedError as error:
             if otherwise and error.code in ("TOO_LARGE", "INVALID"):
-                return await self.commit(refetches=False)
+                return await self._commit_once(refetches=False)
             raise
         if done.branch == 0:
             written = {key: _MISSING if value is None else (value, done.revision) for key, value in self.writes.items()}
@@ -123,12 +162,22 @@ class UpdateAttempt:
 
     def _guarded_writes(self) -> Branch:
         checks = [check.has_revision(key, mod_revision) for key, (_, mod_revision) in self.reads.items()]
-        checks += [check.unchanged_since(span, self.revision or 0) for span in self._spans]
+        checks += [check.unchanged_since(span, self.revision or 0) for span, _ in self._ranges]
         steps = [
-            op.delete(key) if value is None else op.put(key, value, keep_lease=True)
+            op.delete(key) if value is None else op.put(key, value, keep_lease=key not in self._deleted)
             for key, value in self.writes.items()
         ]
         return Branch(when=checks, then=steps)
+
+    async def _list(self, span: Span, revision: int | None, *, values: bool) -> tuple[list[Entry], int | None]:
+        """Returns a range without its lock entries, and its revision. None selects the latest revision."""
+        entries: list[Entry] = []
+        listing = Entries(span, values=values, separator=b"", revision=revision or 0)
+        while not listing.is_done and revision != reads.EMPTY_STORE:
+            with self._new_operation(Operation) as operation:
+                entries += [entry for entry in await listing.fetch(operation) if not entry.is_lock]
+            revision = listing.revision
+        return entries, revision
 
     async def _fetch(self, key: bytes) -> State:
         async with self._reading():
@@ -141,6 +190,7 @@ class UpdateAttempt:
     @asynccontextmanager
     async def _reading(self) -> AsyncIterator[None]:
         """The first read selects the revision, so it runs alone. Later reads can overlap."""
+        self._pending_reads += 1
         try:
             async with self._first_read:
                 if self.revision is None:
@@ -150,6 +200,8 @@ class UpdateAttempt:
         except RefusedError as error:
             self.is_void |= error.code in reads.UNREADABLE_REVISION
             raise
+        finally:
+            self._pending_reads -= 1
 
     def _require_running(self) -> None:
         if self._has_ended:
@@ -168,7 +220,7 @@ class UpdateHandle(Generic[V]):
     @overload
     def put(self, key: Bytes, value: V) -> None: ...
     def put(self, key: Bytes, value: Any) -> None:
-        """Sets a key to a value when the update commits. The key keeps its expiry."""
+        """Sets a key to a value when the update commits. The key keeps its expiry, unless the update has deleted it."""
         self._attempt.write(self._scope.key(key), self._scope.encode(value))
 
     def delete(self, key: Bytes) -> None:

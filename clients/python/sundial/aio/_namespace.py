@@ -185,5 +185,7 @@ class Namespace(Generic[V]):
             while True:
                 with updater.attempt() as attempt:
                     result = await work(Update(attempt, self._scope))
+                    # Let any task that `work` has left behind start its read, so that the attempt notices it.
+                    await asyncio.sleep(0)
                 if await updater.commit(attempt):
                     return result

@@ -19,7 +19,7 @@ export interface KvUpdate<Value = Buffer> {
   get(key: KvBytes): Promise<Pick<KvPair<Value>, "key" | "value"> | undefined>;
   /** Reads a whole key range, in key order. Lock entries are left out. */
   range(range?: KvSpanOptions): Promise<Pick<KvPair<Value>, "key" | "value">[]>;
-  /** Sets `key` to `value` when the update commits. The key keeps its expiry. */
+  /** Sets `key` to `value` when the update commits. The key keeps its expiry, unless the update has deleted it. */
   put(key: KvBytes, value: KvInput<Value>): void;
   /** Deletes `key` when the update commits. */
   delete(key: KvBytes): void;
@@ -29,7 +29,7 @@ type Pair<Value> = Pick<KvPair<Value>, "key" | "value">;
 
 /** One run of an update's callback, which records what the callback reads and writes. */
 export class UpdateAttempt<Value> implements KvUpdate<Value> {
-  readonly footprint: Footprint = { reads: new Map(), ranges: [], writes: new Map() };
+  readonly footprint: Footprint = { reads: new Map(), ranges: [], writes: new Map(), deleted: new Set() };
   /** The revision of all reads, or undefined before the first response. */
   revision: number | undefined;
   /** The keys that the attempt knows without reading them. */
@@ -40,6 +40,7 @@ export class UpdateAttempt<Value> implements KvUpdate<Value> {
   private readonly commits: LatestCommits | undefined;
   private firstRead: Promise<unknown> | undefined;
   private isRevisionUnreadable = false;
+  private pendingReads = 0;
   private hasEnded = false;
 
   /**
@@ -70,6 +71,8 @@ export class UpdateAttempt<Value> implements KvUpdate<Value> {
   ): Promise<PromiseSettledResult<Result> | undefined> {
     try {
       const value = await work(this);
+      if (this.pendingReads > 0)
+        throw new TypeError("the update's callback ended during a read; await all work that uses tx");
       return this.isRevisionUnreadable ? undefined : { status: "fulfilled", value };
     } catch (reason) {
       this.footprint.writes.clear();
@@ -79,7 +82,37 @@ export class UpdateAttempt<Value> implements KvUpdate<Value> {
     }
   }
 
-  async get(key: KvBytes): Promise<Pair<Value> | undefined> {
+  get(key: KvBytes): Promise<Pair<Value> | undefined> {
+    return this.track(this.readKey(key));
+  }
+
+  range(options: KvSpanOptions = {}): Promise<Pair<Value>[]> {
+    return this.track(this.readRange(options));
+  }
+
+  put(key: KvBytes, value: KvInput<Value>, options?: unknown): void {
+    if (options !== undefined)
+      throw new TypeError("a put in an update has no options; use txn() to set a lease");
+    this.footprint.writes.set(this.nameOf(key), valueBytes(this.scope.encode(value)));
+  }
+
+  delete(key: KvBytes): void {
+    const name = this.nameOf(key);
+    this.footprint.writes.set(name, undefined);
+    this.footprint.deleted.add(name);
+  }
+
+  /** Counts a read as pending until just before its caller continues, even if the read needs no request. */
+  private track<Result>(reading: Promise<Result>): Promise<Result> {
+    const finish = (): void => {
+      this.pendingReads -= 1;
+    };
+    this.pendingReads += 1;
+    reading.then(finish, finish);
+    return reading;
+  }
+
+  private async readKey(key: KvBytes): Promise<Pair<Value> | undefined> {
     const { reads, writes } = this.footprint;
     const name = this.nameOf(key);
     if (writes.has(name)) return this.pairOf(name, writes.get(name));
@@ -92,33 +125,29 @@ export class UpdateAttempt<Value> implements KvUpdate<Value> {
     return this.pairOf(name, version?.value);
   }
 
-  async range(options: KvSpanOptions = {}): Promise<Pair<Value>[]> {
+  private async readRange(options: KvSpanOptions): Promise<Pair<Value>[]> {
     this.requireRunning();
     const bounds = boundsOf(this.scope.range(RANGE_IN_UPDATE_OPTIONS, options));
     const range = { start: toLatin1(bounds.start), end: toLatin1(bounds.end) };
     const ownWrites = [...this.footprint.writes].filter(([name]) => isInRange(range, name));
     const values = new Map<string, Uint8Array | undefined>();
+    const modRevisions = new Map<string, number>();
     await this.read(async (reading) => {
       let revision = 0;
       for await (const page of this.store.entries({ ...bounds, ...reading, values: true })) {
-        for (const { key, value, isLock } of page.entries) if (!isLock) values.set(toLatin1(key), value);
+        for (const { key, value, modRevision, isLock } of page.entries) {
+          if (isLock) continue;
+          const name = toLatin1(key);
+          values.set(name, value);
+          modRevisions.set(name, modRevision);
+        }
         revision = page.revision;
       }
       return { revision };
     });
-    if (!this.hasEnded) this.footprint.ranges.push(range);
+    if (!this.hasEnded) this.footprint.ranges.push({ ...range, modRevisions });
     for (const [name, value] of ownWrites) values.set(name, value);
     return [...values.keys()].sort().flatMap((name) => this.pairOf(name, values.get(name)) ?? []);
-  }
-
-  put(key: KvBytes, value: KvInput<Value>, options?: unknown): void {
-    if (options !== undefined)
-      throw new TypeError("a put in an update has no options; use txn() to set a lease");
-    this.footprint.writes.set(this.nameOf(key), valueBytes(this.scope.encode(value)));
-  }
-
-  delete(key: KvBytes): void {
-    this.footprint.writes.set(this.nameOf(key), undefined);
   }
 
   private continueFromCommit(name: string): void {

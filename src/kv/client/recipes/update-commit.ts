@@ -15,6 +15,12 @@ interface KeyRange {
   readonly end: string;
 }
 
+/** A range that an attempt has read. */
+export interface RangeRead extends KeyRange {
+  /** The `modRevision` of each key in the range, without lock entries. */
+  readonly modRevisions: ReadonlyMap<string, number>;
+}
+
 /** The state of some keys at one revision. */
 export interface Snapshot {
   readonly revision: number;
@@ -26,12 +32,14 @@ export interface Snapshot {
 /** The reads and writes of one attempt. */
 export interface Footprint {
   readonly reads: Map<string, Version>;
-  readonly ranges: KeyRange[];
+  readonly ranges: RangeRead[];
   /** The new values. A deletion is undefined. */
   readonly writes: Map<string, Uint8Array | undefined>;
+  /** The keys that were deleted at any point. They lose their leases, even if they were then put again. */
+  readonly deleted: Set<string>;
 }
 
-interface Commit {
+export interface Commit {
   readonly isApplied: boolean;
   /** The keys that the attempt has read, as they are after the commit. */
   readonly snapshot: Snapshot | undefined;
@@ -73,7 +81,7 @@ export async function commit(
   }
 }
 
-function guardedWrites({ reads, ranges, writes }: Footprint, revision: number): KvBranch {
+function guardedWrites({ reads, ranges, writes, deleted }: Footprint, revision: number): KvBranch {
   const keyChecks = [...reads].map(
     ([name, version]): KvCheck => ({
       field: KvField.KV_MOD_REVISION,
@@ -94,9 +102,10 @@ function guardedWrites({ reads, ranges, writes }: Footprint, revision: number): 
       value: EMPTY,
     }),
   );
-  const ops = [...writes].map(([name, value]) =>
-    opOf(value === undefined ? KvOpKind.KV_OP_DELETE : KvOpKind.KV_OP_PUT_KEEP_LEASE, bytesOf(name), value),
-  );
+  const ops = [...writes].map(([name, value]) => {
+    if (value === undefined) return opOf(KvOpKind.KV_OP_DELETE, bytesOf(name));
+    return opOf(deleted.has(name) ? KvOpKind.KV_OP_PUT : KvOpKind.KV_OP_PUT_KEEP_LEASE, bytesOf(name), value);
+  });
   return { checks: [...keyChecks, ...rangeChecks], ops };
 }
 

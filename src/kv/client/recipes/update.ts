@@ -8,8 +8,9 @@ import type { Scope } from "../keys/scope.ts";
 import { LatestCommits } from "./latest-commits.ts";
 import type { Store } from "./store.ts";
 import { type KvUpdate, UpdateAttempt } from "./update-attempt.ts";
-import { commit, type Footprint, isInRange, type Snapshot } from "./update-commit.ts";
+import { type Footprint, isInRange, type Snapshot } from "./update-commit.ts";
 import { type Turn, UpdateQueues } from "./update-queues.ts";
+import { commitWithRechecks } from "./update-recheck.ts";
 
 /** The longest pause after a conflict, as a multiple of the attempt's duration and in milliseconds. */
 const BACKOFF_MAX_ATTEMPTS = 64;
@@ -117,7 +118,8 @@ class Updater {
   /** Returns true if the commit succeeded. Without writes, it only confirms that the attempt's reads are current. */
   private async commit({ footprint, revision = 0, known }: Attempt): Promise<boolean> {
     const commitStartMs = this.core.world.nowMs();
-    const committed = await commit(this.core, footprint, revision, this.limits).catch((error: unknown) => {
+    const committing = commitWithRechecks(this.store, footprint, revision, this.limits);
+    const committed = await committing.catch((error: unknown) => {
       // Outdated values may have led the callback to writes that it would not make otherwise.
       if (this.hasSeenStore || !isRefusalOfWrites(error)) throw error;
       return undefined;

@@ -178,6 +178,18 @@ simulated("an update finishes during a shutdown, and rejects writes after its ca
   assert.throws(() => tx.put("late", ""), /already ended/);
 });
 
+simulated("an update whose callback ends during a read writes nothing", async ({ kv }) => {
+  const reads: ((tx: KvUpdate) => Promise<unknown>)[] = [(tx) => tx.get("credit"), (tx) => tx.range()];
+  for (const read of reads) {
+    const updating = kv.update((tx) => {
+      tx.put("debit", "1");
+      void read(tx);
+    });
+    assert.match((await updating.catch(String)) ?? "", /ended during a read/);
+    assert.is(await kv.get("debit"), undefined);
+  }
+});
+
 simulated("getMany sees one revision while the keys change", async ({ kv, other }) => {
   assert.equal([await kv.getMany([]), await kv.getMany(["a", "b"])], [[], [undefined, undefined]]);
   const write = async (): Promise<void> => {

@@ -167,6 +167,22 @@ class Leaders(WithClient):
 
 
 class Updates(WithClient):
+    def test_a_callback_that_leaves_a_read_behind_writes_nothing(self) -> None:
+        tasks = []
+
+        async def work(tx: sundial.aio.Update[bytes]) -> None:
+            tx.put("half-a-transfer", "")
+            tasks.append(asyncio.create_task(tx.get("other-half")))
+
+        async def main() -> None:
+            async with sundial.aio.Client([ADDRESS]) as client:
+                with self.assertRaisesRegex(RuntimeError, "ended during a read"):
+                    await client.update(work)
+                await asyncio.gather(*tasks, return_exceptions=True)
+
+        asyncio.run(main())
+        self.assertIsNone(self.kv.get("half-a-transfer"))
+
     def test_a_lagging_server_causes_another_run_even_if_the_callback_catches_the_error(self) -> None:
         def work(tx: sundial.Update[bytes]) -> object:
             try:

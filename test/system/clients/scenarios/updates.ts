@@ -25,6 +25,30 @@ export const UPDATE_SCENARIOS: Scenarios = {
     assert.match(await client.ask("result"), /^(2 2|4 4)$/);
   },
 
+  async "16.1: a put after a deletion drops the key's lease"({ drive, kv }) {
+    await kv.put("draft", "1", { ttlMs: LONG });
+    await drive().says("steps delete,draft put,draft,2 put,draft,3 get,draft → 3", "get draft → 3");
+    assert.is((await kv.entry("draft"))?.lease, undefined);
+  },
+
+  async "16.2: a lock in a range does not run the callback again, and hides no other change"({ drive, kv }) {
+    const client = drive();
+    await kv.txn().put("busy/a", "1").put("calm/a", "1").put("single", "1").commit();
+    for (const [changed, read, runs] of [
+      ["unread", "busy/a=1 calm/a=1 1", 1],
+      ["busy/a", "busy/a=2 calm/a=1 1", 2],
+      ["calm/a", "busy/a=2 calm/a=2 1", 2],
+      ["single", "busy/a=2 calm/a=2 2", 2],
+    ] as const) {
+      await client.says(`start steps range,busy/ range,calm/ get,single pause put,outcome,${changed} → -`);
+      await repeatUntil(client, "paused", /true/);
+      await kv.withLock("busy/lock", async () => {
+        await kv.put(changed, "2");
+        await client.says("resume → -", `result → ${read}`, `runs → ${runs}`, `get outcome → ${changed}`);
+      });
+    }
+  },
+
   async "13.5, 16.4: a shutdown waits for an update, and caches stay readable meanwhile"({ drive, kv }) {
     const client = drive();
     await kv.put("last/flag", "on");
