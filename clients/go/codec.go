@@ -39,7 +39,8 @@ func Text() Codec[string] {
 }
 
 // JSON returns a codec that uses encoding/json. It rejects a value that would be read back differently, such as a
-// string with invalid UTF-8, or an integer in an interface that is too large for a float64.
+// string with invalid UTF-8, or an integer in an interface that is too large for a float64. It also rejects a stored
+// number that decoding into a float64 or an interface would round.
 func JSON[T any]() Codec[T] {
 	return Codec[T]{Encode: encodeJSON[T], Decode: decodeJSON[T]}
 }
@@ -62,8 +63,10 @@ func encodeJSON[T any](value T) ([]byte, error) {
 }
 
 func decodeJSON[T any](data []byte) (value T, err error) {
-	err = json.Unmarshal(data, &value)
-	return value, err
+	if err = json.Unmarshal(data, &value); err != nil {
+		return value, err
+	}
+	return value, checkNumbers(data, &value)
 }
 
 // hasReplacedBytes finds the escape sequence that json.Marshal writes in place of invalid UTF-8.

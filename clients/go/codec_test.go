@@ -19,3 +19,20 @@ func TestJSONRejectsValuesThatWouldBeReadBackDifferently(t *testing.T) {
 		}
 	}
 }
+
+func TestJSONRejectsStoredNumbersOnlyIfTheyWouldBeRounded(t *testing.T) {
+	for _, text := range []string{`{"id":1798526997123456789}`, `["\\",-9007199254740993]`, "1152921504606846976", "0.1234567890123456789", "1e400", "1e-400"} {
+		if value, err := JSON[any]().Decode([]byte(text)); err == nil {
+			t.Errorf("%s was read as %v", text, value)
+		}
+	}
+	for _, text := range []string{"0.1", "1e300", "0.10000000000000001", "1798526997123456800", `"\"1798526997123456789"`} {
+		if _, err := JSON[any]().Decode([]byte(text)); err != nil {
+			t.Errorf("%s was rejected: %v", text, err)
+		}
+	}
+	value, err := JSON[struct{ ID int64 }]().Decode([]byte(`{"id":1798526997123456789}`))
+	if err != nil || value.ID != 1798526997123456789 {
+		t.Errorf("an int64 was read as %v, %v", value, err)
+	}
+}

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json as _json
+import math
 import reprlib
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -13,6 +14,9 @@ from . import xdr as _xdr
 from ._keys import to_bytes
 
 V = TypeVar("V")
+
+# Any float can be written with this many significant digits.
+_FLOAT_DIGITS_MAX = 17
 
 
 @dataclass(frozen=True)
@@ -55,6 +59,23 @@ def _encode_json(validate: Callable[[Any], object] | None, value: object) -> byt
     return data
 
 
+def _parse_float(literal: str) -> float:
+    """Rejects a number that is too precise, too large or too small for a float (rule 17.2)."""
+    number = float(literal)
+    if len(literal) <= _FLOAT_DIGITS_MAX and 0 < abs(number) < math.inf:
+        return number
+    mantissa = literal.lower().partition("e")[0]
+    digits = len(mantissa.replace(".", "").strip("-0"))
+    if digits > _FLOAT_DIGITS_MAX or math.isinf(number) or (number == 0 and digits > 0):
+        raise ValueError(
+            f"the number {literal} would be rounded to {number}; store it as a string, or use another codec"
+        )
+    return number
+
+
+_JSON_DECODER = _json.JSONDecoder(parse_float=_parse_float)
+
+
 def _decode_json(validate: Callable[[Any], object] | None, data: bytes) -> object:
-    value = _json.loads(data)
+    value = _JSON_DECODER.decode(data.decode())
     return value if validate is None else validate(value)

@@ -35,8 +35,17 @@ class TypedPair(KeyValue[V]):
     key_version: int
 
 
+class _PairOrDeletion(TypedPair[V]):
+    kind: str
+
+    @cached_property
+    def value(self) -> V | None:  # type: ignore[override]
+        """The decoded value, or None for a deletion. Raises DecodeError if the codec rejects the value."""
+        return None if self.kind == "delete" else super().value
+
+
 @dataclass
-class TypedChange(TypedPair[V]):
+class TypedChange(_PairOrDeletion[V]):
     """Like `Change`. A "delete" has only `key` and `mod_revision`."""
 
     kind: Literal["state", "put", "delete"]
@@ -44,7 +53,7 @@ class TypedChange(TypedPair[V]):
 
 
 @dataclass
-class TypedLogChange(TypedPair[V]):
+class TypedLogChange(_PairOrDeletion[V]):
     """Like `LogChange`. Only a "put" has a value, and only if values were requested."""
 
     kind: Literal["put", "delete"]

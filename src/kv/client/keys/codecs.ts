@@ -1,5 +1,6 @@
 import { type Codec, decodeXdr, encodeXdr } from "../../../xdr/codec.ts";
 import { type KvBytes, kindOf } from "../arguments/key-value-bytes.ts";
+import { requireExactNumbers } from "./json-numbers.ts";
 
 /** Converts the values of a namespace to and from bytes. Both functions throw if their argument is invalid. */
 export interface KvCodec<Value> {
@@ -30,8 +31,9 @@ export function text(): KvCodec<string> {
 }
 
 /**
- * Returns a codec for JSON. It rejects values that JSON would lose, such as `NaN` or a `Map`. With a `schema`, it
- * validates each value that is read or written, and rejects a write that the schema would change.
+ * Returns a codec for JSON. It rejects values that JSON would lose, such as `NaN` or a `Map`, and stored numbers
+ * that JavaScript would round. With a `schema`, it validates each value that is read or written, and rejects a write
+ * that the schema would change.
  */
 export function json<Value = unknown>(schema?: KvSchema<Value>): KvCodec<Value> {
   const utf8 = text();
@@ -45,7 +47,9 @@ export function json<Value = unknown>(schema?: KvSchema<Value>): KvCodec<Value> 
       return encoded;
     },
     fromBytes(bytes) {
-      const value = JSON.parse(utf8.fromBytes(bytes));
+      const encoded = utf8.fromBytes(bytes);
+      const value = JSON.parse(encoded);
+      requireExactNumbers(encoded);
       return schema === undefined ? value : validate(schema, value);
     },
   };

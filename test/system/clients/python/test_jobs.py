@@ -132,6 +132,23 @@ class Registrations(WithClient):
         self.assertRaises(sundial.ClosedError, cache.entries)
 
 
+class JsonValues(WithClient):
+    def test_no_number_is_rounded(self) -> None:
+        decode = codec.json().decode
+        self.assertEqual(
+            decode(b"[1798526997123456789,0.10000000000000001,1e300,0.0]"), [1798526997123456789, 0.1, 1e300, 0]
+        )
+        for data in (b"0.1234567890123456789", b"1e400", b"1e-400"):
+            self.assertRaisesRegex(ValueError, "would be rounded", decode, data)
+
+    def test_the_value_of_a_deletion_is_none(self) -> None:
+        numbers = self.kv.namespace("deleted-json/", codec.json())
+        changes = numbers.watch()
+        numbers.put("a", 1)
+        numbers.delete("a")
+        self.assertEqual([next(changes).value, next(changes).value], [1, None])
+
+
 class Shutdowns(WithClient):
     def test_a_shutdown_inside_an_update_lets_it_commit(self) -> None:
         client = self.client()
