@@ -3,6 +3,8 @@ package kv
 import (
 	"context"
 	"errors"
+	"log/slog"
+	"slices"
 	"time"
 )
 
@@ -16,10 +18,11 @@ type LeadOptions struct {
 
 // Lead campaigns for a lock, also during outages and in a full store, and runs work while it holds that lock. The
 // context that work receives ends when the lock is lost, ctx ends, or the client starts to shut down. The lock is
-// released only after work has returned. Until then, work can make calls with another context, even during Shutdown.
+// released only after work has returned. Until then, work can read and write with another context, even during Shutdown.
 //
-// Lead campaigns again if the lock was lost, or if work failed with ErrUnavailable or ErrUncertain. Otherwise it
-// returns the result of work. It returns nil if it stops because of ctx, Shutdown or Close.
+// Lead campaigns again if the lock was lost, or if work failed with ErrUnavailable, ErrUncertain or ErrLost.
+// Otherwise it returns the result of work. It returns nil if it stops because of ctx, Shutdown or Close. It logs the
+// errors of work that it does not return.
 func (c *Client) Lead(
 	ctx context.Context, name string, options LeadOptions, work func(context.Context, *Lock) error,
 ) error {
@@ -31,9 +34,20 @@ func (c *Client) Lead(
 	stop := context.AfterFunc(c.accepting, func() { cancel(errClientClosed) })
 	defer stop()
 	for ctx.Err() == nil {
-		wasLost, err := c.serveTerm(ctx, name, LockOptions{TTL: options.TTL, Value: options.Value}, work)
-		if !wasLost && !isOutage(err) && !c.isStoppedBy(ctx, err) {
+		var failure error
+		observed := func(ctx context.Context, lock *Lock) error {
+			err := work(ctx, lock)
+			if err != nil && !onlyReflects(ctx, err) {
+				failure = err
+			}
 			return err
+		}
+		wasLost, err := c.serveTerm(ctx, name, LockOptions{TTL: options.TTL, Value: options.Value}, observed)
+		if !wasLost && !isDisruption(err) && !c.isStoppedBy(ctx, err) {
+			return err
+		}
+		if failure != nil {
+			slog.Warn("a leader failed during a loss, an outage or a shutdown", "lock", name, "error", failure)
 		}
 		sleep(ctx, pause)
 	}
@@ -73,4 +87,25 @@ func (c *Client) isStoppedBy(ctx context.Context, err error) bool {
 		<-ctx.Done()
 	}
 	return ctx.Err() != nil && (errors.Is(err, ctx.Err()) || errors.Is(err, context.Cause(ctx)))
+}
+
+// isDisruption reports whether an outage, or the loss of any lock or lease, has contributed to err.
+func isDisruption(err error) bool {
+	var lost *lostError
+	wasReleased := errors.As(err, &lost) && lost.isDeliberate
+	return isOutage(err) || errors.Is(err, ErrLost) && !wasReleased
+}
+
+// onlyReflects reports whether err only shows that a function has obeyed the end of its context.
+func onlyReflects(ctx context.Context, err error) bool {
+	if err == nil || ctx.Err() == nil {
+		return false
+	}
+	switch wrapper := err.(type) {
+	case interface{ Unwrap() []error }:
+		return !slices.ContainsFunc(wrapper.Unwrap(), func(part error) bool { return !onlyReflects(ctx, part) })
+	case interface{ Unwrap() error }:
+		return onlyReflects(ctx, wrapper.Unwrap())
+	}
+	return errors.Is(err, ErrLost) || errors.Is(err, ctx.Err()) || errors.Is(context.Cause(ctx), err)
 }

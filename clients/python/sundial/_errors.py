@@ -60,6 +60,8 @@ class LostError(Error):
     """A lock or a lease is lost: it may have expired, and another client may hold the lock."""
 
     code = "GONE"
+    #: True if the application had itself released the lock or lease.
+    _is_deliberate = False
 
 
 class ConflictError(Error):

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log"
 	"net"
 	"os"
 	"strings"
@@ -293,4 +294,25 @@ func TestACacheCanLeaveOutLocks(t *testing.T) {
 	must(space.Lock(ctx, "after", kv.LockOptions{TTL: time.Hour}))
 	is(t, cache.WaitFor(ctx, must(space.Put(ctx, "data", nil))), nil)
 	prints(t, "1", len(must(cache.Entries())))
+}
+
+func TestALeaderOutlastsAnInnerLossAndLogsTheFailuresThatItDoesNotReturn(t *testing.T) {
+	var logged strings.Builder
+	defer log.SetOutput(log.Writer())
+	log.SetOutput(&logged)
+	client := connect(t, os.Getenv("SUNDIAL_SERVERS"))
+	for _, atStop := range []error{nil, errors.New("not saved")} {
+		running, stop := context.WithCancel(ctx)
+		defer stop()
+		runs := 0
+		err := client.Lead(running, "locks/inner-loss", kv.LeadOptions{}, func(ctx context.Context, _ *kv.Lock) error {
+			if runs++; runs == 1 {
+				return errors.Join(context.Canceled, kv.ErrLost)
+			}
+			stop()
+			return errors.Join(ctx.Err(), atStop)
+		})
+		prints(t, "2 <nil>", runs, err)
+	}
+	prints(t, "3 1", strings.Count(logged.String(), "a leader failed"), strings.Count(logged.String(), "not saved"))
 }

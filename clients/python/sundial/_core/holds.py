@@ -125,7 +125,9 @@ class Hold(ABC):
         if self.deletions:
             raise LostError(f"{self.description} may be released: the client is deleting its entry")
         if self.time_left() == 0:
-            raise LostError(f"{self.description} is lost: {self._end_reason or 'it belongs to the parent process'}")
+            error = LostError(f"{self.description} is lost: {self._end_reason or 'it belongs to the parent process'}")
+            error._is_deliberate = self.is_given_up
+            raise error
 
     def enter(self, caller: object) -> None:
         self.check()

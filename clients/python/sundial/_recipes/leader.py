@@ -60,10 +60,44 @@ def term(lock: LockHandle) -> Iterator[None]:
         yield
     except Exception as error:
         hold = lock._hold
-        was_stopped = hold.is_interrupted and isinstance(error, (LostError, ClosedError, CancelledError))
-        if hold.is_given_up and not was_stopped and not is_outage(error):
+        was_lost = not hold.is_given_up
+        was_stopped = hold.is_interrupted and any(_match_causes(error, _is_stop))
+        if not was_lost and not was_stopped and not any(_match_causes(error, _is_disruption)):
             raise
-        if isinstance(error, ClosedError):
-            _logger.warning("a call under %s was refused, because the client is shutting down", hold.description)
-        elif not isinstance(error, Error):
-            _logger.warning("a leader failed after it had lost %s", hold.description, exc_info=True)
+        was_signalled = was_lost or hold.is_interrupted
+        if not was_signalled or not all(_match_causes(error, _is_reaction)):
+            _logger.warning(
+                "the leader with %s failed during a loss, an outage or a shutdown", hold.description, exc_info=True
+            )
+
+
+def _is_disruption(error: BaseException) -> bool:
+    """Whether the error reports an outage, or the loss of any lock or lease."""
+    if isinstance(error, LostError):
+        return not error._is_deliberate
+    return isinstance(error, Error) and (is_outage(error) or error.code == "GONE")
+
+
+def _is_reaction(error: BaseException) -> bool:
+    """Whether a callback raises this error by obeying its signal."""
+    return isinstance(error, (LostError, CancelledError))
+
+
+def _is_stop(error: BaseException) -> bool:
+    return _is_reaction(error) or isinstance(error, ClosedError)
+
+
+def _match_causes(
+    error: BaseException, test: Callable[[BaseException], bool], wrappers: tuple[BaseException, ...] = ()
+) -> list[bool]:
+    """Returns, for each chain of causes that starts at `error`, whether it has an error that passes `test`."""
+    if test(error):
+        return [True]
+    # Python 3.10 has no ExceptionGroup class, but its backport has the same attribute.
+    members = getattr(error, "exceptions", None)
+    causes = [*members, error.__cause__] if isinstance(members, tuple) else [error.__cause__]
+    matches = []
+    for cause in causes:
+        if isinstance(cause, BaseException) and cause not in wrappers:
+            matches += _match_causes(cause, test, (*wrappers, error))
+    return matches or [False]

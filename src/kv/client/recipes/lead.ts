@@ -1,11 +1,11 @@
+import { inspect } from "node:util";
 import { onAbort } from "../../../oncrpc/client/abort-watch.ts";
 import { LEAD_OPTIONS } from "../arguments/known-options.ts";
 import { signalOf } from "../arguments/read-arguments.ts";
-import { isOutage } from "../calls/outages.ts";
 import { hasCode } from "../calls/try-failure.ts";
 import type { ClientCore } from "../client-core.ts";
-import { KvCancelledError } from "../errors.ts";
 import type { KvLock, KvLockOptions } from "../locks/locks.ts";
+import { isCancellation, isDisruption, onlyReflects } from "./lead-errors.ts";
 
 export interface KvLeadOptions extends Pick<KvLockOptions, "ttlMs" | "value"> {
   /** Ends the campaign. A leader's `lock.signal` is aborted, and the lock is released when the callback has ended. */
@@ -37,13 +37,12 @@ export async function lead<Result>(
   try {
     while (!signal.aborted) {
       const lock = await campaign(core, join, signal);
-      const outcome = await lifecycle.criticalSections.track(serveTerm(lock, work, signal));
-      if (outcome?.status === "fulfilled") return outcome.value;
-      if (outcome !== undefined && !isOutage(outcome.reason)) throw outcome.reason;
+      const outcome = await lifecycle.criticalSections.track(serveTerm(core, lock, work, signal));
+      if (outcome !== undefined) return outcome.value;
       await outages.pause(PAUSE_MS, signal);
     }
   } catch (error) {
-    if (!signal.aborted || !isCancellation(error)) throw error;
+    if (!signal.aborted || !isCancellation(error, signal)) throw error;
   } finally {
     stop.abort();
   }
@@ -68,12 +67,13 @@ async function campaign(
   }
 }
 
-/** Runs `work`, and then releases the lock. Returns undefined if the lock was lost, because the outcome is then void. */
+/** Runs `work`, and then releases the lock. Returns undefined if a loss, an outage or `stop` has left no result. */
 async function serveTerm<Result>(
+  { world }: ClientCore,
   lock: KvLock,
   work: (lock: KvLock) => Promise<Result>,
   stop: AbortSignal,
-): Promise<PromiseSettledResult<Result> | undefined> {
+): Promise<PromiseFulfilledResult<Result> | undefined> {
   const stopListening = onAbort(stop, () => lock.interrupt(stop.reason));
   const run = async (): Promise<Result> => {
     // Let the caller count this critical section first, in case `work` starts a shutdown.
@@ -85,9 +85,15 @@ async function serveTerm<Result>(
   stopListening();
   const wasLost = lock.signal.aborted && lock.signal.reason !== stop.reason;
   await lock.release();
-  return wasLost || lock.wasDeleted ? undefined : outcome;
-}
-
-function isCancellation(error: unknown): boolean {
-  return error instanceof KvCancelledError || (error as Error | undefined)?.name === "AbortError";
+  const isVoid = wasLost || lock.wasDeleted;
+  if (outcome.status === "fulfilled") return isVoid ? undefined : outcome;
+  const error: unknown = outcome.reason;
+  const wasStopped = stop.aborted && isCancellation(error, stop);
+  if (!isVoid && !wasStopped && !isDisruption(error)) throw error;
+  if (!onlyReflects(error, stop) && !onlyReflects(error, lock.signal))
+    world.warn?.(
+      `the leader of ${lock.name} failed during a loss, an outage or a shutdown: ${inspect(error)}`,
+      "SUNDIAL_LEADER_FAILED",
+    );
+  return undefined;
 }

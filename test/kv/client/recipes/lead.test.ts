@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { KvLostError, KvUnavailableError } from "../../../../src/kv/index.ts";
 import { codeOf, simulated } from "../stage.ts";
 
 simulated(
@@ -78,6 +79,54 @@ simulated(
     await sleep(2_000);
     await other.delete("large");
     assert.equal([await leading, warnings], [undefined, ["SUNDIAL_NO_SPACE"]]);
+  },
+);
+
+simulated(
+  "an inner loss or a wrapped outage starts another term, with a warning",
+  async ({ kv, warnings }) => {
+    const cause = new KvUnavailableError("no quorum", []);
+    const circular = new Error("a bug");
+    circular.cause = circular;
+    const errors = [
+      new KvLostError("an inner lock"),
+      new Error("wrapped", { cause }),
+      new AggregateError([cause]),
+      circular,
+    ];
+    const leading = kv.lead("locks/cron", () => Promise.reject(errors.shift()));
+    assert.is(await leading.catch((error: unknown) => error), circular);
+    assert.equal(warnings, Array(3).fill("SUNDIAL_LEADER_FAILED"));
+  },
+);
+
+simulated("failures after a loss and during a shutdown cause warnings", async ({ kv, other, warnings }) => {
+  let runs = 0;
+  await kv.lead("locks/cron", async (lock) => {
+    if (++runs === 1) {
+      await other.delete(lock.place);
+      throw new TypeError("a bug");
+    }
+    void kv.shutdown();
+    await kv.lock("locks/save");
+  });
+  assert.equal(warnings, Array(2).fill("SUNDIAL_LEADER_FAILED"));
+});
+
+simulated(
+  "a callback that obeys either signal ends without an error or a warning",
+  async ({ kv, sleep, warnings }) => {
+    const stop = new AbortController();
+    const work = async (): Promise<void> => {
+      stop.abort(new Error("the caller's reason"));
+      stop.signal.throwIfAborted();
+    };
+    await kv.lead("locks/cron", work, { signal: stop.signal });
+    await kv.lead("locks/cron", async ({ signal }) => {
+      void sleep(500).then(() => kv.shutdown());
+      await kv.watch({ key: "quiet", signal }).next();
+    });
+    assert.equal(warnings, []);
   },
 );
 

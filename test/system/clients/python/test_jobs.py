@@ -1,6 +1,7 @@
 """The cases of caches, registrations, leaders, updates and namespaces that the shared scenarios do not cover."""
 
 import asyncio
+import builtins
 import os
 import queue
 import unittest
@@ -164,6 +165,34 @@ class Shutdowns(WithClient):
 
 
 class Leaders(WithClient):
+    def test_an_inner_loss_or_a_wrapped_outage_starts_another_term(self) -> None:
+        wrapped = RuntimeError()
+        wrapped.__cause__ = sundial.UnavailableError()
+        work = mock.Mock(side_effect=[sundial.LostError(), wrapped, "done"])
+        with self.assertLogs("sundial") as logs:
+            self.assertEqual(self.kv.lead("locks/inner", lambda _: work(), ttl=LONG), "done")
+        self.assertEqual(len(logs.records), 2)
+
+    def test_using_a_released_lock_ends_the_leader(self) -> None:
+        def work(lock: sundial.Lock) -> None:
+            lock.release()
+            lock.check()
+
+        self.assertRaises(sundial.LostError, self.kv.lead, "locks/released", work, ttl=LONG)
+
+    @unittest.skipUnless(hasattr(builtins, "ExceptionGroup"), "needs Python 3.11")
+    def test_an_outage_and_a_shutdown_are_recognised_in_a_group(self) -> None:
+        errors = [sundial.LostError(), sundial.UncertainError()]
+
+        def work(_: sundial.Lock) -> None:
+            if len(errors) == 1:
+                self.kv.shutdown()
+            raise vars(builtins)["ExceptionGroup"]("tasks", [errors.pop()])
+
+        with self.assertLogs("sundial") as logs:
+            self.kv.lead("locks/grouped", work, ttl=LONG)
+        self.assertEqual((errors, len(logs.records)), ([], 1))
+
     def test_a_shutdown_inside_the_callback_keeps_the_lock_until_it_ends(self) -> None:
         leader = self.client()
 

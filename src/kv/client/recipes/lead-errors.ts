@@ -1,0 +1,40 @@
+/** Classifies the errors of a leader's callback, which the application may have wrapped or grouped (rule 15.1). */
+import { isOutage } from "../calls/outages.ts";
+import { hasCode } from "../calls/try-failure.ts";
+import { KvCancelledError } from "../errors.ts";
+
+type Test = (error: unknown) => boolean;
+
+/** Whether an outage, or the loss of any lock or lease, has contributed to the error. */
+export function isDisruption(error: unknown): boolean {
+  return matchCauses(error, (cause) => isOutage(cause) || hasCode(cause, "GONE")).includes(true);
+}
+
+/** Whether a cancellation or a shutdown has contributed to the error. `stop` must be aborted. */
+export function isCancellation(error: unknown, stop: AbortSignal): boolean {
+  return matchCauses(error, (cause) => cause instanceof KvCancelledError || isAbort(cause, stop)).includes(
+    true,
+  );
+}
+
+/** Whether the error only shows that the callback has obeyed `signal`. */
+export function onlyReflects(error: unknown, signal: AbortSignal): boolean {
+  const isReaction: Test = (cause) => isAbort(cause, signal) || hasCode(cause, "ABORTED", "GONE");
+  return signal.aborted && !matchCauses(error, isReaction).includes(false);
+}
+
+function isAbort(error: unknown, { reason }: AbortSignal): boolean {
+  // The cause of the reason is the reason of the caller's own signal.
+  return error === reason || error === reason.cause || (error as Error | undefined)?.name === "AbortError";
+}
+
+/** Returns, for each chain of causes that starts at `error`, whether it has an error that passes `test`. */
+function matchCauses(error: unknown, test: Test, wrappers: readonly unknown[] = []): boolean[] {
+  if (test(error)) return [true];
+  const members: unknown[] = error instanceof AggregateError ? error.errors : [];
+  const causes = [...members, (error as Error | undefined)?.cause].filter(
+    (cause) => cause !== undefined && !wrappers.includes(cause),
+  );
+  if (causes.length === 0) return [false];
+  return causes.flatMap((cause) => matchCauses(cause, test, [...wrappers, error]));
+}
