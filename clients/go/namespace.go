@@ -186,12 +186,3 @@ func (n *Namespace[T]) Holders(ctx context.Context, name string) iter.Seq2[*Pair
 		return holder
 	})
 }
-
-// Register is like Client.Register.
-func (n *Namespace[T]) Register(ctx context.Context, key string, value T, options RegisterOptions) (*Registration, error) {
-	data, err := n.Encode(value)
-	if err != nil {
-		return nil, err
-	}
-	return n.client.Register(ctx, n.prefix.key(key), data, options)
-}

@@ -20,10 +20,11 @@ type RegisterOptions struct {
 }
 
 // Registration is a key that exists while the program runs. It is safe for concurrent use.
-type Registration struct {
-	leased *leasedKey
-	ctx    context.Context
-	end    context.CancelCauseFunc
+type Registration[T any] struct {
+	namespace *Namespace[T]
+	leased    *leasedKey
+	ctx       context.Context
+	end       context.CancelCauseFunc
 	// revokeErr is set when revoked is closed.
 	revoked   chan struct{}
 	revokeErr error
@@ -34,15 +35,22 @@ type Registration struct {
 //
 // If another owner has the key, Register waits while that key is expiring, and otherwise fails with ErrConflict. The
 // context applies only until Register returns.
-func (c *Client) Register(ctx context.Context, key string, value []byte, options RegisterOptions) (*Registration, error) {
-	if err := checkPair(key, value); err != nil {
+func (c *Client) Register(ctx context.Context, key string, value []byte, options RegisterOptions) (*Registration[[]byte], error) {
+	return c.Namespace("").Register(ctx, key, value, options)
+}
+
+// Register is like Client.Register.
+func (n *Namespace[T]) Register(ctx context.Context, key string, value T, options RegisterOptions) (*Registration[T], error) {
+	c := n.client
+	leased := &leasedKey{client: c, key: n.prefix.key(key), ttl: cmp.Or(options.TTL, defaultTTL)}
+	r := &Registration[T]{namespace: n, leased: leased, revoked: make(chan struct{})}
+	if err := r.remember(value); err != nil {
 		return nil, err
 	}
 	running, finish, err := c.beginWait(context.Background())
 	if err != nil {
 		return nil, err
 	}
-	leased := &leasedKey{client: c, key: key, value: slices.Clone(value), ttl: cmp.Or(options.TTL, defaultTTL)}
 	revision, err := c.registerFirst(ctx, leased)
 	if err != nil {
 		// If this fails, the lease expires.
@@ -53,7 +61,6 @@ func (c *Client) Register(ctx context.Context, key string, value []byte, options
 	if options.OnLoss == nil {
 		options.OnLoss = func(err error) { slog.Warn("a Sundial registration has lost its key", "error", err) }
 	}
-	r := &Registration{leased: leased, revoked: make(chan struct{})}
 	r.ctx, r.end = context.WithCancelCause(running)
 	go func() {
 		defer finish()
@@ -81,7 +88,7 @@ func (c *Client) registerFirst(ctx context.Context, leased *leasedKey) (revision
 }
 
 // keep restores the key after each loss, until the registration ends.
-func (r *Registration) keep(revision uint64, onLoss func(error)) {
+func (r *Registration[T]) keep(revision uint64, onLoss func(error)) {
 	var callbacks callbackQueue
 	var err error
 	for err == nil {
@@ -98,14 +105,40 @@ func (r *Registration) keep(revision uint64, onLoss func(error)) {
 	}
 }
 
+// SetValue changes the key's value, and the value that is put after a loss. While the key is lost, it writes nothing.
+// If the write fails, call it again.
+func (r *Registration[T]) SetValue(ctx context.Context, value T) error {
+	if r.ctx.Err() != nil {
+		return ErrClosed
+	}
+	if err := r.remember(value); err != nil {
+		return err
+	}
+	return r.leased.writeLatestValue(ctx, nil)
+}
+
+// remember validates a value, and keeps a copy for all later puts.
+func (r *Registration[T]) remember(value T) error {
+	data, err := r.namespace.Encode(value)
+	if err != nil {
+		return err
+	}
+	if err = checkPair(r.leased.key, data); err != nil {
+		return err
+	}
+	data = slices.Clone(data)
+	r.leased.value.Store(&data)
+	return nil
+}
+
 // IsRegistered reports whether the key is known to exist. It is false after a loss, and after a TTL without a renewal.
-func (r *Registration) IsRegistered() bool { return r.ctx.Err() == nil && r.leased.timeLeft() > 0 }
+func (r *Registration[T]) IsRegistered() bool { return r.ctx.Err() == nil && r.leased.timeLeft() > 0 }
 
 // Done returns a channel that is closed when the registration has ended.
-func (r *Registration) Done() <-chan struct{} { return r.ctx.Done() }
+func (r *Registration[T]) Done() <-chan struct{} { return r.ctx.Done() }
 
 // Err returns nil until the registration has ended, and then ErrClosed or the permanent error that ended it.
-func (r *Registration) Err() error {
+func (r *Registration[T]) Err() error {
 	if cause := context.Cause(r.ctx); cause != errClientClosed {
 		return cause
 	}
@@ -113,7 +146,7 @@ func (r *Registration) Err() error {
 }
 
 // Close ends the registration and deletes its key. If that fails, the key expires after its TTL.
-func (r *Registration) Close() error {
+func (r *Registration[T]) Close() error {
 	r.end(ErrClosed)
 	<-r.revoked
 	return r.revokeErr

@@ -11,10 +11,12 @@ import (
 type leasedKey struct {
 	client *Client
 	key    string
-	value  []byte
+	value  atomic.Pointer[[]byte]
 	ttl    time.Duration
 	// lease is the latest lease as long as it may exist, and otherwise zero.
 	lease LeaseID
+	// isOwned checks for the lease of the latest successful put. Unlike lease, any goroutine may read it.
+	isOwned atomic.Pointer[Check]
 	// validUntil is the value of now() until which the key cannot expire, or 0 if the key is lost.
 	validUntil atomic.Int64
 }
@@ -34,16 +36,36 @@ func (k *leasedKey) tryPut(ctx context.Context) (revision uint64, err error) {
 	if k.lease, err = k.client.grant(granting, k.ttl, false); err != nil {
 		return 0, withContextError(ctx, err)
 	}
-	put := Put(k.key, k.value)
+	value := k.value.Load()
+	put := Put(k.key, *value)
 	put.Lease = k.lease
 	done, err := k.client.Txn(ctx, If(Missing(k.key)).Then(put))
 	if errors.Is(err, ErrConflict) || errors.Is(err, ErrLost) {
 		return 0, k.revoke(ctx)
 	}
-	if err == nil {
-		k.validUntil.Store(int64(since + k.ttl))
+	if err != nil {
+		return 0, err
 	}
-	return done.Revision, err
+	isOwned := HasLease(k.key, &Lease{ID: k.lease})
+	k.isOwned.Store(&isOwned)
+	if err = k.writeLatestValue(ctx, value); err != nil {
+		return 0, err
+	}
+	k.validUntil.Store(int64(since + k.ttl))
+	return done.Revision, nil
+}
+
+// writeLatestValue writes until the last value written is the latest value, because concurrent writes can arrive in
+// any order.
+func (k *leasedKey) writeLatestValue(ctx context.Context, written *[]byte) error {
+	for written != k.value.Load() {
+		written = k.value.Load()
+		replace := If(*k.isOwned.Load()).Then(PutKeepingExpiry(k.key, *written))
+		if _, err := k.client.Txn(ctx, replace, Do()); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (k *leasedKey) putWhenFree(ctx context.Context) (revision uint64, err error) {
@@ -126,7 +148,7 @@ func (k *leasedKey) renewUntilGone(ctx context.Context) error {
 
 // watchUntilDetached returns nil when the key is no longer attached to the lease.
 func (k *leasedKey) watchUntilDetached(ctx context.Context, revision uint64) error {
-	isAttached := If(HasLease(k.key, &Lease{ID: k.lease}))
+	isAttached := If(*k.isOwned.Load())
 	for {
 		if err := k.awaitChange(ctx, revision); err != nil {
 			return err

@@ -466,7 +466,7 @@ class Client:
         on_loss: OnLoss | None = None,
         timeout: float | None = None,
         cancel: Cancellation | None = None,
-    ) -> Registration:
+    ) -> Registration[bytes]:
         """Keeps a key in the store until the registration is closed.
 
         The key outlives a crash by `ttl`. If another owner's key is not expiring, raises TakenError.

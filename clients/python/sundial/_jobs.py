@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TypeVar
+from typing import Any, TypeVar, overload
 
 from . import aio
 from ._blocking import Cancellation, run, run_cleanup
@@ -43,14 +43,24 @@ class Cache(CacheHandle[V]):
         run_cleanup(self._inner.close())
 
 
-class Registration(RegistrationHandle):
+class Registration(RegistrationHandle[V]):
     """A key that exists while the program runs. After a loss, it is put again as soon as it is free."""
 
-    def __enter__(self) -> Registration:
+    def __enter__(self) -> Registration[V]:
         return self
 
     def __exit__(self, *_: object) -> None:
         self.close()
+
+    @overload
+    def set_value(
+        self: Registration[bytes], value: Bytes, *, timeout: float | None = None, cancel: Cancellation | None = None
+    ) -> None: ...
+    @overload
+    def set_value(self, value: V, *, timeout: float | None = None, cancel: Cancellation | None = None) -> None: ...
+    def set_value(self, value: Any, *, timeout: float | None = None, cancel: Cancellation | None = None) -> None:
+        """Changes the key's value, and the value that is put after a loss. While the key is lost, it writes nothing."""
+        run(self._key.set_value(self._scope.encode(value), timeout), cancel)
 
     def close(self) -> None:
         """Deletes the key. If no server responds, the key expires after its TTL."""

@@ -218,9 +218,9 @@ class Namespace(Generic[V]):
         on_loss: OnLoss | None = None,
         timeout: float | None = None,
         cancel: Cancellation | None = None,
-    ) -> Registration:
+    ) -> Registration[V]:
         putting = self._inner.register(key, value, ttl=ttl, on_loss=in_thread("on_loss", on_loss), timeout=timeout)
-        return Registration(run(putting, cancel, lambda unclaimed: unclaimed._key.stop())._key)
+        return Registration(run(putting, cancel, lambda unclaimed: unclaimed._key.stop())._key, self._scope)
 
     def lead(
         self,

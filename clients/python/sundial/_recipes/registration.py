@@ -8,19 +8,23 @@ import logging
 import math
 import time
 from collections.abc import Callable
+from typing import Generic, TypeVar
 
 from .. import check, op
 from .._core import leases, reads
-from .._core.cluster import seconds
-from .._core.engine import Engine, Operation
+from .._core.cluster import checked_timeout, seconds
+from .._core.engine import Engine, Operation, Write
 from .._core.holds import ATTEMPT_SHARE, RENEW_SHARE, cleanup_for, lease_clock
 from .._core.transactions import Branch, transact
 from .._core.watch import poll
-from .._errors import ClosedError, CompactedError, Error, LostError, TakenError, is_outage
+from .._errors import ClosedError, CompactedError, Error, LimitError, LostError, TakenError, is_outage
 from .._keys import Span
+from ..gen import kv
 from .key_expiry import may_be_expiring, read_expiry
+from .scope import Scope
 from .service import Service
 
+V = TypeVar("V")
 OnLoss = Callable[[Error], object]
 
 # How long to wait for an earlier owner's key beyond the TTL, because leases can expire late.
@@ -63,6 +67,24 @@ class RegisteredKey(Service):
             await asyncio.wait(self._tasks, timeout=0.5 + 4 * self.engine.servers.preferred.rtt)
             raise
         self.start(self._keep)
+
+    async def set_value(self, value: bytes, timeout: float | None) -> None:
+        limit = None if timeout is None else checked_timeout(timeout)
+        if len(value) > kv.KV_VALUE_MAX:
+            raise LimitError(f"a value must have at most {kv.KV_VALUE_MAX} bytes; got {len(value)}")
+        if not self.is_running:
+            raise ClosedError(f"{self.description} has ended")
+        self._require_own_loop()
+        self._value = value
+        with Write(self.engine, "call", limit) as operation:
+            await self._write_latest_value(operation, None)
+
+    async def _write_latest_value(self, operation: Operation, written: bytes | None) -> None:
+        """Writes until the last value written is the latest value, as concurrent writes can arrive in any order."""
+        while written != self._value and self._lease is not None:
+            written = self._value
+            put = op.put(self._key, written, keep_lease=True)
+            await transact(operation, Branch(when=[check.has_lease(self._key, self._lease)], then=[put]), Branch())
 
     async def _put_first(self, operation: Operation, *, outlasts_outages: bool) -> None:
         """Waits for another owner's key for as long as its lease is running out on the servers (rule 14.1)."""
@@ -109,9 +131,11 @@ class RegisteredKey(Service):
         self._lease = lease
         self._renewed_at = since
         self.notify()
-        create = Branch(when=[check.missing(self._key)], then=[op.put(self._key, self._value, lease=lease)])
+        value = self._value
+        create = Branch(when=[check.missing(self._key)], then=[op.put(self._key, value, lease=lease)])
         try:
             self._revision = (await transact(operation, create)).revision
+            await self._write_latest_value(operation, value)
             self._has_key = True
         except Error as error:
             if error.code not in ("CONFLICT", "GONE"):
@@ -186,11 +210,12 @@ class RegisteredKey(Service):
         _logger.warning("%s", error if isinstance(error, LostError) else f"{self.description} has ended: {error}")
 
 
-class RegistrationHandle:
+class RegistrationHandle(Generic[V]):
     """The part of `Registration` that is the same in both clients."""
 
-    def __init__(self, key: RegisteredKey) -> None:
+    def __init__(self, key: RegisteredKey, scope: Scope[V]) -> None:
         self._key = key
+        self._scope = scope
 
     @property
     def is_registered(self) -> bool:

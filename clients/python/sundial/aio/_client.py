@@ -325,7 +325,7 @@ class Client:
 
     def register(
         self, key: Bytes, value: Bytes, *, ttl: float = 10, on_loss: OnLoss | None = None, timeout: float | None = None
-    ) -> Acquisition[Registration]:
+    ) -> Acquisition[Registration[bytes]]:
         """Keeps a key in the store until the registration is closed. Use it with `async with` or `await`."""
         return self.namespace("").register(key, to_bytes(value), ttl=ttl, on_loss=on_loss, timeout=timeout)
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from typing import TypeVar
+from typing import Any, TypeVar, overload
 
 from .._core.cluster import checked_timeout
 from .._keys import EVERYTHING, Bytes, Span
@@ -38,14 +38,22 @@ class Cache(CacheHandle[V]):
         await self._feed.close()
 
 
-class Registration(RegistrationHandle):
+class Registration(RegistrationHandle[V]):
     """A key that exists while the program runs. After a loss, it is put again as soon as it is free."""
 
-    async def __aenter__(self) -> Registration:
+    async def __aenter__(self) -> Registration[V]:
         return self
 
     async def __aexit__(self, *_: object) -> None:
         await self.close()
+
+    @overload
+    async def set_value(self: Registration[bytes], value: Bytes, *, timeout: float | None = None) -> None: ...
+    @overload
+    async def set_value(self, value: V, *, timeout: float | None = None) -> None: ...
+    async def set_value(self, value: Any, *, timeout: float | None = None) -> None:
+        """Changes the key's value, and the value that is put after a loss. While the key is lost, it writes nothing."""
+        await self._key.set_value(self._scope.encode(value), timeout)
 
     async def close(self) -> None:
         """Deletes the key. If no server responds, the key expires after its TTL."""

@@ -157,16 +157,16 @@ class Namespace(Generic[V]):
 
     def register(
         self, key: Bytes, value: V, *, ttl: float = 10, on_loss: OnLoss | None = None, timeout: float | None = None
-    ) -> Acquisition[Registration]:
+    ) -> Acquisition[Registration[V]]:
         require_plain_function("on_loss", on_loss)
         limit = None if timeout is None else checked_timeout(timeout)
         full_key = self._scope.key(key)
         data = self.encode(value)
 
-        async def put() -> Registration:
+        async def put() -> Registration[V]:
             registered = RegisteredKey(self._client._engine(), full_key, data, ttl, on_loss)
             await registered.open(limit)
-            return Registration(registered)
+            return Registration(registered, self._scope)
 
         return Acquisition(put())
 

@@ -284,11 +284,11 @@ export class KvNamespace<Value = Buffer> {
     key: KvBytes,
     value: KvInput<Value>,
     options: KvRegisterOptions = {},
-  ): Promise<KvRegistration> {
+  ): Promise<KvRegistration<Value>> {
     const pair = { key: keyBytes(this.scope.key(key)), value: valueBytes(this.scope.encode(value)) };
     const copy = REGISTER_OPTIONS.check(REGISTER_OPTIONS.copy(options));
     const { KvRegistration } = await import("./registration.ts");
-    return KvRegistration.open(this.store, pair, copy);
+    return KvRegistration.open(this.store, this.scope, pair, copy);
   }
 
   /** Reads and writes several keys atomically, and runs `work` again after a conflict. */

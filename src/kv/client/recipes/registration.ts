@@ -1,11 +1,14 @@
 import { onAbort } from "../../../oncrpc/client/abort-watch.ts";
 import { orTimeout } from "../../platform/or-timeout.ts";
 import type { KvCallOptions } from "../arguments/call-options.ts";
-import { kindOf } from "../arguments/key-value-bytes.ts";
+import { kindOf, valueBytes } from "../arguments/key-value-bytes.ts";
+import { CALL_OPTIONS } from "../arguments/known-options.ts";
 import { limitsOf } from "../arguments/read-arguments.ts";
 import { hasCode } from "../calls/try-failure.ts";
 import { KvCancelledError, type KvError, KvLostError, KvTakenError } from "../errors.ts";
+import type { KvInput } from "../keys/codecs.ts";
 import { readPair } from "../keys/get-many.ts";
+import type { Scope } from "../keys/scope.ts";
 import { DEFAULT_TTL_MS, TIMER_MAX_MS } from "../locks/lock-waiter.ts";
 import { type KeyExpiry, mayBeExpiring, readExpiry } from "./key-expiry.ts";
 import { LeasedKey } from "./leased-key.ts";
@@ -31,9 +34,10 @@ interface Pair {
 const EXPIRY_MARGIN_MS = 3_000;
 
 /** A key that exists while the program runs. After a loss, it is put again as soon as no other owner has it. */
-export class KvRegistration {
+export class KvRegistration<Value = Buffer> {
   private readonly store: Store;
-  private readonly pair: Pair;
+  private readonly scope: Scope<Value>;
+  private pair: Pair;
   private readonly name: string;
   private readonly leased: LeasedKey;
   private readonly onLoss: (error: KvError) => void;
@@ -42,9 +46,14 @@ export class KvRegistration {
   private revoked: Promise<void> | undefined;
 
   /** @internal See `KvClient.register`. */
-  static async open(store: Store, pair: Pair, options: KvRegisterOptions): Promise<KvRegistration> {
+  static async open<Value>(
+    store: Store,
+    scope: Scope<Value>,
+    pair: Pair,
+    options: KvRegisterOptions,
+  ): Promise<KvRegistration<Value>> {
     const { signal, timeoutMs } = limitsOf(options);
-    const registration = new KvRegistration(store, pair, options);
+    const registration = new KvRegistration(store, scope, pair, options);
     const starting = store.core.lifecycle.controller(signal);
     try {
       void registration.keep(await registration.start({ timeoutMs, signal: starting.signal }));
@@ -59,10 +68,16 @@ export class KvRegistration {
     }
   }
 
-  private constructor(store: Store, pair: Pair, { ttlMs = DEFAULT_TTL_MS, onLoss }: KvRegisterOptions) {
+  private constructor(
+    store: Store,
+    scope: Scope<Value>,
+    pair: Pair,
+    { ttlMs = DEFAULT_TTL_MS, onLoss }: KvRegisterOptions,
+  ) {
     if (onLoss !== undefined && typeof onLoss !== "function")
       throw new TypeError(`onLoss must be a function; got ${kindOf(onLoss)}`);
     this.store = store;
+    this.scope = scope;
     this.pair = pair;
     this.name = Buffer.from(pair.key).toString();
     this.leased = new LeasedKey(store, ttlMs);
@@ -81,6 +96,17 @@ export class KvRegistration {
   /** Aborted when the registration has ended, because it was closed or because of a permanent error. */
   get signal(): AbortSignal {
     return this.stop.signal;
+  }
+
+  /**
+   * Changes the key's value, and the value that is put after a loss. While the key is lost, it writes nothing. If the
+   * write fails, call it again.
+   */
+  async setValue(value: KvInput<Value>, options: KvCallOptions = {}): Promise<void> {
+    const limits = limitsOf(CALL_OPTIONS.check(options));
+    if (this.signal.aborted) throw new KvCancelledError("CLOSED", false);
+    this.pair = { key: this.pair.key, value: valueBytes(this.scope.encode(value)) };
+    await this.writeLatestValue(undefined, limits);
   }
 
   /** Ends the registration and deletes its key. If no server responds, the key expires after its TTL. */
@@ -149,11 +175,23 @@ export class KvRegistration {
         (lease) => store.txn(limits).if(key).isMissing().put(key, value, { lease }).commit(),
         limits,
       );
+      await this.writeLatestValue(value, limits);
       return done.revision;
     } catch (error) {
       if (!hasCode(error, "CONFLICT", "GONE")) throw error;
       await leased.revoke(limits);
       return undefined;
+    }
+  }
+
+  /** Writes until the last value written is the latest value, because concurrent writes can arrive in any order. */
+  private async writeLatestValue(stored: Uint8Array | undefined, limits: KvCallOptions): Promise<void> {
+    let written = stored;
+    while (written !== this.pair.value && this.leased.lease !== undefined) {
+      const { key, value } = this.pair;
+      const ifOwned = this.store.txn(limits).if(key).hasLease(this.leased.lease);
+      await ifOwned.put(key, value, { keepLease: true }).else().commit();
+      written = value;
     }
   }
 

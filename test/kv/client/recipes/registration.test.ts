@@ -126,4 +126,18 @@ simulated(
   },
 );
 
+simulated(
+  "a value that is set while the key is being put again is not lost",
+  async ({ kv, other, sleep }) => {
+    const registration = await kv.register("web", "first");
+    for (let delayMs = 0; delayMs < 60; delayMs++) {
+      await other.delete("web");
+      await sleep(delayMs);
+      await Promise.all([registration.setValue("earlier"), registration.setValue(String(delayMs))]);
+      await sleep(500);
+      assert.is(String((await other.get("web"))?.value), String(delayMs));
+    }
+  },
+);
+
 test.run();

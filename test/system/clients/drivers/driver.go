@@ -33,7 +33,7 @@ var (
 
 	cache        *kv.Cache[[]byte]
 	nextChanges  func() (kv.ItemBatch[[]byte], error, bool)
-	registration *kv.Registration
+	registration *kv.Registration[[]byte]
 	losses       atomic.Int32
 	outages      atomic.Value
 	// runs counts the starts of the callback of the latest lead or steps command.
@@ -564,6 +564,8 @@ func doRecipe(ctx context.Context, command, key string, w []string) (_ any, err 
 	case "register":
 		options := kv.RegisterOptions{TTL: ms(w[1]), OnLoss: func(error) { losses.Add(1) }}
 		registration, err = client.Register(ctx, key, []byte(w[0]), options)
+	case "set-registered":
+		err = registration.SetValue(ctx, []byte(key))
 	case "registered":
 		return registration.IsRegistered(), nil
 	case "losses":

@@ -59,6 +59,7 @@ export const recipeCommands = (kv: () => KvClient, limits: () => KvCallOptions):
   async register(key, value, ttlMs) {
     registration = await kv().register(key, value, { ttlMs: Number(ttlMs), onLoss: () => losses++ });
   },
+  "set-registered": (value) => registration.setValue(value),
   registered: async () => registration.isRegistered,
   losses: async () => losses,
   deregister: () => registration.close(),

@@ -68,6 +68,8 @@ class RecipeCommands:
             case ["register", key, value, ttl_ms]:
                 ttl = int(ttl_ms) / 1000
                 self.registration = await call(kv.register, key, value, ttl=ttl, on_loss=self.losses.append)
+            case ["set-registered", value]:
+                await call(self.registration.set_value, value)
             case ["registered"]:
                 return self.registration.is_registered
             case ["losses"]:

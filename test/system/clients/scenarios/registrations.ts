@@ -53,4 +53,20 @@ export const REGISTRATION_SCENARIOS: Scenarios = {
     assert.is(await kv.get("web/2"), undefined);
     for await (const lease of kv.leases.list()) assert.is.not(lease.ttlMs, ttlMs);
   },
+
+  async "14.4: a new value keeps the lease, returns after a loss, and replaces no other owner's value"({
+    drive,
+    kv,
+  }) {
+    const client = drive();
+    await client.says(`register web/3 up ${LONG} → -`, "set-registered busy → -", "get web/3 → busy");
+    assert.is((await kv.entry("web/3"))?.lease?.ttlMs, LONG);
+    await kv.delete("web/3");
+    await repeatUntil(client, "get web/3", /busy/);
+    await kv.put("web/3", "other");
+    await client.says("set-registered draining → -", "get web/3 → other");
+    await kv.delete("web/3");
+    await repeatUntil(client, "get web/3", /draining/);
+    await client.says("deregister → -", "set-registered late → error CLOSED", "get web/3 → -");
+  },
 };
