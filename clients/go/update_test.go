@@ -1,7 +1,10 @@
 package kv
 
 import (
+	"context"
+	"errors"
 	"log"
+	"runtime"
 	"testing"
 	"time"
 )
@@ -31,4 +34,24 @@ func TestAStreakOfCommitsEndsSoonerAfterAConflict(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestAnAttemptFailsIfItsFunctionReturnsDuringARead(t *testing.T) {
+	// The read can end just before the attempt checks for it, so one detection is enough.
+	for range 1000 {
+		_, err := newUpdateAttempt(context.Background(), nil, nil).run(func(attempt *updateAttempt) error {
+			reading := make(chan struct{})
+			go attempt.step(func() error {
+				close(reading)
+				runtime.Gosched()
+				return nil
+			})
+			<-reading
+			return nil
+		})
+		if errors.Is(err, errTxInUse) {
+			return
+		}
+	}
+	t.Fatal("no attempt has noticed its pending read")
 }

@@ -124,7 +124,7 @@ class Registrations(WithClient):
             eventually(lambda: renew.called)
 
     def test_a_registration_and_a_cache_end_with_their_event_loop(self) -> None:
-        async def main() -> tuple[sundial.aio.Registration, sundial.aio.Cache[bytes]]:
+        async def main() -> tuple[sundial.aio.Registration[bytes], sundial.aio.Cache[bytes]]:
             client = sundial.aio.Client([ADDRESS], timeout=60)
             return await client.register("loop-ended", "", ttl=LONG), await client.cache(Span.key("quiet"))
 
