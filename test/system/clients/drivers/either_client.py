@@ -39,4 +39,4 @@ def number(words: list[str]) -> int | None:
 
 
 def value_of(pair: sundial.Pair | None) -> str | None:
-    return None if pair is None else pair.value.decode()
+    return None if pair is None else (pair.value or b"").decode()

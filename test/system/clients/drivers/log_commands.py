@@ -25,7 +25,7 @@ def change_text(change: Dynamic, has_values: bool) -> str:
     text = f"{change.kind}:{change.key.decode()}"
     if not has_values:
         return text
-    return f"{text}:{change.previous.value.decode() if change.previous else '-'}>{change.value.decode()}"
+    return f"{text}:{change.previous.value.decode() if change.previous else '-'}>{(change.value or b'').decode()}"
 
 
 def log_options(words: list[str]) -> dict[str, Dynamic]:
