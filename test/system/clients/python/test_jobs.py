@@ -1,6 +1,7 @@
 """The cases of caches, registrations, leaders, updates and namespaces that the shared scenarios do not cover."""
 
 import asyncio
+import builtins
 import os
 import queue
 import unittest
@@ -123,13 +124,30 @@ class Registrations(WithClient):
             eventually(lambda: renew.called)
 
     def test_a_registration_and_a_cache_end_with_their_event_loop(self) -> None:
-        async def main() -> tuple[sundial.aio.Registration, sundial.aio.Cache[bytes]]:
+        async def main() -> tuple[sundial.aio.Registration[bytes], sundial.aio.Cache[bytes]]:
             client = sundial.aio.Client([ADDRESS], timeout=60)
             return await client.register("loop-ended", "", ttl=LONG), await client.cache(Span.key("quiet"))
 
         me, cache = asyncio.run(main())
         self.assertFalse(me.is_registered)
         self.assertRaises(sundial.ClosedError, cache.entries)
+
+
+class JsonValues(WithClient):
+    def test_no_number_is_rounded(self) -> None:
+        decode = codec.json().decode
+        self.assertEqual(
+            decode(b"[1798526997123456789,0.10000000000000001,1e300,0.0]"), [1798526997123456789, 0.1, 1e300, 0]
+        )
+        for data in (b"0.1234567890123456789", b"1e400", b"1e-400"):
+            self.assertRaisesRegex(ValueError, "would be rounded", decode, data)
+
+    def test_the_value_of_a_deletion_is_none(self) -> None:
+        numbers = self.kv.namespace("deleted-json/", codec.json())
+        changes = numbers.watch()
+        numbers.put("a", 1)
+        numbers.delete("a")
+        self.assertEqual([next(changes).value, next(changes).value], [1, None])
 
 
 class Shutdowns(WithClient):
@@ -147,6 +165,34 @@ class Shutdowns(WithClient):
 
 
 class Leaders(WithClient):
+    def test_an_inner_loss_or_a_wrapped_outage_starts_another_term(self) -> None:
+        wrapped = RuntimeError()
+        wrapped.__cause__ = sundial.UnavailableError()
+        work = mock.Mock(side_effect=[sundial.LostError(), wrapped, "done"])
+        with self.assertLogs("sundial") as logs:
+            self.assertEqual(self.kv.lead("locks/inner", lambda _: work(), ttl=LONG), "done")
+        self.assertEqual(len(logs.records), 2)
+
+    def test_using_a_released_lock_ends_the_leader(self) -> None:
+        def work(lock: sundial.Lock) -> None:
+            lock.release()
+            lock.check()
+
+        self.assertRaises(sundial.LostError, self.kv.lead, "locks/released", work, ttl=LONG)
+
+    @unittest.skipUnless(hasattr(builtins, "ExceptionGroup"), "needs Python 3.11")
+    def test_an_outage_and_a_shutdown_are_recognised_in_a_group(self) -> None:
+        errors = [sundial.LostError(), sundial.UncertainError()]
+
+        def work(_: sundial.Lock) -> None:
+            if len(errors) == 1:
+                self.kv.shutdown()
+            raise vars(builtins)["ExceptionGroup"]("tasks", [errors.pop()])
+
+        with self.assertLogs("sundial") as logs:
+            self.kv.lead("locks/grouped", work, ttl=LONG)
+        self.assertEqual((errors, len(logs.records)), ([], 1))
+
     def test_a_shutdown_inside_the_callback_keeps_the_lock_until_it_ends(self) -> None:
         leader = self.client()
 
@@ -167,6 +213,22 @@ class Leaders(WithClient):
 
 
 class Updates(WithClient):
+    def test_a_callback_that_leaves_a_read_behind_writes_nothing(self) -> None:
+        tasks = []
+
+        async def work(tx: sundial.aio.Update[bytes]) -> None:
+            tx.put("half-a-transfer", "")
+            tasks.append(asyncio.create_task(tx.get("other-half")))
+
+        async def main() -> None:
+            async with sundial.aio.Client([ADDRESS]) as client:
+                with self.assertRaisesRegex(RuntimeError, "ended during a read"):
+                    await client.update(work)
+                await asyncio.gather(*tasks, return_exceptions=True)
+
+        asyncio.run(main())
+        self.assertIsNone(self.kv.get("half-a-transfer"))
+
     def test_a_lagging_server_causes_another_run_even_if_the_callback_catches_the_error(self) -> None:
         def work(tx: sundial.Update[bytes]) -> object:
             try:
