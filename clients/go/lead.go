@@ -70,7 +70,7 @@ func (c *Client) serveTerm(
 		return work(ctx, lock)
 	})
 	wasLost = lock.loss() != nil || section.wasDeleted.Load()
-	if (wasLost || isOutage(err)) && !lock.isReleased.Load() && ctx.Err() == nil {
+	if (wasLost || isDisruption(err)) && !lock.isReleased.Load() && ctx.Err() == nil {
 		// On a gateway, the entry can outlast an outage by its whole TTL, and would block every candidate.
 		_, _ = retryWhile(ctx, c, isOutageOrFull, func() (any, error) { return nil, lock.giveBack(ctx) })
 	}
