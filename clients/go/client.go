@@ -62,8 +62,10 @@ type Client struct {
 	// serverList starts with the configured servers. It is replaced, but never modified.
 	serverList     atomic.Pointer[[]*server]
 	resolveServers sync.Once
-	// cluster is the cluster id in the first response. An address can later belong to a different cluster.
+	// cluster is the id of the cluster that the client is bound to, or 0 before that.
 	cluster atomic.Uint64
+	// hasReachedServer is set once a member of any cluster has responded.
+	hasReachedServer atomic.Bool
 	// preferred is the server that new calls try first.
 	preferred atomic.Pointer[server]
 	nearest   nearestServer

@@ -134,7 +134,7 @@ func (c *Client) dial(server *server) (*liveness.Conn, error) {
 	return conn, nil
 }
 
-// status reads a server's status. It fails unless the server belongs to the client's cluster.
+// status reads a server's status. It fails if the server belongs to no cluster, or the client is bound to another.
 func (c *Client) status(conn *liveness.Conn, timeout time.Duration) (wire.KvServerStatus, error) {
 	ctx, cancel := context.WithTimeout(c.connected, timeout)
 	defer cancel()
@@ -145,12 +145,22 @@ func (c *Client) status(conn *liveness.Conn, timeout time.Duration) (wire.KvServ
 	if res.Header.Cluster == 0 {
 		return res.Status, fmt.Errorf("%w: the server has not joined a cluster yet", ErrUnavailable)
 	}
+	c.hasReachedServer.Store(true)
+	conn.SetClusterID(res.Header.Cluster)
 	conn.SetServerID(res.Header.Server)
 	return res.Status, c.requireCluster(res.Header.Cluster)
 }
 
+// bindTo binds the client to a cluster, unless it is already bound (rule 1.3).
+func (c *Client) bindTo(cluster uint64) {
+	if c.cluster.Load() == 0 && c.cluster.CompareAndSwap(0, cluster) {
+		c.discovery.signal()
+	}
+}
+
+// requireCluster fails if the client is bound to a different cluster. The id 0 means that the cluster is unknown.
 func (c *Client) requireCluster(cluster uint64) error {
-	if cluster == 0 || c.cluster.CompareAndSwap(0, cluster) || c.cluster.Load() == cluster {
+	if own := c.cluster.Load(); own == cluster || own == 0 || cluster == 0 {
 		return nil
 	}
 	return fmt.Errorf("%w: the server's cluster id has changed; create a new client to use that cluster", ErrOtherCluster)

@@ -64,6 +64,8 @@ type delivery struct {
 	// Of a write, by the time of day, which also passes while this machine sleeps.
 	began       time.Time
 	isUncertain bool
+	// writtenCluster is the id of the cluster that may have applied the write, or 0.
+	writtenCluster uint64
 	// How long a server waited for a majority before it said that there is none.
 	noMajority time.Duration
 	// The last one of each server.
@@ -160,12 +162,14 @@ func (d *delivery) hasEnded(ctx context.Context) bool {
 	return ctx.Err() != nil || d.scope.Err() != nil || time.Until(d.deadline) <= 0 || isClosed(d.giveUp)
 }
 
-// markUncertain records that an attempt may have been applied.
-func (d *delivery) markUncertain() {
+// markUncertain records that an attempt on conn may have been applied.
+func (d *delivery) markUncertain(conn *liveness.Conn) {
 	if !d.isWrite || d.isUncertain {
 		return
 	}
 	d.isUncertain = true
+	d.writtenCluster = conn.ClusterID()
+	d.client.bindTo(d.writtenCluster)
 	d.giveUp = nil
 	if d.mustSettle {
 		d.deadline = time.Now().Add(maxTimeout - time.Since(d.began))
@@ -183,19 +187,24 @@ func attempt[Args, Res any](
 	if err != nil {
 		return res, a, err
 	}
+	// The connection may have been opened before the client was bound.
+	if err = d.client.requireCluster(conn.ClusterID()); err != nil {
+		conn.LeaveAddress()
+		return res, a, err
+	}
 	res, err = liveness.Call(conn, func(stub wire.KvV1Client) (Res, error) { return m(stub, ctx, args) })
 	if err != nil {
-		return res, a, d.classify(err)
+		return res, a, d.classify(conn, err)
 	}
 	a = answerOf(&res)
-	if err = d.client.requireCluster(a.cluster); err != nil {
+	if err = d.acceptCluster(conn, a); err != nil {
 		return res, a, err
 	}
 	if a.status == wire.KV_UNAVAILABLE {
 		d.noMajority = max(d.noMajority, time.Since(began))
 	}
 	if a.status == wire.KV_UNCERTAIN {
-		d.markUncertain()
+		d.markUncertain(conn)
 	}
 	if a.status == wire.KV_UNAVAILABLE || a.status == wire.KV_UNCERTAIN {
 		conn.LeaveAddress()
@@ -206,8 +215,23 @@ func attempt[Args, Res any](
 	return res, a, nil
 }
 
+// acceptCluster binds the client to the cluster of its first result, and rejects the responses of other clusters.
+func (d *delivery) acceptCluster(conn *liveness.Conn, a answer) error {
+	if a.cluster == d.client.cluster.Load() {
+		return nil
+	}
+	if !slices.Contains(askElsewhere, a.status) && a.status != wire.KV_OTHER_CLUSTER {
+		d.client.bindTo(a.cluster)
+	}
+	err := d.client.requireCluster(a.cluster)
+	if err != nil && a.status != wire.KV_UNAVAILABLE && a.status != wire.KV_BUSY {
+		d.markUncertain(conn)
+	}
+	return err
+}
+
 // classify converts the error of a stub into the failure of an attempt, and records whether the call may have run.
-func (d *delivery) classify(err error) error {
+func (d *delivery) classify(conn *liveness.Conn, err error) error {
 	var failure *oncrpc.Error
 	if !errors.As(err, &failure) {
 		if errors.Is(err, xdr.ErrTooLong) {
@@ -216,7 +240,7 @@ func (d *delivery) classify(err error) error {
 		return fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
 	if failure.MayHaveRun {
-		d.markUncertain()
+		d.markUncertain(conn)
 	}
 	if failure.Code == oncrpc.ErrCanceled {
 		return errNoResponse
@@ -237,6 +261,10 @@ func (d *delivery) shouldRetry(ctx context.Context, failure error) bool {
 		d.failures[d.attempts%count] = failure
 	}
 	d.attempts++
+	// A concurrent call has bound the client to another cluster, in which a retry could apply the write a second time.
+	if d.client.requireCluster(d.writtenCluster) != nil {
+		return false
+	}
 	if d.attempts >= count && (d.failedBy(lasting...) == count || d.failedBy(denials...) > 0) {
 		return false
 	}

@@ -21,7 +21,7 @@ func isOutageOrFull(err error) bool { return isOutage(err) || errors.Is(err, Err
 
 // outlast repeats a call during an outage, but not before the first response, because the addresses may be wrong.
 func outlast[T any](ctx context.Context, c *Client, ask func() (T, error)) (T, error) {
-	return retryWhile(ctx, c, func(err error) bool { return isOutage(err) && c.cluster.Load() != 0 }, ask)
+	return retryWhile(ctx, c, func(err error) bool { return isOutage(err) && c.hasReachedServer.Load() }, ask)
 }
 
 // retryWhile repeats a call while its error is temporary, and reports that period as an outage.

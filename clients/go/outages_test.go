@@ -17,7 +17,7 @@ func cutOffClient(t *testing.T) *Client {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { client.Close() })
-	client.cluster.Store(1)
+	client.hasReachedServer.Store(true)
 	return client
 }
 

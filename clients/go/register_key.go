@@ -141,7 +141,7 @@ func (k *leasedKey) watchUntilDetached(ctx context.Context, revision uint64) err
 
 func (k *leasedKey) revoke(ctx context.Context) error {
 	// A client that has never reached a server has sent no grant.
-	if k.lease == (LeaseID{}) || k.client.cluster.Load() == 0 {
+	if k.lease == (LeaseID{}) || !k.client.hasReachedServer.Load() {
 		return nil
 	}
 	err := k.client.revoke(ctx, k.lease, releaseOptions)

@@ -9,6 +9,7 @@ import { Driver } from "./driver.ts";
 import { CACHE_SCENARIOS } from "./scenarios/caches.ts";
 import { CANCELLATION_SCENARIOS } from "./scenarios/cancellation.ts";
 import { CERTIFICATE_SCENARIOS } from "./scenarios/certificates.ts";
+import { CLUSTER_BINDING_SCENARIOS } from "./scenarios/cluster-binding.ts";
 import { DEADLINE_SCENARIOS } from "./scenarios/deadlines.ts";
 import { LEADER_SCENARIOS } from "./scenarios/leaders.ts";
 import { LEASE_SCENARIOS } from "./scenarios/leases.ts";
@@ -26,6 +27,7 @@ import { WATCH_SCENARIOS } from "./scenarios/watches.ts";
 
 export const SCENARIOS: Scenarios = {
   ...SERVER_SCENARIOS,
+  ...CLUSTER_BINDING_SCENARIOS,
   ...DEADLINE_SCENARIOS,
   ...RETRY_SCENARIOS,
   ...LEASE_SCENARIOS,

@@ -41,6 +41,7 @@ type Conn struct {
 	socket *socket
 	rpc    *oncrpc.Conn
 
+	clusterID     atomic.Uint64
 	serverID      atomic.Uint32
 	callsInFlight atomic.Int32
 	isPinging     atomic.Bool
@@ -53,6 +54,12 @@ type Conn struct {
 func (c *Conn) IsOpen() bool {
 	return !c.isDraining.Load() && c.rpc.IsOpen() && c.socket.open.Err() == nil
 }
+
+// SetClusterID records the id of the server's cluster.
+func (c *Conn) SetClusterID(id uint64) { c.clusterID.Store(id) }
+
+// ClusterID returns the id of the server's cluster, or 0 if it is not known yet.
+func (c *Conn) ClusterID() uint64 { return c.clusterID.Load() }
 
 // SetServerID records the server's id in its cluster, which is 0 for a gateway.
 func (c *Conn) SetServerID(id uint32) { c.serverID.Store(id) }

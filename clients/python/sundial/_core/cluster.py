@@ -22,23 +22,30 @@ class Cluster:
     timeout: float
     try_timeout: float | None
     prefer_nearest: bool
-    #: The cluster id in the first response, or 0 before that.
+    #: The id of the cluster that the client is bound to, or 0 before that.
     id: int = 0
     discover_members: bool = False
     learned_addresses: Sequence[str] = ()
     on_outage: OnOutage | None = None
+    #: Whether a member of any cluster has responded. Until then, the addresses may be wrong.
+    has_reached_server: bool = False
 
     @property
     def all_addresses(self) -> list[str]:
         return list(dict.fromkeys([*self.addresses, *self.learned_addresses]))
 
-    def require_id(self, received: int) -> None:
-        """Rejects a response from another cluster (rule 1.3)."""
-        self.id = self.id or received
-        if received not in (0, self.id):
-            raise RpcError(
-                "OTHER_CLUSTER", "the server's cluster id has changed; create a new client to use that cluster"
-            )
+    def bind_to(self, cluster_id: int) -> None:
+        """Binds the client to a cluster, unless it is already bound (rule 1.3)."""
+        self.id = self.id or cluster_id
+
+    def is_other(self, cluster_id: int) -> bool:
+        """Whether the client is bound to a different cluster. The id 0 means that a server's cluster is unknown."""
+        return cluster_id not in (self.id, 0) and self.id != 0
+
+
+def other_cluster_failure(may_have_run: bool = False) -> RpcError:
+    reason = "the server's cluster id has changed; create a new client to use that cluster"
+    return RpcError("OTHER_CLUSTER", reason, may_have_run)
 
 
 def checked_addresses(addresses: Sequence[str]) -> list[str]:

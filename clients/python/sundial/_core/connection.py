@@ -16,6 +16,7 @@ from .._rpc_messages import RpcError
 from .._sockets import Target
 from ..gen import kv
 from . import procedures
+from .cluster import other_cluster_failure
 from .endpoint import Endpoint
 from .liveness import Liveness
 from .loan import Loan, Request
@@ -73,6 +74,8 @@ class Connection(asyncio.Protocol):
         self._on_silence = on_silence
         #: The server's id in its cluster. It is 0 for a gateway, and until the connection is ready.
         self.server_id = 0
+        #: The id of the server's cluster. It is 0 until the connection is ready.
+        self.cluster_id = 0
         self._loop = asyncio.get_running_loop()
         self._transport: asyncio.Transport | None = None
         self._tls: Tls | None = None
@@ -130,7 +133,7 @@ class Connection(asyncio.Protocol):
 
     def lend(self) -> Loan | None:
         """Stops using the socket until the loan ends. Returns None unless the connection is ready and idle."""
-        is_ready = self._liveness is not None and self.accepts_calls
+        is_ready = self._liveness is not None and self.accepts_calls and self.cluster_id == self._endpoint.cluster.id
         if self._transport is None or not is_ready or self.load or not self._records.is_empty:
             return None
         self.loan = Loan(self, self._endpoint, self._transport.get_extra_info("socket"), self._tls, self._xid)
@@ -266,10 +269,22 @@ class Connection(asyncio.Protocol):
         self._endpoint.record_rtt(time.monotonic() - began)
         if header.cluster == 0:
             raise RpcError("KV_UNAVAILABLE", "the server has not joined a cluster yet")
-        self._endpoint.cluster.require_id(header.cluster)
+        self._endpoint.cluster.has_reached_server = True
+        if self._endpoint.cluster.is_other(header.cluster):
+            raise other_cluster_failure()
+        self.cluster_id = header.cluster
         self.server_id = header.server
 
+    def _reject_queued(self) -> None:
+        """Gives up a connection that was opened before the client was bound to a different cluster."""
+        while self._queued:
+            attempt, _ = self._queued.popitem(last=False)
+            attempt.finish(other_cluster_failure())
+        self.retire()
+
     def _send_queued(self) -> None:
+        if self._queued and self._endpoint.cluster.is_other(self.cluster_id):
+            self._reject_queued()
         while (
             self._queued
             and self._liveness is not None

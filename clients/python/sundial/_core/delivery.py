@@ -22,6 +22,7 @@ from .._errors import (
 from .._rpc_messages import RECORD_LIMIT, RpcError, call_length, read_result
 from ..gen.kv import KvStatus
 from . import direct
+from .cluster import other_cluster_failure
 from .connection import Attempt, Connection
 from .endpoint import Endpoint
 from .engine import Operation
@@ -34,7 +35,8 @@ from .sessions import Session
 _STALL_TIMEOUT = 3.5
 # However short the deadline is, a stalled first attempt leaves time for another server.
 _FIRST_ATTEMPT_SHARE = 0.7
-_RETRY_STATUSES = (KvStatus.KV_UNAVAILABLE, KvStatus.KV_BUSY, KvStatus.KV_UNCERTAIN)
+_TURNED_AWAY = (KvStatus.KV_UNAVAILABLE, KvStatus.KV_BUSY)
+_RETRY_STATUSES = (*_TURNED_AWAY, KvStatus.KV_UNCERTAIN)
 _SESSION_LOST = (KvStatus.KV_SESSION_EXPIRED, KvStatus.KV_SEQUENCE_OLD)
 # These statuses do not reveal the outcome of an earlier attempt.
 _UNSETTLED = (KvStatus.KV_TOO_LARGE, KvStatus.KV_NO_SPACE, *_SESSION_LOST)
@@ -124,6 +126,8 @@ class _Delivery(Generic[Args, Res]):
         #: An attempt that the caller's thread has sent, and the time at which it did so.
         self._adopted: tuple[Connection, Attempt, float] | None = None
         self._is_settled = False
+        #: The id of the cluster that may have applied the write, or 0.
+        self._written_cluster = 0
         self.is_uncertain = False
         self.args_without_wait: Args | None = None
 
@@ -170,7 +174,7 @@ class _Delivery(Generic[Args, Res]):
     def _deadline(self) -> float:
         """A long wait outlasts an outage only once a server has responded: the addresses may be wrong."""
         cluster = self._engine.cluster
-        if self._operation.kind != "call" and (cluster.id == 0 or self._finds_only_other_cluster()):
+        if self._operation.kind != "call" and (not cluster.has_reached_server or self._finds_only_other_cluster()):
             return min(self._operation.deadline, self._began + self._wait + cluster.timeout)
         return self._operation.deadline
 
@@ -188,8 +192,8 @@ class _Delivery(Generic[Args, Res]):
             self._adopted = None
             reply = await self._wait_for_reply(endpoint, self._connection, attempt, began + self._wait)
             response = read_result(reply, self._procedure.read_response)
-            self._engine.cluster.require_id(response.header.cluster)
             status = response.result.status
+            self._require_cluster(response.header.cluster, status)
             if status == KvStatus.KV_UNAVAILABLE:
                 self._no_quorum_delay = max(self._no_quorum_delay, time.monotonic() - began)
             if status in _RETRY_STATUSES or (self.is_uncertain and status in _UNSETTLED):
@@ -210,6 +214,23 @@ class _Delivery(Generic[Args, Res]):
             self._is_settled = True
             return response
 
+    def _require_cluster(self, cluster_id: int, status: KvStatus) -> None:
+        """Binds the client to the cluster of its first result, and rejects the responses of other clusters."""
+        cluster = self._engine.cluster
+        if cluster_id == cluster.id:
+            return
+        if status not in (*_RETRY_STATUSES, KvStatus.KV_OTHER_CLUSTER):
+            cluster.bind_to(cluster_id)
+        if cluster.is_other(cluster_id):
+            raise other_cluster_failure(may_have_run=status not in _TURNED_AWAY)
+
+    def _mark_uncertain(self) -> None:
+        """Records that the current attempt may have been applied, if it is a write."""
+        if self._procedure.is_write and self._connection is not None:
+            self.is_uncertain = True
+            self._written_cluster = self._connection.cluster_id
+            self._engine.cluster.bind_to(self._written_cluster)
+
     def _submit(self, endpoint: Endpoint) -> tuple[Connection, Attempt, float]:
         operation = self._operation
         operation.require_running()
@@ -226,7 +247,8 @@ class _Delivery(Generic[Args, Res]):
             while attempt.outcome is None and (left := self._attempt_time_left(endpoint, connection, due_at)) > 0:
                 await self._operation.pause(left)
         except (asyncio.CancelledError, ClosedError):
-            self.is_uncertain |= self._procedure.is_write and attempt.xid is not None
+            if attempt.xid is not None:
+                self._mark_uncertain()
             raise
         finally:
             if attempt.outcome is None:
@@ -250,7 +272,8 @@ class _Delivery(Generic[Args, Res]):
         return self._args
 
     def _record_failure(self, endpoint: Endpoint, failure: RpcError) -> None:
-        self.is_uncertain |= self._procedure.is_write and failure.may_have_run
+        if failure.may_have_run:
+            self._mark_uncertain()
         if self._operation.on_failure is not None:
             self._operation.on_failure()
         if self.args_without_wait is not None:
@@ -279,6 +302,9 @@ class _Delivery(Generic[Args, Res]):
 
     def _must_give_up(self) -> bool:
         if time.monotonic() >= self._deadline or self._is_too_old_to_resend():
+            return True
+        # A concurrent call has bound the client to another cluster, in which a retry could apply the write again.
+        if self._engine.cluster.is_other(self._written_cluster):
             return True
         codes = self._codes()
         has_tried_all = all(endpoint.address in self._failures for endpoint in self._engine.servers.endpoints)

@@ -37,6 +37,7 @@ import {
   failureOfTimeout,
   isFinal,
   isServerFailure,
+  isTurnedAway,
   LOOKUP_PENDING,
   OtherClusterError,
   type TryFailure,
@@ -76,6 +77,8 @@ export class Delivery implements TimeoutExtender {
   endpoint: Endpoint;
   attemptStartedMs: number;
   private attempt: Attempt | undefined;
+  /** The cluster id of the current attempt's server, or 0 if it is unknown. */
+  private attemptCluster = 0;
   /** How long the current attempt may last, if progress has extended it. */
   private extendedMs: number | undefined;
   private tries = 0;
@@ -148,12 +151,18 @@ export class Delivery implements TimeoutExtender {
         let res: Res;
         let isCalled = false;
         try {
-          if (this.mustVerifyCluster(endpoint)) await this.verifyCluster(endpoint, rpc);
+          this.attemptCluster = endpoint.cluster;
+          if (this.mustVerifyCluster()) {
+            this.recordCluster(endpoint, rpc, await this.requestClusterId(endpoint));
+            if (this.servers.isOtherCluster(this.attemptCluster)) throw new OtherClusterError(false);
+          }
           this.requireLiveSession();
           isCalled = true;
           this.attempt = new Attempt(this, this.idleLimitMs(), bytes);
           res = await rpc.call(procedure, args, this.attempt);
-          this.requireCluster(endpoint, rpc, res.header.cluster);
+          this.recordCluster(endpoint, rpc, res.header.cluster);
+          if (this.servers.isOtherCluster(this.attemptCluster))
+            throw new OtherClusterError(!isTurnedAway(res.result.status));
         } catch (error) {
           await this.moveOn(rpc, this.failureOf(error, isCalled, procedure, args));
           continue;
@@ -163,6 +172,7 @@ export class Delivery implements TimeoutExtender {
           continue;
         }
         if (this.tries > 0) this.servers.prefer(endpoint);
+        if (res.result.status !== KvStatus.KV_OTHER_CLUSTER) this.servers.bindTo(res.header.cluster);
         if (endpoint.serverId === undefined && this.servers.endpoints.length > 1)
           endpoint.recordServerId(res.header.server, procedure.proc, rpc);
         if (queue !== undefined) {
@@ -224,7 +234,7 @@ export class Delivery implements TimeoutExtender {
 
   /**
    * Classifies the error of an attempt.
-   * @param isCalled  false if the error comes from `verifyCluster`, before the request itself was sent
+   * @param isCalled  false if the error comes from the check of the cluster id, before the request itself was sent
    * @throws KvCancelledError if the call was cancelled or the client was closed
    */
   private failureOf<Args>(
@@ -233,6 +243,8 @@ export class Delivery implements TimeoutExtender {
     procedure: Procedure<Args, StatusResult>,
     args: Args,
   ): TryFailure {
+    // A client's first write is sent without a check, but the response to a concurrent call may have shown the id.
+    if (isCalled) this.attemptCluster ||= this.endpoint.verifiedCluster;
     if (error instanceof RpcCancelledError) this.throwIfCancelled(error, isCalled);
     const failure = { ...failureOfError(error), ...(!isCalled && { mayBeApplied: false }) };
     if (isDenial(error) && this.servers.policy.isPlain !== true)
@@ -245,12 +257,13 @@ export class Delivery implements TimeoutExtender {
    * Whether the connection's cluster id must be checked before the request is sent. Only writes need this, because the
    * response to a read contains the id and can be discarded.
    */
-  private mustVerifyCluster(endpoint: Endpoint): boolean {
-    const { cluster } = this.servers;
-    return this.limits.isWrite && cluster !== 0 && !endpoint.hasVerified(cluster);
+  private mustVerifyCluster(): boolean {
+    const { servers, attemptCluster } = this;
+    if (!this.limits.isWrite || !servers.shared.hasReachedServer) return false;
+    return attemptCluster === 0 || servers.isOtherCluster(attemptCluster);
   }
 
-  private async verifyCluster(endpoint: Endpoint, link: ServerLink): Promise<void> {
+  private async requestClusterId(endpoint: Endpoint): Promise<number> {
     // The request for the cluster id gets no abort signal, because other calls may share it.
     const response = endpoint.requestClusterId({ timeoutMs: VERIFY_TIMEOUT_MS });
     const { signal } = this.limits;
@@ -261,15 +274,15 @@ export class Delivery implements TimeoutExtender {
       throw new RpcTimeoutError(`KV_STATUS: no reply from ${endpoint.address}`, timeoutMs, false);
     }
     this.attemptStartedMs = this.servers.world.nowMs();
-    this.requireCluster(endpoint, link, cluster);
+    return cluster;
   }
 
-  /** Records the cluster id of a response. @throws OtherClusterError if it is not the client's cluster */
-  private requireCluster(endpoint: Endpoint, link: ServerLink, cluster: number): void {
+  /** Records the cluster id of a response. */
+  private recordCluster(endpoint: Endpoint, link: ServerLink, cluster: number): void {
+    this.attemptCluster = cluster;
     if (cluster === 0) return;
-    if (this.servers.cluster === 0) this.servers.cluster = cluster;
+    this.servers.shared.hasReachedServer = true;
     endpoint.recordCluster(cluster, link);
-    if (cluster !== this.servers.cluster) throw new OtherClusterError();
   }
 
   /**
@@ -335,6 +348,7 @@ export class Delivery implements TimeoutExtender {
       this.noMajorityMs = Math.max(this.noMajorityMs, this.servers.world.nowMs() - this.attemptStartedMs);
     }
     if (this.limits.isWrite && failure.mayBeApplied) this.wasMayBeApplied = true;
+    if (this.mayBeApplied) this.servers.bindTo(this.attemptCluster);
   }
 
   private failedInLookup(failure: TryFailure): void {
@@ -348,6 +362,9 @@ export class Delivery implements TimeoutExtender {
     else this.failedInLookup(failure);
     if (isServerFailure(failure)) this.endpoint.leaveAddress(link);
     const { servers } = this;
+    // A concurrent call has bound the client to another cluster, in which a retry could apply the write a second time.
+    if (this.limits.isWrite && failure.mayBeApplied && servers.isOtherCluster(this.attemptCluster))
+      throw this.noAnswer();
     const remainingMs = this.remainingMs();
     // Later calls start at another server. Otherwise, calls with a short timeout would never get past hung servers.
     if (remainingMs <= 0 && servers.preferred.lastCompleted.answeredMs <= this.startedMs)
@@ -395,6 +412,7 @@ export class Delivery implements TimeoutExtender {
   private throwIfCancelled(error: RpcCancelledError, isCalled: boolean): void {
     const uncertain = this.limits.isWrite && (this.mayBeApplied || (isCalled && error.sent));
     if (error.code === "CALL_ABORTED") {
+      if (uncertain) this.servers.bindTo(this.attemptCluster);
       this.leaveStalledServer();
       throw new KvCancelledError("ABORTED", uncertain, error.cause);
     }

@@ -28,8 +28,8 @@ export class Endpoint {
   serverId: number | undefined;
   /** Called when the current connection is silent and has been pinged. */
   onSilence: (silence: Silence) => void = () => {};
-  /** The cluster id in the responses on the current connection, or 0 before the first response. */
-  private verifiedCluster = 0;
+  /** The cluster id in the responses on the latest connection, even if it has closed, or 0 before its first response. */
+  verifiedCluster = 0;
   /** The send time of the first call that was cancelled since the server last completed a call. */
   private stalledSinceMs = Number.NEGATIVE_INFINITY;
   private clusterIdRequest: Promise<number> | undefined;
@@ -75,9 +75,9 @@ export class Endpoint {
     return true;
   }
 
-  /** Whether a response on the current connection has shown that the server belongs to `cluster`. */
-  hasVerified(cluster: number): boolean {
-    return this.verifiedCluster === cluster && this.client?.connected === true;
+  /** The server's cluster id, or 0 unless a response on the current connection has shown it. */
+  get cluster(): number {
+    return this.client?.connected === true ? this.verifiedCluster : 0;
   }
 
   /** Records the cluster id of a response on `link`, unless that link has been replaced. */

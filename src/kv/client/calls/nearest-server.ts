@@ -21,7 +21,7 @@ export type Distances = readonly number[];
 interface SurveyedServers {
   readonly endpoints: readonly Endpoint[];
   readonly world: ClientWorld;
-  /** The id of the client's cluster, or 0 before the first response. */
+  /** The id of the client's cluster, or 0 until the client is bound to a cluster. */
   readonly cluster: number;
   readonly isClosed: boolean;
 }

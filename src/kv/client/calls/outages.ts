@@ -58,7 +58,7 @@ export class Outages {
         if (
           !isOutage(error) ||
           timeoutMs !== undefined ||
-          (this.servers.cluster === 0 && !beforeFirstContact) ||
+          (!this.servers.shared.hasReachedServer && !beforeFirstContact) ||
           isHopeless(error) ||
           isLate()
         )

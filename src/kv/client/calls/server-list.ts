@@ -9,9 +9,11 @@ import { Pauses } from "./pauses.ts";
 /** The state that all server lists of one client share. */
 interface SharedState {
   cluster: number;
+  /** Whether a member of any cluster has responded. Until then, the addresses may be wrong. */
+  hasReachedServer: boolean;
   /** The lists that are open. */
   readonly lists: Set<ServerList>;
-  /** Called after the client's first response, and after each failover. */
+  /** Called when the client binds to a cluster, and after each failover. */
   onContact?: () => void;
 }
 
@@ -35,7 +37,7 @@ export class ServerList {
     endpoints: readonly Endpoint[],
     world: ClientWorld,
     policy: CallPolicy,
-    shared: SharedState = { cluster: 0, lists: new Set() },
+    shared: SharedState = { cluster: 0, hasReachedServer: false, lists: new Set() },
   ) {
     this.world = world;
     this.policy = policy;
@@ -48,14 +50,21 @@ export class ServerList {
   }
 
   /**
-   * The cluster id of the client's first response, or 0 before it. Later responses must match, because an address can
+   * The id of the cluster that the client is bound to, or 0 before that. Responses must match, because an address can
    * be reassigned to another cluster.
    */
   get cluster(): number {
     return this.shared.cluster;
   }
 
-  set cluster(cluster: number) {
+  /** Whether the client is bound to a different cluster. The id 0 means that a server's cluster is unknown. */
+  isOtherCluster(cluster: number): boolean {
+    return cluster !== this.cluster && cluster !== 0 && this.cluster !== 0;
+  }
+
+  /** Binds the client to `cluster`, unless it is already bound (rule 1.3). */
+  bindTo(cluster: number): void {
+    if (this.cluster !== 0 || cluster === 0) return;
     this.shared.cluster = cluster;
     this.shared.onContact?.();
   }

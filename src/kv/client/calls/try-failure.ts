@@ -57,8 +57,12 @@ export const OTHER_CLUSTER =
 
 /** The server at this address belongs to another cluster than the one that this client has used. */
 export class OtherClusterError extends Error {
-  constructor() {
+  /** That server may have carried out the call. */
+  readonly mayBeApplied: boolean;
+
+  constructor(mayBeApplied: boolean) {
     super(OTHER_CLUSTER);
+    this.mayBeApplied = mayBeApplied;
   }
 }
 
@@ -67,7 +71,7 @@ export function failureOfError(error: unknown): TryFailure {
   if (error instanceof OtherClusterError)
     return {
       reason: error.message,
-      mayBeApplied: false,
+      mayBeApplied: error.mayBeApplied,
       isLasting: true,
       isPremature: false,
       status: undefined,
@@ -124,6 +128,11 @@ export function isFinal(status: KvStatus, isUncertain: boolean, failsWhenBusy: b
     default:
       return true;
   }
+}
+
+/** Whether a server has turned a call away without attempting it. */
+export function isTurnedAway(status: KvStatus): boolean {
+  return status === KvStatus.KV_UNAVAILABLE || status === KvStatus.KV_BUSY;
 }
 
 export function failureOfAnswer(result: {

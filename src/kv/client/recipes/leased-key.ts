@@ -79,7 +79,7 @@ export class LeasedKey {
   async end(): Promise<void> {
     const { lifecycle, timeoutMs, connections } = this.store.core;
     // Skip the revocation if the client has never reached a server, because it would only delay the caller's error.
-    if (connections.data.cluster === 0) return;
+    if (!connections.data.shared.hasReachedServer) return;
     const limits = { timeoutMs: this.isRenewed ? timeoutMs : Math.min(timeoutMs, CLEANUP_WAIT_MS) };
     await lifecycle.cleanUp(this.revoke(limits), limits.timeoutMs);
   }

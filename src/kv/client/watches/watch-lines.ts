@@ -88,7 +88,7 @@ export class WatchLines {
   private isConnecting({ policy, preferred, cluster }: ServerList): boolean {
     if (policy.isInProcess === true) return false;
     if (this.leading !== undefined) return !preferred.rpc.connected;
-    return cluster === 0 || !preferred.hasVerified(cluster);
+    return cluster === 0 || preferred.cluster !== cluster;
   }
 
   private open(): WatchLine {
