@@ -27,7 +27,7 @@ interface Credential {
 interface Entry {
   credential: Credential;
   seenAtMs: number;
-  /** Whether the user has presented a longer-lasting certificate since `seenAtMs`. */
+  /** Whether the user has presented a longer-lasting certificate, during or after the latest use of this one. */
   isRenewed: boolean;
   logAtMs: number;
 }
@@ -58,7 +58,9 @@ export class ExpiringClients {
     }
     if (!isPast(credential.endMs - credential.warningMs)) return;
     const nowMs = this.clock.nowMs();
-    const entry = { credential, seenAtMs: nowMs, isRenewed: false, logAtMs: known?.logAtMs ?? nowMs };
+    // A connection that stays open does not undo a renewal. A later return of the old certificate does.
+    const isRenewed = known?.isRenewed === true && this.isListed(known);
+    const entry = { credential, seenAtMs: nowMs, isRenewed, logAtMs: known?.logAtMs ?? nowMs };
     if (known === undefined && !this.makeRoomFor(credential)) return;
     this.entries.set(credential.user, entry);
     if (nowMs < entry.logAtMs) return;

@@ -76,6 +76,20 @@ test("a renewal ends the listing, unless another program keeps using the old cer
   assert.equal(bench.logged, ["ann 5"]);
 });
 
+test("a renewal during an open connection ends the listing when that connection closes", () => {
+  const bench = new Bench();
+  const useOld = bench.issue("ann", 5);
+  useOld();
+  bench.issue("ann", 365)();
+  for (let second = 0; second < 10; second++) {
+    bench.advance(1_000);
+    useOld();
+    assert.equal(bench.users(), ["ann"]);
+  }
+  bench.advance(5_000);
+  assert.equal(bench.users(), []);
+});
+
 test("a revocation ends the listing", () => {
   const bench = new Bench();
   for (const user of ["ann", "bob"]) bench.issue(user, 5)();
