@@ -1,6 +1,7 @@
 # Alerts for Sundial. Severity "page" means that clients are or will soon be affected.
 # Severity "look" means that an operator should investigate today.
 # The name of the job that scrapes the servers must start with "sundial".
+# Clusters that share a job must differ in the label "cluster".
 groups:
   - name: sundial
     interval: 15s
@@ -20,11 +21,11 @@ groups:
           summary: "Prometheus has no Sundial server to scrape, so no other alert can fire"
           action: 'Check the scrape configuration and its service discovery. The job name must start with "sundial".'
       - alert: SundialNobodyAnswers
-        expr: max by (job) (up{job=~"sundial.*"}) == 0
+        expr: max by (job, cluster) (up{job=~"sundial.*"}) == 0
         for: 1m
         labels: { severity: page }
         annotations:
-          summary: "No server of {{ $labels.job }} can be scraped"
+          summary: "No server of {{ $labels.job }}{{ with $labels.cluster }} ({{ . }}){{ end }} can be scraped"
           action: "Start the servers. If they are running, check the network path from Prometheus to their --http ports."
       - alert: SundialServerNotScraped
         expr: up{job=~"sundial.*"} == 0
@@ -36,21 +37,29 @@ groups:
       # Uses the leader's view. If there is no leader, and for gateways, uses the view of all servers.
       - alert: SundialServerDown
         expr: >-
-          max by (job, to) (sundial_peer_reachable and on (job, instance) sundial_is_leader == 1) == 0
-          or max by (job, to) (sundial_peer_reachable) == 0
+          max by (job, cluster, to) (sundial_peer_reachable and on (job, cluster, instance) sundial_is_leader == 1) == 0
+          or max by (job, cluster, to) (sundial_peer_reachable) == 0
         for: 1m
         labels: { severity: look }
         annotations:
           summary: "Server {{ $labels.to }} is unreachable from the leader"
           action: "Restart the server, or replace it if it is permanently lost."
+      - alert: SundialTwoMembers
+        expr: max by (job, cluster) (sundial_members and sundial_has_leader == 1) == 2
+        for: 1h
+        labels: { severity: look }
+        annotations:
+          summary: "The cluster has only two members, and stops if either fails"
+          action: "Add a third server with kv_client member add."
       - alert: SundialLeaderChanges
         expr: increase(sundial_leader_changes_total[15m]) >= 4
         labels: { severity: look }
         annotations:
           summary: "The leader has changed {{ $value }} times in 15 minutes"
           action: "Look for a slow disk, a busy machine or a bad network; then raise --election-timeout-ms."
+      # One failure keeps the rate above 0 for the whole window, so the window is less than half of the wait.
       - alert: SundialWritesFail
-        expr: rate(sundial_proposals_failed_total[5m]) > 0
+        expr: rate(sundial_proposals_failed_total[2m]) > 0
         for: 5m
         labels: { severity: page }
         annotations:
@@ -137,7 +146,7 @@ groups:
           summary: "The main thread of {{ $labels.instance }} is busy {{ $value | humanizePercentage }} of the time"
           action: "The server is near its maximum throughput. Spread clients across the servers."
       - alert: SundialCertificateEnds
-        expr: sundial_certificate_expiry_seconds - time() and on (job, instance) sundial_alarm{alarm="certificate_ends"} == 1
+        expr: sundial_certificate_expiry_seconds - time() and on (job, cluster, instance) sundial_alarm{alarm="certificate_ends"} == 1
         labels: { severity: look }
         annotations:
           summary: "The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
@@ -151,11 +160,11 @@ groups:
           summary: "{{ $labels.instance }} has unusable certificate files, and could not start again"
           action: "Fix the problem that the server log names. Do not restart or upgrade the server until then."
       - alert: SundialClientCertificateEnds
-        expr: min by (job, user) (sundial_client_certificate_expiry_seconds)
+        expr: min by (job, cluster, user) (sundial_client_certificate_expiry_seconds)
         labels: { severity: look }
         annotations:
           summary: "The certificate of the user {{ $labels.user }} is valid only until {{ $value | humanizeTimestamp }}"
-          action: "Renew it with kv_client cert client. Then run kv_client status with the new certificate, so that all servers see it."
+          action: "Renew it with kv_client cert client, and restart the programs that are connected with the old certificate. Then run kv_client status with the new certificate, so that all servers see it."
       # The first metric comes from sundial-backup.service, and the second from kube-state-metrics.
       - alert: SundialBackupOld
         expr: >-

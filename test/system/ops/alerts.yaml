@@ -30,6 +30,41 @@ tests:
             exp_annotations:
               summary: "b has no leader and can serve only serializable reads"
               action: Start the servers that are down; kv_client status lists them.
+  - name: writes that keep failing page, and two isolated failures do not
+    interval: 15s
+    input_series:
+      - { series: 'sundial_proposals_failed_total{instance="bad"}', values: "0+1x80" }
+      - { series: 'sundial_proposals_failed_total{instance="good"}', values: "0x39 1x3 2x40" }
+    promql_expr_test:
+      - expr: count by (instance) (max_over_time(ALERTS{alertname="SundialWritesFail",alertstate="firing"}[20m]))
+        eval_time: 20m
+        exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
+  - name: a healthy cluster does not hide another cluster of the same job
+    interval: 1m
+    input_series:
+      - { series: 'up{job="sundial",cluster="good"}', values: "1x4" }
+      - { series: 'up{job="sundial",cluster="lost"}', values: "0x4" }
+      - { series: 'sundial_peer_reachable{job="sundial",cluster="good",to="3"}', values: "1x4" }
+      - { series: 'sundial_peer_reachable{job="sundial",cluster="degraded",to="3"}', values: "0x4" }
+    promql_expr_test:
+      - expr: count by (alertname, cluster) (ALERTS{alertname=~"Sundial(NobodyAnswers|ServerDown)",alertstate="firing"})
+        eval_time: 3m
+        exp_samples:
+          - { labels: '{alertname="SundialNobodyAnswers",cluster="lost"}', value: 1 }
+          - { labels: '{alertname="SundialServerDown",cluster="degraded"}', value: 1 }
+  - name: an unfinished replacement is reported, even if the new server is waiting to be added
+    interval: 1m
+    input_series:
+      - { series: 'sundial_members{job="unfinished",instance="a"}', values: "2x62" }
+      - { series: 'sundial_has_leader{job="unfinished",instance="a"}', values: "1x62" }
+      - { series: 'sundial_members{job="unfinished",instance="new"}', values: "3x62" }
+      - { series: 'sundial_has_leader{job="unfinished",instance="new"}', values: "0x62" }
+      - { series: 'sundial_members{job="finished",instance="b"}', values: "2x30 3x31" }
+      - { series: 'sundial_has_leader{job="finished",instance="b"}', values: "1x62" }
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="SundialTwoMembers",alertstate="firing"})
+        eval_time: 61m
+        exp_samples: [{ labels: '{job="unfinished"}', value: 1 }]
   - name: a quota without a limit is never used up
     interval: 1m
     input_series:
@@ -147,7 +182,7 @@ tests:
           - exp_labels: { severity: look, job: s, user: ann }
             exp_annotations:
               summary: The certificate of the user ann is valid only until 1970-01-02 00:00:00 +0000 UTC
-              action: Renew it with kv_client cert client. Then run kv_client status with the new certificate, so that all servers see it.
+              action: Renew it with kv_client cert client, and restart the programs that are connected with the old certificate. Then run kv_client status with the new certificate, so that all servers see it.
   - name: a voter that lags for minutes raises an alert, and a short lag does not
     interval: 1m
     input_series:
