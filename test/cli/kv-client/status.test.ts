@@ -26,7 +26,10 @@ test("status says of a server that is far behind that it gets a snapshot", async
   const cluster = new FakeCluster(2);
   cluster.servers[1]!.alarms = 3;
   const { stdout } = await runKvClient(cluster, ["status"]);
-  assert.match(stdout.split("\n")[2]!, "disk full: no writes; far behind: receiving a snapshot");
+  assert.match(
+    stdout.split("\n")[2]!,
+    "disk full: no writes once its reserve is used up; far behind: receiving a snapshot",
+  );
 });
 
 test("status names servers of another cluster", async () => {

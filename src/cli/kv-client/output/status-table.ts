@@ -62,6 +62,12 @@ const ETCD_NOTES: Readonly<Record<number, string>> = {
   [KV_ALARM_FAULT]: "etcd reports an error: see the gateway's log",
 };
 
+/** The notes of a server in the state "short", which still stores writes. */
+const SHORT_NOTES: Readonly<Record<number, string>> = {
+  [KV_ALARM_DISK_FULL]: "disk full: no writes once its reserve is used up",
+  [KV_ALARM_OUT_OF_FILES]: "too many open files: no writes once its reserve is used up",
+};
+
 const ALARM_NOTES: readonly (readonly [alarm: number, note: string])[] = [
   [KV_ALARM_DIFFERS, "STORE DIFFERS from another server's: see its log"],
   [KV_ALARM_DISK_HUNG, "disk does not respond: cannot store writes"],
@@ -89,10 +95,11 @@ const ALARM_NOTES: readonly (readonly [alarm: number, note: string])[] = [
 function notesOf(report: UpReport): string[] {
   const { header, status } = report;
   const { state } = healthOf(status.alarms);
+  const stateNotes = state === "short" ? SHORT_NOTES : {};
   return [
     ...(state === "fit" ? [] : [`health: ${state}`]),
     ...ALARM_NOTES.filter(([alarm]) => (alarmsOf(report) & alarm) !== 0).map(
-      ([alarm, note]) => (isGateway(report) ? ETCD_NOTES[alarm] : undefined) ?? note,
+      ([alarm, note]) => (isGateway(report) ? ETCD_NOTES[alarm] : stateNotes[alarm]) ?? note,
     ),
     ...unreachableNotes(status.members, header.server),
     ...(isUnformed(report) ? ["not an active cluster member yet"] : []),

@@ -252,19 +252,25 @@ function strangers(views: readonly MemberView[], cluster: number): Problem[] {
   if (views.every(({ seat }) => seat === undefined)) return [];
   return views.flatMap(({ seat, report }) => {
     if (!report.up) return [];
+    // An empty server with --id=auto reports a provisional id, which may be that of the member that it replaces.
+    if (report.storage?.cluster === 0 && isUnformed(report)) return [inactive(report, seat?.server ?? 0)];
     if (isUnformed(report)) return [inactive(report)];
     const { address, header } = report;
-    if (header.cluster !== cluster)
-      return [
-        minor(0, `${address} belongs to another cluster`, "list only the servers of one cluster in --server"),
-      ];
+    if (header.cluster !== cluster) {
+      const advice =
+        seat === undefined
+          ? "list only the servers of one cluster in --server"
+          : `if it is left over from before a restore, stop that server, because server ${seat.server} of this cluster needs its address`;
+      return [minor(0, `${address} belongs to another cluster`, advice)];
+    }
     if (header.server === seat?.server) return [];
     const text = `the member list does not have server ${header.server} at ${address}`;
     return [minor(0, text, "check the addresses with kv_client member list")];
   });
 }
 
-function inactive({ header: { server }, address, storage }: UpReport): Problem {
+function inactive(report: UpReport, server: number = report.header.server): Problem {
+  const { address, storage } = report;
   const name = server === 0 ? `the server at ${address}` : `server ${server} (${address})`;
   return minor(
     server,

@@ -41,7 +41,8 @@ const TOO_MANY: NoSnapshot = {
 const LATE: NoSnapshot = { status: KvStatus.KV_BUSY, message: "a checkpoint is still being written" };
 const FULL: NoSnapshot = {
   status: KvStatus.KV_UNAVAILABLE,
-  message: "the disk is full, so the latest writes cannot be checkpointed",
+  message:
+    "the disk is full, so the latest writes cannot be checkpointed; kv_client snapshot save --serializable saves an earlier state",
 };
 const UNCLEAN: NoSnapshot = {
   status: KvStatus.KV_BUSY,

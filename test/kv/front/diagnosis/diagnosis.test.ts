@@ -126,4 +126,21 @@ test("a survivor is named although the empty servers have formed a cluster of th
   assert.match(await advice(3, server(1), server(2), server(3), survivor), "directory of server 4 ");
 });
 
+function withLeader(report: UpReport): UpReport {
+  return { ...report, status: { ...report.status, leader: 1 } };
+}
+
+test("an old server at the address of a member of the restored cluster must be stopped", async () => {
+  const members = [server(1), server(2)].map(withLeader);
+  assert.match(await advice(3, ...members, server(3, { cluster: 8 })), "stop that server");
+  assert.match(await advice(2, ...members, server(3, { cluster: 8 })), "list only the servers");
+});
+
+test("an empty replacement is not named by the id of the removed member", async () => {
+  const members = [server(1), server(2)].map(withLeader);
+  const empty = server(3, { id: 9, cluster: 0 });
+  assert.match(await advice(2, ...members, empty), "The server at db3:9001 is not an active member");
+  assert.match(await advice(3, ...members, empty), "Server 3 (db3:9001) is not an active member");
+});
+
 test.run();

@@ -58,7 +58,8 @@ test("a full disk lets the last checkpoint be had, by those who take that", asyn
   await open(bench);
   bench.reached = "full";
   bench.fill("b");
-  const message = "the disk is full, so the latest writes cannot be checkpointed";
+  const message =
+    "the disk is full, so the latest writes cannot be checkpointed; kv_client snapshot save --serializable saves an earlier state";
   assert.equal((await open(bench)).result, failure(KvStatus.KV_UNAVAILABLE, message));
   assert.is((await open(bench, KvConsistency.KV_SERIALIZABLE)).result.ok.revision, 1);
 });
