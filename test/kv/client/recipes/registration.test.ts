@@ -103,7 +103,7 @@ simulated("a permanent error ends a registration visibly", async ({ kv, other, s
   await other.update((tx) => tx.put("web", "a put that keeps the lease is no loss"));
   await sleep(1_000);
   assert.equal(codes, []);
-  kv.core.connections.data.cluster += 1;
+  kv.core.connections.data.shared.cluster += 1;
   await sleep(5_000);
   assert.equal(
     [codes, registration.signal.reason.code, registration.isRegistered],

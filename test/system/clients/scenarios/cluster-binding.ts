@@ -35,7 +35,7 @@ export const CLUSTER_BINDING_SCENARIOS: Scenarios = {
     withTwoClusters(async (_old, _restored, addresses) => {
       await drive({}, addresses).says("put k v → #");
       await drive({}, addresses).says("get k → v");
-      await drive({ preferNearest: true }, addresses).says("get k → v");
+      await drive({}, addresses).says("nearest → -", "get k → v");
     }),
 
   "1.3: a connection from before the binding carries no write to another cluster": ({ drive }) =>
