@@ -122,8 +122,14 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) {
   test(`a snapshot that is being saved leaves nothing behind when ${signal} ends it, nor what kill -9 had left`, async () => {
     const directory = scratchDirectory();
     const address = await server.listen();
-    server.snapshots = new KvServiceBench().service;
-    server.faultOf.set("KV_SNAPSHOT_READ", { kind: "silence", isApplied: false });
+    const store = new KvServiceBench();
+    store.fill(...Array.from({ length: 60 }, (_, at) => `a key of some length ${at}`));
+    // The file is created after the first piece. The second piece never arrives.
+    server.snapshots = {
+      ...store.service,
+      snapshotRead: (args, context) =>
+        args.fromRevision === 1 ? store.service.snapshotRead(args, context) : new Promise(() => {}),
+    };
     const beginSaving = async (): Promise<ReturnType<typeof start>> => {
       const file = join(directory, "backup");
       const saving = start([`--server=${address}`, "--timeout=60s", "snapshot", "save", file]);
