@@ -8,6 +8,14 @@ from ._core.holds import Hold
 from ._core.leases import LeaseHold
 from ._core.locks import LockHold
 
+# The name of an attribute that marks an exception. Built-in exceptions cannot be kept in a weak set.
+_RAISED_AFTER_LOSS = "_sundial_raised_after_loss"
+
+
+def was_raised_after_loss(error: BaseException) -> bool:
+    """Whether the error ended a `with` block whose lock or lease was lost, as the refusal of a fenced write does."""
+    return _RAISED_AFTER_LOSS in vars(error)
+
 
 class Handle:
     def __init__(self, hold: Hold) -> None:
@@ -18,10 +26,14 @@ class Handle:
     def __reduce__(self) -> tuple[object, ...]:
         raise TypeError("a lock or lease cannot be copied or pickled; pass lease.id or lock.ticket instead")
 
-    def _check_block(self, exception_kind: object) -> None:
+    def _check_block(self, exception_kind: object, error: object) -> None:
         """Raises LostError after a block that ran without an exception, unless the block was protected to its end."""
-        if exception_kind is None and not self._hold.is_given_up:
+        if self._hold.is_given_up:
+            return
+        if exception_kind is None:
             self.check()
+        elif isinstance(error, Exception) and self._hold.time_left() == 0:
+            vars(error)[_RAISED_AFTER_LOSS] = True
 
     @property
     def held(self) -> bool:

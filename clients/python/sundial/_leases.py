@@ -29,13 +29,13 @@ class _BlockingHandle(Handle):
         self._hold.enter(threading.current_thread())
         return self
 
-    def __exit__(self, kind: object, *_: object) -> None:
+    def __exit__(self, kind: object, error: object = None, *_: object) -> None:
         """Raises LostError if the lock or lease was lost inside the block, unless the block raised an exception."""
         if self._hold.leave_nested():
-            self._check_block(kind)
+            self._check_block(kind, error)
             return
         try:
-            run_cleanup(self._inner.__aexit__(kind))
+            run_cleanup(self._inner.__aexit__(kind, error))
         finally:
             # A signal handler may have raised an exception before the release started.
             self._hold.has_exited = True

@@ -50,7 +50,9 @@ def xdr(write: Callable[[_xdr.Writer, V], None], read: Callable[[_xdr.Reader], V
 
 
 def _encode_json(validate: Callable[[Any], object] | None, value: object) -> bytes:
-    data = _json.dumps(value, ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode()
+    text = _json.dumps(value, ensure_ascii=False, allow_nan=False, separators=(",", ":"))
+    # UTF-8 cannot encode a lone surrogate, which JavaScript may have stored. Python's escape for it is also JSON's.
+    data = text.encode(errors="backslashreplace")
     if (decoded := _decode_json(validate, data)) != value:
         raise ValueError(
             f"{reprlib.repr(value)} would be read back as {reprlib.repr(decoded)}; "
@@ -73,7 +75,11 @@ def _parse_float(literal: str) -> float:
     return number
 
 
-_JSON_DECODER = _json.JSONDecoder(parse_float=_parse_float)
+def _reject_constant(literal: str) -> None:
+    raise ValueError(f"{literal} is not valid JSON")
+
+
+_JSON_DECODER = _json.JSONDecoder(parse_float=_parse_float, parse_constant=_reject_constant)
 
 
 def _decode_json(validate: Callable[[Any], object] | None, data: bytes) -> object:

@@ -9,7 +9,7 @@ from contextlib import contextmanager
 from typing import Generic, TypeVar
 
 from .._errors import CancelledError, ClosedError, Error, LostError, is_outage
-from .._handles import LockHandle
+from .._handles import LockHandle, was_raised_after_loss
 
 L = TypeVar("L", bound=LockHandle)
 
@@ -73,6 +73,8 @@ def term(lock: LockHandle) -> Iterator[None]:
 
 def _is_disruption(error: BaseException) -> bool:
     """Whether the error reports an outage, or the loss of any lock or lease."""
+    if was_raised_after_loss(error):
+        return True
     if isinstance(error, LostError):
         return not error._is_deliberate
     return isinstance(error, Error) and (is_outage(error) or error.code == "GONE")

@@ -32,11 +32,11 @@ class AsyncHandle(Handle):
         _entering_task.set(weakref.ref(task))
         return self
 
-    async def __aexit__(self, kind: object, *_: object) -> None:
+    async def __aexit__(self, kind: object, error: object = None, *_: object) -> None:
         """Raises LostError if the lock or lease was lost inside the block, unless the block raised an exception."""
         if not self._hold.leave_nested():
             await self.release(timeout=None if kind is None else CLEANUP_WAIT)
-        self._check_block(kind)
+        self._check_block(kind, error)
 
     async def wait_lost(self, timeout: float = math.inf) -> bool:
         """Waits up to `timeout` seconds for the lock or lease to be lost. Returns True if it is not held."""
@@ -91,8 +91,8 @@ class Acquisition(Coroutine[Any, Any, Resource]):
         await self._held.__aenter__()
         return self._held
 
-    async def __aexit__(self, kind: type[BaseException] | None, *_: object) -> None:
-        await self._held.__aexit__(kind, None, None)
+    async def __aexit__(self, kind: type[BaseException] | None, error: BaseException | None = None, *_: object) -> None:
+        await self._held.__aexit__(kind, error, None)
 
     # `asyncio.create_task` needs the following three methods.
 

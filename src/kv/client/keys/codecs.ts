@@ -36,6 +36,8 @@ export function text(): KvCodec<string> {
  * that the schema would change.
  */
 export function json<Value = unknown>(schema?: KvSchema<Value>): KvCodec<Value> {
+  if (schema !== undefined && typeof schema?.["~standard"]?.validate !== "function")
+    throw new TypeError(`json() takes a Standard Schema, such as a Zod schema; got ${kindOf(schema)}`);
   const utf8 = text();
   return {
     toBytes(value) {

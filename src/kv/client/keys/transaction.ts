@@ -311,7 +311,10 @@ export class KvTransaction<
 }
 
 /** Throws a `KvLimitError` if the transaction has too many branches, conditions, operations or bytes. */
-export function requireLimits(branches: readonly KvBranch[]): void {
+export function requireLimits(
+  branches: readonly KvBranch[],
+  advice: string = "split it into several transactions",
+): void {
   const limits: readonly (readonly [what: string, count: number, most: number])[] = [
     ["branches", branches.length, KV_BRANCHES_MAX],
     ["conditions", branches.reduce((sum, { checks }) => sum + checks.length, 0), KV_OPS_MAX],
@@ -324,9 +327,7 @@ export function requireLimits(branches: readonly KvBranch[]): void {
   ];
   for (const [what, count, most] of limits)
     if (count > most)
-      throw new KvLimitError(
-        `the transaction has ${count} ${what}, but the limit is ${most}; split it into several transactions`,
-      );
+      throw new KvLimitError(`the transaction has ${count} ${what}, but the limit is ${most}; ${advice}`);
 }
 
 /**

@@ -14,6 +14,9 @@ import { type Held, KeepAlive } from "./keep-alive.ts";
 import { type LockRequest, leaveQueue, leaveQueueEventually, renewPlace } from "./lock-queue.ts";
 import { OwnEntry } from "./own-entry.ts";
 
+/** @internal The errors that ended a critical section whose lock was lost, such as the refusal of a fenced write. */
+export const THROWN_AFTER_LOSS: WeakSet<object> = new WeakSet();
+
 export interface KvLockOptions extends KvCallOptions {
   /**
    * The lock expires if its holder does not renew it for this many milliseconds. Default: 10,000. Minimum:
@@ -158,8 +161,12 @@ export class KvLock {
       await this.release();
       if (this.wasDeleted) throw new KvLostError(`the lock ${this.name} is lost: it was deleted or revoked`);
       return result;
-    } finally {
+    } catch (error) {
+      const wasLost = !this.isHeld && this.signal.reason instanceof KvLostError;
       await this.release();
+      if ((wasLost || this.wasDeleted) && Object(error) === error) THROWN_AFTER_LOSS.add(error as object);
+      throw error;
+    } finally {
       criticalSections.end();
     }
   }

@@ -2,12 +2,14 @@
 import { isOutage } from "../calls/outages.ts";
 import { hasCode } from "../calls/try-failure.ts";
 import { KvCancelledError } from "../errors.ts";
+import { THROWN_AFTER_LOSS } from "../locks/locks.ts";
 
 type Test = (error: unknown) => boolean;
 
 /** Whether an outage, or the loss of any lock or lease, has contributed to the error. */
 export function isDisruption(error: unknown): boolean {
-  return matchCauses(error, (cause) => isOutage(cause) || hasCode(cause, "GONE")).includes(true);
+  const isLoss: Test = (cause) => hasCode(cause, "GONE") || THROWN_AFTER_LOSS.has(cause as object);
+  return matchCauses(error, (cause) => isOutage(cause) || isLoss(cause)).includes(true);
 }
 
 /** Whether a cancellation or a shutdown has contributed to the error. `stop` must be aborted. */

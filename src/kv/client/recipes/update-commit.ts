@@ -47,6 +47,9 @@ export interface Commit {
 
 const EMPTY = new Uint8Array(0);
 
+const LIMIT_ADVICE =
+  "an update needs a condition for each tx.get, but only one for a tx.range, and an operation for each write";
+
 /**
  * Applies the writes, unless something that was read at `revision` has changed.
  * @param refetches  whether a failed commit reads the keys again, which saves the next attempt a round trip
@@ -63,7 +66,7 @@ export async function commit(
   if (refetches)
     branches.push({ checks: [], ops: names.map((name) => opOf(KvOpKind.KV_OP_GET, bytesOf(name))) });
   try {
-    requireLimits(branches);
+    requireLimits(branches, LIMIT_ADVICE);
     const ok = await core.transact(branches, limits());
     if (ok.branch === 0) return { isApplied: true, snapshot: afterWrites(footprint, ok.revision) };
     const keys = new Map(ok.results.map(({ pairs: [pair] }, at) => [names[at]!, pair && ownPair(pair)]));

@@ -100,6 +100,23 @@ simulated(
   },
 );
 
+simulated(
+  "an error inside an inner lock starts another term only if that lock was lost",
+  async ({ kv, other }) => {
+    const bug = new Error("a bug");
+    let runs = 0;
+    const leading = kv.lead("locks/cron", () =>
+      kv.withLock("locks/inner", async ({ place }) => {
+        if (++runs === 1) await other.delete(place);
+        await kv.txn().if(place).exists().put("fenced", "1").commit();
+        throw bug;
+      }),
+    );
+    assert.is(await leading.catch((error: unknown) => error), bug);
+    assert.is(runs, 2);
+  },
+);
+
 simulated("failures after a loss and during a shutdown cause warnings", async ({ kv, other, warnings }) => {
   let runs = 0;
   await kv.lead("locks/cron", async (lock) => {

@@ -116,4 +116,16 @@ test("json() rejects a write that its schema would change", () => {
   assert.throws(() => codec.toBytes({ cents: 99.5, name: "ann" }), /changes the value/);
 });
 
+test("json() rejects a plain function as its schema", () => {
+  assert.throws(() => json(Number), /takes a Standard Schema/);
+});
+
+simulated("an update with too many reads points to tx.range", async ({ kv }) => {
+  const updating = kv.update(async (tx) => {
+    await Promise.all(Array.from({ length: 1_001 }, (_, at) => tx.get(`key${at}`)));
+    tx.put("sum", "0");
+  });
+  assert.match(await updating.catch(String), "only one for a tx.range");
+});
+
 test.run();

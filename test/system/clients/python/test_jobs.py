@@ -173,6 +173,19 @@ class Leaders(WithClient):
             self.assertEqual(self.kv.lead("locks/inner", lambda _: work(), ttl=LONG), "done")
         self.assertEqual(len(logs.records), 2)
 
+    def test_an_error_inside_an_inner_lock_starts_another_term_only_if_that_lock_was_lost(self) -> None:
+        errors = [KeyError(), ValueError()]
+
+        def work(_: sundial.Lock) -> None:
+            with self.kv.lock("locks/fence", ttl=LONG) as inner:
+                if len(errors) == 2:
+                    with sundial.Client([ADDRESS], timeout=60) as other:
+                        other.delete(inner.place)
+                raise errors.pop(0)
+
+        with self.assertLogs("sundial"):
+            self.assertRaises(ValueError, self.kv.lead, "locks/fenced", work, ttl=LONG)
+
     def test_using_a_released_lock_ends_the_leader(self) -> None:
         def work(lock: sundial.Lock) -> None:
             lock.release()
@@ -315,6 +328,11 @@ class Namespaces(WithClient):
         for lost in ({1: "a"}, [(1, 2)], float("nan")):
             self.assertRaises(ValueError, codec.json().encode, lost)
         self.assertEqual(codec.json(tuple).encode((1, 2)), b"[1,2]")
+
+    def test_json_reads_only_what_it_can_write(self) -> None:
+        half_emoji = rb'"Ann \ud83d"'
+        self.assertEqual(codec.json().encode(codec.json().decode(half_emoji)), half_emoji)
+        self.assertRaisesRegex(ValueError, "NaN is not valid JSON", codec.json().decode, b"[NaN]")
 
     def test_concurrent_watches_continue_after_an_undecodable_value(self) -> None:
         outer = self.kv.namespace("outer/", codec.json(int))
