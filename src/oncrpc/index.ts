@@ -84,7 +84,7 @@ export { duplexStream, streamTransport } from "./stream/duplex-stream.ts";
 export type { InheritedSocket } from "./stream/inherited-socket.ts";
 export type { LocalEnd } from "./stream/local-end.ts";
 export { type MemoryStreamOptions, memoryStreamPair, memoryTransport } from "./stream/memory-stream.ts";
-export { tcpTransport } from "./stream/tcp-stream.ts";
+export { type TcpOptions, tcpTransport } from "./stream/tcp-stream.ts";
 export { unixTransport } from "./stream/unix-stream.ts";
 export type { ClientPolicyOptions } from "./tls/client-policy.ts";
 export type { Pem, TlsCommonOptions, TlsIdentity } from "./tls/tls-identity.ts";

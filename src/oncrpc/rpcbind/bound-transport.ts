@@ -8,7 +8,7 @@ import { warnOfIgnoredOptions } from "../ignored-options.ts";
 import type { ByteStream, ClientTransport } from "../stream/byte-stream.ts";
 import { streamTransport } from "../stream/duplex-stream.ts";
 import type { LocalEnd } from "../stream/local-end.ts";
-import { tcpTransport } from "../stream/tcp-stream.ts";
+import { type TcpOptions, tcpTransport } from "../stream/tcp-stream.ts";
 import { unixTransport } from "../stream/unix-stream.ts";
 import { hostAddresses } from "../udp/udp-target.ts";
 import { AS_DEVICES_ANSWER, findAddress, PORT_REPLY_BYTES } from "./find-port.ts";
@@ -16,7 +16,7 @@ import { parseUniversalAddress, type ServiceAddress } from "./universal-address.
 import { RPCBIND_SOCKET } from "./well-known.ts";
 
 /** A program to look up with rpcbind. */
-export interface BoundTarget extends LocalEnd {
+export interface BoundTarget extends LocalEnd, TcpOptions {
   readonly prog: number;
   readonly vers: number;
   /**
@@ -91,8 +91,11 @@ async function connectOverTcp(
   asked.push(address);
   const found = await ask(rpcbind, target, isIPv6(address) ? "tcp6" : "tcp", signal);
   if (!("port" in found)) throw notRegisteredError(target, rpcbind.peer);
-  const { localAddress, reservedPort } = target;
-  const service = tcpTransport({ host: address, port: found.port }, { localAddress, reservedPort });
+  const { localAddress, reservedPort, tcpKeepAlive } = target;
+  const service = tcpTransport(
+    { host: address, port: found.port },
+    { localAddress, reservedPort, tcpKeepAlive },
+  );
   return connect(service, `at ${service.target}, the port registered with rpcbind`, target, signal);
 }
 

@@ -28,6 +28,7 @@ import {
 } from "../stream/inherited-socket.ts";
 import { checkListenPort, type ListenAddress, type Listener } from "../stream/listener.ts";
 import { listenTcp } from "../stream/tcp-listener.ts";
+import type { TcpOptions } from "../stream/tcp-stream.ts";
 import { listenUnix } from "../stream/unix-listener.ts";
 import type { TlsIdentity } from "../tls/tls-identity.ts";
 import { TlsOffer, type TlsServerOptions } from "../tls/tls-offer.ts";
@@ -56,7 +57,7 @@ const SECURITY_OPTION_NAMES: readonly (keyof RpcServerOptions)[] = [
   "credential",
 ];
 
-export interface RpcServerOptions {
+export interface RpcServerOptions extends TcpOptions {
   /** The programs and versions to serve. */
   readonly services: readonly RpcService[];
   /** Resource limits. Limits that are omitted or undefined keep their defaults. */
@@ -252,10 +253,11 @@ export class RpcServer {
   async listen(address: Partial<ListenAddress> | InheritedSocket = {}): Promise<HostPort> {
     warnOfIgnoredOptions("listen", address, { applied: this.options });
     const bound = await this.startListener(() => {
-      if (isInherited(address)) return listenInheritedTcp(address, this.accept, this.owner.onError);
+      if (isInherited(address))
+        return listenInheritedTcp(address, this.accept, this.owner.onError, this.options);
       const place = withDefaults(DEFAULT_ADDRESS, address);
       checkListenPort(place);
-      return listenTcp(place, this.accept, this.owner.onError);
+      return listenTcp(place, this.accept, this.owner.onError, this.options);
     });
     this.tcpAddress ??= bound;
     return bound;

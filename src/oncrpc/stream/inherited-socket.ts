@@ -2,7 +2,7 @@ import type { HostPort } from "../address.ts";
 import type { OnConnectionError } from "../contain.ts";
 import type { ByteStream } from "./byte-stream.ts";
 import { type Listener, listenProblem, listenSocket } from "./listener.ts";
-import { tcpStream } from "./tcp-stream.ts";
+import { type TcpOptions, tcpStream } from "./tcp-stream.ts";
 import { unixStream } from "./unix-stream.ts";
 
 /** A bound socket that the process has inherited, for example from systemd or inetd. The server closes it. */
@@ -33,12 +33,13 @@ export async function listenInheritedTcp(
   inherited: InheritedSocket,
   accept: (stream: ByteStream) => void,
   onError: OnConnectionError,
+  options: TcpOptions,
 ): Promise<Listener<HostPort>> {
   const name = inheritedName(inherited);
   const server = await listenSocket(
     { fd: inherited.fd },
     name,
-    (socket) => accept(tcpStream(socket)),
+    (socket) => accept(tcpStream(socket, options)),
     onError,
   );
   const bound = server.address();

@@ -3,7 +3,7 @@ import { formatAddress, type HostPort } from "../address.ts";
 import type { OnConnectionError } from "../contain.ts";
 import type { ByteStream } from "./byte-stream.ts";
 import { type ListenAddress, type Listener, listenSocket } from "./listener.ts";
-import { tcpStream } from "./tcp-stream.ts";
+import { type TcpOptions, tcpStream } from "./tcp-stream.ts";
 
 /**
  * Listens on a TCP port, and hands each connection to `accept`.
@@ -13,11 +13,12 @@ export async function listenTcp(
   { host, port, ipv6Only = false }: ListenAddress,
   accept: (stream: ByteStream) => void,
   onError?: OnConnectionError,
+  options?: TcpOptions,
 ): Promise<Listener<HostPort>> {
   const server = await listenSocket(
     { host, port, ipv6Only },
     formatAddress(host, port),
-    (socket) => accept(tcpStream(socket)),
+    (socket) => accept(tcpStream(socket, options)),
     onError,
   );
   const { address, port: realPort } = server.address() as AddressInfo;

@@ -13,24 +13,34 @@ const TIMEOUT_MS = 5_000;
 /** The idle time after which the kernel starts to send TCP keepalive probes. */
 const KEEP_ALIVE_DELAY_MS = 30_000;
 
+export interface TcpOptions {
+  /**
+   * Sends TCP keepalive probes after 30 s of silence, which preserve NAT mappings and detect a vanished peer. Node
+   * gives up after ten probes, one second apart, so a network outage of 10 to 40 s ends a silent connection. With
+   * false, the socket keeps the system's setting, which is normally off. Default: true.
+   */
+  readonly tcpKeepAlive?: boolean | undefined;
+}
+
 /** A {@link ByteStream} over a connected TCP socket. */
-export function tcpStream(socket: Socket): ByteStream {
-  return new DuplexStream(socket, "tcp", prepareTcp(socket), true);
+export function tcpStream(socket: Socket, options: TcpOptions = {}): ByteStream {
+  return new DuplexStream(socket, "tcp", prepareTcp(socket, options), true);
 }
 
 /** Sets a connected socket up for RPC. Returns the address of its peer. */
-export function prepareTcp(socket: Socket): string {
+export function prepareTcp(socket: Socket, { tcpKeepAlive = true }: TcpOptions): string {
   socket.setNoDelay(true);
-  socket.setKeepAlive(true, KEEP_ALIVE_DELAY_MS);
+  if (tcpKeepAlive) socket.setKeepAlive(true, KEEP_ALIVE_DELAY_MS);
   return formatAddress(plainIp(socket.remoteAddress ?? "unknown"), socket.remotePort ?? 0);
 }
 
 /** Connects to a server over TCP. If the host name has several addresses, all of them are tried. */
-export function tcpTransport(server: HostPort, local: LocalEnd = {}): ClientTransport {
-  for (const given of [server, local]) warnOfIgnoredOptions("tcpTransport", given);
+export function tcpTransport(server: HostPort, options: LocalEnd & TcpOptions = {}): ClientTransport {
+  for (const given of [server, options]) warnOfIgnoredOptions("tcpTransport", given);
   return {
     target: formatAddress(server.host, server.port),
-    connect: async (signal, timeoutMs) => tcpStream(await connectTcp(server, signal, timeoutMs, true, local)),
+    connect: async (signal, timeoutMs) =>
+      tcpStream(await connectTcp(server, signal, timeoutMs, true, options), options),
   };
 }
 

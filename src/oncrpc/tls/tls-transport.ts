@@ -20,7 +20,7 @@ import { avoidAddress } from "../stream/address-race.ts";
 import type { ByteStream, ClientTransport } from "../stream/byte-stream.ts";
 import { DuplexStream } from "../stream/duplex-stream.ts";
 import type { LocalEnd } from "../stream/local-end.ts";
-import { connectTcp, prepareTcp, tcpStream } from "../stream/tcp-stream.ts";
+import { connectTcp, prepareTcp, type TcpOptions, tcpStream } from "../stream/tcp-stream.ts";
 import {
   ALPN_SUNRPC,
   type AlpnRule,
@@ -40,7 +40,7 @@ import { encodeNullCall, encodeTlsProbe, refusalOfTls } from "./tls-probe.ts";
 
 const log = logFor("oncrpc:client");
 
-export interface TlsClientOptions extends TlsCommonOptions, LocalEnd {
+export interface TlsClientOptions extends TlsCommonOptions, LocalEnd, TcpOptions {
   /** The program that the client will call. The AUTH_TLS probe is addressed to it. */
   readonly prog: number;
   readonly vers: number;
@@ -123,7 +123,7 @@ export function tlsTransport(server: HostPort, options: TlsClientOptions): Clien
       const socket = await connectTcp(server, signal, timeoutMs, false, options);
       onStep();
       const attempt = new TlsAttempt(socket, server.host, target, options, context);
-      const peer = prepareTcp(socket);
+      const peer = prepareTcp(socket, options);
       const giveUp = (): void => {
         avoidAddress(peer);
         socket.destroy();
@@ -196,7 +196,7 @@ class TlsAttempt {
     if (this.options.mode !== "try")
       throw this.failure("TLS_UNAVAILABLE", `TLS is required, and the server does not offer it: ${refusal}`);
     this.reportOutcome({ outcome: "plaintext", peer: this.target, reason: refusal });
-    return tcpStream(this.socket);
+    return tcpStream(this.socket, this.options);
   }
 
   /** Asks whether the server has TLS. Returns the reason if it does not. */
