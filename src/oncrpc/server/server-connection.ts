@@ -46,7 +46,7 @@ const OVERTAKING_FACTOR = 4;
  * | securing | nothing is read but the TLS handshake, nothing is sent | its success → open; its failure, or taking too long → closed |
  * | finishing | no new call starts; calls in flight are answered | the last reply sent → ending |
  * | ending | this side has ended; the peer is given a moment to do so too | the peer closing, or a timeout → closed |
- * | closed | nothing | |
+ * | closed | running handlers finish, without replies | |
  *
  * While it is open, reading stops when too many calls are in flight or too many replies are unsent (`isFull`). Records
  * that had arrived by then wait in `held`. While this side waits for replies, it keeps reading and queues up to
@@ -71,6 +71,8 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   readonly startTls: (() => void) | undefined;
   private state: "open" | "securing" | "finishing" | "ending" | "closed" = "open";
   private callsInFlight = 0;
+  /** Set while handlers outlive the connection; see `ServerConnectionOwner.delayClose`. */
+  private releaseServer: (() => void) | undefined;
   private readonly held = new RecordQueue();
   private isPaused = false;
   /** The stream has closed normally, but calls that it delivered have yet to finish. */
@@ -294,9 +296,18 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   }
 
   private scheduleTurn(): void {
-    if (this.isTurnScheduled || this.state === "closed") return;
-    this.isTurnScheduled = true;
-    process.nextTick(this.turn);
+    if (this.state === "closed") {
+      this.releaseServerIfDone();
+    } else if (!this.isTurnScheduled) {
+      this.isTurnScheduled = true;
+      process.nextTick(this.turn);
+    }
+  }
+
+  private releaseServerIfDone(): void {
+    if (this.callsInFlight > 0) return;
+    this.releaseServer?.();
+    this.releaseServer = undefined;
   }
 
   /** Handles new records. Calls run if the limits allow, and are queued otherwise. Replies are never queued. */
@@ -485,6 +496,11 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     const dropped = droppedRecord(this.reader, this.limits.recordTimeoutMs);
     if (dropped !== undefined) this.owner.onDroppedCall({ ...dropped, peer: this.peer });
     this.reader.close();
+    if (this.callsInFlight > 0) {
+      this.releaseServer ??= this.owner.delayClose();
+      // A synchronous handler that closes its own connection ends without `callEnded`.
+      process.nextTick(() => this.releaseServerIfDone());
+    }
     this.owner.onClosed(this);
     for (const write of this.deferredReplies.splice(0)) write();
     for (const notify of this.roomWaiters.splice(0)) notify();

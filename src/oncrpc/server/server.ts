@@ -145,7 +145,10 @@ export class RpcServer {
   private tcpAddress: HostPort | undefined;
   private readonly listeners = new Set<Listener<unknown>>();
   private closing: Promise<void> | undefined;
+  private isCloseOverdue = false;
   private whenEmpty: (() => void) | undefined;
+  /** The number of closed connections whose handlers are still running. */
+  private closeDelays = 0;
   private connectionsAccepted = 0;
   private connectionsRefused = 0;
   private readonly accept = (stream: ByteStream): void => void this.serve(stream);
@@ -185,6 +188,7 @@ export class RpcServer {
       credential,
       onError,
       onDroppedCall,
+      delayClose: () => this.delayClose(),
       onClosed: (connection) => this.forget(connection),
     };
     this.udpOwner = {
@@ -330,7 +334,8 @@ export class RpcServer {
 
   /**
    * Stops accepting connections and calls, and waits until the calls in flight are answered and all output is
-   * delivered. After `closeTimeoutMs`, it closes any remaining connections.
+   * delivered. It also waits for handlers whose callers have disconnected. After `closeTimeoutMs` (5 s by default),
+   * it closes any remaining connections and resolves, even if handlers are still running.
    */
   close(): Promise<void> {
     this.closing ??= this.shutDown();
@@ -360,7 +365,8 @@ export class RpcServer {
   }
 
   private get isEmpty(): boolean {
-    return this.connections.size === 0 && this.udpListeners.size === 0;
+    const awaitsHandlers = this.closeDelays > 0 && !this.isCloseOverdue;
+    return this.connections.size === 0 && this.udpListeners.size === 0 && !awaitsHandlers;
   }
 
   private emptied(): Promise<void> {
@@ -370,12 +376,22 @@ export class RpcServer {
         for (const connection of [...this.connections])
           connection.close("the server is stopping, and closeTimeoutMs has passed");
         for (const listener of [...this.udpListeners]) listener.abandon();
+        this.isCloseOverdue = true;
+        if (this.isEmpty) resolve();
       }, timerDelay(this.limits.closeTimeoutMs));
       this.whenEmpty = () => {
         clearTimeout(timer);
         resolve();
       };
     });
+  }
+
+  private delayClose(): () => void {
+    this.closeDelays += 1;
+    return () => {
+      this.closeDelays -= 1;
+      if (this.isEmpty) this.whenEmpty?.();
+    };
   }
 
   private forget(connection: ServerConnection): void {

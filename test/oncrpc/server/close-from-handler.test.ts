@@ -14,7 +14,7 @@ import {
 import { bytes } from "../../support/bytes.ts";
 import { ECHO, echoService } from "../../support/echo-service.ts";
 import { failureOfClass } from "../../support/failure.ts";
-import { until } from "../../support/until.ts";
+import { turns, until } from "../../support/until.ts";
 
 const A = bytes("61");
 
@@ -133,6 +133,44 @@ test("onGone: who asks after the connection was reset is told, too", async () =>
   client.close();
   await call;
   await until(() => isAsked && told === 1, "the handler was told");
+  await server.close();
+});
+
+/** Returns a server after its handler has closed the caller's connection and called `rest`. */
+async function afterDisconnect(
+  closeTimeoutMs: number,
+  rest: (server: RpcServer) => Uint8Array | Promise<Uint8Array>,
+): Promise<RpcServer> {
+  const service = echoService(() => {
+    server.closeConnections(() => "cut by the test");
+    return rest(server);
+  });
+  const server: RpcServer = new RpcServer({ services: [service], limits: { closeTimeoutMs } });
+  const client = new RpcClient(tcpTransport(await server.listen()));
+  await failureOfClass(RpcTransportError, client.call(ECHO, A));
+  client.close();
+  return server;
+}
+
+test("close: waits for a handler whose connection is gone", async () => {
+  let finish!: (result: Uint8Array) => void;
+  const result = new Promise<Uint8Array>((resolve) => {
+    finish = resolve;
+  });
+  const server = await afterDisconnect(Infinity, () => result);
+  const first = await Promise.race([server.close(), turns(5).then(() => "still waiting")]);
+  finish(A);
+  await server.close();
+  assert.is(first, "still waiting");
+});
+
+test("close: does not wait for a synchronous handler that closed its connection", async () => {
+  const server = await afterDisconnect(Infinity, () => A);
+  await server.close();
+});
+
+test("close: the timeout releases a handler that awaits it after its connection is gone", async () => {
+  const server = await afterDisconnect(1, (own) => own.close().then(() => A));
   await server.close();
 });
 
