@@ -3,9 +3,17 @@ import { contain, warn } from "./contain.ts";
 /** The least time between two reports with the same cause, because any peer can trigger them. */
 const INTERVAL_MS = 60_000;
 
-/** A call that a server did not execute, because it could not read the call. */
+/** A call that a server did not execute, because it could not read or start the call. */
 export interface DroppedCall {
-  readonly cause: "arguments" | "size" | "fragments" | "memory" | "timeout" | "recordMark";
+  readonly cause:
+    | "arguments"
+    | "size"
+    | "fragments"
+    | "memory"
+    | "timeout"
+    | "recordMark"
+    | "closed"
+    | "noHandler";
   /** The address of the caller. */
   readonly peer: string;
   /** Describes the problem, and names the option that would accept the call, if there is one. */
@@ -13,6 +21,15 @@ export interface DroppedCall {
 }
 
 export type OnDroppedCall = (call: DroppedCall) => void;
+
+/** Describes calls that were received, but were still queued when their connection began to close. */
+export function unstartedCalls(peer: string): DroppedCall {
+  return {
+    cause: "closed",
+    peer,
+    message: "the connection or the server closed before all received calls had started",
+  };
+}
 
 function warnOfDroppedCall({ peer, message }: DroppedCall): void {
   process.emitWarning(`dropped a call from ${peer}: ${message}`, { code: "SUNDIAL_DROPPED_CALL" });

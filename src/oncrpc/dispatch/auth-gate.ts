@@ -28,6 +28,8 @@ export interface IncomingCall {
 export interface AuthGateOwner {
   /** Executes a call that the hook has accepted. */
   admit(call: IncomingCall, credential: Credential, verifier: OpaqueAuth | undefined): void;
+  /** Reports a call whose connection closed while the call waited for the hook. */
+  drop(call: IncomingCall): void;
   /** Reports an error of the hook. */
   report(call: IncomingCall, error: unknown): void;
 }
@@ -62,6 +64,7 @@ export class AuthGate {
       if (!origin.hasRoom) await origin.room();
       if (this.queues.get(origin) === started) this.queues.delete(origin);
       if (origin.isOpen) contain(start, (error) => origin.fail(error));
+      else this.owner.drop(call);
       callEnded(call);
     });
     this.queues.set(origin, started);

@@ -6,7 +6,7 @@
 import { logFor } from "../../base/debug-log.ts";
 import { XdrError, XdrReader, type XdrReaderOptions } from "../../xdr/index.ts";
 import { contain, errorDetail, type OnConnectionError } from "../contain.ts";
-import type { OnDroppedCall } from "../dropped-calls.ts";
+import { type OnDroppedCall, unstartedCalls } from "../dropped-calls.ts";
 import { RpcCancelledError, RpcProtocolError } from "../errors.ts";
 import {
   type AcceptedReplyData,
@@ -63,7 +63,7 @@ export interface DispatcherOptions {
   readonly requireCertificate?: boolean | undefined;
   /** Receives the exceptions that `onHandlerError` throws. */
   readonly onError: OnConnectionError;
-  /** Receives every call whose arguments cannot be decoded. It must not throw. */
+  /** Receives every call that has invalid arguments or no handler, or can no longer start. It must not throw. */
   readonly onDroppedCall?: OnDroppedCall | undefined;
 }
 
@@ -95,6 +95,7 @@ export class Dispatcher {
       this.auth = new AuthGate(options.authenticate, {
         admit: ({ called, message, origin, secured }, credential, verifier) =>
           this.route(called, credential, verifier, message, origin, secured),
+        drop: ({ origin }) => options.onDroppedCall?.(unstartedCalls(origin.peer)),
         report: ({ called, origin }, error) =>
           this.report(error, { procedure: "authenticate", peer: origin.peer, xid: called.xid }),
       });
@@ -209,8 +210,16 @@ export class Dispatcher {
       return;
     }
     const row = version.rows.get(proc);
-    if (row === undefined || isUnimplemented(row, version)) fail(call, PROC_UNAVAIL);
+    if (row === undefined) fail(call, PROC_UNAVAIL);
+    else if (isUnimplemented(row, version)) this.handlerMissing(row.procedure, call);
     else this.run(row, call);
+  }
+
+  private handlerMissing({ name, proc }: AnyProcedure, call: ServedCall): void {
+    fail(call, PROC_UNAVAIL);
+    // Calls to procedure 0 are routine pings.
+    if (proc === 0) return;
+    this.options.onDroppedCall?.({ cause: "noHandler", peer: call.peer, message: `${name} has no handler` });
   }
 
   private run(row: DispatchRow, call: ServedCall): void {

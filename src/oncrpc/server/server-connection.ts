@@ -4,6 +4,7 @@ import type { ConnectionBudget } from "../connection-budget.ts";
 import { synchronous } from "../contain.ts";
 import type { CallOrigin } from "../dispatch/call-origin.ts";
 import { GoneListeners } from "../dispatch/gone-listeners.ts";
+import { unstartedCalls } from "../dropped-calls.ts";
 import { RpcProtocolError } from "../errors.ts";
 import { isCall } from "../message/call-header.ts";
 import { CredentialReader } from "../message/credential.ts";
@@ -347,6 +348,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
    */
   private dropCall(record: Uint8Array): void {
     if (this.awaitsReplies) this.owner.dispatcher.reject(record, this);
+    this.owner.onDroppedCall(unstartedCalls(this.peer));
   }
 
   private serveHeld(): void {
@@ -491,6 +493,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     const wasSecuring = this.state === "securing";
     this.state = "closed";
     if (wasSecuring) this.securing?.failed(reason, error);
+    else if (this.held.length > 0) this.owner.onDroppedCall(unstartedCalls(this.peer));
     this.held.clear();
     this.output.close();
     const dropped = droppedRecord(this.reader, this.limits.recordTimeoutMs);

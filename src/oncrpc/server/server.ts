@@ -76,8 +76,9 @@ export interface RpcServerOptions extends TcpOptions {
    */
   readonly onConnectionError?: OnConnectionError | undefined;
   /**
-   * Called when the server drops a call that is malformed, too large, or too slow to arrive. Any peer can trigger this,
-   * so each cause is reported at most once a minute. Default: a process warning with the code `SUNDIAL_DROPPED_CALL`.
+   * Called when the server drops a call that is malformed, too large, or too slow to arrive, that has no handler, or
+   * that is still queued when its connection closes. Any peer can trigger this, so each cause is reported at most once
+   * a minute. Default: a process warning with the code `SUNDIAL_DROPPED_CALL`.
    */
   readonly onDroppedCall?: ((call: DroppedCall) => void) | undefined;
   /**

@@ -1,12 +1,13 @@
-/** A server reports the calls that it cannot read. */
+/** A server reports the calls that it cannot read or start. */
 // test-alone
 import { once } from "node:events";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { type DroppedCall, RpcServer, RpcUdpClient } from "../../../src/oncrpc/index.ts";
+import { AuthStat, type DroppedCall, RpcServer, RpcUdpClient } from "../../../src/oncrpc/index.ts";
 import { bytes, concat, words } from "../../support/bytes.ts";
 import { echoCall } from "../../support/echo-messages.ts";
-import { ECHO, echoService } from "../../support/echo-service.ts";
+import { ECHO, echoService, NULL } from "../../support/echo-service.ts";
+import { failureOf } from "../../support/failure.ts";
 import { MemoryPeer } from "../../support/memory-peer.ts";
 import { record } from "../../support/raw-peer.ts";
 import { until } from "../../support/until.ts";
@@ -93,6 +94,49 @@ test("reports are process warnings by default, and one cause does not hide anoth
   await server.close();
   assert.is(first.code, "SUNDIAL_DROPPED_CALL");
   assert.match(second.message, "raise callLimitBytes");
+});
+
+for (const [ending, calls] of [
+  ["close", 2],
+  ["disconnect", 2],
+  ["disconnect", 1],
+] as const)
+  test(`calls that have not started are reported: ${ending} with ${calls} waiting`, async () => {
+    const causes: string[] = [];
+    const decisions: ((decision: AuthStat) => void)[] = [];
+    const server = new RpcServer({
+      services: [echoService()],
+      limits: { callsInFlightLimit: 1 },
+      authenticate: () => new Promise<AuthStat>((resolve) => decisions.push(resolve)),
+      onDroppedCall: ({ cause }) => causes.push(cause),
+    });
+    const peer = new MemoryPeer();
+    server.serve(peer.far);
+    peer.send(concat(...Array.from({ length: calls }, () => LARGE)));
+    await until(() => decisions.length === 1, "the first call waits for the hook");
+    if (ending === "disconnect") server.closeConnections(() => "cut by the test");
+    const closing = server.close();
+    assert.is(causes.length, calls - 1, "a call behind the first is reported at once");
+    decisions[0]!(AuthStat.AUTH_OK);
+    peer.end();
+    await closing;
+    assert.equal(causes, ["closed"]);
+  });
+
+test("a declared procedure without a handler is reported, and probes are not", async () => {
+  const messages: string[] = [];
+  const procedures = new Map([[ECHO.proc, { procedure: ECHO, method: "echo", handler: () => LARGE }]]);
+  const server = new RpcServer({
+    services: [{ ...echoService(), handlers: {}, procedures }],
+    onDroppedCall: ({ message }) => messages.push(message),
+  });
+  const client = new RpcUdpClient(await server.listenUdp());
+  for (const unknown of [{ prog: 99 }, { vers: 99 }, { proc: 99 }])
+    await failureOf(client.call({ ...NULL, ...unknown }, undefined));
+  await failureOf(client.call(ECHO, LARGE));
+  client.close();
+  await server.close();
+  assert.equal(messages, [`${ECHO.name} has no handler`]);
 });
 
 test.run();
