@@ -132,16 +132,19 @@ export class ClientConnection implements ByteStreamReceiver, ConnectionTraffic {
   private closeAfter(delayMs: number): void {
     clearTimeout(this.drainTimer);
     this.drainTimer = setTimeout(() => {
-      process.emitWarning(
-        `one-way calls to ${this.stream.peer} may be lost: the server made no visible progress for ${delayMs} ms after close()`,
-      );
-      this.close();
+      this.abandonDelivery(`the server made no visible progress for ${delayMs} ms after close()`);
     }, timerDelay(delayMs)).unref();
+  }
+
+  private abandonDelivery(reason: string): void {
+    process.emitWarning(`one-way calls to ${this.stream.peer} may be lost: ${reason}`);
+    this.close();
   }
 
   /** Closes the connection immediately, and calls the owner's `onLost`. */
   abandon(cause: Error): void {
-    if (this.drainTimer !== undefined) this.close();
+    if (this.drainTimer !== undefined)
+      this.abandonDelivery(`the connection was lost after close(): ${cause.message}`);
     if (!this.isOpen) return;
     this.close();
     this.owner.onLost(cause);
@@ -169,10 +172,12 @@ export class ClientConnection implements ByteStreamReceiver, ConnectionTraffic {
 
   onEnd(): void {
     // The server has closed its sending side, so no more replies can arrive. Treat the connection as lost.
-    this.abandon(new Error("closed by the server"));
+    this.onClose(undefined);
   }
 
   onClose(error: Error | undefined): void {
-    this.abandon(error ?? new Error("closed by the server"));
+    const isDrained = this.drainTimer !== undefined && this.output.unsentBytes === 0;
+    if (isDrained && error === undefined) this.close();
+    else this.abandon(error ?? new Error("closed by the server"));
   }
 }
