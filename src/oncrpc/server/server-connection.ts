@@ -363,8 +363,12 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     if (!this.isOpen) return;
     // Count the call as in flight during its handler, so that its reply is sent even if the handler closes the server.
     this.callsInFlight += 1;
-    const isDone = this.owner.dispatcher.dispatch(record, this);
-    this.callsInFlight -= 1;
+    let isDone: boolean;
+    try {
+      isDone = this.owner.dispatcher.dispatch(record, this);
+    } finally {
+      this.callsInFlight -= 1;
+    }
     if (!isDone) this.takeReply(record);
   }
 

@@ -171,17 +171,21 @@ for (const hook of [throwing, rejecting]) {
 
   test(`a ${hook.name} onGone listener: the others are told, and the connection waits for no call`, () => {
     let isTold = false;
+    let finish: (result: Uint8Array) => void;
     const handler: EchoHandler = (_, context) => {
       context.onGone(hook);
       context.onGone(() => {
         isTold = true;
       });
-      return new Promise(() => {});
+      return new Promise((resolve) => {
+        finish = resolve;
+      });
     };
     return play(handler, {}, async ({ server }) => {
       const peer = await RawPeer.connect(server.address!);
       peer.socket.end(record(echoCall(1, BAD)));
       await peer.untilClosed();
+      finish(GOOD);
       assert.ok(isTold);
     });
   });
