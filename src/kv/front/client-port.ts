@@ -161,6 +161,8 @@ export class ClientPort {
       ...(this.certificates !== undefined && { tls: this.certificates.serving }),
       // A write's arguments go into the log unchanged, and every member decodes the log strictly.
       xdr: { allowAnyBool: false },
+      // Without a quorum, a disconnected client's write would delay the shutdown until the write times out.
+      awaitsAbandonedCalls: false,
       // A client's malformed call is no failure of this server.
       onDroppedCall: () => {},
       onConnectionError,

@@ -101,6 +101,11 @@ export interface RpcServerOptions extends TcpOptions {
    * @internal
    */
   readonly budgetFor?: BudgetFactory | undefined;
+  /**
+   * Whether `close` waits for handlers whose connections have closed. Default: true.
+   * @internal
+   */
+  readonly awaitsAbandonedCalls?: boolean | undefined;
 }
 
 /** Counters since the server was created. */
@@ -146,10 +151,11 @@ export class RpcServer {
   private tcpAddress: HostPort | undefined;
   private readonly listeners = new Set<Listener<unknown>>();
   private closing: Promise<void> | undefined;
-  private isCloseOverdue = false;
-  private whenEmpty: (() => void) | undefined;
   /** The number of closed connections whose handlers are still running. */
   private closeDelays = 0;
+  /** Whether `close` waits for those handlers. It becomes false when `closeTimeoutMs` has passed. */
+  private awaitsAbandonedCalls: boolean;
+  private whenEmpty: (() => void) | undefined;
   private connectionsAccepted = 0;
   private connectionsRefused = 0;
   private readonly accept = (stream: ByteStream): void => void this.serve(stream);
@@ -170,6 +176,7 @@ export class RpcServer {
     const onDroppedCall = droppedCallReporter(options.onDroppedCall);
     this.tls = tls === undefined ? undefined : new TlsOffer(tls, onError);
     this.limits = withDefaults(DEFAULT_SERVER_LIMITS, options.limits);
+    this.awaitsAbandonedCalls = options.awaitsAbandonedCalls ?? true;
     this.connections = new ConnectionSlots(this.limits);
     const dispatcher = new Dispatcher(new DispatchTable(options.services), {
       ...this.options,
@@ -366,7 +373,7 @@ export class RpcServer {
   }
 
   private get isEmpty(): boolean {
-    const awaitsHandlers = this.closeDelays > 0 && !this.isCloseOverdue;
+    const awaitsHandlers = this.closeDelays > 0 && this.awaitsAbandonedCalls;
     return this.connections.size === 0 && this.udpListeners.size === 0 && !awaitsHandlers;
   }
 
@@ -377,7 +384,7 @@ export class RpcServer {
         for (const connection of [...this.connections])
           connection.close("the server is stopping, and closeTimeoutMs has passed");
         for (const listener of [...this.udpListeners]) listener.abandon();
-        this.isCloseOverdue = true;
+        this.awaitsAbandonedCalls = false;
         if (this.isEmpty) resolve();
       }, timerDelay(this.limits.closeTimeoutMs));
       this.whenEmpty = () => {

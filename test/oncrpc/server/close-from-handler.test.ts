@@ -140,12 +140,17 @@ test("onGone: who asks after the connection was reset is told, too", async () =>
 async function afterDisconnect(
   closeTimeoutMs: number,
   rest: (server: RpcServer) => Uint8Array | Promise<Uint8Array>,
+  awaitsAbandonedCalls?: boolean,
 ): Promise<RpcServer> {
   const service = echoService(() => {
     server.closeConnections(() => "cut by the test");
     return rest(server);
   });
-  const server: RpcServer = new RpcServer({ services: [service], limits: { closeTimeoutMs } });
+  const server: RpcServer = new RpcServer({
+    services: [service],
+    limits: { closeTimeoutMs },
+    awaitsAbandonedCalls,
+  });
   const client = new RpcClient(tcpTransport(await server.listen()));
   await failureOfClass(RpcTransportError, client.call(ECHO, A));
   client.close();
@@ -171,6 +176,11 @@ test("close: does not wait for a synchronous handler that closed its connection"
 
 test("close: the timeout releases a handler that awaits it after its connection is gone", async () => {
   const server = await afterDisconnect(1, (own) => own.close().then(() => A));
+  await server.close();
+});
+
+test("close: does not wait for a disconnected caller's handler if awaitsAbandonedCalls is false", async () => {
+  const server = await afterDisconnect(Infinity, () => new Promise(() => {}), false);
   await server.close();
 });
 
