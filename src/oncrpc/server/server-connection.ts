@@ -4,6 +4,7 @@ import type { ConnectionBudget } from "../connection-budget.ts";
 import { synchronous } from "../contain.ts";
 import type { CallOrigin } from "../dispatch/call-origin.ts";
 import { GoneListeners } from "../dispatch/gone-listeners.ts";
+import { unstartedCalls } from "../dropped-calls.ts";
 import { RpcProtocolError } from "../errors.ts";
 import { isCall } from "../message/call-header.ts";
 import { CredentialReader } from "../message/credential.ts";
@@ -46,7 +47,7 @@ const OVERTAKING_FACTOR = 4;
  * | securing | nothing is read but the TLS handshake, nothing is sent | its success → open; its failure, or taking too long → closed |
  * | finishing | no new call starts; calls in flight are answered | the last reply sent → ending |
  * | ending | this side has ended; the peer is given a moment to do so too | the peer closing, or a timeout → closed |
- * | closed | nothing | |
+ * | closed | running handlers finish, without replies | |
  *
  * While it is open, reading stops when too many calls are in flight or too many replies are unsent (`isFull`). Records
  * that had arrived by then wait in `held`. While this side waits for replies, it keeps reading and queues up to
@@ -71,6 +72,8 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   readonly startTls: (() => void) | undefined;
   private state: "open" | "securing" | "finishing" | "ending" | "closed" = "open";
   private callsInFlight = 0;
+  /** Set while handlers outlive the connection; see `ServerConnectionOwner.delayClose`. */
+  private releaseServer: (() => void) | undefined;
   private readonly held = new RecordQueue();
   private isPaused = false;
   /** The stream has closed normally, but calls that it delivered have yet to finish. */
@@ -294,9 +297,18 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   }
 
   private scheduleTurn(): void {
-    if (this.isTurnScheduled || this.state === "closed") return;
-    this.isTurnScheduled = true;
-    process.nextTick(this.turn);
+    if (this.state === "closed") {
+      this.releaseServerIfDone();
+    } else if (!this.isTurnScheduled) {
+      this.isTurnScheduled = true;
+      process.nextTick(this.turn);
+    }
+  }
+
+  private releaseServerIfDone(): void {
+    if (this.callsInFlight > 0) return;
+    this.releaseServer?.();
+    this.releaseServer = undefined;
   }
 
   /** Handles new records. Calls run if the limits allow, and are queued otherwise. Replies are never queued. */
@@ -336,6 +348,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
    */
   private dropCall(record: Uint8Array): void {
     if (this.awaitsReplies) this.owner.dispatcher.reject(record, this);
+    this.owner.onDroppedCall(unstartedCalls(this.peer));
   }
 
   private serveHeld(): void {
@@ -350,8 +363,12 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     if (!this.isOpen) return;
     // Count the call as in flight during its handler, so that its reply is sent even if the handler closes the server.
     this.callsInFlight += 1;
-    const isDone = this.owner.dispatcher.dispatch(record, this);
-    this.callsInFlight -= 1;
+    let isDone: boolean;
+    try {
+      isDone = this.owner.dispatcher.dispatch(record, this);
+    } finally {
+      this.callsInFlight -= 1;
+    }
     if (!isDone) this.takeReply(record);
   }
 
@@ -480,11 +497,17 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     const wasSecuring = this.state === "securing";
     this.state = "closed";
     if (wasSecuring) this.securing?.failed(reason, error);
+    else if (this.held.length > 0) this.owner.onDroppedCall(unstartedCalls(this.peer));
     this.held.clear();
     this.output.close();
     const dropped = droppedRecord(this.reader, this.limits.recordTimeoutMs);
     if (dropped !== undefined) this.owner.onDroppedCall({ ...dropped, peer: this.peer });
     this.reader.close();
+    if (this.callsInFlight > 0) {
+      this.releaseServer ??= this.owner.delayClose();
+      // A synchronous handler that closes its own connection ends without `callEnded`.
+      process.nextTick(() => this.releaseServerIfDone());
+    }
     this.owner.onClosed(this);
     for (const write of this.deferredReplies.splice(0)) write();
     for (const notify of this.roomWaiters.splice(0)) notify();

@@ -28,6 +28,7 @@ import {
 } from "../stream/inherited-socket.ts";
 import { checkListenPort, type ListenAddress, type Listener } from "../stream/listener.ts";
 import { listenTcp } from "../stream/tcp-listener.ts";
+import type { TcpOptions } from "../stream/tcp-stream.ts";
 import { listenUnix } from "../stream/unix-listener.ts";
 import type { TlsIdentity } from "../tls/tls-identity.ts";
 import { TlsOffer, type TlsServerOptions } from "../tls/tls-offer.ts";
@@ -56,7 +57,7 @@ const SECURITY_OPTION_NAMES: readonly (keyof RpcServerOptions)[] = [
   "credential",
 ];
 
-export interface RpcServerOptions {
+export interface RpcServerOptions extends TcpOptions {
   /** The programs and versions to serve. */
   readonly services: readonly RpcService[];
   /** Resource limits. Limits that are omitted or undefined keep their defaults. */
@@ -75,8 +76,9 @@ export interface RpcServerOptions {
    */
   readonly onConnectionError?: OnConnectionError | undefined;
   /**
-   * Called when the server drops a call that is malformed, too large, or too slow to arrive. Any peer can trigger this,
-   * so each cause is reported at most once a minute. Default: a process warning with the code `SUNDIAL_DROPPED_CALL`.
+   * Called when the server drops a call that is malformed, too large, or too slow to arrive, that has no handler, or
+   * that is still queued when its connection closes. Any peer can trigger this, so each cause is reported at most once
+   * a minute. Default: a process warning with the code `SUNDIAL_DROPPED_CALL`.
    */
   readonly onDroppedCall?: ((call: DroppedCall) => void) | undefined;
   /**
@@ -99,6 +101,11 @@ export interface RpcServerOptions {
    * @internal
    */
   readonly budgetFor?: BudgetFactory | undefined;
+  /**
+   * Whether `close` waits for handlers whose connections have closed. Default: true.
+   * @internal
+   */
+  readonly awaitsAbandonedCalls?: boolean | undefined;
 }
 
 /** Counters since the server was created. */
@@ -144,6 +151,10 @@ export class RpcServer {
   private tcpAddress: HostPort | undefined;
   private readonly listeners = new Set<Listener<unknown>>();
   private closing: Promise<void> | undefined;
+  /** The number of closed connections whose handlers are still running. */
+  private closeDelays = 0;
+  /** Whether `close` waits for those handlers. It becomes false when `closeTimeoutMs` has passed. */
+  private awaitsAbandonedCalls: boolean;
   private whenEmpty: (() => void) | undefined;
   private connectionsAccepted = 0;
   private connectionsRefused = 0;
@@ -165,6 +176,7 @@ export class RpcServer {
     const onDroppedCall = droppedCallReporter(options.onDroppedCall);
     this.tls = tls === undefined ? undefined : new TlsOffer(tls, onError);
     this.limits = withDefaults(DEFAULT_SERVER_LIMITS, options.limits);
+    this.awaitsAbandonedCalls = options.awaitsAbandonedCalls ?? true;
     this.connections = new ConnectionSlots(this.limits);
     const dispatcher = new Dispatcher(new DispatchTable(options.services), {
       ...this.options,
@@ -184,6 +196,7 @@ export class RpcServer {
       credential,
       onError,
       onDroppedCall,
+      delayClose: () => this.delayClose(),
       onClosed: (connection) => this.forget(connection),
     };
     this.udpOwner = {
@@ -252,10 +265,11 @@ export class RpcServer {
   async listen(address: Partial<ListenAddress> | InheritedSocket = {}): Promise<HostPort> {
     warnOfIgnoredOptions("listen", address, { applied: this.options });
     const bound = await this.startListener(() => {
-      if (isInherited(address)) return listenInheritedTcp(address, this.accept, this.owner.onError);
+      if (isInherited(address))
+        return listenInheritedTcp(address, this.accept, this.owner.onError, this.options);
       const place = withDefaults(DEFAULT_ADDRESS, address);
       checkListenPort(place);
-      return listenTcp(place, this.accept, this.owner.onError);
+      return listenTcp(place, this.accept, this.owner.onError, this.options);
     });
     this.tcpAddress ??= bound;
     return bound;
@@ -328,7 +342,8 @@ export class RpcServer {
 
   /**
    * Stops accepting connections and calls, and waits until the calls in flight are answered and all output is
-   * delivered. After `closeTimeoutMs`, it closes any remaining connections.
+   * delivered. It also waits for handlers whose callers have disconnected. After `closeTimeoutMs` (5 s by default),
+   * it closes any remaining connections and resolves, even if handlers are still running.
    */
   close(): Promise<void> {
     this.closing ??= this.shutDown();
@@ -358,7 +373,8 @@ export class RpcServer {
   }
 
   private get isEmpty(): boolean {
-    return this.connections.size === 0 && this.udpListeners.size === 0;
+    const awaitsHandlers = this.closeDelays > 0 && this.awaitsAbandonedCalls;
+    return this.connections.size === 0 && this.udpListeners.size === 0 && !awaitsHandlers;
   }
 
   private emptied(): Promise<void> {
@@ -368,12 +384,22 @@ export class RpcServer {
         for (const connection of [...this.connections])
           connection.close("the server is stopping, and closeTimeoutMs has passed");
         for (const listener of [...this.udpListeners]) listener.abandon();
+        this.awaitsAbandonedCalls = false;
+        if (this.isEmpty) resolve();
       }, timerDelay(this.limits.closeTimeoutMs));
       this.whenEmpty = () => {
         clearTimeout(timer);
         resolve();
       };
     });
+  }
+
+  private delayClose(): () => void {
+    this.closeDelays += 1;
+    return () => {
+      this.closeDelays -= 1;
+      if (this.isEmpty) this.whenEmpty?.();
+    };
   }
 
   private forget(connection: ServerConnection): void {
