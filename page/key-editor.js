@@ -141,7 +141,16 @@ export class KeyEditor {
 /** @param {KeyState} state @param {OldVersion} restored @returns {import("./editor-fields.js").ValueField} */
 function restoredField(state, { value, revision }) {
   const title = element("p", {}, `Restoring revision ${revision} makes this change:`);
-  return { nodes: [title, differences(state.value, value)], read: async () => value };
+  const nodes = [title, differences(state.value, value)];
+  if (state.expires)
+    nodes.push(
+      element(
+        "p",
+        { class: "warning" },
+        "The key keeps its time to live, so the restored value will expire.",
+      ),
+    );
+  return { nodes, read: async () => value };
 }
 
 /** Explains why a save was rejected. @param {KeyState} before @param {KeyState} now */

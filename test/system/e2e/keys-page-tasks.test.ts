@@ -120,6 +120,7 @@ const TASKS: Record<string, (user: PageUser, page: Page, kv: KvClient) => Promis
     for (const ttlMs of [600_000, undefined]) {
       await user.press(`Restore revision ${revision}`);
       await user.sees("ff 00 0d 0a 0a", "form ins");
+      if (ttlMs !== undefined) await user.sees("keeps its time to live");
       await user.press("Save");
       await user.sees("ff 00 0d 0a 0a", "#value");
       const entry = await kv.entry("motd", { values: true });
