@@ -1,5 +1,7 @@
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
+import { quoteData } from "../data-text.ts";
+import { ENDS_IN_NAME } from "./key-prefix.ts";
 import type { Plan } from "./plan.ts";
 
 /** Counts the signs that a change is not what the user meant. With `--strict`, any such doubt rejects the change. */
@@ -17,6 +19,18 @@ export class Doubts {
   async warn(text: string): Promise<void> {
     this.count += 1;
     await this.context.note(`warning: ${text}`);
+  }
+
+  /**
+   * Warns if a prefix does not end with a separator.
+   * @param action  the subject of the warning, such as "the rollback"
+   */
+  async checkSeparator(prefix: string, action: string): Promise<void> {
+    if (!ENDS_IN_NAME.test(prefix)) return;
+    const quote = (text: string): string => quoteData(Buffer.from(text), false);
+    await this.warn(
+      `the prefix ${quote(prefix)} does not end with a separator, so ${action} can also reach keys such as ${quote(`${prefix}-old/a`)}`,
+    );
   }
 
   /** Counts doubts that the caller has printed. */

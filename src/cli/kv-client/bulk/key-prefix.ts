@@ -4,6 +4,9 @@ export interface PrefixChange {
   readonly to: Buffer;
 }
 
+/** Matches a prefix that does not end with a separator, and so also selects its siblings: `cfg` selects `cfg-dev/a`. */
+export const ENDS_IN_NAME: RegExp = /[\p{L}\p{N}]$/u;
+
 export function startsWith(key: Uint8Array, prefix: Uint8Array): boolean {
   for (let at = 0; at < prefix.length; at++) if (key[at] !== prefix[at]) return false;
   return true;

@@ -1,5 +1,6 @@
 import type { KvEntry } from "../../../kv/client/keys/entries.ts";
 import { type Expiry, expiryOf } from "../../../kv/client/keys/expiry.ts";
+import { KeptKeys } from "./kept-keys.ts";
 import { LOCK_KEY, SkippedKeys, type SkipReason } from "./skipped-keys.ts";
 import { hasValue, type Target } from "./store-reader.ts";
 
@@ -83,6 +84,7 @@ export class Plan {
   readonly skipped: SkippedKeys = new SkippedKeys();
   /** The keys that are written or deleted despite a doubt. */
   readonly warnings: SkippedKeys = new SkippedKeys();
+  readonly kept: KeptKeys;
   unchanged = 0;
   private readonly policy: ExpiryPolicy;
   private steps: Step[] = [];
@@ -90,6 +92,7 @@ export class Plan {
   constructor(revision: number, policy: ExpiryPolicy) {
     this.revision = revision;
     this.policy = policy;
+    this.kept = new KeptKeys(revision);
   }
 
   /** Returns the steps that were added since the last call. */
@@ -107,12 +110,18 @@ export class Plan {
     const mustLoseLease = hasLease && expiry !== "unrecorded" && expiry !== "possibleLock";
     if (reason !== undefined) this.skipped.add(reason, key);
     else if (target === "deleted") this.skipped.add(CHANGED, key);
-    else if (hasValue(current, value) && !mustLoseLease) this.unchanged += 1;
+    else if (hasValue(current, value) && !mustLoseLease) this.keep(current);
     else if (this.mayOverwrite(current)) {
       if (hasLease && this.policy.warnsOfReplacing) this.warnings.add(LOSES_LEASE, key);
       const checks = [{ key, modRevision: current?.modRevision ?? 0 }];
       this.steps.push({ writes: [{ key, value }], checks, onConflict: CHANGED });
     }
+  }
+
+  /** Records that a key is already in the wanted state. The plan does not depend on a key that can expire. */
+  keep(current: KvEntry | undefined): void {
+    this.unchanged += 1;
+    if (current !== undefined && expiryOf(current) === "permanent") this.kept.add(current);
   }
 
   /** @param warning  the doubt to report unless the key is skipped */

@@ -12,6 +12,7 @@ import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { Progress } from "../output/progress.ts";
 import { printDiffs, printWrites } from "./dry-run.ts";
+import { IsolatedWrite, type OwnedRanges } from "./isolated-write.ts";
 import { CHANGED, type ExpiryPolicy, Plan, type Step } from "./plan.ts";
 import { bytesOf, isConflict, isTooLarge, StepWriter } from "./step-writer.ts";
 import { hasCode, type StoreReader } from "./store-reader.ts";
@@ -32,6 +33,8 @@ export interface BulkChange {
   readonly compactedAdvice?: string;
   /** A key range that must not have changed since the plan's revision. See `StepWriter.writeAtomically`. */
   readonly unchanged?: KvSpanOptions | undefined;
+  /** Set if a key that another client creates in the meantime is a conflict for an atomic change. */
+  readonly owned?: OwnedRanges | undefined;
   /** The maximum number of attempts, if the change's single transaction meets conflicts. Default: 10. */
   readonly attempts?: number;
   /** Returns the revision to plan against. It is called for each attempt. */
@@ -102,6 +105,8 @@ class Attempt {
   private heldBytes = 0;
   private isAtomic = true;
   private reviewState: "pending" | "accepted" | "rejected" = "pending";
+  /** The error with which the review rejected a dry run. It is thrown after the changes have been printed. */
+  private dryRunRejection: unknown;
 
   constructor(context: CommandContext, reader: StoreReader, change: BulkChange, plan: Plan) {
     this.context = context;
@@ -130,6 +135,7 @@ class Attempt {
     }
     await this.printKeys(plan);
     await this.review(plan);
+    if (this.reviewState === "rejected") throw this.dryRunRejection;
     return {
       ...writer.counts,
       startRevision: plan.revision,
@@ -171,7 +177,9 @@ class Attempt {
     await this.review(this.plan);
     if (change.dryRun || held.length === 0) return this.stream(held);
     try {
-      await this.writer.writeAtomically(held, change.unchanged);
+      if (change.unchanged !== undefined) await this.writer.writeAtomically(held, change.unchanged);
+      else
+        await new IsolatedWrite(this.context, this.reader, this.writer, this.plan, change.owned).apply(held);
     } catch (error) {
       if (!isTooLarge(error) || held.length === 1) throw error;
       await this.startBatches((error as Error).message);
@@ -209,7 +217,8 @@ class Attempt {
       this.reviewState = "accepted";
     } catch (error) {
       this.reviewState = "rejected";
-      throw error;
+      if (!this.change.dryRun) throw error;
+      this.dryRunRejection = error;
     }
   }
 

@@ -15,7 +15,7 @@ export interface WriteCounts {
 }
 
 /** Adds the conditions of a transaction. */
-type Guard = (txn: AnyTransaction) => void;
+export type Guard = (txn: AnyTransaction) => void;
 
 const BATCH_STEPS = KV_OPS_MAX / 2;
 const BATCH_BYTES = 512 << 10;
@@ -70,6 +70,15 @@ export class StepWriter {
       for (const { checks } of steps)
         for (const { key, modRevision } of checks)
           if (unchanged === undefined || modRevision === 0) txn.if(key).hasRevision(modRevision);
+    });
+  }
+
+  /** Applies all steps or none, with the conditions of `guard` in addition to their own. */
+  writeGuarded(steps: readonly Step[], guard: Guard): Promise<void> {
+    return this.commit(steps, (txn) => {
+      guard(txn);
+      for (const { checks } of steps)
+        for (const { key, modRevision } of checks) txn.if(key).hasRevision(modRevision);
     });
   }
 

@@ -4,7 +4,7 @@ import type { KvClient } from "../../../kv/client/kv-client.ts";
 import type { KeySpan } from "../../../kv/protocol/arguments.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
-import { keyNotFound, parseData } from "../data-text.ts";
+import { keyNotFound, parseData, quoteData } from "../data-text.ts";
 import { Exclusions } from "../import-export/exclusions.ts";
 import { type Difference, differenceJson, unifiedDiff } from "../output/unified-diff.ts";
 import { resolveRevision } from "../time/resolve.ts";
@@ -41,8 +41,10 @@ export async function diff(
   const span = prefix ? { prefix: start } : { start, end: keyAfter(start) };
   const exclusions = new Exclusions(exclude);
   const ranges = await exclusions.rangesToRead(kv, span);
-  for await (const difference of differences(kv, ranges, from, to)) {
-    if (exclusions.has(difference.key)) continue;
+  let hasKeys = false;
+  for await (const difference of versions(kv, ranges, from, to)) {
+    hasKeys = true;
+    if (exclusions.has(difference.key) || isUnchanged(difference)) continue;
     await stdout.write(
       output === "json"
         ? `${JSON.stringify(differenceJson(difference, hex))}\n`
@@ -50,6 +52,15 @@ export async function diff(
     );
     if (stdout.isClosed) return;
   }
+  await exclusions.warnOfUnmatched(context);
+  if (!hasKeys && !prefix)
+    await context.note(
+      `the key ${quoteData(start, hex)} exists at neither revision; to compare the keys that start with it, add --prefix`,
+    );
+}
+
+function isUnchanged({ before, after }: Difference): boolean {
+  return before !== undefined && after !== undefined && before.value.equals(after.value);
 }
 
 async function beforeLastChange(kv: KvClient, key: Uint8Array, isHex: boolean): Promise<number> {
@@ -58,8 +69,8 @@ async function beforeLastChange(kv: KvClient, key: Uint8Array, isHex: boolean): 
   throw keyNotFound([key], isHex);
 }
 
-/** Yields each key in `ranges` whose value differs between the revisions `from` and `to`. */
-async function* differences(
+/** Yields each key in `ranges` with its values at the revisions `from` and `to`. */
+async function* versions(
   kv: KvClient,
   ranges: readonly KeySpan[],
   from: number,
@@ -75,7 +86,7 @@ async function* differences(
     const order = old === undefined ? 1 : now === undefined ? -1 : Buffer.compare(old.key, now.key);
     const before = order <= 0 ? old : undefined;
     const after = order >= 0 ? now : undefined;
-    if (order !== 0 || !old!.value.equals(now!.value)) yield { key: (before ?? after)!.key, before, after };
+    yield { key: (before ?? after)!.key, before, after };
     if (order <= 0) old = await next(olds);
     if (order >= 0) now = await next(news);
   }

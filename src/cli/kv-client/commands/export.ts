@@ -6,7 +6,7 @@ import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { writeOutputFile } from "../../replace-file.ts";
 import { pagesOfRanges } from "../bulk/included-ranges.ts";
 import { keysText, SkippedKeys } from "../bulk/skipped-keys.ts";
-import { StoreReader } from "../bulk/store-reader.ts";
+import { type EntryPage, StoreReader } from "../bulk/store-reader.ts";
 import { readAhead } from "../bulk/streams.ts";
 import type { CommandContext } from "../command-context.ts";
 import { parseData } from "../data-text.ts";
@@ -135,7 +135,6 @@ class Export {
   async report(file: string | undefined): Promise<void> {
     const { context, skipped } = this;
     await skipped.print(context);
-    for (const message of this.exclusions.unmatchedMessages()) await context.note(`warning: ${message}`);
     const destination = file === undefined ? "" : ` to the file ${file}`;
     await context.note(`exported ${keysText(this.keys)} of revision ${this.revision}${destination}`);
     skipped.requireComplete();
@@ -162,14 +161,15 @@ class Export {
     const { revision = 0, serializable = false, withoutLocks = false } = this.options;
     const reader = new StoreReader(this.context, true);
     const { exclusions } = this;
-    const pages = pagesOfRanges(
-      reader,
-      await exclusions.rangesToRead(reader.kv, { prefix: this.range.prefix }),
-      { revision, serializable, withoutLocks, values: true },
-      (level) => exclusions.hasAll(level),
-    );
+    const ranges = await exclusions.rangesToRead(reader.kv, { prefix: this.range.prefix });
+    const pages = (content: { readonly values: boolean }): AsyncGenerator<EntryPage, void> =>
+      pagesOfRanges(reader, ranges, { revision, serializable, withoutLocks, ...content }, (level) =>
+        exclusions.hasAll(level),
+      );
+    await exclusions.tryOn(pages({ values: false }));
+    await exclusions.warnOfUnmatched(this.context);
     return Progress.of(this.context.io.stderr, "keys exported", async (progress) => {
-      for await (const page of readAhead(pages)) {
+      for await (const page of readAhead(pages({ values: true }))) {
         const included: KvEntry[] = [];
         for (const entry of page.entries) {
           if (exclusions.has(entry.key)) this.skipped.add(EXCLUDED, entry.key);

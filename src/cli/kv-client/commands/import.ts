@@ -1,12 +1,15 @@
 import { describeSystemError } from "../../../base/system-error.ts";
+import type { KeySpan } from "../../../kv/protocol/arguments.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { LineError } from "../../json-splitter.ts";
 import { Doubts, rejection } from "../bulk/doubts.ts";
 import { checkDryRunOptions, checkForDrift, type DryRunOptions } from "../bulk/dry-run.ts";
 import { includedRanges, pagesOfRanges } from "../bulk/included-ranges.ts";
+import type { OwnedRanges } from "../bulk/isolated-write.ts";
+import { ENDS_IN_NAME, startsWith, withPrefixChanged } from "../bulk/key-prefix.ts";
 import { LOSES_LEASE, type Plan } from "../bulk/plan.ts";
 import { applyChange } from "../bulk/planner.ts";
-import type { SkipReason } from "../bulk/skipped-keys.ts";
+import { SkippedKeys, type SkipReason } from "../bulk/skipped-keys.ts";
 import { StoreReader, spanAround } from "../bulk/store-reader.ts";
 import { mapAhead } from "../bulk/streams.ts";
 import { type BulkResult, countViews, printSummary, reversalAdvice, statusOf } from "../bulk/summary.ts";
@@ -44,12 +47,11 @@ const BELOW_EMPTY_DIRECTORY: SkipReason = {
 };
 const OUTSIDE_EXPORT: SkipReason = {
   message:
-    "warning: the prefix or --exclude patterns that the export recorded (for a directory, in .sundial-export) leave out keys of the input, so --delete-others will never delete them",
+    "warning: the prefix, --exclude patterns or skipped keys that the export recorded (for a directory, in .sundial-export) leave out keys of the input, so --delete-others will never delete them",
   isFailure: false,
 };
 const CUT_SHORT =
   "the export was cut short, or its first or last line was removed; export again, or add --assume-complete";
-const ENDS_IN_NAME = /[\p{L}\p{N}]$/u;
 const CONCURRENT_LOOKUPS = 4;
 
 export async function importPairs(
@@ -77,6 +79,7 @@ export async function importPairs(
         "--delete-others needs a file or a directory, because a broken pipe looks like a shorter list",
       );
     if (source.tree !== undefined && !context.options.hex) await checkDirectoryPrefix(doubts, options);
+    if (source.tree !== undefined) await checkPathPatterns(doubts, name, selection);
     if (options.deleteOthers && !context.options.hex) await checkDeletionPrefix(doubts, options);
     await importInput(
       context,
@@ -154,9 +157,23 @@ async function checkDeletionPrefix(
     throw usage(
       `--strip-prefix ends with a separator, but --add-prefix ${quote(scope)} does not; add the separator, or confirm the range of --delete-others with --prefix ${quote(scope)}`,
     );
-  await doubts.warn(
-    `the prefix ${quote(scope)} does not end with a separator, so --delete-others can also reach keys such as ${quote(`${scope}-old/a`)}`,
-  );
+  await doubts.checkSeparator(scope, "--delete-others");
+}
+
+/** Warns of patterns that rely on the directory's path, because they protect nothing in the other commands. */
+async function checkPathPatterns(
+  doubts: Doubts,
+  directory: string,
+  { exclusions, prefix, rename }: Selection,
+): Promise<void> {
+  for (const { text, rest } of exclusions.startingWithPath(directory)) {
+    const inInput = Buffer.concat([prefix, Buffer.from(rest)]);
+    const inStore = startsWith(inInput, rename.from) ? withPrefixChanged(inInput, rename) : inInput;
+    if (new Exclusions([text]).has(inStore)) continue;
+    await doubts.warn(
+      `--exclude ${quoteData(Buffer.from(text), false)} starts with the directory's path, so it would not exclude the same keys in export, diff or rollback; write ${quoteData(inStore, false)} instead`,
+    );
+  }
 }
 
 interface ImportRun {
@@ -194,19 +211,26 @@ async function importInput(
   if (options.strict && input.isCutShort && !assumeComplete) throw rejection(CUT_SHORT);
   await input.warnings.print(context);
   doubts.add(input.doubtCount);
+  // With --delete-others, a pattern can still match a key of the store.
+  if (!deleteOthers) await selection.exclusions.warnOfUnmatched(context);
+  const ranges: KeySpan[] = [];
+  for (const prefix of prefixes)
+    ranges.push(...(await includedRanges(reader.kv, { prefix }, (denied) => input.excludesAll(denied))));
+  const owned: OwnedRanges = { ranges, wouldDelete: (entry) => input.provesAbsent(entry, new SkippedKeys()) };
   const result = await applyChange(context, reader, {
     dryRun,
     diff: options.diff,
     policy: selection.policy,
     total: input.total,
     plansAhead: options.strict || deleteOthers,
+    owned: options.strict && deleteOthers ? owned : undefined,
     revision: () => startRevision,
     async *describe(plan) {
       yield* planPuts(plan, reader, input, options);
-      for (const prefix of prefixes) yield* planDeletions(plan, reader, input, prefix, options);
+      yield* planDeletions(plan, reader, input, ranges, options);
     },
     async review(plan) {
-      for (const message of selection.exclusions.unmatchedMessages()) await doubts.warn(message);
+      if (deleteOthers) await selection.exclusions.warnOfUnmatched(context);
       if (plan.warnings.has(BELOW_EMPTY_DIRECTORY))
         throw rejection(
           "an empty directory may be a missing submodule or an unmounted volume; to delete its keys, remove the directory or add --assume-complete",
@@ -303,10 +327,9 @@ async function* planDeletions(
   plan: Plan,
   reader: StoreReader,
   input: ImportInput,
-  prefix: Buffer,
+  ranges: readonly KeySpan[],
   { assumeComplete }: ImportOptions,
 ): AsyncGenerator<number> {
-  const ranges = await includedRanges(reader.kv, { prefix }, (denied) => input.excludesAll(denied));
   for await (const { entries } of pagesOfRanges(reader, ranges, {})) {
     for (const entry of entries) {
       if (!input.provesAbsent(entry, plan.skipped)) continue;

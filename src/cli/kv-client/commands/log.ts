@@ -55,7 +55,9 @@ export async function log(
   if (next !== undefined) await note(`to see older changes, add --until ${next}`);
   else if (isCutOff)
     await note("older changes, if there were any, were compacted or have no time and author");
-  else if (count === 0 && io.stdout.isTerminal) await note("no changes match");
+  else if (count === 0 && keyText === undefined && io.stdout.isTerminal) await note("no changes match");
+  if (count === 0 && keyText !== undefined)
+    await note("no changes match this key; for the keys that start with it, use --prefix");
 }
 
 async function requestOf(

@@ -6,7 +6,7 @@ import type { KvSpanOptions } from "../../../kv/client/keys/transaction.ts";
 import type { KeySpan } from "../../../kv/protocol/arguments.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { joinByKey, type KeyVersions, keysChangedAt } from "../bulk/differences.ts";
-import { Doubts, rejection } from "../bulk/doubts.ts";
+import { Doubts } from "../bulk/doubts.ts";
 import { checkDryRunOptions, checkForDrift, type DryRunOptions } from "../bulk/dry-run.ts";
 import { pagesOfRanges } from "../bulk/included-ranges.ts";
 import { KeySet } from "../bulk/key-set.ts";
@@ -63,6 +63,8 @@ export async function rollback(
   checkDryRunOptions(options);
   const span = spanOf(keyText, options, context.options.hex);
   const exclusions = new Exclusions(options.exclude);
+  const doubts = new Doubts(context, options.strict === true);
+  if (!context.options.hex) await doubts.checkSeparator(options.prefix ?? "", "the rollback");
   const reader = new StoreReader(context, false);
   // Resolve a time first, so that its revision cannot be later than the revision at which the command starts.
   const named = await namedRevision(context, span, options);
@@ -89,6 +91,13 @@ export async function rollback(
           before,
           exclusions,
           resumes: options.batches === true,
+        }).catch((error: unknown) => {
+          if (!hasCode(error, "COMPACTED")) throw error;
+          throw new CommandFailure(
+            ExitCode.REFUSED,
+            `cannot undo revision ${undo}: its history has been compacted; take the old values from a backup or an export`,
+            "COMPACTED",
+          );
         });
   const result = await applyChange(context, reader, {
     dryRun,
@@ -104,12 +113,18 @@ export async function rollback(
     compactedAdvice: `the rollback cannot be finished; to reverse its writes, roll the same keys back with --to ${before}, unless that revision was compacted too`,
     attempts: 1,
     plansAhead: true,
+    owned:
+      options.strict && undo === undefined
+        ? { ranges, wouldDelete: ({ key }) => !exclusions.has(key) }
+        : undefined,
     revision: async () => before,
     describe: (plan) => restore(plan, versions, exclusions, replaceExpiring === true),
     async review(plan) {
       requireKnownExpiry(plan);
-      await requireMatches(exclusions, pagesOfRanges(reader, ranges, { revision: before }));
-      new Doubts(context, options.strict === true).check(plan);
+      // An undo has tried the patterns only on the keys of its revision.
+      if (undo !== undefined) await exclusions.tryOn(pagesOfRanges(reader, ranges, { revision: before }));
+      await exclusions.warnOfUnmatched(context);
+      doubts.check(plan);
     },
   });
   if (undo !== undefined && (keyText ?? options.prefix) !== undefined)
@@ -123,18 +138,6 @@ function requireKnownExpiry({ skipped }: Plan): void {
     ExitCode.NO,
     "nothing written: the expiry of some keys is unknown; add --assume-permanent if they had no lease",
   );
-}
-
-/**
- * Rejects a pattern that matches no key, because the rollback would change the keys that it was meant to protect.
- * @param selected  all selected keys. An undo has tried the patterns only on the keys of its revision.
- */
-async function requireMatches(exclusions: Exclusions, selected: AsyncIterable<EntryPage>): Promise<void> {
-  if (exclusions.unmatchedMessages().length === 0) return;
-  for await (const { entries } of selected)
-    for (const { key } of entries)
-      if (exclusions.has(key) && exclusions.unmatchedMessages().length === 0) return;
-  throw rejection(`${exclusions.unmatchedMessages().join("; ")}; correct or remove the pattern`);
 }
 
 /** Returns the revision that `--to` or `--undo` names. For `--undo`, a time names the last change of the selected keys. */
@@ -237,7 +240,7 @@ async function* restore(
     for (const { past, current } of page) {
       const key = (past ?? current)?.key;
       if (key !== undefined && exclusions.has(key)) plan.skipped.add(EXCLUDED, key);
-      else if (past?.modRevision === current?.modRevision) plan.unchanged += 1;
+      else if (past?.modRevision === current?.modRevision) plan.keep(current);
       else if (current !== undefined && mayHaveMoved(current))
         plan.skipped.add(MOVED_WITH_LEASE, current.key);
       else if (past === undefined) plan.delete(current!);
@@ -308,7 +311,7 @@ async function versionsToUndo(
   if (keys.length === 0)
     throw new CommandFailure(
       ExitCode.NO,
-      `nothing to undo: revision ${undo} changed none of the selected keys; kv_client log lists the revisions`,
+      `nothing to undo: revision ${undo} changed none of the selected keys, or was lost in a restore from a backup; kv_client log lists the revisions`,
       "NOT_FOUND",
     );
   const read = async (some: readonly Buffer[]): Promise<KeyVersions[]> => {

@@ -6,6 +6,8 @@ import type { KeySpan } from "../../../kv/protocol/arguments.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { includedRanges } from "../bulk/included-ranges.ts";
 import type { SkipReason } from "../bulk/skipped-keys.ts";
+import type { EntryPage } from "../bulk/store-reader.ts";
+import type { CommandContext } from "../command-context.ts";
 import { quoteData } from "../data-text.ts";
 import { AFTER_SLASH, matches } from "../wildcard.ts";
 
@@ -54,25 +56,37 @@ export class Exclusions {
 
   /** Returns the tests for paths relative to `directory`. As in tar, a pattern may start with the directory's own path. */
   inDirectory(directory: string): Pick<Exclusions, "has" | "hasAll"> {
-    const root = resolve(directory);
     const patterns = [...this.patterns];
-    for (const { text } of this.patterns)
-      for (const { index } of text.matchAll(/(?<=.)\/(?=.)/g)) {
-        const start = text.slice(0, index).replace(/^\*+\//, "");
-        if (resolve(start) === root || root.endsWith(`/${start}`))
-          patterns.push({ text, elements: elementsOf(text.slice(index + 1)) });
-      }
+    for (const { text, rest } of this.startingWithPath(directory))
+      patterns.push({ text, elements: elementsOf(rest) });
     return {
       has: (path) => this.matchesAny(patterns, path),
       hasAll: (path) => this.matchesAll(patterns, path),
     };
   }
 
-  /** Returns a message for each pattern that has matched nothing so far. */
-  unmatchedMessages(): string[] {
-    return [...this.unmatched].map(
-      (text) => `--exclude ${quoteData(Buffer.from(text), false)} did not exclude any key`,
-    );
+  /** Yields the patterns that start with the path of `directory`, each with the part that follows the path. */
+  *startingWithPath(directory: string): Generator<{ text: string; rest: string }, void> {
+    const root = resolve(directory);
+    for (const { text } of this.patterns)
+      for (const { index } of text.matchAll(/(?<=.)\/(?=.)/g)) {
+        const start = text.slice(0, index).replace(/^\*+\//, "");
+        if (resolve(start) === root || root.endsWith(`/${start}`))
+          yield { text, rest: text.slice(index + 1) };
+      }
+  }
+
+  /** Tries the patterns on a listing, and reads it only until each pattern has matched. */
+  async tryOn(pages: AsyncIterable<EntryPage>): Promise<void> {
+    if (this.unmatched.size === 0) return;
+    for await (const { entries } of pages)
+      for (const { key } of entries) if (this.has(key) && this.unmatched.size === 0) return;
+  }
+
+  /** Warns of each pattern that has matched nothing so far. That is no error, because a pattern can be a precaution. */
+  async warnOfUnmatched({ note }: CommandContext): Promise<void> {
+    for (const text of this.unmatched)
+      await note(`warning: --exclude ${quoteData(Buffer.from(text), false)} did not exclude any key`);
   }
 
   private matchesAny(patterns: readonly Pattern[], key: Buffer): boolean {

@@ -15,6 +15,8 @@ export interface ExportMarker extends ExportRange {
   readonly last: boolean;
   /** The number of exported keys. Only the last line has it, and release 0.4.0 did not write it. */
   readonly keys?: number | undefined;
+  /** The relative paths of the files that a directory export did not write. Release 0.4.0 ignores this field. */
+  readonly skipped?: readonly string[];
 }
 
 /**
@@ -83,9 +85,10 @@ function markerField(marker: ExportMarker): string {
   });
 }
 
-export function markerText({ prefix, exclude, first, last, keys }: ExportMarker): string {
+export function markerText({ prefix, exclude, first, last, keys, skipped = [] }: ExportMarker): string {
   const fields = [fieldOf("prefix", prefix, false)];
   if (exclude.length > 0) fields.push(`"exclude":${JSON.stringify(exclude)}`);
+  if (skipped.length > 0) fields.push(`"skipped":${JSON.stringify(skipped)}`);
   if (first) fields.push('"first":true');
   if (keys !== undefined) fields.push(`"keys":${keys}`);
   if (last) fields.push('"last":true');

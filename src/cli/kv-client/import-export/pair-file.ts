@@ -231,7 +231,7 @@ function warningFor(fields: Fields, key: Buffer, expiry: Expiry): SkipReason | u
  * @throws LineError if the field is invalid
  */
 export function markerOf(marker: unknown, line: number): ExportMarker {
-  const { prefix, prefixHex, exclude = [], first, last, keys } = (marker ?? {}) as Fields;
+  const { prefix, prefixHex, exclude = [], first, last, keys, skipped } = (marker ?? {}) as Fields;
   if (!Array.isArray(exclude) || exclude.some((pattern) => typeof pattern !== "string"))
     throw new LineError(line, '"exclude" must be an array of strings');
   return {
@@ -240,6 +240,7 @@ export function markerOf(marker: unknown, line: number): ExportMarker {
     first: first === true,
     last: last === true,
     keys: typeof keys === "number" ? keys : undefined,
+    ...(Array.isArray(skipped) && { skipped: skipped.map(String) }),
   };
 }
 

@@ -2,7 +2,7 @@
 import { isUtf8 } from "node:buffer";
 import { sep } from "node:path";
 
-/** This file holds an `ExportMarker` while an export runs. It remains if the export was cut short or had exclusions. */
+/** This file holds an `ExportMarker` while an export runs. It remains if the export was cut short or left out keys. */
 export const MARKER_FILE = ".sundial-export";
 
 const INVALID_NAME = sep === "/" ? /^\.{0,2}$|\0/ : /^$|[. ]$|[\0\\:]/;

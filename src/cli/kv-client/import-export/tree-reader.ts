@@ -38,6 +38,8 @@ export class TreeReader {
   private readonly excludedPaths: Pick<Exclusions, "has" | "hasAll">;
   /** The finished exports that had exclusions, by the real path of their directory. */
   private readonly exports = new Map<string, { readonly prefix: Buffer; readonly exclusions: Exclusions }>();
+  /** The paths of the files that an export did not write, although their keys existed. */
+  private readonly skippedPaths = new Set<string>();
   /** The directories that have been read, by the prefix of their keys in Latin-1. */
   private readonly directories = new Map<string, { readonly isEmpty: boolean }>();
 
@@ -85,9 +87,10 @@ export class TreeReader {
     return levelsOf(key).some((level) => this.directories.get(level.toString("latin1"))?.isEmpty);
   }
 
-  /** Whether the export that wrote the directory excluded this key, which must have the directory's prefix. */
+  /** Whether the export that wrote the directory left out this key, which must have the directory's prefix. */
   isExcludedByExport(key: Buffer): boolean {
-    return this.wasExcluded(join(this.root, key.subarray(this.prefix.length).toString()), "has");
+    const path = join(this.root, key.subarray(this.prefix.length).toString());
+    return this.skippedPaths.has(path) || this.wasExcluded(path, "has");
   }
 
   /** Whether the import, or the export that wrote the directory, excludes every key that starts with `prefix`. */
@@ -110,19 +113,20 @@ export class TreeReader {
   private *walk(directory: Buffer | string, prefix: Buffer, isInStray: boolean): Generator<InputPair, void> {
     this.readMarker(directory.toString());
     const content = contentOf(directory);
-    const names = readdirSync(content, { encoding: "buffer" }).filter(
-      (name) => !isGitDirectory(name.toString()),
-    );
-    this.directories.set(prefix.toString("latin1"), { isEmpty: names.length === 0 });
+    const names = readdirSync(content, { encoding: "buffer" });
+    const isEmpty = names.every((name) => isGitDirectory(name.toString()));
+    this.directories.set(prefix.toString("latin1"), { isEmpty });
     for (const name of names.sort(Buffer.compare)) {
       const text = name.toString();
-      if (text === MARKER_FILE) continue;
       const path = Buffer.concat([Buffer.from(content), SLASH, name]);
       const key = Buffer.concat([prefix, name]);
+      // Try the patterns first, so that a pattern for an ignored file does not count as unmatched.
+      const isExcluded = this.isExcluded(key);
+      if (text === MARKER_FILE || isGitDirectory(text)) continue;
       const stats = lstatSync(path);
       const isStray = isInStray || STRAY_NAME.test(text);
       const pair = { key, value: NO_VALUE, line: 0, expiry: "permanent" } as const;
-      if (this.isExcluded(key)) yield { ...pair, unfit: EXCLUDED };
+      if (isExcluded) yield { ...pair, unfit: EXCLUDED };
       else if (stats.isDirectory()) yield* this.walk(path, Buffer.concat([key, SLASH]), isStray);
       else if (!stats.isFile()) yield { ...pair, unfit: NOT_A_FILE };
       else if (stats.size > KV_VALUE_MAX) yield { ...pair, unfit: VALUE_TOO_LARGE };
@@ -141,6 +145,7 @@ export class TreeReader {
     const path = join(directory, MARKER_FILE);
     if (lstatSync(path, { throwIfNoEntry: false })?.isFile() !== true) return;
     const marker = parseMarker(readFileSync(path, "utf8"));
+    for (const skipped of marker?.skipped ?? []) this.skippedPaths.add(join(directory, skipped));
     if (marker?.last)
       this.exports.set(directory, { prefix: marker.prefix, exclusions: new Exclusions(marker.exclude) });
     else this.isCutShort = true;

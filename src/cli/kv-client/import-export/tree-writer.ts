@@ -37,6 +37,8 @@ export class TreeWriter {
   private readonly root: string;
   private readonly range: ExportRange;
   private readonly skipped: SkippedKeys;
+  /** The missing files that an import would take for deleted keys. */
+  private readonly skippedPaths: string[] = [];
 
   /** @throws CommandFailure if the directory is not empty, or a system error if it cannot be written */
   constructor(root: string, range: ExportRange, skipped: SkippedKeys) {
@@ -57,18 +59,22 @@ export class TreeWriter {
   /** Writes a key as a file, or records it as skipped. Keys must be added in sorted order. */
   add(entry: KvEntry): void {
     const reason = NOT_PERMANENT[expiryOf(entry)] ?? this.write(entry);
-    if (reason !== undefined) this.skipped.add(reason, entry.key);
+    if (reason === undefined) return;
+    this.skipped.add(reason, entry.key);
+    const rest = entry.key.subarray(this.range.prefix.length);
+    if (isPath(rest)) this.skippedPaths.push(rest.toString());
   }
 
-  /** Marks the export as complete, unless it lacks keys that an import would take for deleted. */
+  /** Records the keys that were left out. Marks the export as complete, unless it lacks keys of unknown expiry. */
   finish(): void {
-    if (this.skipped.has(UNKNOWN_EXPIRY)) return;
-    if (this.range.exclude.length > 0) this.writeMarker(true);
+    if (this.skipped.has(UNKNOWN_EXPIRY)) this.writeMarker(false);
+    else if (this.range.exclude.length > 0 || this.skippedPaths.length > 0) this.writeMarker(true);
     else this.removeMarker();
   }
 
   private writeMarker(last: boolean): void {
-    writeFileSync(`${this.root}/${MARKER_FILE}`, `${markerText({ ...this.range, first: true, last })}\n`);
+    const marker = { ...this.range, first: true, last, skipped: this.skippedPaths };
+    writeFileSync(`${this.root}/${MARKER_FILE}`, `${markerText(marker)}\n`);
   }
 
   private removeMarker(): void {

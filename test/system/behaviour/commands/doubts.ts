@@ -62,7 +62,7 @@ export const DOUBTS: CommandTests = {
       withLink,
       cutShort,
       directory({ "a~": "" }),
-      `${clean} --delete-others --exclude secrets,local`,
+      `${clean} --delete-others --exclude ${clean}/secrets`,
     ];
     for (const input of inputs)
       assert.match(
@@ -85,16 +85,6 @@ export const DOUBTS: CommandTests = {
     await exitsWith(1, site, `${back} --dry-run --exit-code`);
     await exitsWith(2, site, `${back} --strict`);
     assert.match((await exitsWith(0, site, back)).stderr, /kept the current value.*"override\/a"/);
-  },
-
-  async "rollback rejects an --exclude pattern that matches none of the selected keys"(site) {
-    const kv = site.client();
-    const start = await fill(kv, "typo/", { local: "1", "secrets/pw": "old" });
-    const rotation = await fill(kv, "typo/", { "secrets/pw": "new" });
-    for (const target of [`--to ${start}`, `--undo ${rotation}`])
-      await exitsWith(2, site, `rollback --prefix typo/ ${target} --exclude cfg/secrets`);
-    assert.equal(await contents(kv, "typo/"), ["local=1", "secrets/pw=new"]);
-    await output(site, `rollback --prefix typo/ --undo ${rotation} --exclude local`);
   },
 
   async "a key whose file has become a directory counts as a difference"(site) {

@@ -1,0 +1,129 @@
+/** The commands of a pipeline that deploys configuration from a repository, on both engines. */
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import {
+  beforeEachTransaction,
+  beforeFirstTransaction,
+  contents,
+  directory,
+  EXPIRING,
+  exitsWith,
+  fill,
+  numbered,
+  output,
+} from "./commands/support.ts";
+import { onBothEngines } from "./site.ts";
+
+const SYNC = "--delete-others --strict";
+
+onBothEngines({
+  async "every command warns of an --exclude pattern that matches nothing, and continues"(site) {
+    const start = await fill(site.client(), "list/", { a: "1", local: "1" });
+    const last = await fill(site.client(), "list/", { a: "2" });
+    const tree = directory({ a: "3", ".git/HEAD": "" });
+    for (const command of [
+      `rollback --undo ${last} --strict`,
+      `import ${tree} ${SYNC} --exclude .git`,
+      "export",
+      `diff --at ${start}`,
+      `rollback --to ${start} --strict`,
+    ]) {
+      const { stderr } = await exitsWith(
+        0,
+        site,
+        `${command} --prefix list/ --exclude local --exclude secrets`,
+      );
+      assert.equal(stderr.match(/\S+(?= did not exclude)/g), ['"secrets"'], command);
+    }
+  },
+
+  async "import --strict rejects a pattern that matches only through the directory's path"(site) {
+    const sync = `import ${directory({ "cfg/a": "1" })}/cfg ${SYNC} --exclude cfg/secrets`;
+    assert.match((await exitsWith(2, site, `${sync} --prefix prod/`)).stderr, 'write "prod/secrets"');
+    await output(site, `${sync} --prefix cfg/`);
+  },
+
+  async "import keeps a key that export --dir skipped"(site) {
+    const kv = site.client();
+    await fill(kv, "from/", { "sub/a": "new" });
+    await kv.put("from/sub/x", "override", EXPIRING);
+    await fill(kv, "to/", { "sub/x": "kept", "sub/gone/x": "" });
+    const tree = directory({});
+    await output(site, `export --prefix from/ --dir ${tree}`);
+    for (const level of ["", "sub/"])
+      await output(site, `import ${tree}/${level} --prefix to/${level} ${SYNC}`);
+    assert.equal(await contents(kv, "to/"), ["sub/a=new", "sub/x=kept"]);
+  },
+
+  async "an atomic change conflicts with a change of a key that it does not write"(site) {
+    const kv = site.client();
+    const start = await fill(kv, "race/", { x: "on", y: "off" });
+    await kv.put("race/x", "off");
+    const tree = directory({ x: "on", y: "off" });
+    for (const command of [`import ${tree} --delete-others`, `rollback --to ${start}`])
+      for (const [options, interfere] of [
+        ["", () => kv.put("race/y", "on")],
+        [" --strict", () => kv.put("race/y", "on")],
+        [" --strict", () => kv.delete("race/y")],
+        [" --strict", () => kv.put("race/z", "new")],
+      ] as const) {
+        await beforeFirstTransaction(interfere, () =>
+          exitsWith(1, site, `${command} --prefix race/${options}`),
+        );
+        assert.equal(await contents(kv, "race/x"), ["=off"]);
+        await kv.txn().put("race/y", "off").delete("race/z").commit();
+      }
+  },
+
+  async "a large, busy prefix can be changed atomically, and no overlap goes unreported"(site) {
+    const kv = site.client();
+    const start = await fill(kv, "busy/", numbered(1100));
+    const back = `rollback --prefix busy/ --to ${start} --strict --exclude secrets --output json`;
+    let last = 0;
+    let locks = 0;
+    const churn = async (index: number): Promise<void> => {
+      last = Math.max(last, index);
+      await kv.lock(`busy/jobs/${locks++}`);
+      await kv.put("busy/secrets/token", String(index));
+    };
+    await kv.put("busy/n0", "bad");
+    assert.ok(JSON.parse(await beforeEachTransaction(churn, () => output(site, back))).atomic);
+    for (const [overlapAt, exitCode] of [
+      [0, 1],
+      [last, 6],
+    ] as const) {
+      await fill(kv, "busy/", { n0: "bad", n1: "1" });
+      await beforeEachTransaction(
+        (index) => (index === overlapAt ? kv.put("busy/n1", "other") : churn(index)),
+        () => exitsWith(exitCode, site, back),
+      );
+    }
+  },
+
+  async "rollback --strict rejects a prefix without a separator, and its dry run prints the diff first"(
+    site,
+  ) {
+    const start = await fill(site.client(), "t/", { a: "1" });
+    await fill(site.client(), "t-eu/", { a: "1" });
+    const back = `rollback --prefix t --to ${start} --strict`;
+    assert.match((await exitsWith(2, site, back)).stderr, "separator");
+    assert.match((await exitsWith(2, site, `${back} --dry-run --diff`)).stdout, "t-eu/a");
+  },
+
+  async "diff and log suggest --prefix for a key that they do not find"(site) {
+    const start = await fill(site.client(), "q/", { a: "1" });
+    for (const command of [`diff q/ --at ${start}`, "log q/"])
+      assert.match((await exitsWith(0, site, command)).stderr, "--prefix");
+    assert.is((await exitsWith(0, site, `diff q/a --at ${start}`)).stderr, "");
+  },
+
+  async "rollback --undo explains that its revision was compacted"(site) {
+    const kv = site.client();
+    const { revision } = await kv.put("compacted", "1");
+    await kv.put("compacted", "2");
+    await output(site, `compact ${(await kv.put("compacted", "3")).revision}`);
+    assert.match((await exitsWith(4, site, `rollback --undo ${revision}`)).stderr, "from a backup");
+  },
+});
+
+test.run();
