@@ -91,14 +91,7 @@ export async function rollback(
           before,
           exclusions,
           resumes: options.batches === true,
-        }).catch((error: unknown) => {
-          if (!hasCode(error, "COMPACTED")) throw error;
-          throw new CommandFailure(
-            ExitCode.REFUSED,
-            `cannot undo revision ${undo}: its history has been compacted; take the old values from a backup or an export`,
-            "COMPACTED",
-          );
-        });
+        }).catch((error: unknown) => explainCompaction(error, undo));
   const result = await applyChange(context, reader, {
     dryRun,
     diff: options.diff,
@@ -130,6 +123,16 @@ export async function rollback(
   if (undo !== undefined && (keyText ?? options.prefix) !== undefined)
     await warnOfPartialUndo(context, reader, span, undo);
   await report(context, result, named, options);
+}
+
+/** Rethrows an error of an undo. The server's message for a compaction is replaced, because it is meant for a watch. */
+function explainCompaction(error: unknown, undo: number): never {
+  if (!hasCode(error, "COMPACTED")) throw error;
+  throw new CommandFailure(
+    ExitCode.REFUSED,
+    `cannot undo revision ${undo}: its history has been compacted; take the old values from a backup or an export`,
+    "COMPACTED",
+  );
 }
 
 function requireKnownExpiry({ skipped }: Plan): void {
