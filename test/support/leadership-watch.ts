@@ -1,6 +1,7 @@
 import { RAFT_HELLO, RAFT_VERSION } from "../../src/kv/gen/raft.ts";
 import { TICK_MS } from "../../src/kv/native/node/ticker.ts";
 import type { MemberNode } from "../../src/kv/native/process/member.ts";
+import { SYNC_WAIT_TIMEOUTS } from "../../src/raft/config.ts";
 import { majorityOf } from "../../src/raft/quorum.ts";
 import type { SimulatedCluster } from "./simulated/cluster.ts";
 import type { SimulatedServer } from "./simulated/server.ts";
@@ -12,6 +13,8 @@ const LOOK_EVERY_MS = 50;
  * next. Its clock may be slow by a quarter.
  */
 const NOTICED_AFTER_TIMEOUTS = 2.5;
+/** The wait for a first response and the next quorum check, on the slowest clock. */
+const FIRST_RESPONSE_TIMEOUTS = 1.25 * (SYNC_WAIT_TIMEOUTS + 1);
 /** A leader whose disk stands still tries to hand over for one more timeout before it resigns. */
 const HANDOVER_TIMEOUTS = 1.25;
 /** A leader asks for the voters' health once a second, and the previous request may take as long to fail. */
@@ -36,6 +39,8 @@ const BACKLOG_MAX = 3;
 interface Sight {
   /** When it was last seen to hear a majority, or not to run. */
   heardMs: number;
+  /** The term that it was last seen to lead, and since when. */
+  led?: { readonly term: number; readonly sinceMs: number };
   /** What its disk has not come to since `lackedMs`, though it is committed. */
   lackedIndex: number;
   lackedMs: number;
@@ -108,7 +113,7 @@ export class LeadershipWatch {
 
   private lookAt(server: SimulatedServer, sight: Sight): void {
     const { nowMs } = this.cluster.clock;
-    const { role, term, commitIndex } = server.node.status;
+    const { role, term, commitIndex, voters, matchIndex } = server.node.status;
     const hearsMajority = this.hearsMajority(server, () => true);
     if (hearsMajority) sight.heardMs = nowMs;
     // Who leads has been elected, though it may have lost its majority since.
@@ -130,7 +135,12 @@ export class LeadershipWatch {
     }
     const timeoutMs = this.electionTimeoutMs + 2 * server.raft["state"].roundTripTicks * TICK_MS;
     const patienceMs = NOTICED_AFTER_TIMEOUTS * timeoutMs + 2 * LOOK_EVERY_MS;
-    if (nowMs - sight.heardMs > patienceMs + ON_THEIR_WAY_MS)
+    if (sight.led?.term !== term) sight.led = { term, sinceMs: nowMs };
+    // A new leader waits longer for a voter's first response, because the voter has to sync the term first.
+    const awaitsFirstResponse =
+      voters.some((voter) => voter !== server.id && matchIndex.get(voter) === 0) &&
+      nowMs - sight.led.sinceMs <= FIRST_RESPONSE_TIMEOUTS * timeoutMs;
+    if (!awaitsFirstResponse && nowMs - sight.heardMs > patienceMs + ON_THEIR_WAY_MS)
       this.complain(`server ${server.id} still leads, though it has heard no majority for long`);
     if (nowMs - sight.lackedMs > patienceMs + HANDOVER_TIMEOUTS * timeoutMs)
       this.complain(`server ${server.id} still leads, though its disk has stood still for long`);
