@@ -44,12 +44,12 @@ groups:
         annotations:
           summary: "Server {{ $labels.to }} is unreachable from the leader"
           action: "Restart the server, or replace it if it is permanently lost."
-      - alert: SundialTwoMembers
-        expr: max by (job, cluster) (sundial_members and sundial_has_leader == 1) == 2
+      - alert: SundialTwoVoters
+        expr: max by (job, cluster) (sundial_voters and sundial_has_leader == 1) == 2
         for: 1h
         labels: { severity: look }
         annotations:
-          summary: "The cluster has only two members, and stops if either fails"
+          summary: "The cluster has only two voters, and stops if either fails"
           action: "Add a third server with kv_client member add."
       - alert: SundialLeaderChanges
         expr: increase(sundial_leader_changes_total[15m]) >= 4

@@ -122,6 +122,7 @@ test("each server counts the calls that it was sent, tells who leads, and is rea
     const { text } = await get(`${url}/metrics`);
     assert.match(text, 'sundial_calls_total{procedure="put",status="OK"} 2\n');
     assert.match(text, "sundial_has_leader 1\n");
+    assert.match(text, "sundial_voters 3\n");
     assert.match(text, "sundial_is_leader 0\n");
     assert.match(text, /sundial_log_sync_seconds_count [1-9]/);
     const others = urls.filter((other) => other !== url);

@@ -55,14 +55,14 @@ tests:
   - name: an unfinished replacement is reported, even if the new server is waiting to be added
     interval: 1m
     input_series:
-      - { series: 'sundial_members{job="unfinished",instance="a"}', values: "2x62" }
+      - { series: 'sundial_voters{job="unfinished",instance="a"}', values: "2x62" }
       - { series: 'sundial_has_leader{job="unfinished",instance="a"}', values: "1x62" }
-      - { series: 'sundial_members{job="unfinished",instance="new"}', values: "3x62" }
+      - { series: 'sundial_voters{job="unfinished",instance="new"}', values: "3x62" }
       - { series: 'sundial_has_leader{job="unfinished",instance="new"}', values: "0x62" }
-      - { series: 'sundial_members{job="finished",instance="b"}', values: "2x30 3x31" }
+      - { series: 'sundial_voters{job="finished",instance="b"}', values: "2x30 3x31" }
       - { series: 'sundial_has_leader{job="finished",instance="b"}', values: "1x62" }
     promql_expr_test:
-      - expr: count by (job) (ALERTS{alertname="SundialTwoMembers",alertstate="firing"})
+      - expr: count by (job) (ALERTS{alertname="SundialTwoVoters",alertstate="firing"})
         eval_time: 61m
         exp_samples: [{ labels: '{job="unfinished"}', value: 1 }]
   - name: a quota without a limit is never used up

@@ -72,6 +72,8 @@ export interface DataHoldings {
 export interface Findings {
   readonly meters: Meters;
   readonly status: KvStatusRes;
+  /** The number of voting members. A gateway does not know it. */
+  readonly voters?: number | undefined;
   /** The cluster's settings. The list is empty until the server has joined a cluster. */
   readonly settings: readonly KvSettingInUse[];
   readonly holdings: ProcessHoldings & (DataHoldings | object);
@@ -119,7 +121,7 @@ export function familiesOf(findings: Findings): readonly MetricFamily[] {
   ];
 }
 
-function clusterMetrics({ meters, status: { header, status } }: Findings): MetricFamily[] {
+function clusterMetrics({ meters, voters, status: { header, status } }: Findings): MetricFamily[] {
   const others = status.members.filter(({ server }) => server !== header.server);
   const to = (server: number): Labels => ({ to: String(server) });
   const met = others.flatMap(({ server, address }) => {
@@ -139,6 +141,7 @@ function clusterMetrics({ meters, status: { header, status } }: Findings): Metri
       meters.leaderChanges,
     ),
     gauge("members", "Number of cluster members known to this server.", status.members.length),
+    ...(voters === undefined ? [] : [gauge("voters", "Number of cluster members that vote.", voters)]),
     gauge(
       "peer_reachable",
       "1 if the peer responds to this server.",

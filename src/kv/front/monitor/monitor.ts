@@ -96,7 +96,9 @@ export class Monitor {
     const { result } = await this.settings(KvConsistency.KV_SERIALIZABLE);
     const settings = result.status === KvStatus.KV_OK ? result.ok.settings : [];
     const ofData = await engine().holdings?.();
-    const common = familiesOf({ meters, status, settings, holdings: { ...holdings(), ...ofData } });
+    const members = engine().gateway === undefined ? await this.seats() : undefined;
+    const voters = members?.seats.filter(({ standing }) => standing === KvStanding.KV_VOTER).length;
+    const common = familiesOf({ meters, status, voters, settings, holdings: { ...holdings(), ...ofData } });
     return [...common, ...(engine().gateway?.families() ?? [])];
   }
 

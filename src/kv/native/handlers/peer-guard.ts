@@ -33,7 +33,7 @@ export function forServers(
   return withHandlers(service, (proc, { handler }) => (args: CallerIdentity, context: CallContext) => {
     const certificate = context.tls?.peerCertificate;
     if (proc === 0 || certificate === undefined) return handler(args, context);
-    if (isRevoked(certificate)) throw invalidCertificate("it was revoked");
+    if (isRevoked(certificate)) throw invalidCertificate("it was revoked", AuthStat.AUTH_BADCRED);
     const server = args?.header?.from ?? args?.server;
     const address = args?.self?.address ?? members().find((member) => member.server === server)?.address;
     const names = known.get(certificate) ?? new Set();
@@ -57,8 +57,6 @@ function withoutMemberList(hello: RaftHelloArgs): RaftHelloArgs {
   return { ...hello, cluster: { id: hello.cluster.id, index: 0, members: [], lastServer: 0 } };
 }
 
-function invalidCertificate(problem: string): CallRefusal {
-  return new CallRefusal(`the certificate is not valid for a server: ${problem}`, {
-    authStat: AuthStat.AUTH_TOOWEAK,
-  });
+function invalidCertificate(problem: string, authStat: AuthStat = AuthStat.AUTH_TOOWEAK): CallRefusal {
+  return new CallRefusal(`the certificate is not valid for a server: ${problem}`, { authStat });
 }

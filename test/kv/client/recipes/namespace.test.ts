@@ -117,7 +117,7 @@ test("json() rejects a write that its schema would change", () => {
 });
 
 test("json() rejects a plain function as its schema", () => {
-  assert.throws(() => json(Number), /takes a Standard Schema/);
+  assert.throws(() => json(Number as never), /takes a Standard Schema/);
 });
 
 simulated("an update with too many reads points to tx.range", async ({ kv }) => {
@@ -125,7 +125,7 @@ simulated("an update with too many reads points to tx.range", async ({ kv }) => 
     await Promise.all(Array.from({ length: 1_001 }, (_, at) => tx.get(`key${at}`)));
     tx.put("sum", "0");
   });
-  assert.match(await updating.catch(String), "only one for a tx.range");
+  assert.match(await updating.then(String, String), "only one for a tx.range");
 });
 
 test.run();

@@ -7,6 +7,7 @@ import { forServers } from "../../../../src/kv/native/handlers/peer-guard.ts";
 import { foundingCluster } from "../../../../src/kv/native/members/cluster.ts";
 import type { Identity } from "../../../../src/kv/native/members/identity.ts";
 import { Membership } from "../../../../src/kv/native/members/membership.ts";
+import { AuthStat } from "../../../../src/oncrpc/index.ts";
 import type { CallContext } from "../../../../src/oncrpc/procedure.ts";
 import { Authority, CERTIFICATE_TOOLS_MISSING } from "../../../support/certificates.ts";
 import { lackOf, testThatNeeds } from "../../../support/needs.ts";
@@ -36,6 +37,23 @@ testThatNeeds(lackOf(CERTIFICATE_TOOLS_MISSING), "a member list is adopted only 
   assert.equal(membership.cluster, foundingCluster(7, members));
   announceRemoval(2, "db2.test");
   assert.ok(membership.isRemoved);
+});
+
+testThatNeeds(lackOf(CERTIFICATE_TOOLS_MISSING), "a server learns that its certificate was revoked", () => {
+  const { prog, vers, proc } = RAFT_HELLO;
+  const procedures = new Map([[proc, { procedure: RAFT_HELLO, handler: () => {} }]]);
+  const guarded = forServers(
+    { name: "RAFT_V1", prog, vers, procedures },
+    () => [],
+    () => true,
+  );
+  const { cert } = new Authority().issue({ altNames: "DNS:db2.test", keyUsages: "serverAuth,clientAuth" });
+  const context = { tls: { peerCertificate: new X509Certificate(cert) } } as CallContext;
+  assert.throws(
+    () => guarded.procedures.get(proc)!.handler({}, context),
+    ({ refusedWith }: { refusedWith: { authStat: number } }) =>
+      refusedWith.authStat === AuthStat.AUTH_BADCRED,
+  );
 });
 
 test.run();
