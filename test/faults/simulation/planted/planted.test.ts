@@ -30,7 +30,7 @@ const QUICK: readonly string[] = [
 
 /** Bugs that need a particular combination of faults, which is rare among all faults. */
 const FAULTS: Readonly<Record<string, string>> = {
-  "checklist 8: the name of the identity file is not synced": "blackout,addedServer,removal",
+  "checklist 8: the name of the identity file is not synced": "blackout,addedServer",
   "the failure detector keeps counting a silence that a message has ended": "doubledMessages",
 };
 
