@@ -14,7 +14,7 @@ if (host === undefined || (protocol !== "tcp" && protocol !== "udp")) usage();
 const program = { host, prog: TALLY, vers: TALLY_V1 };
 const rpc =
   protocol === "tcp"
-    ? new RpcClient(boundTransport({ ...program, tcpKeepAlive: false }))
+    ? new RpcClient(boundTransport({ ...program, tcpKeepAlive: "slow" }))
     : new RpcUdpClient(boundUdp(program), { retransmission: { minMs: 500 } });
 const tally = new TallyV1Client(rpc);
 

@@ -42,7 +42,7 @@ const authenticate: Authenticate = ({ proc, credential }) => {
 
 const udpOptions = process.argv.includes("--no-cache") ? { duplicateCache: false as const } : {};
 
-const server = new RpcServer({ services: [tallyV1Service(handlers)], authenticate, tcpKeepAlive: false });
+const server = new RpcServer({ services: [tallyV1Service(handlers)], authenticate });
 const tcp = await server.listen({ host: "127.0.0.1" });
 const udp = await server.listenUdp({ host: "127.0.0.1" }, udpOptions);
 const registration = await registerWithRpcbind([

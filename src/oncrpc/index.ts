@@ -84,6 +84,7 @@ export { duplexStream, streamTransport } from "./stream/duplex-stream.ts";
 export type { InheritedSocket } from "./stream/inherited-socket.ts";
 export type { LocalEnd } from "./stream/local-end.ts";
 export { type MemoryStreamOptions, memoryStreamPair, memoryTransport } from "./stream/memory-stream.ts";
+export type { TcpKeepAlive } from "./stream/tcp-keepalive.ts";
 export { type TcpOptions, tcpTransport } from "./stream/tcp-stream.ts";
 export { unixTransport } from "./stream/unix-stream.ts";
 export type { ClientPolicyOptions } from "./tls/client-policy.ts";

@@ -158,6 +158,8 @@ export class ClientPort {
         ...(forServers.length > 0 ? limits : { connectionsLimit: connections }),
         idleTimeoutMs: IDLE_TIMEOUT_MS,
       },
+      // Clients and peers reconnect, so a dead connection can be dropped early.
+      tcpKeepAlive: "fast",
       ...(this.certificates !== undefined && { tls: this.certificates.serving }),
       // A write's arguments go into the log unchanged, and every member decodes the log strictly.
       xdr: { allowAnyBool: false },

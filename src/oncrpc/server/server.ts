@@ -264,12 +264,13 @@ export class RpcServer {
    */
   async listen(address: Partial<ListenAddress> | InheritedSocket = {}): Promise<HostPort> {
     warnOfIgnoredOptions("listen", address, { applied: this.options });
+    const { tcpKeepAlive = "slow" } = this.options;
     const bound = await this.startListener(() => {
       if (isInherited(address))
-        return listenInheritedTcp(address, this.accept, this.owner.onError, this.options);
+        return listenInheritedTcp(address, this.accept, this.owner.onError, { tcpKeepAlive });
       const place = withDefaults(DEFAULT_ADDRESS, address);
       checkListenPort(place);
-      return listenTcp(place, this.accept, this.owner.onError, this.options);
+      return listenTcp(place, this.accept, this.owner.onError, { tcpKeepAlive });
     });
     this.tcpAddress ??= bound;
     return bound;

@@ -8,18 +8,17 @@ import { DuplexStream } from "./duplex-stream.ts";
 import { fromLocalPort, type LocalEnd } from "./local-end.ts";
 import { LOCALHOST } from "./localhost.ts";
 import { addressesOf } from "./look-up.ts";
+import { startKeepAlive, type TcpKeepAlive } from "./tcp-keepalive.ts";
 
 const TIMEOUT_MS = 5_000;
-/** The idle time after which the kernel starts to send TCP keepalive probes. */
-const KEEP_ALIVE_DELAY_MS = 30_000;
 
 export interface TcpOptions {
   /**
-   * Sends TCP keepalive probes after 30 s of silence, which preserve NAT mappings and detect a vanished peer. Node
-   * gives up after ten probes, one second apart, so a network outage of 10 to 40 s ends a silent connection. With
-   * false, the socket keeps the system's setting, which is normally off. Default: true.
+   * The pace of TCP keepalive probes, which preserve NAT mappings and detect a vanished peer. `"fast"` ends a silent
+   * connection in a network outage of 10 to 40 s, and `"slow"` after about five minutes. Outside Linux, both are fast.
+   * With false, no probes are sent. Default: `"slow"` for servers, and `"fast"` for clients, which reconnect.
    */
-  readonly tcpKeepAlive?: boolean | undefined;
+  readonly tcpKeepAlive?: TcpKeepAlive | undefined;
 }
 
 /** A {@link ByteStream} over a connected TCP socket. */
@@ -28,9 +27,9 @@ export function tcpStream(socket: Socket, options: TcpOptions = {}): ByteStream 
 }
 
 /** Sets a connected socket up for RPC. Returns the address of its peer. */
-export function prepareTcp(socket: Socket, { tcpKeepAlive = true }: TcpOptions): string {
+export function prepareTcp(socket: Socket, { tcpKeepAlive = "fast" }: TcpOptions): string {
   socket.setNoDelay(true);
-  if (tcpKeepAlive) socket.setKeepAlive(true, KEEP_ALIVE_DELAY_MS);
+  startKeepAlive(socket, tcpKeepAlive);
   return formatAddress(plainIp(socket.remoteAddress ?? "unknown"), socket.remotePort ?? 0);
 }
 

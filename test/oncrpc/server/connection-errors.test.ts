@@ -205,7 +205,7 @@ for (const method of ["write", "end", "destroy"] as const)
 
 test("an error while a connection is accepted", () =>
   play(throwing, {}, async ({ server }) => {
-    plantOnce(Socket.prototype, "setKeepAlive");
+    plantOnce(Socket.prototype, "setNoDelay");
     await (await RawPeer.connect(server.address!)).untilClosed();
   }));
 
