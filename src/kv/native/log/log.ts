@@ -58,6 +58,8 @@ export class Log {
 
   private durable: LogIndex;
   private discarding: Promise<void> = Promise.resolve();
+  /** The names of discarded segments whose files still exist, oldest first. */
+  private readonly undeleted: string[] = [];
   /** Counts how often entries were replaced. */
   private cuts = 0;
   private found: RecoveredLog;
@@ -274,8 +276,9 @@ export class Log {
     this.tail.discardBefore(Math.min(index, this.durable) + 1);
   }
 
-  /** When the disk was full: tries again to prepare the next segment. To be called now and then. */
+  /** Retries what a full disk has prevented: deleting old segments, and preparing the next. Call it periodically. */
   retry(): void {
+    if (this.undeleted.length > 0) void this.discardThrough(this.firstIndex - 1);
     if (this.full) this.spare.retry();
   }
 
@@ -357,12 +360,26 @@ export class Log {
   }
 
   private async discardSegments(index: LogIndex): Promise<void> {
-    if (!this.segments.canDiscardOldest(index)) return;
     while (this.segments.canDiscardOldest(index)) {
       const segment = this.segments.takeOldest();
       this.forgetBefore(this.segments.oldest.firstIndex);
       await closeSegment(segment);
-      await this.disk.remove(segment.name);
+      this.undeleted.push(segment.name);
+    }
+    await this.deleteDiscarded();
+  }
+
+  /** Deletes the files of discarded segments. A full copy-on-write file system can refuse that until `retry`. */
+  private async deleteDiscarded(): Promise<void> {
+    if (this.undeleted.length === 0) return;
+    while (this.undeleted.length > 0) {
+      try {
+        await this.disk.remove(this.undeleted[0]!);
+      } catch (error) {
+        if (shortageOf(error) === undefined) throw error;
+        return;
+      }
+      this.undeleted.shift();
       // Segments are removed one at a time, oldest first. Otherwise a crash could leave a hole in the log.
       await this.disk.syncDirectory();
     }

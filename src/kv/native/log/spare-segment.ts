@@ -53,6 +53,8 @@ export class SpareSegment {
   /** The number of attempts during this shortage that wrote part of the file before they failed. */
   private wastedAttempts = 0;
   private retriesToSkip = 0;
+  /** Whether a failed attempt's file still exists. A full copy-on-write file system can refuse to delete it. */
+  private hasLeftover = false;
   private blocked = false;
   private closed = false;
   private waiter: (() => void) | undefined;
@@ -155,6 +157,7 @@ export class SpareSegment {
   }
 
   private async make(): Promise<DiskFile> {
+    await this.removeLeftover();
     if (this.lack === "space") await this.requireFreeSpace();
     const file = await this.disk.create(SPARE_NAME);
     let at = 0;
@@ -167,10 +170,17 @@ export class SpareSegment {
     } catch (error) {
       if (at > 0) this.backOff();
       await file.close();
-      if (shortageOf(error) !== undefined) await this.disk.remove(SPARE_NAME);
+      this.hasLeftover = shortageOf(error) !== undefined;
+      await this.removeLeftover();
       throw error;
     }
     return file;
+  }
+
+  private async removeLeftover(): Promise<void> {
+    if (!this.hasLeftover) return;
+    await this.disk.remove(SPARE_NAME);
+    this.hasLeftover = false;
   }
 
   /** Throws if the file cannot fit. Writing it anyway would keep taking the last space from other programs. */

@@ -234,6 +234,37 @@ test("too many open files are like a full disk: the next segment is prepared whe
   assert.is(driver.failure, undefined);
 });
 
+test("old segments that a full disk cannot delete are deleted later, oldest first", async () => {
+  const disk = simulatedDisk();
+  const driver = await openDriver(disk);
+  const segmentNames = async () => (await disk.mount().list()).filter((name) => name !== "next.tmp").sort();
+  for (const index of [1, 2, 3]) await driver.append([entry(index, 1, "x".repeat(SEGMENT_BYTES / 2))]);
+  const before = await segmentNames();
+  disk.failNext("ENOSPC", "remove");
+  await driver.log.discardThrough(2);
+  assert.is(driver.failure, undefined);
+  assert.equal(await segmentNames(), before);
+  driver.log.retry();
+  await turns();
+  assert.equal(await segmentNames(), before.slice(2));
+  disk.losePower();
+  assert.is((await openLog(disk)).lastIndex, 3);
+});
+
+test("a partly written next segment that a full disk cannot delete is replaced later", async () => {
+  const disk = simulatedDisk();
+  disk.capacityBytes = SEGMENT_BYTES + 100;
+  disk.failNext("ENOSPC", "remove", "next.tmp");
+  const driver = await openDriver(disk);
+  await turns();
+  assert.is(driver.log.shortage, "space");
+  disk.capacityBytes = SEGMENT_BYTES * 10;
+  driver.log.retry();
+  await turns();
+  assert.is(driver.failure, undefined);
+  assert.is(driver.log.shortage, null);
+});
+
 async function assertRejectsWith(code: string, promise: Promise<unknown>): Promise<void> {
   const error = await promise.then(
     () => undefined,
