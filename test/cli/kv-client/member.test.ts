@@ -130,6 +130,16 @@ test("member remove and update say what happens to the server", async () => {
   assert.equal([status, server, members.length], ["OK", 3, 2]);
 });
 
+test("member update warns if the quorum depends on the server that moves", async () => {
+  const update = ["member", "update", "2", "localhost:9012"];
+  const ofTwo = await runKvClient(new FakeCluster(2), update);
+  assert.match(ofTwo.stderr, /no quorum without server 2.*check localhost:9012 before you stop/);
+  for (const size of [1, 3]) {
+    const { stderr } = await runKvClient(new FakeCluster(size), ["member", "update", "1", "localhost:9011"]);
+    assert.is(stderr, "");
+  }
+});
+
 test("what cannot be done ends with 1 for a server that is no member, else with 4, and the server's words", async () => {
   const cluster = new FakeCluster();
   const unknown = await runKvClient(cluster, ["member", "remove", "9"]);

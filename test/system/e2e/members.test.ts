@@ -1,4 +1,4 @@
-// test-budget-s: 30
+// test-budget-s: 40
 /** Servers that are added, replaced, moved and removed, by the commands of docs/operations/cluster.md alone. */
 // test-limit-ms: 300000
 
@@ -104,6 +104,15 @@ for (const role of inTurn(["leader", "follower"]))
       assert.is(await done(cluster, `--server=${moved.address}`, "get", "key"), "value\n");
       assert.match(await done(cluster, `--server=${moved.address}`, "put", "key", "new"), "OK");
     }));
+
+test("of two servers, a mistyped address is corrected while the server still runs", () =>
+  withCluster({ size: 2 }, async (cluster) => {
+    const server = await cluster.follower();
+    const [mistyped] = (await freePorts(1)) as [number];
+    await done(cluster, "member", "update", `${server.id}`, `localhost:${mistyped}`);
+    await done(cluster, `--server=${server.address}`, "member", "update", `${server.id}`, server.address);
+    await cluster.voting(...cluster.servers);
+  }));
 
 test("a server that was down when the others were told of its new address hears of it from them", () =>
   withCluster({}, async (cluster) => {

@@ -82,6 +82,11 @@ export async function memberUpdate(context: CommandContext, server: number, addr
   const command = startCommand(ok, context.options.certs !== undefined);
   const text = `server ${server} is expected at ${address}. Stop it where it is, and start it there on the data that it has, with the --data-dir that it had:\n\n  ${command}`;
   await report(context, ok, text, { command });
+  const voters = ok.now.members.filter((member) => votes(ok, member.server));
+  if (voters.length === 2 && votes(ok, server))
+    await context.note(
+      `warning: there is no quorum without server ${server}, so check ${address} before you stop the server; until then, member update can correct a mistake`,
+    );
 }
 
 export async function moveLeader(context: CommandContext, server: number | undefined): Promise<void> {
