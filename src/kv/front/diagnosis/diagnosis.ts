@@ -123,7 +123,7 @@ function withoutLeader(
     const first = inactive(waiting[0]!);
     return [serious(0, text, `${first.text}: ${first.advice}`)];
   }
-  const advice = `start the other servers with their data directories. If those are permanently lost, ${recoveryAdvice(survivors)}`;
+  const advice = `start the other servers with their data directories, or check their firewalls if they are running. If their data is permanently lost, ${recoveryAdvice(survivors)}`;
   return [serious(0, text, advice)];
 }
 
