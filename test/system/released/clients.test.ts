@@ -1,5 +1,5 @@
 // test-limit-ms: 300000
-// test-budget-s: 75
+// test-budget-s: 90
 /** A `kv_client` and a server of different versions understand each other, and the user sees no difference. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
@@ -8,24 +8,26 @@ import { enterNamespaces } from "../../support/namespaces.ts";
 import { testThatNeeds } from "../../support/needs.ts";
 import { seatsFrom9001, withCluster } from "../../support/real-cluster.ts";
 import { RELEASED, type Release } from "./release.ts";
-import { converse, saysTheSame } from "./transcript.ts";
+import { converse, type Exchange, saysTheSame } from "./transcript.ts";
 
 /** Runs each command that the release ran against its own servers. */
 async function requireSame(release: Release, kvClient: string, executable: string): Promise<void> {
   await withCluster({ executable, seats: seatsFrom9001() }, async (cluster) => {
     const { transcript } = release;
-    const said = await converse(
-      cluster,
-      kvClient,
-      transcript.map(({ command }) => command),
-    );
-    const differences = said.flatMap((exchange, i) =>
+    const differencesIn = (exchange: Exchange, i: number): string[] =>
       saysTheSame(transcript[i]!, exchange)
         ? []
-        : [`expected ${JSON.stringify(transcript[i])}`, `     got ${JSON.stringify(exchange)}`],
+        : [`expected ${JSON.stringify(transcript[i])}`, `     got ${JSON.stringify(exchange)}`];
+    const commands = transcript.map(({ command }) => command);
+    const said = await converse(cluster, kvClient, commands, (report, i) =>
+      requireNone(differencesIn(report, i)),
     );
-    assert.ok(differences.length === 0, differences.join("\n"));
+    requireNone(said.flatMap(differencesIn));
   });
+}
+
+function requireNone(differences: readonly string[]): void {
+  assert.ok(differences.length === 0, differences.join("\n"));
 }
 
 const lack = enterNamespaces();

@@ -2,6 +2,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT, run } from "../../support/child-programs.ts";
+import { eventually } from "../../support/eventually.ts";
 import type { RealCluster } from "../../support/real-cluster.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { withoutAdditions } from "./additions.ts";
@@ -29,16 +30,46 @@ get shop/seat
 range --prefix shop/sold/
 `;
 
-/** Runs commands one after the other, against a new cluster of three with the ports 9001 to 9003. */
+/**
+ * Runs commands one after the other, against a new cluster of three with the ports 9001 to 9003.
+ * @param check  throws if a report of the cluster's health is not as expected, in which case the command is repeated. On
+ *   a busy machine, a server can briefly list a healthy member as unreachable (ADR 41).
+ */
 export async function converse(
   cluster: RealCluster,
   kvClient: string,
   commands: readonly (readonly string[])[],
+  check: (exchange: Exchange, index: number) => void = () => {},
 ): Promise<Exchange[]> {
   const cwd = scratchDirectory();
   writeFileSync(join(cwd, "sale.txt"), SALE);
-  const env = { SUNDIAL_SERVERS: cluster.addresses.join() };
+  const place = { cwd, env: { SUNDIAL_SERVERS: cluster.addresses.join() } };
   await cluster.voting(...cluster.servers);
+  const said: Exchange[] = [];
+  for (const [index, command] of commands.entries()) {
+    if (!reportsHealth(command)) continue;
+    said.push(...(await runCommands(kvClient, commands.slice(said.length, index), place)));
+    const report = await eventually(`${command.join(" ")} reports what is expected`, async () => {
+      const [exchange] = await runCommands(kvClient, [command], place);
+      check(exchange!, index);
+      return exchange;
+    });
+    said.push(report);
+  }
+  return [...said, ...(await runCommands(kvClient, commands.slice(said.length), place))];
+}
+
+function reportsHealth([command, subcommand]: readonly string[]): boolean {
+  return command === "status" || (command === "member" && subcommand === "list");
+}
+
+/** Runs commands one after the other, in one process. */
+async function runCommands(
+  kvClient: string,
+  commands: readonly (readonly string[])[],
+  { cwd, env }: { cwd: string; env: Record<string, string> },
+): Promise<Exchange[]> {
+  if (commands.length === 0) return [];
   const { stdout, stderr } = await run([process.execPath, RUN_COMMANDS, kvClient, JSON.stringify(commands)], {
     cwd,
     env,
