@@ -1,4 +1,5 @@
 /** The commands of a pipeline that deploys configuration from a repository, on both engines. */
+import { readdirSync } from "node:fs";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import {
@@ -22,11 +23,12 @@ onBothEngines({
     const last = await fill(site.client(), "list/", { a: "2" });
     const tree = directory({ a: "3", ".git/HEAD": "" });
     for (const command of [
-      `rollback --undo ${last} --strict`,
-      `import ${tree} ${SYNC} --exclude .git`,
+      `rollback --undo ${last}`,
+      `import ${tree} --delete-others --exclude .git`,
+      `import ${tree} ${SYNC} --allow-unmatched --exclude .git`,
       "export",
       `diff --at ${start}`,
-      `rollback --to ${start} --strict`,
+      `rollback --to ${start} --strict --allow-unmatched`,
     ]) {
       const { stderr } = await exitsWith(
         0,
@@ -37,7 +39,36 @@ onBothEngines({
     }
   },
 
+  async "--strict writes nothing if an --exclude pattern matches nothing"(site) {
+    const kv = site.client();
+    const start = await fill(kv, "typo/", { a: "1" });
+    const last = await fill(kv, "typo/", { a: "2", "secrets/pw": "1" });
+    const tree = directory({ a: "3", "secrets/pw": "sample" });
+    const exported = directory({});
+    const commands = [
+      `import ${directory({ a: "3" })} --delete-others`,
+      `import ${tree}`,
+      `rollback --to ${start}`,
+      `rollback --undo ${last}`,
+      "export",
+      `export ${exported}/file`,
+      `export --dir ${exported}`,
+    ];
+    for (const command of commands) {
+      const mistyped = `${command} --prefix typo/ --strict --exclude secerts`;
+      const { stdout, stderr } = await exitsWith(2, site, mistyped);
+      assert.match(stderr, /"secerts".*nothing written/s);
+      assert.is(stdout, "");
+    }
+    assert.equal(await contents(kv, "typo/"), ["a=2", "secrets/pw=1"]);
+    assert.equal(readdirSync(exported), []);
+    for (const command of [commands[0], commands[1], commands[2], "export"])
+      await output(site, `${command} --prefix typo/ --strict --exclude secrets`);
+    assert.equal(await contents(kv, "typo/"), ["a=1", "secrets/pw=1"]);
+  },
+
   async "import --strict rejects a pattern that matches only through the directory's path"(site) {
+    await fill(site.client(), "cfg/", { "secrets/pw": "1" });
     const sync = `import ${directory({ "cfg/a": "1" })}/cfg ${SYNC} --exclude cfg/secrets`;
     assert.match((await exitsWith(2, site, `${sync} --prefix prod/`)).stderr, 'write "prod/secrets"');
     await output(site, `${sync} --prefix cfg/`);
@@ -77,6 +108,7 @@ onBothEngines({
 
   async "a large, busy prefix can be changed atomically, and no overlap goes unreported"(site) {
     const kv = site.client();
+    await kv.put("busy/secrets/token", "");
     const start = await fill(kv, "busy/", numbered(1100));
     const back = `rollback --prefix busy/ --to ${start} --strict --exclude secrets --output json`;
     let last = 0;

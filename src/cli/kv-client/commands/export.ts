@@ -20,6 +20,7 @@ import type { RevisionOrTime } from "../time/time-text.ts";
 export interface ExportOptions {
   readonly prefix?: string;
   readonly exclude?: readonly string[];
+  readonly strict?: boolean;
   readonly dir?: string;
   readonly plain?: boolean;
   readonly withoutLocks?: boolean;
@@ -37,6 +38,7 @@ export async function exportPairs(
   if (dir !== undefined && file !== undefined)
     throw new CommandFailure(ExitCode.USAGE, "give either a file or --dir");
   const run = new Export(context, await resolveOptions(context, options));
+  if (options.strict) await run.requireMatches();
   if (dir !== undefined) {
     await run.writeTree(dir);
   } else if (file === undefined || file === "-") {
@@ -92,6 +94,16 @@ class Export {
     this.options = options;
     this.range = { prefix: Buffer.from(parseData(prefix, context.options.hex)), exclude };
     this.exclusions = new Exclusions(exclude);
+  }
+
+  /** @throws CommandFailure USAGE if an `--exclude` pattern matches no key */
+  async requireMatches(): Promise<void> {
+    await this.tryExclusions(new StoreReader(this.context, true));
+    if (!this.exclusions.hasUnmatched) return;
+    throw new CommandFailure(
+      ExitCode.USAGE,
+      "nothing written: --strict requires each --exclude pattern to match a key; correct the pattern, or run without --strict",
+    );
   }
 
   async writeLines(write: (text: string) => Promise<void>, isToTerminal: boolean): Promise<void> {
@@ -158,18 +170,12 @@ class Export {
     showsProgress: boolean,
     take: (entries: readonly KvEntry[]) => Promise<void>,
   ): Promise<void> {
-    const { revision = 0, serializable = false, withoutLocks = false } = this.options;
+    const { revision = 0 } = this.options;
     const reader = new StoreReader(this.context, true);
     const { exclusions } = this;
-    const ranges = await exclusions.rangesToRead(reader.kv, { prefix: this.range.prefix });
-    const pages = (content: { readonly values: boolean }): AsyncGenerator<EntryPage, void> =>
-      pagesOfRanges(reader, ranges, { revision, serializable, withoutLocks, ...content }, (level) =>
-        exclusions.hasAll(level),
-      );
-    await exclusions.tryOn(pages({ values: false }));
-    await exclusions.warnOfUnmatched(this.context);
+    await this.tryExclusions(reader);
     return Progress.of(this.context.io.stderr, "keys exported", async (progress) => {
-      for await (const page of readAhead(pages({ values: true }))) {
+      for await (const page of readAhead(this.pages(reader, { values: true }))) {
         const included: KvEntry[] = [];
         for (const entry of page.entries) {
           if (exclusions.has(entry.key)) this.skipped.add(EXCLUDED, entry.key);
@@ -180,6 +186,24 @@ class Export {
         if (showsProgress) progress.add(included.length);
       }
     });
+  }
+
+  /** Warns of the patterns that match no key. */
+  private async tryExclusions(reader: StoreReader): Promise<void> {
+    await this.exclusions.tryOn(this.pages(reader, { values: false }));
+    await this.exclusions.warnOfUnmatched(this.context);
+  }
+
+  private async *pages(
+    reader: StoreReader,
+    content: { readonly values: boolean },
+  ): AsyncGenerator<EntryPage, void> {
+    const { revision = 0, serializable = false, withoutLocks = false } = this.options;
+    const { exclusions } = this;
+    const ranges = await exclusions.rangesToRead(reader.kv, { prefix: this.range.prefix });
+    yield* pagesOfRanges(reader, ranges, { revision, serializable, withoutLocks, ...content }, (level) =>
+      exclusions.hasAll(level),
+    );
   }
 }
 

@@ -2,7 +2,7 @@ import { describeSystemError } from "../../../base/system-error.ts";
 import type { KeySpan } from "../../../kv/protocol/arguments.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { LineError } from "../../json-splitter.ts";
-import { Doubts, rejection } from "../bulk/doubts.ts";
+import { Doubts, rejection, type StrictOptions } from "../bulk/doubts.ts";
 import { checkDryRunOptions, checkForDrift, type DryRunOptions } from "../bulk/dry-run.ts";
 import { includedRanges, pagesOfRanges } from "../bulk/included-ranges.ts";
 import type { OwnedRanges } from "../bulk/isolated-write.ts";
@@ -21,13 +21,12 @@ import { type ImportSource, openSource } from "../import-export/import-source.ts
 import { CONSUL_FLAGS } from "../import-export/pair-file.ts";
 import { Progress } from "../output/progress.ts";
 
-export interface ImportOptions extends DryRunOptions {
+export interface ImportOptions extends DryRunOptions, StrictOptions {
   readonly prefix?: string;
   readonly stripPrefix?: string;
   readonly addPrefix?: string;
   readonly exclude?: readonly string[];
   readonly deleteOthers?: boolean;
-  readonly strict?: boolean;
   readonly wholeStore?: boolean;
   readonly assumeComplete?: boolean;
   readonly withExpiring?: boolean;
@@ -67,7 +66,7 @@ export async function importPairs(
   // Read the store's revision before the input, so that other clients' writes during a slow read count as conflicts.
   const revision = reader.revisionWithoutKey();
   revision.catch(() => {});
-  const doubts = new Doubts(context, options.strict === true);
+  const doubts = new Doubts(context, options);
   let source: ImportSource | undefined;
   try {
     source = await openSource(context.io, path, {
@@ -235,7 +234,7 @@ async function importInput(
         throw rejection(
           "an empty directory may be a missing submodule or an unmounted volume; to delete its keys, remove the directory or add --assume-complete",
         );
-      doubts.check(plan);
+      doubts.check(plan, selection.exclusions);
     },
   });
   await report(context, input, result, options);

@@ -6,7 +6,7 @@ import type { KvSpanOptions } from "../../../kv/client/keys/transaction.ts";
 import type { KeySpan } from "../../../kv/protocol/arguments.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { joinByKey, type KeyVersions, keysChangedAt } from "../bulk/differences.ts";
-import { Doubts } from "../bulk/doubts.ts";
+import { Doubts, type StrictOptions } from "../bulk/doubts.ts";
 import { checkDryRunOptions, checkForDrift, type DryRunOptions } from "../bulk/dry-run.ts";
 import { pagesOfRanges } from "../bulk/included-ranges.ts";
 import { KeySet } from "../bulk/key-set.ts";
@@ -23,12 +23,11 @@ import { resolveRevision } from "../time/resolve.ts";
 import { stampCells } from "../time/stamp-views.ts";
 import type { RevisionOrTime } from "../time/time-text.ts";
 
-export interface RollbackOptions extends DryRunOptions {
+export interface RollbackOptions extends DryRunOptions, StrictOptions {
   readonly prefix?: string;
   readonly wholeStore?: boolean;
   readonly to?: RevisionOrTime;
   readonly undo?: RevisionOrTime;
-  readonly strict?: boolean;
   readonly batches?: boolean;
   readonly replaceExpiring?: boolean;
   readonly assumePermanent?: boolean;
@@ -63,7 +62,7 @@ export async function rollback(
   checkDryRunOptions(options);
   const span = spanOf(keyText, options, context.options.hex);
   const exclusions = new Exclusions(options.exclude);
-  const doubts = new Doubts(context, options.strict === true);
+  const doubts = new Doubts(context, options);
   if (!context.options.hex) await doubts.checkSeparator(options.prefix ?? "", "the rollback");
   const reader = new StoreReader(context, false);
   // Resolve a time first, so that its revision cannot be later than the revision at which the command starts.
@@ -117,7 +116,7 @@ export async function rollback(
       // An undo has tried the patterns only on the keys of its revision.
       if (undo !== undefined) await exclusions.tryOn(pagesOfRanges(reader, ranges, { revision: before }));
       await exclusions.warnOfUnmatched(context);
-      doubts.check(plan);
+      doubts.check(plan, exclusions);
     },
   });
   if (undo !== undefined && (keyText ?? options.prefix) !== undefined)

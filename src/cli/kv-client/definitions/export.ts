@@ -11,6 +11,7 @@ export function addExport(program: Command, run: Runner): void {
     )
     .option("--prefix <prefix>", "export only keys with this prefix")
     .addOption(excludeOption("skip matching keys"))
+    .option("--strict", "write nothing if an --exclude pattern matches no key")
     .option(
       "--dir <directory>",
       "write one file per key, named without the prefix, into this empty directory",

@@ -1,6 +1,12 @@
 import type { Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
-import { diffOption, excludeOption, exitCodeOption, strictOption } from "./shared-options.ts";
+import {
+  allowUnmatchedOption,
+  diffOption,
+  excludeOption,
+  exitCodeOption,
+  strictOption,
+} from "./shared-options.ts";
 
 export function addImport(program: Command, run: Runner): void {
   program
@@ -34,6 +40,7 @@ export function addImport(program: Command, run: Runner): void {
       "treat keys of unknown expiry that look like lock keys as permanent numbered keys",
     )
     .addOption(strictOption())
+    .addOption(allowUnmatchedOption())
     .option("--dry-run", "print the changes without making them")
     .addOption(diffOption())
     .addOption(exitCodeOption())

@@ -2,6 +2,7 @@ import type { Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
 import { revisionOrTimeParser } from "../time/time-text.ts";
 import {
+  allowUnmatchedOption,
   diffOption,
   excludeOption,
   exitCodeOption,
@@ -37,6 +38,7 @@ export function addRollback(program: Command, run: Runner): void {
       "treat keys of unknown expiry that look like lock keys as permanent numbered keys",
     )
     .addOption(strictOption())
+    .addOption(allowUnmatchedOption())
     .option("--dry-run", "print the changes without making them")
     .addOption(diffOption())
     .addOption(exitCodeOption())

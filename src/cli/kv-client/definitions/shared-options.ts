@@ -43,6 +43,10 @@ export function strictOption(): Option<"--strict"> {
   return new Option("--strict", "write nothing if the input is doubtful or the result would be incomplete");
 }
 
+export function allowUnmatchedOption(): Option<"--allow-unmatched"> {
+  return new Option("--allow-unmatched", "with --strict, accept --exclude patterns that match no key");
+}
+
 export function diffOption(): Option<"--diff"> {
   return new Option("--diff", "with --dry-run, print the old and new values as a unified diff");
 }

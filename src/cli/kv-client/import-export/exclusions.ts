@@ -83,7 +83,12 @@ export class Exclusions {
       for (const { key } of entries) if (this.has(key) && this.unmatched.size === 0) return;
   }
 
-  /** Warns of each pattern that has matched nothing so far. That is no error, because a pattern can be a precaution. */
+  /** Whether a pattern has matched nothing so far. Such a pattern is either mistyped or a precaution. */
+  get hasUnmatched(): boolean {
+    return this.unmatched.size > 0;
+  }
+
+  /** Warns of each pattern that has matched nothing so far. */
   async warnOfUnmatched({ note }: CommandContext): Promise<void> {
     for (const text of this.unmatched)
       await note(`warning: --exclude ${quoteData(Buffer.from(text), false)} did not exclude any key`);
