@@ -153,6 +153,23 @@ test("rollback undoes the last change up to a time, or goes back to a time", asy
   assert.is(await output("range --prefix app/"), "app/old\t1\napp/port\t80\n");
 });
 
+test("an undo by time passes over the changes of excluded keys, even if they are denied", async () => {
+  await as("root", "access grant user:ann read,write site/");
+  await as("root", "access deny user:ann read,write site/secrets/");
+  await as("root", "put site/z good");
+  for (const user of ["root", "ann"] as const) {
+    for (const change of ["site/a older", "site/z bad", "site/secrets/pw new", "site/local new"])
+      await as("root", `put ${change}`);
+    await as(user, "rollback --prefix site/ --undo now --exclude secrets --exclude local");
+    assert.is(
+      await output("range --prefix site/"),
+      "site/a\tolder\nsite/local\tnew\nsite/secrets/pw\tnew\nsite/z\tgood\n",
+    );
+  }
+  const { stderr } = await as("root", "rollback --prefix site/ --undo now --exclude site", 1);
+  assert.match(stderr, "the history has no change of the selected keys");
+});
+
 test("an expiry is marked, and has no author", async () => {
   await as("root", "put brief 1 --ttl 2s");
   await eventually(

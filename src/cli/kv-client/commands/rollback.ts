@@ -65,10 +65,10 @@ export async function rollback(
   const doubts = new Doubts(context, options);
   if (!context.options.hex) await doubts.checkSeparator(options.prefix ?? "", "the rollback");
   const reader = new StoreReader(context, false);
-  // Resolve a time first, so that its revision cannot be later than the revision at which the command starts.
-  const named = await namedRevision(context, span, options);
-  const undo = options.undo === undefined ? undefined : named;
   const ranges = await exclusions.rangesToRead(reader.kv, span);
+  // Resolve a time first, so that its revision cannot be later than the revision at which the command starts.
+  const named = await namedRevision(context, ranges, exclusions, options);
+  const undo = options.undo === undefined ? undefined : named;
   const before = await reader.revision(ranges[0]!).catch(async (error: unknown) => {
     if (hasCode(error, "DENIED") && (keyText ?? options.prefix) === undefined)
       await context.note("use --prefix to limit the rollback to keys that you may read");
@@ -145,19 +145,25 @@ function requireKnownExpiry({ skipped }: Plan): void {
 /** Returns the revision that `--to` or `--undo` names. For `--undo`, a time names the last change of the selected keys. */
 async function namedRevision(
   context: CommandContext,
-  span: KvSpanOptions,
+  ranges: readonly KeySpan[],
+  exclusions: Exclusions,
   { to, undo }: RollbackOptions,
 ): Promise<number> {
   const revision = await resolveRevision(context, undo ?? to!);
   if (typeof undo !== "object") return revision;
-  const last = await lastChangeUpTo(context.connect(), span, revision);
-  if (last === "compacted")
+  const isSelected = exclusions.isEmpty ? undefined : (key: Buffer): boolean => !exclusions.has(key);
+  const results = await Promise.all(
+    ranges.map((range) => lastChangeUpTo(context.connect(), range, revision, isSelected)),
+  );
+  const changes = results.filter((result) => typeof result === "object");
+  const last = changes.sort((a, b) => a.revision - b.revision).at(-1);
+  if (last === undefined && results.includes("compacted"))
     throw new CommandFailure(
       ExitCode.REFUSED,
       "cannot undo: any change of the selected keys up to that time has been compacted",
       "COMPACTED",
     );
-  if (last === "none")
+  if (last === undefined)
     throw new CommandFailure(
       ExitCode.NO,
       "nothing to undo: the history has no change of the selected keys up to that time",

@@ -10,14 +10,20 @@ import type { KvSpanOptions } from "./transaction.ts";
 
 type ChangedKey = Pick<KvPair, "key" | "modRevision">;
 
-/** Returns the last change in `span` up to a revision, ignoring locks, or the reason why the log has none. */
+/**
+ * Returns the last change in `span` up to a revision, ignoring locks, or the reason why the log has none.
+ * @param isSelected  if given, the changes of other keys are ignored too
+ */
 export async function lastChangeUpTo(
   kv: Pick<KvClient, "log">,
   span: KvSpanOptions,
   revision: number,
+  isSelected?: (key: Buffer) => boolean,
 ): Promise<KvLogEntry | "compacted" | "none"> {
-  for await (const { entries, isCutOff } of kv.log({ ...span, revision, limit: 1 })) {
-    if (entries.length > 0) return entries[0]!;
+  const limit = isSelected === undefined ? 1 : undefined;
+  for await (const { entries, isCutOff } of kv.log({ ...span, revision, limit })) {
+    const last = entries.find(({ changes }) => changes.some(({ key }) => isSelected?.(key) ?? true));
+    if (last !== undefined) return last;
     if (isCutOff) return "compacted";
   }
   return "none";
