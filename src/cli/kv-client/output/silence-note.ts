@@ -1,6 +1,6 @@
 import { failureOfError } from "../../../kv/client/calls/try-failure.ts";
 import type { ClientWorld, ServerLink } from "../../../kv/client/client-world.ts";
-import { KV_NULL, KV_WATCH, KvStatus } from "../../../kv/gen/kv.ts";
+import { KV_NULL, KV_STATUS, KV_WATCH, KvStatus } from "../../../kv/gen/kv.ts";
 import { FIRST_CALL_ROUND_TRIPS } from "../../../kv/platform/liveness/timeouts.ts";
 import { NOT_FORMED } from "../../../kv/protocol/refusal.ts";
 import { formatAddress, type HostPort } from "../../../oncrpc/address.ts";
@@ -29,6 +29,7 @@ export class SilenceNote {
   /** The servers that have answered that the cluster is not formed. */
   private readonly unformed = new Set<string>();
   private hasSeenFormedCluster = false;
+  private hasSeenStatus = false;
 
   /** @param print  prints the note, given the reason for the wait */
   constructor(print: (why: string) => void) {
@@ -98,6 +99,17 @@ export class SilenceNote {
     else this.unformed.add(address);
   }
 
+  /**
+   * Records a response to KV_STATUS. It ends the current wait, but other calls can start a new wait, because a client
+   * requests the status before its first write.
+   */
+  private statusArrived(): void {
+    if (this.hasSeenStatus) return;
+    this.hasSeenStatus = true;
+    this.endWait?.();
+    this.endWait = undefined;
+  }
+
   private listen(
     world: ClientWorld,
     link: ServerLink,
@@ -105,7 +117,7 @@ export class SilenceNote {
     { proc }: Pick<Procedure<never, unknown>, "proc">,
     answer: Promise<unknown>,
   ): void {
-    if (proc === KV_NULL.proc) return;
+    if (proc === KV_NULL.proc || (proc === KV_STATUS.proc && this.hasSeenStatus)) return;
     const address = formatAddress(server.host, server.port);
     const failed = (why: string): void => {
       this.failure = `${address}: ${why}`;
@@ -120,6 +132,7 @@ export class SilenceNote {
     });
     answer.then(
       (res) => {
+        if (proc === KV_STATUS.proc) return this.statusArrived();
         const { result } = res as { result?: { status: KvStatus; message?: string } };
         if (!NO_ANSWER.includes(result?.status)) return this.end();
         failed(result?.message ?? "");

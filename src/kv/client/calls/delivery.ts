@@ -243,7 +243,7 @@ export class Delivery implements TimeoutExtender {
     procedure: Procedure<Args, StatusResult>,
     args: Args,
   ): TryFailure {
-    // A client's first write is sent without a check, but the response to a concurrent call may have shown the id.
+    // A server has no cluster id until its cluster has formed, but the response to a concurrent call may have shown it.
     if (isCalled) this.attemptCluster ||= this.endpoint.verifiedCluster;
     if (error instanceof RpcCancelledError) this.throwIfCancelled(error, isCalled);
     const failure = { ...failureOfError(error), ...(!isCalled && { mayBeApplied: false }) };
@@ -259,14 +259,15 @@ export class Delivery implements TimeoutExtender {
    */
   private mustVerifyCluster(): boolean {
     const { servers, attemptCluster } = this;
-    if (!this.limits.isWrite || !servers.shared.hasReachedServer) return false;
+    if (!this.limits.isWrite) return false;
     return attemptCluster === 0 || servers.isOtherCluster(attemptCluster);
   }
 
   private async requestClusterId(endpoint: Endpoint): Promise<number> {
+    const { signal } = this.limits;
+    if (signal?.aborted) throw abortedError("KV_STATUS", signal, false);
     // The request for the cluster id gets no abort signal, because other calls may share it.
     const response = endpoint.requestClusterId({ timeoutMs: VERIFY_TIMEOUT_MS });
-    const { signal } = this.limits;
     const timeoutMs = this.idleLimitMs();
     const cluster = await orTimeout(this.servers.world, timeoutMs, response, signal);
     if (cluster === undefined) {

@@ -56,6 +56,15 @@ export const CLUSTER_BINDING_SCENARIOS: Scenarios = {
       assert.equal(restored.writes, []);
     }),
 
+  "1.3: a first write that gets no result is not sent to another cluster": ({ drive }) =>
+    withTwoClusters(async (old, restored, addresses) => {
+      old.standingFault = undefined;
+      // Like a lost response, an RPC error contains no cluster id.
+      old.faults.push({ kind: "throw", isApplied: true });
+      await drive({}, addresses).says("put k v → #");
+      assert.equal(restored.writes, []);
+    }),
+
   async "1.3: a write follows a concurrent call to another cluster only if it was not applied"({ drive }) {
     for (const isApplied of [false, true])
       await withTwoClusters(async (old, restored, addresses) => {
