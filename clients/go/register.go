@@ -44,9 +44,11 @@ func (n *Namespace[T]) Register(ctx context.Context, key string, value T, option
 	c := n.client
 	leased := &leasedKey{client: c, key: n.prefix.key(key), ttl: cmp.Or(options.TTL, defaultTTL)}
 	r := &Registration[T]{namespace: n, leased: leased, revoked: make(chan struct{})}
-	if err := r.remember(value); err != nil {
+	data, err := r.encode(value)
+	if err != nil {
 		return nil, err
 	}
+	leased.value.entries = []*[]byte{&data}
 	running, finish, err := c.beginWait(context.Background())
 	if err != nil {
 		return nil, err
@@ -106,29 +108,25 @@ func (r *Registration[T]) keep(revision uint64, onLoss func(error)) {
 }
 
 // SetValue changes the key's value, and the value that is put after a loss. While the key is lost, it writes nothing.
-// If the write fails, call it again.
+// If the write fails, the value is forgotten, so call it again.
 func (r *Registration[T]) SetValue(ctx context.Context, value T) error {
 	if r.ctx.Err() != nil {
 		return ErrClosed
 	}
-	if err := r.remember(value); err != nil {
-		return err
-	}
-	return r.leased.writeLatestValue(ctx, nil)
-}
-
-// remember validates a value, and keeps a copy for all later puts.
-func (r *Registration[T]) remember(value T) error {
-	data, err := r.namespace.Encode(value)
+	data, err := r.encode(value)
 	if err != nil {
 		return err
 	}
-	if err = checkPair(r.leased.key, data); err != nil {
-		return err
+	return r.leased.value.change(data, func() error { return r.leased.writeLatestValue(ctx, nil) })
+}
+
+// encode validates a value, and returns a copy of its bytes for all later puts.
+func (r *Registration[T]) encode(value T) ([]byte, error) {
+	data, err := r.namespace.Encode(value)
+	if err != nil {
+		return nil, err
 	}
-	data = slices.Clone(data)
-	r.leased.value.Store(&data)
-	return nil
+	return slices.Clone(data), checkPair(r.leased.key, data)
 }
 
 // IsRegistered reports whether the key is known to exist. It is false after a loss, and after a TTL without a renewal.

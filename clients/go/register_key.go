@@ -11,7 +11,7 @@ import (
 type leasedKey struct {
 	client *Client
 	key    string
-	value  atomic.Pointer[[]byte]
+	value  latestValue
 	ttl    time.Duration
 	// lease is the latest lease as long as it may exist, and otherwise zero.
 	lease LeaseID
@@ -36,7 +36,7 @@ func (k *leasedKey) tryPut(ctx context.Context) (revision uint64, err error) {
 	if k.lease, err = k.client.grant(granting, k.ttl, false); err != nil {
 		return 0, withContextError(ctx, err)
 	}
-	value := k.value.Load()
+	value := k.value.current()
 	put := Put(k.key, *value)
 	put.Lease = k.lease
 	done, err := k.client.Txn(ctx, If(Missing(k.key)).Then(put))
@@ -58,8 +58,8 @@ func (k *leasedKey) tryPut(ctx context.Context) (revision uint64, err error) {
 // writeLatestValue writes until the last value written is the latest value, because concurrent writes can arrive in
 // any order.
 func (k *leasedKey) writeLatestValue(ctx context.Context, written *[]byte) error {
-	for written != k.value.Load() {
-		written = k.value.Load()
+	for written != k.value.current() {
+		written = k.value.current()
 		replace := If(*k.isOwned.Load()).Then(PutKeepingExpiry(k.key, *written))
 		if _, err := k.client.Txn(ctx, replace, Do()); err != nil {
 			return err

@@ -21,6 +21,7 @@ from .._errors import ClosedError, CompactedError, Error, LimitError, LostError,
 from .._keys import Span
 from ..gen import kv
 from .key_expiry import may_be_expiring, read_expiry
+from .latest_value import LatestValue
 from .scope import Scope
 from .service import Service
 
@@ -41,7 +42,7 @@ class RegisteredKey(Service):
     def __init__(self, engine: Engine, key: bytes, value: bytes, ttl: float, on_loss: OnLoss | None) -> None:
         super().__init__(engine, f"the registration of {key!r}")
         self._key = key
-        self._value = value
+        self._value = LatestValue(value)
         self._ttl = seconds("ttl", ttl)
         self._on_loss = on_loss or self._warn
         self._lease: bytes | None = None
@@ -75,14 +76,13 @@ class RegisteredKey(Service):
         if not self.is_running:
             raise ClosedError(f"{self.description} has ended")
         self._require_own_loop()
-        self._value = value
-        with Write(self.engine, "call", limit) as operation:
+        with self._value.change(value), Write(self.engine, "call", limit) as operation:
             await self._write_latest_value(operation, None)
 
     async def _write_latest_value(self, operation: Operation, written: bytes | None) -> None:
         """Writes until the last value written is the latest value, as concurrent writes can arrive in any order."""
-        while written != self._value and self._lease is not None:
-            written = self._value
+        while written != self._value.current and self._lease is not None:
+            written = self._value.current
             put = op.put(self._key, written, keep_lease=True)
             await transact(operation, Branch(when=[check.has_lease(self._key, self._lease)], then=[put]), Branch())
 
@@ -131,7 +131,7 @@ class RegisteredKey(Service):
         self._lease = lease
         self._renewed_at = since
         self.notify()
-        value = self._value
+        value = self._value.current
         create = Branch(when=[check.missing(self._key)], then=[op.put(self._key, value, lease=lease)])
         try:
             self._revision = (await transact(operation, create)).revision

@@ -11,6 +11,7 @@ import { readPair } from "../keys/get-many.ts";
 import type { Scope } from "../keys/scope.ts";
 import { DEFAULT_TTL_MS, TIMER_MAX_MS } from "../locks/lock-waiter.ts";
 import { type KeyExpiry, mayBeExpiring, readExpiry } from "./key-expiry.ts";
+import { LatestValue } from "./latest-value.ts";
 import { LeasedKey } from "./leased-key.ts";
 import type { Store } from "./store.ts";
 
@@ -37,7 +38,8 @@ const EXPIRY_MARGIN_MS = 3_000;
 export class KvRegistration<Value = Buffer> {
   private readonly store: Store;
   private readonly scope: Scope<Value>;
-  private pair: Pair;
+  private readonly key: Uint8Array;
+  private readonly value: LatestValue;
   private readonly name: string;
   private readonly leased: LeasedKey;
   private readonly onLoss: (error: KvError) => void;
@@ -78,7 +80,8 @@ export class KvRegistration<Value = Buffer> {
       throw new TypeError(`onLoss must be a function; got ${kindOf(onLoss)}`);
     this.store = store;
     this.scope = scope;
-    this.pair = pair;
+    this.key = pair.key;
+    this.value = new LatestValue(pair.value);
     this.name = Buffer.from(pair.key).toString();
     this.leased = new LeasedKey(store, ttlMs);
     this.onLoss = onLoss ?? ((error) => this.warn(error));
@@ -100,13 +103,13 @@ export class KvRegistration<Value = Buffer> {
 
   /**
    * Changes the key's value, and the value that is put after a loss. While the key is lost, it writes nothing. If the
-   * write fails, call it again.
+   * write fails, the value is forgotten, so call it again.
    */
   async setValue(value: KvInput<Value>, options: KvCallOptions = {}): Promise<void> {
     const limits = limitsOf(CALL_OPTIONS.check(options));
     if (this.signal.aborted) throw new KvCancelledError("CLOSED", false);
-    this.pair = { key: this.pair.key, value: valueBytes(this.scope.encode(value)) };
-    await this.writeLatestValue(undefined, limits);
+    const bytes = valueBytes(this.scope.encode(value));
+    await this.value.change(bytes, () => this.writeLatestValue(undefined, limits));
   }
 
   /** Ends the registration and deletes its key. If no server responds, the key expires after its TTL. */
@@ -135,7 +138,7 @@ export class KvRegistration<Value = Buffer> {
     const { core } = this.store;
     const waitMs = Math.min(this.leased.ttlMs + EXPIRY_MARGIN_MS, TIMER_MAX_MS);
     const read = (): Promise<KeyExpiry | undefined> =>
-      core.outages.outlast(limits, () => readExpiry(core, this.pair.key, limits));
+      core.outages.outlast(limits, () => readExpiry(core, this.key, limits));
     let before = await read();
     const freed = this.waitUntilFree(limits).then(() => true);
     while (!(await orTimeout(core.world, waitMs, freed))) {
@@ -168,8 +171,8 @@ export class KvRegistration<Value = Buffer> {
 
   /** Returns the key's revision, or undefined if the key is taken or the new lease has already expired. */
   private async tryPut(limits: KvCallOptions): Promise<number | undefined> {
-    const { store, leased } = this;
-    const { key, value } = this.pair;
+    const { store, key, leased } = this;
+    const value = this.value.current;
     try {
       const done = await leased.put(
         (lease) => store.txn(limits).if(key).isMissing().put(key, value, { lease }).commit(),
@@ -187,10 +190,10 @@ export class KvRegistration<Value = Buffer> {
   /** Writes until the last value written is the latest value, because concurrent writes can arrive in any order. */
   private async writeLatestValue(stored: Uint8Array | undefined, limits: KvCallOptions): Promise<void> {
     let written = stored;
-    while (written !== this.pair.value && this.leased.lease !== undefined) {
-      const { key, value } = this.pair;
-      const ifOwned = this.store.txn(limits).if(key).hasLease(this.leased.lease);
-      await ifOwned.put(key, value, { keepLease: true }).else().commit();
+    while (written !== this.value.current && this.leased.lease !== undefined) {
+      const value = this.value.current;
+      const ifOwned = this.store.txn(limits).if(this.key).hasLease(this.leased.lease);
+      await ifOwned.put(this.key, value, { keepLease: true }).else().commit();
       written = value;
     }
   }
@@ -207,9 +210,7 @@ export class KvRegistration<Value = Buffer> {
   private async waitUntilFree(limits: KvCallOptions): Promise<void> {
     const { core } = this.store;
     for (;;) {
-      const { pair, revision } = await core.outages.outlast(limits, () =>
-        readPair(core, this.pair.key, limits),
-      );
+      const { pair, revision } = await core.outages.outlast(limits, () => readPair(core, this.key, limits));
       if (pair === undefined) return;
       await this.nextChange(revision, limits);
     }
@@ -229,8 +230,8 @@ export class KvRegistration<Value = Buffer> {
 
   /** Resolves when the key is no longer attached to this registration's lease. */
   private async watchUntilLost(since: number, limits: KvCallOptions): Promise<void> {
-    const { store, pair, leased } = this;
-    const check = store.txn(limits).if(pair.key).hasLease(leased.lease!).else();
+    const { store, key, leased } = this;
+    const check = store.txn(limits).if(key).hasLease(leased.lease!).else();
     for (let state = { branch: 0, revision: since }; state.branch === 0; ) {
       await this.nextChange(state.revision, limits);
       state = await store.core.outages.outlastFullStore(limits, () => check.commit());
@@ -240,7 +241,7 @@ export class KvRegistration<Value = Buffer> {
   /** Resolves when the key has changed after `revision`, or when a compaction hides whether it has. */
   private async nextChange(revision: number, limits: KvCallOptions): Promise<void> {
     try {
-      for await (const _ of this.store.watch({ key: this.pair.key, from: revision + 1, ...limits })) break;
+      for await (const _ of this.store.watch({ key: this.key, from: revision + 1, ...limits })) break;
     } catch (error) {
       if (!hasCode(error, "COMPACTED")) throw error;
     }

@@ -69,4 +69,20 @@ export const REGISTRATION_SCENARIOS: Scenarios = {
     await repeatUntil(client, "get web/3", /draining/);
     await client.says("deregister → -", "set-registered late → error CLOSED", "get web/3 → -");
   },
+
+  async "14.4: a value that was refused is not put after a loss"({ drive, kv }) {
+    const client = drive();
+    await client.says(`register web/4 up ${LONG} → -`, "set-registered busy → -");
+    const { quotaBytes } = await kv.settings();
+    await kv.changeSettings({ quotaBytes: 1 });
+    try {
+      await client.says("set-registered refused → error NO_SPACE");
+    } finally {
+      await kv.changeSettings({ quotaBytes: quotaBytes.limit });
+    }
+    await kv.delete("web/4");
+    const pair = await eventually("the key is back", () => kv.get("web/4"));
+    assert.is(String(pair.value), "busy");
+    await client.says("deregister → -");
+  },
 };
