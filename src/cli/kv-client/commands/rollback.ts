@@ -6,7 +6,7 @@ import type { KvSpanOptions } from "../../../kv/client/keys/transaction.ts";
 import type { KeySpan } from "../../../kv/protocol/arguments.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { joinByKey, type KeyVersions, keysChangedAt } from "../bulk/differences.ts";
-import { Doubts } from "../bulk/doubts.ts";
+import { Doubts, type StrictOptions } from "../bulk/doubts.ts";
 import { checkDryRunOptions, checkForDrift, type DryRunOptions } from "../bulk/dry-run.ts";
 import { pagesOfRanges } from "../bulk/included-ranges.ts";
 import { KeySet } from "../bulk/key-set.ts";
@@ -23,12 +23,11 @@ import { resolveRevision } from "../time/resolve.ts";
 import { stampCells } from "../time/stamp-views.ts";
 import type { RevisionOrTime } from "../time/time-text.ts";
 
-export interface RollbackOptions extends DryRunOptions {
+export interface RollbackOptions extends DryRunOptions, StrictOptions {
   readonly prefix?: string;
   readonly wholeStore?: boolean;
   readonly to?: RevisionOrTime;
   readonly undo?: RevisionOrTime;
-  readonly strict?: boolean;
   readonly batches?: boolean;
   readonly replaceExpiring?: boolean;
   readonly assumePermanent?: boolean;
@@ -63,13 +62,13 @@ export async function rollback(
   checkDryRunOptions(options);
   const span = spanOf(keyText, options, context.options.hex);
   const exclusions = new Exclusions(options.exclude);
-  const doubts = new Doubts(context, options.strict === true);
+  const doubts = new Doubts(context, options);
   if (!context.options.hex) await doubts.checkSeparator(options.prefix ?? "", "the rollback");
   const reader = new StoreReader(context, false);
-  // Resolve a time first, so that its revision cannot be later than the revision at which the command starts.
-  const named = await namedRevision(context, span, options);
-  const undo = options.undo === undefined ? undefined : named;
   const ranges = await exclusions.rangesToRead(reader.kv, span);
+  // Resolve a time first, so that its revision cannot be later than the revision at which the command starts.
+  const named = await namedRevision(context, ranges, exclusions, options);
+  const undo = options.undo === undefined ? undefined : named;
   const before = await reader.revision(ranges[0]!).catch(async (error: unknown) => {
     if (hasCode(error, "DENIED") && (keyText ?? options.prefix) === undefined)
       await context.note("use --prefix to limit the rollback to keys that you may read");
@@ -117,7 +116,7 @@ export async function rollback(
       // An undo has tried the patterns only on the keys of its revision.
       if (undo !== undefined) await exclusions.tryOn(pagesOfRanges(reader, ranges, { revision: before }));
       await exclusions.warnOfUnmatched(context);
-      doubts.check(plan);
+      doubts.check(plan, exclusions);
     },
   });
   if (undo !== undefined && (keyText ?? options.prefix) !== undefined)
@@ -146,19 +145,25 @@ function requireKnownExpiry({ skipped }: Plan): void {
 /** Returns the revision that `--to` or `--undo` names. For `--undo`, a time names the last change of the selected keys. */
 async function namedRevision(
   context: CommandContext,
-  span: KvSpanOptions,
+  ranges: readonly KeySpan[],
+  exclusions: Exclusions,
   { to, undo }: RollbackOptions,
 ): Promise<number> {
   const revision = await resolveRevision(context, undo ?? to!);
   if (typeof undo !== "object") return revision;
-  const last = await lastChangeUpTo(context.connect(), span, revision);
-  if (last === "compacted")
+  const isSelected = exclusions.isEmpty ? undefined : (key: Buffer): boolean => !exclusions.has(key);
+  const results = await Promise.all(
+    ranges.map((range) => lastChangeUpTo(context.connect(), range, revision, isSelected)),
+  );
+  const changes = results.filter((result) => typeof result === "object");
+  const last = changes.sort((a, b) => a.revision - b.revision).at(-1);
+  if (last === undefined && results.includes("compacted"))
     throw new CommandFailure(
       ExitCode.REFUSED,
       "cannot undo: any change of the selected keys up to that time has been compacted",
       "COMPACTED",
     );
-  if (last === "none")
+  if (last === undefined)
     throw new CommandFailure(
       ExitCode.NO,
       "nothing to undo: the history has no change of the selected keys up to that time",
