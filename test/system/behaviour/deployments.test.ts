@@ -1,5 +1,5 @@
 /** The commands of a pipeline that deploys configuration from a repository, on both engines. */
-import { readdirSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import {
@@ -25,10 +25,9 @@ onBothEngines({
     for (const command of [
       `rollback --undo ${last}`,
       `import ${tree} --delete-others --exclude .git`,
-      `import ${tree} ${SYNC} --allow-unmatched --exclude .git`,
       "export",
       `diff --at ${start}`,
-      `rollback --to ${start} --strict --allow-unmatched`,
+      `rollback --to ${start}`,
     ]) {
       const { stderr } = await exitsWith(
         0,
@@ -65,6 +64,63 @@ onBothEngines({
     for (const command of [commands[0], commands[1], commands[2], "export"])
       await output(site, `${command} --prefix typo/ --strict --exclude secrets`);
     assert.equal(await contents(kv, "typo/"), ["a=1", "secrets/pw=1"]);
+  },
+
+  async "one list of patterns, of which some are optional, works for every strict command"(site) {
+    const kv = site.client();
+    const start = await fill(kv, "same/", { a: "1", "secrets/pw": "1" });
+    const list = "--exclude-optional .gitignore --exclude secrets";
+    const tree = directory({ a: "2", ".gitignore": "" });
+    for (const command of [`import ${tree} --delete-others`, "export --plain", `rollback --to ${start}`]) {
+      const { stderr } = await exitsWith(0, site, `${command} --prefix same/ --strict ${list}`);
+      assert.not.match(stderr, "warning");
+      await exitsWith(2, site, `${command} --prefix same/ --strict ${list}s`);
+    }
+    assert.equal(await contents(kv, "same/"), ["a=1", "secrets/pw=1"]);
+    await kv.put("same/secrets/pw", "2");
+    assert.is(await output(site, `diff --prefix same/ --at ${start} --exclude-optional secrets`), "");
+  },
+
+  async "export --strict keeps the previous file if it would export nothing"(site) {
+    await fill(site.client(), "kept/", { a: "1" });
+    const file = `${directory({ previous: "text" })}/previous`;
+    for (const selection of ["--prefix kpet/", "--prefix kept/ --exclude a"])
+      assert.match((await exitsWith(2, site, `export ${file} --strict ${selection}`)).stderr, "empty export");
+    assert.is(readFileSync(file, "utf8"), "text");
+  },
+
+  async "a rollback that writes nothing reports no revision to undo"(site) {
+    const kv = site.client();
+    const start = await fill(kv, "idle/", { a: "1" });
+    await kv.put("idle-other", "1");
+    const back = `rollback --prefix idle/ --to ${start} --output json`;
+    assert.is(JSON.parse(await output(site, back)).revision, null);
+    await kv.put("idle/a", "2");
+    assert.is(JSON.parse(await output(site, back)).revision, (await kv.get("idle/a"))!.modRevision);
+  },
+
+  async "import --strict rejects an empty directory, even if the store has no key below it"(site) {
+    const kv = site.client();
+    await fill(kv, "moved/", { a: "1", "db/host": "1" });
+    const tree = directory({ a: "1" });
+    mkdirSync(`${tree}/common`);
+    const sync = `import ${tree} --prefix moved/ ${SYNC}`;
+    assert.match((await exitsWith(2, site, sync)).stderr, /empty directories.*"moved\/common\/"/);
+    assert.equal(await contents(kv, "moved/"), ["a=1", "db/host=1"]);
+    for (const option of ["--exclude common", "--assume-complete"]) await output(site, `${sync} ${option}`);
+  },
+
+  async "import --strict does not let --trim-newline shorten a binary file"(site) {
+    const tree = directory({ text: "é\n" });
+    const command = `import ${tree} --prefix trim/ --strict --trim-newline`;
+    await output(site, command);
+    writeFileSync(`${tree}/key`, Buffer.from([0xff, 0x80, 0x0a]));
+    assert.match((await exitsWith(2, site, command)).stderr, /not UTF-8.*"trim\/key"/);
+    const { pairs } = await site.client().range({ prefix: "trim/" });
+    assert.equal(
+      pairs.map(({ value }) => value.toString()),
+      ["é"],
+    );
   },
 
   async "import --strict rejects a pattern that matches only through the directory's path"(site) {

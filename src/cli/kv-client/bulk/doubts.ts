@@ -1,13 +1,12 @@
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { quoteData } from "../data-text.ts";
-import type { Exclusions } from "../import-export/exclusions.ts";
+import { type Exclusions, UNMATCHED } from "../import-export/exclusions.ts";
 import { ENDS_IN_NAME } from "./key-prefix.ts";
 import type { Plan } from "./plan.ts";
 
 export interface StrictOptions {
   readonly strict?: boolean;
-  readonly allowUnmatched?: boolean;
 }
 
 /** Counts the signs that a change is not what the user meant. With `--strict`, any such doubt rejects the change. */
@@ -46,12 +45,8 @@ export class Doubts {
 
   /** @throws CommandFailure USAGE with `--strict`, if a doubt was counted, or the plan or a pattern has one */
   check({ skipped, warnings }: Plan, exclusions: Exclusions): void {
-    const { strict, allowUnmatched } = this.options;
-    if (!strict) return;
-    if (exclusions.hasUnmatched && !allowUnmatched)
-      throw rejection(
-        "--strict requires each --exclude pattern to match a key; correct the pattern, or add --allow-unmatched if it is a precaution",
-      );
+    if (!this.options.strict) return;
+    if (exclusions.hasUnmatched) throw rejection(UNMATCHED);
     if (this.count + warnings.count + skipped.failures + skipped.differences > 0)
       throw rejection("--strict does not allow the problems above; correct them, or run without --strict");
   }

@@ -42,6 +42,12 @@ export function countViews(
   };
 }
 
+/** Returns the fields of `--output json` with which a script can reverse a change. */
+export function reversalFields({ transactions, revision, startRevision, isAtomic }: BulkResult): object {
+  // Without a write, the latest revision belongs to another client, and a script must not undo it.
+  return { revision: transactions > 0 ? revision : null, startRevision, atomic: isAtomic };
+}
+
 /**
  * Returns the advice for reversing a change that has written keys.
  * @param replacedExpiring  whether the change may have replaced values that had a lease

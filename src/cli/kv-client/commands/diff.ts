@@ -5,15 +5,14 @@ import type { KeySpan } from "../../../kv/protocol/arguments.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { keyNotFound, parseData, quoteData } from "../data-text.ts";
-import { Exclusions } from "../import-export/exclusions.ts";
+import { type ExcludeOptions, Exclusions } from "../import-export/exclusions.ts";
 import { type Difference, differenceJson, unifiedDiff } from "../output/unified-diff.ts";
 import { resolveRevision } from "../time/resolve.ts";
 import type { RevisionOrTime } from "../time/time-text.ts";
 
-export interface DiffOptions {
+export interface DiffOptions extends ExcludeOptions {
   readonly prefix?: boolean;
   readonly at?: RevisionOrTime;
-  readonly exclude?: readonly string[];
 }
 
 export async function diff(
@@ -21,7 +20,7 @@ export async function diff(
   keyText: string,
   older: RevisionOrTime | undefined,
   newer: RevisionOrTime | undefined,
-  { prefix = false, at, exclude }: DiffOptions,
+  { prefix = false, at, exclude, excludeOptional }: DiffOptions,
 ): Promise<void> {
   const { stdout } = context.io;
   const { hex, output } = context.options;
@@ -39,7 +38,7 @@ export async function diff(
     given === undefined ? await beforeLastChange(kv, start, hex) : await resolveRevision(context, given);
   const to = newer === undefined ? undefined : await resolveRevision(context, newer);
   const span = prefix ? { prefix: start } : { start, end: keyAfter(start) };
-  const exclusions = new Exclusions(exclude);
+  const exclusions = new Exclusions(exclude, excludeOptional);
   const ranges = await exclusions.rangesToRead(kv, span);
   let hasKeys = false;
   for await (const difference of versions(kv, ranges, from, to)) {

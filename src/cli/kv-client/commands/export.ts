@@ -10,16 +10,15 @@ import { type EntryPage, StoreReader } from "../bulk/store-reader.ts";
 import { readAhead } from "../bulk/streams.ts";
 import type { CommandContext } from "../command-context.ts";
 import { parseData } from "../data-text.ts";
-import { EXCLUDED, Exclusions } from "../import-export/exclusions.ts";
+import { EXCLUDED, type ExcludeOptions, Exclusions, UNMATCHED } from "../import-export/exclusions.ts";
 import { ExportLines, type ExportRange } from "../import-export/export-lines.ts";
 import { TreeWriter } from "../import-export/tree-writer.ts";
 import { Progress } from "../output/progress.ts";
 import { type Resolved, resolveOptions } from "../time/resolve.ts";
 import type { RevisionOrTime } from "../time/time-text.ts";
 
-export interface ExportOptions {
+export interface ExportOptions extends ExcludeOptions {
   readonly prefix?: string;
-  readonly exclude?: readonly string[];
   readonly strict?: boolean;
   readonly dir?: string;
   readonly plain?: boolean;
@@ -51,7 +50,7 @@ export async function exportPairs(
         ExitCode.USAGE,
         `${file} is not a regular file; use --dir for a directory, or redirect the output with >`,
       );
-    await rejectExpandedPattern(file, options.exclude);
+    await rejectExpandedPattern(file, run.exclusions.texts);
     await writeOutputFile(file, (write) => run.writeLines((text) => write(Buffer.from(text)), false));
   }
   await run.report(file === "-" ? undefined : file);
@@ -61,7 +60,7 @@ export async function exportPairs(
  * Guards against overwriting an unrelated file. If the shell expands `--exclude *.bak` to two names, the second name
  * becomes the output file.
  */
-async function rejectExpandedPattern(file: string, patterns: readonly string[] = []): Promise<void> {
+async function rejectExpandedPattern(file: string, patterns: readonly string[]): Promise<void> {
   const localName = patterns.find((pattern) => existsSync(pattern));
   if (localName === undefined || !(await hasOtherContent(file))) return;
   throw new CommandFailure(
@@ -79,30 +78,37 @@ async function hasOtherContent(path: string): Promise<boolean> {
 }
 
 class Export {
+  readonly exclusions: Exclusions;
   private readonly context: CommandContext;
   private readonly options: Resolved<ExportOptions>;
   private readonly range: ExportRange;
-  private readonly exclusions: Exclusions;
   private readonly skipped = new SkippedKeys();
   private keys = 0;
   private unknown = 0;
   private revision = 0;
 
   constructor(context: CommandContext, options: Resolved<ExportOptions>) {
-    const { prefix = "", exclude = [] } = options;
+    const { prefix = "", exclude, excludeOptional } = options;
     this.context = context;
     this.options = options;
-    this.range = { prefix: Buffer.from(parseData(prefix, context.options.hex)), exclude };
-    this.exclusions = new Exclusions(exclude);
+    this.exclusions = new Exclusions(exclude, excludeOptional);
+    this.range = {
+      prefix: Buffer.from(parseData(prefix, context.options.hex)),
+      exclude: this.exclusions.texts,
+    };
   }
 
-  /** @throws CommandFailure USAGE if an `--exclude` pattern matches no key */
+  /** @throws CommandFailure USAGE if an `--exclude` pattern matches no key, or if no key would be exported */
   async requireMatches(): Promise<void> {
-    await this.tryExclusions(new StoreReader(this.context, true));
-    if (!this.exclusions.hasUnmatched) return;
+    const reader = new StoreReader(this.context, true);
+    await this.tryExclusions(reader);
+    if (this.exclusions.hasUnmatched)
+      throw new CommandFailure(ExitCode.USAGE, `nothing written: ${UNMATCHED}`);
+    for await (const { entries } of this.pages(reader, { values: false }))
+      if (entries.some(({ key }) => !this.exclusions.has(key))) return;
     throw new CommandFailure(
       ExitCode.USAGE,
-      "nothing written: --strict requires each --exclude pattern to match a key; correct the pattern, or run without --strict",
+      "nothing written: --strict does not allow an empty export; check --prefix and --exclude",
     );
   }
 

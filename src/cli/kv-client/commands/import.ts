@@ -12,20 +12,26 @@ import { applyChange } from "../bulk/planner.ts";
 import { SkippedKeys, type SkipReason } from "../bulk/skipped-keys.ts";
 import { StoreReader, spanAround } from "../bulk/store-reader.ts";
 import { mapAhead } from "../bulk/streams.ts";
-import { type BulkResult, countViews, printSummary, reversalAdvice, statusOf } from "../bulk/summary.ts";
+import {
+  type BulkResult,
+  countViews,
+  printSummary,
+  reversalAdvice,
+  reversalFields,
+  statusOf,
+} from "../bulk/summary.ts";
 import type { CommandContext } from "../command-context.ts";
 import { parseData, quoteData } from "../data-text.ts";
-import { Exclusions } from "../import-export/exclusions.ts";
+import { type ExcludeOptions, Exclusions } from "../import-export/exclusions.ts";
 import { ImportInput, type Selection } from "../import-export/import-input.ts";
 import { type ImportSource, openSource } from "../import-export/import-source.ts";
 import { CONSUL_FLAGS } from "../import-export/pair-file.ts";
 import { Progress } from "../output/progress.ts";
 
-export interface ImportOptions extends DryRunOptions, StrictOptions {
+export interface ImportOptions extends ExcludeOptions, DryRunOptions, StrictOptions {
   readonly prefix?: string;
   readonly stripPrefix?: string;
   readonly addPrefix?: string;
-  readonly exclude?: readonly string[];
   readonly deleteOthers?: boolean;
   readonly wholeStore?: boolean;
   readonly assumeComplete?: boolean;
@@ -109,7 +115,7 @@ function selectionOf(options: ImportOptions, isHex: boolean): Selection {
   return {
     rename: { from: bytesOf(stripPrefix), to: bytesOf(addPrefix) },
     prefix: bytesOf(prefix),
-    exclusions: new Exclusions(options.exclude),
+    exclusions: new Exclusions(options.exclude, options.excludeOptional),
     policy: {
       writesExpiring: withExpiring,
       writesPossibleLocks: options.assumeNoLocks,
@@ -208,6 +214,7 @@ async function importInput(
   const filterWarning = assumeComplete ? undefined : input.filterCheck.warning(context.options.hex);
   if (filterWarning !== undefined) await doubts.warn(filterWarning);
   if (options.strict && input.isCutShort && !assumeComplete) throw rejection(CUT_SHORT);
+  if (!assumeComplete) input.noteEmptyDirectories();
   await input.warnings.print(context);
   doubts.add(input.doubtCount);
   // With --delete-others, a pattern can still match a key of the store.
@@ -247,14 +254,10 @@ async function report(
   options: ImportOptions,
 ): Promise<void> {
   const isCutShort = input.isCutShort && !options.assumeComplete;
-  const hasWritten = result.transactions > 0;
-  if (hasWritten) await context.note(reversalAdvice(result, result.warnings.has(LOSES_LEASE)));
+  if (result.transactions > 0) await context.note(reversalAdvice(result, result.warnings.has(LOSES_LEASE)));
   const fields = {
     leftOut: result.skipped.count + input.warnings.countOf(CONSUL_FLAGS),
-    // Without a write, the latest revision belongs to another client, and a script must not undo it.
-    revision: hasWritten ? result.revision : null,
-    startRevision: result.startRevision,
-    atomic: result.isAtomic,
+    ...reversalFields(result),
   };
   await printSummary(
     context,

@@ -15,15 +15,22 @@ import { applyChange, conflict } from "../bulk/planner.ts";
 import { keysText, type SkipReason } from "../bulk/skipped-keys.ts";
 import { type EntryPage, hasCode, hasValue, StoreReader, spanAround } from "../bulk/store-reader.ts";
 import { readAhead } from "../bulk/streams.ts";
-import { type BulkResult, countViews, printSummary, reversalAdvice, statusOf } from "../bulk/summary.ts";
+import {
+  type BulkResult,
+  countViews,
+  printSummary,
+  reversalAdvice,
+  reversalFields,
+  statusOf,
+} from "../bulk/summary.ts";
 import type { CommandContext } from "../command-context.ts";
 import { parseData, quoteData } from "../data-text.ts";
-import { EXCLUDED, Exclusions } from "../import-export/exclusions.ts";
+import { EXCLUDED, type ExcludeOptions, Exclusions } from "../import-export/exclusions.ts";
 import { resolveRevision } from "../time/resolve.ts";
 import { stampCells } from "../time/stamp-views.ts";
 import type { RevisionOrTime } from "../time/time-text.ts";
 
-export interface RollbackOptions extends DryRunOptions, StrictOptions {
+export interface RollbackOptions extends ExcludeOptions, DryRunOptions, StrictOptions {
   readonly prefix?: string;
   readonly wholeStore?: boolean;
   readonly to?: RevisionOrTime;
@@ -32,7 +39,6 @@ export interface RollbackOptions extends DryRunOptions, StrictOptions {
   readonly replaceExpiring?: boolean;
   readonly assumePermanent?: boolean;
   readonly assumeNoLocks?: boolean;
-  readonly exclude?: readonly string[];
 }
 
 /** Returns the keys to restore, page by page. */
@@ -61,7 +67,7 @@ export async function rollback(
   const { replaceExpiring, dryRun = false } = options;
   checkDryRunOptions(options);
   const span = spanOf(keyText, options, context.options.hex);
-  const exclusions = new Exclusions(options.exclude);
+  const exclusions = new Exclusions(options.exclude, options.excludeOptional);
   const doubts = new Doubts(context, options);
   if (!context.options.hex) await doubts.checkSeparator(options.prefix ?? "", "the rollback");
   const reader = new StoreReader(context, false);
@@ -181,7 +187,7 @@ async function report(
   named: number,
   options: RollbackOptions,
 ): Promise<void> {
-  const { revision, startRevision, transactions, unchanged, skipped, isAtomic } = result;
+  const { transactions, unchanged, skipped } = result;
   if (result.written + result.deleted + unchanged === 0)
     throw skipped.count > 0
       ? new CommandFailure(ExitCode.NO, "nothing written: every key was skipped")
@@ -191,8 +197,7 @@ async function report(
           "NOT_FOUND",
         );
   if (transactions > 0) await context.note(adviceToReverse(result, options));
-  const fields = { revision, startRevision, atomic: isAtomic };
-  await printSummary(context, result, countViews(result, statusOf(result), fields));
+  await printSummary(context, result, countViews(result, statusOf(result), reversalFields(result)));
   checkForDrift(result, options);
 }
 

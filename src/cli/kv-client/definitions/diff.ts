@@ -1,7 +1,7 @@
 import type { Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
 import { revisionOrTimeParser } from "../time/time-text.ts";
-import { excludeOption, REVISION_OR_TIME } from "./shared-options.ts";
+import { excludeOption, excludeOptionalOption, REVISION_OR_TIME } from "./shared-options.ts";
 
 export function addDiff(program: Command, run: Runner): void {
   program
@@ -23,5 +23,6 @@ export function addDiff(program: Command, run: Runner): void {
       revisionOrTimeParser(0),
     )
     .addOption(excludeOption("leave out matching keys"))
+    .addOption(excludeOptionalOption())
     .action(run(() => import("../commands/diff.ts"), "diff"));
 }

@@ -1,6 +1,12 @@
 import type { Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
-import { excludeOption, revisionOption, serializableOption, withoutLocksOption } from "./shared-options.ts";
+import {
+  excludeOption,
+  excludeOptionalOption,
+  revisionOption,
+  serializableOption,
+  withoutLocksOption,
+} from "./shared-options.ts";
 
 export function addExport(program: Command, run: Runner): void {
   program
@@ -11,7 +17,8 @@ export function addExport(program: Command, run: Runner): void {
     )
     .option("--prefix <prefix>", "export only keys with this prefix")
     .addOption(excludeOption("skip matching keys"))
-    .option("--strict", "write nothing if an --exclude pattern matches no key")
+    .addOption(excludeOptionalOption())
+    .option("--strict", "write nothing if the export would be empty, or an --exclude pattern matches no key")
     .option(
       "--dir <directory>",
       "write one file per key, named without the prefix, into this empty directory",

@@ -1,9 +1,9 @@
 import type { Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
 import {
-  allowUnmatchedOption,
   diffOption,
   excludeOption,
+  excludeOptionalOption,
   exitCodeOption,
   strictOption,
 } from "./shared-options.ts";
@@ -22,6 +22,7 @@ export function addImport(program: Command, run: Runner): void {
       "prepend this to each key, after --strip-prefix and before --prefix is checked",
     )
     .addOption(excludeOption("neither write nor delete matching keys"))
+    .addOption(excludeOptionalOption())
     .option(
       "--delete-others",
       "delete permanent keys that are missing from the input, within the prefix that it covers",
@@ -40,7 +41,6 @@ export function addImport(program: Command, run: Runner): void {
       "treat keys of unknown expiry that look like lock keys as permanent numbered keys",
     )
     .addOption(strictOption())
-    .addOption(allowUnmatchedOption())
     .option("--dry-run", "print the changes without making them")
     .addOption(diffOption())
     .addOption(exitCodeOption())

@@ -2,9 +2,9 @@ import type { Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
 import { revisionOrTimeParser } from "../time/time-text.ts";
 import {
-  allowUnmatchedOption,
   diffOption,
   excludeOption,
+  excludeOptionalOption,
   exitCodeOption,
   REVISION_OR_TIME,
   strictOption,
@@ -30,6 +30,7 @@ export function addRollback(program: Command, run: Runner): void {
     .option("--prefix <prefix>", "roll back all keys with this prefix")
     .option("--whole-store", "roll back every key in the store")
     .addOption(excludeOption("leave matching keys as they are"))
+    .addOption(excludeOptionalOption())
     .option("--batches", "allow --undo to use several transactions, as --to always may")
     .option("--replace-expiring", "also overwrite or delete keys that now have a lease")
     .option("--assume-permanent", "restore values whose expiry an older server did not record")
@@ -38,7 +39,6 @@ export function addRollback(program: Command, run: Runner): void {
       "treat keys of unknown expiry that look like lock keys as permanent numbered keys",
     )
     .addOption(strictOption())
-    .addOption(allowUnmatchedOption())
     .option("--dry-run", "print the changes without making them")
     .addOption(diffOption())
     .addOption(exitCodeOption())

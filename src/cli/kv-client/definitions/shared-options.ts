@@ -30,6 +30,11 @@ export function excludeOption(text: string): Option<"--exclude <pattern>", reado
   return new Option("--exclude <pattern>", description).argParser(collectPatterns);
 }
 
+export function excludeOptionalOption(): Option<"--exclude-optional <pattern>", readonly string[]> {
+  const description = "like --exclude, for a pattern that need not match any key";
+  return new Option("--exclude-optional <pattern>", description).argParser(collectPatterns);
+}
+
 function collectPatterns(pattern: string, earlier: readonly string[] = []): readonly string[] {
   // Reject `[abc]` and `{a,b}`. They would be matched literally, and so not exclude the keys that the user meant.
   if (/\[.+\]|\{.*,.*\}/.test(pattern))
@@ -41,10 +46,6 @@ function collectPatterns(pattern: string, earlier: readonly string[] = []): read
 
 export function strictOption(): Option<"--strict"> {
   return new Option("--strict", "write nothing if the input is doubtful or the result would be incomplete");
-}
-
-export function allowUnmatchedOption(): Option<"--allow-unmatched"> {
-  return new Option("--allow-unmatched", "with --strict, accept --exclude patterns that match no key");
 }
 
 export function diffOption(): Option<"--diff"> {

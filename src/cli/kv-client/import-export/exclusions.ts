@@ -13,10 +13,19 @@ import { AFTER_SLASH, matches } from "../wildcard.ts";
 
 export const EXCLUDED: SkipReason = { message: "skipped keys that match --exclude", isFailure: false };
 
+export const UNMATCHED =
+  "--strict requires each --exclude pattern to match a key; correct the pattern, or use --exclude-optional for it";
+
 interface Pattern {
   /** The pattern as the user wrote it. */
   readonly text: string;
   readonly elements: readonly string[];
+}
+
+export interface ExcludeOptions {
+  readonly exclude?: readonly string[];
+  /** Patterns that need not match any key. */
+  readonly excludeOptional?: readonly string[];
 }
 
 const ANY_LEVELS = /(?<=^|\/)\*\*\//;
@@ -29,11 +38,18 @@ export class Exclusions {
   private readonly patterns: readonly Pattern[];
   private readonly unmatched: Set<string>;
 
-  constructor(patterns: readonly string[] = []) {
+  /** @param optional  further patterns, which never count as unmatched */
+  constructor(required: readonly string[] = [], optional: readonly string[] = []) {
+    const patterns = [...required, ...optional];
     if (patterns.includes(""))
       throw new CommandFailure(ExitCode.USAGE, "--exclude needs a pattern that is not empty");
     this.patterns = patterns.map((text) => ({ text, elements: ["*", ...elementsOf(text)] }));
-    this.unmatched = new Set(patterns);
+    this.unmatched = new Set(required);
+  }
+
+  /** All patterns, as the user wrote them. */
+  get texts(): string[] {
+    return this.patterns.map(({ text }) => text);
   }
 
   get isEmpty(): boolean {
@@ -83,7 +99,7 @@ export class Exclusions {
       for (const { key } of entries) if (this.has(key) && this.unmatched.size === 0) return;
   }
 
-  /** Whether a pattern has matched nothing so far. Such a pattern is either mistyped or a precaution. */
+  /** Whether a pattern that is not optional has matched nothing so far, and so may be mistyped. */
   get hasUnmatched(): boolean {
     return this.unmatched.size > 0;
   }

@@ -2,6 +2,7 @@
  * This folder reads and writes the formats of `import` and `export`: JSON files and directory trees. Start reading at
  * `ImportInput` for imports, and at `export-lines.ts` for exports.
  */
+import { isUtf8 } from "node:buffer";
 import type { KvEntry } from "../../../kv/client/keys/entries.ts";
 import { expiryOf } from "../../../kv/client/keys/expiry.ts";
 import { KV_KEY_MAX, KV_VALUE_MAX } from "../../../kv/gen/kv.ts";
@@ -58,7 +59,19 @@ const NOW_A_DIRECTORY: SkipReason = {
   leavesDifference: true,
 };
 
+const EMPTY_DIRECTORY: SkipReason = {
+  message:
+    "the input has empty directories, which may be missing submodules or unmounted volumes (if they are not, add --assume-complete)",
+  isFailure: false,
+};
+const TRIMMED_BINARY: SkipReason = {
+  message:
+    "--trim-newline shortens values that are not UTF-8 text (exclude binary files, and import them without that option)",
+  isFailure: false,
+};
+
 const GATEWAY_PREFIX = Buffer.from("__sundial/");
+const LINE_FEED = 0x0a;
 const BATCH_KEYS = 500;
 const BATCH_BYTES = 512 << 10;
 
@@ -115,6 +128,8 @@ export class ImportInput {
         this.total += 1;
         if (warning !== undefined && !(trimsNewline && warning === NUMBER_WITH_NEWLINE))
           this.warnings.add(warning, key);
+        if (trimsNewline && pair.value.at(-1) === LINE_FEED && !isUtf8(pair.value))
+          this.warnings.add(TRIMMED_BINARY, key);
       }
       progress.add(pairs.length);
     }
@@ -170,6 +185,15 @@ export class ImportInput {
     return false;
   }
 
+  /** Adds a warning for each empty subdirectory whose files would have been imported. Call it after `validate`. */
+  noteEmptyDirectories(): void {
+    for (const level of this.source.tree?.emptyLevels ?? []) {
+      const key = withPrefixChanged(level, this.selection.rename);
+      const pair = { key: level, value: Buffer.alloc(0), line: 0, expiry: "permanent" } as const;
+      if (this.reasonToSkip(pair, key) === undefined) this.warnings.add(EMPTY_DIRECTORY, key);
+    }
+  }
+
   isBelowEmptyDirectory(key: Buffer): boolean {
     return this.source.tree?.isBelowEmptyDirectory(this.inputKeyOf(key)) === true;
   }
@@ -214,6 +238,6 @@ export class ImportInput {
 }
 
 function withoutNewline(value: Buffer): Buffer {
-  if (value.at(-1) !== 0x0a) return value;
+  if (value.at(-1) !== LINE_FEED) return value;
   return value.subarray(0, value.at(-2) === 0x0d ? -2 : -1);
 }

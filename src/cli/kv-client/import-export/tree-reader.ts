@@ -82,6 +82,12 @@ export class TreeReader {
     return this.directories.has(`${key.toString("latin1")}/`);
   }
 
+  /** The prefixes of the subdirectories that are empty. This is final once the directory has been read. */
+  get emptyLevels(): Buffer[] {
+    const empty = [...this.directories].filter(([, { isEmpty }]) => isEmpty);
+    return empty.map(([level]) => Buffer.from(level, "latin1")).filter((level) => !level.equals(this.prefix));
+  }
+
   /** Whether the key's file would be below an empty directory, such as a missing submodule or an unmounted volume. */
   isBelowEmptyDirectory(key: Buffer): boolean {
     return levelsOf(key).some((level) => this.directories.get(level.toString("latin1"))?.isEmpty);

@@ -26,7 +26,7 @@ export const DOUBTS: CommandTests = {
     await output(site, `${sync} --assume-complete`);
     assert.equal(await contents(kv, "submodule/"), ["a=new"]);
     await kv.put("submodule/shared/session", "", EXPIRING);
-    await output(site, `${sync} --strict`);
+    assert.match((await exitsWith(0, site, sync)).stderr, "empty directories");
   },
 
   async "a doubt at the end of a large import is reported before the first batch"(site) {
