@@ -52,7 +52,7 @@ export function describeEvent(
     case "health":
       return describeHealth(event);
     case "shortage":
-      return event.of === null ? "disk space is available again" : SHORTAGE_TEXTS[event.of];
+      return event.of === null ? SHORTAGE_END_TEXTS[event.previous!] : SHORTAGE_TEXTS[event.of];
     case "ownNameIsLoopback":
     case "httpNameIsLoopback":
     case "fewerConnections":
@@ -270,6 +270,11 @@ const SHORTAGE_TEXTS: Readonly<Record<Shortage, string>> = {
   space: "the disk is full: writes are rejected once the reserve is used up, but reads still work",
   files:
     "too many open files (ulimit -n): writes are rejected once the reserve is used up, but reads still work",
+};
+
+const SHORTAGE_END_TEXTS: Readonly<Record<Shortage, string>> = {
+  space: "disk space is available again",
+  files: "files can be opened again",
 };
 
 const DISK_NOTES: Readonly<Record<Exclude<FileSystemKind, "plain">, (name: string) => string>> = {

@@ -1,3 +1,4 @@
+import { residentBytes } from "../../base/resident-memory.ts";
 import { SOFTWARE } from "../../base/version.ts";
 import { KV_MEMBERS_MAX, KvConsistency, KvRole, type KvServerStatus } from "../gen/kv.ts";
 import { KvServerError } from "../platform/server-error.ts";
@@ -96,7 +97,7 @@ export class EtcdHealth {
       keys: this.counted.keys,
       storeHash: 0,
       sessions: 0,
-      memoryBytes: process.memoryUsage.rss(),
+      memoryBytes: residentBytes(),
       alarms: alarmsOf(cluster).reduce((all, { alarm }) => all | alarm, 0),
       members: [...members.map(({ seat }) => seat), ...straySeats].slice(0, KV_MEMBERS_MAX),
     };

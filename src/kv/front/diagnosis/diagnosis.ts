@@ -180,6 +180,9 @@ function seatedAmong(views: readonly MemberView[], members: readonly UpReport[])
   );
 }
 
+const REACHED_BY_OTHERS =
+  "the other servers still reach it, so check the network from here, and check its log for a lack of file descriptors";
+
 function missing(views: readonly MemberView[], members: readonly UpReport[]): Problem[] {
   const voters = votersOf(views);
   const hasMajority = 2 * seatedAmong(voters, members).length > voters.length;
@@ -189,11 +192,20 @@ function missing(views: readonly MemberView[], members: readonly UpReport[]): Pr
     const name = seat === undefined ? report.address : `server ${server} (${report.address})`;
     if (isCertificateFailure(report))
       return [minor(server, `${name} cannot be checked: ${report.reason}`, CHECK_CERTIFICATES)];
+    if (isReachedByAll(server, members))
+      return [minor(server, `${name} does not answer: ${report.reason}`, REACHED_BY_OTHERS)];
     const advice = hasMajority
       ? "start it again, or replace it if it is permanently lost (kv_client member remove)"
       : "start it again";
     return [minor(server, `${name} does not answer: ${report.reason}`, advice)];
   });
+}
+
+/** Whether all `members`, of which there must be one at least, have a working connection to `server`. */
+function isReachedByAll(server: number, members: readonly UpReport[]): boolean {
+  const reaches = ({ status }: UpReport): boolean =>
+    status.members.some((seat) => seat.server === server && seat.reachable);
+  return members.length > 0 && members.every(reaches);
 }
 
 /** Finds running servers that cannot reach each other. */

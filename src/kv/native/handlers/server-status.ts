@@ -1,3 +1,4 @@
+import { residentBytes } from "../../../base/resident-memory.ts";
 import { SOFTWARE } from "../../../base/version.ts";
 import type { Raft, Role } from "../../../raft/index.ts";
 import {
@@ -59,7 +60,7 @@ export function serverStatus(parts: ServerStatusParts): KvServerStatus {
     keys: machine.store.keyCount,
     storeHash: machine.store.hash,
     sessions: machine.sessions.size,
-    memoryBytes: process.memoryUsage.rss(),
+    memoryBytes: residentBytes(),
     alarms: alarms(parts),
     members: seats(parts),
   };

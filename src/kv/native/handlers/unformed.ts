@@ -1,3 +1,4 @@
+import { residentBytes } from "../../../base/resident-memory.ts";
 import { SOFTWARE } from "../../../base/version.ts";
 import { NO_REPORTS, type Reports, reportAnswers } from "../../front/reports.ts";
 import { KvRole, KvStatus, type KvStatusRes } from "../../gen/kv.ts";
@@ -33,7 +34,7 @@ export function unformedKvHandlers(
       keys: 0,
       storeHash: 0,
       sessions: 0,
-      memoryBytes: process.memoryUsage.rss(),
+      memoryBytes: residentBytes(),
       alarms: 0,
       members: [{ server, address, reachable: true, matchIndex: 0 }],
     },

@@ -86,7 +86,7 @@ export interface NodeParts {
   readonly stamper: Pick<Stamper, "look" | "startIfNew">;
   readonly levels: Pick<FeatureLevels, "requireKnown">;
   /** Sends requests to other servers. The outcome of each comes back through `Node.receive` or `Node.lost`. */
-  readonly peers: Pick<Peers, "send" | "longestRoundTripMs" | "areReceivingBulk">;
+  readonly peers: Pick<Peers, "send" | "isBlocked" | "longestRoundTripMs" | "areReceivingBulk">;
   readonly detector: FailureDetector;
   readonly clock: Clock;
   readonly events: NodeEvents;

@@ -70,7 +70,7 @@ export type ServerEvent =
   | { readonly kind: "snapshotRefused"; readonly from: ServerId; readonly problem: string }
   | { readonly kind: "sendingSnapshot"; readonly to: ServerId; readonly revision: number }
   /** Writes are rejected because the resource `of` is exhausted. It is null when the shortage has ended. */
-  | { readonly kind: "shortage"; readonly of: Shortage | null }
+  | { readonly kind: "shortage"; readonly of: Shortage | null; readonly previous: Shortage | null }
   /** A write or sync has been pending for this long. */
   | { readonly kind: "diskHung"; readonly pendingMs: number }
   | { readonly kind: "diskRecovered" }

@@ -37,6 +37,7 @@ import {
 import { dataHoldings } from "./data-holdings.ts";
 import { DiskWatchdog, HUNG_AFTER_MS } from "./disk-watchdog.ts";
 import type { ServerEvent } from "./events.ts";
+import { watchForLackOfFiles } from "./lack-of-files.ts";
 import { LeaderNews } from "./leader-news.ts";
 import { leap } from "./leaping.ts";
 import { watchForLowSpace } from "./low-space.ts";
@@ -329,7 +330,11 @@ export class KvServer {
       keyMemoryBytes: () => this.keyMemoryBytes,
       images: { disk: opened.disk, freeBytes: async () => (await opened.disk.space())?.freeBytes ?? 0 },
       backlogLimitBytes: MEMORY_LIMITS.backlogBytes,
-      disk: { isHung: () => this.watchdog.isHung, isLow: watchForLowSpace(opened.disk, realClock) },
+      disk: {
+        isHung: () => this.watchdog.isHung,
+        isLow: watchForLowSpace(opened.disk, realClock),
+        lacksFiles: watchForLackOfFiles(realClock),
+      },
       reports: port.monitor,
       onCheckpoint: port.observation.meters.checkpoints.observe,
       onExpired: (expired) => onEvent({ kind: "leasesExpired", ...expired }),
@@ -368,7 +373,8 @@ export class KvServer {
 
   private reportHealth(health: Health, shortage: Shortage | null): void {
     const { onEvent } = this.options;
-    if (shortage !== this.reportedShortage) onEvent({ kind: "shortage", of: shortage });
+    if (shortage !== this.reportedShortage)
+      onEvent({ kind: "shortage", of: shortage, previous: this.reportedShortage });
     this.reportedShortage = shortage;
     onEvent({ kind: "health", ...health });
   }

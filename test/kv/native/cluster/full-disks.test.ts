@@ -53,6 +53,34 @@ for (const servers of ["running", "followers"] as const) {
   });
 }
 
+test("the leader sends no entries to a full follower, until that follower has space again", async () => {
+  const cluster = await SimulatedCluster.start({ log: LOG, level: FEATURE_LEVEL });
+  const leader = await cluster.elect();
+  const full = cluster.followers()[0]!;
+  full.fillDisk(0);
+  assert.not(await putMany(cluster, 5_000));
+  const missedBytes = 5_000 * (leader.log.lastIndex - full.log.lastIndex);
+  const sentBytes = () => cluster.network.sentBytes(leader.address, full.address);
+  const before = sentBytes();
+  await cluster.advance(5_000);
+  assert.ok(sentBytes() - before < missedBytes, `${sentBytes() - before} bytes were sent`);
+  full.logDisk.capacityBytes = Number.POSITIVE_INFINITY;
+  await cluster.until(() => full.log.lastIndex === leader.log.lastIndex, "the follower catches up");
+});
+
+test("writes are refused if one follower is full and the other is down, and resume with space", async () => {
+  const cluster = await SimulatedCluster.start({ log: LOG, level: FEATURE_LEVEL });
+  const leader = await cluster.elect();
+  const [full, down] = cluster.followers();
+  down.crash("process");
+  full.fillDisk(0);
+  assert.ok(await putMany(cluster, 5_000));
+  full.logDisk.capacityBytes = Number.POSITIVE_INFINITY;
+  await cluster.until(() => full.log.lastIndex === leader.log.lastIndex, "the follower catches up");
+  await cluster.advance(100);
+  assert.not(await putMany(cluster, 1));
+});
+
 test("a registration and a leader return after all disks have been full", async () => {
   const cluster = await SimulatedCluster.start({ log: LOG, level: FEATURE_LEVEL });
   await cluster.elect();

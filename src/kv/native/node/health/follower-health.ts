@@ -49,18 +49,19 @@ export class FollowerHealth {
     return [...this.voters].some(([server, { lag }]) => lag.isLate(this.matchIndexOf(server)));
   }
 
-  /** If so many voters refuse entries for lack of space that nothing can commit, the message of one of them. */
+  /** If nothing can commit without a voter that refuses entries for lack of space, the message of such a voter. */
   get quorumRefusal(): string | undefined {
     const { raft, peers } = this.parts;
     const { voters } = raft.configuration;
-    let refusing = 0;
+    let refusal: string | undefined;
+    let unable = 0;
     for (const server of voters) {
-      const refusal = peers.get(server)?.spaceRefusal;
-      if (refusal === undefined) continue;
-      refusing += 1;
-      if (2 * refusing >= voters.length) return refusal;
+      const peer = peers.get(server);
+      if (peer === undefined || (peer.reachable && peer.spaceRefusal === undefined)) continue;
+      unable += 1;
+      if (peer.reachable) refusal ??= peer.spaceRefusal;
     }
-    return undefined;
+    return 2 * unable >= voters.length ? refusal : undefined;
   }
 
   /** Returns a voter's health, or undefined if it has not responded. */

@@ -38,6 +38,8 @@ export interface DiskCondition {
   isHung(): boolean;
   /** Whether little space is left. */
   isLow(): boolean;
+  /** Whether no more files can be opened. No connection can be accepted then either. */
+  lacksFiles(): boolean;
 }
 
 export interface ServerHealthParts {
@@ -89,9 +91,10 @@ export class ServerHealth {
     );
   }
 
-  /** The resource that the log or the store lacks, or null if there is no shortage. */
+  /** The resource that this server lacks, or null if there is no shortage. */
   get shortage(): Shortage | null {
-    return this.parts.log.shortage ?? this.parts.storeShortage();
+    const { log, storeShortage, disk } = this.parts;
+    return log.shortage ?? storeShortage() ?? (disk?.lacksFiles() === true ? "files" : null);
   }
 
   /** Whether this follower has not applied the entries that the leader had committed an election timeout ago. */

@@ -7,7 +7,7 @@ import { appendRequestOf } from "./raft-wire.ts";
 export interface EntrySenderParts {
   readonly raft: Pick<Raft, "role" | "term">;
   readonly log: Pick<Log, "entriesFrom" | "firstIndex">;
-  readonly peers: Pick<Peers, "send">;
+  readonly peers: Pick<Peers, "send" | "isBlocked">;
   readonly isStopped: () => boolean;
   readonly onLost: (server: ServerId) => void;
   readonly onFailure: (error: unknown) => void;
@@ -27,11 +27,14 @@ export class EntrySender {
   }
 
   send(directive: AppendDirective): void {
-    const { log, peers } = this.parts;
-    const { to, prevIndex, lastIndex } = directive;
+    const { log, peers, onLost } = this.parts;
+    const { to, term, prevIndex, lastIndex } = directive;
     const previous = this.lastSends.get(to);
     if (lastIndex === prevIndex) {
       peers.send(appendRequestOf(directive, EntryRun.NONE));
+    } else if (peers.isBlocked(to, term)) {
+      // Resending entries that will be refused would take the link from the other followers.
+      onLost(to);
     } else if (previous !== undefined) {
       this.track(
         to,

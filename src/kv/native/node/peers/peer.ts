@@ -3,6 +3,7 @@ import { RpcAcceptedError, RpcError } from "../../../../oncrpc/errors.ts";
 import { AcceptStat } from "../../../../oncrpc/gen/rpc.ts";
 import type { CallOptions } from "../../../../oncrpc/procedure.ts";
 import type { AppendRequest, Message, VoteRequest } from "../../../../raft/index.ts";
+import { KV_ALARM_BLOCKED, KV_ALARM_DISK_HUNG } from "../../../gen/kv.ts";
 import {
   type RaftAppendRes,
   type RaftForwardRes,
@@ -51,6 +52,9 @@ const CONTROL_RENEWALS_MAX = 256;
  * After this many runs of `keepConnected` without a call from a member (two missed pings), its link counts as one-way.
  */
 const ONE_WAY_CHECKS = 10;
+
+/** The alarms of a member that refuses entries until its operator acts. */
+const CANNOT_STORE = KV_ALARM_BLOCKED | KV_ALARM_DISK_HUNG;
 
 /** The version assumed for a server that lacks the RAFT_VERSION procedure. */
 const FIRST_RELEASE: RaftVersionOk = { software: "sundial 0.1.0", level: 1 };
@@ -103,6 +107,9 @@ export class Peer {
   private reportedOn = NEVER;
   private lastRefusal = "";
   private lastSpaceRefusal: string | undefined;
+  /** The term in which the member could not store entries, or 0 once it has reported that it can. */
+  private blockedInTerm = 0;
+  private isAskingIfBlocked = false;
   /**
    * The number of checks since the member last called this server. Counting checks instead of time means that a pause
    * of this process is not mistaken for the member's silence.
@@ -165,6 +172,16 @@ export class Peer {
   /** The member's message if it refused the latest entries with RAFT_NO_SPACE, and otherwise undefined. */
   get spaceRefusal(): string | undefined {
     return this.lastSpaceRefusal;
+  }
+
+  /**
+   * Whether the member is known to refuse entries in this term. In that case, this also asks the member for its health
+   * again, which is much cheaper than finding out with the entries themselves.
+   */
+  isBlocked(term: number): boolean {
+    if (this.blockedInTerm !== term) return false;
+    void this.askIfBlocked();
+    return true;
   }
 
   noteCall(): void {
@@ -482,12 +499,25 @@ export class Peer {
     }
   }
 
+  private async askIfBlocked(): Promise<void> {
+    if (this.isAskingIfBlocked) return;
+    this.isAskingIfBlocked = true;
+    const alarms = await this.healthAlarms();
+    this.isAskingIfBlocked = false;
+    // Without a report, only another attempt can show whether the member stores entries.
+    if (typeof alarms !== "number" || !(alarms & CANNOT_STORE)) this.blockedInTerm = 0;
+  }
+
   private appendAnswered(request: AppendRequest, res: RaftAppendRes): void {
     if (res.status === RaftStatus.RAFT_OK) {
       if (request.entries.length > 0) this.lastSpaceRefusal = undefined;
       this.events.onResponse(fromAppendOk(request, res.ok));
     } else {
       this.lastSpaceRefusal = res.status === RaftStatus.RAFT_NO_SPACE ? res.refusal.message : undefined;
+      if (res.status === RaftStatus.RAFT_NO_SPACE || res.status === RaftStatus.RAFT_NOT_NOW) {
+        this.blockedInTerm = request.term;
+        void this.askIfBlocked();
+      }
       this.refused(res.status, res.refusal);
     }
   }

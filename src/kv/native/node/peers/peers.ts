@@ -61,6 +61,11 @@ export class Peers {
     return this.peers.get(server)?.isOneWay ?? false;
   }
 
+  /** See `Peer.isBlocked`. */
+  isBlocked(server: ServerId, term: number): boolean {
+    return this.peers.get(server)?.isBlocked(term) ?? false;
+  }
+
   noteCallFrom(server: ServerId): void {
     this.peers.get(server)?.noteCall();
   }
