@@ -50,14 +50,6 @@ export class WatchPace {
     });
   }
 
-  /**
-   * Discards the saved time, because a watcher's keys changed again before it called. Quicker responses would only
-   * split such a stream of changes into more pieces, at the cost of the writers.
-   */
-  endBurst(): void {
-    this.creditMs = Math.min(this.creditMs, 0);
-  }
-
   private resume(): void {
     while (!this.isResting && this.answers < ANSWERS_PER_TURN && !this.waiting.isEmpty) {
       if (this.answers === 0) this.measure();

@@ -12,7 +12,7 @@ import {
 } from "../../gen/kv.ts";
 import { StoreRecordKind } from "../../gen/store.ts";
 import type { Clock, Random } from "../../platform/ports.ts";
-import { type KvContext, type KvHandlers, THIS_SERVER } from "../../protocol/handlers.ts";
+import type { KvContext, KvHandlers } from "../../protocol/handlers.ts";
 import { keyOrSpan } from "../../protocol/key-prefix.ts";
 import { isWanted } from "../../protocol/model/events.ts";
 import { toLatin1 } from "../../protocol/model/latin1.ts";
@@ -156,10 +156,7 @@ async function changesFrom(
     search.advance(FIRST_SCAN_CHANGES);
     const isWhole = search.isDone || (await searches.complete(search));
     const { revisions, next } = search;
-    if (revisions.length > 0) {
-      if (context.peer !== THIS_SERVER) pace.endBurst();
-      return finds.keep(interest, from, { revisions, next });
-    }
+    if (revisions.length > 0) return finds.keep(interest, from, { revisions, next });
     const obstacle = obstacleTo(store, next);
     if (obstacle !== undefined) return obstacle;
     if (isTimeUp || !isWhole) return { revisions, next };

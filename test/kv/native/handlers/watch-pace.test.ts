@@ -52,22 +52,6 @@ test("a burst of responses needs no pause, but a steady load gets a tenth of the
   assert.is(sent, 3 * perTurn + 1, "lookups for the audit log must not wait");
 });
 
-test("a stream of changes cannot use the saved time, which returns when the stream ends", async () => {
-  const clock = new ManualClock();
-  const pace = new WatchPace(clock);
-  void pace.turn("client");
-  pace.endBurst();
-  await clock.spendTurn(4);
-  assert.is(clock.timer?.delayMs, 36);
-  clock.ms += 36;
-  clock.timer!.callback();
-  clock.timer = undefined;
-  clock.ms += 1_000;
-  void pace.turn("client");
-  await clock.spendTurn(100);
-  assert.is(clock.timer, undefined);
-});
-
 test("a pause of the process during a turn does not silence the watchers afterwards", async () => {
   const clock = new ManualClock();
   const pace = new WatchPace(clock);
