@@ -1,5 +1,5 @@
 import { KV_EVENTS_MAX } from "../../gen/kv.ts";
-import { type Change, isLast } from "./change.ts";
+import { type Change, isLast, revisionFor } from "./change.ts";
 import type { MvccStore } from "./mvcc-store.ts";
 import type { SpanRecords } from "./span-changes.ts";
 
@@ -11,7 +11,7 @@ export interface SoughtChanges {
   /** The first revision to scan, which must not be in the middle of a transaction. */
   readonly from: number;
   readonly isSought: (change: Change) => boolean;
-  /** The only records that can be sought, if they are known. Transactions without any of them are skipped. */
+  /** The only records that can be sought, if they are known. No other record is read. */
   readonly candidates?: SpanRecords | undefined;
   /**
    * The most bytes of changes to find. The search ends there, or at KV_EVENTS_MAX changes, but never in the
@@ -69,42 +69,65 @@ export class ChangeSearch {
   advance(cost: number): number {
     let spent = 0;
     while (spent < cost && !this.isDone) {
-      if (this.mayJump) this.jumpToCandidate();
-      if (!this.isDone) spent += this.scan(cost - spent);
+      spent += this.hasCandidates ? this.readCandidate() : this.scan(cost - spent);
       // While a snapshot is being installed, the store can end inside a transaction.
       if (this.unscannedRevision > this.store.revision) break;
     }
     return spent;
   }
 
-  /** Whether the search is between two transactions, in the part of the history for which it has candidates. */
-  private get mayJump(): boolean {
-    return this.unscannedRevision === this.next && this.next <= (this.sought.candidates?.lastRevision ?? 0);
+  /** Whether the search is in the part of the history for which it has candidates. */
+  private get hasCandidates(): boolean {
+    return this.unscannedRevision <= (this.sought.candidates?.lastRevision ?? 0);
   }
 
-  private jumpToCandidate(): void {
+  /** Returns the first candidate that has not been read, or the first revision that the candidates do not cover. */
+  private nextCandidate(): number {
     const { records, lastRevision } = this.sought.candidates!;
     let record = records[this.passedCandidates];
-    while (record !== undefined && record < this.next) record = records[++this.passedCandidates];
-    this.nextRevision = record === undefined ? lastRevision + 1 : this.store.changes.firstWith(record);
-    this.unscannedRevision = this.nextRevision;
+    while (record !== undefined && record < this.unscannedRevision) record = records[++this.passedCandidates];
+    return record ?? lastRevision + 1;
+  }
+
+  /** Skips to the next candidate and reads it. Returns the amount of work done. */
+  private readCandidate(): number {
+    this.unscannedRevision = this.nextCandidate();
+    if (!this.hasCandidates) {
+      this.endTransaction();
+      return 0;
+    }
+    let spent = 0;
+    this.store.changes.scan(this.unscannedRevision, this.unscannedRevision, (change) => {
+      spent = this.examine(change);
+      if (this.nextCandidate() > revisionFor(change)) {
+        this.unscannedRevision = revisionFor(change) + 1;
+        this.endTransaction();
+      }
+      return false;
+    });
+    return spent;
   }
 
   /** Reads consecutive changes, and returns the amount of work done. */
   private scan(cost: number): number {
     let spent = 0;
     this.store.changes.scan(this.unscannedRevision, this.store.revision, (change) => {
-      const bytes = change.key.length + change.value.length;
-      spent += COST + bytes / COST_BYTES;
-      this.unscannedRevision = change.revision + 1;
-      if (this.sought.isSought(change)) {
-        this.foundInTransaction.push(change.revision);
-        this.bytes += bytes;
-      }
+      spent += this.examine(change);
       if (isLast(change)) this.endTransaction();
-      return spent < cost && !this.isDone && !this.mayJump;
+      return spent < cost && !this.isDone;
     });
     return spent;
+  }
+
+  /** Keeps the change if it is sought, and returns its cost. */
+  private examine(change: Change): number {
+    const bytes = change.key.length + change.value.length;
+    this.unscannedRevision = change.revision + 1;
+    if (this.sought.isSought(change)) {
+      this.foundInTransaction.push(change.revision);
+      this.bytes += bytes;
+    }
+    return COST + bytes / COST_BYTES;
   }
 
   private endTransaction(): void {

@@ -57,12 +57,15 @@ test("the leader sends no entries to a full follower, until that follower has sp
   const cluster = await SimulatedCluster.start({ log: LOG, level: FEATURE_LEVEL });
   const leader = await cluster.elect();
   const full = cluster.followers()[0]!;
+  // The network counts only the bytes on shaped links.
+  cluster.network.shapeOf = () => ({ roundTripMs: 1, megabitsPerSecond: 1_000 });
   full.fillDisk(0);
   assert.not(await putMany(cluster, 5_000));
   const missedBytes = 5_000 * (leader.log.lastIndex - full.log.lastIndex);
   const sentBytes = () => cluster.network.sentBytes(leader.address, full.address);
   const before = sentBytes();
   await cluster.advance(5_000);
+  assert.ok(sentBytes() > before, "heartbeats are counted");
   assert.ok(sentBytes() - before < missedBytes, `${sentBytes() - before} bytes were sent`);
   full.logDisk.capacityBytes = Number.POSITIVE_INFINITY;
   await cluster.until(() => full.log.lastIndex === leader.log.lastIndex, "the follower catches up");
@@ -96,7 +99,7 @@ test("a registration and a leader return after all disks have been full", async 
   void kv.lead("cron", lead, { ttlMs: 2_000 });
   await cluster.until(() => terms === 1, "it leads");
   for (const server of cluster.servers) server.fillDisk(0);
-  assert.ok(await putMany(cluster, 5_000));
+  for (const valueBytes of [5_000, 200, 1]) assert.ok(await putMany(cluster, valueBytes));
   await cluster.advance(5_000);
   assert.not(me.isRegistered);
   for (const { logDisk } of cluster.servers) logDisk.capacityBytes = Number.POSITIVE_INFINITY;

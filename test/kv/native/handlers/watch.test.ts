@@ -365,6 +365,21 @@ test("a watcher that is far behind reads only the changes of its keys, and misse
   assert.equal(read, [4, 6, 5, 7]);
 });
 
+test("a search for one key of a large transaction reads only that key's record", () => {
+  const { store } = new Bench().machine;
+  const keys = Array.from({ length: 100 }, (_, at) => Buffer.from(`k${at}`));
+  store.changeTogether(keys.map((key) => ({ at: store.locate(key), value: EMPTY })));
+  const read: number[] = [];
+  const search = new ChangeSearch(store, {
+    from: 1,
+    candidates: store.spans.recordsFrom([keyOrSpan(spanOf("k50", "k50"))], 1, 1_000),
+    isSought: ({ revision }) => read.push(revision) > 0,
+    limitBytes: 1_000,
+  });
+  search.advance(1_000);
+  assert.equal([read, search.revisions, search.next], [[51], [51], 101]);
+});
+
 test("a search with candidates from the key index finds what a scan finds, in steps of any size", () => {
   const dice = new Dice(1, "candidates");
   const { store } = new Bench().machine;
