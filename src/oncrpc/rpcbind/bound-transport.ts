@@ -52,7 +52,8 @@ export function boundTransport(target: BoundTarget): ClientTransport {
 
 /**
  * Connects to a program over IPv4 or IPv6. rpcbind reports only registrations for the address family of the request, so
- * the lookup is repeated in the other family if the program is not found.
+ * the lookup is repeated in the other family if the program is not found, or if its port cannot be reached. A server
+ * that was killed leaves its registrations behind, and its successor may replace only those of one family.
  */
 async function connectInEitherFamily(
   target: BoundTarget,
@@ -63,7 +64,8 @@ async function connectInEitherFamily(
   try {
     return await connectOverTcp(target, host, signal, asked);
   } catch (error) {
-    if (!((error as Error).cause instanceof RpcBindingError)) throw error;
+    // If rpcbind itself was not reached, all of the host's addresses have already been tried.
+    if (asked.length === 0 || signal.aborted) throw error;
     const other = (await hostAddresses(host).catch(() => [])).find(
       (one) => isIPv6(one) !== isIPv6(asked[0]!),
     );

@@ -1,4 +1,5 @@
 import { isIPv6 } from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
 import type { HostPort } from "../address.ts";
 import { RpcBindingError } from "../errors.ts";
 import { RPCB_PORT } from "../gen/rpcbind.ts";
@@ -19,6 +20,8 @@ export interface BoundUdpTarget {
 }
 
 const LOOKUP_TIMEOUT_MS = 10_000;
+/** The least time to wait for the remaining lookups after one has succeeded, like the Resolution Delay of RFC 8305 §3. */
+const OTHER_LOOKUPS_MIN_MS = 50;
 
 /**
  * Returns a UDP target that looks up a program's port with rpcbind.
@@ -33,22 +36,32 @@ export function boundUdp(target: BoundUdpTarget): UdpTarget {
   const { prog, vers, host = "localhost" } = target;
   return {
     target: `program ${prog} version ${vers} on ${host}`,
-    locate: async (signal, origin) => [
-      await locate({ ...origin, ...target }, await hostAddresses(host), signal),
-    ],
+    locate: async (signal, origin) => locate({ ...origin, ...target }, await hostAddresses(host), signal),
   };
 }
 
-/** Queries rpcbind at all of the host's addresses in parallel, since some may not reply. The first success wins. */
+/**
+ * Queries rpcbind at all of the host's addresses in parallel, and returns the ports in the order of the replies. The first
+ * port may be a stale registration, so the client needs the others too. Some addresses may never reply, so after the
+ * first success the other lookups get only as much time again.
+ */
 async function locate(
   target: BoundUdpTarget,
   addresses: readonly string[],
   signal: AbortSignal,
-): Promise<HostPort> {
+): Promise<HostPort[]> {
   const done = new AbortController();
   const either = AbortSignal.any([signal, done.signal]);
+  const startMs = performance.now();
+  const found: HostPort[] = [];
+  const lookups = addresses.map(async (address) => {
+    found.push(await ask(target, address, either));
+  });
   try {
-    return await Promise.any(addresses.map((address) => ask(target, address, either)));
+    await Promise.any(lookups);
+    const waitMs = Math.max(performance.now() - startMs, OTHER_LOOKUPS_MIN_MS);
+    await Promise.race([Promise.allSettled(lookups), sleep(waitMs, undefined, { signal: either })]);
+    return [...found];
   } catch (error) {
     throw error instanceof AggregateError ? error.errors[0] : error;
   } finally {

@@ -4,6 +4,7 @@ import * as assert from "uvu/assert";
 import { pmapV2Service, type RpcbV4Handlers, rpcbV4Service } from "../../../src/oncrpc/gen/rpcbind.ts";
 import {
   boundTransport,
+  boundUdp,
   connectRpcbind,
   type RpcAcceptedError,
   RpcBindingError,
@@ -11,6 +12,7 @@ import {
   RpcServer,
   type RpcService,
   RpcTransportError,
+  RpcUdpClient,
   toUniversalAddress,
 } from "../../../src/oncrpc/index.ts";
 import { ECHO, ECHO_PROG, ECHO_VERS, echoService } from "../../support/echo-service.ts";
@@ -52,7 +54,7 @@ async function withServers(servers: readonly RpcServer[], run: () => Promise<voi
   }
 }
 
-async function echo(rpc: RpcClient): Promise<string> {
+async function echo(rpc: RpcClient | RpcUdpClient): Promise<string> {
   return Buffer.from(await rpc.call(ECHO, HELLO)).toString();
 }
 
@@ -110,6 +112,46 @@ test("RFC 1833 §2.2.1: over IPv6 the program is asked for, and found, on tcp6",
   });
   assert.equal(netids, ["tcp6"]);
 });
+
+test("a stale TCP registration in one address family does not hide the server in the other", async () => {
+  const [rpcbindPort, stalePort] = await freePorts(2);
+  const server = new RpcServer({ services: [echoService()] });
+  const live = await server.listen({ host: "::1" });
+  const stale = { host: "127.0.0.1", port: stalePort! };
+  const rpcbind = new RpcServer({
+    services: [lookups(({ rNetid }) => toUniversalAddress(rNetid === "tcp" ? stale : live))],
+  });
+  await withServers([rpcbind, server], async () => {
+    for (const { host } of [stale, live]) await rpcbind.listen({ host, port: rpcbindPort! });
+    const rpc = new RpcClient(boundTransport({ ...PROGRAM, host: "localhost", rpcbindPort: rpcbindPort! }));
+    assert.is(await echo(rpc).finally(() => rpc.close()), "hello");
+  });
+});
+
+for (const [title, answered] of [
+  ["a stale UDP registration in one address family does not hide the server in the other", ["udp6", "udp"]],
+  ["a UDP lookup succeeds although rpcbind is silent in one address family", ["udp"]],
+] as const)
+  test(title, async () => {
+    const [rpcbindPort, stalePort] = await freePorts(2);
+    const server = new RpcServer({ services: [echoService()] });
+    const addresses = { udp: await server.listenUdp(), udp6: { host: "::1", port: stalePort! } };
+    const replies = new Map<string, (address: string) => void>();
+    const rpcbind = new RpcServer({
+      services: [lookups(({ rNetid }) => new Promise((resolve) => replies.set(rNetid, resolve)))],
+    });
+    await withServers([rpcbind, server], async () => {
+      for (const { host } of Object.values(addresses)) await rpcbind.listenUdp({ host, port: rpcbindPort! });
+      const rpc = new RpcUdpClient(boundUdp({ ...PROGRAM, rpcbindPort: rpcbindPort! }));
+      const result = echo(rpc).catch((error: Error) => error.message);
+      await until(() => replies.size === 2, "both lookups have arrived");
+      for (const netid of answered) replies.get(netid)!(toUniversalAddress(addresses[netid]));
+      const text = await result;
+      rpc.close();
+      for (const reply of replies.values()) reply("");
+      assert.is(text, "hello");
+    });
+  });
 
 test("a port mapper will do", async () => {
   let port = 0;
