@@ -26,7 +26,7 @@ const log = logFor("oncrpc:server");
 
 /** Replies are flushed at the end of the event loop turn, or as soon as this many bytes are buffered. */
 const FLUSH_BYTES = 128 * 1024;
-/** How long the server waits for the peer to close, after closing its own sending side. */
+/** How long the server waits for a silent peer to close, after closing its own sending side. */
 const LINGER_MS = 2000;
 /** The approximate memory use of a call in flight, excluding its arguments. */
 const CALL_BYTES = 1024;
@@ -147,7 +147,6 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   /** Closes the connection if one of its timeouts has expired. The server calls this periodically. */
   sweep(nowMs: number): void {
     const { idleTimeoutMs, recordTimeoutMs, writeTimeoutMs, handshakeTimeoutMs } = this.limits;
-    const lingerMs = this.hasUnconfirmedSends ? writeTimeoutMs : LINGER_MS;
     if (isOverdue(this.idleSinceMs, idleTimeoutMs, nowMs)) this.close("idle for too long");
     else if (isOverdue(this.reader.lateSinceMs, recordTimeoutMs, nowMs))
       this.close("a record was not finished in time");
@@ -155,13 +154,26 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
       this.close("replies were not read in time");
     else if (isOverdue(this.securing?.sinceMs, handshakeTimeoutMs, nowMs))
       this.close("the TLS handshake was not finished in time");
-    else if (isOverdue(this.endingSinceMs, lingerMs, nowMs)) this.close("the peer did not end its side");
+    else if (this.isLingerOver(nowMs)) this.close("the peer did not end its side");
+  }
+
+  /**
+   * Whether to stop waiting for the peer to end its side. Input on a closed socket causes a reset, which discards the
+   * replies that are still in transit. A peer that keeps sending therefore gets up to `closeTimeoutMs`.
+   */
+  private isLingerOver(nowMs: number): boolean {
+    const { writeTimeoutMs, closeTimeoutMs } = this.limits;
+    if (this.hasUnconfirmedSends) return isOverdue(this.endingSinceMs, writeTimeoutMs, nowMs);
+    if (!isOverdue(this.endingSinceMs, LINGER_MS, nowMs)) return false;
+    const isPeerSilent = isOverdue(this.activeMs, LINGER_MS, nowMs);
+    return isPeerSilent || isOverdue(this.endingSinceMs, closeTimeoutMs, nowMs);
   }
 
   /** Stops accepting calls, and closes the connection once the calls in flight are answered. */
   finish(): void {
     if (this.state !== "open" && this.state !== "securing") return;
-    // An idle connection has no data to lose, so it can close without waiting for the peer.
+    // Close an idle connection at once, because C clients do not end their side until their next call. The kernel still
+    // sends the output that it has accepted, unless further input causes a reset.
     const isDone = this.idleSinceMs !== undefined && !this.hasUnconfirmedSends;
     if (isDone || this.state === "securing") {
       this.close("the server stops");
@@ -186,8 +198,8 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   }
 
   onData(chunk: Uint8Array): void {
-    if (this.state !== "open" && !(this.state === "finishing" && this.reverse !== undefined)) return;
     this.activeMs = performance.now();
+    if (this.state !== "open" && !(this.state === "finishing" && this.reverse !== undefined)) return;
     if (this.securing?.isBegunBy(chunk) === true && !this.reader.isInsideRecord) {
       this.secure(chunk);
       return;

@@ -342,9 +342,12 @@ export class RpcServer {
   }
 
   /**
-   * Stops accepting connections and calls, and waits until the calls in flight are answered and all output is
-   * delivered. It also waits for handlers whose callers have disconnected. After `closeTimeoutMs` (5 s by default),
+   * Stops accepting connections and calls, and waits until the calls in flight are answered and the kernel has accepted
+   * all output. It also waits for handlers whose callers have disconnected. After `closeTimeoutMs` (5 s by default),
    * it closes any remaining connections and resolves, even if handlers are still running.
+   *
+   * A reply may still be in transit when its connection closes. It is lost if the client then sends another call,
+   * because the kernel resets the connection.
    */
   close(): Promise<void> {
     this.closing ??= this.shutDown();
