@@ -3,7 +3,7 @@ import { contain, warn } from "./contain.ts";
 /** The least time between two reports with the same cause, because any peer can trigger them. */
 const INTERVAL_MS = 60_000;
 
-/** A call that a server did not execute, because it could not read or start the call. */
+/** A call that a server could not read, start or answer. */
 export interface DroppedCall {
   readonly cause:
     | "arguments"
@@ -13,6 +13,7 @@ export interface DroppedCall {
     | "timeout"
     | "recordMark"
     | "closed"
+    | "closeTimeout"
     | "noHandler";
   /** The address of the caller. */
   readonly peer: string;
@@ -28,6 +29,15 @@ export function unstartedCalls(peer: string): DroppedCall {
     cause: "closed",
     peer,
     message: "the connection or the server closed before all received calls had started",
+  };
+}
+
+/** Describes a call that was still in progress when a closing server stopped waiting for it. */
+export function unfinishedCall(peer: string): DroppedCall {
+  return {
+    cause: "closeTimeout",
+    peer,
+    message: "the server closed before the call had finished; raise limits.closeTimeoutMs to wait longer",
   };
 }
 

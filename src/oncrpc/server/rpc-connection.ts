@@ -57,10 +57,10 @@ export interface ServerConnectionOwner<Connection extends RpcConnection> {
   readonly credential: Credential | undefined;
   /** Reports an unexpected exception. It never throws. */
   readonly onError: OnConnectionError;
-  /** Reports a call that was not executed. It never throws. */
+  /** Reports a call that was not executed or not answered. It never throws. */
   readonly onDroppedCall: OnDroppedCall;
   /** Makes the server's `close` wait until the returned function is called, or `closeTimeoutMs` has passed. */
-  delayClose(): () => void;
+  delayClose(connection: Connection): () => void;
   /** Called once for each connection, when it is closed for whatever reason. */
   onClosed(connection: Connection): void;
 }

@@ -516,7 +516,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     if (dropped !== undefined) this.owner.onDroppedCall({ ...dropped, peer: this.peer });
     this.reader.close();
     if (this.callsInFlight > 0) {
-      this.releaseServer ??= this.owner.delayClose();
+      this.releaseServer ??= this.owner.delayClose(this);
       // A synchronous handler that closes its own connection ends without `callEnded`.
       process.nextTick(() => this.releaseServerIfDone());
     }

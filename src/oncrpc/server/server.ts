@@ -14,7 +14,7 @@ import type { Authenticate } from "../dispatch/authenticate.ts";
 import { DispatchTable } from "../dispatch/dispatch-table.ts";
 import { Dispatcher, type FailedCall } from "../dispatch/dispatcher.ts";
 import type { GssServerOptions } from "../dispatch/gss-gate.ts";
-import { type DroppedCall, droppedCallReporter } from "../dropped-calls.ts";
+import { type DroppedCall, droppedCallReporter, unfinishedCall } from "../dropped-calls.ts";
 import { RpcTransportError } from "../errors.ts";
 import { warnOfIgnoredOptions, warnOfOption } from "../ignored-options.ts";
 import { encodeCredential } from "../message/credential.ts";
@@ -77,8 +77,9 @@ export interface RpcServerOptions extends TcpOptions {
   readonly onConnectionError?: OnConnectionError | undefined;
   /**
    * Called when the server drops a call that is malformed, too large, or too slow to arrive, that has no handler, or
-   * that is still queued when its connection closes. Any peer can trigger this, so each cause is reported at most once
-   * a minute. Default: a process warning with the code `SUNDIAL_DROPPED_CALL`.
+   * that is still queued when its connection closes. It is also called when a call outlasts `closeTimeoutMs`.
+   * Any peer can trigger this, so each cause is reported at most once a minute. Default: a process warning with the
+   * code `SUNDIAL_DROPPED_CALL`.
    */
   readonly onDroppedCall?: ((call: DroppedCall) => void) | undefined;
   /**
@@ -151,8 +152,8 @@ export class RpcServer {
   private tcpAddress: HostPort | undefined;
   private readonly listeners = new Set<Listener<unknown>>();
   private closing: Promise<void> | undefined;
-  /** The number of closed connections whose handlers are still running. */
-  private closeDelays = 0;
+  /** Closed connections whose handlers are still running. */
+  private readonly abandoned = new Set<ServerConnection>();
   /** Whether `close` waits for those handlers. It becomes false when `closeTimeoutMs` has passed. */
   private awaitsAbandonedCalls: boolean;
   private whenEmpty: (() => void) | undefined;
@@ -196,7 +197,7 @@ export class RpcServer {
       credential,
       onError,
       onDroppedCall,
-      delayClose: () => this.delayClose(),
+      delayClose: (connection) => this.delayClose(connection),
       onClosed: (connection) => this.forget(connection),
     };
     this.udpOwner = {
@@ -377,7 +378,7 @@ export class RpcServer {
   }
 
   private get isEmpty(): boolean {
-    const awaitsHandlers = this.closeDelays > 0 && this.awaitsAbandonedCalls;
+    const awaitsHandlers = this.abandoned.size > 0 && this.awaitsAbandonedCalls;
     return this.connections.size === 0 && this.udpListeners.size === 0 && !awaitsHandlers;
   }
 
@@ -385,6 +386,8 @@ export class RpcServer {
     if (this.isEmpty) return Promise.resolve();
     return new Promise((resolve) => {
       const timer = setTimeout(() => {
+        for (const { idleSinceMs, peer } of [...this.connections, ...this.abandoned])
+          if (idleSinceMs === undefined) this.owner.onDroppedCall(unfinishedCall(peer));
         for (const connection of [...this.connections])
           connection.close("the server is stopping, and closeTimeoutMs has passed");
         for (const listener of [...this.udpListeners]) listener.abandon();
@@ -398,10 +401,10 @@ export class RpcServer {
     });
   }
 
-  private delayClose(): () => void {
-    this.closeDelays += 1;
+  private delayClose(connection: ServerConnection): () => void {
+    this.abandoned.add(connection);
     return () => {
-      this.closeDelays -= 1;
+      this.abandoned.delete(connection);
       if (this.isEmpty) this.whenEmpty?.();
     };
   }

@@ -5,7 +5,7 @@ import { XdrWriter } from "../../xdr/index.ts";
 import { formatAddress, type HostPort } from "../address.ts";
 import type { OnConnectionError } from "../contain.ts";
 import type { Dispatcher } from "../dispatch/dispatcher.ts";
-import type { OnDroppedCall } from "../dropped-calls.ts";
+import { type OnDroppedCall, unfinishedCall } from "../dropped-calls.ts";
 import { CredentialReader } from "../message/credential.ts";
 import { type InheritedSocket, inheritedName, isInherited } from "../stream/inherited-socket.ts";
 import { checkListenPort, type ListenAddress, type Listener, listenFailed } from "../stream/listener.ts";
@@ -68,7 +68,7 @@ export interface UdpListenerOwner {
   readonly stats: UdpServerStats;
   /** Reports an unexpected exception. It never throws. */
   readonly onError: OnConnectionError;
-  /** Receives every datagram that exceeds `callLimitBytes`. It must not throw. */
+  /** Receives every datagram that exceeds `callLimitBytes`, and every abandoned call. It must not throw. */
   readonly onDroppedCall?: OnDroppedCall | undefined;
   /** Called once for each listener when it closes, for any reason. */
   onClosed(listener: UdpPort): void;
@@ -186,7 +186,7 @@ export class UdpListener implements UdpPort, UdpCallOwner {
     if (this.state === "open") this.state = "leaving";
     const earlier = [...this.inFlight];
     setTimeout(() => {
-      for (const call of earlier) if (this.inFlight.delete(call)) call.notifyGone();
+      for (const call of earlier) if (this.inFlight.delete(call)) this.giveUp(call);
       this.close();
       setTimeout(() => this.abandon(), timerDelay(timeoutMs)).unref();
     }, timerDelay(timeoutMs)).unref();
@@ -199,8 +199,14 @@ export class UdpListener implements UdpPort, UdpCallOwner {
     this.state = "closed";
     for (const socket of this.sockets) closeServerUdp(socket);
     this.owner.onClosed(this);
-    for (const call of this.inFlight) call.notifyGone();
+    for (const call of this.inFlight) this.giveUp(call);
     this.inFlight.clear();
+  }
+
+  /** Reports a call that the port no longer waits for, and notifies its handler. */
+  private giveUp(call: UdpCall): void {
+    this.owner.onDroppedCall?.(unfinishedCall(call.peer));
+    call.notifyGone();
   }
 
   replied(call: UdpCall, start: number): void {

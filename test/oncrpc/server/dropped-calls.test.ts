@@ -3,7 +3,14 @@
 import { once } from "node:events";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { AuthStat, type DroppedCall, RpcServer, RpcUdpClient } from "../../../src/oncrpc/index.ts";
+import {
+  AuthStat,
+  type DroppedCall,
+  RpcClient,
+  RpcServer,
+  RpcUdpClient,
+  tcpTransport,
+} from "../../../src/oncrpc/index.ts";
 import { bytes, concat, words } from "../../support/bytes.ts";
 import { echoCall } from "../../support/echo-messages.ts";
 import { ECHO, echoService, NULL } from "../../support/echo-service.ts";
@@ -122,6 +129,55 @@ for (const [ending, calls] of [
     await closing;
     assert.equal(causes, ["closed"]);
   });
+
+for (const caller of ["connected", "disconnected", "UDP"] as const)
+  test(`a handler that outlasts closeTimeoutMs is reported: ${caller} caller`, async () => {
+    const reports: DroppedCall[] = [];
+    let hasStarted = false;
+    const service = echoService(() => {
+      hasStarted = true;
+      return new Promise(() => {});
+    });
+    const server = new RpcServer({
+      services: [service],
+      limits: { closeTimeoutMs: 1 },
+      onDroppedCall: (call) => reports.push(call),
+    });
+    const client =
+      caller === "UDP"
+        ? new RpcUdpClient(await server.listenUdp())
+        : new RpcClient(tcpTransport(await server.listen()));
+    const failure = failureOf(client.call(ECHO, LARGE));
+    await until(() => hasStarted, "the handler has started");
+    if (caller === "disconnected") server.closeConnections(() => "cut by the test");
+    await server.close();
+    client.close();
+    await failure;
+    assert.equal(
+      reports.map((report) => report.cause),
+      ["closeTimeout"],
+    );
+    assert.match(reports[0]!.message, "limits.closeTimeoutMs");
+  });
+
+test("a peer that has all its replies, but stays connected until closeTimeoutMs, is not reported", async () => {
+  const reports: DroppedCall[] = [];
+  const service = echoService((data) => {
+    void server.close();
+    return data;
+  });
+  const server: RpcServer = new RpcServer({
+    services: [service],
+    limits: { closeTimeoutMs: 1 },
+    onDroppedCall: (call) => reports.push(call),
+  });
+  const peer = new MemoryPeer();
+  server.serve(peer.far);
+  peer.send(LARGE);
+  await peer.receive(1);
+  await server.close();
+  assert.equal(reports, []);
+});
 
 test("a declared procedure without a handler is reported, and probes are not", async () => {
   const messages: string[] = [];
