@@ -14,6 +14,7 @@ export interface DroppedCall {
     | "recordMark"
     | "closed"
     | "closeTimeout"
+    | "writeTimeout"
     | "noHandler";
   /** The address of the caller. */
   readonly peer: string;
@@ -38,6 +39,15 @@ export function unfinishedCall(peer: string): DroppedCall {
     cause: "closeTimeout",
     peer,
     message: "the server closed before the call had finished; raise limits.closeTimeoutMs to wait longer",
+  };
+}
+
+/** Describes replies that are discarded because the peer has stopped reading. */
+export function unreadReplies(peer: string, writeTimeoutMs: number): DroppedCall {
+  return {
+    cause: "writeTimeout",
+    peer,
+    message: `no reply could be written for ${writeTimeoutMs} ms; raise limits.writeTimeoutMs for slow or paused clients`,
   };
 }
 

@@ -4,7 +4,7 @@ import type { ConnectionBudget } from "../connection-budget.ts";
 import { synchronous } from "../contain.ts";
 import type { CallOrigin } from "../dispatch/call-origin.ts";
 import { GoneListeners } from "../dispatch/gone-listeners.ts";
-import { unstartedCalls } from "../dropped-calls.ts";
+import { unreadReplies, unstartedCalls } from "../dropped-calls.ts";
 import { RpcProtocolError } from "../errors.ts";
 import { isCall } from "../message/call-header.ts";
 import { CredentialReader } from "../message/credential.ts";
@@ -150,11 +150,15 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     if (isOverdue(this.idleSinceMs, idleTimeoutMs, nowMs)) this.close("idle for too long");
     else if (isOverdue(this.reader.lateSinceMs, recordTimeoutMs, nowMs))
       this.close("a record was not finished in time");
-    else if (isOverdue(this.output.heldSinceMs, writeTimeoutMs, nowMs))
-      this.close("replies were not read in time");
+    else if (isOverdue(this.output.heldSinceMs, writeTimeoutMs, nowMs)) this.dropUnreadReplies();
     else if (isOverdue(this.securing?.sinceMs, handshakeTimeoutMs, nowMs))
       this.close("the TLS handshake was not finished in time");
     else if (this.isLingerOver(nowMs)) this.close("the peer did not end its side");
+  }
+
+  private dropUnreadReplies(): void {
+    this.owner.onDroppedCall(unreadReplies(this.peer, this.limits.writeTimeoutMs));
+    this.close("replies were not read in time");
   }
 
   /**

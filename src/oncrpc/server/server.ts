@@ -77,9 +77,9 @@ export interface RpcServerOptions extends TcpOptions {
   readonly onConnectionError?: OnConnectionError | undefined;
   /**
    * Called when the server drops a call that is malformed, too large, or too slow to arrive, that has no handler, or
-   * that is still queued when its connection closes. It is also called when a call outlasts `closeTimeoutMs`.
-   * Any peer can trigger this, so each cause is reported at most once a minute. Default: a process warning with the
-   * code `SUNDIAL_DROPPED_CALL`.
+   * that is still queued when its connection closes. It is also called when a call outlasts `closeTimeoutMs`, or a
+   * reply is not read within `writeTimeoutMs`. Any peer can trigger this, so each cause is reported at most once a
+   * minute. Default: a process warning with the code `SUNDIAL_DROPPED_CALL`.
    */
   readonly onDroppedCall?: ((call: DroppedCall) => void) | undefined;
   /**

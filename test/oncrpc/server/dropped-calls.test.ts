@@ -179,6 +179,25 @@ test("a peer that has all its replies, but stays connected until closeTimeoutMs,
   assert.equal(reports, []);
 });
 
+test("a client that does not read its replies within writeTimeoutMs is reported", async () => {
+  const reports: DroppedCall[] = [];
+  const server = new RpcServer({
+    services: [echoService()],
+    limits: { writeTimeoutMs: 1 },
+    onDroppedCall: (call) => reports.push(call),
+  });
+  const peer = new MemoryPeer();
+  const connection = server.serve({ ...peer.far, write: () => false })!;
+  peer.send(LARGE);
+  await until(() => !connection.isOpen, "the connection is closed");
+  await server.close();
+  assert.equal(
+    reports.map((report) => report.cause),
+    ["writeTimeout"],
+  );
+  assert.match(reports[0]!.message, "limits.writeTimeoutMs");
+});
+
 test("a declared procedure without a handler is reported, and probes are not", async () => {
   const messages: string[] = [];
   const procedures = new Map([[ECHO.proc, { procedure: ECHO, method: "echo", handler: () => LARGE }]]);
