@@ -42,7 +42,12 @@ const authenticate: Authenticate = ({ proc, credential }) => {
 
 const udpOptions = process.argv.includes("--no-cache") ? { duplicateCache: false as const } : {};
 
-const server = new RpcServer({ services: [tallyV1Service(handlers)], authenticate });
+const server = new RpcServer({
+  services: [tallyV1Service(handlers)],
+  authenticate,
+  // Reply in the order of the calls, which a libtirpc TCP client needs to recover from a timeout.
+  limits: { callsInFlightLimit: 1 },
+});
 const tcp = await server.listen({ host: "127.0.0.1" });
 const udp = await server.listenUdp({ host: "127.0.0.1" }, udpOptions);
 const registration = await registerWithRpcbind([

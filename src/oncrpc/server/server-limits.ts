@@ -33,7 +33,7 @@ export interface ServerLimits {
   readonly guestsLimit: number;
   /**
    * The maximum number of calls in progress on one connection. At the limit, the server stops reading from it.
-   * Default: 1024.
+   * With 1, replies are sent in the order of the calls, which libtirpc clients need after a timeout. Default: 1024.
    */
   readonly callsInFlightLimit: number;
   /**

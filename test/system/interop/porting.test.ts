@@ -58,6 +58,10 @@ test.before(() => {
   for (const file of ["tally.x", "client.c", "server.c"])
     copyFileSync(join(EXAMPLES, file), join(DIRECTORY, file));
   execFileSync("sh", ["-ec", codeBlocks("sh").join("")], { cwd: DIRECTORY });
+  copyFileSync(join(ROOT, "test/system/interop/c/after-timeout.c"), join(DIRECTORY, "after-timeout.c"));
+  const build =
+    "gcc after-timeout.c tally_clnt.c tally_xdr.c $(pkg-config --cflags --libs libtirpc) -o after-timeout";
+  execFileSync("sh", ["-ec", build], { cwd: DIRECTORY });
 });
 
 function startExample(
@@ -180,6 +184,16 @@ for (const clientLanguage of ["C", "TypeScript"] as const) {
       assert.is(await outputOf(waiting), "5");
       assert.is((await server.ended).code, 0);
     });
+
+    for (const [next, status] of [
+      ["ping", "RPC: Success"],
+      ["denied", "RPC: Authentication error"],
+      ["add", "RPC: Success"],
+    ] as const)
+      example(`a TCP client remains usable after a timeout; next call: ${next}`, [], async () => {
+        const output = await outputOf(start([join(DIRECTORY, "after-timeout"), HOST, next]));
+        assert.equal(output.split("\n"), ["RPC: Timed out", status, "5"]);
+      });
 
     example("onGone reports a client that is killed", [], async (server) => {
       const waiting = client(`tcp slow-add 5 ${FOREVER_MS} ${FOREVER_MS}`);
