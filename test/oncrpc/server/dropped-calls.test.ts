@@ -160,10 +160,11 @@ for (const caller of ["connected", "disconnected", "UDP"] as const)
     assert.match(reports[0]!.message, "limits.closeTimeoutMs");
   });
 
-test("a peer that has all its replies, but stays connected until closeTimeoutMs, is not reported", async () => {
+test("a peer that was answered, but stays connected until closeTimeoutMs, is not reported", async () => {
   const reports: DroppedCall[] = [];
+  let closing: Promise<void> | undefined;
   const service = echoService((data) => {
-    void server.close();
+    closing = server.close();
     return data;
   });
   const server: RpcServer = new RpcServer({
@@ -174,8 +175,8 @@ test("a peer that has all its replies, but stays connected until closeTimeoutMs,
   const peer = new MemoryPeer();
   server.serve(peer.far);
   peer.send(LARGE);
-  await peer.receive(1);
-  await server.close();
+  await until(() => closing !== undefined, "the handler has closed the server");
+  await closing;
   assert.equal(reports, []);
 });
 
