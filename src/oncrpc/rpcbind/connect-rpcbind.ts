@@ -73,7 +73,7 @@ export function rpcbindTransport(address: RpcbindAddress = {}): ClientTransport 
   if (hasOwnPort && !hasOwnSocket) return overTcp;
   if (hasOwnSocket && !hasOwnPort) return overUnix;
   return {
-    target: `${overUnix.target} or ${overTcp.target}`,
+    target: overTcp.target,
     connect: (signal) => connectEither(overUnix, overTcp, signal),
   };
 }

@@ -291,7 +291,6 @@ test("this machine's rpcbind is reached over its socket, or else over TCP; anoth
       const connection = await connectRpcbind(address);
       assert.is(await connection.getAddr({ ...PROGRAM, netid: "tcp" }), undefined);
       connection.close();
-      assert.match(connection.target, socketPath, "messages name the socket too");
     };
     await askOnce({ port, socketPath });
     await rpcbind.listenUnix(socketPath);
