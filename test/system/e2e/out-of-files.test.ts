@@ -16,13 +16,16 @@ testThatNeeds(lack, "an idle leader without file descriptors hands over, and rep
     const leader = await cluster.leader();
     const connected = cluster.client({ servers: [leader.address] });
     await connected.status();
-    const limitFiles = (count) => execFileSync("prlimit", [`--pid=${leader.pid}`, `--nofile=${count}:`]);
+    const limitFiles = (count: number) =>
+      execFileSync("prlimit", [`--pid=${leader.pid}`, `--nofile=${count}:`]);
 
     limitFiles(3);
     await leader.line(/too many open files/);
     await eventually("the server reports the alarm and another leader", async () => {
-      const [{ up, status }] = await connected.status();
-      const hasHandedOver = up && ![0, leader.id].includes(status.leader);
+      const [report] = await connected.status();
+      if (!report?.up) return undefined;
+      const { status } = report;
+      const hasHandedOver = ![0, leader.id].includes(status.leader);
       return (hasHandedOver && (status.alarms & KV_ALARM_OUT_OF_FILES) !== 0) || undefined;
     });
     await eventually("status does not take the server for stopped", async () => {
