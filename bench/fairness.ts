@@ -13,6 +13,7 @@ import { freePorts } from "./harness/free-port.ts";
 import { type Contestant, SERVERS } from "./harness/kv-cluster.ts";
 import { describeMachine } from "./harness/machine.ts";
 import { poll } from "./harness/poll.ts";
+import { runProgram } from "./harness/run-program.ts";
 import { WARM_UP_MS } from "./harness/warm-up.ts";
 import { buildWorkers, ROOT, workerArgs } from "./harness/workers.ts";
 import { Workspace } from "./harness/workspace.ts";
@@ -118,7 +119,13 @@ async function withEnvironment<T>(variables: Record<string, string>, start: () =
   }
 }
 
+/** Waits until the previous cluster's data is on disk, because writing it back would delay the next cluster's syncs. */
+async function settleDisk(): Promise<void> {
+  await runProgram(workspace, "sync", []);
+}
+
 async function measureSundial(load: Job): Promise<Measurement> {
+  await settleDisk();
   const httpPorts = await freePorts(SERVERS);
   const flags = (server: number): string[] => [`--http=${httpPorts[server]}`, "--http-data"];
   const probe = pathToFileURL(workerArgs("turn-probe", [])[0]!);
@@ -140,6 +147,7 @@ async function measureSundial(load: Job): Promise<Measurement> {
 }
 
 async function measureEtcd(etcd: Contestant<EtcdCluster>, load: Job): Promise<Measurement> {
+  await settleDisk();
   const cluster = await withEnvironment(ETCD_LIMITS, () => etcd.start());
   const leader = cluster.addresses.split(",")[await cluster.leader()]!;
   const clientCommand = cluster.worker(leader, "fairness");

@@ -1,3 +1,4 @@
+import { execFileSync } from "node:child_process";
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { EtcdConnection } from "../../src/kv/etcd/connection.ts";
@@ -13,6 +14,12 @@ import { scratchDirectory } from "../../test/support/scratch-directory.ts";
 import { byRole, CALL_TIMEOUT_MS, type LinkedStore, LOCK_TTL_MS, type Role } from "./linked-store.ts";
 
 const ENVELOPE = { token: "", needsLeader: false };
+const ETCD_PROGRAM = process.env["SUNDIAL_ETCD"] ?? "etcd";
+
+/** Returns the first line of etcd's version report, such as "etcd Version: 3.7.5". */
+export function etcdVersion(): string {
+  return execFileSync(ETCD_PROGRAM, ["--version"], { encoding: "utf8" }).split("\n")[0]!;
+}
 
 /** Runs `body` with an etcd cluster that has one member on each host. */
 export function withEtcdStore<T>(
@@ -96,7 +103,7 @@ class EtcdMember {
     this.clientCerts = certs.client;
     this.serverCommand = [
       ...host.wrapper,
-      process.env["SUNDIAL_ETCD"] ?? "etcd",
+      ETCD_PROGRAM,
       `--name=${host.address}`,
       `--data-dir=${this.dataDir}`,
       `--listen-client-urls=${url}`,

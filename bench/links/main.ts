@@ -6,7 +6,7 @@ import { type VirtualHost, VirtualNetwork } from "../../test/support/network/vir
 import { sleep } from "../harness/poll.ts";
 import { findTool } from "../harness/tool.ts";
 import { WARM_UP_MS } from "../harness/warm-up.ts";
-import { withEtcdStore } from "./etcd-store.ts";
+import { etcdVersion, withEtcdStore } from "./etcd-store.ts";
 import { type Cell, formatMatrix } from "./report.ts";
 import { sundialStore } from "./sundial-store.ts";
 import { LinkWorkload, problemsOf, type WorkloadResult, type WorkloadSize } from "./workload.ts";
@@ -73,6 +73,7 @@ async function runMatrix(flags: Flags): Promise<void> {
   };
   await Promise.all(Array.from({ length: flags.jobs }, work));
   console.log(formatMatrix(cells));
+  if (stores.includes("etcd")) console.log(etcdVersion());
 }
 
 const program = new Command("node --import tsx bench/links/main.ts")

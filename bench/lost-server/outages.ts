@@ -3,6 +3,7 @@ import { type Undo, type VirtualHost, VirtualNetwork } from "../../test/support/
 import { median } from "../harness/median.ts";
 import { sleep } from "../harness/poll.ts";
 import { WARM_UP_MS } from "../harness/warm-up.ts";
+import { etcdVersion } from "../links/etcd-store.ts";
 import { Background } from "./background.ts";
 import { printTable } from "./report.ts";
 import {
@@ -51,6 +52,7 @@ export async function measureOutages({ rounds, only }: { rounds: number; only?: 
     [`ms without writes: median / worst of ${rounds}`, ...CLIENTS],
     rows.map((row) => [titleOf(row), ...CLIENTS.map((client) => summaryOf(row, client))]),
   );
+  if (only !== "sundial") console.log(`\n${etcdVersion()}`);
 }
 
 /** Each row gets a new cluster. An idle and a loaded cluster run at the same time. */
