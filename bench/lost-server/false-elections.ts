@@ -63,10 +63,17 @@ function endure(
     start?.(cluster, faults);
     await sleep(1_000 * seconds);
     await Promise.all([faults.stop(), calls.stop()]);
+    await requireAllRunning(cluster);
     const elections = (await term()) - firstTerm;
     if (elections > 1 || calls.failed > 0 || faults.failed > 0 || !lock.isHeld) process.exitCode = 1;
     return [name, elections, calls.completed, calls.failed, lock.isHeld ? "held" : "lost"];
   });
+}
+
+async function requireAllRunning({ servers }: RealCluster): Promise<void> {
+  const exited = servers.filter(({ isRunning }) => !isRunning);
+  for (const server of exited) console.error(`server ${server.id} has exited:`, await server.ended());
+  if (exited.length > 0) throw new Error("a server has exited during the run");
 }
 
 async function freeze(server: RealServer, durationMs: number): Promise<void> {
