@@ -21,8 +21,8 @@ const REMEMBERED_MAX = 1_000;
 interface Repeats {
   readonly sinceMs: number;
   times: number;
-  /** The value of `ServerLog.problems` when the message was last logged. */
-  problems: number;
+  /** The value of `ServerLog.lines` when the message was last logged. */
+  line: number;
 }
 
 export interface LogLine {
@@ -43,8 +43,12 @@ export class ServerLog {
   private readonly write: (line: string) => void;
   private readonly journal: Journal;
   private readonly repeats = new Map<string, Repeats>();
-  /** The number of warnings and errors that have been logged. */
-  private problems = 0;
+  /** The number of lines that have been logged. */
+  private lines = 0;
+  /** The number of the last warning or error. */
+  private lastProblem = 0;
+  /** The number of the last other line that was not a frequent repeat itself. */
+  private lastNews = 0;
 
   constructor(
     server: number | null,
@@ -63,11 +67,15 @@ export class ServerLog {
   say({ text, severity = KvSeverity.KV_INFO, event, isPrivate = false }: LogLine): void {
     const repeats = this.countRepeat(text);
     const isProblem = severity !== KvSeverity.KV_INFO;
-    // A message that follows a logged problem may be the recovery from it. Without it, the problem would seem to last.
-    const mayBeRecovery = !isProblem && repeats.problems < this.problems;
-    if (repeats.times > REPEATS_MAX && !mayBeRecovery) return;
-    if (isProblem) this.problems += 1;
-    repeats.problems = this.problems;
+    const isFrequent = repeats.times > REPEATS_MAX;
+    // Keep a repeat that may be the recovery from a logged problem, or the relapse after a logged recovery. Without it,
+    // the earlier state would seem to last.
+    const mayChangeState = repeats.line < (isProblem ? this.lastNews : this.lastProblem);
+    if (isFrequent && !mayChangeState) return;
+    this.lines += 1;
+    repeats.line = this.lines;
+    if (isProblem) this.lastProblem = this.lines;
+    else if (!isFrequent) this.lastNews = this.lines;
     const note = repeats.times === REPEATS_MAX ? " (repeated often; suppressed for the next 10 minutes)" : "";
     if (!isPrivate) this.journal.add(`${text}${note}`, severity);
     this.write(this.lineOf(`${text}${note}`, severity, event));
@@ -83,7 +91,7 @@ export class ServerLog {
       return before;
     }
     if (repeats.size >= REMEMBERED_MAX) repeats.clear();
-    const first = { sinceMs: nowMs, times: 1, problems: this.problems };
+    const first = { sinceMs: nowMs, times: 1, line: this.lines };
     repeats.set(text, first);
     return first;
   }

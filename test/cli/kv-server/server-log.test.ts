@@ -57,6 +57,28 @@ test("the recovery from a logged problem is always logged", () => {
   assert.equal(lines.slice(-2), ["server 3: member 4 does not answer", "server 3: serving"]);
 });
 
+test("a relapse after a logged recovery is logged", () => {
+  const { log, lines } = new Bench("text");
+  const lose = (): void => log.say({ text: "server 2 cannot be reached", severity: KvSeverity.KV_WARNING });
+  for (let seconds = 1; seconds <= 5; seconds++) {
+    lose();
+    log.say({ text: `server 2 is back after ${seconds} s` });
+  }
+  lose();
+  lose();
+  assert.is(lines.length, 11);
+  assert.is(lines.at(-1), "server 3: server 2 cannot be reached");
+});
+
+test("a problem and its recovery that keep alternating are suppressed", () => {
+  const { log, lines } = new Bench("text");
+  for (let round = 0; round < 100; round++) {
+    log.say({ text: "slow", severity: KvSeverity.KV_WARNING });
+    log.say({ text: "fit" });
+  }
+  assert.is(lines.length, 8);
+});
+
 test("clients are told of all but what is the operator's own business", () => {
   const { log, journal } = new Bench("text");
   log.say({ text: "about a key", isPrivate: true });
