@@ -1,6 +1,6 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { KV_ALARM_BLOCKED } from "../../../src/kv/gen/kv.ts";
+import { KV_ALARM_BLOCKED, KV_ALARM_DISK_FULL } from "../../../src/kv/gen/kv.ts";
 import { FakeCluster } from "../../support/fake-kv-server.ts";
 import { runKvClient } from "../../support/run-kv-client.ts";
 
@@ -116,6 +116,14 @@ test("status without --server looks at all members, and ends with what they come
     stdout,
     /\nServer 4 \(localhost:9004\) does not answer: connection refused \(ECONNREFUSED\); start it again, or .*\.\n$/,
   );
+});
+
+test("status says that writes have stopped if the leader is blocked and the others are short of space", async () => {
+  const cluster = new FakeCluster(3);
+  for (const server of cluster.servers) server.alarms = KV_ALARM_DISK_FULL;
+  cluster.servers[cluster.servers[0]!.leader - 1]!.alarms |= KV_ALARM_BLOCKED;
+  const { stderr } = await runKvClient(cluster, ["status", "--check"], { isAlone: true });
+  assert.match(stderr, "No write can succeed");
 });
 
 test("status --check is one line, and fails when anything is wrong", async () => {

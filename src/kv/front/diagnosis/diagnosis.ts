@@ -139,9 +139,12 @@ function withoutStoringQuorum(views: readonly MemberView[], members: readonly Up
   const names = failing.map(({ header, status }) => `server ${header.server} (${diskFault(status.alarms)})`);
   const advice = `repair the disk of ${names.join(" and ")}, or start any server that is down`;
   const blocked = failing.filter(({ status }) => healthOf(status.alarms).state === "blocked");
-  const text = isQuorum(active.length - blocked.length)
-    ? "writes can fail at any moment, because too few voters have room for them"
-    : "no write can succeed, because too few voters can store it";
+  // A full leader does not hand over to a voter that is short of space too, so that voter's reserve does not help.
+  const isLeaderBlocked = blocked.some(({ header, status }) => status.leader === header.server);
+  const text =
+    isQuorum(active.length - blocked.length) && !isLeaderBlocked
+      ? "writes can fail at any moment, because too few voters have room for them"
+      : "no write can succeed, because too few voters can store it";
   return [serious(0, text, advice)];
 }
 
