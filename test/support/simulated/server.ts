@@ -121,6 +121,8 @@ export class SimulatedServer {
   level = 1;
   /** What its keys may take is a part of this. */
   keyMemoryBytes: number = Number.POSITIVE_INFINITY;
+  /** Stands in for the disk watchdog of a real server. */
+  reportsHungDisk = false;
   /** The limit for changes that no checkpoint has written, from its next start on. */
   backlogLimitBytes: number = 256 << 20;
   /** It was told that it is no member any more, and has ended. */
@@ -335,6 +337,7 @@ export class SimulatedServer {
       level: this.level,
       backlogLimitBytes: this.backlogLimitBytes,
       images: { disk: directory, freeBytes: async () => Number.POSITIVE_INFINITY, changesMin: IMAGE_CHANGES },
+      disk: { isHung: () => this.reportsHungDisk, isLow: () => false, lacksFiles: () => false },
       keyMemoryBytes: () => this.keyMemoryBytes,
       onTimesCorrected: ({ revision }) => this.correctedRevisions.push(revision),
       ...(searchPace === undefined ? {} : { searchPace }),

@@ -14,6 +14,7 @@ import type { KvHandlers } from "../../protocol/handlers.ts";
 import { refusal } from "../../protocol/refusal.ts";
 import type { MemberChanges } from "../members/changes.ts";
 import type { Membership } from "../members/membership.ts";
+import type { FollowerHealth } from "../node/health/follower-health.ts";
 import type { FailureDetector } from "../node/peers/failure-detector.ts";
 import type { Peers } from "../node/peers/peers.ts";
 import type { ReadBarriers } from "../node/read-barriers.ts";
@@ -27,6 +28,7 @@ export interface MemberAnswerParts extends AnswerHeaderParts, LeaderQuestionPart
   readonly changes: Pick<MemberChanges, "change" | "moveLeader">;
   readonly reads: Pick<ReadBarriers, "pass">;
   readonly detector: Pick<FailureDetector, "suspects">;
+  readonly followers: Pick<FollowerHealth, "isAnyLagging" | "of">;
   readonly peers: Pick<Peers, "isReachable" | "roundTrips">;
 }
 

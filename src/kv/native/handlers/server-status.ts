@@ -34,7 +34,7 @@ export interface ServerStatusParts {
   readonly quota: Pick<Quota, "isFull">;
   readonly housekeeper: Pick<Housekeeper, "isHeldUp">;
   readonly checks: Pick<SelfChecks, "alarms">;
-  readonly followers: Pick<FollowerHealth, "isAnyLagging">;
+  readonly followers: Pick<FollowerHealth, "isAnyLagging" | "of">;
   readonly health: Pick<ServerHealth, "alarms">;
   /** Returns the alarm bits for TLS certificates. Omitted if the server has no certificates. */
   readonly certificateAlarms?: (() => number) | undefined;
@@ -87,13 +87,17 @@ export function seats({
   raft,
   peers,
   detector,
-}: Pick<ServerStatusParts, "membership" | "raft" | "peers" | "detector">): KvSeat[] {
+  followers,
+}: Pick<ServerStatusParts, "membership" | "raft" | "peers" | "detector" | "followers">): KvSeat[] {
   const { matchIndex } = raft.status();
+  // A member whose disk hangs can stop sending Raft messages, although it still responds to other calls.
+  const isLost = (server: number): boolean =>
+    detector.suspects(server) && followers.of(server)?.cause !== "disk_hung";
   return membership.members.map(({ server, address, standing }) => ({
     server,
     address,
     standing,
-    reachable: server === membership.self.server || (peers.isReachable(server) && !detector.suspects(server)),
+    reachable: server === membership.self.server || (peers.isReachable(server) && !isLost(server)),
     matchIndex: matchIndex.get(server) ?? 0,
   }));
 }

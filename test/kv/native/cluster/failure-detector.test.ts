@@ -176,6 +176,22 @@ test("the leader reports a silent follower as unreachable until it responds agai
   assert.equal(await unreachable(), []);
 });
 
+test("a former leader whose disk hangs is not reported as unreachable", async () => {
+  const cluster = await start();
+  const hung = cluster.leader!;
+  hung.diskDelayMs = Number.POSITIVE_INFINITY;
+  await cluster.complete(cluster.client().put("k", "v"), "the write is answered");
+  hung.reportsHungDisk = true;
+  await cluster.advance(10_000);
+  assert.ok(cluster.leader !== hung);
+  const kv = cluster.kvClient(cluster.random, { servers: [cluster.leader!.address] });
+  const { members } = await cluster.complete(kv.cluster.members(), "the members are listed");
+  assert.equal(
+    members.map(({ reachable }) => reachable),
+    [true, true, true],
+  );
+});
+
 for (const role of ["leader", "follower"]) {
   test(`a client of a frozen ${role} writes again within 500 ms`, async () => {
     const cluster = await start();
