@@ -36,7 +36,7 @@ func (f *cacheFeed) follow() (err error) {
 	for err == nil {
 		err = f.poll(watchWait)
 		// A gateway returns ErrTooLarge for a revision whose changes do not fit in one response.
-		if errors.Is(err, ErrCompacted) || errors.Is(err, ErrTooLarge) {
+		if errors.Is(err, ErrCompacted) || errors.Is(err, ErrTooLarge) || (err == nil && f.state.isFarBehind()) {
 			err = f.reload()
 		}
 	}

@@ -21,6 +21,7 @@ type cacheState struct {
 	pairs *cachedPairs
 	// target is the revision at which the cache is current. After a failure, it is unreachable until a server responds.
 	target uint64
+	lag    cacheLag
 	// advanced is closed and replaced when the revision increases.
 	advanced chan struct{}
 	backlogs map[*changeBacklog]struct{}
@@ -69,6 +70,12 @@ func (s *cacheState) isCurrent() bool {
 	return s.pairs.revision >= s.target && s.err() == nil
 }
 
+func (s *cacheState) isFarBehind() bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.lag.isWorthReloading(s.pairs.bytes)
+}
+
 func (s *cacheState) markStale() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -112,6 +119,7 @@ func (s *cacheState) apply(answer *wire.KvWatchOk, storeRevision uint64) {
 	if answer.Next > s.pairs.revision+1 {
 		s.advance(answer.Next-1, nil)
 	}
+	s.lag.note(answer.Events, s.pairs.revision, storeRevision)
 }
 
 // replace switches to a new copy, unless the cache is already further.

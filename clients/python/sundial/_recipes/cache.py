@@ -5,6 +5,7 @@ from __future__ import annotations
 import itertools
 import math
 import weakref
+from collections.abc import Iterable
 from typing import Any, Generic, TypeVar
 
 from .._core.engine import Engine, Operation
@@ -23,6 +24,8 @@ V = TypeVar("V")
 DEFAULT_MAX_BYTES = 64 << 20
 _POLL_TIME = 2
 _CATCH_UP_INTERVAL = 0.05
+#: A cache applies a backlog of this many bytes more than its own size, because a reload merges revisions.
+_SLACK_BYTES = 4 << 20
 
 #: None marks a key that is being deleted.
 Pairs = dict[bytes, kv.KvPair | None]
@@ -30,6 +33,26 @@ Pairs = dict[bytes, kv.KvPair | None]
 
 def _size(pair: kv.KvPair | None) -> int:
     return 0 if pair is None else len(pair.key) + len(pair.value)
+
+
+class _Lag:
+    """Measures the backlog of changes that a cache had when it last learned the store's revision (rule 13.3)."""
+
+    def __init__(self) -> None:
+        self._store_revision = 0
+        #: The size of the changes that the cache has received without reaching that revision.
+        self._bytes = 0
+
+    def note(self, events: Iterable[kv.KvEvent], cache_revision: int, store_revision: int) -> None:
+        """Call this after applying the events of a response."""
+        if cache_revision < self._store_revision:
+            self._bytes += sum(_size(event.pair) for event in events)
+        else:
+            self._store_revision = store_revision
+            self._bytes = 0
+
+    def is_worth_reloading(self, cache_bytes: int) -> bool:
+        return self._bytes > cache_bytes + _SLACK_BYTES
 
 
 class CacheFeed(Service):
@@ -50,6 +73,7 @@ class CacheFeed(Service):
         self._without_locks = without_locks
         self._bytes = 0
         self._max_bytes = max_bytes
+        self._lag = _Lag()
         self._was_stopped_by_client = False
 
     def require_readable(self) -> None:
@@ -92,7 +116,7 @@ class CacheFeed(Service):
         self.target_revision = math.inf
 
     async def _poll(self, operation: Operation, wait: float) -> bool:
-        """Applies the next changes, or returns False if they are not available. Polls may overlap."""
+        """Applies the next changes, and returns False if the cache must be reloaded. Polls may overlap."""
         try:
             header, polled = await poll(
                 operation, self.span, self.revision + 1, wait, without_locks=self._without_locks
@@ -107,7 +131,8 @@ class CacheFeed(Service):
             self._apply(revision, {event.pair.key: None if event.kind else event.pair for event in events})
         self.revision = max(self.revision, polled.next - 1)
         self.target_revision = min(self.target_revision, header.revision)
-        return True
+        self._lag.note(polled.events, self.revision, header.revision)
+        return not self._lag.is_worth_reloading(self._bytes)
 
     async def _load(self, operation: Operation) -> None:
         while True:
@@ -174,7 +199,7 @@ class CacheHandle(Generic[V]):
 
     @property
     def is_current(self) -> bool:
-        """False from a failed request until the cache has caught up, and once the cache has ended."""
+        """False from a failed request or the start of a reload until the cache has caught up, and once it has ended."""
         return self._feed.is_running and self._feed.revision >= self._feed.target_revision
 
     def get(self, key: Bytes) -> TypedPair[V] | None:

@@ -4,6 +4,7 @@ import { hasCode } from "../calls/try-failure.ts";
 import type { KvDeleteRangeOptions } from "../keys/transaction.ts";
 import { WAIT_MS, type Watch } from "../watches/watch.ts";
 import { noteCancelled, type WatchLine } from "../watches/watch-lines.ts";
+import { CacheLag } from "./cache-lag.ts";
 import { type CachedChange, CachedPairs } from "./cached-pairs.ts";
 import type { Store } from "./store.ts";
 
@@ -24,6 +25,7 @@ export class CacheFeed {
   private readonly store: Store;
   private readonly options: FeedOptions;
   private readonly watch: Watch;
+  private readonly lag = new CacheLag();
   private line: WatchLine | undefined;
   /** The revision at which the feed has caught up. After a failure, it is unknown until a server responds. */
   private targetRevision = UNKNOWN;
@@ -69,19 +71,27 @@ export class CacheFeed {
 
   /** Applies the next changes. Polls may overlap, so that a caller need not wait for the end of a long poll. */
   async poll(waitMs: number): Promise<void> {
+    if (await this.applyNext(waitMs)) return;
     const { signal } = this.options;
+    this.reloading ??= this.store.core.outages.outlast({ signal }, () => this.load({ signal }));
+    await this.reloading;
+    this.reloading = undefined;
+  }
+
+  /** Returns false if the cache must be reloaded. */
+  private async applyNext(waitMs: number): Promise<boolean> {
     try {
       const { ok, revision } = await this.watch.poll(this.line!, this.pairs.revision + 1, waitMs, () => {
         this.targetRevision = UNKNOWN;
       });
       this.targetRevision = Math.min(this.targetRevision, revision);
       this.apply(ok);
+      this.lag.note(ok.events, this.pairs.revision, revision);
+      return !this.lag.isWorthReloading(this.pairs.bytes);
     } catch (error) {
-      // Reload the whole cache if the changes were compacted, or do not fit in one response of a gateway (TOO_LARGE).
-      if (!hasCode(error, "COMPACTED", "TOO_LARGE")) throw error;
-      this.reloading ??= this.store.core.outages.outlast({ signal }, () => this.load({ signal }));
-      await this.reloading;
-      this.reloading = undefined;
+      // The changes were compacted, or do not fit in one response of a gateway (TOO_LARGE).
+      if (hasCode(error, "COMPACTED", "TOO_LARGE")) return false;
+      throw error;
     }
   }
 

@@ -81,7 +81,7 @@ export class KvCache<Value = Buffer> {
     return this.feed.pairs.revision;
   }
 
-  /** False from the first failed request until the cache has caught up again, and after the cache has ended. */
+  /** False from a failed request or the start of a reload until the cache has caught up, and after it has ended. */
   get isCurrent(): boolean {
     return this.feed.isCurrent && !this.stop.signal.aborted;
   }
@@ -111,7 +111,8 @@ export class KvCache<Value = Buffer> {
 
   /**
    * Yields the changes of each revision that the cache applies after this call. Revisions are merged after a
-   * compaction, and if the consumer falls far behind. The loop ends when the cache or its client is closed.
+   * compaction, and if the cache or the consumer falls far behind. The loop ends when the cache or its client is
+   * closed.
    */
   changes(options: Pick<KvCallOptions, "signal"> = {}): AsyncGenerator<KvCacheChanges<Value>, void> {
     return leavable(CALL_OPTIONS.check(options), (signal) => {

@@ -19,8 +19,9 @@ export interface CachedChange {
 /** The contents of a cache at one revision. */
 export class CachedPairs {
   revision = 0;
+  /** The size of all keys and values. */
+  bytes = 0;
   private readonly pairs = new Map<string, CachedPair>();
-  private bytes = 0;
   /** The keys in order, or undefined if they must be sorted again. */
   private sortedKeys: string[] | undefined;
 

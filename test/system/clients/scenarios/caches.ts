@@ -59,6 +59,26 @@ export const CACHE_SCENARIOS: Scenarios = {
     assert.is(bytes.readUInt32BE(bytes.indexOf(end) + end.length + 4), 0);
   },
 
+  async "13.3: a cache that is far behind reloads instead of fetching every change"({
+    drive,
+    proxy,
+    port,
+    kv,
+  }) {
+    const client = drive();
+    await client.says("cache behind/ → -");
+    proxy.redirect(undefined);
+    await repeatUntil(client, "cache-current", /false/);
+    for (let count = 0; count < 48; count++) await kv.put("behind/k", Buffer.alloc(512 << 10));
+    await kv.put("behind/k", "last");
+    proxy.passed.length = 0;
+    proxy.redirect(port);
+    await repeatUntil(client, "cache-current", /true/);
+    await client.says("cached behind/k → last");
+    const passedBytes = proxy.passed.reduce((sum, { bytes }) => sum + bytes.length, 0);
+    assert.ok(passedBytes < 16 << 20, `${passedBytes} bytes of a backlog of 24 MiB`);
+  },
+
   async "13.4: a cache ends visibly beyond its size limit, and in another cluster"({ drive, proxy, kv }) {
     const client = drive();
     const hasEnded = async (code: string): Promise<void> => {
