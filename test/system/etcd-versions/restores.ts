@@ -5,6 +5,11 @@ import { type Gateway, RealEtcd } from "../../support/real-etcd.ts";
 
 /** Longer than the grace period after a restore. */
 const ttlMs = 300_000;
+/**
+ * The writes before the backup, which are the evidence of the restore (ADR 46). A restore of an empty backup results in
+ * the same etcd as a first start, so no gateway can notice it.
+ */
+const WRITES = 100;
 
 /**
  * Restores etcd while a client holds a lock that the backup lacks, and sits out the whole grace period. The holder's
@@ -20,6 +25,7 @@ export async function locksAcrossRestore(): Promise<string[]> {
 /** One contender uses a gateway that keeps running, and the other a gateway that starts after the restore. */
 async function contendAfterRestore(etcd: RealEtcd): Promise<string[]> {
   const running = await etcd.gateway();
+  for (let count = 0; count < WRITES; count++) await running.kv.put("before-the-backup", "");
   const snapshot = await etcd.backUp();
   const doomed = await etcd.gateway();
   const lost = await doomed.kv.lock("restored", { ttlMs });
