@@ -1,17 +1,9 @@
-import { voidCodec } from "../../xdr/index.ts";
-import {
-  RpcAcceptedError,
-  RpcAddressError,
-  RpcBindingError,
-  RpcError,
-  RpcTransportError,
-} from "../errors.ts";
-import type { Procedure } from "../procedure.ts";
+import { RpcAddressError, RpcBindingError } from "../errors.ts";
 import { connectRpcbind, type RpcbindAddress } from "./connect-rpcbind.ts";
 import { addressFor, addressMismatch } from "./netid.ts";
+import { probeServer } from "./probe-server.ts";
 import type { BoundProgram, Registration } from "./registration.ts";
 import type { RpcbindClient } from "./rpcbind-client.ts";
-import { serviceClient } from "./service-client.ts";
 import { parseUniversalAddress, type ServiceAddress, toUniversalAddress } from "./universal-address.ts";
 
 /** A program that this process serves, with its address. */
@@ -35,8 +27,6 @@ export interface RpcbindRegistration {
 }
 
 const RPCBIND_TIMEOUT_MS = 5_000;
-/** The timeout for the ping that checks whether a registered local server is still running. */
-const PING_TIMEOUT_MS = 1_000;
 
 /**
  * This process's newest registration of each rpcbind entry. It keeps an old server from unregistering a successor that
@@ -161,8 +151,15 @@ async function register(program: ServedProgram, rpcbind: RpcbindClient): Promise
     return found && { address: found.address, at: parseUniversalAddress(found.address) };
   });
   if (present === undefined) throw refusal(program, "rpcbind rejected the request");
-  if (!overlaps(program.at, present.at) && (await isServed({ ...program, at: present.at })))
-    throw refusal(program, `another server is registered at ${present.address} and is still running`);
+  const other = overlaps(program.at, present.at) ? "gone" : await probeServer(program, present.at);
+  if (other !== "gone") {
+    const advice =
+      other === "silent" ? " but does not respond; stop it, or remove the entry with rpcinfo -d" : "";
+    throw refusal(
+      program,
+      `another server is registered at ${present.address} and is still running${advice}`,
+    );
+  }
   if (!(await unsetTransport(program, rpcbind)) || !(await rpcbind.set(registration)))
     throw refusal(
       program,
@@ -184,24 +181,6 @@ async function refusingBadAddress<T>(program: ServedProgram, read: () => Promise
 function overlaps(one: ServiceAddress, other: ServiceAddress): boolean {
   if (!("port" in one && "port" in other) || one.port !== other.port) return false;
   return [one.host, other.host].some((host) => host === "0.0.0.0" || host === "::");
-}
-
-/** Whether the program may still be served at the address. A server that hangs or denies the ping counts as running. */
-async function isServed({ prog, vers, netid, at }: ServedProgram): Promise<boolean> {
-  const name = `program ${prog} version ${vers}`;
-  const ping: Procedure<void, void> = { name, prog, vers, proc: 0, args: voidCodec, result: voidCodec };
-  const client = serviceClient(netid, at, { timeoutMs: PING_TIMEOUT_MS });
-  try {
-    await client.call(ping, undefined);
-    return true;
-  } catch (error) {
-    if (!(error instanceof RpcError)) throw error;
-    if (error instanceof RpcAcceptedError)
-      return error.code !== "PROG_UNAVAIL" && error.code !== "PROG_MISMATCH";
-    return !(error instanceof RpcTransportError && error.code === "CONNECT_FAILED");
-  } finally {
-    client.close();
-  }
 }
 
 function refusal(
