@@ -93,7 +93,7 @@ func (c *Cache[T]) Revision() uint64 {
 	return revision
 }
 
-// IsCurrent is false from the first failed poll or the start of a reload, until the cache has caught up.
+// IsCurrent is false after a failed poll, during a reload and during a large backlog, until the cache has caught up.
 func (c *Cache[T]) IsCurrent() bool { return c.state.isCurrent() }
 
 // Changes yields the changes of each revision after the cache has applied them. It starts with the call of Changes, not

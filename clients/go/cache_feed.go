@@ -34,7 +34,12 @@ func (f *cacheFeed) start(ctx context.Context) error {
 // follow returns the error that ends the cache.
 func (f *cacheFeed) follow() (err error) {
 	for err == nil {
-		err = f.poll(watchWait)
+		wait := watchWait
+		// The rest of a backlog may change only other keys, for which a long poll would not return.
+		if f.state.isBehind() {
+			wait = 0
+		}
+		err = f.poll(wait)
 		// A gateway returns ErrTooLarge for a revision whose changes do not fit in one response.
 		if errors.Is(err, ErrCompacted) || errors.Is(err, ErrTooLarge) || (err == nil && f.state.isFarBehind()) {
 			err = f.reload()

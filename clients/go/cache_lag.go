@@ -10,14 +10,17 @@ type cacheLag struct {
 	storeRevision uint64
 	// bytes is the size of the changes that the cache has received without reaching storeRevision.
 	bytes int
+	// isBehind is true while the backlog needs more than one response.
+	isBehind bool
 }
 
 // note is called after the events of a response have been applied.
 func (l *cacheLag) note(events []wire.KvEvent, cacheRevision, storeRevision uint64) {
 	if cacheRevision >= l.storeRevision {
-		*l = cacheLag{storeRevision: storeRevision}
+		*l = cacheLag{storeRevision: storeRevision, isBehind: l.bytes > 0 && cacheRevision < storeRevision}
 		return
 	}
+	l.isBehind = true
 	for _, event := range events {
 		l.bytes += sizeOf(event.Pair)
 	}

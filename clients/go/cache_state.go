@@ -67,7 +67,13 @@ func (s *cacheState) position() (revision uint64, advanced <-chan struct{}) {
 func (s *cacheState) isCurrent() bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return s.pairs.revision >= s.target && s.err() == nil
+	return s.pairs.revision >= s.target && !s.lag.isBehind && s.err() == nil
+}
+
+func (s *cacheState) isBehind() bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.lag.isBehind
 }
 
 func (s *cacheState) isFarBehind() bool {
@@ -127,6 +133,7 @@ func (s *cacheState) replace(loaded *cachedPairs) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.target = loaded.revision
+	s.lag = cacheLag{}
 	if loaded.revision <= s.pairs.revision {
 		return
 	}

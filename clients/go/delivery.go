@@ -46,6 +46,8 @@ type callOptions struct {
 	giveUp <-chan struct{}
 	// mustSettle keeps retrying an uncertain write beyond Config.Timeout.
 	mustSettle bool
+	// finishesDownload lets an attempt go on beyond the deadline while data arrives (rule 3.1).
+	finishesDownload bool
 	// withoutLocks means that the call leaves out lock entries, which releases up to 0.4.0 reject.
 	withoutLocks bool
 	// onFailure, if set, is called after each failed attempt.

@@ -51,6 +51,9 @@ func (d *delivery) attemptContext(caller context.Context, l *link) (context.Cont
 		} else if rest.Err() == nil && server.Responds(rest, l.openConn(), left/3) {
 			<-rest.Done()
 		}
+		if d.finishesDownload && rest.Err() != nil && l.openConn() != nil {
+			l.awaitIdle(ctx)
+		}
 	})
 	detach := func() bool { return false }
 	if caller.Done() != nil {

@@ -122,7 +122,7 @@ func listArgs(span Span, what wire.KvListWhat, options []ReadOption) wire.KvList
 
 func (c *Client) pages(ctx context.Context, first wire.KvListArgs, outlasts bool) iter.Seq2[Page, error] {
 	list := wire.KvV1Client.List
-	options := callOptions{withoutLocks: omitsLocks(first)}
+	options := callOptions{withoutLocks: omitsLocks(first), finishesDownload: outlasts}
 	if options.withoutLocks {
 		list = wire.KvV1Client.ListData
 		first.Separator &^= withoutLocksBit

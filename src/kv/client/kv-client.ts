@@ -75,6 +75,7 @@ import {
   signalOf,
 } from "./arguments/read-arguments.ts";
 import type { Delivery } from "./calls/delivery.ts";
+import { downloadLimits } from "./calls/delivery-limits.ts";
 import type { SessionPool } from "./calls/session-pool.ts";
 import { conditionOf, deleteOutcome, emptyOutcome, NO_SESSION, putOutcome } from "./calls/session-writes.ts";
 import { ClientCore } from "./client-core.ts";
@@ -298,7 +299,7 @@ export class KvClient {
       revision: revisionOf(options),
       consistency: consistencyOf(options),
     };
-    const delivery = this.delivery(KV_RANGE, options);
+    const delivery = this.core.delivery(KV_RANGE, options, downloadLimits(options));
     const { result } = await delivery.carryOut(KV_RANGE, args);
     if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
     const { pairs, more, revision } = result.ok;
@@ -312,7 +313,7 @@ export class KvClient {
 
   private async *readPages(options: KvRangeOptions): AsyncGenerator<KvRange, void> {
     if (needsListing(RANGE_OPTIONS.check(options)))
-      return yield* listedPages(() => this.delivery(KV_LIST, options), options);
+      return yield* listedPages(() => this.core.delivery(KV_LIST, options, downloadLimits(options)), options);
     yield* pagesForwards((rest) => this.range(rest), options);
   }
 

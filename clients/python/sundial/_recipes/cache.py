@@ -39,6 +39,8 @@ class _Lag:
     """Measures the backlog of changes that a cache had when it last learned the store's revision (rule 13.3)."""
 
     def __init__(self) -> None:
+        #: True while the backlog needs more than one response.
+        self.is_behind = False
         self._store_revision = 0
         #: The size of the changes that the cache has received without reaching that revision.
         self._bytes = 0
@@ -46,8 +48,10 @@ class _Lag:
     def note(self, events: Iterable[kv.KvEvent], cache_revision: int, store_revision: int) -> None:
         """Call this after applying the events of a response."""
         if cache_revision < self._store_revision:
+            self.is_behind = True
             self._bytes += sum(_size(event.pair) for event in events)
         else:
+            self.is_behind = self._bytes > 0 and cache_revision < store_revision
             self._store_revision = store_revision
             self._bytes = 0
 
@@ -73,7 +77,8 @@ class CacheFeed(Service):
         self._without_locks = without_locks
         self._bytes = 0
         self._max_bytes = max_bytes
-        self._lag = _Lag()
+        self.lag = _Lag()
+        self._is_hurrying = False
         self._was_stopped_by_client = False
 
     def require_readable(self) -> None:
@@ -95,20 +100,28 @@ class CacheFeed(Service):
             while self.revision < revision:
                 if operation.time_left <= 0:
                     raise WaitTimeoutError(f"the cache did not reach revision {revision} within {timeout:g} seconds")
-                try:
-                    # The long poll does not return for a revision that changed only other keys.
-                    await self._poll(operation, 0)
-                except UnavailableError:
-                    pass
-                except RefusedError as error:
-                    self.end(error)
+                if not self._is_hurrying:
+                    await self._hurry(operation)
                 if self.revision < revision:
                     await operation.pause(_CATCH_UP_INTERVAL)
+
+    async def _hurry(self, operation: Operation) -> None:
+        """Polls for all waiters, because the long poll does not return for a revision that changed only other keys."""
+        self._is_hurrying = True
+        try:
+            await self._poll(operation, 0)
+        except UnavailableError:
+            pass
+        except RefusedError as error:
+            self.end(error)
+        finally:
+            self._is_hurrying = False
 
     async def _follow(self, operation: Operation) -> None:
         operation.on_failure = self._fall_behind
         while True:
-            if not await self._poll(operation, _POLL_TIME):
+            # The rest of a backlog may change only other keys, for which a long poll would not return.
+            if not await self._poll(operation, 0 if self.lag.is_behind else _POLL_TIME):
                 self._fall_behind()
                 await self._load(operation)
 
@@ -131,8 +144,8 @@ class CacheFeed(Service):
             self._apply(revision, {event.pair.key: None if event.kind else event.pair for event in events})
         self.revision = max(self.revision, polled.next - 1)
         self.target_revision = min(self.target_revision, header.revision)
-        self._lag.note(polled.events, self.revision, header.revision)
-        return not self._lag.is_worth_reloading(self._bytes)
+        self.lag.note(polled.events, self.revision, header.revision)
+        return not self.lag.is_worth_reloading(self._bytes)
 
     async def _load(self, operation: Operation) -> None:
         while True:
@@ -146,6 +159,7 @@ class CacheFeed(Service):
         changed.update((key, pair) for key, pair in loaded.items() if pair != self.pairs.get(key))
         self._apply(revision, changed)
         self.target_revision = revision
+        self.lag = _Lag()
 
     async def _read_all(self, operation: Operation) -> tuple[int, Pairs]:
         listing = Listing(self.span, kv.KvListWhat.KV_LIST_PAIRS, without_locks=self._without_locks)
@@ -199,8 +213,9 @@ class CacheHandle(Generic[V]):
 
     @property
     def is_current(self) -> bool:
-        """False from a failed request or the start of a reload until the cache has caught up, and once it has ended."""
-        return self._feed.is_running and self._feed.revision >= self._feed.target_revision
+        """False until the cache has caught up after a failed request or a large backlog, and once it has ended."""
+        feed = self._feed
+        return feed.is_running and feed.revision >= feed.target_revision and not feed.lag.is_behind
 
     def get(self, key: Bytes) -> TypedPair[V] | None:
         """Returns a pair without making a request, or None if the key does not exist.

@@ -1,3 +1,4 @@
+import type { KvCallOptions } from "../arguments/call-options.ts";
 import type { PendingWrites } from "./pending-writes.ts";
 
 /** The time limits and the kind of one call. */
@@ -12,6 +13,11 @@ export interface DeliveryLimits {
   readonly waitedLimitMs?: number;
   /** Only the first attempt is a long poll, because a server that is slow to fail looks like one that is waiting. */
   readonly waitsOnce?: boolean;
+  /**
+   * An attempt goes on beyond `timeoutMs` while data arrives. This is for calls that are repeated until they succeed,
+   * which would otherwise never end on a slow link.
+   */
+  readonly finishesDownload?: boolean;
   /** Called after each failed attempt. */
   readonly onFailure?: (reason: string) => void;
   readonly signal: AbortSignal | undefined;
@@ -21,4 +27,13 @@ export interface DeliveryLimits {
   readonly writes?: PendingWrites | undefined;
   /** The call counts towards the limits of the `CallQueue`, and may have to wait there. Default: false. */
   readonly usesQueue?: boolean;
+}
+
+/** The options with which the client itself reads a range in the background. */
+export type BackgroundReadOptions = KvCallOptions & Pick<DeliveryLimits, "finishesDownload">;
+
+export function downloadLimits({
+  finishesDownload,
+}: BackgroundReadOptions): Partial<DeliveryLimits> | undefined {
+  return finishesDownload === true ? { finishesDownload } : undefined;
 }

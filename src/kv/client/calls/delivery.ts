@@ -198,7 +198,8 @@ export class Delivery implements TimeoutExtender {
     const { endMs, receivedBytes } = this.attempt!;
     if (!this.limits.isWrite) this.downloadedBytes = Math.max(this.downloadedBytes, receivedBytes);
     const nowMs = world.nowMs();
-    const limitMs = policy.isInProcess === true ? Number.POSITIVE_INFINITY : this.remainingMs() + this.waitMs;
+    const isUnlimited = policy.isInProcess === true || this.limits.finishesDownload === true;
+    const limitMs = isUnlimited ? Number.POSITIVE_INFINITY : this.remainingMs() + this.waitMs;
     const extensionMs = Math.min(endMs - nowMs, limitMs);
     if (extensionMs > 0) this.extendedMs = nowMs + extensionMs - this.attemptStartedMs;
     return extensionMs;

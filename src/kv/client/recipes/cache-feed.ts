@@ -1,5 +1,5 @@
 import { KvEventKind, type KvWatchOk } from "../../gen/kv.ts";
-import type { KvCallOptions } from "../arguments/call-options.ts";
+import type { BackgroundReadOptions } from "../calls/delivery-limits.ts";
 import { hasCode } from "../calls/try-failure.ts";
 import type { KvDeleteRangeOptions } from "../keys/transaction.ts";
 import { WAIT_MS, type Watch } from "../watches/watch.ts";
@@ -25,7 +25,7 @@ export class CacheFeed {
   private readonly store: Store;
   private readonly options: FeedOptions;
   private readonly watch: Watch;
-  private readonly lag = new CacheLag();
+  private lag = new CacheLag();
   private line: WatchLine | undefined;
   /** The revision at which the feed has caught up. After a failure, it is unknown until a server responds. */
   private targetRevision = UNKNOWN;
@@ -38,15 +38,16 @@ export class CacheFeed {
   }
 
   get isCurrent(): boolean {
-    return this.reloading === undefined && this.pairs.revision >= this.targetRevision;
+    return this.reloading === undefined && !this.lag.isBehind && this.pairs.revision >= this.targetRevision;
   }
 
   /** Reads a new copy beside the old copy, and then switches to it. */
-  async load(limits: KvCallOptions): Promise<void> {
+  async load(limits: BackgroundReadOptions): Promise<void> {
     let loaded: CachedPairs | undefined;
     while (loaded === undefined) loaded = await this.readAll(limits);
     const older = this.pairs;
     this.targetRevision = loaded.revision;
+    this.lag = new CacheLag();
     if (loaded.revision <= older.revision) return;
     this.pairs = loaded;
     this.options.onRevision(loaded.revision, loaded.changesSince(older));
@@ -59,7 +60,8 @@ export class CacheFeed {
     this.line = watches.take();
     try {
       for (;;) {
-        await this.poll(WAIT_MS);
+        // The rest of a backlog may change only other keys, for which a long poll would not return.
+        await this.poll(this.lag.isBehind ? 0 : WAIT_MS);
         // Let the process's other caches apply their responses first. Sending a request takes longer than that.
         await new Promise<void>((resolve) => world.endOfTurn(resolve));
       }
@@ -73,7 +75,9 @@ export class CacheFeed {
   async poll(waitMs: number): Promise<void> {
     if (await this.applyNext(waitMs)) return;
     const { signal } = this.options;
-    this.reloading ??= this.store.core.outages.outlast({ signal }, () => this.load({ signal }));
+    this.reloading ??= this.store.core.outages.outlast({ signal }, () =>
+      this.load({ signal, finishesDownload: true }),
+    );
     await this.reloading;
     this.reloading = undefined;
   }
@@ -96,7 +100,7 @@ export class CacheFeed {
   }
 
   /** Reads the cache's whole key range from the store. Returns undefined if a compaction interrupts the read. */
-  private async readAll(limits: KvCallOptions): Promise<CachedPairs | undefined> {
+  private async readAll(limits: BackgroundReadOptions): Promise<CachedPairs | undefined> {
     const loaded = new CachedPairs();
     try {
       for await (const { pairs, revision } of this.store.pages({ ...this.options.range, ...limits })) {

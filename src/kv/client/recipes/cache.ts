@@ -81,7 +81,7 @@ export class KvCache<Value = Buffer> {
     return this.feed.pairs.revision;
   }
 
-  /** False from a failed request or the start of a reload until the cache has caught up, and after it has ended. */
+  /** False until the cache has caught up after a failed request or a large backlog, and after the cache has ended. */
   get isCurrent(): boolean {
     return this.feed.isCurrent && !this.stop.signal.aborted;
   }

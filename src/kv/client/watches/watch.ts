@@ -16,6 +16,7 @@ import type { KvCallOptions, KvRangeOptions } from "../arguments/call-options.ts
 import { type KvBytes, keyAfter, keyBytes } from "../arguments/key-value-bytes.ts";
 import { boundsOf, checkedInteger, limitsOf } from "../arguments/read-arguments.ts";
 import { Delivery } from "../calls/delivery.ts";
+import type { BackgroundReadOptions } from "../calls/delivery-limits.ts";
 import type { Outages } from "../calls/outages.ts";
 import { withUpgradeHint } from "../keys/old-servers.ts";
 import { type KvPair, type KvRange, ownBytes } from "../keys/results.ts";
@@ -82,7 +83,7 @@ export const WAIT_MS = 20_000;
 const ANSWER_MS = 5_000;
 
 export interface WatchParts {
-  readonly range: (range: KvRangeOptions) => Promise<KvRange>;
+  readonly range: (range: KvRangeOptions & BackgroundReadOptions) => Promise<KvRange>;
   readonly lines: WatchLines;
   readonly outages: Outages;
   /** The default timeout of one call. */
@@ -170,8 +171,9 @@ export class Watch {
     const { start, revision } = state;
     const end =
       Buffer.compare(span.start, span.end) === 0 && span.end.length > 0 ? keyAfter(span.start) : span.end;
+    const finishesDownload = limits.timeoutMs === undefined;
     return parts.outages.outlast(limits, () =>
-      parts.range({ start, end, revision, withoutLocks, ...limits }),
+      parts.range({ start, end, revision, withoutLocks, finishesDownload, ...limits }),
     );
   }
 
@@ -277,6 +279,7 @@ export class Watch {
         // After a failure, ask for an immediate response, so that the end of an outage is reported without delay.
         waitMs: hasFailed ? 0 : waitMs,
         waitsOnce: true,
+        finishesDownload: limits.timeoutMs === undefined,
         onFailure: (reason) => {
           hasFailed = true;
           onFailure?.();

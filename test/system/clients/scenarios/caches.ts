@@ -79,6 +79,38 @@ export const CACHE_SCENARIOS: Scenarios = {
     assert.ok(passedBytes < 16 << 20, `${passedBytes} bytes of a backlog of 24 MiB`);
   },
 
+  async "3.1, 13.3: a cache recovers on a link where one response takes longer than the timeout"({
+    drive,
+    proxy,
+    port,
+    kv,
+  }) {
+    const client = drive({ timeoutMs: 500 });
+    await repeatUntil(client, "cache narrow/", /^-$/);
+    proxy.bytesPerSecond = 500_000;
+    for (const isCompacted of [false, true]) {
+      proxy.redirect(undefined);
+      await repeatUntil(client, "cache-current", /false/);
+      await kv.put("narrow/k", Buffer.alloc(600_000));
+      const { revision } = await kv.put("uncached", "");
+      if (isCompacted) await kv.compact(revision);
+      proxy.redirect(port);
+      await repeatUntil(client, "cache-current", /true/);
+    }
+  },
+
+  async "13.3: a cache is not current while it fetches a large backlog"({ drive, proxy, kv }) {
+    const client = drive();
+    await client.says("cache burst/ → -");
+    await proxy.holdReplies(async () => {
+      for (let count = 0; count < 12; count++) await kv.put(`burst/${count}`, Buffer.alloc(1 << 20));
+      proxy.bytesPerSecond = 1_000_000;
+    });
+    await repeatUntil(client, "cache-current", /false/);
+    proxy.bytesPerSecond = Number.POSITIVE_INFINITY;
+    await repeatUntil(client, "cache-current", /true/);
+  },
+
   async "13.4: a cache ends visibly beyond its size limit, and in another cluster"({ drive, proxy, kv }) {
     const client = drive();
     const hasEnded = async (code: string): Promise<void> => {
