@@ -198,6 +198,15 @@ onBothEngines({
     assert.match((await exitsWith(2, site, `${back} --dry-run --diff`)).stdout, "t-eu/a");
   },
 
+  async "the patterns of an exported directory do not apply to a sibling whose name starts alike"(site) {
+    const kv = site.client();
+    await fill(kv, "sibling/", { "web/port": "1", "web/tmp/a": "1", "webhooks/tmp/a": "1" });
+    const tree = directory({ "webhooks/url": "1" });
+    await output(site, `export --prefix sibling/web/ --dir ${tree}/web --exclude tmp`);
+    await output(site, `import ${tree} --prefix sibling/ ${SYNC}`);
+    assert.equal(await contents(kv, "sibling/"), ["web/port=1", "web/tmp/a=1", "webhooks/url=1"]);
+  },
+
   async "diff and log suggest --prefix for a key that they do not find"(site) {
     const start = await fill(site.client(), "q/", { a: "1" });
     for (const command of [`diff q/ --at ${start}`, "log q/"])

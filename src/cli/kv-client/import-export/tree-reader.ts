@@ -1,5 +1,5 @@
 import { lstatSync, readdirSync, readFileSync, readlinkSync, realpathSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { dirname, join, sep } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { errnoOf } from "../../../base/system-error.ts";
 import { KV_VALUE_MAX } from "../../../kv/gen/kv.ts";
@@ -36,7 +36,7 @@ export class TreeReader {
   private readonly root: string;
   private readonly prefix: Buffer;
   private readonly excludedPaths: Pick<Exclusions, "has" | "hasAll">;
-  /** The finished exports that had exclusions, by the real path of their directory. */
+  /** The finished exports that had exclusions, by the real path of their directory with a final separator. */
   private readonly exports = new Map<string, { readonly prefix: Buffer; readonly exclusions: Exclusions }>();
   /** The paths of the files that an export did not write, although their keys existed. */
   private readonly skippedPaths = new Set<string>();
@@ -103,16 +103,14 @@ export class TreeReader {
   excludesAll(prefix: Buffer): boolean {
     if (!startsWith(prefix, this.prefix)) return false;
     const rest = prefix.subarray(this.prefix.length);
-    return this.excludedPaths.hasAll(rest) || this.wasExcluded(`${this.root}/${rest}`, "hasAll");
+    return this.excludedPaths.hasAll(rest) || this.wasExcluded(`${join(this.root, sep)}${rest}`, "hasAll");
   }
 
   private wasExcluded(path: string, test: "has" | "hasAll"): boolean {
     return [...this.exports].some(
       ([directory, { prefix, exclusions }]) =>
         path.startsWith(directory) &&
-        exclusions[test](
-          Buffer.concat([prefix, Buffer.from(path.slice(directory.length).replace(/^\//, ""))]),
-        ),
+        exclusions[test](Buffer.concat([prefix, Buffer.from(path.slice(directory.length))])),
     );
   }
 
@@ -153,7 +151,10 @@ export class TreeReader {
     const marker = parseMarker(readFileSync(path, "utf8"));
     for (const skipped of marker?.skipped ?? []) this.skippedPaths.add(join(directory, skipped));
     if (marker?.last)
-      this.exports.set(directory, { prefix: marker.prefix, exclusions: new Exclusions(marker.exclude) });
+      this.exports.set(join(directory, sep), {
+        prefix: marker.prefix,
+        exclusions: new Exclusions(marker.exclude),
+      });
     else this.isCutShort = true;
   }
 }
