@@ -207,6 +207,21 @@ onBothEngines({
     assert.equal(await contents(kv, "sibling/"), ["web/port=1", "web/tmp/a=1", "webhooks/url=1"]);
   },
 
+  async "a diff escapes both values if one of them is not plain text"(site) {
+    await fill(site.client(), "escape/", { a: "C:\\a\nx", b: "x\\r", c: "C:\\a" });
+    const tree = directory({ a: "C:\\a\nx\r", b: "x\r", c: "C:\\b" });
+    const diff = await output(site, `import ${tree} --prefix escape/ --dry-run --diff`);
+    assert.equal(diff.match(/^[-+ ][Cx].*/gm), [
+      " C:\\\\a",
+      "-x",
+      "+x\\r",
+      "-x\\\\r",
+      "+x\\r",
+      "-C:\\a",
+      "+C:\\b",
+    ]);
+  },
+
   async "diff and log suggest --prefix for a key that they do not find"(site) {
     const start = await fill(site.client(), "q/", { a: "1" });
     for (const command of [`diff q/ --at ${start}`, "log q/"])

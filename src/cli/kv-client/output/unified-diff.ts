@@ -33,8 +33,10 @@ export function differenceJson({ key, before, after }: Difference, isHex: boolea
 
 /** Formats a difference as a unified diff, in colour if `output` supports it. */
 export function unifiedDiff(output: Output, { key, before, after }: Difference, isHex: boolean): string {
-  const old = linesOf(before, isHex);
-  const now = linesOf(after, isHex);
+  // Escape both sides or neither, so that equal lines look equal and different lines look different.
+  const isPlainText = [before, after].every((side) => side === undefined || isPrintable(side.value));
+  const old = linesOf(before, isHex, isPlainText);
+  const now = linesOf(after, isHex, isPlainText);
   const text = (lines: readonly string[]): string => lines.map((line) => `${line}\n`).join("");
   const whole = { oldStart: 1, oldLines: old.length, newStart: 1, newLines: now.length };
   const hunks = structuredPatch("", "", text(old), text(now), "", "", {
@@ -58,11 +60,11 @@ function labelOf(side: Side | undefined): string {
   return side.modRevision === undefined ? "planned" : `revision ${side.modRevision}`;
 }
 
-/** Splits a value into lines, and escapes it if it is not plain text. A final newline gives an empty last line. */
-function linesOf(side: Side | undefined, isHex: boolean): string[] {
+/** Splits a value into lines, and escapes them unless `isPlainText`. A final newline gives an empty last line. */
+function linesOf(side: Side | undefined, isHex: boolean, isPlainText: boolean): string[] {
   if (side === undefined) return [];
   if (isHex) return [formatData(side.value, true)];
-  if (isPrintable(side.value)) return side.value.toString().split("\n");
+  if (isPlainText) return side.value.toString().split("\n");
   const lines = side.value.toString("latin1").split("\n");
   return lines.map((line) => formatData(Buffer.from(line, "latin1"), false));
 }
