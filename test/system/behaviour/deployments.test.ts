@@ -222,6 +222,17 @@ onBothEngines({
     ]);
   },
 
+  async "import --strict rejects an empty prefix"(site) {
+    const kv = site.client();
+    const command = `import ${directory({ "unset/a": "1" })}`;
+    for (const option of ["--prefix=", "--add-prefix="])
+      assert.match((await exitsWith(2, site, `${command} ${option} --strict`)).stderr, "prefix is empty");
+    assert.equal(await contents(kv, "unset/"), []);
+    for (const options of ["--prefix=", "--strict", "--prefix= --strict --whole-store"])
+      await output(site, `${command} ${options}`);
+    assert.equal(await contents(kv, "unset/"), ["a=1"]);
+  },
+
   async "diff and log suggest --prefix for a key that they do not find"(site) {
     const start = await fill(site.client(), "q/", { a: "1" });
     for (const command of [`diff q/ --at ${start}`, "log q/"])

@@ -108,9 +108,12 @@ function usage(problem: string): CommandFailure {
 
 function selectionOf(options: ImportOptions, isHex: boolean): Selection {
   const { prefix, addPrefix, stripPrefix, withExpiring } = options;
-  // Reject an empty prefix, so that an unset shell variable cannot make --delete-others apply to the whole store.
-  if (options.deleteOthers && !options.wholeStore && (prefix ?? addPrefix) === "")
-    throw usage("the prefix is empty; add --whole-store to delete keys anywhere in the store");
+  // Reject an empty prefix, so that an unset shell variable cannot make the import apply to the whole store.
+  if ((prefix ?? addPrefix) === "" && !options.wholeStore) {
+    if (options.deleteOthers)
+      throw usage("the prefix is empty; add --whole-store to delete keys anywhere in the store");
+    if (options.strict) throw rejection("the prefix is empty; give a prefix, or leave out the option");
+  }
   const bytesOf = (text: string = ""): Buffer => Buffer.from(parseData(text, isHex));
   return {
     rename: { from: bytesOf(stripPrefix), to: bytesOf(addPrefix) },
