@@ -233,6 +233,18 @@ onBothEngines({
     assert.equal(await contents(kv, "unset/"), ["a=1"]);
   },
 
+  async "the printed advice reverses an atomic change whose old values need several transactions"(site) {
+    const kv = site.client();
+    const start = await fill(kv, "shrink/", { port: "1" });
+    for (const name of "abcde") await kv.put(`shrink/${name}`, "x".repeat(700_000));
+    for (const command of [`import ${directory({ port: "1" })} ${SYNC}`, `rollback --to ${start}`]) {
+      const { stderr } = await exitsWith(0, site, `${command} --prefix shrink/`);
+      assert.is(await kv.count({ prefix: "shrink/" }), 1);
+      await output(site, `rollback --prefix shrink/ ${/back with (--undo [^;\n]+)/.exec(stderr)![1]}`);
+      assert.is(await kv.count({ prefix: "shrink/" }), 6);
+    }
+  },
+
   async "diff and log suggest --prefix for a key that they do not find"(site) {
     const start = await fill(site.client(), "q/", { a: "1" });
     for (const command of [`diff q/ --at ${start}`, "log q/"])

@@ -56,7 +56,8 @@ export function reversalAdvice(
   { isAtomic, revision, startRevision }: BulkResult,
   replacedExpiring: boolean,
 ): string {
-  const option = isAtomic ? `--undo ${revision}` : `--to ${startRevision}`;
+  // The reversal of one transaction may need several, because it writes the old values. If it fits, it is still atomic.
+  const option = isAtomic ? `--undo ${revision} --batches` : `--to ${startRevision}`;
   const limit = replacedExpiring ? ", which does not restore values that had a lease" : "";
   return `to reverse the writes of this run, roll the same keys back with ${option}${limit}`;
 }
