@@ -245,6 +245,16 @@ onBothEngines({
     }
   },
 
+  async "the advice for a file that has become a directory includes the way back"(site) {
+    const kv = site.client();
+    const start = await fill(kv, "split/", { db: "old" });
+    const sync = `import ${directory({ "db/host": "new" })} --prefix split/ ${SYNC}`;
+    assert.match((await exitsWith(2, site, sync)).stderr, /with del.*--to and a revision before the del/);
+    for (const command of ["del split/db", sync, `rollback --prefix split/ --strict --to ${start}`])
+      await output(site, command);
+    assert.equal(await contents(kv, "split/"), ["db=old"]);
+  },
+
   async "diff and log suggest --prefix for a key that they do not find"(site) {
     const start = await fill(site.client(), "q/", { a: "1" });
     for (const command of [`diff q/ --at ${start}`, "log q/"])

@@ -52,9 +52,10 @@ const NOT_COVERED: SkipReason = {
   message: "did not delete keys that the input could not contain",
   isFailure: false,
 };
+/** An export skips `a` if `a/b` exists too, so a directory does not show that the key of its name should be deleted. */
 const NOW_A_DIRECTORY: SkipReason = {
   message:
-    "did not delete keys that have the name of a directory (if they are obsolete, delete them with del)",
+    "did not delete keys that have the name of a directory (if they are obsolete, delete them with del; undoing an import does not restore them, so roll back with --to and a revision before the del)",
   isFailure: false,
   leavesDifference: true,
 };
