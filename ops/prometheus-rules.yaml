@@ -56,7 +56,7 @@ groups:
         labels: { severity: look }
         annotations:
           summary: "The leader has changed {{ $value }} times in 15 minutes"
-          action: "Look for a slow disk, a busy machine or a bad network; then raise --election-timeout-ms."
+          action: "Look for a slow disk, a busy machine, or a network that loses packets or has a wrong MTU; then raise --election-timeout-ms."
       # One failure keeps the rate above 0 for the whole window, so the window is less than half of the wait.
       - alert: SundialWritesFail
         expr: rate(sundial_proposals_failed_total[2m]) > 0

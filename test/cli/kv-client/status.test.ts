@@ -118,12 +118,13 @@ test("status without --server looks at all members, and ends with what they come
   );
 });
 
-test("status says that writes have stopped if the leader is blocked and the others are short of space", async () => {
+test("status says that writes are rejected if the leader is blocked and the others are short of space", async () => {
   const cluster = new FakeCluster(3);
   for (const server of cluster.servers) server.alarms = KV_ALARM_DISK_FULL;
   cluster.servers[cluster.servers[0]!.leader - 1]!.alarms |= KV_ALARM_BLOCKED;
   const { stderr } = await runKvClient(cluster, ["status", "--check"], { isAlone: true });
-  assert.match(stderr, "No write can succeed");
+  assert.match(stderr, "Writes are being rejected");
+  assert.not.match(stderr, "start any server");
 });
 
 test("status --check is one line, and fails when anything is wrong", async () => {

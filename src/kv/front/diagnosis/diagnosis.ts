@@ -137,15 +137,15 @@ function withoutStoringQuorum(views: readonly MemberView[], members: readonly Up
   const isQuorum = (count: number): boolean => 2 * count > voters.length;
   if (voters.length === 1 || !isQuorum(active.length) || isQuorum(active.length - failing.length)) return [];
   const names = failing.map(({ header, status }) => `server ${header.server} (${diskFault(status.alarms)})`);
-  const advice = `repair the disk of ${names.join(" and ")}, or start any server that is down`;
+  const orStart = active.length < voters.length ? ", or start any server that is down" : "";
+  const advice = `repair the disk of ${names.join(" and ")}${orStart}`;
   const blocked = failing.filter(({ status }) => healthOf(status.alarms).state === "blocked");
+  if (!isQuorum(active.length - blocked.length))
+    return [serious(0, "no write can succeed, because too few voters can store it", advice)];
   // A full leader does not hand over to a voter that is short of space too, so that voter's reserve does not help.
   const isLeaderBlocked = blocked.some(({ header, status }) => status.leader === header.server);
-  const text =
-    isQuorum(active.length - blocked.length) && !isLeaderBlocked
-      ? "writes can fail at any moment, because too few voters have room for them"
-      : "no write can succeed, because too few voters can store it";
-  return [serious(0, text, advice)];
+  const effect = isLeaderBlocked ? "writes are being rejected" : "writes can fail at any moment";
+  return [serious(0, `${effect}, because too few voters have room for them`, advice)];
 }
 
 function diskFault(alarms: number): string {
