@@ -35,9 +35,10 @@ func (f *cacheFeed) start(ctx context.Context) error {
 func (f *cacheFeed) follow() (err error) {
 	for err == nil {
 		wait := watchWait
-		// The rest of a backlog may change only other keys, for which a long poll would not return.
+		// The rest of a backlog may change only other keys, for which a long poll would not return. A poll without
+		// any wait would use the connection of the application's calls, and delay them.
 		if f.state.isBehind() {
-			wait = 0
+			wait = time.Millisecond
 		}
 		err = f.poll(wait)
 		// A gateway returns ErrTooLarge for a revision whose changes do not fit in one response.
@@ -52,8 +53,10 @@ func (f *cacheFeed) pollOnRequest() {
 	for {
 		select {
 		case <-f.hurry:
-			// If the error persists, follow handles it.
-			_ = f.poll(0)
+			// While the cache is behind, follow's polls return at once. It also handles an error that persists.
+			if !f.state.isBehind() {
+				_ = f.poll(0)
+			}
 		case <-f.state.ctx.Done():
 			return
 		}

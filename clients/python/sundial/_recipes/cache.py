@@ -5,13 +5,13 @@ from __future__ import annotations
 import itertools
 import math
 import weakref
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import Any, Generic, TypeVar
 
 from .._core.engine import Engine, Operation
 from .._core.lists import Listing
 from .._core.watch import poll
-from .._errors import ClosedError, CompactedError, Error, LimitError, RefusedError, UnavailableError, WaitTimeoutError
+from .._errors import ClosedError, CompactedError, Error, LimitError, RefusedError, WaitTimeoutError
 from .._keys import Bytes, Span, contains
 from ..gen import kv
 from .cache_changes import Backlog, Difference
@@ -79,6 +79,7 @@ class CacheFeed(Service):
         self._max_bytes = max_bytes
         self.lag = _Lag()
         self._is_hurrying = False
+        self._wake_hurry: Callable[[], None] = lambda: None
         self._was_stopped_by_client = False
 
     def require_readable(self) -> None:
@@ -94,27 +95,29 @@ class CacheFeed(Service):
     async def open(self, operation: Operation) -> None:
         await self._load(operation)
         self.start(self._follow)
+        self.start(self._hurry)
 
     async def wait_for(self, revision: int, timeout: float) -> None:
         with Operation(self.engine, "wait", timeout) as operation, self.joined_by(operation):
             while self.revision < revision:
                 if operation.time_left <= 0:
                     raise WaitTimeoutError(f"the cache did not reach revision {revision} within {timeout:g} seconds")
-                if not self._is_hurrying:
-                    await self._hurry(operation)
-                if self.revision < revision:
-                    await operation.pause(_CATCH_UP_INTERVAL)
+                # While the cache is behind, its own polls return at once.
+                if not self._is_hurrying and not self.lag.is_behind:
+                    self._is_hurrying = True
+                    self._wake_hurry()
+                await operation.pause(_CATCH_UP_INTERVAL)
 
     async def _hurry(self, operation: Operation) -> None:
-        """Polls for all waiters, because the long poll does not return for a revision that changed only other keys."""
-        self._is_hurrying = True
-        try:
+        """Polls for the waiters, because the long poll does not return for a revision that changed only other keys.
+
+        This is a task of its own, so that a waiter's timeout does not abandon a response that is on its way.
+        """
+        self._wake_hurry = operation.wake
+        while True:
+            while not self._is_hurrying:
+                await operation.pause()
             await self._poll(operation, 0)
-        except UnavailableError:
-            pass
-        except RefusedError as error:
-            self.end(error)
-        finally:
             self._is_hurrying = False
 
     async def _follow(self, operation: Operation) -> None:
@@ -142,7 +145,9 @@ class CacheFeed(Service):
         operation.require_running()
         for revision, events in itertools.groupby(polled.events, lambda event: event.pair.mod_revision):
             self._apply(revision, {event.pair.key: None if event.kind else event.pair for event in events})
-        self.revision = max(self.revision, polled.next - 1)
+        if polled.next - 1 > self.revision:
+            self.revision = polled.next - 1
+            self.notify()
         self.target_revision = min(self.target_revision, header.revision)
         self.lag.note(polled.events, self.revision, header.revision)
         return not self.lag.is_worth_reloading(self._bytes)

@@ -38,7 +38,12 @@ export class CacheFeed {
   }
 
   get isCurrent(): boolean {
-    return this.reloading === undefined && !this.lag.isBehind && this.pairs.revision >= this.targetRevision;
+    return !this.isCatchingUp && this.pairs.revision >= this.targetRevision;
+  }
+
+  /** Whether the feed is already fetching changes without waiting, so that another poll would only repeat them. */
+  get isCatchingUp(): boolean {
+    return this.lag.isBehind || this.reloading !== undefined;
   }
 
   /** Reads a new copy beside the old copy, and then switches to it. */

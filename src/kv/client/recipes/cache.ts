@@ -168,7 +168,7 @@ export class KvCache<Value = Buffer> {
   private async hurry(): Promise<void> {
     const { revision } = this;
     this.isHurrying = true;
-    await this.feed.poll(0);
+    if (!this.feed.isCatchingUp) await this.feed.poll(0);
     if (this.revision === revision) await this.store.core.outages.pause(POLL_PAUSE_MS, this.stop.signal);
     this.isHurrying = false;
     this.waits.endAll();
