@@ -20,7 +20,8 @@ func (l *cacheLag) note(events []wire.KvEvent, cacheRevision, storeRevision uint
 		*l = cacheLag{storeRevision: storeRevision, isBehind: l.bytes > 0 && cacheRevision < storeRevision}
 		return
 	}
-	l.isBehind = true
+	// An empty response may come from a server that lags, which must not be polled in a tight loop.
+	l.isBehind = len(events) > 0
 	for _, event := range events {
 		l.bytes += sizeOf(event.Pair)
 	}

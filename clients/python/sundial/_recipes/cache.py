@@ -5,7 +5,7 @@ from __future__ import annotations
 import itertools
 import math
 import weakref
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Sequence
 from typing import Any, Generic, TypeVar
 
 from .._core.engine import Engine, Operation
@@ -45,10 +45,11 @@ class _Lag:
         #: The size of the changes that the cache has received without reaching that revision.
         self._bytes = 0
 
-    def note(self, events: Iterable[kv.KvEvent], cache_revision: int, store_revision: int) -> None:
+    def note(self, events: Sequence[kv.KvEvent], cache_revision: int, store_revision: int) -> None:
         """Call this after applying the events of a response."""
         if cache_revision < self._store_revision:
-            self.is_behind = True
+            # An empty response may come from a server that lags, which must not be polled in a tight loop.
+            self.is_behind = len(events) > 0
             self._bytes += sum(_size(event.pair) for event in events)
         else:
             self.is_behind = self._bytes > 0 and cache_revision < store_revision

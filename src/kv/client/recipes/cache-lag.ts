@@ -15,7 +15,8 @@ export class CacheLag {
   /** Call this after applying the `events` of a response. */
   note(events: readonly KvEvent[], cacheRevision: number, storeRevision: number): void {
     if (cacheRevision < this.storeRevision) {
-      this.isBehind = true;
+      // An empty response may come from a server that lags, which must not be polled in a tight loop.
+      this.isBehind = events.length > 0;
       for (const { pair } of events) this.bytes += pair.key.length + pair.value.length;
       return;
     }

@@ -556,6 +556,10 @@ func doRecipe(ctx context.Context, command, key string, w []string) (_ any, err 
 		return cache.IsCurrent(), nil
 	case "cache-wait":
 		err = cache.WaitFor(ctx, uint64(number(key)))
+	case "cache-wait-briefly":
+		brief, cancel := context.WithTimeout(ctx, 50*time.Millisecond)
+		defer cancel()
+		return cache.WaitFor(brief, uint64(number(key))) == nil, nil
 	case "cache-next":
 		batch, err, _ := nextChanges()
 		texts := textsOf(batch.Changes, func(change kv.ItemChange[[]byte]) string { return string(change.Kind) + "," + change.Key })

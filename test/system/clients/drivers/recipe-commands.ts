@@ -47,6 +47,11 @@ export const recipeCommands = (kv: () => KvClient, limits: () => KvCallOptions):
       .join(" "),
   "cache-current": async () => cache.isCurrent,
   "cache-wait": (revision) => cache.waitFor(Number(revision)),
+  "cache-wait-briefly": (revision) =>
+    cache.waitFor(Number(revision), { timeoutMs: 50 }).then(
+      () => true,
+      () => false,
+    ),
   /** The next notification, with its words sorted. */
   async "cache-next"() {
     const batch = (await changes.next()).value!;

@@ -58,6 +58,12 @@ class RecipeCommands:
                 return self.cache.is_current
             case ["cache-wait", revision]:
                 await call(self.cache.wait_for, int(revision))
+            case ["cache-wait-briefly", revision]:
+                try:
+                    await call(self.cache.wait_for, int(revision), timeout=0.05)
+                except sundial.WaitTimeoutError:
+                    return False
+                return True
             case ["cache-next"]:
                 batch = await next_of(self.changes)
                 changes = [b"delete," + key for key in batch.deleted] + [b"put," + pair.key for pair in batch.updated]

@@ -111,6 +111,17 @@ export const CACHE_SCENARIOS: Scenarios = {
     await repeatUntil(client, "cache-current", /true/);
   },
 
+  async "13.2: waits that time out do not repeat the request for a slow response"({ drive, proxy, kv }) {
+    const client = drive();
+    await client.says("cache impatient/ → -");
+    const { revision } = await kv.put("uncached", "");
+    proxy.resultDelayMs = 1_000;
+    proxy.passed.length = 0;
+    await repeatUntil(client, `cache-wait-briefly ${revision}`, /true/);
+    const polls = proxy.passed.filter(({ bytes }) => Buffer.from(bytes).includes("impatient/"));
+    assert.ok(polls.length <= 4, `${polls.length} polls`);
+  },
+
   async "13.4: a cache ends visibly beyond its size limit, and in another cluster"({ drive, proxy, kv }) {
     const client = drive();
     const hasEnded = async (code: string): Promise<void> => {
