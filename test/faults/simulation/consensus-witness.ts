@@ -259,7 +259,7 @@ export class ConsensusWitness {
     if (restart !== null) this.checkRestart(seen, restart);
     const first = entries[0];
     if (first === undefined) return;
-    this.checkCut(seen, first);
+    this.checkCut(seen, first, hardState.currentTerm);
     let prevTerm = termAt(raft, first.index - 1) ?? 0;
     for (const entry of entries) {
       seen.terms[entry.index] = entry.term;
@@ -282,9 +282,10 @@ export class ConsensusWitness {
   }
 
   /** What stood at and behind the first new entry gives way. */
-  private checkCut(seen: Seen, first: LogPosition): void {
+  private checkCut(seen: Seen, first: LogPosition, currentTerm: Term): void {
     const { server, terms, leadsTerm } = seen;
-    if (first.index < terms.length && first.term === leadsTerm)
+    // In a later term, another leader may bring back an entry that this server once wrote (Figure 8 of the paper).
+    if (first.index < terms.length && first.term === leadsTerm && currentTerm === leadsTerm)
       this.violations.add(
         `server ${server.id} leads term ${leadsTerm}, and cuts its own log at ${first.index}`,
       );
