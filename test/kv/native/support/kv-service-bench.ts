@@ -130,7 +130,7 @@ export class KvServiceBench {
       memory: new KeyMemory({ store: this.machine.store, limitBytes: () => this.keyMemoryBytes }),
       quota: new Quota(this.machine),
       checks: { alarms: 0 },
-      followers: { isAnyLagging: false },
+      followers: { isAnyLagging: false, of: () => undefined },
       housekeeper: { isHeldUp: false },
       stamper: { nowMs: () => 0 },
       searches: new Searches(new ProcessClock(this.clock, 0), 100),
