@@ -355,31 +355,32 @@ export class ConsensusWitness {
   }
 
   /**
-   * The committed entry is, or was once, on the disks of all members, but for those that have lost something since. One that
-   * is being added counts from when that is committed.
+   * The entry is, or was once, on the disks of all members, except those that have lost data since. A new member counts once
+   * its addition is committed. If nothing is committed at `index` yet, the entry is the one in the log of `raft`.
    */
-  isEverywhere(index: LogIndex, { configuration, committedConfiguration }: Raft): boolean {
+  isEverywhere(index: LogIndex, raft: Raft): boolean {
     if (index <= this.everywhereIndex) return true;
-    const before = membersOf(committedConfiguration);
-    const members = membersOf(configuration).filter((id) => before.includes(id));
-    if (this.copiesOf(index, members) < members.length) return false;
+    const before = membersOf(raft.committedConfiguration);
+    const members = membersOf(raft.configuration).filter((id) => before.includes(id));
+    const term = this.committed[index] ?? termAt(raft, index);
+    if (this.copiesOf(index, term, members) < members.length) return false;
     this.everywhereIndex = index;
     return true;
   }
 
-  private copiesOf(index: LogIndex, among: readonly ServerId[]): number {
+  private copiesOf(index: LogIndex, term: Term | undefined, among: readonly ServerId[]): number {
     let copies = 0;
     for (const id of among) {
       const seen = this.seen.get(id);
       if (seen === undefined) continue;
-      if (this.bereft.has(id) || this.hasInStore(id, index) || this.holds(seen.log, index)) copies += 1;
+      if (this.bereft.has(id) || this.hasInStore(id, index) || this.holds(seen.log, index, term)) copies += 1;
     }
     return copies;
   }
 
   /** By the configuration that was in force when it was committed. */
   private checkMajority(index: LogIndex): void {
-    const copies = this.copiesOf(index, this.quorum);
+    const copies = this.copiesOf(index, this.committed[index], this.quorum);
     if (copies < majorityOf(this.quorum.length))
       this.violations.add(
         `entry ${index}/${this.committed[index]} is committed with ${copies} copies on disk`,
@@ -387,9 +388,8 @@ export class ConsensusWitness {
   }
 
   /** The entry itself, and not only one of that term. */
-  private holds(log: DurableLog, index: LogIndex): boolean {
-    const term = log.termAt(index);
-    if (term === undefined || term !== this.committed[index]) return false;
+  private holds(log: DurableLog, index: LogIndex, term: Term | undefined): boolean {
+    if (term === undefined || log.termAt(index) !== term) return false;
     const known = this.known[index]?.get(term);
     return known === undefined || known.checksum === log.checksumAt(index);
   }

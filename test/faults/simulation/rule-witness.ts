@@ -128,10 +128,8 @@ export class RuleWitness {
   private checkDiscard({ discardIndex }: Pick<Ready, "discardIndex">): void {
     if (discardIndex === this.discardIndex) return;
     this.discardIndex = discardIndex;
-    // All may have what is not committed yet.
-    const index = Math.min(discardIndex, this.consensus.commitIndex);
-    if (!this.consensus.isEverywhere(index, this.raft))
-      this.violations.add(`server ${this.id} takes entry ${index} to be on all disks`);
+    if (!this.consensus.isEverywhere(discardIndex, this.raft))
+      this.violations.add(`server ${this.id} takes entry ${discardIndex} to be on all disks`);
   }
 
   private checkReads({ confirmedReads, refusedReads }: Ready): void {
