@@ -45,8 +45,8 @@ const udpOptions = process.argv.includes("--no-cache") ? { duplicateCache: false
 const server = new RpcServer({
   services: [tallyV1Service(handlers)],
   authenticate,
-  // Reply in the order of the calls, which a libtirpc TCP client needs to recover from a timeout.
-  limits: { callsInFlightLimit: 1 },
+  // Finish each call before the next one starts, as svc_run does.
+  oneCallAtATime: true,
 });
 const tcp = await server.listen({ host: "127.0.0.1" });
 const udp = await server.listenUdp({ host: "127.0.0.1" }, udpOptions);

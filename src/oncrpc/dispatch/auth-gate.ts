@@ -61,7 +61,7 @@ export class AuthGate {
     }
     callBegan(call);
     const started = Promise.all([action, previous]).then(async ([start]) => {
-      if (!origin.hasRoom) await origin.room();
+      if (origin.isOpen && !origin.hasRoom) await origin.room();
       if (this.queues.get(origin) === started) this.queues.delete(origin);
       if (origin.isOpen) contain(start, (error) => origin.fail(error));
       else this.owner.drop(call);

@@ -14,6 +14,7 @@ import type {
   TransportKind,
 } from "../procedure.ts";
 import type { TlsSession } from "../tls-session.ts";
+import type { CallSteps } from "./call-steps.ts";
 
 /** The source of calls and the destination of their replies: a connection, or a single UDP datagram. */
 export interface CallOrigin {
@@ -64,6 +65,8 @@ export interface CallOrigin {
   onGone(listener: () => void): () => void;
   /** Exempts the connection from eviction, see `CallContext.keepConnection`. It is undefined over UDP. */
   isKept?: boolean;
+  /** Tells a `CallQueue` when its current call from this origin has finished. It is undefined without a queue. */
+  steps?: CallSteps;
 }
 
 /** Where a call came from, and in which security context. */
@@ -75,6 +78,7 @@ interface CallPlace {
 /** Counts an asynchronous call as in flight, and keeps its security context open until {@link callEnded}. */
 export function callBegan({ origin, secured }: CallPlace): void {
   secured?.hold();
+  origin.steps?.began();
   origin.callBegan();
 }
 
@@ -85,6 +89,7 @@ export function callEnded({ origin, secured }: CallPlace): void {
     origin.fail(error);
   }
   origin.callEnded();
+  origin.steps?.ended();
 }
 
 /** One call, while it is being answered. Handlers see it as a {@link CallContext}. */

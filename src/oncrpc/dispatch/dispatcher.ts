@@ -28,6 +28,7 @@ import { hasEmptyVerifier, STARTTLS } from "../tls/tls-probe.ts";
 import { AuthGate, type CalledProcedure } from "./auth-gate.ts";
 import type { Authenticate } from "./authenticate.ts";
 import { type CallOrigin, callBegan, callEnded, ServedCall } from "./call-origin.ts";
+import { CallQueue } from "./call-queue.ts";
 import { CallRefusal } from "./call-refusal.ts";
 import type { DispatchRow, DispatchTable, DispatchVersion } from "./dispatch-table.ts";
 import { type AdmittedCall, GssGate, type GssServerOptions } from "./gss-gate.ts";
@@ -54,6 +55,8 @@ export interface DispatcherOptions {
   readonly authenticate?: Authenticate | undefined;
   /** Enables RPCSEC_GSS. By default, such calls are denied with AUTH_REJECTEDCRED. */
   readonly gss?: GssServerOptions | undefined;
+  /** Starts a call only after the previous one has finished and its reply is encoded. */
+  readonly oneCallAtATime?: boolean | undefined;
   /** Denies all plaintext calls except the AUTH_TLS probe. */
   readonly requireTls?: boolean | undefined;
   /**
@@ -80,6 +83,8 @@ const PROG_UNAVAIL: AcceptedReplyData = { stat: AcceptStat.PROG_UNAVAIL };
  * the handler, and writes the reply to where the call came from.
  */
 export class Dispatcher {
+  /** The calls that wait for their turn. It is undefined without `oneCallAtATime`. */
+  readonly queue: CallQueue | undefined;
   private readonly table: DispatchTable;
   private readonly options: DispatcherOptions;
   private readonly header = new CallHeader();
@@ -91,6 +96,8 @@ export class Dispatcher {
     this.table = table;
     this.options = options;
     this.reader = new XdrReader(new Uint8Array(0), withRpcDefaults(options.xdr));
+    if (options.oneCallAtATime === true)
+      this.queue = new CallQueue((message, origin) => this.execute(message, origin), options.onDroppedCall);
     if (options.authenticate !== undefined)
       this.auth = new AuthGate(options.authenticate, {
         admit: ({ called, message, origin, secured }, credential, verifier) =>
@@ -110,6 +117,19 @@ export class Dispatcher {
    * @returns false if the message is not a call
    */
   dispatch(message: Uint8Array, origin: CallOrigin): boolean {
+    if (this.queue === undefined || !this.mustQueue(message)) return this.execute(message, origin);
+    this.queue.add(message, origin);
+    return true;
+  }
+
+  /** An AUTH_TLS probe cannot wait, because it decides how the connection reads its next bytes. */
+  private mustQueue(message: Uint8Array): boolean {
+    const status = this.header.read(message);
+    if (status === CallStatus.OK) return this.header.credFlavor !== AuthFlavor.AUTH_TLS;
+    return status !== CallStatus.NOT_A_CALL;
+  }
+
+  private execute(message: Uint8Array, origin: CallOrigin): boolean {
     const { header } = this;
     const status = header.read(message);
     if (status !== CallStatus.OK) return this.deny(status, origin);

@@ -19,7 +19,7 @@ import type { CallHeader } from "../message/call-header.ts";
 import { AUTH_NONE } from "../message/credential.ts";
 import { encodeVerifiedHeader } from "../message/reply-header.ts";
 import type { Credential } from "../procedure.ts";
-import type { CallOrigin } from "./call-origin.ts";
+import { type CallOrigin, callBegan, callEnded } from "./call-origin.ts";
 import { denyAuth, fail } from "./refusals.ts";
 
 const log = logFor("oncrpc:server");
@@ -84,10 +84,10 @@ export class GssGate {
       // Deny a failed context creation with AUTH_REJECTEDCRED. RFC 2203 §5.2.3.2 forbids RPCSEC_GSS_CREDPROBLEM for it.
       if (served === undefined) denyAuth(xid, AuthStat.AUTH_REJECTEDCRED, origin);
       else {
-        origin.callBegan();
+        callBegan({ origin });
         this.establish(served, called, message, origin)
           .catch((error: unknown) => origin.fail(error))
-          .finally(() => origin.callEnded());
+          .finally(() => callEnded({ origin }));
       }
     } else {
       this.check(call, called, message, origin);

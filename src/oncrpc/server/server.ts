@@ -62,6 +62,11 @@ export interface RpcServerOptions extends TcpOptions {
   readonly services: readonly RpcService[];
   /** Resource limits. Limits that are omitted or undefined keep their defaults. */
   readonly limits?: Partial<ServerLimits> | undefined;
+  /**
+   * Runs one call at a time, over all connections and ports, as `svc_run` does in C. A reply is encoded before the next
+   * call starts, so replies are in order. Default: false.
+   */
+  readonly oneCallAtATime?: boolean | undefined;
   /** Options for decoding arguments. */
   readonly xdr?: XdrReaderOptions | undefined;
   /**
@@ -168,7 +173,7 @@ export class RpcServer {
    */
   constructor(options: RpcServerOptions) {
     const { tls, credential } = options;
-    this.options = withInherited(options, ["tls", "authenticate", "gss"]);
+    this.options = withInherited(options, ["tls", "authenticate", "gss", "oneCallAtATime"]);
     warnOfIgnoredOptions("RpcServer", options, { reads: SECURITY_OPTION_NAMES, applied: tls });
     warnOfIgnoredOptions("gss", options.gss);
     warnOfMisplacedLimits(options);
@@ -359,6 +364,7 @@ export class RpcServer {
     for (const listener of this.listeners) listener.close();
     this.listeners.clear();
     this.tcpAddress = undefined;
+    this.owner.dispatcher.queue?.close();
     for (const connection of [...this.connections]) connection.finish();
     await this.emptied();
     clearInterval(this.sweeper);
@@ -391,6 +397,7 @@ export class RpcServer {
         for (const connection of [...this.connections])
           connection.close("the server is stopping, and closeTimeoutMs has passed");
         for (const listener of [...this.udpListeners]) listener.abandon();
+        this.owner.dispatcher.queue?.abandon();
         this.awaitsAbandonedCalls = false;
         if (this.isEmpty) resolve();
       }, timerDelay(this.limits.closeTimeoutMs));

@@ -1,0 +1,106 @@
+import { contain } from "../contain.ts";
+import { type OnDroppedCall, unstartedCalls } from "../dropped-calls.ts";
+import type { CallOrigin } from "./call-origin.ts";
+import { CallSteps } from "./call-steps.ts";
+
+/**
+ * Executes the calls of a server one at a time, from authentication to the reply, as libtirpc's `svc_run` does.
+ *
+ * Connections and UDP calls take turns. A turn covers all calls that the connection has queued when the turn begins, so a
+ * batch does not wait for other clients after each of its calls. Calls that arrive later wait for the next turn.
+ *
+ * A queued call counts as in flight, so the limits of its connection or UDP port also limit the queue.
+ */
+export class CallQueue {
+  private readonly execute: (message: Uint8Array, origin: CallOrigin) => void;
+  private readonly onDroppedCall: OnDroppedCall | undefined;
+  /** The calls that wait for each origin's next turn. */
+  private readonly waiting = new Map<CallOrigin, Uint8Array[]>();
+  /** The origins that can take a turn, in order. An origin is absent while its peer has too many unread replies. */
+  private readonly ready = new Set<CallOrigin>();
+  private isRunning = false;
+  /** While closing, only the current turn continues. When closed, no call starts. */
+  private state: "open" | "closing" | "closed" = "open";
+
+  constructor(execute: CallQueue["execute"], onDroppedCall: OnDroppedCall | undefined) {
+    this.execute = execute;
+    this.onDroppedCall = onDroppedCall;
+  }
+
+  add(message: Uint8Array, origin: CallOrigin): void {
+    origin.callBegan();
+    const earlier = this.waiting.get(origin);
+    if (earlier !== undefined) {
+      earlier.push(message);
+      return;
+    }
+    this.waiting.set(origin, [message]);
+    this.schedule(origin);
+  }
+
+  /** Lets the current turn finish, and drops all other calls. */
+  close(): void {
+    this.state = "closing";
+  }
+
+  /** Drops the rest of the current turn too. */
+  abandon(): void {
+    this.state = "closed";
+  }
+
+  private schedule(origin: CallOrigin): void {
+    this.ready.add(origin);
+    if (this.isRunning) return;
+    this.isRunning = true;
+    // Begin later, so that the turn includes the calls that were received together with this one.
+    queueMicrotask(() => void this.run());
+  }
+
+  private async run(): Promise<void> {
+    for (const origin of this.ready) {
+      const messages = this.waiting.get(origin)!;
+      this.ready.delete(origin);
+      this.waiting.delete(origin);
+      await this.takeTurn(origin, messages);
+    }
+    this.isRunning = false;
+  }
+
+  private async takeTurn(origin: CallOrigin, messages: readonly Uint8Array[]): Promise<void> {
+    // The calls of a closed connection still run, because they may be one-way calls. Those of a closed UDP port do not,
+    // because the client retransmits them to the next server.
+    const mayBegin = this.state === "open" && (origin.isOpen || origin.kind !== "udp");
+    for (const [index, message] of messages.entries()) {
+      if (!mayBegin || this.state === "closed") {
+        this.onDroppedCall?.(unstartedCalls(origin.peer));
+      } else if (origin.isOpen && !origin.hasRoom) {
+        this.postpone(origin, messages.slice(index));
+        return;
+      } else {
+        await this.complete(message, origin);
+      }
+      origin.callEnded();
+    }
+  }
+
+  /** Executes a call, and resolves when its reply has been written. */
+  private complete(message: Uint8Array, origin: CallOrigin): Promise<void> {
+    return new Promise((resolve) => {
+      const steps = new CallSteps(resolve);
+      origin.steps = steps;
+      steps.began();
+      contain(
+        () => this.execute(message, origin),
+        (error) => origin.fail(error),
+      );
+      steps.ended();
+    });
+  }
+
+  /** Ends a turn early, so that a peer that does not read its replies delays no other client. */
+  private postpone(origin: CallOrigin, messages: readonly Uint8Array[]): void {
+    this.waiting.set(origin, [...messages, ...(this.waiting.get(origin) ?? [])]);
+    this.ready.delete(origin);
+    void origin.room().then(() => this.schedule(origin));
+  }
+}
