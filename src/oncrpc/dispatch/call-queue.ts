@@ -73,17 +73,20 @@ export class CallQueue {
     for (const [index, message] of messages.entries()) {
       if (!mayBegin || this.state === "closed") {
         this.onDroppedCall?.(unstartedCalls(origin.peer));
+        origin.callEnded();
       } else if (origin.isOpen && !origin.hasRoom) {
         this.postpone(origin, messages.slice(index));
         return;
       } else {
         await this.complete(message, origin);
+        origin.callEnded();
+        // Let the reply be sent, and timers and signals be handled, before the next handler can block the process.
+        await new Promise((resolve) => setImmediate(resolve));
       }
-      origin.callEnded();
     }
   }
 
-  /** Executes a call, and resolves when its reply has been written. */
+  /** Executes a call, and resolves when its reply has been encoded. */
   private complete(message: Uint8Array, origin: CallOrigin): Promise<void> {
     return new Promise((resolve) => {
       const steps = new CallSteps(resolve);

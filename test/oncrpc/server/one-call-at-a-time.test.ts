@@ -130,6 +130,21 @@ test("a peer that does not read its replies delays no other client, and later ge
   await server.close();
 });
 
+test("a reply is sent before the next synchronous handler starts", async () => {
+  const sentBefore: number[] = [];
+  const service = echoService((data) => {
+    sentBefore.push(peer.replies.length);
+    return data;
+  });
+  const server = new RpcServer({ services: [service], oneCallAtATime: true });
+  const peer = connect(server);
+  peer.send(1, 2, 3);
+  await until(() => peer.replies.length > 0 && sentBefore.length === 3, "all calls start");
+  assert.equal(sentBefore, [0, 1, 2]);
+  peer.stream.destroy();
+  await server.close();
+});
+
 test("a refusal does not overtake the reply to an earlier call", async () => {
   const service = echoService(async (data) => {
     await turns();
