@@ -67,8 +67,8 @@ export class CallQueue {
   }
 
   private async takeTurn(origin: CallOrigin, messages: readonly Uint8Array[]): Promise<void> {
-    // The calls of a closed connection still run, because they may be one-way calls. Those of a closed UDP port do not,
-    // because the client retransmits them to the next server.
+    // The calls of a closed connection still run, because they may be one-way calls. A closed UDP port's calls do not
+    // run, because the client retransmits them to the next server.
     const mayBegin = this.state === "open" && (origin.isOpen || origin.kind !== "udp");
     for (const [index, message] of messages.entries()) {
       if (!mayBegin || this.state === "closed") {
