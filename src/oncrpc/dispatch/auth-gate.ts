@@ -6,7 +6,7 @@ import { isPromise } from "../late-result.ts";
 import type { CallHeader } from "../message/call-header.ts";
 import type { Credential } from "../procedure.ts";
 import { type AuthAcceptance, type Authenticate, requireDecision } from "./authenticate.ts";
-import { type CallOrigin, callBegan, callEnded } from "./call-origin.ts";
+import { type CallOrigin, callBegan, callEnded, mustWaitForRoom } from "./call-origin.ts";
 import { denyAuth } from "./refusals.ts";
 
 const log = logFor("oncrpc:server");
@@ -61,7 +61,7 @@ export class AuthGate {
     }
     callBegan(call);
     const started = Promise.all([action, previous]).then(async ([start]) => {
-      if (origin.isOpen && !origin.hasRoom) await origin.room();
+      if (mustWaitForRoom(origin)) await origin.room();
       if (this.queues.get(origin) === started) this.queues.delete(origin);
       if (origin.isOpen) contain(start, (error) => origin.fail(error));
       else this.owner.drop(call);

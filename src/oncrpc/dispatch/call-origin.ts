@@ -92,6 +92,14 @@ export function callEnded({ origin, secured }: CallPlace): void {
   origin.steps?.ended();
 }
 
+/**
+ * Whether a call must await `origin.room()` after its authentication. A call from a `CallQueue` never does, because all
+ * other clients would wait with it. The queue has checked for room before it started the call.
+ */
+export function mustWaitForRoom(origin: CallOrigin): boolean {
+  return origin.steps === undefined && origin.isOpen && !origin.hasRoom;
+}
+
 /** One call, while it is being answered. Handlers see it as a {@link CallContext}. */
 export class ServedCall implements CallContext {
   readonly origin: CallOrigin;

@@ -291,10 +291,11 @@ export class Dispatcher {
 
   /**
    * Writes an asynchronous call's reply, or queues it until the connection can take it. Many calls can finish at the
-   * same moment, and their replies must not all be buffered at once.
+   * same moment, and their replies must not all be buffered at once. A `CallQueue` has checked for room before it started
+   * the call, and all its other calls wait for this reply, so the reply is then written at once.
    */
   private replyInTurn(procedure: AnyProcedure, call: ServedCall, result: unknown): void {
-    if (call.origin.mayReply(call.message)) {
+    if (this.queue !== undefined || call.origin.mayReply(call.message)) {
       this.finish(procedure, call, result, this.reply);
       return;
     }

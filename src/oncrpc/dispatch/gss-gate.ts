@@ -19,7 +19,7 @@ import type { CallHeader } from "../message/call-header.ts";
 import { AUTH_NONE } from "../message/credential.ts";
 import { encodeVerifiedHeader } from "../message/reply-header.ts";
 import type { Credential } from "../procedure.ts";
-import { type CallOrigin, callBegan, callEnded } from "./call-origin.ts";
+import { type CallOrigin, callBegan, callEnded, mustWaitForRoom } from "./call-origin.ts";
 import { denyAuth, fail } from "./refusals.ts";
 
 const log = logFor("oncrpc:server");
@@ -136,7 +136,7 @@ export class GssGate {
         gssToken: NO_BYTES,
       };
     }
-    if (!origin.hasRoom) await origin.room();
+    if (mustWaitForRoom(origin)) await origin.room();
     if (origin.isOpen) reply(called.xid, verifier, encodeXdr(rpcGssInitResCodec, answer), origin);
   }
 

@@ -130,6 +130,39 @@ test("a peer that does not read its replies delays no other client, and later ge
   await server.close();
 });
 
+for (const step of ["handler", "authenticate"])
+  test(`a peer whose output fills with callbacks during ${step} delays no other client`, async () => {
+    let fill: (() => void) | undefined;
+    const during = async (current: string) => {
+      if (current === step) fill?.();
+      await turns();
+    };
+    let finished = 0;
+    const service = echoService(async (data) => {
+      await during("handler");
+      finished += 1;
+      return data;
+    });
+    const authenticate = () => during("authenticate").then(() => AuthStat.AUTH_OK);
+    const limits = { unsentLimitBytes: 1000, writeTimeoutMs: Number.POSITIVE_INFINITY };
+    const server = new RpcServer({ services: [service], oneCallAtATime: true, authenticate, limits });
+    const unread = new Duplex({ read() {}, write() {} });
+    const { caller } = server.serve(duplexStream(unread))!;
+    fill = () => {
+      fill = undefined;
+      caller.send(ECHO, new Uint8Array(ECHO_LIMIT_BYTES)).catch(() => {});
+    };
+    unread.push(record(echoCall(1, Uint8Array.of(1))));
+    await until(() => fill === undefined, "the callback is sent");
+    const other = connect(server);
+    other.send(2);
+    await until(() => other.replies.length > 0, "the other client gets its reply");
+    assert.is(finished, 2);
+    unread.destroy();
+    other.stream.destroy();
+    await server.close();
+  });
+
 test("a reply is sent before the next synchronous handler starts", async () => {
   const sentBefore: number[] = [];
   const service = echoService((data) => {
