@@ -12,9 +12,11 @@ import {
   RpcUdpClient,
   tcpTransport,
 } from "../../../src/oncrpc/index.ts";
+import { words } from "../../support/bytes.ts";
 import { echoCall, xidOf } from "../../support/echo-messages.ts";
 import { ECHO, ECHO_LIMIT_BYTES, echoService, NULL } from "../../support/echo-service.ts";
 import { failureOfClass } from "../../support/failure.ts";
+import { FakeGss } from "../../support/fake-gss.ts";
 import { RawPeer, record } from "../../support/raw-peer.ts";
 import { turns, until } from "../../support/until.ts";
 
@@ -162,6 +164,30 @@ for (const step of ["handler", "authenticate"])
     other.stream.destroy();
     await server.close();
   });
+
+test("a peer whose output fills while its GSS context is created delays no other client", async () => {
+  let isFilled = false;
+  const accept = () => {
+    isFilled = true;
+    caller.send(ECHO, new Uint8Array(ECHO_LIMIT_BYTES)).catch(() => {});
+    return new FakeGss(false, { name: "server" });
+  };
+  const limits = { unsentLimitBytes: 1000, writeTimeoutMs: Number.POSITIVE_INFINITY };
+  const server = new RpcServer({ services: [echoService()], oneCallAtATime: true, gss: { accept }, limits });
+  const unread = new Duplex({ read() {}, write() {} });
+  const { caller } = server.serve(duplexStream(unread))!;
+  const header = [1, 0, 2, ECHO.prog, ECHO.vers, NULL.proc];
+  const initCredential = [6, 20, 1, 1, 0, 1, 0];
+  const emptyVerifierAndToken = [0, 0, 0];
+  unread.push(record(words(...header, ...initCredential, ...emptyVerifierAndToken)));
+  await until(() => isFilled, "the callback is sent");
+  const other = connect(server);
+  other.send(2);
+  await until(() => other.replies.length > 0, "the other client gets its reply");
+  unread.destroy();
+  other.stream.destroy();
+  await server.close();
+});
 
 test("a reply is sent before the next synchronous handler starts", async () => {
   const sentBefore: number[] = [];
