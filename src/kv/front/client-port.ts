@@ -157,6 +157,8 @@ export class ClientPort {
       limits: {
         ...(forServers.length > 0 ? limits : { connectionsLimit: connections }),
         idleTimeoutMs: IDLE_TIMEOUT_MS,
+        // `budgetFor` limits the memory of clients' calls, and peers must not wait for that memory.
+        allInFlightLimitBytes: Number.POSITIVE_INFINITY,
       },
       // Clients and peers reconnect, so a dead connection can be dropped early.
       tcpKeepAlive: "fast",

@@ -59,13 +59,14 @@ export class AuthGate {
       action();
       return;
     }
-    callBegan(call);
+    const counted = { messageBytes: call.message.length, origin, secured: call.secured };
+    callBegan(counted);
     const started = Promise.all([action, previous]).then(async ([start]) => {
       if (mustWaitForRoom(origin)) await origin.room();
       if (this.queues.get(origin) === started) this.queues.delete(origin);
       if (origin.isOpen) contain(start, (error) => origin.fail(error));
       else this.owner.drop(call);
-      callEnded(call);
+      callEnded(counted);
     });
     this.queues.set(origin, started);
   }

@@ -49,10 +49,10 @@ export interface CallOrigin {
   /** Starts a reply, and returns its position in `writer`. Truncating the writer to that position discards it. */
   beginReply(): number;
   endReply(start: number): void;
-  /** Counts an asynchronous call as in flight, until {@link callEnded}. */
-  callBegan(): void;
+  /** Counts an asynchronous call as in flight, until {@link callEnded}. `bytes` is the size of its message. */
+  callBegan(bytes: number): void;
   /** Marks the end of an asynchronous call. Its reply, if any, has been written unless `isOpen` is false. */
-  callEnded(): void;
+  callEnded(bytes: number): void;
   /**
    * Reports an unexpected exception, and closes the connection or drops the UDP call. A partly written reply is
    * discarded.
@@ -69,26 +69,28 @@ export interface CallOrigin {
   steps?: CallSteps;
 }
 
-/** Where a call came from, and in which security context. */
-interface CallPlace {
+/** How large a call is, where it came from, and in which security context. */
+interface CountedCall {
+  /** The size that the message had on arrival. Its length becomes 0 if a handler transfers the buffer to a worker. */
+  readonly messageBytes: number;
   readonly origin: CallOrigin;
   readonly secured?: SecuredCall | undefined;
 }
 
 /** Counts an asynchronous call as in flight, and keeps its security context open until {@link callEnded}. */
-export function callBegan({ origin, secured }: CallPlace): void {
+export function callBegan({ messageBytes, origin, secured }: CountedCall): void {
   secured?.hold();
   origin.steps?.began();
-  origin.callBegan();
+  origin.callBegan(messageBytes);
 }
 
-export function callEnded({ origin, secured }: CallPlace): void {
+export function callEnded({ messageBytes, origin, secured }: CountedCall): void {
   try {
     secured?.release();
   } catch (error) {
     origin.fail(error);
   }
-  origin.callEnded();
+  origin.callEnded(messageBytes);
   origin.steps?.ended();
 }
 
@@ -106,6 +108,7 @@ export class ServedCall implements CallContext {
   readonly xid: number;
   readonly credential: Credential;
   readonly message: Uint8Array;
+  readonly messageBytes: number;
   /** Where in `message` the arguments begin. */
   readonly argsStart: number;
   /** The verifier of the reply, or undefined for AUTH_NONE. */
@@ -130,6 +133,7 @@ export class ServedCall implements CallContext {
     this.xid = xid;
     this.credential = credential;
     this.message = message;
+    this.messageBytes = message.length;
     this.argsStart = argsStart;
     this.verifier = verifier;
     this.secured = secured;

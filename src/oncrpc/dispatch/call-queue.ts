@@ -28,7 +28,7 @@ export class CallQueue {
   }
 
   add(message: Uint8Array, origin: CallOrigin): void {
-    origin.callBegan();
+    origin.callBegan(message.length);
     const earlier = this.waiting.get(origin);
     if (earlier !== undefined) {
       earlier.push(message);
@@ -71,15 +71,16 @@ export class CallQueue {
     // run, because the client retransmits them to the next server.
     const mayBegin = this.state === "open" && (origin.isOpen || origin.kind !== "udp");
     for (const [index, message] of messages.entries()) {
+      const bytes = message.length;
       if (!mayBegin || this.state === "closed") {
         this.onDroppedCall?.(unstartedCalls(origin.peer));
-        origin.callEnded();
+        origin.callEnded(bytes);
       } else if (origin.isOpen && !origin.hasRoom) {
         this.postpone(origin, messages.slice(index));
         return;
       } else {
         await this.complete(message, origin);
-        origin.callEnded();
+        origin.callEnded(bytes);
         // Let the reply be sent, and timers and signals be handled, before the next handler can block the process.
         await new Promise((resolve) => setImmediate(resolve));
       }

@@ -84,10 +84,11 @@ export class GssGate {
       // Deny a failed context creation with AUTH_REJECTEDCRED. RFC 2203 §5.2.3.2 forbids RPCSEC_GSS_CREDPROBLEM for it.
       if (served === undefined) denyAuth(xid, AuthStat.AUTH_REJECTEDCRED, origin);
       else {
-        callBegan({ origin });
+        const counted = { messageBytes: message.length, origin };
+        callBegan(counted);
         this.establish(served, called, message, origin)
           .catch((error: unknown) => origin.fail(error))
-          .finally(() => callEnded({ origin }));
+          .finally(() => callEnded(counted));
       }
     } else {
       this.check(call, called, message, origin);

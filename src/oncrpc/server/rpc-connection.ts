@@ -6,6 +6,7 @@ import type { OnDroppedCall } from "../dropped-calls.ts";
 import type { Credential, RpcCaller, RpcSender, TransportKind } from "../procedure.ts";
 import type { TlsOffer } from "../tls/tls-offer.ts";
 import type { TlsSession } from "../tls-session.ts";
+import type { InFlightMemory } from "./in-flight-memory.ts";
 import type { ServerLimits } from "./server-limits.ts";
 import type { UnfinishedRecords } from "./unfinished-records.ts";
 import type { UnreadReplies } from "./unread-replies.ts";
@@ -47,6 +48,7 @@ export interface ServerConnectionOwner<Connection extends RpcConnection> {
   readonly dispatcher: Dispatcher;
   readonly limits: ServerLimits;
   readonly unfinished: UnfinishedRecords;
+  readonly inFlight: InFlightMemory;
   readonly unread: UnreadReplies;
   readonly budgetFor: BudgetFactory | undefined;
   /** The server's TLS support, or undefined if it does not offer TLS. */

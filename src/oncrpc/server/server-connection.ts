@@ -18,6 +18,7 @@ import { CallInput } from "./call-input.ts";
 import { ConnectionCaller } from "./connection-caller.ts";
 import { ConnectionTls } from "./connection-tls.ts";
 import { droppedRecord } from "./dropped-record.ts";
+import { GUARANTEED_CALL_BYTES } from "./in-flight-memory.ts";
 import { ReplyOutput } from "./reply-output.ts";
 import type { RpcConnection, ServerConnectionOwner } from "./rpc-connection.ts";
 import { isOverdue, type ServerLimits } from "./server-limits.ts";
@@ -72,6 +73,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   readonly startTls: (() => void) | undefined;
   private state: "open" | "securing" | "finishing" | "ending" | "closed" = "open";
   private callsInFlight = 0;
+  private bytesInFlight = 0;
   /** Set while handlers outlive the connection; see `ServerConnectionOwner.delayClose`. */
   private releaseServer: (() => void) | undefined;
   private readonly held = new RecordQueue();
@@ -144,7 +146,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     return hasCalls || this.reader.isInsideRecord || this.output.unsentBytes > 0 ? undefined : this.activeMs;
   }
 
-  /** Closes the connection if one of its timeouts has expired. The server calls this periodically. */
+  /** Closes the connection if a timeout has expired, or lets it continue. The server calls this periodically. */
   sweep(nowMs: number): void {
     const { idleTimeoutMs, recordTimeoutMs, writeTimeoutMs, handshakeTimeoutMs } = this.limits;
     if (isOverdue(this.idleSinceMs, idleTimeoutMs, nowMs)) this.close("idle for too long");
@@ -154,6 +156,8 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     else if (isOverdue(this.securing?.sinceMs, handshakeTimeoutMs, nowMs))
       this.close("the TLS handshake was not finished in time");
     else if (this.isLingerOver(nowMs)) this.close("the peer did not end its side");
+    // Calls on other connections may have freed the memory that this one waits for.
+    else if (this.bytesInFlight >= GUARANTEED_CALL_BYTES) this.scheduleTurn();
   }
 
   private dropUnreadReplies(): void {
@@ -298,12 +302,16 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     this.output.replied();
   }
 
-  callBegan(): void {
+  callBegan(bytes: number): void {
     this.callsInFlight += 1;
+    this.bytesInFlight += bytes;
+    this.owner.inFlight.add(bytes);
   }
 
-  callEnded(): void {
+  callEnded(bytes: number): void {
     this.callsInFlight -= 1;
+    this.bytesInFlight -= bytes;
+    this.owner.inFlight.remove(bytes);
     this.scheduleTurn();
   }
 
@@ -434,7 +442,14 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   }
 
   private isFull(): boolean {
-    return this.callsInFlight >= this.limits.callsInFlightLimit || !this.hasRoom;
+    return this.callsInFlight >= this.limits.callsInFlightLimit || !this.hasRoom || this.hasTooManyBytes();
+  }
+
+  private hasTooManyBytes(): boolean {
+    if (this.bytesInFlight < GUARANTEED_CALL_BYTES) return false;
+    // A queue gains nothing from reading far ahead. The backlog would only delay the reply that ends a client's batch.
+    const isQueueFull = this.owner.dispatcher.queue !== undefined && !this.dependsOnReading;
+    return isQueueFull || this.owner.inFlight.isFull;
   }
 
   /** Flushes the reply to the AUTH_TLS probe, which is the last plaintext, and starts the TLS handshake. */

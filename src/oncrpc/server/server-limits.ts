@@ -37,6 +37,11 @@ export interface ServerLimits {
    */
   readonly callsInFlightLimit: number;
   /**
+   * The total size of the calls in progress on all connections. At the limit, the server stops reading from each
+   * connection whose calls in progress have 64 KiB or more. Default: 256 MiB.
+   */
+  readonly allInFlightLimitBytes?: number;
+  /**
    * The maximum bytes of unsent output on one connection. At the limit, the server stops reading from it. Default:
    * 1 MiB.
    */
@@ -72,13 +77,14 @@ export interface ServerLimits {
 
 const SECOND_MS = 1000;
 
-export const DEFAULT_SERVER_LIMITS: ServerLimits = {
+export const DEFAULT_SERVER_LIMITS: Required<ServerLimits> = {
   recordLimitBytes: DEFAULT_RECORD_LIMIT_BYTES,
   fragmentsLimit: DEFAULT_FRAGMENTS_LIMIT,
   unfinishedLimitBytes: 256 * 1024 * 1024,
   connectionsLimit: 4096,
   guestsLimit: 0,
   callsInFlightLimit: 1024,
+  allInFlightLimitBytes: 256 * 1024 * 1024,
   unsentLimitBytes: 1024 * 1024,
   allUnsentLimitBytes: DEFAULT_ALL_UNSENT_LIMIT_BYTES,
   idleTimeoutMs: Number.POSITIVE_INFINITY,

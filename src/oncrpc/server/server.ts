@@ -36,6 +36,7 @@ import { type UdpListenOptions, udpSettings } from "../udp/udp-limits.ts";
 import { noUdpStats, type UdpPort, type UdpServerStats } from "../udp/udp-listener.ts";
 import { listenUdpWithWorkers, type WorkerPortOwner } from "../udp/worker-port.ts";
 import { ConnectionSlots } from "./connection-slots.ts";
+import { InFlightMemory } from "./in-flight-memory.ts";
 import type { BudgetFactory, RpcConnection, ServeOptions, ServerConnectionOwner } from "./rpc-connection.ts";
 import { ServerConnection } from "./server-connection.ts";
 import {
@@ -147,7 +148,7 @@ export interface RpcServerStats {
  */
 export class RpcServer {
   private readonly options: RpcServerOptions;
-  private readonly limits: ServerLimits;
+  private readonly limits: Required<ServerLimits>;
   private readonly owner: ServerConnectionOwner<ServerConnection>;
   private readonly tls: TlsOffer | undefined;
   private readonly udpOwner: WorkerPortOwner;
@@ -181,7 +182,7 @@ export class RpcServer {
     const onError = reporter(options.onConnectionError);
     const onDroppedCall = droppedCallReporter(options.onDroppedCall);
     this.tls = tls === undefined ? undefined : new TlsOffer(tls, onError);
-    this.limits = withDefaults(DEFAULT_SERVER_LIMITS, options.limits);
+    this.limits = withDefaults<Required<ServerLimits>>(DEFAULT_SERVER_LIMITS, options.limits);
     this.awaitsAbandonedCalls = options.awaitsAbandonedCalls ?? true;
     this.connections = new ConnectionSlots(this.limits);
     const dispatcher = new Dispatcher(new DispatchTable(options.services), {
@@ -195,6 +196,7 @@ export class RpcServer {
       dispatcher,
       limits: this.limits,
       unfinished: new UnfinishedRecords(this.limits.unfinishedLimitBytes),
+      inFlight: new InFlightMemory(this.limits.allInFlightLimitBytes),
       unread: new UnreadReplies(this.limits.allUnsentLimitBytes),
       budgetFor: options.budgetFor,
       tls: this.tls,
