@@ -10,6 +10,7 @@ export interface DroppedCall {
     | "size"
     | "fragments"
     | "memory"
+    | "overload"
     | "timeout"
     | "recordMark"
     | "closed"

@@ -265,6 +265,7 @@ export class UdpListener implements UdpPort, UdpCallOwner {
     }
     if (this.inFlight.size >= this.settings.callsInFlightLimit) {
       stats.callsDropped += 1;
+      this.reportOverload(call);
       return;
     }
     call.shouldCache = duplicates !== undefined;
@@ -276,6 +277,12 @@ export class UdpListener implements UdpPort, UdpCallOwner {
     const problem = `a datagram has ${call.message.length} bytes, the limit is ${this.settings.callLimitBytes}`;
     const message = `${problem}; raise callLimitBytes in listenUdp to accept it`;
     this.owner.onDroppedCall?.({ cause: "size", peer: call.peer, message });
+  }
+
+  private reportOverload({ peer }: UdpCall): void {
+    const problem = `${this.inFlight.size} UDP calls are already in progress`;
+    const message = `${problem}; raise callsInFlightLimit in listenUdp to accept larger bursts`;
+    this.owner.onDroppedCall?.({ cause: "overload", peer, message });
   }
 
   private endIfDone(): void {

@@ -103,6 +103,20 @@ test("reports are process warnings by default, and one cause does not hide anoth
   assert.match(second.message, "raise callLimitBytes");
 });
 
+test("a UDP call that exceeds callsInFlightLimit is reported", async () => {
+  const reports: DroppedCall[] = [];
+  const server = new RpcServer({
+    services: [echoService((data) => until(() => reports.length > 0, "a call is reported").then(() => data))],
+    onDroppedCall: (call) => reports.push(call),
+  });
+  const client = new RpcUdpClient(await server.listenUdp({}, { callsInFlightLimit: 1 }));
+  await Promise.all([client.call(ECHO, bytes("61")), client.send(ECHO, bytes("62"))]);
+  client.close();
+  await server.close();
+  assert.is(reports[0]!.cause, "overload");
+  assert.match(reports[0]!.message, "raise callsInFlightLimit");
+});
+
 for (const [ending, calls] of [
   ["close", 2],
   ["disconnect", 2],
