@@ -1,5 +1,6 @@
 import { RecordReader, type RecordReaderOptions } from "../message/record-reader.ts";
 import type { Holding } from "./give-up.ts";
+import type { Stall } from "./stalls.ts";
 import type { UnfinishedRecords } from "./unfinished-records.ts";
 
 /** A record that lacks more bytes than this was probably cut off by the network, and its mark is correct. */
@@ -57,6 +58,11 @@ export class CallInput extends RecordReader implements Holding {
   resume(): void {
     this.isPaused = false;
     this.resumedMs = performance.now();
+  }
+
+  postponeTimeout(stall: Stall): void {
+    const sinceMs = this.lateSinceMs;
+    if (sinceMs !== undefined) this.resumedMs = stall.postpone(sinceMs);
   }
 
   override close(): void {

@@ -22,6 +22,7 @@ import { GUARANTEED_CALL_BYTES } from "./in-flight-memory.ts";
 import { ReplyOutput } from "./reply-output.ts";
 import type { RpcConnection, ServerConnectionOwner } from "./rpc-connection.ts";
 import { isOverdue, type ServerLimits } from "./server-limits.ts";
+import type { Stall } from "./stalls.ts";
 
 const log = logFor("oncrpc:server");
 
@@ -158,6 +159,16 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     else if (this.isLingerOver(nowMs)) this.close("the peer did not end its side");
     // Calls on other connections may have freed the memory that this one waits for.
     else if (this.bytesInFlight >= GUARANTEED_CALL_BYTES) this.scheduleTurn();
+  }
+
+  /** Excludes a stall of this process from all timeouts, because the peer could make no progress during it. */
+  postponeTimeouts(stall: Stall): void {
+    const { output, securing } = this;
+    this.activeMs = stall.postpone(this.activeMs);
+    this.reader.postponeTimeout(stall);
+    if (output.heldSinceMs !== undefined) output.heldSinceMs = stall.postpone(output.heldSinceMs);
+    if (securing?.sinceMs !== undefined) securing.sinceMs = stall.postpone(securing.sinceMs);
+    if (this.endingSinceMs !== undefined) this.endingSinceMs = stall.postpone(this.endingSinceMs);
   }
 
   private dropUnreadReplies(): void {

@@ -5,7 +5,7 @@ import { DEFAULT_ALL_UNSENT_LIMIT_BYTES } from "./unread-replies.ts";
 
 /**
  * Resource limits for untrusted clients. One coarse timer checks all timeouts, so they may run over by a
- * quarter.
+ * quarter. Time in which the process is blocked does not count towards the timeouts that peers must meet.
  */
 export interface ServerLimits {
   /** The maximum size of a record. A connection that sends a larger record is closed. Default: 4 MiB. */

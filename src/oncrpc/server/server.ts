@@ -45,6 +45,7 @@ import {
   sweepIntervalMs,
   warnOfMisplacedLimits,
 } from "./server-limits.ts";
+import { StallDetector } from "./stalls.ts";
 import { UnfinishedRecords } from "./unfinished-records.ts";
 import { UnreadReplies } from "./unread-replies.ts";
 
@@ -155,6 +156,7 @@ export class RpcServer {
   private readonly connections: ConnectionSlots;
   private readonly udpListeners = new Set<UdpPort>();
   private readonly sweeper: NodeJS.Timeout;
+  private readonly stalls: StallDetector;
   private tcpAddress: HostPort | undefined;
   private readonly listeners = new Set<Listener<unknown>>();
   private closing: Promise<void> | undefined;
@@ -216,7 +218,9 @@ export class RpcServer {
       onDroppedCall,
       onClosed: (listener) => this.forgetUdp(listener),
     };
-    this.sweeper = setInterval(() => this.sweep(), sweepIntervalMs(this.limits));
+    const intervalMs = sweepIntervalMs(this.limits);
+    this.stalls = new StallDetector(intervalMs);
+    this.sweeper = setInterval(() => this.sweep(), intervalMs);
     this.sweeper.unref();
   }
 
@@ -430,6 +434,8 @@ export class RpcServer {
 
   private sweep(): void {
     const nowMs = performance.now();
+    const stall = this.stalls.tick(nowMs);
+    if (stall !== undefined) for (const connection of this.connections) connection.postponeTimeouts(stall);
     for (const connection of this.connections) contain(() => connection.sweep(nowMs), connection.fail);
     this.connections.sweep(nowMs);
     for (const listener of this.udpListeners) listener.sweep(nowMs);
