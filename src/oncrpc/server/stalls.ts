@@ -1,3 +1,6 @@
+/** A timer that is late by less than this shows only ordinary load. */
+const STALL_MIN_MS = 1000;
+
 /** A period in which the process was blocked, for example by a synchronous handler, and so could serve no peer. */
 export class Stall {
   private readonly durationMs: number;
@@ -23,10 +26,10 @@ export class StallDetector {
     this.intervalMs = intervalMs;
   }
 
-  /** Records that the timer has fired. Returns a stall if the timer was late by more than one interval. */
+  /** Records that the timer has fired. Returns the stall that delayed it, if there was one. */
   tick(nowMs: number): Stall | undefined {
     const lateMs = nowMs - this.lastTickMs - this.intervalMs;
     this.lastTickMs = nowMs;
-    return lateMs > this.intervalMs ? new Stall(lateMs, nowMs) : undefined;
+    return lateMs > STALL_MIN_MS ? new Stall(lateMs, nowMs) : undefined;
   }
 }

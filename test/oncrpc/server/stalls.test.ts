@@ -10,6 +10,7 @@ import { record } from "../../support/raw-peer.ts";
 import { turns, until } from "../../support/until.ts";
 
 const TIMEOUT_MS = 600;
+const STALL_MS = 1300;
 const CALL = record(echoCall(1, new Uint8Array(100_000)));
 
 function blockProcess(ms: number): void {
@@ -28,7 +29,7 @@ for (const [limit, sent] of [
     const connection = server.serve(duplexStream(unread)) as ServerConnection;
     unread.push(sent);
     await turns(2);
-    blockProcess(TIMEOUT_MS + 50);
+    blockProcess(STALL_MS);
     // The server's overdue timer fires in the next turn of the event loop.
     await turns(2);
     assert.ok(connection.isOpen);
