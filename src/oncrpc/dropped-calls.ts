@@ -52,6 +52,15 @@ export function unreadReplies(peer: string, writeTimeoutMs: number): DroppedCall
   };
 }
 
+/** Describes replies that are discarded because the unread replies of all peers use too much memory. */
+export function evictedReplies(peer: string): DroppedCall {
+  return {
+    cause: "memory",
+    peer,
+    message: "there is no memory left for unread replies; raise limits.allUnsentLimitBytes",
+  };
+}
+
 function warnOfDroppedCall({ peer, message }: DroppedCall): void {
   process.emitWarning(`dropped a call from ${peer}: ${message}`, { code: "SUNDIAL_DROPPED_CALL" });
 }

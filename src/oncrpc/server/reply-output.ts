@@ -61,7 +61,8 @@ export class ReplyOutput extends CorkedOutput implements UnreadOutput {
     // Discard replies that were written after the connection closed.
     if (this.isOver) this.writer.truncate(0);
     this.nextCount = this.writer.position + UNCOUNTED_BYTES;
-    const bytes = this.unsentBytes + (this.isBlocked ? this.behindBytes : 0);
+    const usedBytes = this.unsentBytes + (this.isBlocked ? this.behindBytes : 0);
+    const bytes = Math.min(usedBytes, this.unread.shareLimitBytes);
     const change = bytes - this.heldBytes;
     this.heldBytes = bytes;
     if (change !== 0) this.unread.changed(change);

@@ -10,6 +10,7 @@ import type { InFlightMemory } from "./in-flight-memory.ts";
 import type { ServerLimits } from "./server-limits.ts";
 import type { UnfinishedRecords } from "./unfinished-records.ts";
 import type { UnreadReplies } from "./unread-replies.ts";
+import type { UploadSlots } from "./upload-slots.ts";
 
 /** A connection that an `RpcServer` is serving. */
 export interface RpcConnection {
@@ -49,6 +50,8 @@ export interface ServerConnectionOwner<Connection extends RpcConnection> {
   readonly limits: ServerLimits;
   readonly unfinished: UnfinishedRecords;
   readonly inFlight: InFlightMemory;
+  /** The slots for large calls, or undefined without `oneCallAtATime`. */
+  readonly uploads: UploadSlots | undefined;
   readonly unread: UnreadReplies;
   readonly budgetFor: BudgetFactory | undefined;
   /** The server's TLS support, or undefined if it does not offer TLS. */

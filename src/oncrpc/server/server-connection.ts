@@ -4,7 +4,7 @@ import type { ConnectionBudget } from "../connection-budget.ts";
 import { synchronous } from "../contain.ts";
 import type { CallOrigin } from "../dispatch/call-origin.ts";
 import { GoneListeners } from "../dispatch/gone-listeners.ts";
-import { unreadReplies, unstartedCalls } from "../dropped-calls.ts";
+import { evictedReplies, unreadReplies, unstartedCalls } from "../dropped-calls.ts";
 import { RpcProtocolError } from "../errors.ts";
 import { isCall } from "../message/call-header.ts";
 import { CredentialReader } from "../message/credential.ts";
@@ -103,6 +103,8 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     this.close("an internal error");
   };
 
+  private readonly wake: () => void = () => this.scheduleTurn();
+
   private readonly turn: () => void = () => {
     this.isTurnScheduled = false;
     this.activeMs = performance.now();
@@ -127,11 +129,12 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
         "unfinishedLimitBytes was exceeded, and this connection held the most memory for the longest time",
       ),
     );
-    this.output = new ReplyOutput(this.stream, owner.unread, () =>
+    this.output = new ReplyOutput(this.stream, owner.unread, () => {
+      owner.onDroppedCall(evictedReplies(this.peer));
       this.close(
         "allUnsentLimitBytes was exceeded, and this connection held the most memory for the longest time",
-      ),
-    );
+      );
+    });
     if (owner.tls !== undefined && stream.tls === undefined && stream.acceptTls !== undefined) {
       this.securing = new ConnectionTls(owner.tls, this.stream, this.fail);
       this.startTls = () => {
@@ -323,6 +326,9 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     this.callsInFlight -= 1;
     this.bytesInFlight -= bytes;
     this.owner.inFlight.remove(bytes);
+    // A slot is for one large call, so that a long batch cannot keep it from other connections.
+    if (bytes >= GUARANTEED_CALL_BYTES && this.bytesInFlight < GUARANTEED_CALL_BYTES)
+      this.owner.uploads?.release(this.wake);
     this.scheduleTurn();
   }
 
@@ -342,6 +348,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
 
   private releaseServerIfDone(): void {
     if (this.callsInFlight > 0) return;
+    this.owner.uploads?.release(this.wake);
     this.releaseServer?.();
     this.releaseServer = undefined;
   }
@@ -431,7 +438,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
 
   private makeCaller(): ConnectionCaller {
     const options = { ...this.limits, xdr: this.owner.xdr, credential: this.owner.credential };
-    const caller = new ConnectionCaller(this.peer, this.output, options, () => this.scheduleTurn());
+    const caller = new ConnectionCaller(this.peer, this.output, options, this.wake);
     if (this.state === "closed" || this.state === "ending" || this.hasPeerEnded) caller.close();
     return caller;
   }
@@ -510,13 +517,22 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     const seeksEnd = this.hasRoom && !this.goneListeners.isEmpty;
     const readsAhead =
       seeksReplies || ((seeksEnd || this.budget !== undefined) && this.held.bytes < READ_AHEAD_BYTES);
-    const mustPause = (this.held.length > 0 || this.isFull()) && !readsAhead;
+    const mustPause = (!this.updateUploadSlot() || this.held.length > 0 || this.isFull()) && !readsAhead;
     if (mustPause === this.isPaused) return;
     this.isPaused = mustPause;
     for (const input of [this.stream, this.reader]) {
       if (mustPause) input.pause();
       else input.resume();
     }
+  }
+
+  /** Takes or frees a slot for a large call. Returns false if the unfinished record must wait for a slot. */
+  private updateUploadSlot(): boolean {
+    const { uploads } = this.owner;
+    if (uploads === undefined) return true;
+    if (this.reader.heldBytes >= GUARANTEED_CALL_BYTES) return uploads.acquire(this.wake);
+    if (this.held.bytes + this.bytesInFlight < GUARANTEED_CALL_BYTES) uploads.release(this.wake);
+    return true;
   }
 
   private end(): void {
@@ -549,6 +565,8 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
       this.releaseServer ??= this.owner.delayClose(this);
       // A synchronous handler that closes its own connection ends without `callEnded`.
       process.nextTick(() => this.releaseServerIfDone());
+    } else {
+      this.owner.uploads?.release(this.wake);
     }
     this.owner.onClosed(this);
     for (const write of this.deferredReplies.splice(0)) write();

@@ -5,7 +5,7 @@ import { DEFAULT_ALL_UNSENT_LIMIT_BYTES } from "./unread-replies.ts";
 
 /**
  * Resource limits for untrusted clients. One coarse timer checks all timeouts, so they may run over by a
- * quarter. Time in which the process is blocked does not count towards the timeouts that peers must meet.
+ * quarter. If the process is blocked for over a second, that time does not count towards the peers' timeouts.
  */
 export interface ServerLimits {
   /** The maximum size of a record. A connection that sends a larger record is closed. Default: 4 MiB. */
@@ -17,7 +17,8 @@ export interface ServerLimits {
   readonly fragmentsLimit: number;
   /**
    * The total memory for partly received records on all connections. When it runs out, the server closes the
-   * connections that have held the most memory for the longest time. Default: 256 MiB.
+   * connections that have held the most memory for the longest time. With `oneCallAtATime`, large calls wait for
+   * memory instead. Default: 256 MiB.
    */
   readonly unfinishedLimitBytes: number;
   /**

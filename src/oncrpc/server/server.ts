@@ -48,6 +48,7 @@ import {
 import { StallDetector } from "./stalls.ts";
 import { UnfinishedRecords } from "./unfinished-records.ts";
 import { UnreadReplies } from "./unread-replies.ts";
+import { UploadSlots } from "./upload-slots.ts";
 
 const log = logFor("oncrpc:server");
 
@@ -199,6 +200,7 @@ export class RpcServer {
       limits: this.limits,
       unfinished: new UnfinishedRecords(this.limits.unfinishedLimitBytes),
       inFlight: new InFlightMemory(this.limits.allInFlightLimitBytes),
+      uploads: dispatcher.queue === undefined ? undefined : new UploadSlots(this.limits),
       unread: new UnreadReplies(this.limits.allUnsentLimitBytes),
       budgetFor: options.budgetFor,
       tls: this.tls,

@@ -2,6 +2,7 @@ import { getHeapStatistics } from "node:v8";
 import { FREED_SHARE, giveUpWorst, type Holding } from "./give-up.ts";
 
 const MIB = 1024 * 1024;
+const LARGEST_SHARE = 3 / 4;
 
 /** One eighth of V8's heap limit, which depends on the memory of the machine or container, and at least 64 MiB. */
 export const DEFAULT_ALL_UNSENT_LIMIT_BYTES: number = Math.max(
@@ -19,6 +20,11 @@ export interface UnreadOutput extends Holding {
 export class UnreadReplies {
   /** The number of connections that were closed to free memory. */
   givenUp = 0;
+  /**
+   * The most that one connection counts towards the limit. A single reply that is larger than the limit has been encoded
+   * already, and must reach its client unless other connections need the memory.
+   */
+  readonly shareLimitBytes: number;
   private readonly limitBytes: number;
   private readonly outputs = new Set<UnreadOutput>();
   private bytes = 0;
@@ -26,6 +32,7 @@ export class UnreadReplies {
 
   constructor(limitBytes: number) {
     this.limitBytes = limitBytes;
+    this.shareLimitBytes = Math.floor(limitBytes * LARGEST_SHARE);
   }
 
   add(output: UnreadOutput): void {

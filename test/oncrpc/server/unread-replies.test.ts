@@ -90,6 +90,26 @@ test("allUnsentLimitBytes: the client that owes most for longest is ended; other
     assert.is(server.stats.connectionsGivenUp, 1);
   }));
 
+test("allUnsentLimitBytes: one reply above the limit is delivered; a second one is evicted and reported", async () => {
+  const reports: string[] = [];
+  const server = new RpcServer({
+    services: [echoService(bytesAskedFor)],
+    limits: { ...LIMITS, allUnsentLimitBytes: 500_000 },
+    onDroppedCall: ({ message }) => reports.push(message),
+  });
+  const alone = new LazyPeer(server);
+  alone.ask(1, 1_000_000);
+  await turns();
+  assert.is(server.stats.connectionsGivenUp, 0);
+  alone.read();
+  await until(() => alone.messages.length === 1, "the reply has arrived");
+  for (const peer of [new LazyPeer(server), new LazyPeer(server)]) peer.ask(1, 1_000_000);
+  await until(() => reports.length > 0, "an eviction is reported");
+  assert.match(reports[0]!, "raise limits.allUnsentLimitBytes");
+  assert.is(server.stats.connectionsGivenUp, 1);
+  await server.close();
+});
+
 test("allUnsentLimitBytes: what was given up makes room again, however often", () =>
   withServer(async (server) => {
     for (let i = 1; i <= 50; i++) {

@@ -1,0 +1,90 @@
+/** With oneCallAtATime, large calls wait for memory, and their connections stay open. */
+import { Duplex } from "node:stream";
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { duplexStream, RpcServer } from "../../../src/oncrpc/index.ts";
+import { echoCall } from "../../support/echo-messages.ts";
+import { echoService } from "../../support/echo-service.ts";
+import { record } from "../../support/raw-peer.ts";
+import { turns, until } from "../../support/until.ts";
+
+const CALL_BYTES = 1_000_000;
+const CHUNK_BYTES = 20_000;
+
+/** A server that records the first byte of each call. Its handler waits for `ready`. */
+function serverWithSlots(slots: number, ready?: Promise<void>) {
+  const served: number[] = [];
+  const service = echoService(async (data) => {
+    served.push(data[0]!);
+    await ready;
+    return new Uint8Array(0);
+  });
+  const recordLimitBytes = CALL_BYTES + 100;
+  const limits = { recordLimitBytes, unfinishedLimitBytes: 2 * slots * recordLimitBytes };
+  return { served, server: new RpcServer({ services: [service], oneCallAtATime: true, limits }) };
+}
+
+const call = (id: number, bytes = CALL_BYTES) => record(echoCall(id, new Uint8Array(bytes).fill(id)));
+
+/** Connects a client that sends `data` in small chunks, as fast as the server reads them. */
+function upload(server: RpcServer, data: Uint8Array) {
+  let sentBytes = 0;
+  const stream = new Duplex({
+    read() {
+      const chunk = data.subarray(sentBytes, sentBytes + CHUNK_BYTES);
+      sentBytes += chunk.length;
+      if (chunk.length > 0) setImmediate(() => this.push(chunk));
+    },
+    write: (_chunk, _encoding, done) => done(),
+  });
+  server.serve(duplexStream(stream));
+  return { stream, isSent: () => sentBytes === data.length };
+}
+
+test("uploads that together exceed unfinishedLimitBytes all succeed", async () => {
+  const { server, served } = serverWithSlots(2);
+  for (let id = 1; id <= 12; id++) upload(server, call(id));
+  await until(() => served.length + server.stats.connectionsGivenUp >= 12, "all uploads have ended");
+  assert.is(server.stats.connectionsGivenUp, 0);
+  await server.close();
+});
+
+test("uploads do not pile up behind a slow call", async () => {
+  let finish!: () => void;
+  const ready = new Promise<void>((resolve) => {
+    finish = resolve;
+  });
+  const { server, served } = serverWithSlots(2, ready);
+  const clients = [1, 2, 3, 4, 5].map((id) => upload(server, call(id)));
+  await until(() => served.length === 1, "the first call has started");
+  await turns((3 * CALL_BYTES) / CHUNK_BYTES);
+  assert.is(clients.filter((client) => client.isSent()).length, 2);
+  finish();
+  await until(() => served.length === 5, "all calls have run");
+  await server.close();
+});
+
+test("long batches take turns in a slot", async () => {
+  const { server, served } = serverWithSlots(1);
+  for (const id of [1, 2]) upload(server, Buffer.concat([call(id), call(id), call(id)]));
+  await until(() => served.length === 6, "all calls have run");
+  assert.equal(served, [1, 2, 1, 2, 1, 2]);
+  await server.close();
+});
+
+test("a stalled upload delays no small call, and its slot passes on when it disconnects", async () => {
+  const { server, served } = serverWithSlots(1);
+  const stalled = upload(server, call(1).subarray(0, CALL_BYTES / 2));
+  await until(stalled.isSent, "half of the call is sent");
+  const impatient = upload(server, call(2));
+  upload(server, call(3));
+  upload(server, call(4, 100));
+  await turns((3 * CALL_BYTES) / CHUNK_BYTES);
+  assert.equal(served, [4]);
+  impatient.stream.destroy();
+  stalled.stream.destroy();
+  await until(() => served.includes(3), "the waiting call has run");
+  await server.close();
+});
+
+test.run();
