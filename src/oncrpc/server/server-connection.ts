@@ -515,8 +515,8 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     // Keep reading while handlers listen for a disconnect (`onGone`), because a paused stream does not report its end,
     // and those handlers could wait forever.
     const seeksEnd = this.hasRoom && !this.goneListeners.isEmpty;
-    const readsAhead =
-      seeksReplies || ((seeksEnd || this.budget !== undefined) && this.held.bytes < READ_AHEAD_BYTES);
+    const mayReadAhead = this.held.bytes < READ_AHEAD_BYTES && !this.needsUploadSlot;
+    const readsAhead = seeksReplies || ((seeksEnd || this.budget !== undefined) && mayReadAhead);
     const mustPause = (!this.updateUploadSlot() || this.held.length > 0 || this.isFull()) && !readsAhead;
     if (mustPause === this.isPaused) return;
     this.isPaused = mustPause;
@@ -526,11 +526,15 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     }
   }
 
+  private get needsUploadSlot(): boolean {
+    return this.owner.uploads !== undefined && this.reader.heldBytes >= GUARANTEED_CALL_BYTES;
+  }
+
   /** Takes or frees a slot for a large call. Returns false if the unfinished record must wait for a slot. */
   private updateUploadSlot(): boolean {
     const { uploads } = this.owner;
     if (uploads === undefined) return true;
-    if (this.reader.heldBytes >= GUARANTEED_CALL_BYTES) return uploads.acquire(this.wake);
+    if (this.needsUploadSlot) return uploads.acquire(this.wake);
     if (this.held.bytes + this.bytesInFlight < GUARANTEED_CALL_BYTES) uploads.release(this.wake);
     return true;
   }

@@ -5,7 +5,7 @@ import { DEFAULT_ALL_UNSENT_LIMIT_BYTES } from "./unread-replies.ts";
 
 /**
  * Resource limits for untrusted clients. One coarse timer checks all timeouts, so they may run over by a
- * quarter. If the process is blocked for over a second, that time does not count towards the peers' timeouts.
+ * quarter. If the process is blocked, at most two seconds of that time count towards the peers' timeouts.
  */
 export interface ServerLimits {
   /** The maximum size of a record. A connection that sends a larger record is closed. Default: 4 MiB. */

@@ -14,7 +14,9 @@ const CHUNK_BYTES = 20_000;
 /** A server that records the first byte of each call. Its handler waits for `ready`. */
 function serverWithSlots(slots: number, ready?: Promise<void>) {
   const served: number[] = [];
-  const service = echoService(async (data) => {
+  const service = echoService(async (data, context) => {
+    // A lasting listener makes the connection read ahead, which must not bypass the slots.
+    context.onGone(() => {});
     served.push(data[0]!);
     await ready;
     return new Uint8Array(0);
@@ -45,6 +47,14 @@ test("uploads that together exceed unfinishedLimitBytes all succeed", async () =
   const { server, served } = serverWithSlots(2);
   for (let id = 1; id <= 12; id++) upload(server, call(id));
   await until(() => served.length + server.stats.connectionsGivenUp >= 12, "all uploads have ended");
+  assert.is(server.stats.connectionsGivenUp, 0);
+  await server.close();
+});
+
+test("batches on connections that listen for a disconnect all succeed", async () => {
+  const { server, served } = serverWithSlots(2);
+  for (let id = 1; id <= 8; id++) upload(server, Buffer.concat([call(id, 100), call(id), call(id)]));
+  await until(() => served.length === 24 || server.stats.connectionsGivenUp > 0, "all uploads have ended");
   assert.is(server.stats.connectionsGivenUp, 0);
   await server.close();
 });
