@@ -262,7 +262,9 @@ test("a server that waits is told when another one with its id has come and gone
     const [one, two] = cluster.servers;
     one!.start();
     await one!.line(/waiting for/);
-    await endOf(cluster.variant(two!, { id: 1 }));
+    // Use a port that the waiting server does not call. If it found the other one first, it would be the one to end.
+    const [port] = await freePorts(1);
+    await endOf(cluster.variant(two!, { id: 1, port: port! }));
     await one!.line(/also has --id=1;/);
   }));
 

@@ -46,7 +46,7 @@ function kvClient({ address, certs }: RealServer, ...args: readonly string[]): s
 
 async function outputOf(command: readonly string[]): Promise<string> {
   const { code, stdout, stderr } = await run(command);
-  assert.is(code, 0, `${command.join(" ")}: ${stderr}`);
+  assert.is(code, 0, `${command.join(" ")}: ${stderr}${stdout.slice(0, 1000)}`);
   return stdout;
 }
 

@@ -71,7 +71,7 @@ testThatNeeds(
       "UTF-16": (pem) => Buffer.from(`\ufeff${pem}`, "utf16le"),
       trusted: (pem) => pem.replaceAll(" CERTIFICATE", " TRUSTED CERTIFICATE"),
       DER: (pem) =>
-        pem.includes("KEY")
+        pem.includes("PRIVATE KEY")
           ? createPrivateKey(pem).export({ type: "sec1", format: "der" })
           : new X509Certificate(pem).raw,
     };
