@@ -71,7 +71,7 @@ export interface CallOrigin {
 
 /** How large a call is, where it came from, and in which security context. */
 interface CountedCall {
-  /** The size that the message had on arrival. Its length becomes 0 if a handler transfers the buffer to a worker. */
+  /** The message's size on arrival. `message.length` becomes 0 if a handler transfers the buffer to a worker. */
   readonly messageBytes: number;
   readonly origin: CallOrigin;
   readonly secured?: SecuredCall | undefined;
