@@ -15,21 +15,20 @@ import type { ByteStream, ByteStreamReceiver } from "../stream/byte-stream.ts";
 import { ContainedStream } from "../stream/contained-stream.ts";
 import type { TlsSession } from "../tls-session.ts";
 import { CallInput } from "./call-input.ts";
+import { CallLoad } from "./call-load.ts";
 import { ConnectionCaller } from "./connection-caller.ts";
+import { ConnectionTimeouts, Expiry } from "./connection-timeouts.ts";
 import { ConnectionTls } from "./connection-tls.ts";
 import { droppedRecord } from "./dropped-record.ts";
-import { GUARANTEED_CALL_BYTES } from "./in-flight-memory.ts";
 import { ReplyOutput } from "./reply-output.ts";
 import type { RpcConnection, ServerConnectionOwner } from "./rpc-connection.ts";
-import { isOverdue, type ServerLimits } from "./server-limits.ts";
+import type { ServerLimits } from "./server-limits.ts";
 import type { Stall } from "./stalls.ts";
 
 const log = logFor("oncrpc:server");
 
 /** Replies are flushed at the end of the event loop turn, or as soon as this many bytes are buffered. */
 const FLUSH_BYTES = 128 * 1024;
-/** How long the server waits for a silent peer to close, after closing its own sending side. */
-const LINGER_MS = 2000;
 /** The approximate memory use of a call in flight, excluding its arguments. */
 const CALL_BYTES = 1024;
 /** How far a connection reads past its queued calls, to detect a disconnect or find calls with higher priority. */
@@ -73,8 +72,8 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   /** Starts TLS after the reply to an AUTH_TLS probe. It is undefined if TLS is not offered. */
   readonly startTls: (() => void) | undefined;
   private state: "open" | "securing" | "finishing" | "ending" | "closed" = "open";
-  private callsInFlight = 0;
-  private bytesInFlight = 0;
+  private readonly load: CallLoad;
+  private readonly timeouts: ConnectionTimeouts;
   /** Set while handlers outlive the connection; see `ServerConnectionOwner.delayClose`. */
   private releaseServer: (() => void) | undefined;
   private readonly held = new RecordQueue();
@@ -93,10 +92,6 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   private readonly deferredReplies: (() => void)[] = [];
   readonly budget: ConnectionBudget | undefined;
 
-  /** The time of the last activity, from `performance.now()`. */
-  private activeMs: number = performance.now();
-  private endingSinceMs: number | undefined;
-
   /** Reports an unexpected exception, and closes the connection. */
   readonly fail = (error: unknown): void => {
     this.owner.onError(error, this.peer);
@@ -107,7 +102,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
 
   private readonly turn: () => void = () => {
     this.isTurnScheduled = false;
-    this.activeMs = performance.now();
+    this.timeouts.activeMs = performance.now();
     try {
       this.writeDeferredReplies();
       this.serveHeld();
@@ -123,6 +118,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     this.stream = new ContainedStream(stream, this.fail);
     this.owner = owner;
     this.limits = owner.limits;
+    this.load = new CallLoad(owner, this.wake);
     this.budget = synchronous("budgetFor", owner.budgetFor?.(this, this.turn));
     this.reader = new CallInput(owner.limits, owner.unfinished, () =>
       this.close(
@@ -141,54 +137,32 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
         if (this.isOpen) this.state = "securing";
       };
     }
+    const { reader, output, securing } = this;
+    this.timeouts = new ConnectionTimeouts(owner.limits, { reader, output, securing });
     this.stream.start(this);
   }
 
   /** Since when the connection is idle; undefined while it has calls, parts of records, or replies. */
   get idleSinceMs(): number | undefined {
-    const hasCalls = this.callsInFlight > 0 || this.awaitsReplies || this.held.length > 0;
-    return hasCalls || this.reader.isInsideRecord || this.output.unsentBytes > 0 ? undefined : this.activeMs;
+    const hasCalls = this.load.calls > 0 || this.awaitsReplies || this.held.length > 0;
+    return hasCalls || this.reader.isInsideRecord || this.output.unsentBytes > 0
+      ? undefined
+      : this.timeouts.activeMs;
   }
 
   /** Closes the connection if a timeout has expired, or lets it continue. The server calls this periodically. */
   sweep(nowMs: number): void {
-    const { idleTimeoutMs, recordTimeoutMs, writeTimeoutMs, handshakeTimeoutMs } = this.limits;
-    if (isOverdue(this.idleSinceMs, idleTimeoutMs, nowMs)) this.close("idle for too long");
-    else if (isOverdue(this.reader.lateSinceMs, recordTimeoutMs, nowMs))
-      this.close("a record was not finished in time");
-    else if (isOverdue(this.output.heldSinceMs, writeTimeoutMs, nowMs)) this.dropUnreadReplies();
-    else if (isOverdue(this.securing?.sinceMs, handshakeTimeoutMs, nowMs))
-      this.close("the TLS handshake was not finished in time");
-    else if (this.isLingerOver(nowMs)) this.close("the peer did not end its side");
+    const expiry = this.timeouts.expiry(nowMs, this.idleSinceMs, this.hasUnconfirmedSends);
+    if (expiry === Expiry.WRITE)
+      this.owner.onDroppedCall(unreadReplies(this.peer, this.limits.writeTimeoutMs));
+    if (expiry !== undefined) this.close(expiry);
     // Calls on other connections may have freed the memory that this one waits for.
-    else if (this.bytesInFlight >= GUARANTEED_CALL_BYTES) this.scheduleTurn();
+    else if (this.load.isLarge) this.scheduleTurn();
   }
 
   /** Excludes a stall of this process from all timeouts, because the peer could make no progress during it. */
   postponeTimeouts(stall: Stall): void {
-    const { output, securing } = this;
-    this.activeMs = stall.postpone(this.activeMs);
-    this.reader.postponeTimeout(stall);
-    if (output.heldSinceMs !== undefined) output.heldSinceMs = stall.postpone(output.heldSinceMs);
-    if (securing?.sinceMs !== undefined) securing.sinceMs = stall.postpone(securing.sinceMs);
-    if (this.endingSinceMs !== undefined) this.endingSinceMs = stall.postpone(this.endingSinceMs);
-  }
-
-  private dropUnreadReplies(): void {
-    this.owner.onDroppedCall(unreadReplies(this.peer, this.limits.writeTimeoutMs));
-    this.close("replies were not read in time");
-  }
-
-  /**
-   * Whether to stop waiting for the peer to end its side. Input on a closed socket causes a reset, which discards the
-   * replies that are still in transit. A peer that keeps sending therefore gets up to `closeTimeoutMs`.
-   */
-  private isLingerOver(nowMs: number): boolean {
-    const { writeTimeoutMs, closeTimeoutMs } = this.limits;
-    if (this.hasUnconfirmedSends) return isOverdue(this.endingSinceMs, writeTimeoutMs, nowMs);
-    if (!isOverdue(this.endingSinceMs, LINGER_MS, nowMs)) return false;
-    const isPeerSilent = isOverdue(this.activeMs, LINGER_MS, nowMs);
-    return isPeerSilent || isOverdue(this.endingSinceMs, closeTimeoutMs, nowMs);
+    this.timeouts.postpone(stall);
   }
 
   /** Stops accepting calls, and closes the connection once the calls in flight are answered. */
@@ -220,7 +194,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   }
 
   onData(chunk: Uint8Array): void {
-    this.activeMs = performance.now();
+    this.timeouts.activeMs = performance.now();
     if (this.state !== "open" && !(this.state === "finishing" && this.reverse !== undefined)) return;
     if (this.securing?.isBegunBy(chunk) === true && !this.reader.isInsideRecord) {
       this.secure(chunk);
@@ -245,7 +219,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
 
   onSecure(): void {
     this.state = "open";
-    this.activeMs = performance.now();
+    this.timeouts.activeMs = performance.now();
     this.securing?.succeeded();
     this.settle();
   }
@@ -317,18 +291,11 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   }
 
   callBegan(bytes: number): void {
-    this.callsInFlight += 1;
-    this.bytesInFlight += bytes;
-    this.owner.inFlight.add(bytes);
+    this.load.add(bytes);
   }
 
   callEnded(bytes: number): void {
-    this.callsInFlight -= 1;
-    this.bytesInFlight -= bytes;
-    this.owner.inFlight.remove(bytes);
-    // A slot is for one large call, so that a long batch cannot keep it from other connections.
-    if (bytes >= GUARANTEED_CALL_BYTES && this.bytesInFlight < GUARANTEED_CALL_BYTES)
-      this.owner.uploads?.release(this.wake);
+    this.load.remove(bytes);
     this.scheduleTurn();
   }
 
@@ -347,8 +314,8 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   }
 
   private releaseServerIfDone(): void {
-    if (this.callsInFlight > 0) return;
-    this.owner.uploads?.release(this.wake);
+    if (this.load.calls > 0) return;
+    this.load.releaseUploadSlot();
     this.releaseServer?.();
     this.releaseServer = undefined;
   }
@@ -369,7 +336,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   private mayOvertake(record: Uint8Array): boolean {
     const { callsInFlightLimit, unsentLimitBytes } = this.limits;
     return (
-      this.callsInFlight < OVERTAKING_FACTOR * callsInFlightLimit &&
+      this.load.calls < OVERTAKING_FACTOR * callsInFlightLimit &&
       this.output.unsentBytes < OVERTAKING_FACTOR * unsentLimitBytes &&
       this.budget?.mayOvertake(record) === true
     );
@@ -404,12 +371,12 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   private serve(record: Uint8Array): void {
     if (!this.isOpen) return;
     // Count the call as in flight during its handler, so that its reply is sent even if the handler closes the server.
-    this.callsInFlight += 1;
+    this.load.calls += 1;
     let isDone: boolean;
     try {
       isDone = this.owner.dispatcher.dispatch(record, this);
     } finally {
-      this.callsInFlight -= 1;
+      this.load.calls -= 1;
     }
     if (!isDone) this.takeReply(record);
   }
@@ -424,7 +391,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     if (this.securing?.isAskedForBy(record) !== true) return true;
     // An AUTH_TLS probe waits until all earlier plaintext calls are answered and their replies are sent.
     this.output.flush();
-    return this.callsInFlight === 0 && this.output.unsentBytes === 0;
+    return this.load.calls === 0 && this.output.unsentBytes === 0;
   }
 
   private takeReply(record: Uint8Array): void {
@@ -460,11 +427,11 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   }
 
   private isFull(): boolean {
-    return this.callsInFlight >= this.limits.callsInFlightLimit || !this.hasRoom || this.hasTooManyBytes();
+    return this.load.calls >= this.limits.callsInFlightLimit || !this.hasRoom || this.hasTooManyBytes();
   }
 
   private hasTooManyBytes(): boolean {
-    if (this.bytesInFlight < GUARANTEED_CALL_BYTES) return false;
+    if (!this.load.isLarge) return false;
     // A queue gains nothing from reading far ahead. The backlog would only delay the reply that ends a client's batch.
     const isQueueFull = this.owner.dispatcher.queue !== undefined && !this.dependsOnReading;
     return isQueueFull || this.owner.inFlight.isFull;
@@ -487,7 +454,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   /** Flushes the buffered replies, and then decides whether to keep reading, pause, or close. */
   private settle(): void {
     if (this.state === "securing" && this.securing?.sinceMs === undefined) this.secure();
-    this.output.behindBytes = this.held.bytes + this.callsInFlight * CALL_BYTES;
+    this.output.behindBytes = this.held.bytes + this.load.calls * CALL_BYTES;
     this.output.flush();
     this.budget?.endSteps();
     if (this.deferredReplies.length > 0 && this.hasRoom && this.budget?.isThrottled !== true)
@@ -503,7 +470,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     if (this.dependsOnReading) {
       if (this.isPaused) this.stream.resume();
       this.isPaused = false;
-    } else if (this.callsInFlight === 0 && this.output.unsentBytes === 0) {
+    } else if (this.load.calls === 0 && this.output.unsentBytes === 0) {
       if (this.isStreamClosed) this.gone("closed by the peer");
       else this.end();
     }
@@ -515,9 +482,11 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     // Keep reading while handlers listen for a disconnect (`onGone`), because a paused stream does not report its end,
     // and those handlers could wait forever.
     const seeksEnd = this.hasRoom && !this.goneListeners.isEmpty;
-    const mayReadAhead = this.held.bytes < READ_AHEAD_BYTES && !this.needsUploadSlot;
+    const unfinishedBytes = this.reader.heldBytes;
+    const mayReadAhead = this.held.bytes < READ_AHEAD_BYTES && !this.load.needsUploadSlot(unfinishedBytes);
     const readsAhead = seeksReplies || ((seeksEnd || this.budget !== undefined) && mayReadAhead);
-    const mustPause = (!this.updateUploadSlot() || this.held.length > 0 || this.isFull()) && !readsAhead;
+    const waitsForSlot = !this.load.updateUploadSlot(unfinishedBytes, this.held.bytes);
+    const mustPause = (waitsForSlot || this.held.length > 0 || this.isFull()) && !readsAhead;
     if (mustPause === this.isPaused) return;
     this.isPaused = mustPause;
     for (const input of [this.stream, this.reader]) {
@@ -526,23 +495,10 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     }
   }
 
-  private get needsUploadSlot(): boolean {
-    return this.owner.uploads !== undefined && this.reader.heldBytes >= GUARANTEED_CALL_BYTES;
-  }
-
-  /** Takes or frees a slot for a large call. Returns false if the unfinished record must wait for a slot. */
-  private updateUploadSlot(): boolean {
-    const { uploads } = this.owner;
-    if (uploads === undefined) return true;
-    if (this.needsUploadSlot) return uploads.acquire(this.wake);
-    if (this.held.bytes + this.bytesInFlight < GUARANTEED_CALL_BYTES) uploads.release(this.wake);
-    return true;
-  }
-
   private end(): void {
     this.state = "ending";
     this.reverse?.close();
-    this.endingSinceMs = performance.now();
+    this.timeouts.endingSinceMs = performance.now();
     this.stream.end();
     // Keep reading and discarding input, to notice when the peer closes its side of the connection.
     this.stream.resume();
@@ -565,12 +521,12 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     const dropped = droppedRecord(this.reader, this.limits.recordTimeoutMs);
     if (dropped !== undefined) this.owner.onDroppedCall({ ...dropped, peer: this.peer });
     this.reader.close();
-    if (this.callsInFlight > 0) {
+    if (this.load.calls > 0) {
       this.releaseServer ??= this.owner.delayClose(this);
       // A synchronous handler that closes its own connection ends without `callEnded`.
       process.nextTick(() => this.releaseServerIfDone());
     } else {
-      this.owner.uploads?.release(this.wake);
+      this.load.releaseUploadSlot();
     }
     this.owner.onClosed(this);
     for (const write of this.deferredReplies.splice(0)) write();

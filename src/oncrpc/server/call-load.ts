@@ -1,0 +1,60 @@
+import { GUARANTEED_CALL_BYTES, type InFlightMemory } from "./in-flight-memory.ts";
+import type { UploadSlots } from "./upload-slots.ts";
+
+/** The memory limits that all connections of a server share. */
+export interface SharedCallMemory {
+  readonly inFlight: InFlightMemory;
+  readonly uploads: UploadSlots | undefined;
+}
+
+/** Counts one connection's calls in flight, and holds its share of the server's memory for calls. */
+export class CallLoad {
+  /** The number of calls in flight. */
+  calls = 0;
+  private bytes = 0;
+  private readonly shared: SharedCallMemory;
+  private readonly wake: () => void;
+
+  /** @param wake  called when the connection gets an upload slot that it has waited for */
+  constructor(shared: SharedCallMemory, wake: () => void) {
+    this.shared = shared;
+    this.wake = wake;
+  }
+
+  /** Whether the calls in flight have used up the bytes that every connection is guaranteed. */
+  get isLarge(): boolean {
+    return this.bytes >= GUARANTEED_CALL_BYTES;
+  }
+
+  add(bytes: number): void {
+    this.calls += 1;
+    this.bytes += bytes;
+    this.shared.inFlight.add(bytes);
+  }
+
+  remove(bytes: number): void {
+    this.calls -= 1;
+    this.bytes -= bytes;
+    this.shared.inFlight.remove(bytes);
+    // A slot is for one large call, so that a long batch cannot keep it from other connections.
+    if (bytes >= GUARANTEED_CALL_BYTES && !this.isLarge) this.releaseUploadSlot();
+  }
+
+  /** Whether an unfinished record of this size may grow only in an upload slot. */
+  needsUploadSlot(unfinishedBytes: number): boolean {
+    return this.shared.uploads !== undefined && unfinishedBytes >= GUARANTEED_CALL_BYTES;
+  }
+
+  /** Takes or frees a slot for a large call. Returns false if the unfinished record must wait for a slot. */
+  updateUploadSlot(unfinishedBytes: number, queuedBytes: number): boolean {
+    const { uploads } = this.shared;
+    if (uploads === undefined) return true;
+    if (this.needsUploadSlot(unfinishedBytes)) return uploads.acquire(this.wake);
+    if (queuedBytes + this.bytes < GUARANTEED_CALL_BYTES) uploads.release(this.wake);
+    return true;
+  }
+
+  releaseUploadSlot(): void {
+    this.shared.uploads?.release(this.wake);
+  }
+}
