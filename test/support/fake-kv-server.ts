@@ -48,7 +48,13 @@ import { callHandler, type KvHandlers } from "../../src/kv/protocol/handlers.ts"
 import { Access } from "../../src/kv/protocol/model/access.ts";
 import { spanMatcher } from "../../src/kv/protocol/model/span-index.ts";
 import type { ByteStream, ClientTransport, HostPort } from "../../src/oncrpc/index.ts";
-import { AuthStat, CallRefusal, memoryTransport, RpcServer } from "../../src/oncrpc/index.ts";
+import {
+  AuthStat,
+  CallRefusal,
+  memoryTransport,
+  RpcServer,
+  RpcTransportError,
+} from "../../src/oncrpc/index.ts";
 import type { CallContext } from "../../src/oncrpc/procedure.ts";
 import { FakeKvStore } from "./fake-kv-store.ts";
 import { FakeMembers } from "./fake-members.ts";
@@ -103,6 +109,8 @@ export class FakeKvServer
   readonly faultOf: Map<string, Fault> = new Map();
   /** Nobody can connect. */
   isDown = false;
+  /** The number of further connection attempts that time out. */
+  connectTimeouts = 0;
   /** It accepts connections and calls, and answers none. */
   isHung = false;
   role: KvRole;
@@ -165,6 +173,10 @@ export class FakeKvServer
     return {
       target,
       connect: (signal) => {
+        if (this.connectTimeouts > 0) {
+          this.connectTimeouts -= 1;
+          return Promise.reject(new RpcTransportError("CONNECT_TIMEOUT", "no answer within 2000 ms", false));
+        }
         if (!this.isDown) return memory.connect(signal);
         const refused = new Error("connect ECONNREFUSED");
         return Promise.reject(Object.assign(refused, { code: "ECONNREFUSED" }));

@@ -65,6 +65,16 @@ test("status exits 3 when no server answers, and when no server knows of a leade
   assert.is(down.stderr, "kv_client: none of the servers answers\n");
 });
 
+test("status connects once more to a server whose first connection timed out", async () => {
+  const cluster = new FakeCluster(2);
+  cluster.servers[0]!.connectTimeouts = 1;
+  cluster.servers[1]!.connectTimeouts = 100;
+  const { exitCode, stdout } = await runKvClient(cluster, ["status"]);
+  assert.is(exitCode, 0);
+  assert.match(stdout, /s1:1\s+leader/);
+  assert.match(stdout, /s2:1\s+down/);
+});
+
 test("status --output json is an array with all that the servers say", async () => {
   const cluster = new FakeCluster(2);
   cluster.servers[1]!.isDown = true;

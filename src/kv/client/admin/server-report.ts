@@ -1,4 +1,13 @@
-import { KV_ROUND_TRIPS, KV_STATUS, KV_STORAGE, type KvRoundTrip, type KvStorage } from "../../gen/kv.ts";
+import { RpcTimeoutError, RpcTransportError } from "../../../oncrpc/errors.ts";
+import type { CallOptions } from "../../../oncrpc/procedure.ts";
+import {
+  KV_ROUND_TRIPS,
+  KV_STATUS,
+  KV_STORAGE,
+  type KvRoundTrip,
+  type KvStatusRes,
+  type KvStorage,
+} from "../../gen/kv.ts";
 import { distantTimeout } from "../../platform/liveness/distant-timeout.ts";
 import { orTimeout } from "../../platform/or-timeout.ts";
 import type { Endpoint } from "../calls/endpoint.ts";
@@ -36,7 +45,8 @@ const CLOSE_CHECK_MS = 100;
 const reported = new WeakSet<Endpoint>();
 
 /**
- * Requests one server's status, without retries. Rejects with `KvCancelledError` if the call is cancelled.
+ * Requests one server's status. The request is sent at most once. Rejects with `KvCancelledError` if the call is
+ * cancelled.
  * @param totalMs  the time limit including a slow DNS lookup
  */
 export async function reportOf(
@@ -53,9 +63,11 @@ export async function reportOf(
   const deadlineMs = servers.world.nowMs() + totalMs + lookupMs;
   if (servers.isClosed) throw new KvCancelledError("CLOSED", false);
   try {
-    const timeout = deadline !== undefined ? distantTimeout(endpoint.rpc, timeoutMs) : { timeoutMs };
-    const limits = signal === undefined ? timeout : { ...timeout, signal };
-    const res = await endpoint.rpc.call(KV_STATUS, undefined, limits);
+    const call = (limits: CallOptions): Promise<KvStatusRes> =>
+      endpoint.rpc.call(KV_STATUS, undefined, signal === undefined ? limits : { ...limits, signal });
+    const res = await (deadline === undefined
+      ? call({ timeoutMs })
+      : callDistant(servers.world, endpoint, timeoutMs, call));
     return { up: true, address, ...res };
   } catch (error) {
     if (await awaitLookup(servers, endpoint, deadlineMs, signal)) {
@@ -73,6 +85,30 @@ export async function reportOf(
       reason,
       error: new KvUnavailableError(`${address}: ${reason}`, failures, undefined, failure.error),
     };
+  }
+}
+
+/**
+ * Makes a call that allows for the server's distance. One lost packet or a short pause can use up the timeout of a
+ * connection step on a long path, so a connection that times out is tried once more in the time that is left.
+ */
+async function callDistant<Result>(
+  world: ServerList["world"],
+  endpoint: Endpoint,
+  timeoutMs: number,
+  call: (limits: CallOptions) => Promise<Result>,
+): Promise<Result> {
+  const endMs = world.nowMs() + timeoutMs;
+  try {
+    return await call(distantTimeout(endpoint.rpc, timeoutMs));
+  } catch (error) {
+    const isConnectTimeout = error instanceof RpcTransportError && error.code === "CONNECT_TIMEOUT";
+    if (!isConnectTimeout || endpoint.pendingLookup !== undefined) throw error;
+    const leftMs = Math.max(1, endMs - world.nowMs());
+    return call(distantTimeout(endpoint.rpc, leftMs)).catch((later: unknown) => {
+      // If the second connection runs out of time too, the first error gives the more exact reason.
+      throw later instanceof RpcTimeoutError && !later.sent ? error : later;
+    });
   }
 }
 
