@@ -40,18 +40,28 @@ export class CallLoad {
     if (bytes >= GUARANTEED_CALL_BYTES && !this.isLarge) this.releaseUploadSlot();
   }
 
-  /** Whether an unfinished record of this size may grow only in an upload slot. */
+  /** Whether an unfinished record of this size may grow only in an upload slot, or with a loan from the reserve. */
   needsUploadSlot(unfinishedBytes: number): boolean {
     return this.shared.uploads !== undefined && unfinishedBytes >= GUARANTEED_CALL_BYTES;
   }
 
-  /** Takes or frees a slot for a large call. Returns false if the unfinished record must wait for a slot. */
+  /** Takes or frees a slot for a large call. Returns false if the unfinished record must wait for memory. */
   updateUploadSlot(unfinishedBytes: number, queuedBytes: number): boolean {
     const { uploads } = this.shared;
     if (uploads === undefined) return true;
-    if (this.needsUploadSlot(unfinishedBytes)) return uploads.acquire(this.wake);
+    if (this.needsUploadSlot(unfinishedBytes))
+      return uploads.acquire(this.wake) || uploads.borrow(this.wake, unfinishedBytes + queuedBytes);
     if (queuedBytes + this.bytes < GUARANTEED_CALL_BYTES) uploads.release(this.wake);
     return true;
+  }
+
+  /**
+   * Whether a record behind calls that have not finished may grow. A large one borrows from the reserve even if the
+   * connection has a slot, because the slot passes on when the call before it ends.
+   */
+  mayReadAhead(unfinishedBytes: number, queuedBytes: number): boolean {
+    if (!this.needsUploadSlot(unfinishedBytes)) return true;
+    return this.shared.uploads?.borrow(this.wake, unfinishedBytes + queuedBytes) === true;
   }
 
   releaseUploadSlot(): void {

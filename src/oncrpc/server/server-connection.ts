@@ -157,7 +157,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
       this.owner.onDroppedCall(unreadReplies(this.peer, this.limits.writeTimeoutMs));
     if (expiry !== undefined) this.close(expiry);
     // Calls on other connections may have freed the memory that this one waits for.
-    else if (this.load.isLarge) this.scheduleTurn();
+    else if (this.load.isLarge || this.load.needsUploadSlot(this.reader.heldBytes)) this.scheduleTurn();
   }
 
   /** Excludes a stall of this process from all timeouts, because the peer could make no progress during it. */
@@ -477,22 +477,28 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   }
 
   private pauseOrResume(): void {
+    const hasMemory = this.load.updateUploadSlot(this.reader.heldBytes, this.held.bytes);
+    const mayRead = this.held.length > 0 || this.isFull() ? this.readsAhead() : hasMemory;
     // Replies to callbacks may arrive behind queued calls, so keep reading until `recordLimitBytes` are queued.
     const seeksReplies = this.dependsOnReading && this.held.bytes < this.limits.recordLimitBytes;
-    // Keep reading while handlers listen for a disconnect (`onGone`), because a paused stream does not report its end,
-    // and those handlers could wait forever.
-    const seeksEnd = this.hasRoom && !this.goneListeners.isEmpty;
-    const unfinishedBytes = this.reader.heldBytes;
-    const mayReadAhead = this.held.bytes < READ_AHEAD_BYTES && !this.load.needsUploadSlot(unfinishedBytes);
-    const readsAhead = seeksReplies || ((seeksEnd || this.budget !== undefined) && mayReadAhead);
-    const waitsForSlot = !this.load.updateUploadSlot(unfinishedBytes, this.held.bytes);
-    const mustPause = (waitsForSlot || this.held.length > 0 || this.isFull()) && !readsAhead;
+    const mustPause = !mayRead && !seeksReplies;
     if (mustPause === this.isPaused) return;
     this.isPaused = mustPause;
     for (const input of [this.stream, this.reader]) {
       if (mustPause) input.pause();
       else input.resume();
     }
+  }
+
+  /** Whether to keep reading although no further call can start. */
+  private readsAhead(): boolean {
+    // Keep reading while handlers listen for a disconnect (`onGone`), because a paused stream does not report its end,
+    // and those handlers could wait forever.
+    const seeksEnd = this.hasRoom && !this.goneListeners.isEmpty;
+    if (!seeksEnd && this.budget === undefined) return false;
+    return (
+      this.held.bytes < READ_AHEAD_BYTES && this.load.mayReadAhead(this.reader.heldBytes, this.held.bytes)
+    );
   }
 
   private end(): void {

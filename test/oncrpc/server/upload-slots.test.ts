@@ -9,6 +9,7 @@ import { record } from "../../support/raw-peer.ts";
 import { turns, until } from "../../support/until.ts";
 
 const CALL_BYTES = 1_000_000;
+const RESERVE_CALL_BYTES = 110_000;
 const CHUNK_BYTES = 20_000;
 
 /** A server that records the first byte of each call. Its handler waits for `ready`. */
@@ -94,6 +95,35 @@ test("a stalled upload delays no small call, and its slot passes on when it disc
   impatient.stream.destroy();
   stalled.stream.destroy();
   await until(() => served.includes(3), "the waiting call has run");
+  await server.close();
+});
+
+test("a stalled upload in the only slot does not delay calls that fit the reserve", async () => {
+  const { server, served } = serverWithSlots(1);
+  const stalled = upload(server, call(1).subarray(0, CALL_BYTES / 2));
+  await until(stalled.isSent, "half of the call is sent");
+  // Together, these calls exceed the reserve, so each must give its share back.
+  for (const id of [2, 3, 4, 5]) {
+    upload(server, call(id, RESERVE_CALL_BYTES));
+    await until(() => served.includes(id), `call ${id} has run`);
+  }
+  stalled.stream.destroy();
+  await server.close();
+});
+
+test("a waiting handler learns of a disconnect behind large calls", async () => {
+  let isGone = false;
+  const service = echoService(async (_data, context) => {
+    await new Promise<void>((resolve) => context.onGone(resolve));
+    isGone = true;
+    return new Uint8Array(0);
+  });
+  const server = new RpcServer({ services: [service], oneCallAtATime: true });
+  const client = upload(server, Buffer.concat([call(1, 100), call(2, 200_000), call(3, 200_000)]));
+  await until(client.isSent, "the server has read all calls");
+  await turns(2);
+  client.stream.push(null);
+  await until(() => isGone, "the handler has ended");
   await server.close();
 });
 
