@@ -577,10 +577,12 @@ export class KvClient {
 
   /** @internal Like `status`, and adds each server's log position for `kv_client status`. */
   statusWithStorage(): Promise<ServerReport[]> {
-    const limitMs = Math.min(this.core.tryTimeoutMs, this.core.timeoutMs);
+    const { tryTimeoutMs, timeoutMs } = this.core;
     const servers = this.core.connections.data;
+    // A fixed timeout does not grow with the server's distance, so the one attempt gets all of it.
+    const limitMs = servers.policy.deadline === undefined ? timeoutMs : Math.min(tryTimeoutMs, timeoutMs);
     return Promise.all(
-      servers.endpoints.map((endpoint) => reportWithStorage(servers, endpoint, limitMs, this.core.timeoutMs)),
+      servers.endpoints.map((endpoint) => reportWithStorage(servers, endpoint, limitMs, timeoutMs)),
     );
   }
 

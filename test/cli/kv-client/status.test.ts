@@ -175,4 +175,38 @@ test("status --watch shows it again until the user has enough, on a terminal in 
   assert.match(stdout, "Healthy: ");
 });
 
+const STOPS_RESPONDING = { kind: "hang-up", isApplied: false } as const;
+
+test("status takes the member list from another server if the first one stops during the survey", async () => {
+  const cluster = new FakeCluster();
+  cluster.servers[0]!.faultOf.set("KV_MEMBERS", STOPS_RESPONDING);
+  const { exitCode, stdout } = await runKvClient(cluster, ["status", "--check"]);
+  assert.is(exitCode, 0);
+  assert.match(stdout, "Healthy: ");
+});
+
+test("status --watch continues after a refresh without a member list", async () => {
+  const cluster = new FakeCluster(1);
+  const { faultOf } = cluster.servers[0]!;
+  faultOf.set("KV_MEMBERS", STOPS_RESPONDING);
+  let enough = (): void => {};
+  const { exitCode, stdout } = await runKvClient(cluster, ["status", "--watch"], {
+    onOutput: (text) => {
+      faultOf.clear();
+      if (text.includes("Healthy: ")) enough();
+    },
+    interrupt: new Promise((resolve) => {
+      enough = resolve;
+    }),
+  });
+  assert.is(exitCode, 0);
+  assert.match(stdout, /^The member list is unavailable: .*Healthy: /s);
+});
+
+test("status with --timeout also connects a second time", async () => {
+  const cluster = new FakeCluster(1);
+  cluster.servers[0]!.connectTimeouts = 1;
+  assert.is((await runKvClient(cluster, ["status", "--timeout=30s"])).exitCode, 0);
+});
+
 test.run();

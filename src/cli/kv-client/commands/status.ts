@@ -1,5 +1,6 @@
 import type { Command } from "commander";
 import type { ServerReport } from "../../../kv/client/admin/server-report.ts";
+import { KvUnavailableError } from "../../../kv/client/errors.ts";
 import { isCertificateFailure } from "../../../kv/front/diagnosis/problems.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { ClusterSurvey, type Survey } from "../cluster-survey.ts";
@@ -45,14 +46,23 @@ export async function status(
 async function watch(context: CommandContext, survey: ClusterSurvey): Promise<void> {
   const { io } = context;
   for (;;) {
-    const result = await io.orInterrupted(survey.take());
-    if (result === undefined) return;
-    const table = await wholeText(context, result);
-    const text = `${table}${result.sentence}\n`;
+    const text = await io.orInterrupted(refreshedText(context, survey));
+    if (text === undefined) return;
     await io.stdout.write(io.stdout.isTerminal ? `${CLEAR}${text}` : `${text}\n`);
     if (io.stdout.isClosed) return;
     const pause = new Promise<"over">((resolve) => setTimeout(resolve, WATCH_PAUSE_MS, "over"));
     if ((await io.orInterrupted(pause)) === undefined) return;
+  }
+}
+
+/** The text of one refresh. Servers can stop during a survey, which must not end the watch. */
+async function refreshedText(context: CommandContext, survey: ClusterSurvey): Promise<string> {
+  try {
+    const result = await survey.take();
+    return `${await wholeText(context, result)}${result.sentence}\n`;
+  } catch (error) {
+    if (!(error instanceof KvUnavailableError)) throw error;
+    return `The member list is unavailable: ${error.message}\n`;
   }
 }
 

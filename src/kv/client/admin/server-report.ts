@@ -1,13 +1,5 @@
 import { RpcTimeoutError, RpcTransportError } from "../../../oncrpc/errors.ts";
-import type { CallOptions } from "../../../oncrpc/procedure.ts";
-import {
-  KV_ROUND_TRIPS,
-  KV_STATUS,
-  KV_STORAGE,
-  type KvRoundTrip,
-  type KvStatusRes,
-  type KvStorage,
-} from "../../gen/kv.ts";
+import { KV_ROUND_TRIPS, KV_STATUS, KV_STORAGE, type KvRoundTrip, type KvStorage } from "../../gen/kv.ts";
 import { distantTimeout } from "../../platform/liveness/distant-timeout.ts";
 import { orTimeout } from "../../platform/or-timeout.ts";
 import type { Endpoint } from "../calls/endpoint.ts";
@@ -63,11 +55,10 @@ export async function reportOf(
   const deadlineMs = servers.world.nowMs() + totalMs + lookupMs;
   if (servers.isClosed) throw new KvCancelledError("CLOSED", false);
   try {
-    const call = (limits: CallOptions): Promise<KvStatusRes> =>
-      endpoint.rpc.call(KV_STATUS, undefined, signal === undefined ? limits : { ...limits, signal });
-    const res = await (deadline === undefined
-      ? call({ timeoutMs })
-      : callDistant(servers.world, endpoint, timeoutMs, call));
+    const res = await callConnectingTwice(servers.world, endpoint, timeoutMs, (localMs) => {
+      const timeout = deadline !== undefined ? distantTimeout(endpoint.rpc, localMs) : { timeoutMs: localMs };
+      return endpoint.rpc.call(KV_STATUS, undefined, signal === undefined ? timeout : { ...timeout, signal });
+    });
     return { up: true, address, ...res };
   } catch (error) {
     if (await awaitLookup(servers, endpoint, deadlineMs, signal)) {
@@ -89,23 +80,23 @@ export async function reportOf(
 }
 
 /**
- * Makes a call that allows for the server's distance. One lost packet or a short pause can use up the timeout of a
- * connection step on a long path, so a connection that times out is tried once more in the time that is left.
+ * Makes a call, and connects once more in the time that is left if the connection times out. On a long path, one lost
+ * packet or a short pause can use up the timeout of a connection step.
  */
-async function callDistant<Result>(
+async function callConnectingTwice<Result>(
   world: ServerList["world"],
   endpoint: Endpoint,
   timeoutMs: number,
-  call: (limits: CallOptions) => Promise<Result>,
+  call: (timeoutMs: number) => Promise<Result>,
 ): Promise<Result> {
   const endMs = world.nowMs() + timeoutMs;
   try {
-    return await call(distantTimeout(endpoint.rpc, timeoutMs));
+    return await call(timeoutMs);
   } catch (error) {
     const isConnectTimeout = error instanceof RpcTransportError && error.code === "CONNECT_TIMEOUT";
     if (!isConnectTimeout || endpoint.pendingLookup !== undefined) throw error;
     const leftMs = Math.max(1, endMs - world.nowMs());
-    return call(distantTimeout(endpoint.rpc, leftMs)).catch((later: unknown) => {
+    return call(leftMs).catch((later: unknown) => {
       // If the second connection runs out of time too, the first error gives the more exact reason.
       throw later instanceof RpcTimeoutError && !later.sent ? error : later;
     });
