@@ -15,7 +15,7 @@ export class CallLoad {
   private readonly shared: SharedCallMemory;
   private readonly wake: () => void;
 
-  /** @param wake  called when the connection gets an upload slot that it has waited for */
+  /** @param wake  called when the connection may get the memory that it has waited for */
   constructor(shared: SharedCallMemory, wake: () => void) {
     this.shared = shared;
     this.wake = wake;
@@ -40,7 +40,7 @@ export class CallLoad {
     if (bytes >= GUARANTEED_CALL_BYTES && !this.isLarge) this.releaseUploadSlot();
   }
 
-  /** Whether an unfinished record of this size may grow only in an upload slot, or with a loan from the reserve. */
+  /** Whether an unfinished record of this size may grow only in an upload slot, or with a loan. */
   needsUploadSlot(unfinishedBytes: number): boolean {
     return this.shared.uploads !== undefined && unfinishedBytes >= GUARANTEED_CALL_BYTES;
   }
@@ -56,7 +56,7 @@ export class CallLoad {
   }
 
   /**
-   * Whether a record behind calls that have not finished may grow. A large one borrows from the reserve even if the
+   * Whether a record behind calls that have not finished may grow. A large one needs a loan even if the
    * connection has a slot, because the slot passes on when the call before it ends.
    */
   mayReadAhead(unfinishedBytes: number, queuedBytes: number): boolean {

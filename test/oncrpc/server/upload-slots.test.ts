@@ -9,7 +9,6 @@ import { record } from "../../support/raw-peer.ts";
 import { turns, until } from "../../support/until.ts";
 
 const CALL_BYTES = 1_000_000;
-const RESERVE_CALL_BYTES = 110_000;
 const CHUNK_BYTES = 20_000;
 
 /** A server that records the first byte of each call. Its handler waits for `ready`. */
@@ -98,16 +97,22 @@ test("a stalled upload delays no small call, and its slot passes on when it disc
   await server.close();
 });
 
-test("a stalled upload in the only slot does not delay calls that fit the reserve", async () => {
-  const { server, served } = serverWithSlots(1);
+test("a stalled upload in the only slot does not delay calls that fit a loan", async () => {
+  let served = 0;
+  const service = echoService(() => {
+    served += 1;
+    return new Uint8Array(0);
+  });
+  // These limits give one slot, and loans of 256 KiB.
+  const limits = { recordLimitBytes: 6 << 20, unfinishedLimitBytes: 16 << 20 };
+  const server = new RpcServer({ services: [service], oneCallAtATime: true, limits });
   const stalled = upload(server, call(1).subarray(0, CALL_BYTES / 2));
   await until(stalled.isSent, "half of the call is sent");
-  // Together, these calls exceed the reserve, so each must give its share back.
-  for (const id of [2, 3, 4, 5]) {
-    upload(server, call(id, RESERVE_CALL_BYTES));
-    await until(() => served.includes(id), `call ${id} has run`);
-  }
+  upload(server, call(2));
+  for (let id = 3; id < 27; id++) upload(server, call(id, 120_000));
+  await until(() => served === 24, "the calls that fit a loan have run");
   stalled.stream.destroy();
+  await until(() => served === 25, "the larger call has run");
   await server.close();
 });
 
