@@ -1,4 +1,4 @@
-import { isGateway, type ServerReport, type UpReport } from "../../kv/client/admin/server-report.ts";
+import { isGateway, type ServerReport } from "../../kv/client/admin/server-report.ts";
 import { KvUnavailableError } from "../../kv/client/errors.ts";
 import type { KvClient } from "../../kv/client/kv-client.ts";
 import {
@@ -10,7 +10,6 @@ import {
 } from "../../kv/front/diagnosis/cluster-view.ts";
 import { diagnose } from "../../kv/front/diagnosis/diagnosis.ts";
 import type { Diagnosis } from "../../kv/front/diagnosis/problems.ts";
-import type { KvSeat } from "../../kv/gen/kv.ts";
 import { parseAddress } from "../../oncrpc/address.ts";
 import type { CommandContext } from "./command-context.ts";
 
@@ -32,30 +31,28 @@ export class ClusterSurvey {
   }
 
   async take(): Promise<Survey> {
+    try {
+      return await this.collect();
+    } catch (error) {
+      if (!(error instanceof KvUnavailableError)) throw error;
+      // A server has stopped between its report and the request for its member list, so the reports are out of date.
+      return this.collect();
+    }
+  }
+
+  private async collect(): Promise<Survey> {
     const named = await this.namedServers.statusWithStorage();
     const active = named
       .filter((report) => report.up)
       .filter((report) => !isUnformed(report) && !isGateway(report));
     const cluster = mainCluster(active);
-    const seats = await this.seatsFrom(active.filter(({ header }) => header.cluster === cluster));
-    const members = await viewOf(named, { cluster, seats }, (address) => this.ask(address));
+    // Take the member list from the server with the newest Raft log, because its list is the most recent.
+    const [newest] = active.filter(({ header }) => header.cluster === cluster).sort(byNewestLog);
+    const list = newest && (await this.clientFor(newest.address).cluster.members({ serializable: true }));
+    const members = await viewOf(named, { cluster, seats: list?.members ?? [] }, (address) =>
+      this.ask(address),
+    );
     return { named, members, ...diagnose(members, cluster) };
-  }
-
-  /**
-   * Requests the member list from the server with the newest Raft log, because its list is the most recent. If that
-   * server has stopped since its report, the next one is asked.
-   */
-  private async seatsFrom(reports: readonly UpReport[]): Promise<readonly KvSeat[]> {
-    const candidates = reports.toSorted(byNewestLog);
-    for (const report of candidates) {
-      try {
-        return (await this.clientFor(report.address).cluster.members({ serializable: true })).members;
-      } catch (error) {
-        if (!(error instanceof KvUnavailableError) || report === candidates.at(-1)) throw error;
-      }
-    }
-    return [];
   }
 
   private async ask(address: string): Promise<ServerReport> {

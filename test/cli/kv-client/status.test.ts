@@ -177,12 +177,17 @@ test("status --watch shows it again until the user has enough, on a terminal in 
 
 const STOPS_RESPONDING = { kind: "hang-up", isApplied: false } as const;
 
-test("status takes the member list from another server if the first one stops during the survey", async () => {
+test("status reports a server that stops during the survey as down", async () => {
   const cluster = new FakeCluster();
-  cluster.servers[0]!.faultOf.set("KV_MEMBERS", STOPS_RESPONDING);
-  const { exitCode, stdout } = await runKvClient(cluster, ["status", "--check"]);
+  const first = cluster.servers[0]!;
+  first.faultOf.set("KV_MEMBERS", STOPS_RESPONDING);
+  first.onStatus = () => {
+    if (first.calls.includes("KV_MEMBERS")) throw new Error("the server has stopped");
+  };
+  const { exitCode, stdout } = await runKvClient(cluster, ["status"]);
   assert.is(exitCode, 0);
-  assert.match(stdout, "Healthy: ");
+  assert.match(stdout, /s1:1\s+down/);
+  assert.match(stdout, /s2:1\s+follower/);
 });
 
 test("status --watch continues after a refresh without a member list", async () => {
