@@ -31,6 +31,7 @@ export class FeatureLevels {
   private readonly parts: FeatureLevelsParts;
   /** The attempts in progress to raise the feature level, by target level. */
   private readonly reaching = new Map<number, Promise<string | undefined>>();
+  private isStopped = false;
 
   constructor(parts: FeatureLevelsParts) {
     this.parts = parts;
@@ -92,7 +93,8 @@ export class FeatureLevels {
 
   /**
    * Raises the cluster's feature level to `level`. Only the leader can do this.
-   * @returns the reason why that is impossible, or undefined once the level is reached or leadership is lost
+   * @returns the reason why that is impossible, or undefined once the level is reached, leadership is lost or the
+   *   server stops
    */
   reach(level: number): Promise<string | undefined> {
     const asked = this.reaching.get(level) ?? this.propose(level).finally(() => this.reaching.delete(level));
@@ -100,10 +102,15 @@ export class FeatureLevels {
     return asked;
   }
 
+  /** Ends the attempts in progress. A stopped server keeps its role and applies nothing, so they would never end. */
+  stop(): void {
+    this.isStopped = true;
+  }
+
   private async propose(level: number): Promise<string | undefined> {
     const { raft, machine, clock, wake } = this.parts;
     let proposedIn = 0;
-    while (machine.featureLevel < level && raft.role === "leader") {
+    while (machine.featureLevel < level && raft.role === "leader" && !this.isStopped) {
       const obstacle = this.obstacleTo(level);
       if (obstacle !== undefined) return obstacle;
       if (proposedIn !== raft.term) {

@@ -261,6 +261,7 @@ export class MemberNode implements KnownRights {
   async stop(): Promise<void> {
     this.checks.stop();
     this.node.stop();
+    this.levels.stop();
     this.peers.close();
     await this.fetcher.stop();
     await this.checkpointer.finish();
@@ -289,6 +290,7 @@ export class MemberNode implements KnownRights {
 
   private readonly failed = (error: unknown): void => {
     this.node.stop();
+    this.levels.stop();
     this.options.events.onFailure(error);
   };
 

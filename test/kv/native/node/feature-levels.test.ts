@@ -88,6 +88,20 @@ test("a leader puts the level into the log once, and goes on when that is applie
   assert.is(bench.machine.featureLevel, 2);
 });
 
+test("a leader that stops before the level is applied stops waiting for it", async () => {
+  const bench = new Bench();
+  bench.all(3);
+  let hasEnded = false;
+  void bench.levels.reach(2).then(() => {
+    hasEnded = true;
+  });
+  await bench.clock.advance(50);
+  assert.not(hasEnded);
+  bench.levels.stop();
+  await bench.clock.advance(50);
+  assert.ok(hasEnded);
+});
+
 test("servers that do not understand it are named, and nothing is put into the log", async () => {
   const bench = new Bench();
   bench.all(3);
