@@ -2,6 +2,7 @@ import { spawn } from "node:child_process";
 import type { Job } from "./jobs.ts";
 import { BETWEEN_FILES } from "./one-process.ts";
 import { judge, type Outcome } from "./outcome.ts";
+import { raisePriority } from "./priority.ts";
 import type { TestFile } from "./test-file.ts";
 
 /** Runs a command, and has the shell write what that took of the processor to a descriptor that the command does not get. */
@@ -47,6 +48,7 @@ async function runProcess(
   });
   const pid = child.pid!;
   running.add(pid);
+  if (files.some((file) => file.needsPriority)) raisePriority(pid);
   let [at, said, times, spentSeconds, timedOut] = [0, "", "", 0, false];
   let beganMs = performance.now();
   const watch = (): NodeJS.Timeout =>

@@ -15,6 +15,8 @@ export class TestFile {
   readonly budgetSeconds: number;
   /** `// test-mostly-waits`: the file waits for the product's timers, and begins early. */
   readonly mostlyWaits: boolean;
+  /** `// test-priority`: the file checks the product's default timeouts, so other files must not starve it. */
+  readonly needsPriority: boolean;
   /** `// test-computes`: the file's own process works for seconds, so that `BUNDLE_FLAGS` pay. */
   readonly computes: boolean;
   /** `// test-alone`: the file changes or measures its process, and must not share it. */
@@ -37,6 +39,7 @@ export class TestFile {
     this.limitMs = Number(asked("limit-ms") ?? DEFAULT_LIMIT_MS);
     this.budgetSeconds = Number(asked("budget-s") ?? DEFAULT_BUDGET_S);
     this.mostlyWaits = asked("mostly-waits") !== undefined;
+    this.needsPriority = asked("priority") !== undefined;
     this.computes = asked("computes") !== undefined;
     this.runsAlone = asked("alone") !== undefined;
     this.compilesAtRunTime = asked("compiles-at-run-time") !== undefined;

@@ -1,4 +1,5 @@
 // test-mostly-waits
+// test-priority
 // test-limit-ms: 300000
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";

@@ -1,4 +1,5 @@
 // test-mostly-waits
+// test-priority
 // test-budget-s: 20
 // test-limit-ms: 300000
 /** A few cells of the matrix in `bench/links`, with less data. */
