@@ -964,6 +964,7 @@ const KV_ALARM_BEHIND = 262144;     /* entries that were committed an election t
 const KV_ALARM_OUT_OF_FILES = 524288;   /* the server lacks file descriptors; KV_ALARM_DISK_FULL is set too */
 const KV_ALARM_UNREACHABLE = 1048576;   /* a majority responds to this server, but cannot connect to it */
 const KV_ALARM_BLOCKED = 2097152;   /* the server refuses entries; another alarm names the resource that it lacks */
+const KV_ALARM_DISK_RESERVE = 4194304;  /* the remaining disk space is reserved for deletes */
 const KV_ALARM_CERTIFICATE_FILES = 16777216;    /* the certificate files are unusable, so the next start would fail */
 
 struct kv_server_status {

@@ -449,6 +449,26 @@ default:
     raft_refusal refusal;
 };
 
+/*
+ * RAFT_ROOM: the leader asks each voter how much more it can write to its disk, in order to keep a reserve for deletes.
+ * Releases up to 0.4.0 do not have this procedure.
+ */
+struct raft_room_args {
+    raft_header header;
+};
+
+struct raft_room_ok {
+    bool limited;                       /* false if the receiver keeps no reserve, or does not know its free space */
+    hyper bytes;                        /* the space before the reserve begins; negative within the reserve */
+};
+
+union raft_room_res switch (raft_status status) {
+case RAFT_OK:
+    raft_room_ok ok;
+default:
+    raft_refusal refusal;
+};
+
 program RAFT_PROGRAM {
     version RAFT_V1 {
         void RAFT_NULL(void) = 0;
@@ -471,5 +491,6 @@ program RAFT_PROGRAM {
         raft_health_res RAFT_HEALTH(raft_health_args) = 17;
         raft_forward_res RAFT_FORWARD_AUTHORED(raft_forward_authored_args) = 18;
         raft_clock_res RAFT_CLOCK(raft_clock_args) = 19;
+        raft_room_res RAFT_ROOM(raft_room_args) = 20;
     } = 1;
 } = 0x20005246;

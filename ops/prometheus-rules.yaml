@@ -72,7 +72,7 @@ groups:
           summary: "Calls of {{ $labels.procedure }} fail with an internal error on {{ $labels.instance }}"
           action: "Find the error in the server log and report it as a bug."
       - alert: SundialAlarm
-        expr: sundial_alarm{alarm=~"disk_full|out_of_files|memory_full|quota_full|sessions_full|tls_off"} == 1
+        expr: sundial_alarm{alarm=~"disk_full|disk_reserve|out_of_files|memory_full|quota_full|sessions_full|tls_off"} == 1
         for: 1m
         labels: { severity: page }
         annotations:

@@ -48,6 +48,7 @@ const COMMON_OPTIONS: OptionTypes<CommonOptions> = {
   maxValueBytes: INTEGER,
   logRetainMib: INTEGER,
   keyMemoryMib: INTEGER,
+  diskReserveMib: INTEGER,
   restore: STRING,
   keepRevisions: BOOLEAN,
   acceptNetworkDisk: BOOLEAN,

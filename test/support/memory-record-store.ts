@@ -89,6 +89,8 @@ export class MemoryRecordStore implements RecordStore {
     });
   }
 
+  readonly reusableBytes = 0;
+
   /** Much was removed since the last copy. */
   get isLoose(): boolean {
     return this.removed * 4 > this.durable.records.size;
@@ -123,6 +125,7 @@ export class MemoryRecordStore implements RecordStore {
       life === this.life ? write() : new Promise(() => {});
     return {
       path: this.path,
+      reusableBytes: this.reusableBytes,
       get isLoose() {
         return store.isLoose;
       },

@@ -35,6 +35,7 @@ const MEMBER_FLAGS: readonly string[] = [
   "--election-timeout-ms",
   "--log-retain-mib",
   "--key-memory-mib",
+  "--disk-reserve-mib",
 ];
 
 export function addEtcdFlags(program: Command): Command {

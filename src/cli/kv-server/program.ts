@@ -25,6 +25,7 @@ const KEY_MEMORY_MIB_MAX = ARENA_LIMIT_BYTES / 2 ** 20;
 /** The default of `--log-retain-mib`. It covers minutes of writes, so a restarted server needs no snapshot. */
 const LOG_RETAIN_MIB = 256;
 const LOG_RETAIN_MIB_MAX = 1 << 20;
+const DISK_RESERVE_MIB_MAX = 1 << 20;
 
 /** Defines the command line of `kv_server`. `start` is called with the validated options. */
 export function buildServerProgram(
@@ -179,6 +180,11 @@ function addLimits(program: Command): Command {
       "--key-memory-mib <number>",
       "MiB of memory for keys and their history (default: half of the machine's memory)",
       integerParser(16, KEY_MEMORY_MIB_MAX),
+    )
+    .option(
+      "--disk-reserve-mib <number>",
+      "MiB of disk space that puts must leave for deletes (default: 44 to 300, depending on the number of keys)",
+      integerParser(0, DISK_RESERVE_MIB_MAX),
     );
 }
 

@@ -38,6 +38,7 @@ export interface ServerFlags extends EtcdFlags {
   readonly maxValueBytes: number;
   readonly logRetainMib: number;
   readonly keyMemoryMib?: number;
+  readonly diskReserveMib?: number;
   readonly certs?: string;
   readonly audit?: string;
   readonly insecure?: true;
@@ -99,6 +100,7 @@ export function serverOptions(flags: ServerFlags): Omit<KvServerOptions, "onEven
     suspectsEarly: flags.electionTimeoutMs === undefined,
     logRetainBytes: flags.logRetainMib * 2 ** 20,
     ...(flags.keyMemoryMib !== undefined && { keyMemoryBytes: flags.keyMemoryMib * 2 ** 20 }),
+    ...(flags.diskReserveMib !== undefined && { diskReserveBytes: flags.diskReserveMib * 2 ** 20 }),
     ...portOptions(flags, advertise),
   };
 }

@@ -2895,6 +2895,8 @@ export const KV_ALARM_OUT_OF_FILES = 524288;
 export const KV_ALARM_UNREACHABLE = 1048576;
 /** the server refuses entries; another alarm names the resource that it lacks */
 export const KV_ALARM_BLOCKED = 2097152;
+/** the remaining disk space is reserved for deletes */
+export const KV_ALARM_DISK_RESERVE = 4194304;
 /** the certificate files are unusable, so the next start would fail */
 export const KV_ALARM_CERTIFICATE_FILES = 16777216;
 

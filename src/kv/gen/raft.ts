@@ -1495,6 +1495,66 @@ export const raftClockResCodec: Codec<RaftClockRes> = {
   },
 };
 
+/**
+ * RAFT_ROOM: the leader asks each voter how much more it can write to its disk, in order to keep a reserve
+ * for deletes.
+ * Releases up to 0.4.0 do not have this procedure.
+ */
+export interface RaftRoomArgs {
+  readonly header: RaftHeader;
+}
+export const raftRoomArgsCodec: Codec<RaftRoomArgs> = {
+  encode(writer, value) {
+    raftHeaderCodec.encode(writer, value.header);
+  },
+  decode(reader) {
+    return { header: raftHeaderCodec.decode(reader) };
+  },
+};
+
+/** struct raft_room_ok */
+export interface RaftRoomOk {
+  /** false if the receiver keeps no reserve, or does not know its free space */
+  readonly limited: boolean;
+  /** the space before the reserve begins; negative within the reserve */
+  readonly bytes: number;
+}
+export const raftRoomOkCodec: Codec<RaftRoomOk> = {
+  encode(writer, value) {
+    writer.bool(value.limited, "raft_room_ok.limited");
+    writer.hyperNumber(value.bytes, "raft_room_ok.bytes");
+  },
+  decode(reader) {
+    return { limited: reader.bool("raft_room_ok.limited"), bytes: reader.hyperNumber("raft_room_ok.bytes") };
+  },
+};
+
+/** union raft_room_res */
+export type RaftRoomRes =
+  | { readonly status: typeof RaftStatus.RAFT_OK; readonly ok: RaftRoomOk }
+  | { readonly status: Exclude<RaftStatus, typeof RaftStatus.RAFT_OK>; readonly refusal: RaftRefusal };
+export const raftRoomResCodec: Codec<RaftRoomRes> = {
+  encode(writer, value) {
+    raftStatusCodec.encode(writer, value.status);
+    switch (value.status) {
+      case RaftStatus.RAFT_OK:
+        raftRoomOkCodec.encode(writer, value.ok);
+        break;
+      default:
+        raftRefusalCodec.encode(writer, value.refusal);
+    }
+  },
+  decode(reader) {
+    const status = raftStatusCodec.decode(reader);
+    switch (status) {
+      case RaftStatus.RAFT_OK:
+        return { status, ok: raftRoomOkCodec.decode(reader) };
+      default:
+        return { status, refusal: raftRefusalCodec.decode(reader) };
+    }
+  },
+};
+
 export const RAFT_PROGRAM = 0x20005246;
 export const RAFT_V1 = 1;
 
@@ -1678,6 +1738,15 @@ export const RAFT_CLOCK: Procedure<RaftClockArgs, RaftClockRes> = {
   result: raftClockResCodec,
 };
 
+export const RAFT_ROOM: Procedure<RaftRoomArgs, RaftRoomRes> = {
+  name: "RAFT_ROOM",
+  prog: RAFT_PROGRAM,
+  vers: RAFT_V1,
+  proc: 20,
+  args: raftRoomArgsCodec,
+  result: raftRoomResCodec,
+};
+
 /** Calls version RAFT_V1 of RAFT_PROGRAM. */
 export class RaftV1Client {
   readonly #caller: RpcCaller;
@@ -1765,6 +1834,10 @@ export class RaftV1Client {
   clock(args: RaftClockArgs, options?: CallOptions): Promise<RaftClockRes> {
     return this.#caller.call(RAFT_CLOCK, args, options);
   }
+
+  room(args: RaftRoomArgs, options?: CallOptions): Promise<RaftRoomRes> {
+    return this.#caller.call(RAFT_ROOM, args, options);
+  }
 }
 
 /** What a server of version RAFT_V1 of RAFT_PROGRAM answers. */
@@ -1807,6 +1880,7 @@ export interface RaftV1Handlers {
     context: CallContext,
   ): RaftForwardRes | Promise<RaftForwardRes>;
   clock(args: RaftClockArgs, context: CallContext): RaftClockRes | Promise<RaftClockRes>;
+  room(args: RaftRoomArgs, context: CallContext): RaftRoomRes | Promise<RaftRoomRes>;
 }
 
 /**
@@ -1848,6 +1922,7 @@ export function raftV1Service(handlers: Partial<RaftV1Handlers>): RpcService {
         handlers.forwardAuthored!(args, context),
       ),
       dispatch(RAFT_CLOCK, "clock", (args, context) => handlers.clock!(args, context)),
+      dispatch(RAFT_ROOM, "room", (args, context) => handlers.room!(args, context)),
     ]),
   };
 }

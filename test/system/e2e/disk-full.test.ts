@@ -31,8 +31,8 @@ class SmallDiskCluster {
   readonly cluster: RealCluster;
   private readonly disks: ReadonlyMap<RealServer, SmallDisk>;
 
-  static async start(): Promise<SmallDiskCluster> {
-    const cluster = await RealCluster.prepare({ directory: mkdtempSync(join(tmpdir(), "sundial-")) });
+  static async start(flags: readonly string[]): Promise<SmallDiskCluster> {
+    const cluster = await RealCluster.prepare({ directory: mkdtempSync(join(tmpdir(), "sundial-")), flags });
     const disks = cluster.servers.map(
       (server) => [server, SmallDisk.mount(server.dataDir, DISK_MIB)] as const,
     );
@@ -56,9 +56,13 @@ class SmallDiskCluster {
   }
 }
 
-function testOnSmallDisks(name: string, body: (disks: SmallDiskCluster) => Promise<void>): void {
+function testOnSmallDisks(
+  name: string,
+  body: (disks: SmallDiskCluster) => Promise<void>,
+  flags: readonly string[] = [],
+): void {
   testThatNeeds(lack, name, async () => {
-    const disks = await SmallDiskCluster.start();
+    const disks = await SmallDiskCluster.start(flags);
     try {
       await body(disks);
     } catch (error) {
@@ -173,7 +177,7 @@ testOnSmallDisks("the disk of the leader is full: another one leads, and no writ
 });
 
 testOnSmallDisks(
-  "all disks are full: writes are refused, reads go on, and all goes on when there is room",
+  "all disks are full and have no reserve: writes are refused, reads go on, and all goes on when there is room",
   async (disks) => {
     const { cluster } = disks;
     const kv = cluster.client({ timeoutMs: 10_000 });
@@ -221,6 +225,47 @@ testOnSmallDisks(
     });
     await requireEqual(cluster);
     await puts.check();
+  },
+  ["--disk-reserve-mib=0"],
+);
+
+testOnSmallDisks(
+  "a cluster that fills its disks in a burst can still lock, delete and compact",
+  async (disks) => {
+    const { cluster } = disks;
+    const kv = cluster.client({ timeoutMs: 60_000 });
+    const value = Buffer.alloc(1_000_000, 1);
+    let next = 0;
+    let written = 0;
+    const putUntilRefused = async () => {
+      for (;;) {
+        const error = await kv.put(`big/${next++}`, value).then(
+          () => undefined,
+          (reason) => reason,
+        );
+        if (error instanceof KvRefusedError) return error;
+        if (error === undefined) written += 1;
+        else if (!(error instanceof KvUncertainError)) throw error;
+      }
+    };
+    await eventually(
+      "only the reserve is left",
+      async () => {
+        const refusals = await Promise.all(Array.from({ length: 16 }, putUntilRefused));
+        for (const { code } of refusals) assert.is(code, "NO_SPACE");
+        const { stdout } = await cluster.kvClient("status");
+        return (written > 140 && /reserved for deletes/.test(stdout)) || undefined;
+      },
+      120_000,
+    );
+
+    await eventually("a lock is granted", () => kv.withLock("cleanup", async () => true));
+    assert.is((await cluster.kvClient("del", "--prefix", "big/")).code, 0);
+    const { header } = await (await cluster.leader()).status();
+    assert.is((await cluster.kvClient("compact", String(header.revision))).code, 0);
+    for (let i = 0; i < 50; i++)
+      await eventually("the space is reused", () => kv.put(`new/${i}`, value), 60_000);
+    await requireEqual(cluster);
   },
 );
 

@@ -232,6 +232,7 @@ test("--help names every flag and exit code; --version says which program this i
     "max-connections",
     "max-value-bytes",
     "log-retain-mib",
+    "disk-reserve-mib",
     "audit",
     "certs",
     "insecure",

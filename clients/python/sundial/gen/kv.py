@@ -2481,6 +2481,8 @@ KV_ALARM_OUT_OF_FILES: Final = 524288
 KV_ALARM_UNREACHABLE: Final = 1048576
 # the server refuses entries; another alarm names the resource that it lacks
 KV_ALARM_BLOCKED: Final = 2097152
+# the remaining disk space is reserved for deletes
+KV_ALARM_DISK_RESERVE: Final = 4194304
 # the certificate files are unusable, so the next start would fail
 KV_ALARM_CERTIFICATE_FILES: Final = 16777216
 

@@ -8,6 +8,7 @@ import {
   KV_ALARM_DISK_FULL,
   KV_ALARM_DISK_HUNG,
   KV_ALARM_DISK_LOW,
+  KV_ALARM_DISK_RESERVE,
   KV_ALARM_DISK_SLOW,
   KV_ALARM_FAULT,
   KV_ALARM_HISTORY_WAITS,
@@ -55,6 +56,12 @@ const ALARMS: readonly Alarm[] = [
     alarm: KV_ALARM_DISK_FULL,
     text: "has a full disk",
     advice: "free some disk space",
+    isSerious: true,
+  },
+  {
+    alarm: KV_ALARM_DISK_RESERVE,
+    text: "has disk space only for deletes, so puts are rejected unless a quorum has more",
+    advice: "delete keys and then compact the history (kv_client compact), or free some disk space",
     isSerious: true,
   },
   {

@@ -34,6 +34,7 @@ import type { RaftHandlers } from "../node/peers/append-call.ts";
 import type { Peers } from "../node/peers/peers.ts";
 import { fromAppendArgs, fromVoteArgs } from "../node/peers/raft-wire.ts";
 import type { ReadBarriers } from "../node/read-barriers.ts";
+import type { DiskRoom } from "../node/space/disk-room.ts";
 import type { SnapshotSource } from "../snapshots/source.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import { HeldAppends } from "./held-appends.ts";
@@ -47,6 +48,7 @@ export interface RaftServiceParts {
   /** The KV handlers, which run the client calls that followers forward. */
   readonly kv: KvHandlers;
   readonly health: ServerHealth;
+  readonly room: Pick<DiskRoom, "measure">;
   readonly log: Pick<Log, "pendingRoomFor">;
   readonly snapshots: Pick<SnapshotSource, "openFor" | "read" | "history">;
   readonly machine: Pick<StateMachine, "store" | "states">;
@@ -193,7 +195,7 @@ function consensusHandlers(
   };
 }
 
-/** Returns the handlers that are not part of consensus: health, clocks, forwarded calls, snapshots and hash comparisons. */
+/** Returns the handlers that are not part of consensus: reports, forwarded calls, snapshots and hash comparisons. */
 function auxiliaryHandlers(
   parts: RaftServiceParts,
 ): Omit<RaftHandlers, "null" | "hello" | "readmit" | keyof ReturnType<typeof consensusHandlers>> {
@@ -201,6 +203,11 @@ function auxiliaryHandlers(
   const { store, states } = parts.machine;
   return {
     health: forMembers(parts, () => ({ status: RAFT_OK, alarms: parts.health.alarms })),
+
+    room: forMembers(parts, async () => {
+      const bytes = await parts.room.measure();
+      return { status: RAFT_OK, ok: { limited: bytes !== undefined, bytes: bytes ?? 0 } };
+    }),
 
     clock: forMembers(parts, () => ({ status: RAFT_OK, timeMs: ownTimeMs(parts.clock) })),
 

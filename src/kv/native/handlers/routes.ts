@@ -17,6 +17,7 @@ import { refusal } from "../../protocol/refusal.ts";
 import type { ServerHealth } from "../node/health/server-health.ts";
 import type { CapacityLimit, SpaceEffect } from "../node/quota.ts";
 import type { ReadBarriers } from "../node/read-barriers.ts";
+import type { DiskReserve } from "../node/space/disk-reserve.ts";
 import type { WriteAnswer, WriteQueue } from "../node/write-queue.ts";
 import { isWayOut } from "../state/growth.ts";
 import { lockAmongPlaces, numberedAmongPlaces } from "../state/locks.ts";
@@ -35,6 +36,7 @@ export interface RouteParts extends AnswerHeaderParts {
   readonly limits: KvLimits;
   readonly memory: CapacityLimit;
   readonly quota: CapacityLimit;
+  readonly reserve: Pick<DiskReserve, "isReached" | "obstacleTo" | "admitted">;
   readonly health: Pick<ServerHealth, "current" | "isBehind">;
 }
 
@@ -72,6 +74,7 @@ function handlerFor(name: KvName, answers: KvAnswers, parts: RouteParts): AnyHan
       const { argBytes, rightsVersion = parts.machine.access.version } = context;
       const obstacle = obstacleTo(name, args, { adds: adds?.(args) ?? false, frees }, parts);
       if (obstacle !== undefined) return answered(obstacle);
+      if (parts.raft.role === "leader") parts.reserve.admitted(argBytes.length);
       const exactlyOnce = again === "sameEnd" || hasSession(args);
       const procedure = sinceWith === undefined ? written : { ...written, since: sinceWith(args) ?? since };
       return writes.submitFor(answered, procedure, argBytes, exactlyOnce, rightsVersion, userOf(context));
@@ -112,18 +115,20 @@ function sharedBarrier(reads: RouteParts["reads"]): () => PendingResult<boolean>
 }
 
 /**
- * On the leader, returns a refusal if a write exceeds the memory limit or quota, or would put a foreign key into a
- * lock's queue. A retry of an applied write is not refused, because it only fetches the earlier result.
+ * On the leader, returns a refusal if a write exceeds the memory limit or quota, needs the disks' reserve, or would put
+ * a foreign key into a lock's queue. A retry of an applied write is not refused, because it only fetches the earlier
+ * result.
  */
 function obstacleTo(
   name: WriteName,
   args: ArgsOf<WriteName>,
   need: SpaceEffect,
-  { raft, machine, memory, quota }: RouteParts,
+  { raft, machine, memory, quota, reserve }: RouteParts,
 ): Extract<WriteAnswer, { message: string }> | undefined {
   if (raft.role !== "leader") return undefined;
   let lack = memory.obstacleTo(need) ?? quota.obstacleTo(need);
   if (lack !== undefined && isWayOut(machine, name, args)) lack = memory.obstacleTo({ adds: false });
+  if (need.adds && reserve.isReached()) lack ??= reserve.obstacleTo(isWayOut(machine, name, args));
   const obstacle =
     lack === undefined ? collisionWithQueue(machine, args) : refusal(KvStatus.KV_NO_SPACE, lack);
   if (obstacle === undefined) return undefined;

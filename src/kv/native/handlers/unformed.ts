@@ -71,5 +71,6 @@ export function unformedRaftHandlers(hello: (args: RaftHelloArgs) => RaftHelloRe
     readmit: refused,
     version: refused,
     health: refused,
+    room: refused,
   };
 }

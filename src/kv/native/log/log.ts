@@ -171,6 +171,19 @@ export class Log {
     return this.segments.sizeBytes;
   }
 
+  /** The disk space that the log already holds for future records. */
+  get preallocatedBytes(): number {
+    return this.writer.freeBytes + this.spare.allocatedBytes;
+  }
+
+  /** Bytes of data in all entries after `index`. */
+  dataBytesAfter(index: LogIndex): number {
+    let bytes = 0;
+    for (let at = Math.max(index + 1, this.firstIndex); at <= this.lastIndex; at++)
+      bytes += this.table.sizeAt(at);
+    return bytes;
+  }
+
   /** The index to discard up to so that the log fits `limitBytes`, or one segment if that is more. */
   lastIndexBeyond(limitBytes: number): LogIndex {
     return this.segments.lastIndexBeyond(limitBytes);

@@ -47,6 +47,8 @@ export class SpareSegment {
   readonly capacityBytes: number;
   private readonly freeBytes: FreeBytes | undefined;
   private readonly events: SpareSegmentEvents;
+  /** The disk space that the spare holds, also while it is being prepared. */
+  allocatedBytes = 0;
   private file: DiskFile | undefined;
   private preparing: Promise<void> | undefined;
   private lack: Shortage | null = null;
@@ -141,6 +143,7 @@ export class SpareSegment {
   /** The prepared file, which must be ready. The caller renames it. */
   take(): DiskFile {
     const file = this.file!;
+    this.allocatedBytes = 0;
     this.file = undefined;
     return file;
   }
@@ -163,11 +166,14 @@ export class SpareSegment {
     let at = 0;
     try {
       for (; at < this.capacityBytes && !this.closed; at += PIECE_BYTES) {
-        await writeZeros(file, at, Math.min(at + PIECE_BYTES, this.capacityBytes));
+        const end = Math.min(at + PIECE_BYTES, this.capacityBytes);
+        await writeZeros(file, at, end);
+        this.allocatedBytes = end;
         // Sync each piece, so that a sync of the log never waits behind more than one piece.
         await file.sync();
       }
     } catch (error) {
+      this.allocatedBytes = 0;
       if (at > 0) this.backOff();
       await file.close();
       this.hasLeftover = shortageOf(error) !== undefined;

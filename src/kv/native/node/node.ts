@@ -42,6 +42,8 @@ import type { Peers } from "./peers/peers.ts";
 import { appendRequestOf } from "./peers/raft-wire.ts";
 import type { ReadBarriers } from "./read-barriers.ts";
 import type { ReplicaCounter } from "./replica-counter.ts";
+import type { DiskReserve } from "./space/disk-reserve.ts";
+import type { DiskRoom } from "./space/disk-room.ts";
 import type { Stamper } from "./stamper.ts";
 import { SWEEP_TICKS, TICK_MS, Ticker } from "./ticker.ts";
 import type { WriteQueue } from "./write-queue.ts";
@@ -81,6 +83,8 @@ export interface NodeParts {
   readonly housekeeper: Pick<Housekeeper, "look">;
   readonly health: Pick<ServerHealth, "sweep">;
   readonly followers: Pick<FollowerHealth, "sweep">;
+  readonly room: Pick<DiskRoom, "sweep">;
+  readonly reserve: Pick<DiskReserve, "sweep">;
   readonly handover: Pick<Handover, "sweep" | "successor">;
   readonly logTime: LogTime;
   readonly stamper: Pick<Stamper, "look" | "startIfNew">;
@@ -456,6 +460,8 @@ export class Node {
     this.parts.stamper.look();
     housekeeper.look();
     this.parts.followers.sweep();
+    this.parts.room.sweep();
+    this.parts.reserve.sweep();
     this.parts.handover.sweep();
   }
 

@@ -13,9 +13,9 @@ const PERIOD_MS = 500;
  * so a lease renewal can overtake bulk writes only while they wait outside the log.
  */
 export class ProposalWindow {
+  unappliedBytes = 0;
   private readonly clock: Clock;
   private batches: { readonly lastIndex: LogIndex; readonly bytes: number }[] = [];
-  private unappliedBytes = 0;
   private period = 0;
   private periodBytes = 0;
   private previousPeriodBytes = 0;

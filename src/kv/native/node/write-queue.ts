@@ -123,6 +123,11 @@ export class WriteQueue {
     return inHand + this.proposed.size + this.undecided.length;
   }
 
+  /** On the leader, the size of the writes that are queued or proposed, but not applied yet. */
+  get unappliedBytes(): number {
+    return this.waitingBytes + this.heldBytes + this.window.unappliedBytes;
+  }
+
   /**
    * Queues a write, and resolves with its outcome.
    * @param argBytes  the validated arguments in XDR, which are copied

@@ -38,6 +38,8 @@ import { Peers } from "../node/peers/peers.ts";
 import { Quota } from "../node/quota.ts";
 import { ReadBarriers } from "../node/read-barriers.ts";
 import { ReplicaCounter } from "../node/replica-counter.ts";
+import { DiskReserve } from "../node/space/disk-reserve.ts";
+import { DiskRoom, type DiskRoomParts } from "../node/space/disk-room.ts";
 import { Stamper, type StamperParts } from "../node/stamper.ts";
 import { startRaft } from "../node/start-raft.ts";
 import { WriteQueue, type WriteQueueOptions } from "../node/write-queue.ts";
@@ -77,6 +79,8 @@ export interface MemberNodeOptions {
   readonly certificateAlarms?: () => number;
   /** Reports whether the disk is hung or nearly full. By default, the disk is not monitored. */
   readonly disk?: DiskCondition;
+  /** The disk's free space, and how much of it is kept for deletes. By default, no reserve is kept. */
+  readonly space?: Pick<DiskRoomParts, "freeBytes" | "reserveBytes">;
   /** The limit for changes that no checkpoint has written yet. */
   readonly backlogLimitBytes: number;
   /** The source of the server's monitoring reports. Default: none. */
@@ -102,6 +106,7 @@ export interface MemberNodeOptions {
     };
 }
 const PIECE_BYTES = 1 << 20;
+const NO_RESERVE = { freeBytes: async (): Promise<undefined> => undefined, reserveBytes: 0 };
 
 /** Creates and connects all components of a cluster member. No other class depends on all of them. */
 export class MemberNode implements KnownRights {
@@ -124,6 +129,8 @@ export class MemberNode implements KnownRights {
   private readonly waiters: ChangeWaiters;
   private readonly memory: KeyMemory;
   private readonly quota: Quota;
+  private readonly room: DiskRoom;
+  private readonly reserve: DiskReserve;
   private readonly housekeeper: Housekeeper;
   private readonly changes: MemberChanges;
   private readonly source: SnapshotSource;
@@ -150,6 +157,7 @@ export class MemberNode implements KnownRights {
     const { keyMemoryBytes: limitBytes = () => Number.POSITIVE_INFINITY } = options;
     this.memory = new KeyMemory({ store, limitBytes });
     this.quota = new Quota(machine);
+    this.room = new DiskRoom({ ...(options.space ?? NO_RESERVE), log: options.log, machine, clock });
     this.core = raft;
     this.peers = peers;
     this.detector = new FailureDetector({ ...options, raft, peers });
@@ -163,7 +171,9 @@ export class MemberNode implements KnownRights {
     this.followers = this.makeFollowerHealth();
     this.handover = this.makeHandover();
     this.writes = this.makeWriteQueue();
-    const { memory, health } = this;
+    const { memory, health, room, writes } = this;
+    const self = membership.self.server;
+    this.reserve = new DiskReserve({ self, raft, room, peers: peers.byServer, writes, clock });
     this.housekeeper = this.makeHousekeeper();
     this.reads = new ReadBarriers({ raft, line, clock, wake, machine, requestTimeoutMs });
     this.replicas = new ReplicaCounter(() => raft.status(), clock);
@@ -362,7 +372,7 @@ export class MemberNode implements KnownRights {
     const isBeingRead = (): boolean => this.snapshots.areOpen || !source.makeWay();
     const savedElsewhere = (): number => this.checks.hashCheck.savedRevision;
     const { onCheckpoint: onDone } = this.options;
-    const lacksRoom = (): boolean => this.memory.isFull || this.health.shortage !== null;
+    const lacksRoom = (): boolean => this.memory.isFull || this.room.isTight || this.health.shortage !== null;
     const keeping = { lacksRoom, onDone, logRetainBytes, source, images, savedElsewhere, isBeingRead };
     return new Checkpointer({
       raft,
@@ -371,6 +381,7 @@ export class MemberNode implements KnownRights {
       clock,
       membership,
       backlogLimitBytes,
+      room: this.room,
       ...keeping,
       onFailure,
     });
@@ -385,6 +396,7 @@ export class MemberNode implements KnownRights {
       memory: this.memory,
       peers: this.peers,
       disk,
+      room: this.room,
       storeShortage: () => this.checkpointer.shortage ?? this.fetcher.shortage,
       isFetchingSnapshot: () => this.fetcher.isRunning,
       backlogLimitBytes,
@@ -418,6 +430,8 @@ export class MemberNode implements KnownRights {
     return new Node({
       health: this.health,
       followers: this.followers,
+      room: this.room,
+      reserve: this.reserve,
       handover: this.handover,
       raft: this.core,
       log: this.options.log,
@@ -466,6 +480,7 @@ export class MemberNode implements KnownRights {
       levels: this.levels,
       memory: this.memory,
       quota: this.quota,
+      reserve: this.reserve,
       housekeeper: this.housekeeper,
       reports: this.options.reports,
       searches: this.searches,
@@ -490,6 +505,7 @@ export class MemberNode implements KnownRights {
       kv: this.kv,
       peers: this.peers,
       health: this.health,
+      room: this.room,
       log: this.options.log,
       snapshots: this.source,
       machine: this.options.machine,

@@ -54,6 +54,8 @@ export interface KvServerOptions extends DataDirectoryOptions, ApproachOptions, 
   readonly logRetainBytes: number;
   /** Memory for keys and their history. Default: half of what the machine, or the container, has. */
   readonly keyMemoryBytes?: number;
+  /** The disk space that is kept for deletes, or 0 for none. By default, it depends on the number of keys. */
+  readonly diskReserveBytes?: number;
   readonly onEvent: (event: ServerEvent) => void;
 }
 
@@ -329,6 +331,10 @@ export class KvServer {
       random: realRandom,
       keyMemoryBytes: () => this.keyMemoryBytes,
       images: { disk: opened.disk, freeBytes: async () => (await opened.disk.space())?.freeBytes ?? 0 },
+      space: {
+        freeBytes: async () => (await opened.disk.space())?.freeBytes,
+        reserveBytes: options.diskReserveBytes,
+      },
       backlogLimitBytes: MEMORY_LIMITS.backlogBytes,
       disk: {
         isHung: () => this.watchdog.isHung,

@@ -175,6 +175,11 @@ export class MvccStore {
     return this.recent.sizeBytes;
   }
 
+  /** The free space within the store's file, which later checkpoints can use. */
+  get reusableBytes(): number {
+    return this.records.reusableBytes;
+  }
+
   /** Looks up a key in the index, without reading the disk. The result is valid until the next write. */
   locate(key: Uint8Array): LocatedKey {
     const { index } = this;

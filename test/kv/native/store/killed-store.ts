@@ -78,6 +78,10 @@ export class KilledStore implements RecordStore {
     return this.inner.unstage(revision);
   }
 
+  get reusableBytes(): number {
+    return this.inner.reusableBytes;
+  }
+
   get isLoose(): boolean {
     return this.inner.isLoose;
   }

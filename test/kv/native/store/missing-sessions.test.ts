@@ -40,6 +40,7 @@ function butWith(
     commit: (writes) => records.commit(writes),
     stage: (items) => records.stage(items),
     unstage: (revision) => records.unstage(revision),
+    reusableBytes: records.reusableBytes,
     isLoose: records.isLoose,
     beginCopy: () => records.beginCopy(),
     close: () => records.close(),

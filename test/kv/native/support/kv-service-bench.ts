@@ -129,6 +129,7 @@ export class KvServiceBench {
       levels: { isWaiting: false },
       memory: new KeyMemory({ store: this.machine.store, limitBytes: () => this.keyMemoryBytes }),
       quota: new Quota(this.machine),
+      reserve: { isReached: () => false, obstacleTo: notAsked, admitted: () => {} },
       checks: { alarms: 0 },
       followers: { isAnyLagging: false, of: () => undefined },
       housekeeper: { isHeldUp: false },

@@ -7,6 +7,7 @@ import { type Shortage, shortageOf } from "../../../../base/shortage.ts";
 import type { LogIndex, Raft } from "../../../../raft/index.ts";
 import type { Log } from "../../log/log.ts";
 import type { Membership } from "../../members/membership.ts";
+import type { DiskRoom } from "../space/disk-room.ts";
 import type { ImageKeeper } from "./image-keeper.ts";
 import { LogWait, WaitEndedError } from "./log-wait.ts";
 import { ReclaimSchedule, type ReclaimScheduleParts } from "./reclaim-schedule.ts";
@@ -30,7 +31,7 @@ const STEADY_BYTES = 64 << 10;
 const STEADY_MS = 1_000;
 /** How long to wait before retrying a checkpoint that failed on a full disk. */
 const RETRY_MS = 1_000;
-/** The log is trimmed only when at least this many entries can be dropped, or the disk is full. */
+/** The log is trimmed only when at least this many entries can be dropped, or disk space is short. */
 const CUT_STEP_ENTRIES = 4_096;
 /**
  * How many times longer the log may be for a server that fetches a snapshot. Otherwise that server might need
@@ -48,6 +49,8 @@ export interface CheckpointerParts extends ReclaimScheduleParts {
   readonly backlogLimitBytes: number;
   /** Reports the index after which members that are fetching a snapshot will need the log. */
   readonly source: { heldIndex(): LogIndex };
+  /** Reports whether disk space will soon run out. By default, it never does. */
+  readonly room?: Pick<DiskRoom, "isTight">;
   /** Called with the duration of each completed checkpoint. */
   readonly onDone?: ((ms: number) => void) | undefined;
   /** Keeps the key index on the disk, so that a start is quick. */
@@ -228,11 +231,11 @@ export class Checkpointer {
   }
 
   private cut(discardIndex: LogIndex): void {
-    const { log, raft, membership } = this.parts;
+    const { log, raft, membership, room } = this.parts;
     const limit = Math.min(this.checkpointIndex, membership.heldIndex);
     const unneeded = Math.min(discardIndex, limit);
     const excess = Math.min(this.excessIndex(), limit);
-    const stepEntries = log.full || this.lack !== null ? 1 : CUT_STEP_ENTRIES;
+    const stepEntries = log.full || this.lack !== null || room?.isTight ? 1 : CUT_STEP_ENTRIES;
     if (unneeded < this.cutIndex + stepEntries && excess <= this.cutIndex) return;
     this.cutIndex = Math.max(unneeded, excess);
     raft.discardThrough(this.cutIndex);

@@ -12,6 +12,7 @@ import {
   KV_ALARM_DISK_FULL,
   KV_ALARM_DISK_HUNG,
   KV_ALARM_DISK_LOW,
+  KV_ALARM_DISK_RESERVE,
   KV_ALARM_DISK_SLOW,
   KV_ALARM_MEMORY_FULL,
   KV_ALARM_OUT_OF_FILES,
@@ -24,6 +25,7 @@ import type { Log } from "../../log/log.ts";
 import type { StateMachine } from "../../state/state-machine.ts";
 import type { KeyMemory } from "../key-memory.ts";
 import type { Peers } from "../peers/peers.ts";
+import type { DiskRoom } from "../space/disk-room.ts";
 import { SWEEP_TICKS, TICK_MS } from "../ticker.ts";
 import { Backlog } from "./backlog.ts";
 import { Lag } from "./lag.ts";
@@ -49,6 +51,7 @@ export interface ServerHealthParts {
   readonly memory: Pick<KeyMemory, "isFull" | "isExhausted">;
   readonly peers: Pick<Peers, "isOneWay">;
   readonly disk: DiskCondition | undefined;
+  readonly room: Pick<DiskRoom, "isUsedUp">;
   /** Returns the shortage that made the last checkpoint or incoming snapshot fail, or null if there is none. */
   readonly storeShortage: () => Shortage | null;
   readonly isFetchingSnapshot: () => boolean;
@@ -83,11 +86,11 @@ export class ServerHealth {
 
   /** The KV_ALARM_ flags that encode the health, for clients and for the leader. */
   get alarms(): number {
-    const { memory, disk } = this.parts;
+    const { memory } = this.parts;
     return (
       (this.faultAlarms() || this.delayAlarms()) |
       (memory.isFull ? KV_ALARM_MEMORY_FULL : 0) |
-      (this.shortage !== "space" && disk?.isLow() === true ? KV_ALARM_DISK_LOW : 0)
+      (this.shortage === "space" ? 0 : this.lowSpaceAlarms())
     );
   }
 
@@ -166,6 +169,12 @@ export class ServerHealth {
       (memory.isExhausted || (shortage !== null && this.hasRefused) ? KV_ALARM_BLOCKED : 0) |
       (isFetchingSnapshot() ? KV_ALARM_SNAPSHOT : 0)
     );
+  }
+
+  private lowSpaceAlarms(): number {
+    const { room, disk } = this.parts;
+    if (room.isUsedUp) return KV_ALARM_DISK_RESERVE | KV_ALARM_DISK_LOW;
+    return disk?.isLow() === true ? KV_ALARM_DISK_LOW : 0;
   }
 
   /**

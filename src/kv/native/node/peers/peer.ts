@@ -394,6 +394,20 @@ export class Peer {
     }
   }
 
+  /** Returns the result of `DiskRoom.measure` on the peer, undefined for an older release, or null if the call fails. */
+  async roomBytes(): Promise<number | undefined | null> {
+    const header = this.membership.headerFor(this.member.server);
+    try {
+      const res = await this.control.whenVerified(() =>
+        this.control.client.room({ header }, this.control.timeout(QUERY_TIMEOUT_MS)),
+      );
+      if (res.status !== RaftStatus.RAFT_OK) return null;
+      return res.ok.limited ? res.ok.bytes : undefined;
+    } catch (error) {
+      return isWithoutProcedure(error) ? undefined : null;
+    }
+  }
+
   /** Returns the peer's wall clock in milliseconds since 1970, or null if the call fails. */
   async timeOfDayMs(): Promise<number | null> {
     const header = this.membership.headerFor(this.member.server);

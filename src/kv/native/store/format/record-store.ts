@@ -78,6 +78,8 @@ export interface RecordStore {
   stage(records: readonly StagedRecord[]): Promise<void>;
   /** Removes the staged records after `revision`, the last checkpoint's revision. Rejects with CheckpointError. */
   unstage(revision: number): Promise<void>;
+  /** The free space within the file, which later checkpoints can use. */
+  readonly reusableBytes: number;
   /** Most of the file is free space. */
   readonly isLoose: boolean;
   /** Creates an empty second file. Rejects with CheckpointError `ENOSPC` if a copy would not fit on the disk. */

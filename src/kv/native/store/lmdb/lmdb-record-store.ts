@@ -215,6 +215,11 @@ export class LmdbRecordStore implements RecordStore {
     if (isStaged) await this.applyStagedSessions().catch(() => {});
   }
 
+  get reusableBytes(): number {
+    const { fileBytes, usedBytes } = sizesOf(this.file);
+    return fileBytes - usedBytes;
+  }
+
   get isLoose(): boolean {
     const { fileBytes, usedBytes } = sizesOf(this.file);
     return fileBytes >= LOOSE_MIN_BYTES && usedBytes * 2 < fileBytes;

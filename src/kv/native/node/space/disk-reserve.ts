@@ -1,0 +1,121 @@
+import type { Raft, ServerId, Term } from "../../../../raft/index.ts";
+import { majorityOf } from "../../../../raft/quorum.ts";
+import type { Clock } from "../../../platform/ports.ts";
+import type { Peer } from "../peers/peer.ts";
+import type { WriteQueue } from "../write-queue.ts";
+import { type DiskRoom, WAY_OUT_BYTES } from "./disk-room.ts";
+
+const ASK_EVERY_MS = 1_000;
+/** A write is on the disk twice until the log is trimmed. */
+const COPIES = 2;
+const UNLIMITED = Number.POSITIVE_INFINITY;
+
+export interface DiskReserveParts {
+  readonly self: ServerId;
+  readonly raft: Pick<Raft, "role" | "term" | "configuration">;
+  readonly room: Pick<DiskRoom, "hasReserve" | "lastBytes" | "measure">;
+  readonly peers: ReadonlyMap<ServerId, Pick<Peer, "reachable" | "roomBytes">>;
+  readonly writes: Pick<WriteQueue, "unappliedBytes">;
+  readonly clock: Pick<Clock, "nowMs">;
+}
+
+/**
+ * On the leader, refuses writes that add data if no quorum can store them without using its reserve.
+ *
+ * Each voter's report of its room is a credit, which admitted writes use up. The leader asks again when half of the
+ * credit is left, so the reserve holds at any rate of writes.
+ */
+export class DiskReserve {
+  private readonly parts: DiskReserveParts;
+  /** The disk space that all admitted writes have needed. The limits below are values of this counter. */
+  private spentBytes = 0;
+  private readonly limits = new Map<ServerId, number>();
+  private readonly asking = new Set<ServerId>();
+  /** The highest limit that a quorum reaches, and the voter that has it. */
+  private quorum = { limitBytes: UNLIMITED, server: 0 };
+  private askAtBytes = UNLIMITED;
+  private asked = { term: 0 as Term, atMs: 0, spentBytes: 0 };
+
+  constructor(parts: DiskReserveParts) {
+    this.parts = parts;
+  }
+
+  /** Whether a write that adds data would use the reserve. Call it only on the leader. */
+  isReached(): boolean {
+    if (this.parts.raft.term !== this.asked.term) this.beginTerm();
+    return this.spentBytes >= this.quorum.limitBytes;
+  }
+
+  /**
+   * Returns the error message for a write that adds data, or undefined if it may proceed.
+   * @param isWayOut  whether the write may help to free space, and so may use a part of the reserve
+   */
+  obstacleTo(isWayOut: boolean): string | undefined {
+    const { limitBytes, server } = this.quorum;
+    if (this.spentBytes < limitBytes + (isWayOut ? WAY_OUT_BYTES : 0)) return undefined;
+    const advice = "delete keys and then discard history (kv_client compact), or free some disk space";
+    return `the disk of server ${server} is almost full; nothing was written, but reads and deletes still work; ${advice}`;
+  }
+
+  /** Counts a write that the leader has queued. */
+  admitted(bytes: number): void {
+    this.spentBytes += COPIES * bytes;
+    if (this.spentBytes >= this.askAtBytes) this.askVoters();
+  }
+
+  sweep(): void {
+    const { raft, clock } = this.parts;
+    if (raft.role !== "leader") return;
+    this.findQuorum();
+    const mayHaveChanged = this.isReached() || this.spentBytes !== this.asked.spentBytes;
+    if (mayHaveChanged && clock.nowMs() >= this.asked.atMs + ASK_EVERY_MS) this.askVoters();
+  }
+
+  /** Discards the reports of an earlier term, because other leaders have admitted writes since then. */
+  private beginTerm(): void {
+    const { self, room } = this.parts;
+    this.limits.clear();
+    this.limits.set(self, this.spentBytes + (room.lastBytes ?? UNLIMITED));
+    this.findQuorum();
+    this.askVoters();
+  }
+
+  private askVoters(): void {
+    const { raft, room, clock } = this.parts;
+    this.asked = { term: raft.term, atMs: clock.nowMs(), spentBytes: this.spentBytes };
+    this.askAtBytes = UNLIMITED;
+    if (!room.hasReserve) return;
+    for (const server of this.reachableVoters()) if (!this.asking.has(server)) void this.ask(server);
+  }
+
+  private async ask(server: ServerId): Promise<void> {
+    const { self, room, peers, writes } = this.parts;
+    // The report may not include the writes that are still on their way.
+    const reportedBytes = this.spentBytes - COPIES * writes.unappliedBytes;
+    this.asking.add(server);
+    const roomBytes = await (server === self ? room.measure() : peers.get(server)?.roomBytes());
+    this.asking.delete(server);
+    // A failed call says nothing about the disk, so the last report still applies.
+    if (roomBytes === null) return;
+    this.limits.set(server, roomBytes === undefined ? UNLIMITED : reportedBytes + roomBytes);
+    this.findQuorum();
+    const creditBytes = this.quorum.limitBytes - this.spentBytes;
+    this.askAtBytes = creditBytes > 0 ? this.spentBytes + creditBytes / 2 : UNLIMITED;
+  }
+
+  /** A voter that has not reported yet counts as having as much room as the leader. */
+  private findQuorum(): void {
+    const { self, raft } = this.parts;
+    const byRoom = this.reachableVoters()
+      .map((server) => (this.limits.has(server) ? server : self))
+      .map((server) => ({ limitBytes: this.limits.get(server) ?? UNLIMITED, server }))
+      .sort((a, b) => Number(a.limitBytes < b.limitBytes) - Number(a.limitBytes > b.limitBytes));
+    const majority = majorityOf(raft.configuration.voters.length);
+    this.quorum = byRoom[majority - 1] ?? { limitBytes: UNLIMITED, server: 0 };
+  }
+
+  private reachableVoters(): ServerId[] {
+    const { self, raft, peers } = this.parts;
+    return raft.configuration.voters.filter((server) => server === self || peers.get(server)?.reachable);
+  }
+}

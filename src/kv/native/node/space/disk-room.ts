@@ -1,0 +1,99 @@
+/**
+ * This folder keeps a cluster from filling its disks so far that it cannot delete anything (ADR 50). Start reading at
+ * `DiskRoom` below, which measures one server, then `disk-reserve.ts`, in which the leader refuses writes.
+ */
+import { logFor } from "../../../../base/debug-log.ts";
+import type { Clock } from "../../../platform/ports.ts";
+import type { Log } from "../../log/log.ts";
+import type { StateMachine } from "../../state/state-machine.ts";
+
+const debug = logFor("kv:checkpointer");
+
+const MEASURE_EVERY_MS = 1_000;
+/** The part of the reserve that small lock requests and shrinking writes may use. */
+export const WAY_OUT_BYTES: number = 4 << 20;
+/** The reserve of an empty store. The log needs two segments of 16 MiB, and a checkpoint needs 8 MiB. */
+const RESERVE_BYTES_MIN = (40 << 20) + WAY_OUT_BYTES;
+/** The most that is reserved for the records that deleting keys writes. More keys must be deleted in several steps. */
+const DELETION_BYTES_MAX = 256 << 20;
+/** A record that does not fit beside others takes whole pages of this size. */
+const PAGE_BYTES = 4096;
+
+export interface DiskRoomParts {
+  /** Returns the disk's free space, or undefined if it is unknown. */
+  readonly freeBytes: () => Promise<number | undefined>;
+  /** The size of the reserve. 0 turns it off. By default, it depends on the number of keys. */
+  readonly reserveBytes?: number | undefined;
+  readonly log: Pick<Log, "sizeBytes" | "preallocatedBytes" | "lastIndex" | "dataBytesAfter">;
+  readonly machine: {
+    readonly appliedIndex: StateMachine["appliedIndex"];
+    readonly store: Pick<
+      StateMachine["store"],
+      "indexBytes" | "uncheckpointedBytes" | "reusableBytes" | "revision" | "savedRevision"
+    >;
+  };
+  readonly clock: Pick<Clock, "nowMs">;
+}
+
+/** Measures how many more bytes this server can put on its disk before it reaches its reserve. */
+export class DiskRoom {
+  /** The result of the last measurement. */
+  lastBytes: number | undefined;
+  /** Whether the log and the history should be trimmed without delay, because their space will soon be needed. */
+  isTight = false;
+  private readonly parts: DiskRoomParts;
+  private measuring: Promise<number | undefined> | undefined;
+  private nextMs = Number.NEGATIVE_INFINITY;
+
+  constructor(parts: DiskRoomParts) {
+    this.parts = parts;
+  }
+
+  get hasReserve(): boolean {
+    return this.parts.reserveBytes !== 0;
+  }
+
+  /** Whether nothing but the reserve is left. */
+  get isUsedUp(): boolean {
+    return this.lastBytes !== undefined && this.lastBytes <= 0;
+  }
+
+  sweep(): void {
+    if (this.hasReserve && this.parts.clock.nowMs() >= this.nextMs) void this.measure();
+  }
+
+  /** Returns the room in bytes, which is negative within the reserve, or undefined if it is unknown or unlimited. */
+  measure(): Promise<number | undefined> {
+    if (!this.hasReserve) return Promise.resolve(undefined);
+    // Share a measurement in progress, so that a hung disk blocks only one thread.
+    this.measuring ??= this.measureNow()
+      // The next read or checkpoint reports a damaged store, with advice.
+      .catch((error: unknown) => debug("cannot measure the disk space: %s", error))
+      .then(() => {
+        this.measuring = undefined;
+        this.nextMs = this.parts.clock.nowMs() + MEASURE_EVERY_MS;
+        return this.lastBytes;
+      });
+    return this.measuring;
+  }
+
+  private async measureNow(): Promise<void> {
+    const { log, machine } = this.parts;
+    const { store } = machine;
+    // The record of a deletion is about as large as the key's entry in the index.
+    const { reserveBytes = RESERVE_BYTES_MIN + Math.min(store.indexBytes, DELETION_BYTES_MAX) } = this.parts;
+    // Read these before the free space, so that a concurrent write is counted twice instead of not at all.
+    const owedBytes =
+      withPadding(store.uncheckpointedBytes, store.revision - store.savedRevision) +
+      withPadding(log.dataBytesAfter(machine.appliedIndex), log.lastIndex - machine.appliedIndex);
+    const ownedBytes = store.reusableBytes + log.preallocatedBytes;
+    const freeBytes = await this.parts.freeBytes();
+    this.lastBytes = freeBytes === undefined ? undefined : freeBytes + ownedBytes - owedBytes - reserveBytes;
+    this.isTight = freeBytes !== undefined && freeBytes - owedBytes < reserveBytes + log.sizeBytes;
+  }
+}
+
+/** Returns the most disk space that records of this total size can take. Each wastes at most a page or its size. */
+function withPadding(bytes: number, records: number): number {
+  return bytes + Math.min(bytes, Math.max(0, records) * PAGE_BYTES);
+}

@@ -1,0 +1,69 @@
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { DiskRoom } from "../../../../../src/kv/native/node/space/disk-room.ts";
+
+const MIB = 2 ** 20;
+
+function roomOf(freeBytes: () => Promise<number | undefined>, reserveBytes?: number) {
+  const store = { indexBytes: 0, uncheckpointedBytes: 0, reusableBytes: 0, revision: 0, savedRevision: 0 };
+  const log = { sizeBytes: 32 * MIB, preallocatedBytes: 0, lastIndex: 0, dataBytesAfter: () => 0 };
+  const machine = { appliedIndex: 0, store };
+  return {
+    store,
+    log,
+    room: new DiskRoom({ freeBytes, reserveBytes, log, machine, clock: { nowMs: () => 0 } }),
+  };
+}
+
+test("unused space in the store and the log counts as room, but does not let the log grow", async () => {
+  const { room, store, log } = roomOf(async () => 10 * MIB);
+  assert.is(await room.measure(), -34 * MIB);
+  assert.ok(room.isUsedUp);
+  store.reusableBytes = 100 * MIB;
+  log.preallocatedBytes = 20 * MIB;
+  assert.is(await room.measure(), 86 * MIB);
+  assert.equal([room.isUsedUp, room.isTight], [false, true]);
+});
+
+test("changes that await a checkpoint count with the pages that they can waste", async () => {
+  const { room, store } = roomOf(async () => 144 * MIB);
+  store.uncheckpointedBytes = 20 * MIB;
+  store.revision = 10_000;
+  assert.is(await room.measure(), 60 * MIB);
+  store.revision = 256;
+  assert.is(await room.measure(), 79 * MIB);
+});
+
+test("the reserve grows with the keys up to 300 MiB, unless its size is given", async () => {
+  for (const [indexMib, givenMib, reserveMib] of [
+    [100, undefined, 144],
+    [5_000, undefined, 300],
+    [5_000, 60, 60],
+  ] as const) {
+    const { room, store } = roomOf(async () => 1_000 * MIB, givenMib && givenMib * MIB);
+    store.indexBytes = indexMib * MIB;
+    assert.is(await room.measure(), (1_000 - reserveMib) * MIB);
+  }
+});
+
+test("there is no limit if the free space is unknown or the reserve is off", async () => {
+  const failing = () => Promise.reject(new Error("EIO"));
+  for (const { room } of [roomOf(async () => undefined), roomOf(failing), roomOf(async () => 0, 0)]) {
+    assert.is(await room.measure(), undefined);
+    assert.equal([room.isUsedUp, room.isTight], [false, false]);
+  }
+});
+
+test("a hung disk is asked only once", () => {
+  let calls = 0;
+  const { room } = roomOf(() => {
+    calls += 1;
+    return new Promise(() => {});
+  });
+  room.sweep();
+  room.sweep();
+  void room.measure();
+  assert.is(calls, 1);
+});
+
+test.run();
