@@ -40,7 +40,13 @@ const CLIENT = [
   ...["arguments", "calls", "keys", "locks", "watches", "recipes", "admin"].map((job) => `client/${job}`),
 ];
 const STORE = ["native/store", "native/store/format", "native/store/index", "native/store/lmdb"];
-const NODE = ["native/node", "native/node/peers", "native/node/health", "native/node/background"];
+const NODE = [
+  "native/node",
+  "native/node/peers",
+  "native/node/health",
+  "native/node/background",
+  "native/node/space",
+];
 const BELOW_NODE = [
   ...SHARED,
   ...STORE,

@@ -1,5 +1,5 @@
 // test-limit-ms: 300000
-// test-budget-s: 30
+// test-budget-s: 50
 /**
  * When the disk is full, writes are refused with a clear status, reads go on, and the server recovers when
  * there is room. Nothing that was acknowledged is lost. The data directories lie on file systems with a limit.

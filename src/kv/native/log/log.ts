@@ -176,6 +176,12 @@ export class Log {
     return this.writer.freeBytes + this.spare.allocatedBytes;
   }
 
+  /** How many more bytes of records fit if the disk has this much free space. The log grows by whole segments. */
+  capacityWith(freeBytes: number): number {
+    const segments = Math.floor((freeBytes + this.spare.allocatedBytes) / this.segmentBytes);
+    return this.writer.freeBytes + segments * this.segmentBytes;
+  }
+
   /** Bytes of data in all entries after `index`. */
   dataBytesAfter(index: LogIndex): number {
     let bytes = 0;

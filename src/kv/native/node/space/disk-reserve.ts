@@ -53,7 +53,10 @@ export class DiskReserve {
   obstacleTo(isWayOut: boolean): string | undefined {
     const { limitBytes, server } = this.quorum;
     if (this.spentBytes < limitBytes + (isWayOut ? WAY_OUT_BYTES : 0)) return undefined;
-    const advice = "delete keys and then discard history (kv_client compact), or free some disk space";
+    const [absent] = [...this.parts.peers].find(([, peer]) => !peer.reachable) ?? [];
+    const trimLog =
+      absent === undefined ? "" : `bring back or remove server ${absent}, for which the log is kept; `;
+    const advice = `${trimLog}delete keys and then discard history (kv_client compact), or free some disk space`;
     return `the disk of server ${server} is almost full; nothing was written, but reads and deletes still work; ${advice}`;
   }
 

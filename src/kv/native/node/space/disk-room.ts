@@ -14,6 +14,8 @@ const MEASURE_EVERY_MS = 1_000;
 export const WAY_OUT_BYTES: number = 4 << 20;
 /** The reserve of an empty store. The log needs two segments of 16 MiB, and a checkpoint needs 8 MiB. */
 const RESERVE_BYTES_MIN = (40 << 20) + WAY_OUT_BYTES;
+/** The part of the reserve that must be usable by the log, which cannot use the free space within the store. */
+const LOG_RESERVE_BYTES = (4 << 20) + WAY_OUT_BYTES;
 /** The most that is reserved for the records that deleting keys writes. More keys must be deleted in several steps. */
 const DELETION_BYTES_MAX = 256 << 20;
 /** A record that does not fit beside others takes whole pages of this size. */
@@ -24,7 +26,10 @@ export interface DiskRoomParts {
   readonly freeBytes: () => Promise<number | undefined>;
   /** The size of the reserve. 0 turns it off. By default, it depends on the number of keys. */
   readonly reserveBytes?: number | undefined;
-  readonly log: Pick<Log, "sizeBytes" | "preallocatedBytes" | "lastIndex" | "dataBytesAfter">;
+  readonly log: Pick<
+    Log,
+    "sizeBytes" | "preallocatedBytes" | "capacityWith" | "lastIndex" | "dataBytesAfter"
+  >;
   readonly machine: {
     readonly appliedIndex: StateMachine["appliedIndex"];
     readonly store: Pick<
@@ -88,8 +93,14 @@ export class DiskRoom {
       withPadding(log.dataBytesAfter(machine.appliedIndex), log.lastIndex - machine.appliedIndex);
     const ownedBytes = store.reusableBytes + log.preallocatedBytes;
     const freeBytes = await this.parts.freeBytes();
-    this.lastBytes = freeBytes === undefined ? undefined : freeBytes + ownedBytes - owedBytes - reserveBytes;
-    this.isTight = freeBytes !== undefined && freeBytes - owedBytes < reserveBytes + log.sizeBytes;
+    if (freeBytes === undefined) {
+      this.lastBytes = undefined;
+      this.isTight = false;
+      return;
+    }
+    const logRoomBytes = log.capacityWith(freeBytes) - Math.min(LOG_RESERVE_BYTES, reserveBytes);
+    this.lastBytes = Math.min(freeBytes + ownedBytes - owedBytes - reserveBytes, logRoomBytes);
+    this.isTight = freeBytes - owedBytes < reserveBytes + log.sizeBytes;
   }
 }
 

@@ -70,7 +70,10 @@ test("the room of an unreachable voter does not count", async () => {
   const { reserve, state, nextSecond } = await leaderOf([100, 100, 0]);
   state.down.add(2);
   await nextSecond();
-  assert.match(reserve.obstacleTo(false)!, /^the disk of server 3 is almost full/);
+  assert.match(
+    reserve.obstacleTo(false)!,
+    /^the disk of server 3 is almost full; .* bring back or remove server 2,/,
+  );
 });
 
 test("a burst cannot pass the reserve before the next report", async () => {

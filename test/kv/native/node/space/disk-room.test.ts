@@ -6,7 +6,13 @@ const MIB = 2 ** 20;
 
 function roomOf(freeBytes: () => Promise<number | undefined>, reserveBytes?: number) {
   const store = { indexBytes: 0, uncheckpointedBytes: 0, reusableBytes: 0, revision: 0, savedRevision: 0 };
-  const log = { sizeBytes: 32 * MIB, preallocatedBytes: 0, lastIndex: 0, dataBytesAfter: () => 0 };
+  const log = {
+    sizeBytes: 32 * MIB,
+    preallocatedBytes: 0,
+    lastIndex: 0,
+    dataBytesAfter: () => 0,
+    capacityWith: (bytes: number) => bytes + log.preallocatedBytes,
+  };
   const machine = { appliedIndex: 0, store };
   return {
     store,
@@ -21,8 +27,16 @@ test("unused space in the store and the log counts as room, but does not let the
   assert.ok(room.isUsedUp);
   store.reusableBytes = 100 * MIB;
   log.preallocatedBytes = 20 * MIB;
-  assert.is(await room.measure(), 86 * MIB);
+  assert.is(await room.measure(), (10 + 20 - 8) * MIB);
   assert.equal([room.isUsedUp, room.isTight], [false, true]);
+});
+
+test("a log that is kept for an absent server uses up the room, however empty the store is", async () => {
+  const { room, store, log } = roomOf(async () => 0);
+  store.reusableBytes = 1_000 * MIB;
+  log.preallocatedBytes = 8 * MIB;
+  await room.measure();
+  assert.ok(room.isUsedUp);
 });
 
 test("changes that await a checkpoint count with the pages that they can waste", async () => {
