@@ -10,6 +10,10 @@
  *     staged      opaque bytes                          store_session; nothing at all: the session is gone
  *     meta        the byte 1                            store_meta; of format 4: then a store_history
  *                 the byte 2                            nothing; there only while "staged" counts
+ *                 the byte 3, a revision, and a number  a piece of a record; the number is an unsigned int from 0
+ *
+ * On a nearly full disk, a record that needs several pages may be split. Its value in records is then
+ * empty, and its pieces, joined in order, give the usual value. Releases up to 0.4.0 take such a record for damage.
  *
  * A checkpoint is written in several transactions; the one that writes store_meta makes it count. So records
  * after the revision in store_meta mean nothing, and neither does what is staged, unless meta has the byte 2:

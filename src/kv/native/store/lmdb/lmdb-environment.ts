@@ -53,6 +53,7 @@ interface FileStats {
 interface FileSizes {
   readonly fileBytes: number;
   readonly usedBytes: number;
+  readonly pageBytes: number;
 }
 
 /** The state of the file before a write. */
@@ -123,5 +124,5 @@ export function sizesOf({ root, records, sessions, staged, meta, pinned }: LmdbE
   );
   const { pageSize } = file.free;
   const used = pages.reduce((sum, count) => sum + count, 0);
-  return { fileBytes: (file.lastPageNumber + 1) * pageSize, usedBytes: used * pageSize };
+  return { fileBytes: (file.lastPageNumber + 1) * pageSize, usedBytes: used * pageSize, pageBytes: pageSize };
 }

@@ -23,6 +23,7 @@ import { LmdbWriter, type OnTransaction } from "./lmdb-writer.ts";
 import { makeLmdbFile } from "./make-lmdb-file.ts";
 import { requireWithinLimits } from "./process-limits.ts";
 import { type SessionItem, SLICE_BYTES, SLICE_ITEMS, SLICE_RECORDS, sessionsAfter } from "./slices.ts";
+import { type RecordLayout, RecordWriter, wholeRecord } from "./split-records.ts";
 import { copyOf, exceedsQuota, freeBytesAt, removeCopy, syncDirectoryOf } from "./store-directory.ts";
 import { explainWriteFailure, requireFreeSpace, SPARE_BYTES } from "./write-failure.ts";
 
@@ -30,6 +31,8 @@ import { explainWriteFailure, requireFreeSpace, SPARE_BYTES } from "./write-fail
 const LOOSE_MIN_BYTES = 64 << 20;
 /** The disk space that must remain free while the store's file and its copy both exist. */
 const COPY_SPARE_BYTES = 512 << 20;
+/** The disk space that is left to the log, if the file has free pages that split records can use instead. */
+const SPLIT_BELOW_BYTES = 64 << 20;
 /** An estimate of the tree pages that a small transaction copies. */
 const TREE_BYTES = 64 << 10;
 /** The most sessions that are written with the meta item. Staging them would cost at least four more transactions. */
@@ -113,13 +116,17 @@ export class LmdbRecordStore implements RecordStore {
   }
 
   record(revision: number): Uint8Array | undefined {
-    return orDamaged(this.path, revision, () => this.file.records.getBinary(revision, this.file.pinned));
+    return orDamaged(this.path, revision, () => {
+      const stored = this.file.records.getBinary(revision, this.file.pinned);
+      return stored && wholeRecord(this.file, revision, stored);
+    });
   }
 
   view(revision: number): Uint8Array | undefined {
-    const bytes = orDamaged(this.path, revision, () =>
-      this.file.records.getBinaryFast(revision, this.file.pinned),
-    );
+    const bytes = orDamaged(this.path, revision, () => {
+      const stored = this.file.records.getBinaryFast(revision, this.file.pinned);
+      return stored && wholeRecord(this.file, revision, stored);
+    });
     // The lmdb package returns a larger shared buffer with an overridden `length`, so create a real view.
     return bytes && viewOfPart(bytes, 0);
   }
@@ -135,7 +142,7 @@ export class LmdbRecordStore implements RecordStore {
         start: firstRevision,
         end: lastRevision + 1,
       }))
-        if (!visit(key, value)) return;
+        if (!visit(key, wholeRecord(this.file, key, value))) return;
     });
   }
 
@@ -164,12 +171,13 @@ export class LmdbRecordStore implements RecordStore {
 
   async stage(records: readonly StagedRecord[]): Promise<void> {
     const recordBytes = records.reduce((bytes, { item }) => bytes + item.length, 0);
-    await this.requireRoomFor(recordBytes);
+    const layout = await this.requireRoomFor(recordBytes);
     try {
       await this.putRecords(
         records.length,
         (at) => records[at]!.revision,
         (at) => records[at]!.item,
+        layout,
       );
     } catch (error) {
       throw await this.explain(error);
@@ -182,7 +190,7 @@ export class LmdbRecordStore implements RecordStore {
       this.scan(revision + 1, Number.MAX_SAFE_INTEGER - 1, (one) => staged.push(one) < SLICE_ITEMS);
       if (staged.length === 0) return;
       await this.transaction(() => {
-        for (const one of staged) this.file.records.remove(one);
+        this.removeRecords(staged);
       });
     }
   }
@@ -191,7 +199,10 @@ export class LmdbRecordStore implements RecordStore {
     let sessionBytes = 0;
     for (const state of writes.sessions.values()) sessionBytes += state?.length ?? 0;
     // Check for free disk space, except when removing records, which frees more space than it needs.
-    if (writes.removed === undefined) await this.requireRoomFor(writes.recordBytes + 2 * sessionBytes);
+    const layout =
+      writes.removed === undefined
+        ? await this.requireRoomFor(writes.recordBytes + 2 * sessionBytes)
+        : "whole";
     const isStaged = writes.sessions.size > UNSTAGED_SESSIONS_MAX || sessionBytes > SLICE_BYTES;
     try {
       if (this.hasStagedSessions()) await this.applyStagedSessions();
@@ -200,10 +211,11 @@ export class LmdbRecordStore implements RecordStore {
         lastRevision - firstRevision + 1,
         (at) => firstRevision + at,
         (at) => recordAt(firstRevision + at),
+        layout,
       );
       if (isStaged) await this.stageSessions(writes.sessions);
       await this.transaction(() => {
-        for (const revision of writes.removed ?? []) this.file.records.remove(revision);
+        if (writes.removed !== undefined) this.removeRecords(writes.removed);
         this.file.meta.put(META_KEY, writes.meta);
         if (isStaged) this.file.meta.put(STAGED_KEY, REMOVED);
         else for (const [id, state] of writes.sessions) this.writeSession(fromLatin1(id), state ?? REMOVED);
@@ -307,17 +319,24 @@ export class LmdbRecordStore implements RecordStore {
     count: number,
     revisionAt: (at: number) => number,
     itemAt: (at: number) => Uint8Array,
+    layout: RecordLayout,
   ): Promise<void> {
     for (let at = 0; at < count; ) {
       await this.transaction(() => {
+        const writer = new RecordWriter(this.file, layout);
         const end = Math.min(count, at + SLICE_RECORDS);
         for (let bytes = 0; at < end && bytes < SLICE_BYTES; at++) {
           const item = itemAt(at);
-          this.file.records.put(revisionAt(at), item);
+          writer.put(revisionAt(at), item);
           bytes += item.length;
         }
       });
     }
+  }
+
+  private removeRecords(revisions: readonly number[]): void {
+    const writer = new RecordWriter(this.file);
+    for (const revision of revisions) writer.remove(revision);
   }
 
   private async stageSessions(sessions: ReadonlyMap<string, Uint8Array | null>): Promise<void> {
@@ -378,12 +397,15 @@ export class LmdbRecordStore implements RecordStore {
     return this.writer.transaction(write);
   }
 
-  private async requireRoomFor(recordBytes: number): Promise<void> {
+  /** Returns the layout with which records of this total size fit. Rejects with CheckpointError if they do not. */
+  private async requireRoomFor(recordBytes: number): Promise<RecordLayout> {
     const free = await this.freeBytes();
     const { fileBytes, usedBytes } = sizesOf(this.file);
     const mustGrow = recordBytes + TREE_BYTES > fileBytes - usedBytes;
     if (mustGrow) requireWithinLimits(this.path, recordBytes);
-    if (free >= recordBytes + SPARE_BYTES) return;
+    const hasGaps = fileBytes - usedBytes >= SLICE_BYTES;
+    const layout = hasGaps && free < recordBytes + SPLIT_BELOW_BYTES ? "split" : "whole";
+    if (free >= recordBytes + SPARE_BYTES) return layout;
     if (mustGrow) requireFreeSpace(this.path, recordBytes, free);
     // Commit a transaction that changes nothing, because LMDB reuses the pages that a commit has
     // freed only after one more commit.
@@ -391,6 +413,7 @@ export class LmdbRecordStore implements RecordStore {
       const meta = this.meta();
       if (meta !== undefined) this.file.meta.put(META_KEY, meta);
     });
+    return layout;
   }
 
   private explain(error: unknown): Promise<Error> {

@@ -174,6 +174,68 @@ test("on a full disk, a checkpoint uses the pages of removed records", () =>
     }
   }));
 
+test("on a nearly full disk, large records fill short gaps, and free them again", () =>
+  withPath(async (path) => {
+    let free = 1e9;
+    const itemOf = (revision: number, length: number) => ({
+      revision,
+      item: Buffer.alloc(length, `record ${revision} `),
+    });
+    const revisions = (first: number, count: number, step = 1) =>
+      Array.from({ length: count }, (_, at) => first + at * step);
+    const remove = (removed: number[]) =>
+      records.commit({
+        firstRevision: 1,
+        lastRevision: 0,
+        recordBytes: 0,
+        recordAt: () => bytes("unused"),
+        sessions: new Map(),
+        removed,
+        meta: bytes("meta"),
+      });
+    const large = revisions(301, 10).map((revision) => itemOf(revision, 1_000_000 - revision));
+    const requireLarge = () => {
+      const scanned: Buffer[] = [];
+      records.scan(301, 400, (_, item) => scanned.push(Buffer.from(item)) > 0);
+      assert.is(scanned.length, large.length);
+      large.forEach(({ revision, item }, at) => {
+        for (const read of [records.record(revision), records.view(revision), scanned[at]])
+          assert.ok(item.equals(read!), `revision ${revision}`);
+      });
+    };
+
+    let records = await LmdbRecordStore.open(path, async () => free);
+    try {
+      await records.stage(revisions(1, 300).map((revision) => itemOf(revision, 100_000)));
+      await remove(revisions(1, 150, 2));
+      // LMDB reuses pages only after one more commit.
+      await remove([]);
+      const { size } = await stat(path);
+      const gapBytes = records.reusableBytes;
+      free = 20 << 20;
+      await records.stage(large);
+      requireLarge();
+      assert.ok((await stat(path)).size < size + 500_000, "the file has hardly grown");
+
+      // A retried write replaces the pieces, with a shorter record or a whole one.
+      large[0] = itemOf(301, 10_000);
+      await records.stage([large[0]]);
+      free = 1e9;
+      large[1] = itemOf(302, 50_000);
+      await records.stage([large[1]]);
+      await records.close();
+      records = await LmdbRecordStore.open(path);
+      requireLarge();
+
+      await remove([301, 302, 303]);
+      await records.unstage(300);
+      assert.is(records.record(304), undefined);
+      assert.ok(records.reusableBytes > gapBytes - 100_000, "no piece is left");
+    } finally {
+      await records.close();
+    }
+  }));
+
 /** Returns a function that throws an error with these fields. */
 function failing(fields: object): () => never {
   return () => {

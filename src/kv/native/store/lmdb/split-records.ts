@@ -1,0 +1,77 @@
+/**
+ * LMDB stores a large value in consecutive pages, and grows its file if no gap is long enough. On a nearly full disk,
+ * such a record is therefore split into pieces of one page, which fit into any gap (ADR 50). See `idl/store.x`.
+ */
+import { type LmdbEnvironment, sizesOf } from "./lmdb-environment.ts";
+import { PAGE_HEADER_BYTES } from "./lmdb-trees.ts";
+
+/** Stands in for a split record in the records database. No real record is empty. */
+const PLACEHOLDER = Buffer.alloc(0);
+/** The first byte of a piece's key in the meta database. The revision and the number of the piece follow. */
+const PIECE_PREFIX = 3;
+const REVISION_AT = 1;
+const NUMBER_AT = 9;
+const KEY_BYTES = 13;
+
+/** Whether records that need several pages are written in one piece. */
+export type RecordLayout = "whole" | "split";
+
+/** Returns the record for which `stored` was read from the records database. The caller verifies its checksum. */
+export function wholeRecord(file: LmdbEnvironment, revision: number, stored: Uint8Array): Uint8Array {
+  if (stored.length !== PLACEHOLDER.length) return stored;
+  const pieces = file.meta.getRange({ ...file.pinned, ...piecesOf(revision) });
+  return Buffer.concat(Array.from(pieces, ({ value }) => value));
+}
+
+/** Adds and removes records, together with their pieces, in one write transaction. */
+export class RecordWriter {
+  private readonly file: LmdbEnvironment;
+  private readonly hasPieces: boolean;
+  private readonly pieceBytes: number;
+
+  constructor(file: LmdbEnvironment, layout: RecordLayout = "whole") {
+    this.file = file;
+    this.pieceBytes =
+      layout === "split" ? sizesOf(file).pageBytes - PAGE_HEADER_BYTES : Number.POSITIVE_INFINITY;
+    const [anyPiece] = file.meta.getKeys({ ...file.pinned, start: keyOf(0, 0), limit: 1 });
+    this.hasPieces = anyPiece !== undefined;
+  }
+
+  put(revision: number, item: Uint8Array): void {
+    const { file, pieceBytes } = this;
+    // A failed checkpoint or an interrupted snapshot may have written this revision already.
+    this.removePieces(revision);
+    if (item.length <= pieceBytes) {
+      file.records.put(revision, item);
+      return;
+    }
+    file.records.put(revision, PLACEHOLDER);
+    for (let number = 0, at = 0; at < item.length; number++, at += pieceBytes)
+      file.meta.put(keyOf(revision, number), item.subarray(at, at + pieceBytes));
+  }
+
+  remove(revision: number): void {
+    this.removePieces(revision);
+    this.file.records.remove(revision);
+  }
+
+  private removePieces(revision: number): void {
+    const { file } = this;
+    if (!this.hasPieces || file.records.getBinaryFast(revision, file.pinned)?.length !== PLACEHOLDER.length)
+      return;
+    for (const key of [...file.meta.getKeys({ ...file.pinned, ...piecesOf(revision) })])
+      file.meta.remove(key);
+  }
+}
+
+function piecesOf(revision: number): { readonly start: Uint8Array; readonly end: Uint8Array } {
+  return { start: keyOf(revision, 0), end: keyOf(revision + 1, 0) };
+}
+
+function keyOf(revision: number, number: number): Uint8Array {
+  const key = Buffer.alloc(KEY_BYTES);
+  key[0] = PIECE_PREFIX;
+  key.writeBigUInt64BE(BigInt(revision), REVISION_AT);
+  key.writeUInt32BE(number, NUMBER_AT);
+  return key;
+}
