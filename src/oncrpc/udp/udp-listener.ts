@@ -9,11 +9,11 @@ import { type OnDroppedCall, unfinishedCall } from "../dropped-calls.ts";
 import { CredentialReader } from "../message/credential.ts";
 import { type InheritedSocket, inheritedName, isInherited } from "../stream/inherited-socket.ts";
 import { checkListenPort, type ListenAddress, type Listener, listenFailed } from "../stream/listener.ts";
+import { type AddressSockets, type ServerSockets, serverSockets } from "./address-sockets.ts";
 import { DuplicateCache } from "./duplicate-cache.ts";
-
 import { UdpCall, type UdpCallOwner } from "./udp-call.ts";
 import type { UdpSettings } from "./udp-limits.ts";
-import { closeServerUdp, inheritedUdpSocket, serverSockets, setReceiveBuffer } from "./udp-socket.ts";
+import { closeServerUdp, inheritedUdpSocket, setReceiveBuffer } from "./udp-socket.ts";
 import { hostAddresses } from "./udp-target.ts";
 
 const log = logFor("oncrpc:server");
@@ -83,16 +83,19 @@ export async function listenUdp(
   settings: UdpSettings,
   owner: UdpListenerOwner,
 ): Promise<UdpListener> {
-  const sockets = isInherited(address) ? [adopt(address)] : await bind(address, settings);
+  const sockets: ServerSockets = isInherited(address)
+    ? { main: adopt(address) }
+    : await bind(address, settings);
   try {
     return new UdpListener(sockets, settings, owner);
   } catch (error) {
-    for (const socket of sockets) socket.close();
+    sockets.main.close();
+    sockets.addresses?.close();
     throw error;
   }
 }
 
-async function bind(address: ListenAddress, { oneSocket }: UdpSettings): Promise<Socket[]> {
+async function bind(address: ListenAddress, { oneSocket }: UdpSettings): Promise<ServerSockets> {
   const { host, port, ipv6Only = false } = address;
   checkListenPort(address, " (UDP)");
   try {
@@ -130,7 +133,8 @@ export class UdpListener implements UdpPort, UdpCallOwner {
   readonly credentials: CredentialReader = new CredentialReader();
   readonly writer: XdrWriter = new XdrWriter(NEW_BUFFER_BYTES);
   readonly replyLimitBytes: number;
-  private readonly sockets: readonly Socket[];
+  private readonly mainSocket: Socket;
+  private readonly addressSockets: AddressSockets | undefined;
   private readonly settings: UdpSettings;
   private readonly owner: UdpListenerOwner;
   private readonly duplicates: DuplicateCache | undefined;
@@ -142,33 +146,30 @@ export class UdpListener implements UdpPort, UdpCallOwner {
   private isBlocked = false;
   private state: "open" | "leaving" | "finishing" | "closed" = "open";
 
-  constructor(sockets: readonly Socket[], settings: UdpSettings, owner: UdpListenerOwner) {
-    const { address, port } = sockets[0]!.address();
+  constructor({ main, addresses }: ServerSockets, settings: UdpSettings, owner: UdpListenerOwner) {
+    const { address, port } = main.address();
     this.address = { host: address, port };
-    this.sockets = sockets;
+    this.mainSocket = main;
+    this.addressSockets = addresses;
     this.settings = settings;
     this.replyLimitBytes = settings.replyLimitBytes;
     this.owner = owner;
     const { duplicateCache } = settings;
     this.duplicates =
       duplicateCache === undefined ? undefined : new DuplicateCache(duplicateCache, performance.now());
-    for (const socket of sockets) {
-      setReceiveBuffer(socket, settings.receiveBufferBytes);
-      socket.on("message", (message: Uint8Array, from: RemoteInfo) =>
-        this.receive(new UdpCall(this, message, from.address, from.port, socket)),
-      );
-      socket.on("close", () => this.abandon());
-      socket.on("error", (error) => log("%s: %s", formatAddress(address, port), error.message));
-    }
+    main.on("close", () => this.abandon());
+    this.listenOn(main);
+    addresses?.start((socket) => this.listenOn(socket));
   }
 
   get isOpen(): boolean {
     return this.state !== "closed";
   }
 
-  /** Evicts expired entries from the duplicate request cache. The server calls this periodically. */
+  /** Evicts expired cached replies, and follows the machine's addresses. The server calls this periodically. */
   sweep(nowMs: number): void {
     this.duplicates?.sweep(nowMs);
+    this.addressSockets?.sweep(nowMs, (socket) => [...this.inFlight].some((call) => call.socket === socket));
   }
 
   /** Stops accepting calls, and closes the port once the calls in flight are answered. */
@@ -197,7 +198,8 @@ export class UdpListener implements UdpPort, UdpCallOwner {
   abandon(): void {
     if (this.state === "closed") return;
     this.state = "closed";
-    for (const socket of this.sockets) closeServerUdp(socket);
+    closeServerUdp(this.mainSocket);
+    this.addressSockets?.close();
     this.owner.onClosed(this);
     for (const call of this.inFlight) this.giveUp(call);
     this.inFlight.clear();
@@ -233,6 +235,15 @@ export class UdpListener implements UdpPort, UdpCallOwner {
   failed(call: UdpCall, error: unknown): void {
     this.writer.truncate(0);
     this.owner.onError(error, call.peer);
+  }
+
+  private listenOn(socket: Socket): void {
+    const { host, port } = this.address;
+    setReceiveBuffer(socket, this.settings.receiveBufferBytes);
+    socket.on("message", (message: Uint8Array, from: RemoteInfo) =>
+      this.receive(new UdpCall(this, message, from.address, from.port, socket)),
+    );
+    socket.on("error", (error) => log("%s: %s", formatAddress(host, port), error.message));
   }
 
   private receive(call: UdpCall): void {

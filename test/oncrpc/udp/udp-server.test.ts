@@ -238,7 +238,7 @@ test("a datagram from port 0 is ignored: no reply could be sent there", async ()
   const socket = createSocket("udp4").bind(0, "127.0.0.1");
   await once(socket, "listening");
   const dispatcher = new Dispatcher(new DispatchTable([echoService()]), { onError: warn });
-  const listener = new UdpListener([socket], udpSettings({}), {
+  const listener = new UdpListener({ main: socket }, udpSettings({}), {
     dispatcher,
     stats,
     onError: warn,
@@ -285,7 +285,7 @@ test("unsentLimitBytes: replies that the system does not take stay as they are; 
   const dispatcher = new Dispatcher(new DispatchTable([echoService()]), { onError: warn });
   const owner = { dispatcher, stats, onError: warn, onClosed: () => {} };
   const listener = new UdpListener(
-    [socket as unknown as Socket],
+    { main: socket as unknown as Socket },
     udpSettings({ unsentLimitBytes: 80 }),
     owner,
   );
@@ -306,7 +306,7 @@ test("closeWhenIdle: at the timeout, a stuck call is given up, new calls are dro
   const service = echoService((_, context) => new Promise((answer) => held.push({ context, answer })));
   const dispatcher = new Dispatcher(new DispatchTable([service]), { onError: warn });
   const owner = { dispatcher, stats: noUdpStats(), onError: warn, onClosed: () => {} };
-  const listener = new UdpListener([socket as unknown as Socket], udpSettings({}), owner);
+  const listener = new UdpListener({ main: socket as unknown as Socket }, udpSettings({}), owner);
   receive(1);
   listener.closeWhenIdle(1);
   receive(2);
@@ -326,7 +326,7 @@ test("a result far too large leaves no memory behind", () => {
     onError: warn,
   });
   const owner = { dispatcher, stats: noUdpStats(), onError: warn, onClosed: () => {} };
-  const listener = new UdpListener([socket as unknown as Socket], udpSettings({}), owner);
+  const listener = new UdpListener({ main: socket as unknown as Socket }, udpSettings({}), owner);
   socket.emit("message", echoCall(1, A), { address: "127.0.0.1", port: 9 });
   assert.is(hex(socket.sent[0]!), `00000001 ${SYSTEM_ERR}`);
   assert.ok(listener.writer.capacityBytes < 1 << 20);
@@ -340,7 +340,7 @@ test("a reply that throws when it is half written leaves no memory behind", () =
   });
   const dispatcher = new Dispatcher(new DispatchTable([refusing]), { onError: warn });
   const owner = { dispatcher, stats: noUdpStats(), onError: () => {}, onClosed: () => {} };
-  const listener = new UdpListener([socket as unknown as Socket], udpSettings({}), owner);
+  const listener = new UdpListener({ main: socket as unknown as Socket }, udpSettings({}), owner);
   socket.emit("message", echoCall(1, A), { address: "127.0.0.1", port: 9 });
   assert.equal([socket.sent, listener.writer.position], [[], 0]);
   listener.close();

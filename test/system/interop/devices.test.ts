@@ -20,6 +20,7 @@ import {
   RpcUdpClient,
   tcpTransport,
 } from "../../../src/oncrpc/index.ts";
+import { canShareWithSameUser } from "../../../src/oncrpc/udp/address-sockets.ts";
 import { RpcbindServer } from "../../../src/rpcbind/index.ts";
 import { concat, words } from "../../support/bytes.ts";
 import { ECHO, echoService, NULL } from "../../support/echo-service.ts";
@@ -166,7 +167,7 @@ testThatNeeds(
       await failureOfClass(RpcTransportError, server.listenUdp({ host: "0.0.0.0", port }));
     }
 
-    // By default, a port that any user may bind is not shared.
+    // By default, a port that any user may bind is not shared with other users.
     const alone = await server.listenUdp({ host: "0.0.0.0" });
     const other = createSocket({ type: "udp4", reuseAddr: true });
     assert.is((await once(other.bind(alone.port), "error"))[0].code, "EADDRINUSE");
@@ -177,5 +178,41 @@ testThatNeeds(
     await server.close();
   },
 );
+
+testThatNeeds(LACK, "a server follows a floating address that comes and goes", async () => {
+  const ip = (command: string) => execFileSync("ip", command.split(" "));
+  const socketsAt = (address: string) =>
+    execFileSync("ss", ["-Huln"], { encoding: "utf8" })
+      .split("\n")
+      .filter((line) => line.includes(address)).length;
+  const peers = new Set<string>();
+  const server = new RpcServer({
+    services: [echoService()],
+    authenticate: ({ peer }) => {
+      peers.add(parseAddress(peer).host);
+      return AuthStat.AUTH_OK;
+    },
+  });
+  const ports = [
+    await server.listenUdp({ host: "0.0.0.0" }, { oneSocket: false }),
+    await server.listenUdp({ host: "::" }, { oneSocket: false }),
+  ];
+  if (canShareWithSameUser()) ports.push(await server.listenUdp({ host: "0.0.0.0" }));
+  await server.listenUdp({ host: "0.0.0.0" }, { oneSocket: true });
+
+  for (const address of ["10.8.0.1", "10.8.0.2"]) ip(`addr add ${address}/32 dev lo`);
+  await eventually("the address has its sockets", () => socketsAt("10.8.0.2") === ports.length);
+  for (const { port } of ports) {
+    await ping(new RpcUdpClient({ host: "10.8.0.2", port }, { localAddress: host, anyAddress: false }));
+    await failureOfClass(RpcTransportError, server.listenUdp({ host: "0.0.0.0", port }));
+  }
+  assert.equal([...peers], [host]);
+
+  ip("addr del 10.8.0.2/32 dev lo");
+  await eventually("the sockets of the address are closed", () => socketsAt("10.8.0.2") === 0);
+  for (const { port } of ports) await ping(new RpcUdpClient({ host, port }));
+  await server.close();
+  await eventually("all sockets are closed", () => socketsAt("10.") === 0);
+});
 
 test.run();
