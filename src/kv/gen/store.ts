@@ -11,12 +11,14 @@
  *     staged      opaque bytes                          store_session; nothing at all: the session is gone
  *     meta        the byte 1                            store_meta; of format 4: then a store_history
  *                 the byte 2                            nothing; there only while "staged" counts
- *                 the byte 3, a revision, and a number  a piece of a record; the number is an unsigned int
+ *                 the byte 3                            what the byte 1 usually has, while that has format 5
+ *                 the byte 4, a revision, and a number  a piece of a record; the number is an unsigned int
  *                 from 0
  *
  * On a nearly full disk, a record that needs several pages may be split. Its value in records is then
- * empty, and its pieces, joined in order, give the usual value. Releases up to 0.4.0 take such a record for
- * damage.
+ * empty, and its pieces, joined in order, give the usual value. While there are pieces, the store_meta at the
+ * byte 1 has
+ * format 5 and is otherwise zero, so that releases up to 0.4.0 refuse the file.
  *
  * A checkpoint is written in several transactions; the one that writes store_meta makes it count. So records
  * after the revision in store_meta mean nothing, and neither does what is staged, unless meta has the byte 2:
@@ -30,6 +32,8 @@ import { type Codec, UNBOUNDED, XdrError } from "../../xdr/index.ts";
 export const STORE_FORMAT = 3;
 /** as soon as some history was compacted */
 export const STORE_COMPACTED_FORMAT = 4;
+/** while some records are split */
+export const STORE_SPLIT_FORMAT = 5;
 export const STORE_KEY_MAX = 4096;
 export const STORE_VALUE_MAX = 1048576;
 export const STORE_KEYS_FORMAT = 2;

@@ -230,7 +230,7 @@ testOnSmallDisks(
 );
 
 testOnSmallDisks(
-  "a cluster that fills its disks in a burst can still lock, delete and compact",
+  "a cluster that fills its disks in a burst can still lock, delete and compact, and a server that missed this catches up",
   async (disks) => {
     const { cluster } = disks;
     const kv = cluster.client({ timeoutMs: 60_000 });
@@ -260,9 +260,15 @@ testOnSmallDisks(
     );
 
     await eventually("a lock is granted", () => kv.withLock("cleanup", async () => true));
+    const absent = await cluster.follower();
+    await absent.kill("SIGTERM");
     assert.is((await cluster.kvClient("del", "--prefix", "big/")).code, 0);
     const { header } = await (await cluster.leader()).status();
     assert.is((await cluster.kvClient("compact", String(header.revision))).code, 0);
+    // The absent server gets the compaction together with puts that need the space which it frees.
+    await eventually("puts are accepted again", () => kv.put("small", "value"), 60_000);
+    await putUntilRefused();
+    absent.start();
     for (let i = 0; i < 50; i++)
       await eventually("the space is reused", () => kv.put(`new/${i}`, value), 60_000);
     await requireEqual(cluster);

@@ -42,6 +42,7 @@ import type { Peers } from "./peers/peers.ts";
 import { appendRequestOf } from "./peers/raft-wire.ts";
 import type { ReadBarriers } from "./read-barriers.ts";
 import type { ReplicaCounter } from "./replica-counter.ts";
+import { CompactionPause } from "./space/compaction-pause.ts";
 import type { DiskReserve } from "./space/disk-reserve.ts";
 import type { DiskRoom } from "./space/disk-room.ts";
 import type { Stamper } from "./stamper.ts";
@@ -83,7 +84,7 @@ export interface NodeParts {
   readonly housekeeper: Pick<Housekeeper, "look">;
   readonly health: Pick<ServerHealth, "sweep">;
   readonly followers: Pick<FollowerHealth, "sweep">;
-  readonly room: Pick<DiskRoom, "sweep">;
+  readonly room: Pick<DiskRoom, "sweep" | "mayBeTight">;
   readonly reserve: Pick<DiskReserve, "sweep">;
   readonly handover: Pick<Handover, "sweep" | "successor">;
   readonly logTime: LogTime;
@@ -129,6 +130,7 @@ export class Node {
   private readonly parts: NodeParts;
   private readonly outbox: Outbox;
   private readonly sender: EntrySender;
+  private readonly pause: CompactionPause;
   private readonly responders = new Map<number, Responder>();
   private nextReplyTo = 1;
   private pumpIsDue = false;
@@ -155,6 +157,7 @@ export class Node {
       onLost: (server) => this.lost(server),
       onFailure: (error) => this.fail(error),
     });
+    this.pause = new CompactionPause({ ...parts, wake: () => this.wake() });
     this.ticker = new Ticker(parts.clock, {
       tick: (isLate) => this.attempt(() => this.tick(isLate)),
       quietTicks: () => this.quietTicks(),
@@ -182,6 +185,7 @@ export class Node {
   stop(): void {
     this.isStopped = true;
     this.ticker.stop();
+    this.pause.stop();
     this.parts.writes.stop();
     this.parts.reads.stop();
     this.parts.replicas.stop();
@@ -356,8 +360,8 @@ export class Node {
   /** Applies what is committed, a slice now and the rest in later turns. */
   private apply(): void {
     const { raft, log, machine, writes } = this.parts;
-    if (this.isHeld || this.reading !== null || writes.isReading || machine.appliedIndex >= raft.commitIndex)
-      return;
+    const mustWait = this.isHeld || this.pause.isActive || this.reading !== null || writes.isReading;
+    if (mustWait || machine.appliedIndex >= raft.commitIndex) return;
     const entries = log.entriesFrom(machine.appliedIndex + 1, raft.commitIndex, APPLY_SLICE_BYTES);
     if (entries instanceof Promise) void this.applyWhenRead(entries);
     else this.applyEntries(entries);
@@ -386,7 +390,8 @@ export class Node {
         const outcome = machine.apply(run, index);
         if (run.kindAt(index) === EntryKind.LEVEL) levels.requireKnown();
         writes.applied(index, machine.appliedTerm, outcome);
-        hasTime = clock.nowMs() < endMs && !writes.isReading;
+        this.pause.applied();
+        hasTime = clock.nowMs() < endMs && !writes.isReading && !this.pause.isActive;
       }
     }
     this.noticeApplied();

@@ -121,7 +121,8 @@ export class CheckpointWriter {
         const history = { ...this.history, compacted, recordBytes, ...count };
         const meta = this.metaItem(position, point, history, this.savedSessions.after(sessions), null);
         const writes = { firstRevision, lastRevision, recordBytes: sizeBytes, recordAt, sessions };
-        await this.records.commit({ ...writes, meta: seal(metaItemCodec, meta) });
+        const isCompacting = compacted > this.history.compacted;
+        await this.records.commit({ ...writes, isCompacting, meta: seal(metaItemCodec, meta) });
         this.hasSaved(point, meta, sessions);
       });
     } finally {

@@ -48,6 +48,7 @@ export class DiskRoom {
   isTight = false;
   private readonly parts: DiskRoomParts;
   private measuring: Promise<number | undefined> | undefined;
+  private isMeasured = false;
   private nextMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: DiskRoomParts) {
@@ -56,6 +57,11 @@ export class DiskRoom {
 
   get hasReserve(): boolean {
     return this.parts.reserveBytes !== 0;
+  }
+
+  /** Like `isTight`, but also true until the first measurement. */
+  get mayBeTight(): boolean {
+    return this.hasReserve && (this.isTight || !this.isMeasured);
   }
 
   /** Whether nothing but the reserve is left. */
@@ -76,6 +82,7 @@ export class DiskRoom {
       .catch((error: unknown) => debug("cannot measure the disk space: %s", error))
       .then(() => {
         this.measuring = undefined;
+        this.isMeasured = true;
         this.nextMs = this.parts.clock.nowMs() + MEASURE_EVERY_MS;
         return this.lastBytes;
       });

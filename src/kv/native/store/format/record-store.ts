@@ -15,6 +15,8 @@ export interface CheckpointWrites {
   readonly sessions: ReadonlyMap<string, Uint8Array | null>;
   /** The revisions of the records to delete in the same commit. Default: none. */
   readonly removed?: readonly number[];
+  /** Whether the checkpoint records a new compaction, and so may use the last of the disk space. Default: false. */
+  readonly isCompacting?: boolean;
   readonly meta: Uint8Array;
 }
 

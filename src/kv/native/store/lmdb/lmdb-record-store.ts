@@ -21,6 +21,7 @@ import { requireLmdbFile, requireLockFile } from "./lmdb-file.ts";
 import { type LmdbLibrary, loadLmdb } from "./lmdb-library.ts";
 import { LmdbWriter, type OnTransaction } from "./lmdb-writer.ts";
 import { makeLmdbFile } from "./make-lmdb-file.ts";
+import { readMeta, writeMeta } from "./meta-slot.ts";
 import { requireWithinLimits } from "./process-limits.ts";
 import { type SessionItem, SLICE_BYTES, SLICE_ITEMS, SLICE_RECORDS, sessionsAfter } from "./slices.ts";
 import { type RecordLayout, RecordWriter, wholeRecord } from "./split-records.ts";
@@ -33,12 +34,13 @@ const LOOSE_MIN_BYTES = 64 << 20;
 const COPY_SPARE_BYTES = 512 << 20;
 /** The disk space that is left to the log, if the file has free pages that split records can use instead. */
 const SPLIT_BELOW_BYTES = 64 << 20;
+/** The disk space that a checkpoint must leave if it records a compaction. Removing the history needs a few pages. */
+const COMPACTING_SPARE_BYTES = 1 << 20;
 /** An estimate of the tree pages that a small transaction copies. */
 const TREE_BYTES = 64 << 10;
 /** The most sessions that are written with the meta item. Staging them would cost at least four more transactions. */
 const UNSTAGED_SESSIONS_MAX = 2 * SLICE_ITEMS;
 
-const META_KEY = Buffer.from([1]);
 /** The key of a marker that exists while staged sessions are committed, but not yet moved to the sessions database. */
 const STAGED_KEY = Buffer.from([2]);
 const REMOVED = Buffer.alloc(0);
@@ -112,7 +114,7 @@ export class LmdbRecordStore implements RecordStore {
   }
 
   meta(): Uint8Array | undefined {
-    return orDamaged(this.path, null, () => this.file.meta.getBinary(META_KEY, this.file.pinned));
+    return orDamaged(this.path, null, () => readMeta(this.file));
   }
 
   record(revision: number): Uint8Array | undefined {
@@ -199,9 +201,10 @@ export class LmdbRecordStore implements RecordStore {
     let sessionBytes = 0;
     for (const state of writes.sessions.values()) sessionBytes += state?.length ?? 0;
     // Check for free disk space, except when removing records, which frees more space than it needs.
+    const spareBytes = writes.isCompacting ? COMPACTING_SPARE_BYTES : SPARE_BYTES;
     const layout =
       writes.removed === undefined
-        ? await this.requireRoomFor(writes.recordBytes + 2 * sessionBytes)
+        ? await this.requireRoomFor(writes.recordBytes + 2 * sessionBytes, spareBytes)
         : "whole";
     const isStaged = writes.sessions.size > UNSTAGED_SESSIONS_MAX || sessionBytes > SLICE_BYTES;
     try {
@@ -216,7 +219,7 @@ export class LmdbRecordStore implements RecordStore {
       if (isStaged) await this.stageSessions(writes.sessions);
       await this.transaction(() => {
         if (writes.removed !== undefined) this.removeRecords(writes.removed);
-        this.file.meta.put(META_KEY, writes.meta);
+        writeMeta(this.file, writes.meta);
         if (isStaged) this.file.meta.put(STAGED_KEY, REMOVED);
         else for (const [id, state] of writes.sessions) this.writeSession(fromLatin1(id), state ?? REMOVED);
       });
@@ -292,7 +295,7 @@ export class LmdbRecordStore implements RecordStore {
       last = slice[slice.length - 1]!.key;
     }
     await copy.transaction(() => {
-      copy.file.meta.put(META_KEY, this.meta()!);
+      writeMeta(copy.file, this.meta()!);
     });
     this.requireHeld();
     const before = this.file;
@@ -398,7 +401,7 @@ export class LmdbRecordStore implements RecordStore {
   }
 
   /** Returns the layout with which records of this total size fit. Rejects with CheckpointError if they do not. */
-  private async requireRoomFor(recordBytes: number): Promise<RecordLayout> {
+  private async requireRoomFor(recordBytes: number, spareBytes: number = SPARE_BYTES): Promise<RecordLayout> {
     const free = await this.freeBytes();
     const { fileBytes, usedBytes } = sizesOf(this.file);
     const mustGrow = recordBytes + TREE_BYTES > fileBytes - usedBytes;
@@ -406,12 +409,12 @@ export class LmdbRecordStore implements RecordStore {
     const hasGaps = fileBytes - usedBytes >= SLICE_BYTES;
     const layout = hasGaps && free < recordBytes + SPLIT_BELOW_BYTES ? "split" : "whole";
     if (free >= recordBytes + SPARE_BYTES) return layout;
-    if (mustGrow) requireFreeSpace(this.path, recordBytes, free);
+    if (mustGrow) requireFreeSpace(this.path, recordBytes, free, spareBytes);
     // Commit a transaction that changes nothing, because LMDB reuses the pages that a commit has
     // freed only after one more commit.
     await this.transaction(() => {
       const meta = this.meta();
-      if (meta !== undefined) this.file.meta.put(META_KEY, meta);
+      if (meta !== undefined) writeMeta(this.file, meta);
     });
     return layout;
   }

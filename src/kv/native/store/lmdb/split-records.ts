@@ -8,7 +8,7 @@ import { PAGE_HEADER_BYTES } from "./lmdb-trees.ts";
 /** Stands in for a split record in the records database. No real record is empty. */
 const PLACEHOLDER = Buffer.alloc(0);
 /** The first byte of a piece's key in the meta database. The revision and the number of the piece follow. */
-const PIECE_PREFIX = 3;
+const PIECE_PREFIX = 4;
 const REVISION_AT = 1;
 const NUMBER_AT = 9;
 const KEY_BYTES = 13;
@@ -23,6 +23,12 @@ export function wholeRecord(file: LmdbEnvironment, revision: number, stored: Uin
   return Buffer.concat(Array.from(pieces, ({ value }) => value));
 }
 
+/** Whether the file has a split record, as of its last commit. */
+export function hasPieces({ meta, pinned }: LmdbEnvironment): boolean {
+  const [anyPiece] = meta.getKeys({ ...pinned, start: keyOf(0, 0), limit: 1 });
+  return anyPiece !== undefined;
+}
+
 /** Adds and removes records, together with their pieces, in one write transaction. */
 export class RecordWriter {
   private readonly file: LmdbEnvironment;
@@ -33,8 +39,7 @@ export class RecordWriter {
     this.file = file;
     this.pieceBytes =
       layout === "split" ? sizesOf(file).pageBytes - PAGE_HEADER_BYTES : Number.POSITIVE_INFINITY;
-    const [anyPiece] = file.meta.getKeys({ ...file.pinned, start: keyOf(0, 0), limit: 1 });
-    this.hasPieces = anyPiece !== undefined;
+    this.hasPieces = hasPieces(file);
   }
 
   put(revision: number, item: Uint8Array): void {

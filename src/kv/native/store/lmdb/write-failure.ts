@@ -11,8 +11,13 @@ export const SPARE_BYTES: number = 8 << 20;
 const QUOTA_MARGIN_BYTES = 64 << 20;
 
 /** @throws CheckpointError `ENOSPC` if growing the file by `bytes` would leave the disk nearly full */
-export function requireFreeSpace(path: string, bytes: number, freeBytes: number): void {
-  const needed = bytes + SPARE_BYTES;
+export function requireFreeSpace(
+  path: string,
+  bytes: number,
+  freeBytes: number,
+  spareBytes: number = SPARE_BYTES,
+): void {
+  const needed = bytes + spareBytes;
   if (freeBytes >= needed) return;
   throw new CheckpointError(
     "ENOSPC",

@@ -4,6 +4,8 @@ import { dirname, join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { CheckpointError, StoreDamagedError } from "../../../../../src/kv/native/store/format/errors.ts";
+import { metaItemCodec } from "../../../../../src/kv/native/store/format/meta-item.ts";
+import { unseal } from "../../../../../src/kv/native/store/format/record-codec.ts";
 import { loadLmdb } from "../../../../../src/kv/native/store/lmdb/lmdb-library.ts";
 import { LmdbRecordStore } from "../../../../../src/kv/native/store/lmdb/lmdb-record-store.ts";
 import { MvccStore } from "../../../../../src/kv/native/store/mvcc-store.ts";
@@ -155,6 +157,21 @@ test("a checkpoint is not begun when the disk has no room for it; it works when 
     await withStore(path, async (store) => assert.is(store.revision, 100));
   }));
 
+test("a checkpoint that records a compaction may use the last of the disk space", () =>
+  withPath(async (path) => {
+    const records = await LmdbRecordStore.open(path, async () => 2 << 20);
+    try {
+      const store = MvccStore.open(records);
+      fill(store, 1000);
+      await failureOfClass(CheckpointError, store.checkpoint(POSITION, []));
+      store.compact(1000);
+      await store.checkpoint(POSITION, []);
+      assert.is(store.savedRevision, 1000);
+    } finally {
+      await records.close();
+    }
+  }));
+
 test("on a full disk, a checkpoint uses the pages of removed records", () =>
   withPath(async (path) => {
     let free = 1e9;
@@ -227,10 +244,16 @@ test("on a nearly full disk, large records fill short gaps, and free them again"
       records = await LmdbRecordStore.open(path);
       requireLarge();
 
+      // Earlier releases read only the first meta key, and must find a format that they refuse.
+      const firstMeta = () => Reflect.get(records, "file").meta.getBinary(Buffer.from([1]));
       await remove([301, 302, 303]);
+      assert.throws(() => unseal(metaItemCodec, firstMeta()), /the store has format 5/);
+      assert.is(text(records.meta()!), "meta");
       await records.unstage(300);
       assert.is(records.record(304), undefined);
       assert.ok(records.reusableBytes > gapBytes - 100_000, "no piece is left");
+      await remove([]);
+      assert.is(text(firstMeta()), "meta");
     } finally {
       await records.close();
     }
