@@ -7,12 +7,17 @@ import { readFileSync } from "node:fs";
 import { networkInterfaces } from "node:os";
 import { logFor } from "../../base/debug-log.ts";
 import { loadBuiltin } from "../../base/load-builtin.ts";
+import { describeSystemError, errnoOf } from "../../base/system-error.ts";
+import { plainIp } from "../address.ts";
+import { withRebindLock } from "./rebind-lock.ts";
 import { closeServerUdp, openServerUdp, type PortSharing } from "./udp-socket.ts";
 
 const log = logFor("oncrpc:server");
 
 /** The most addresses that get a socket by default on an unprivileged port. A container host can have thousands. */
 const ADDRESSES_MAX = 64;
+/** The most sockets that are kept for addresses that the machine no longer lists. */
+const FORMER_ADDRESSES_MAX = 16;
 /** The range of the interval between two checks for new addresses. */
 const INTERVAL_MIN_MS = 1_000;
 const INTERVAL_MAX_MS = 10_000;
@@ -44,16 +49,18 @@ export async function serverSockets(
   ipv6Only: boolean,
   oneSocket: boolean | undefined,
 ): Promise<ServerSockets> {
-  const sharing = sharingFor(ip, port, ipv6Only, oneSocket);
   // Bind without sharing first, to detect another server on the port.
   const only = await openServerUdp(ip, port, ipv6Only, "none");
+  // Use the system's spelling of the address, because a wildcard can be written in several ways.
+  const { address: wildcard, port: bound } = only.address();
+  const sharing = sharingFor(wildcard, port, ipv6Only, oneSocket);
   if (sharing === "none") return { main: only };
-  const bound = only.address().port;
-  // Closing frees the port at once. Do not wait for the event, because another server could take the port meanwhile.
-  only.close();
-  const main = await openServerUdp(ip, bound, ipv6Only, sharing);
+  const main = await withRebindLock(bound, () => {
+    closeServerUdp(only);
+    return openServerUdp(wildcard, bound, ipv6Only, sharing);
+  });
   const addressesLimit = oneSocket === false || isPrivileged(port) ? Number.POSITIVE_INFINITY : ADDRESSES_MAX;
-  const addresses = new AddressSockets({ wildcard: ip, port: bound, ipv6Only, sharing, addressesLimit });
+  const addresses = new AddressSockets({ wildcard, port: bound, ipv6Only, sharing, addressesLimit });
   await addresses.update(() => false);
   return { main, addresses };
 }
@@ -64,6 +71,7 @@ export class AddressSockets {
   private readonly byAddress = new Map<string, Socket>();
   private serve: ((socket: Socket) => void) | undefined;
   private nextCheckMs = Number.POSITIVE_INFINITY;
+  private hasWarned = false;
   private isClosed = false;
 
   constructor(shared: SharedPort) {
@@ -82,22 +90,24 @@ export class AddressSockets {
   }
 
   /**
-   * Opens sockets for new addresses, and closes those of former addresses. It never rejects.
+   * Opens sockets for new addresses. It never rejects.
    * @param isInUse  whether a socket has yet to send a reply, and so must stay open
    */
   async update(isInUse: (socket: Socket) => boolean): Promise<void> {
     const { wildcard, ipv6Only, addressesLimit } = this.shared;
     this.nextCheckMs = Number.POSITIVE_INFINITY;
     const beganMs = performance.now();
-    const addresses = new Set(addressesBehind(wildcard, ipv6Only).slice(0, addressesLimit));
-    for (const [address, socket] of this.byAddress) {
-      if (addresses.has(address) || isInUse(socket)) continue;
-      this.byAddress.delete(address);
-      closeServerUdp(socket);
-    }
+    const listed = addressesBehind(wildcard, ipv6Only);
     const tookMs = performance.now() - beganMs;
-    const missing = [...addresses].filter((address) => !this.byAddress.has(address));
-    await Promise.all(missing.map((address) => this.open(address)));
+    const missing = listed.filter((address) => !this.byAddress.has(address));
+    if (missing.length > 0) this.closeFormer(new Set(listed), isInUse);
+    const placesLeft = Math.max(0, addressesLimit - (listed.length - missing.length));
+    await Promise.all(missing.slice(0, placesLeft).map((address) => this.open(address)));
+    if (missing.length > placesLeft)
+      this.warn(
+        missing[placesLeft]!,
+        `only ${addressesLimit} addresses get a socket without oneSocket: false`,
+      );
     this.nextCheckMs =
       beganMs + Math.min(Math.max(INTERVAL_MIN_MS, tookMs / CHECK_TIME_SHARE), INTERVAL_MAX_MS);
   }
@@ -108,6 +118,27 @@ export class AddressSockets {
     this.byAddress.clear();
   }
 
+  /**
+   * Closes the oldest sockets of unlisted addresses if there are too many. The others are kept, because a socket works
+   * again when its address or its link returns, and a process that has dropped privileges could not bind a new one.
+   */
+  private closeFormer(listed: ReadonlySet<string>, isInUse: (socket: Socket) => boolean): void {
+    const former = [...this.byAddress].filter(
+      ([address, socket]) => !listed.has(address) && !isInUse(socket),
+    );
+    for (const [address, socket] of former.slice(0, -FORMER_ADDRESSES_MAX)) {
+      this.byAddress.delete(address);
+      closeServerUdp(socket);
+    }
+  }
+
+  private warn(address: string, reason: string): void {
+    if (this.hasWarned || this.isClosed) return;
+    this.hasWarned = true;
+    const calls = `calls to UDP port ${this.shared.port} at ${plainIp(address)}`;
+    process.emitWarning(`${calls} may be answered from another address, because ${reason}`);
+  }
+
   private async open(address: string): Promise<void> {
     const { port, ipv6Only, sharing } = this.shared;
     let socket: Socket;
@@ -115,7 +146,11 @@ export class AddressSockets {
       socket = await openServerUdp(address, port, ipv6Only, sharing);
     } catch (error) {
       // The next check tries again. A new IPv6 address cannot be bound for a second or so.
-      log("cannot bind UDP port %d at %s: %s", port, address, error);
+      if (errnoOf(error) !== "EADDRNOTAVAIL")
+        this.warn(
+          address,
+          `it cannot be bound (${describeSystemError(error)}); if this process has dropped privileges, restart it`,
+        );
       return;
     }
     if (this.isClosed) {
@@ -136,7 +171,7 @@ function sharingFor(
   if (oneSocket === true || (ip !== "0.0.0.0" && ip !== "::")) return "none";
   // A worker may need its primary to bind a privileged port, and the primary cannot set SO_REUSEPORT.
   const mayNeedPrimary = isPrivileged(port) && loadBuiltin("node:cluster").isWorker;
-  if (canShareWithSameUser() && !mayNeedPrimary) return "sameUser";
+  if (canShareWithSameUser()) return mayNeedPrimary ? "anyUser" : "sameUser";
   if (oneSocket === false) return "anyUser";
   return isPrivileged(port) && addressesBehind(ip, ipv6Only).length > 0 ? "anyUser" : "none";
 }

@@ -13,7 +13,7 @@ import { type AddressSockets, type ServerSockets, serverSockets } from "./addres
 import { DuplicateCache } from "./duplicate-cache.ts";
 import { UdpCall, type UdpCallOwner } from "./udp-call.ts";
 import type { UdpSettings } from "./udp-limits.ts";
-import { closeServerUdp, inheritedUdpSocket, setReceiveBuffer } from "./udp-socket.ts";
+import { closeServerUdp, deferClusterClose, inheritedUdpSocket, setReceiveBuffer } from "./udp-socket.ts";
 import { hostAddresses } from "./udp-target.ts";
 
 const log = logFor("oncrpc:server");
@@ -66,6 +66,8 @@ export interface UdpPort extends Listener<HostPort> {
 export interface UdpListenerOwner {
   readonly dispatcher: Dispatcher;
   readonly stats: UdpServerStats;
+  /** How long a disconnecting worker waits for its calls in flight. */
+  readonly closeTimeoutMs: number;
   /** Reports an unexpected exception. It never throws. */
   readonly onError: OnConnectionError;
   /** Receives every datagram that exceeds `callLimitBytes`, and every abandoned call. It must not throw. */
@@ -89,7 +91,7 @@ export async function listenUdp(
   try {
     return new UdpListener(sockets, settings, owner);
   } catch (error) {
-    sockets.main.close();
+    closeServerUdp(sockets.main);
     sockets.addresses?.close();
     throw error;
   }
@@ -240,6 +242,7 @@ export class UdpListener implements UdpPort, UdpCallOwner {
   private listenOn(socket: Socket): void {
     const { host, port } = this.address;
     setReceiveBuffer(socket, this.settings.receiveBufferBytes);
+    deferClusterClose(socket, () => this.closeWhenIdle(this.owner.closeTimeoutMs));
     socket.on("message", (message: Uint8Array, from: RemoteInfo) =>
       this.receive(new UdpCall(this, message, from.address, from.port, socket)),
     );

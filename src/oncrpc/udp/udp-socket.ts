@@ -14,6 +14,9 @@ export const UDP_MESSAGE_STOCK = 8800;
 /** The default size of a socket's receive buffer. It holds several hundred datagrams while the process is busy. */
 const DEFAULT_RECEIVE_BUFFER_BYTES = 1 << 20;
 
+/** The sockets that a `node:cluster` primary has bound for this worker. */
+const boundByPrimary = new WeakSet<Socket>();
+
 /** Who may bind further sockets to a socket's port. `sameUser` is SO_REUSEPORT, and `anyUser` is SO_REUSEADDR. */
 export type PortSharing = "none" | "sameUser" | "anyUser";
 
@@ -70,11 +73,28 @@ async function bindServerUdp(socket: Socket, port: number, address: string): Pro
   } catch (error) {
     if (errnoOf(error) !== "EACCES" || !loadBuiltin("node:cluster").isWorker) throw error;
     await once(socket.bind({ port, address }), "listening");
+    boundByPrimary.add(socket);
   }
+}
+
+/**
+ * When a worker disconnects, `node:cluster` closes the sockets that the primary has bound, and their calls in flight would
+ * run again in another worker. This calls `onRequest` instead. The disconnect then waits for `closeServerUdp`.
+ */
+export function deferClusterClose(socket: Socket, onRequest: () => void): void {
+  if (!boundByPrimary.has(socket)) return;
+  socket.close = (onClosed) => {
+    if (onClosed !== undefined) socket.once("close", onClosed);
+    // Wait until `node:cluster` has gone through all of its sockets, because `onRequest` may close some of them.
+    process.nextTick(onRequest);
+    return socket;
+  };
 }
 
 /** Closes a server's socket, which `node:cluster` may have closed already if the primary had bound it. */
 export function closeServerUdp(socket: Socket): void {
+  // Undo `deferClusterClose`.
+  if (boundByPrimary.has(socket)) Reflect.deleteProperty(socket, "close");
   try {
     socket.close();
   } catch (error) {

@@ -19,8 +19,6 @@ type Place = ListenAddress | InheritedSocket;
 export interface WorkerPortOwner extends UdpListenerOwner {
   /** The numbers of the programs that the server serves. */
   readonly programs: readonly number[];
-  /** How long a disconnecting worker waits for its calls in flight. */
-  readonly closeTimeoutMs: number;
 }
 
 /** The lock names of this worker's open UDP ports, kept so that each new port gets a distinct name. */

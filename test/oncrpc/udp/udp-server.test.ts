@@ -242,6 +242,7 @@ test("a datagram from port 0 is ignored: no reply could be sent there", async ()
     dispatcher,
     stats,
     onError: warn,
+    closeTimeoutMs: 0,
     onClosed: () => {},
   });
   socket.emit("message", echoCall(1, A), { address: "127.0.0.1", port: 0 });
@@ -283,7 +284,7 @@ test("unsentLimitBytes: replies that the system does not take stay as they are; 
   const stats = noUdpStats();
   const socket = new FakeSocket(true);
   const dispatcher = new Dispatcher(new DispatchTable([echoService()]), { onError: warn });
-  const owner = { dispatcher, stats, onError: warn, onClosed: () => {} };
+  const owner = { dispatcher, stats, onError: warn, closeTimeoutMs: 0, onClosed: () => {} };
   const listener = new UdpListener(
     { main: socket as unknown as Socket },
     udpSettings({ unsentLimitBytes: 80 }),
@@ -305,7 +306,7 @@ test("closeWhenIdle: at the timeout, a stuck call is given up, new calls are dro
   const held: { context: CallContext; answer: (data: Uint8Array) => void }[] = [];
   const service = echoService((_, context) => new Promise((answer) => held.push({ context, answer })));
   const dispatcher = new Dispatcher(new DispatchTable([service]), { onError: warn });
-  const owner = { dispatcher, stats: noUdpStats(), onError: warn, onClosed: () => {} };
+  const owner = { dispatcher, stats: noUdpStats(), onError: warn, closeTimeoutMs: 0, onClosed: () => {} };
   const listener = new UdpListener({ main: socket as unknown as Socket }, udpSettings({}), owner);
   receive(1);
   listener.closeWhenIdle(1);
@@ -325,7 +326,7 @@ test("a result far too large leaves no memory behind", () => {
   const dispatcher = new Dispatcher(new DispatchTable([echoService(() => new Uint8Array(1 << 20))]), {
     onError: warn,
   });
-  const owner = { dispatcher, stats: noUdpStats(), onError: warn, onClosed: () => {} };
+  const owner = { dispatcher, stats: noUdpStats(), onError: warn, closeTimeoutMs: 0, onClosed: () => {} };
   const listener = new UdpListener({ main: socket as unknown as Socket }, udpSettings({}), owner);
   socket.emit("message", echoCall(1, A), { address: "127.0.0.1", port: 9 });
   assert.is(hex(socket.sent[0]!), `00000001 ${SYSTEM_ERR}`);
@@ -339,7 +340,7 @@ test("a reply that throws when it is half written leaves no memory behind", () =
     throw new CallRefusal("no", { authStat: 999 as AuthStat });
   });
   const dispatcher = new Dispatcher(new DispatchTable([refusing]), { onError: warn });
-  const owner = { dispatcher, stats: noUdpStats(), onError: () => {}, onClosed: () => {} };
+  const owner = { dispatcher, stats: noUdpStats(), onError: () => {}, closeTimeoutMs: 0, onClosed: () => {} };
   const listener = new UdpListener({ main: socket as unknown as Socket }, udpSettings({}), owner);
   socket.emit("message", echoCall(1, A), { address: "127.0.0.1", port: 9 });
   assert.equal([socket.sent, listener.writer.position], [[], 0]);

@@ -288,7 +288,14 @@ testThatNeeds(LACK_OF_USER, "unprivileged workers get a privileged port from the
   }
   assert.equal(bindUdpAsOtherUser(at.port, [at.host]), ["EACCES"]);
   assert.is(await servingWorker(at), workers[0]);
-  assert.equal(await once(workers[0]!.disconnect(), "exit"), [0, null]);
+  const slow = servingWorker(at, HELD);
+  await reports(workers[0], "duplicatesDropped");
+  const exited = once(workers[0]!.disconnect(), "exit");
+  // The worker answers this after it has begun to disconnect, because the messages arrive in order.
+  await ask(workers[0], "report");
+  workers[0]!.process.kill("SIGUSR2");
+  assert.is(await slow, workers[0]);
+  assert.equal(await exited, [0, null]);
   assert.is(await nextServingWorker(at), workers[1]);
 });
 

@@ -21,6 +21,7 @@ import {
   tcpTransport,
 } from "../../../src/oncrpc/index.ts";
 import { canShareWithSameUser } from "../../../src/oncrpc/udp/address-sockets.ts";
+import { withRebindLock } from "../../../src/oncrpc/udp/rebind-lock.ts";
 import { RpcbindServer } from "../../../src/rpcbind/index.ts";
 import { concat, words } from "../../support/bytes.ts";
 import { ECHO, echoService, NULL } from "../../support/echo-service.ts";
@@ -208,11 +209,35 @@ testThatNeeds(LACK, "a server follows a floating address that comes and goes", a
   }
   assert.equal([...peers], [host]);
 
+  // The sockets of a former address are kept, until many more addresses have come and gone.
+  const ping2 = () =>
+    ping(new RpcUdpClient({ ...ports[0]!, host: "10.8.0.2" }, { localAddress: host, anyAddress: false }));
   ip("addr del 10.8.0.2/32 dev lo");
-  await eventually("the sockets of the address are closed", () => socketsAt("10.8.0.2") === 0);
-  for (const { port } of ports) await ping(new RpcUdpClient({ host, port }));
+  const many = Array.from({ length: 20 }, (_, at) => `10.7.0.${at + 10}`);
+  for (const address of many) ip(`addr add ${address}/32 dev lo`);
+  await eventually("the new addresses have sockets", () => socketsAt("10.7.0.") === 20 * ports.length);
+  ip("addr add 10.8.0.2/32 dev lo");
+  await ping2();
+  for (const address of many) ip(`addr del ${address}/32 dev lo`);
+  ip("addr add 10.6.0.1/32 dev lo");
+  await eventually("the oldest sockets are closed", () => socketsAt("10.7.0.") === 16 * ports.length);
   await server.close();
   await eventually("all sockets are closed", () => socketsAt("10.") === 0);
+});
+
+testThatNeeds(LACK, "a server keeps its port to itself while another one is about to share it", async () => {
+  const server = new RpcServer({ services: [echoService()] });
+  const { listening } = await withRebindLock(7100, async () => {
+    const listening = server.listenUdp({ host: "0.0.0.0", port: 7100 }, { oneSocket: false });
+    await eventually("the port is bound", () => execFileSync("ss", ["-Huln"]).includes(":7100"));
+    const other = createSocket({ type: "udp4", reuseAddr: true });
+    const refused = await failureOfClass(Error, once(other.bind(7100), "listening"));
+    other.close();
+    assert.match(refused.message, "EADDRINUSE");
+    return { listening };
+  });
+  await ping(new RpcUdpClient({ host, port: (await listening).port }));
+  await server.close();
 });
 
 test.run();
