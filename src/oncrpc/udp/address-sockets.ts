@@ -8,8 +8,7 @@ import { networkInterfaces } from "node:os";
 import { logFor } from "../../base/debug-log.ts";
 import { loadBuiltin } from "../../base/load-builtin.ts";
 import { describeSystemError, errnoOf } from "../../base/system-error.ts";
-import { plainIp } from "../address.ts";
-import { withRebindLock } from "./rebind-lock.ts";
+import { takePublicLock } from "./public-lock.ts";
 import { closeServerUdp, openServerUdp, type PortSharing } from "./udp-socket.ts";
 
 const log = logFor("oncrpc:server");
@@ -18,6 +17,8 @@ const log = logFor("oncrpc:server");
 const ADDRESSES_MAX = 64;
 /** The most sockets that are kept for addresses that the machine no longer lists. */
 const FORMER_ADDRESSES_MAX = 16;
+/** How long to wait for another server that is binding the same port, which takes only a moment. */
+const REBIND_PATIENCE_MS = 2_000;
 /** The range of the interval between two checks for new addresses. */
 const INTERVAL_MIN_MS = 1_000;
 const INTERVAL_MAX_MS = 10_000;
@@ -55,10 +56,11 @@ export async function serverSockets(
   const { address: wildcard, port: bound } = only.address();
   const sharing = sharingFor(wildcard, port, ipv6Only, oneSocket);
   if (sharing === "none") return { main: only };
-  const main = await withRebindLock(bound, () => {
-    closeServerUdp(only);
-    return openServerUdp(wildcard, bound, ipv6Only, sharing);
-  });
+  // The port is free between the two sockets, and another server may bind it then. That server keeps its exclusive socket
+  // while it waits for the lock, so this bind fails, and only one of the two listens.
+  const release = await takePublicLock(`udp-port-${bound}`, REBIND_PATIENCE_MS);
+  closeServerUdp(only);
+  const main = await openServerUdp(wildcard, bound, ipv6Only, sharing).finally(release);
   const addressesLimit = oneSocket === false || isPrivileged(port) ? Number.POSITIVE_INFINITY : ADDRESSES_MAX;
   const addresses = new AddressSockets({ wildcard, port: bound, ipv6Only, sharing, addressesLimit });
   await addresses.update(() => false);
@@ -104,10 +106,7 @@ export class AddressSockets {
     const placesLeft = Math.max(0, addressesLimit - (listed.length - missing.length));
     await Promise.all(missing.slice(0, placesLeft).map((address) => this.open(address)));
     if (missing.length > placesLeft)
-      this.warn(
-        missing[placesLeft]!,
-        `only ${addressesLimit} addresses get a socket without oneSocket: false`,
-      );
+      this.warn(`only ${addressesLimit} addresses get a socket without oneSocket: false`);
     this.nextCheckMs =
       beganMs + Math.min(Math.max(INTERVAL_MIN_MS, tookMs / CHECK_TIME_SHARE), INTERVAL_MAX_MS);
   }
@@ -132,11 +131,12 @@ export class AddressSockets {
     }
   }
 
-  private warn(address: string, reason: string): void {
+  private warn(reason: string): void {
     if (this.hasWarned || this.isClosed) return;
     this.hasWarned = true;
-    const calls = `calls to UDP port ${this.shared.port} at ${plainIp(address)}`;
-    process.emitWarning(`${calls} may be answered from another address, because ${reason}`);
+    process.emitWarning(
+      `UDP port ${this.shared.port} may not reply from the address that was called, because ${reason}`,
+    );
   }
 
   private async open(address: string): Promise<void> {
@@ -145,12 +145,10 @@ export class AddressSockets {
     try {
       socket = await openServerUdp(address, port, ipv6Only, sharing);
     } catch (error) {
-      // The next check tries again. A new IPv6 address cannot be bound for a second or so.
-      if (errnoOf(error) !== "EADDRNOTAVAIL")
-        this.warn(
-          address,
-          `it cannot be bound (${describeSystemError(error)}); if this process has dropped privileges, restart it`,
-        );
+      // The next check tries again. A new IPv6 address cannot be bound for a second or so, and a worker may be leaving.
+      const isPassing = errnoOf(error) === "EADDRNOTAVAIL" || errnoOf(error) === "ABORT_ERR";
+      const advice = "if this process has dropped privileges, restart it";
+      if (!isPassing) this.warn(`it cannot bind new addresses: ${describeSystemError(error)}; ${advice}`);
       return;
     }
     if (this.isClosed) {

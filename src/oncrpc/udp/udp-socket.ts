@@ -4,6 +4,7 @@ import { isIPv6 } from "node:net";
 import { loadBuiltin } from "../../base/load-builtin.ts";
 import { errnoOf } from "../../base/system-error.ts";
 import type { InheritedSocket } from "../stream/inherited-socket.ts";
+import { workerGroup } from "./worker-group.ts";
 
 /** The maximum UDP payload over IPv4: 65,535 bytes, less the headers of IP (RFC 791) and UDP (RFC 768). */
 export const UDP_MESSAGE_MAX = 65_507;
@@ -71,8 +72,12 @@ async function bindServerUdp(socket: Socket, port: number, address: string): Pro
   try {
     await bindUdp(socket, port, address);
   } catch (error) {
-    if (errnoOf(error) !== "EACCES" || !loadBuiltin("node:cluster").isWorker) throw error;
-    await once(socket.bind({ port, address }), "listening");
+    if (errnoOf(error) !== "EACCES") throw error;
+    const { worker } = loadBuiltin("node:cluster");
+    // The primary ignores the requests of a worker that is disconnecting, so do not wait for its answer then.
+    if (worker === undefined || worker.exitedAfterDisconnect) throw error;
+    const signal = (await workerGroup())?.disconnecting;
+    await once(socket.bind({ port, address }), "listening", { signal });
     boundByPrimary.add(socket);
   }
 }

@@ -1,10 +1,12 @@
+import { createHash } from "node:crypto";
 import { closeSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { descriptorStatus } from "../../base/descriptor-status.ts";
-import { describeSystemError } from "../../base/system-error.ts";
+import { describeSystemError, errnoOf } from "../../base/system-error.ts";
 import { formatAddress, type HostPort } from "../address.ts";
 import { type InheritedSocket, inheritedName, isInherited } from "../stream/inherited-socket.ts";
 import { type ListenAddress, listenFailed } from "../stream/listener.ts";
+import { takePublicLock } from "./public-lock.ts";
 import type { UdpSettings } from "./udp-limits.ts";
 import { listenUdp, type UdpListener, type UdpListenerOwner, type UdpPort } from "./udp-listener.ts";
 import { reportListening, type WorkerGroup, workerGroup } from "./worker-group.ts";
@@ -13,6 +15,8 @@ import { type AwaitedLock, type HeldLock, WorkerLock } from "./worker-lock.ts";
 /** The first delay before retrying to take over another worker's port. It doubles, with a warning at the maximum. */
 const RETRY_MIN_MS = 2;
 const RETRY_MAX_MS = 512;
+/** How much longer than its timeouts a disconnecting worker may take to close its port. */
+const LEAVING_MARGIN_MS = 5_000;
 
 type Place = ListenAddress | InheritedSocket;
 
@@ -127,9 +131,38 @@ class WorkerPort implements UdpPort {
       lock?.release();
       this.ended();
     };
-    this.listener = await listenUdp(this.place, this.settings, { ...this.owner, onClosed });
+    const listen = (): Promise<UdpListener> =>
+      listenUdp(this.place, this.settings, { ...this.owner, onClosed });
+    this.listener = await listen().catch(async (error: unknown) => {
+      if (!(error instanceof Error) || errnoOf(error.cause) !== "EADDRINUSE") throw error;
+      await this.predecessorLeft();
+      return listen();
+    });
     lock?.announce(JSON.stringify(this.listener.address));
     if (this.closing.signal.aborted) this.listener.abandon();
+    else void this.markAsServing();
+  }
+
+  /**
+   * Waits for a disconnecting worker that still serves the port, if there is one. The primary discards the group's secret
+   * when its last worker begins to disconnect, so that worker's lock is unknown to the workers that start later.
+   */
+  private async predecessorLeft(): Promise<void> {
+    const patienceMs = 2 * this.owner.closeTimeoutMs + LEAVING_MARGIN_MS;
+    const release = await takePublicLock(this.markerName, patienceMs, this.group.disconnecting);
+    release();
+  }
+
+  /** Holds the lock that `predecessorLeft` waits for, until this port is closed. */
+  private async markAsServing(): Promise<void> {
+    const { signal } = this.closing;
+    const release = await takePublicLock(this.markerName, 0);
+    if (signal.aborted) release();
+    else signal.addEventListener("abort", release);
+  }
+
+  private get markerName(): string {
+    return `worker-${createHash("sha256").update(`${process.ppid} ${this.name}`).digest("hex")}`;
   }
 
   /** Waits until this worker serves the port, or has closed it. */

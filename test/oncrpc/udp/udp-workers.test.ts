@@ -4,7 +4,7 @@ import { execFileSync } from "node:child_process";
 import cluster, { type Address, type Worker } from "node:cluster";
 import { createSocket, type Socket } from "node:dgram";
 import { once } from "node:events";
-import { chmodSync, copyFileSync } from "node:fs";
+import { chmodSync, copyFileSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
@@ -298,5 +298,44 @@ testThatNeeds(LACK_OF_USER, "unprivileged workers get a privileged port from the
   assert.equal(await exited, [0, null]);
   assert.is(await nextServingWorker(at), workers[1]);
 });
+
+testThatNeeds(
+  LACK,
+  "the successor of the only worker waits until that worker has finished its call",
+  async () => {
+    const [first] = await fork(1);
+    await ask(first, "listen", HERE);
+    const slow = servingWorker(HERE, HELD);
+    await reports(first, "duplicatesDropped");
+    await once(first!.disconnect(), "disconnect");
+    const [second] = await fork(1);
+    const listening = ask(second, "listen", HERE);
+    await eventually("the second worker has its own lock", () => {
+      const locks = readFileSync("/proc/net/unix", "latin1").match(/@sundial-[0-9a-f]{64}/g);
+      return new Set(locks).size === 2;
+    });
+    assert.is(await servingWorker(HERE), first);
+    first!.process.kill("SIGUSR2");
+    assert.is(await slow, first);
+    assert.equal(await listening, HERE);
+    assert.is(await servingWorker(HERE), second);
+  },
+);
+
+testThatNeeds(
+  LACK_OF_USER,
+  "a worker that is disconnected while it asks for a privileged port exits",
+  async () => {
+    const at = { host: HERE.host, port: 900 };
+    const [first, second] = await fork(2, {}, [], SOMEBODY_ELSE);
+    // Disconnect the worker just before the primary handles its request, which the primary then ignores.
+    first!.process.prependListener("internalMessage", ({ act, port }) => {
+      if (act === "queryServer" && port === at.port) first!.disconnect();
+    });
+    first!.send(["listen", at]);
+    await once(first!, "exit");
+    assert.equal(await ask(second, "listen", at), at);
+  },
+);
 
 test.run();

@@ -32,7 +32,8 @@ process.on("message", async ([name, ...args]: [keyof typeof commands, ...unknown
     process.send!({ result: await Reflect.apply(commands[name], undefined, args) });
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
-    process.send!({ result: { code, message } });
+    // Ignore the error if this worker has been disconnected meanwhile.
+    process.send!({ result: { code, message } }, () => {});
   }
 });
 // A disconnected worker receives no commands.

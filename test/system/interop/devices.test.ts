@@ -21,7 +21,7 @@ import {
   tcpTransport,
 } from "../../../src/oncrpc/index.ts";
 import { canShareWithSameUser } from "../../../src/oncrpc/udp/address-sockets.ts";
-import { withRebindLock } from "../../../src/oncrpc/udp/rebind-lock.ts";
+import { takePublicLock } from "../../../src/oncrpc/udp/public-lock.ts";
 import { RpcbindServer } from "../../../src/rpcbind/index.ts";
 import { concat, words } from "../../support/bytes.ts";
 import { ECHO, echoService, NULL } from "../../support/echo-service.ts";
@@ -227,15 +227,14 @@ testThatNeeds(LACK, "a server follows a floating address that comes and goes", a
 
 testThatNeeds(LACK, "a server keeps its port to itself while another one is about to share it", async () => {
   const server = new RpcServer({ services: [echoService()] });
-  const { listening } = await withRebindLock(7100, async () => {
-    const listening = server.listenUdp({ host: "0.0.0.0", port: 7100 }, { oneSocket: false });
-    await eventually("the port is bound", () => execFileSync("ss", ["-Huln"]).includes(":7100"));
-    const other = createSocket({ type: "udp4", reuseAddr: true });
-    const refused = await failureOfClass(Error, once(other.bind(7100), "listening"));
-    other.close();
-    assert.match(refused.message, "EADDRINUSE");
-    return { listening };
-  });
+  const release = await takePublicLock("udp-port-7100", 0);
+  const listening = server.listenUdp({ host: "0.0.0.0", port: 7100 }, { oneSocket: false });
+  await eventually("the port is bound", () => execFileSync("ss", ["-Huln"]).includes(":7100"));
+  const other = createSocket({ type: "udp4", reuseAddr: true });
+  const refused = await failureOfClass(Error, once(other.bind(7100), "listening"));
+  other.close();
+  assert.match(refused.message, "EADDRINUSE");
+  release();
   await ping(new RpcUdpClient({ host, port: (await listening).port }));
   await server.close();
 });
