@@ -172,8 +172,9 @@ export class UdpLink {
   /** Handles an error that shows that `socket` cannot reach the server. Errors from previous sockets are ignored. */
   abandon(socket: DatagramSocket | undefined, error: Error): void {
     if (this.socket === undefined || this.socket !== socket) return;
-    if (this.hasHeard && errnoOf(error) === "ECONNREFUSED") this.portClosed(this.socket, error);
-    else this.failed(error);
+    if (errnoOf(error) !== "ECONNREFUSED") this.failed(error);
+    else if (this.hasHeard) this.portClosed(this.socket, error);
+    else this.failUnlessHeard(this.socket, error);
   }
 
   /** Closes the link permanently, without calling `onLinkDown`. */
@@ -282,6 +283,20 @@ export class UdpLink {
     this.portClosedSinceMs = undefined;
     this.silentSinceMs = undefined;
     this.shouldMove = false;
+  }
+
+  /**
+   * Fails after the event loop has polled the socket once more. The system reports a closed port ahead of the datagrams
+   * that have already arrived, and a server may have replied just before it closed its port.
+   */
+  private failUnlessHeard(socket: ClientSocket, error: Error): void {
+    setImmediate(() =>
+      setImmediate(() => {
+        if (this.socket !== socket) return;
+        if (this.hasHeard) this.portClosed(socket, error);
+        else this.failed(error);
+      }),
+    );
   }
 
   private failed(error: Error): void {

@@ -108,4 +108,18 @@ test("a call fails without a retransmission if a server that replied from anothe
     assert.is((await failureOfClass(RpcTransportError, client.call(NULL, undefined))).code, "CONNECT_FAILED");
   }));
 
+test("a reply counts if the server closed its port just afterwards, and the system reports that first", async () => {
+  // Without a lookup, Node sends a datagram at once.
+  const server = createSocket({ type: "udp4", lookup: (address, _, done) => done(null, address, 4) });
+  await Promise.all([once(server, "listening"), server.bind(0, "127.0.0.1")]);
+  const address = { host: "127.0.0.1", port: server.address().port };
+  const client = new RpcUdpClient(address, { retransmission: SEND_ONCE });
+  server.once("message", (message: Buffer, from: RemoteInfo) => {
+    server.send(words(message.readUInt32BE(0), 1, 0, 0, 0, 0), from.port, from.address);
+    server.close();
+    client.call(NULL, undefined).catch(() => {});
+  });
+  await client.call(NULL, undefined).finally(() => client.close());
+});
+
 test.run();
