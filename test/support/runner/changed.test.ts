@@ -13,7 +13,7 @@ const PROGRAMS = /"(?:[^"\s/][^"\s]*\/)?(?:bin|dist|examples|src)"/;
 const HARMLESS: readonly string[] = [
   "test/system/released/keep/main.ts",
   "test/system/released/release.ts",
-  "test/system/released/own-tests/mixed-tree.ts",
+  "test/system/compatibility/own-tests/mixed-tree.ts",
   "test/run.ts",
   "test/tidy.test.ts",
   "test/comments.test.ts",

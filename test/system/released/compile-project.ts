@@ -1,4 +1,4 @@
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT, run } from "../../support/child-programs.ts";
 
@@ -33,4 +33,18 @@ export async function compileProject(directory: string, options: CompileOptions 
   const tsc = join(ROOT, "node_modules", ".bin", "tsc");
   const { stdout, stderr } = await run([tsc, "-p", directory, "--pretty", "false"]);
   return stdout + stderr;
+}
+
+/**
+ * Compiles files that have one use of a type on each line, as in `export const NAME = …`.
+ * @returns the compiler's messages, each preceded by the name of its use
+ */
+export async function compileUses(directory: string): Promise<string[]> {
+  const complaints = (await compileProject(directory)).split(/\n(?! )/).filter((one) => one !== "");
+  return complaints.map((complaint) => {
+    const at = /(\w+\.ts)\((\d+),/.exec(complaint);
+    if (at === null) return complaint;
+    const line = readFileSync(join(directory, at[1]!), "utf8").split("\n")[Number(at[2]) - 1];
+    return `${/const (\w+)/.exec(line!)?.[1]}: ${complaint}`;
+  });
 }

@@ -39,6 +39,18 @@ export function exportsOf(path: string): Map<string, Export> {
   return found;
 }
 
+/** The type parameters of an export, for a generic function that uses it. The release's exports are imported as `r`. */
+export function parametersOf(
+  name: string,
+  exports: ReadonlyMap<string, Export>,
+): { readonly declared: string; readonly given: string } {
+  const { typeParameters = "" } = exports.get(name)!;
+  if (typeParameters === "") return { declared: "", given: "" };
+  // A parameter's constraint may name another export.
+  const qualified = typeParameters.replace(/\w+/g, (word) => (exports.has(word) ? `r.${word}` : word));
+  return { declared: `<${qualified}>`, given: `<${typeParameters.replace(/ (extends|=) [^,]*/g, "")}>` };
+}
+
 /** Adds the source to each `export type { Name };` of an imported type. */
 function withSourcesOfReexports(declarations: string): string {
   return declarations.replace(/^export type \{ (\w+) \};$/gm, (line: string, name: string) => {

@@ -5,8 +5,8 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { ROOT } from "../../support/child-programs.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
-import { compileProject } from "./compile-project.ts";
-import { codesIn, comparable, type Export, exportsOf, withCodes } from "./declarations.ts";
+import { compileUses } from "./compile-project.ts";
+import { codesIn, comparable, type Export, exportsOf, parametersOf, withCodes } from "./declarations.ts";
 import { RELEASED, type Release } from "./release.ts";
 
 const HELPERS = `
@@ -64,11 +64,7 @@ function checksOf(name: string, exports: ReadonlyMap<string, Export>, isClass: b
   if (name.endsWith("ErrorCode"))
     checks.push(`export const code_${name} = (released: r.${name}): t.${name} => released;`);
   if (typeParameters === undefined) return checks;
-  const names = typeParameters.replace(/ (extends|=) [^,]*/g, "");
-  // A parameter's constraint may name another export.
-  const qualified = typeParameters.replace(/\w+/g, (word) => (exports.has(word) ? `r.${word}` : word));
-  const declared = typeParameters === "" ? "" : `<${qualified}>`;
-  const given = typeParameters === "" ? "" : `<${names}>`;
+  const { declared, given } = parametersOf(name, exports);
   checks.push(
     `export const type_${name} = ${declared}(): Fits<r.${name}${given}, t.${name}${given}> => true;`,
     `export const keys_${name} = ${declared}(key: KeysOf<r.${name}${given}>): KeysOf<t.${name}${given}> => key;`,
@@ -129,16 +125,7 @@ async function misfits(release: Release, edit: Edit = (text) => text): Promise<s
     assert.equal(valueNames.sort(), Object.keys(values).sort(), `the values that ${entry} exports are known`);
     writeFileSync(join(directory, `${folder}.ts`), moduleOf(release, exports, values, folder));
   }
-  const complaints = (await compileProject(directory)).split(/\n(?! )/).filter((one) => one !== "");
-  return complaints.map((one) => named(one, directory));
-}
-
-/** Each use has a line of its own, which the compiler names by its number. */
-function named(complaint: string, directory: string): string {
-  const at = /(\w+\.ts)\((\d+),/.exec(complaint);
-  if (at === null) return complaint;
-  const line = readFileSync(join(directory, at[1]!), "utf8").split("\n")[Number(at[2]) - 1];
-  return `${/const (\w+)/.exec(line!)?.[1]}: ${complaint}`;
+  return compileUses(directory);
 }
 
 type Replacement = [declared: RegExp, instead: string];
@@ -182,7 +169,8 @@ test("an option that begins to accept undefined is noticed", async () => {
   assert.match(found.join("\n"), /^required_InheritedSocket:/m);
 });
 
-test("more options, more of a result and more codes are no break", async () => {
+// For the latest release, `compatibility/types.test.ts` also requires that a new field is optional.
+test("more options, more of a result and more codes do not affect the callers of functions", async () => {
   const additions: readonly Replacement[] = [
     [/readonly ifRevision\?: number \| undefined;/, "$& readonly lease?: number;"],
     [/readonly replicas: number;/, "$& readonly learners: number;"],

@@ -1,0 +1,56 @@
+/** A difference from the release needs an entry in the list, and the upgrade notes have exactly the list's rows. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { ROOT } from "../../support/child-programs.ts";
+import { RELEASED } from "../released/release.ts";
+import { ALLOWED_CHANGES, CHANGED_RELEASE } from "./allowed-changes.ts";
+import { TASK_DIFFERENCES, TEST_EDITS } from "./differences.ts";
+import { objectionTo } from "./justification.ts";
+
+test("the list is written for the latest release", () => {
+  assert.is(CHANGED_RELEASE, RELEASED.at(-1)!.version);
+});
+
+test("the upgrade notes from the release consist of the rows of the changes that were made", () => {
+  const notes = readFileSync(join(ROOT, "docs/reference/upgrade-notes.md"), "utf8");
+  const section = notes.split(/^## /m).find((text) => text.startsWith(`From release ${CHANGED_RELEASE}\n`));
+  const rows = Object.values(ALLOWED_CHANGES).flatMap(({ row }) => (row ? [`| ${row.join(" | ")} |`] : []));
+  const table = ["| If your program | It now | Change |", "|---|---|---|", ...rows];
+  assert.equal(section?.trim().split("\n").slice(2), table);
+});
+
+test("each difference cites a change that was made, or is outside the promise", () => {
+  for (const difference of [...TEST_EDITS, ...TASK_DIFFERENCES])
+    assert.is(objectionTo(difference, ALLOWED_CHANGES), undefined, difference.released);
+});
+
+test("a difference cannot pass with a reason of its own, or with a change that has no row", () => {
+  const allowed = { made: { wrongResult: "", row: ["a", "b", "c"] as const }, planned: { wrongResult: "" } };
+  const objection = (cites: string) => objectionTo({ cites, released: "code, 5", today: "code, 1" }, allowed);
+  assert.is(objection("made"), undefined);
+  assert.match(objection("planned")!, "has no row");
+  assert.match(objection("see the upgrade notes")!, "not an allowed change");
+});
+
+test("an edit that cites no change cannot alter a result", () => {
+  const passes = (cites: string, released: string, today: string) =>
+    objectionTo({ cites, released, today }, {}) === undefined;
+  const wording = "wording of a message";
+  assert.ok(passes(wording, "match(stderr, /delete it/)", "match(stderr, /another key/)"));
+  assert.not(passes(wording, 'is(stdout, "OK 1 written")', 'is(stdout, "OK 2 written")'));
+  assert.not(passes(wording, '[code, stderr], [2, "no key"]', '[code, stderr], [3, "no key"]'));
+  assert.not(passes(wording, 'stderr.status, "NOT_FOUND"', 'stderr.status, "GONE"'));
+
+  const nowWorks = "call that failed and now works";
+  assert.ok(passes(nowWorks, "assert.throws(() => cache.get(key))", "cache.get(key)"));
+  assert.not(passes(nowWorks, "cache.get(key)", "assert.throws(() => cache.get(key))"));
+  assert.not(passes(nowWorks, "assert.throws(call, /A/)", "assert.throws(call, /B/)"));
+
+  assert.ok(passes("addition", '"put"', '"put", "du"'));
+  assert.ok(passes("addition", "more: false", "cutOff: false, more: false"));
+  assert.not(passes("addition", "seen.has(path)", "true || seen.has(path)"));
+});
+
+test.run();

@@ -1,0 +1,28 @@
+/** Where today's build differs from the release. `justification.ts` decides whether a difference may pass. */
+import type { ChangeName } from "./allowed-changes.ts";
+
+/** The three kinds of difference that the promise does not cover. Each restricts what an edit may look like. */
+export type Uncovered = "wording of a message" | "call that failed and now works" | "addition";
+
+/** An edit to one of the release's tests. It changes only the assertion that differs, so the rest of the test still runs. */
+export interface TestEdit {
+  readonly cites: ChangeName | Uncovered;
+  readonly file: string;
+  /** A text that occurs once in the release's file. */
+  readonly released: string;
+  readonly today: string;
+}
+
+/** A step of `tasks/tasks.sh` whose result has changed. */
+export interface TaskDifference {
+  readonly cites: ChangeName;
+  /** The step's first line. */
+  readonly step: string;
+  /** A part of the release's result. */
+  readonly released: string;
+  readonly today: string;
+}
+
+export const TEST_EDITS: readonly TestEdit[] = [];
+
+export const TASK_DIFFERENCES: readonly TaskDifference[] = [];

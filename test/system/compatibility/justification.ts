@@ -1,0 +1,34 @@
+/** Decides whether a difference from the release may pass. No free text takes part in the decision. */
+import type { AllowedChange } from "./allowed-changes.ts";
+import type { TestEdit, Uncovered } from "./differences.ts";
+
+type Edit = Pick<TestEdit, "released" | "today">;
+
+/** A string or a regular expression with a space in it. Codes, names and numbers have none. */
+const PROSE = /"[^"\n]* [^"\n]*"|`[^`]* [^`]*`|(?<=[(, ])\/[^/\n]* [^/\n]*\//g;
+const ABOUT_A_MESSAGE = /stderr|message|warning|logged|Error\(\)|RaisesRegex/i;
+const EXPECTS_FAILURE = /throws|rejects|failureOf|assertRaises|errors\.Is/;
+/** One or more items of a list or an object, such as `"name", ` or `, name: 1`. */
+const ITEMS = /^(?:,\s*[\w"-]+(?:: [\w"-]+)?)+$|^(?:[\w"-]+(?:: [\w"-]+)?,\s*)+$/;
+
+const SHAPES: Readonly<Record<Uncovered, (edit: Edit) => boolean>> = {
+  "wording of a message": ({ released, today }) =>
+    ABOUT_A_MESSAGE.test(released) && released.replace(PROSE, "") === today.replace(PROSE, ""),
+  "call that failed and now works": ({ released, today }) =>
+    EXPECTS_FAILURE.test(released) && !EXPECTS_FAILURE.test(today),
+  addition: ({ released, today }) =>
+    (today.startsWith(released) && ITEMS.test(today.slice(released.length))) ||
+    (today.endsWith(released) && ITEMS.test(today.slice(0, -released.length))),
+};
+
+/** Returns why a difference may not pass, or undefined if it may. */
+export function objectionTo(
+  difference: Edit & { readonly cites: string },
+  allowed: Readonly<Record<string, AllowedChange>>,
+): string | undefined {
+  const { cites } = difference;
+  if (Object.hasOwn(SHAPES, cites))
+    return SHAPES[cites as Uncovered](difference) ? undefined : `the edit is more than "${cites}"`;
+  if (!Object.hasOwn(allowed, cites)) return `"${cites}" is not an allowed change`;
+  return allowed[cites]!.row === undefined ? `"${cites}" has no row for the upgrade notes` : undefined;
+}

@@ -1,0 +1,48 @@
+/** The Python and Go clients keep their API, as judged by griffe and apidiff. */
+import { appendFileSync, cpSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { ROOT } from "../../support/child-programs.ts";
+import { lackOfGo, lackOfPythonPackage, PYTHON, succeed } from "../../support/languages.ts";
+import { testThatNeeds } from "../../support/needs.ts";
+import { isInstalled } from "../../support/program.ts";
+import { scratchDirectory } from "../../support/scratch-directory.ts";
+import { BUILD, RELEASE } from "./compared.ts";
+
+const GO_MODULE = "sundial.example/kv";
+const lackOfApidiff = isInstalled("sh", ["-c", "command -v apidiff"])
+  ? undefined
+  : "apidiff is missing: go install golang.org/x/exp/cmd/apidiff@latest";
+
+/** Copies one of the release's clients, and adds a function. A tool that works reports this function, and nothing else. */
+async function releasedWith(client: string, file: string, planted: string): Promise<string> {
+  const copy = scratchDirectory();
+  cpSync(join(await RELEASE.package(), client), copy, { recursive: true });
+  appendFileSync(join(copy, file), planted);
+  return copy;
+}
+
+testThatNeeds(
+  lackOfPythonPackage("griffe"),
+  `the Python API of ${RELEASE.version} is unchanged`,
+  async () => {
+    const planted = 'def planted() -> None: ...\n__all__ += ["planted"]\n';
+    const released = await releasedWith("clients/python", "sundial/__init__.py", planted);
+    const script = join(ROOT, "test/system/compatibility/python_api.py");
+    const breaks = await succeed([PYTHON, "-B", script, released, join(BUILD, "clients/python")]);
+    assert.match(breaks, /^sundial\.planted: Public object was removed.*\n$/, breaks);
+  },
+);
+
+testThatNeeds(lackOfGo() ?? lackOfApidiff, `the Go API of ${RELEASE.version} is unchanged`, async () => {
+  const released = await releasedWith("clients/go", "client.go", "func Planted() {}\n");
+  const api = join(scratchDirectory(), "api");
+  await succeed(["apidiff", "-m", "-w", api, GO_MODULE], { cwd: released });
+  const breaks = await succeed(["apidiff", "-m", "-incompatible", api, GO_MODULE], {
+    cwd: join(BUILD, "clients/go"),
+  });
+  assert.is(breaks, "- Planted: removed\n");
+});
+
+test.run();

@@ -1,0 +1,51 @@
+/**
+ * Runs the release's own tests against today's build: `main.ts [--without-repeated | PART-OF-A-PATH …]`.
+ *
+ * Today's tests change together with the code, so they cannot show that a change breaks a released program. These tests
+ * come from git history, and `differences.ts` lists every edit that they need.
+ */
+import { spawnSync } from "node:child_process";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { scratchDirectory } from "../../../support/scratch-directory.ts";
+import { ALLOWED_CHANGES, CHANGED_RELEASE } from "../allowed-changes.ts";
+import { BUILD, RELEASE, RELEASE_COMMIT } from "../compared.ts";
+import { TEST_EDITS, type TestEdit } from "../differences.ts";
+import { objectionTo } from "../justification.ts";
+import { alteredSince, extract } from "./git.ts";
+import { buildMixedTree, FROM_RELEASE } from "./mixed-tree.ts";
+import { publicTests, withoutRepeated } from "./selection.ts";
+
+function applyEdit(tree: string, edit: TestEdit): void {
+  const { cites, file, released, today } = edit;
+  const objection = objectionTo(edit, ALLOWED_CHANGES);
+  if (objection !== undefined) throw new Error(`${file}: ${objection}`);
+  const path = join(tree, file);
+  const parts = readFileSync(path, "utf8").split(released);
+  if (parts.length !== 2) throw new Error(`${file} must contain this text exactly once: ${released}`);
+  writeFileSync(path, parts.join(today));
+  console.log(`  edited ${file}: ${cites}`);
+}
+
+function chosenTests(tests: readonly string[], args: readonly string[]): string[] {
+  if (!args.includes("--without-repeated"))
+    return tests.filter((file) => args.length === 0 || args.some((part) => file.includes(part)));
+  const released = scratchDirectory();
+  extract(RELEASE_COMMIT, FROM_RELEASE, released);
+  return withoutRepeated(tests, alteredSince(RELEASE_COMMIT, FROM_RELEASE), released);
+}
+
+async function main(args: readonly string[]): Promise<number> {
+  const tree = scratchDirectory();
+  const tests = publicTests(await buildMixedTree(tree, RELEASE_COMMIT, BUILD));
+  const chosen = chosenTests(tests, args);
+  if (chosen.length === 0) throw new Error(`no public test of ${RELEASE.version} matches ${args.join(" ")}`);
+  console.log(
+    `${chosen.length} of the ${tests.length} public test files of ${RELEASE.version}, against ${BUILD}`,
+  );
+  if (RELEASE.version === CHANGED_RELEASE) for (const edit of TEST_EDITS) applyEdit(tree, edit);
+  const runner = ["--import", "tsx", "test/run.ts", ...chosen];
+  return spawnSync(process.execPath, runner, { cwd: tree, stdio: "inherit" }).status ?? 1;
+}
+
+process.exitCode = await main(process.argv.slice(2));

@@ -1,0 +1,85 @@
+/**
+ * Builds a source tree that has the tests and examples of a release, and another build's product.
+ *
+ * Every import of a public name is redirected to the build's entry point. Internal names are no promise, so the fake servers
+ * and other helpers that use them keep the release's source.
+ */
+import { cpSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { dirname, join, relative } from "node:path";
+import { ROOT } from "../../../support/child-programs.ts";
+import { extract } from "./git.ts";
+import { PublicNames } from "./public-names.ts";
+
+export const FROM_RELEASE: readonly string[] = [
+  "test",
+  "examples",
+  "docs",
+  "README.md",
+  "tools",
+  "bench",
+  "tsconfig.json",
+];
+/** `dist` comes last, because the release's test runner rebuilds it if it is older than `src`. */
+const FROM_BUILD = ["package.json", "bin", "clients", "idl", "ops", "page", "man", "src", "dist"];
+/** The folder for the release's own `src`. */
+const RELEASED = "released";
+
+const IMPORT = /^(import|export) (\{[^}]*\}|\* as \w+) from "(\.[^"]+\.ts)";$/gm;
+
+/** The internal names that each file of `test` imports, as `src/FILE#NAME`. */
+export type InternalImports = ReadonlyMap<string, readonly string[]>;
+
+export async function buildMixedTree(tree: string, commit: string, build: string): Promise<InternalImports> {
+  extract(commit, FROM_RELEASE, tree);
+  extract(commit, ["src"], join(tree, RELEASED));
+  for (const name of FROM_BUILD) cpSync(join(build, name), join(tree, name), { recursive: true });
+  symlinkSync(join(ROOT, "node_modules"), join(tree, "node_modules"));
+
+  // Nothing is written until all files are planned, because `PublicNames` loads the release's source on demand.
+  const names = await PublicNames.load(join(tree, RELEASED));
+  const planned = new Map<string, Redirected>();
+  for (const folder of ["test", join(RELEASED, "src")]) {
+    for (const name of readdirSync(join(tree, folder), { recursive: true, encoding: "utf8" })) {
+      const file = join(folder, name);
+      if (!file.endsWith(".ts")) continue;
+      planned.set(file, await redirectImports(file, readFileSync(join(tree, file), "utf8"), names));
+    }
+  }
+  for (const [file, { text }] of planned) writeFileSync(join(tree, file), text);
+  return new Map([...planned].map(([file, { internals }]) => [file, internals]));
+}
+
+interface Redirected {
+  readonly text: string;
+  readonly internals: readonly string[];
+}
+
+/** A statement stays on its line if it had one line, so that most stack traces match the release's file. */
+async function redirectImports(file: string, original: string, names: PublicNames): Promise<Redirected> {
+  const folder = dirname(file);
+  const internals: string[] = [];
+  let text = original;
+  for (const [statement, keyword, clause, path] of original.matchAll(IMPORT)) {
+    const source = join(folder, path!).replace(`${RELEASED}/src/`, "src/");
+    if (!source.startsWith("src/")) continue;
+    const statements: string[] = [];
+    for (const item of itemsOf(clause!)) {
+      const name = item.split(" ")[0]!;
+      const entry = await names.entryOf(source, name);
+      if (entry === undefined) internals.push(`${source}#${name}`);
+      const target = relative(folder, entry ?? join(RELEASED, source)).replace(/^(?!\.)/, "./");
+      statements.push(`${keyword} ${name === "*" ? item : `{ ${item} }`} from "${target}";`);
+    }
+    text = text.replace(statement, () => statements.join(" "));
+  }
+  return { text, internals };
+}
+
+/** The values in an import clause, such as `a`, `a as b` or `* as c`. Types do not exist at run time. */
+function itemsOf(clause: string): string[] {
+  return clause
+    .replace(/[{}]/g, "")
+    .split(",")
+    .map((item) => item.trim())
+    .filter((item) => item !== "" && !item.startsWith("type "));
+}

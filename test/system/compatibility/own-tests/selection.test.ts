@@ -1,0 +1,44 @@
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { isKept, publicTests } from "./selection.ts";
+
+test("a unit test counts only if its subject is public", () => {
+  const internals = new Map([
+    ["test/oncrpc/public.test.ts", []],
+    ["test/oncrpc/with-data.test.ts", ["src/oncrpc/gen/rpc.ts#callCodec", "src/oncrpc/limits.ts#CALL_MAX"]],
+    ["test/oncrpc/internal.test.ts", ["src/oncrpc/outbox.ts#Outbox"]],
+    ["test/oncrpc/helper.ts", []],
+    ["test/raft/vote.test.ts", []],
+    ["test/system/e2e/locks.test.ts", ["src/kv/keys.ts#endOfPrefix"]],
+  ]);
+  assert.equal(publicTests(internals), [
+    "test/oncrpc/public.test.ts",
+    "test/oncrpc/with-data.test.ts",
+    "test/system/e2e/locks.test.ts",
+  ]);
+});
+
+const RELEASED = `import { a } from "./a.ts";
+
+// A comment.
+test("one", () => {
+  const value = a();
+
+  assert.is(value, 1);
+});
+
+test.run();
+`;
+
+test("a file is kept if it gains tests, or only its imports and comments change", () => {
+  assert.ok(isKept(RELEASED, RELEASED.replace("test.run", 'test("two", () => {});\n\ntest.run')));
+  assert.ok(isKept(RELEASED, RELEASED.replace("./a.ts", "./b.ts").replace("A comment", "Another")));
+});
+
+test("a file is not kept if a line within a test is changed, removed or added", () => {
+  assert.not(isKept(RELEASED, RELEASED.replace("value, 1", "value, 2")));
+  assert.not(isKept(RELEASED, RELEASED.replace("  assert.is(value, 1);\n", "")));
+  assert.not(isKept(RELEASED, RELEASED.replace("  assert.is", "  return;\n\n  assert.is")));
+});
+
+test.run();
