@@ -6,6 +6,15 @@ export function leaseIdInName(key: Buffer): string | undefined {
   return /\/([0-9a-f]{12,16})$/.exec(end)?.[1]?.padStart(16, "0");
 }
 
+/**
+ * Returns the value of the JSON field `lease` that marks a key as a lock key: the number that ends its name. etcdctl prints
+ * the lock keys of etcd's clients like this. `kv_client` 0.3.0 accepts the field, and later releases recognise the mark.
+ */
+export function lockMarkOf(key: Buffer): number | undefined {
+  const id = leaseIdInName(key);
+  return id === undefined ? undefined : Number(`0x${id}`);
+}
+
 /** Whether the key has the form of a lock key, of Sundial or of etcd. */
 export function hasLockForm(key: Buffer): boolean {
   return leaseIdInName(key) !== undefined;

@@ -2,6 +2,7 @@ import { isUtf8 } from "node:buffer";
 import type { KvEntry } from "../../../kv/client/keys/entries.ts";
 import { KV_LEASE_MIN_MS } from "../../../kv/gen/kv.ts";
 import { looksLikePlace } from "../../../kv/protocol/lease.ts";
+import { lockMarkOf } from "../bulk/lock-names.ts";
 
 /** The keys that an export covers. */
 export interface ExportRange {
@@ -68,9 +69,10 @@ export class ExportLines {
     const isPlain = this.range === undefined;
     if (entry.isExpiryUnknown) return isPlain ? `,"ttlMs":${KV_LEASE_MIN_MS}` : ',"isExpiryUnknown":true';
     if (entry.lease === undefined) return "";
-    const { isLock } = entry;
-    const lock = !isPlain && (isLock || looksLikePlace(entry.key)) ? `,"isLock":${isLock}` : "";
-    return `,"ttlMs":${entry.lease.ttlMs}${lock}`;
+    const { key, isLock } = entry;
+    const ttl = `,"ttlMs":${entry.lease.ttlMs}`;
+    if (isPlain) return isLock ? `${ttl},"lease":${lockMarkOf(key)}` : ttl;
+    return isLock || looksLikePlace(key) ? `${ttl},"isLock":${isLock}` : ttl;
   }
 }
 

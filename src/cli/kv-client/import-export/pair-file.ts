@@ -4,7 +4,7 @@ import { type Expiry, unlessLock } from "../../../kv/client/keys/expiry.ts";
 import { KV_VALUE_MAX } from "../../../kv/gen/kv.ts";
 import { looksLikePlace } from "../../../kv/protocol/lease.ts";
 import { JsonSplitter, LineError, type SplitOptions, type SplitValue } from "../../json-splitter.ts";
-import { leaseIdInName } from "../bulk/lock-names.ts";
+import { lockMarkOf } from "../bulk/lock-names.ts";
 import type { SkipReason } from "../bulk/skipped-keys.ts";
 import type { ExportMarker } from "./export-lines.ts";
 
@@ -212,8 +212,8 @@ function pairOf({ value: object, text, line, isListed }: SplitValue): InputPair 
 }
 
 function expiryIn(fields: Fields, key: Buffer): Expiry {
-  const isEtcdLock = Boolean(fields["lease"]) && fields["lease"] === Number(`0x${leaseIdInName(key)}`);
-  if (fields["isLock"] === true || isEtcdLock) return "lock";
+  const hasLockMark = Boolean(fields["lease"]) && fields["lease"] === lockMarkOf(key);
+  if (fields["isLock"] === true || hasLockMark) return "lock";
   if (fields["ttlMs"] ?? fields["lease"]) return "expiring";
   if (fields["isExpiryUnknown"] === true) return unlessLock(key, "unknown");
   return "modRevision" in fields ? unlessLock(key, "unrecorded") : "permanent";

@@ -102,6 +102,22 @@ export const LOCK_KEYS: CommandTests = {
     assert.is(await inJob("del --prefix lk3/ --with-locks"), "OK 1 key is gone\n");
   },
 
+  async "a plain export marks holders and waiters, and import --with-expiring skips them"(site) {
+    const kv = site.client();
+    const lock = await kv.lock("lk9/job", EXPIRING);
+    const waiter = site.client().lock("lk9/job", EXPIRING);
+    await eventually(
+      "the waiter is queued",
+      async () => (await contents(kv, "lk9/")).length === 2 || undefined,
+    );
+    await kv.put(`lk9/numbered/${NUMBER}`, "data", EXPIRING);
+    const plain = file(await output(site, "export --plain --prefix lk9/"));
+    await output(site, `import ${plain} --with-expiring --strip-prefix lk9/ --add-prefix lk9-copy/`);
+    assert.equal(await contents(kv, "lk9-copy/"), [`numbered/${NUMBER}=data`]);
+    await lock.release();
+    await (await waiter).release();
+  },
+
   async "import --with-expiring imports every key of a file that marks no locks"(site) {
     const input = file(`{"key":"lk4/${NUMBER}","value":"1","ttlMs":2000}`);
     assert.match((await exitsWith(0, site, `import ${input} --with-expiring`)).stderr, "block their locks");
