@@ -71,8 +71,11 @@ groups:
         annotations:
           summary: "Calls of {{ $labels.procedure }} fail with an internal error on {{ $labels.instance }}"
           action: "Find the error in the server log and report it as a bug."
+      # A server that lacks file descriptors raises disk_full too. Only out_of_files pages then.
       - alert: SundialAlarm
-        expr: sundial_alarm{alarm=~"disk_full|disk_reserve|out_of_files|memory_full|quota_full|sessions_full|tls_off"} == 1
+        expr: >-
+          sundial_alarm{alarm=~"disk_reserve|out_of_files|memory_full|quota_full|sessions_full|tls_off"} == 1
+          or (sundial_alarm{alarm="disk_full"} == 1 unless ignoring (alarm) sundial_alarm{alarm="out_of_files"} == 1)
         for: 1m
         labels: { severity: page }
         annotations:

@@ -283,6 +283,19 @@ tests:
       - expr: count by (instance) (ALERTS{alertname="SundialAlarm",alertstate="firing"})
         eval_time: 3m
         exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
+  - name: a lack of descriptors pages once, and does not hide the full disk of another server
+    interval: 1m
+    input_series:
+      - { series: 'sundial_alarm{instance="files",alarm="disk_full"}', values: "0 1x4" }
+      - { series: 'sundial_alarm{instance="files",alarm="out_of_files"}', values: "0 1x4" }
+      - { series: 'sundial_alarm{instance="space",alarm="disk_full"}', values: "0 1x4" }
+      - { series: 'sundial_alarm{instance="space",alarm="out_of_files"}', values: "0x5" }
+    promql_expr_test:
+      - expr: count by (instance, alarm) (ALERTS{alertname="SundialAlarm",alertstate="firing"})
+        eval_time: 3m
+        exp_samples:
+          - { labels: '{instance="files",alarm="out_of_files"}', value: 1 }
+          - { labels: '{instance="space",alarm="disk_full"}', value: 1 }
   - name: a health warning that lasts, but not a brief one
     interval: 1m
     input_series:

@@ -30,7 +30,7 @@ import {
   KvStatus,
   type KvStatusRes,
 } from "../../gen/kv.ts";
-import { healthOf, withoutImpliedDiskFull } from "../../protocol/health.ts";
+import { healthOf } from "../../protocol/health.ts";
 import { isWrite } from "../../protocol/procedures.ts";
 import type { Outcome } from "./call-counter.ts";
 import type { Meters } from "./meters.ts";
@@ -170,7 +170,7 @@ function clusterMetrics({ meters, voters, status: { header, status } }: Findings
       "Index of the last entry applied to this server's store.",
       status.appliedIndex,
     ),
-    ...healthFamilies(withoutImpliedDiskFull(status.alarms)),
+    ...healthFamilies(status.alarms),
   ];
 }
 

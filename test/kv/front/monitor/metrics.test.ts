@@ -121,7 +121,7 @@ test("each alarm that a server can raise is a metric", async () => {
   const { samples } = families.find(({ name }) => name === "sundial_alarm")!;
   assert.is(samples.length, alarms.length);
   const inactive = samples.filter(({ value }) => value !== 1).map(({ labels }) => labels);
-  assert.equal(inactive, [{ alarm: "disk_full" }], "a lack of descriptors is not called a full disk");
+  assert.equal(inactive, [], "the alert rules of 0.4.0 need disk_full for a lack of descriptors too");
   const health = families.find(({ name }) => name === "sundial_health")!;
   assert.equal(health.samples[0]!.labels, { state: "blocked", cause: "disk_hung" });
   await bench.close();
