@@ -1,5 +1,5 @@
 import { KvStatus } from "../gen/kv.ts";
-import { HISTORY_COMPACTED, statusText } from "../protocol/refusal.ts";
+import { ETCD_DENIED, HISTORY_COMPACTED, statusText } from "../protocol/refusal.ts";
 
 export type EtcdErrorCode =
   /** The etcd member cannot serve requests now. A retry may succeed later, or on another member. */
@@ -121,7 +121,7 @@ const KNOWN: readonly (readonly [RegExp, EtcdErrorCode, KvStatus, string?])[] = 
     /(etcdserver|auth): permission denied/,
     "DENIED",
     KV_INVALID,
-    "etcd denied permission to the gateway's user. That user needs access to these keys and to the prefix __sundial/, read access to all keys for watches and lease lists, and the root role for compaction",
+    `${ETCD_DENIED}. That user needs access to these keys and to the prefix __sundial/, read access to all keys for watches, the log and lease lists, and the root role for compaction`,
   ],
   [/corrupt cluster/, "CORRUPT", KV_UNAVAILABLE, ETCD_CORRUPT],
   [/database space exceeded/, "NO_SPACE", KvStatus.KV_NO_SPACE, ETCD_FULL],

@@ -3,7 +3,7 @@ import { KV_TEXT_MAX, KvStatus } from "../gen/kv.ts";
 /*
  * Two kinds of message must never be reworded. `test/kv/protocol/refusal.test.ts` pins both.
  *
- * 1. The four constants below. Released clients and servers recognize them by their text.
+ * 1. The five constants below. Released clients and servers recognize them by their text.
  * 2. Messages that `Write.decide` returns while a log entry is applied. The session stores the message, so its
  *    length determines when the session archive is full, and therefore whether a later write is applied. Servers
  *    with different wording could diverge.
@@ -21,6 +21,9 @@ export const NOT_FORMED = "the cluster is not formed yet: the servers have not a
 /** The message for a reused sequence number. The HTTP API matches on this, also in a reply from the leader. */
 export const OTHER_CALL =
   "the session has used this sequence for another call: each new call needs the next sequence";
+
+/** Begins a gateway's message for a request that etcd has denied. Its status is KV_INVALID, so clients match on this. */
+export const ETCD_DENIED = "etcd denied permission to the gateway's user";
 
 /** Returns the default one-line error message for a status. */
 export function statusText(status: KvStatus): string {

@@ -5,6 +5,7 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KvStatus } from "../../../src/kv/gen/kv.ts";
 import {
+  ETCD_DENIED,
   HISTORY_COMPACTED,
   NOT_A_WHOLE_NUMBER,
   NOT_FORMED,
@@ -15,6 +16,7 @@ import {
 test("the texts that released programs match on are unchanged", () => {
   assert.is(HISTORY_COMPACTED, "history was compacted");
   assert.ok(statusText(KvStatus.KV_COMPACTED).startsWith(HISTORY_COMPACTED));
+  assert.is(ETCD_DENIED, "etcd denied permission to the gateway's user");
   assert.is(NOT_A_WHOLE_NUMBER, "not a whole number");
   assert.is(NOT_FORMED, "the cluster is not formed yet: the servers have not all found each other");
   assert.is(

@@ -1,4 +1,5 @@
-import { changesBetween } from "../../../kv/client/keys/changes-between.ts";
+import { isDeniedByEtcd } from "../../../kv/client/calls/try-failure.ts";
+import { changesAround, changesBetween } from "../../../kv/client/keys/changes-between.ts";
 import type { KvEntry } from "../../../kv/client/keys/entries.ts";
 import type { KvSpanOptions } from "../../../kv/client/keys/transaction.ts";
 import { type EntryPage, hasCode, type StoreReader } from "./store-reader.ts";
@@ -8,6 +9,15 @@ export interface KeyVersions {
   readonly past: KvEntry | undefined;
   readonly current: KvEntry | undefined;
 }
+
+export interface KeyChange {
+  readonly key: Buffer;
+  /** Undefined for a deletion that was found by comparing two revisions. */
+  readonly modRevision: number | undefined;
+}
+
+/** The number of keys that are looked up together. */
+const LOOKUP_KEYS = 1_000;
 
 /** A cursor that steps through a paginated listing of keys. */
 class Cursor {
@@ -77,14 +87,68 @@ export async function keysChangedAt(
   try {
     for await (const { key } of changesBetween(reader.kv, span, revision, revision)) keys.push(key);
   } catch (error) {
-    // If the revision is too large for an etcd watch response, compare the keys before and after it instead. etcd's
-    // revision 1 never has changes.
-    if (!hasCode(error, "TOO_LARGE")) throw error;
+    if (!hasCode(error, "TOO_LARGE") && !isDeniedByEtcd(error)) throw error;
+    // The gateway cannot watch this revision, so compare the keys before and after it instead. etcd's revision 1 never
+    // has changes.
     if (revision === 1) return [];
-    const before = reader.pages({ ...span, revision: revision - 1 });
-    for await (const page of joinByKey(before, reader.pages({ ...span, revision })))
-      for (const { past, current } of page)
-        if (past?.modRevision !== current?.modRevision) keys.push((past ?? current)!.key);
+    for await (const { key } of differencesIn(reader, span, revision - 1, revision)) keys.push(key);
   }
   return keys.sort(Buffer.compare);
+}
+
+/**
+ * Yields the changes in `span` from revision `first` through `last`.
+ *
+ * A gateway can search the history only if its etcd user may read all keys. Otherwise the keys are compared before and
+ * after these revisions. That finds the last change of each key, but misses a key that was created and deleted again.
+ */
+export async function* changesIn(
+  reader: StoreReader,
+  span: KvSpanOptions,
+  first: number,
+  last: number,
+): AsyncGenerator<KeyChange, void> {
+  try {
+    yield* changesBetween(reader.kv, span, first, last);
+  } catch (error) {
+    if (!isDeniedByEtcd(error)) throw error;
+    yield* differencesIn(reader, span, first - 1, last);
+  }
+}
+
+/** Like `changesIn`, for sorted keys. It may also yield changes of the keys between them. */
+export async function* changesOfKeys(
+  reader: StoreReader,
+  keys: readonly Buffer[],
+  first: number,
+  last: number,
+): AsyncGenerator<KeyChange, void> {
+  try {
+    yield* changesAround(reader.kv, keys, first, last);
+  } catch (error) {
+    if (!isDeniedByEtcd(error)) throw error;
+    for (let at = 0; at < keys.length; at += LOOKUP_KEYS) {
+      const some = keys.slice(at, at + LOOKUP_KEYS);
+      const past = await reader.lookUp(some, { revision: first - 1 });
+      const current = await reader.lookUp(some, { revision: last });
+      yield* differencesAmong(some.map((_, index) => ({ past: past[index], current: current[index] })));
+    }
+  }
+}
+
+/** Yields the keys in `span` that differ between two revisions. */
+async function* differencesIn(
+  reader: StoreReader,
+  span: KvSpanOptions,
+  earlier: number,
+  later: number,
+): AsyncGenerator<KeyChange, void> {
+  const pagesAt = (revision: number): AsyncIterator<EntryPage> => reader.pages({ ...span, revision });
+  for await (const page of joinByKey(pagesAt(earlier), pagesAt(later))) yield* differencesAmong(page);
+}
+
+function differencesAmong(versions: readonly KeyVersions[]): KeyChange[] {
+  return versions
+    .filter(({ past, current }) => past?.modRevision !== current?.modRevision)
+    .map(({ past, current }) => ({ key: (past ?? current)!.key, modRevision: current?.modRevision }));
 }

@@ -1,11 +1,11 @@
-import { areTooOld } from "../../../kv/client/calls/try-failure.ts";
+import { areTooOld, isForbidden } from "../../../kv/client/calls/try-failure.ts";
 import { KvConditionsError } from "../../../kv/client/errors.ts";
-import { changesBetween } from "../../../kv/client/keys/changes-between.ts";
 import type { KvEntry } from "../../../kv/client/keys/entries.ts";
 import { expiryOf } from "../../../kv/client/keys/expiry.ts";
 import { KV_OPS_MAX } from "../../../kv/gen/kv.ts";
 import type { KeySpan } from "../../../kv/protocol/arguments.ts";
 import type { CommandContext } from "../command-context.ts";
+import { changesIn } from "./differences.ts";
 import type { Plan, Step } from "./plan.ts";
 import type { SkipReason } from "./skipped-keys.ts";
 import { type Guard, isConflict, isTooLarge, type StepWriter } from "./step-writer.ts";
@@ -131,7 +131,7 @@ export class IsolatedWrite {
     const conflicts = new Map<string, Buffer>();
     const others = new Map<string, Buffer>();
     for (const range of this.ranges)
-      for await (const change of changesBetween(reader.kv, range, this.checkedRevision + 1, revision)) {
+      for await (const change of changesIn(reader, range, this.checkedRevision + 1, revision)) {
         const group = this.plan.kept.isOutdatedBy(change) ? conflicts : others;
         group.set(change.key.toString("latin1"), change.key);
       }
@@ -145,5 +145,5 @@ export class IsolatedWrite {
 }
 
 function isHistoryUnreadable(error: unknown): boolean {
-  return hasCode(error, "DENIED", "COMPACTED", "TOO_LARGE") || areTooOld(error);
+  return isForbidden(error) || hasCode(error, "COMPACTED", "TOO_LARGE") || areTooOld(error);
 }

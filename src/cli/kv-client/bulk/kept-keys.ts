@@ -1,6 +1,7 @@
 import type { KvEntry } from "../../../kv/client/keys/entries.ts";
 import { KV_OPS_MAX } from "../../../kv/gen/kv.ts";
 import type { KeySpan } from "../../../kv/protocol/arguments.ts";
+import type { KeyChange } from "./differences.ts";
 import { KeySet } from "./key-set.ts";
 import { spanAround } from "./store-reader.ts";
 
@@ -36,8 +37,8 @@ export class KeptKeys {
     this.checks?.push({ key: Buffer.from(key), modRevision });
   }
 
-  /** Whether a change affected one of the keys after the plan had read it. */
-  isOutdatedBy({ key, modRevision }: KeyRevision): boolean {
+  /** Whether a change affected one of the keys after the plan had read it. A change of unknown revision may have. */
+  isOutdatedBy({ key, modRevision = Number.POSITIVE_INFINITY }: KeyChange): boolean {
     const seen = this.laterRevisions.get(key.toString("latin1")) ?? this.startRevision;
     return modRevision > seen && this.keys.has(key);
   }

@@ -1,3 +1,4 @@
+import { isForbidden } from "../../../kv/client/calls/try-failure.ts";
 import { KvConditionsError, KvUncertainError } from "../../../kv/client/errors.ts";
 import type { KvSpanOptions } from "../../../kv/client/keys/transaction.ts";
 import { KV_LEASE_MIN_MS, KV_OPS_MAX } from "../../../kv/gen/kv.ts";
@@ -161,7 +162,7 @@ export class StepWriter {
       await this.commit(steps, (txn) => txn.if(span).isEmpty());
       return true;
     } catch (error) {
-      if (!isConflict(error) && !hasCode(error, "DENIED")) throw error;
+      if (!isConflict(error) && !isForbidden(error)) throw error;
       this.expectsEmptyRanges = false;
       return false;
     }

@@ -1,6 +1,6 @@
 import type { KvRangeOptions } from "../../../kv/client/arguments/call-options.ts";
 import { keyAfter } from "../../../kv/client/arguments/key-value-bytes.ts";
-import { areTooOld } from "../../../kv/client/calls/try-failure.ts";
+import { areTooOld, isForbidden } from "../../../kv/client/calls/try-failure.ts";
 import { KvError } from "../../../kv/client/errors.ts";
 import type { KvEntry } from "../../../kv/client/keys/entries.ts";
 import type { KvSpanOptions } from "../../../kv/client/keys/transaction.ts";
@@ -118,7 +118,7 @@ export class StoreReader {
     const { entries, more } = await this.firstPage(range).catch((error: unknown) => {
       // Fall back to reading the keys one by one, because the range may include other keys that are forbidden or too
       // large.
-      if (hasCode(error, "DENIED", "TOO_LARGE")) return { entries: [] as KvEntry[], more: true };
+      if (isForbidden(error) || hasCode(error, "TOO_LARGE")) return { entries: [] as KvEntry[], more: true };
       throw error;
     });
     if (entries.length === 0 && !more) return keys.map(() => undefined);

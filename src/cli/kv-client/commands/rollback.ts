@@ -1,11 +1,12 @@
+import { isForbidden } from "../../../kv/client/calls/try-failure.ts";
 import { KvError } from "../../../kv/client/errors.ts";
-import { changesAround, lastChangeUpTo } from "../../../kv/client/keys/changes-between.ts";
+import { lastChangeUpTo } from "../../../kv/client/keys/changes-between.ts";
 import type { KvEntry } from "../../../kv/client/keys/entries.ts";
 import { expiryOf } from "../../../kv/client/keys/expiry.ts";
 import type { KvSpanOptions } from "../../../kv/client/keys/transaction.ts";
 import type { KeySpan } from "../../../kv/protocol/arguments.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
-import { joinByKey, type KeyVersions, keysChangedAt } from "../bulk/differences.ts";
+import { changesOfKeys, joinByKey, type KeyVersions, keysChangedAt } from "../bulk/differences.ts";
 import { Doubts, type StrictOptions } from "../bulk/doubts.ts";
 import { checkDryRunOptions, checkForDrift, type DryRunOptions } from "../bulk/dry-run.ts";
 import { pagesOfRanges } from "../bulk/included-ranges.ts";
@@ -76,7 +77,7 @@ export async function rollback(
   const named = await namedRevision(context, ranges, exclusions, options);
   const undo = options.undo === undefined ? undefined : named;
   const before = await reader.revision(ranges[0]!).catch(async (error: unknown) => {
-    if (hasCode(error, "DENIED") && (keyText ?? options.prefix) === undefined)
+    if (isForbidden(error) && (keyText ?? options.prefix) === undefined)
       await context.note("use --prefix to limit the rollback to keys that you may read");
     throw error;
   });
@@ -334,11 +335,11 @@ async function versionsToUndo(
   };
   // Search the history for later changes of the keys. Their current state would not show a create followed by a delete.
   const unchanged = new Set(keys.map((key) => key.toString("latin1")));
-  for await (const { key, modRevision } of changesAround(reader.kv, keys, undo + 1, before)) {
+  for await (const { key, modRevision } of changesOfKeys(reader, keys, undo + 1, before)) {
     if (!unchanged.delete(key.toString("latin1"))) continue;
     if (resumes && (await read([key])).every(isRestored)) continue;
     throw conflict(
-      `the key ${quoteData(key, hex)} changed again at revision ${modRevision}; to discard later changes too, roll the same keys back with --to ${undo - 1}`,
+      `the key ${quoteData(key, hex)} changed again ${modRevision === undefined ? `after revision ${undo}` : `at revision ${modRevision}`}; to discard later changes too, roll the same keys back with --to ${undo - 1}`,
     );
   }
   return async function* () {

@@ -15,6 +15,7 @@ import {
   isRevokedError,
   timeoutReason,
 } from "../../platform/liveness/failure-reason.ts";
+import { ETCD_DENIED } from "../../protocol/refusal.ts";
 import { KvError, type KvErrorCode, KvUnavailableError, type ServerFailure } from "../errors.ts";
 
 /** Whether a call failed because the servers do not know the procedure. */
@@ -171,4 +172,14 @@ export const AFTER_UNCERTAIN_ATTEMPT: WeakSet<Error> = new WeakSet();
 
 export function hasCode(error: unknown, ...codes: readonly KvErrorCode[]): boolean {
   return error instanceof KvError && codes.includes(error.code);
+}
+
+/** Whether a call failed because the etcd user of a gateway lacks a permission. */
+export function isDeniedByEtcd(error: unknown): boolean {
+  return error instanceof KvError && error.code === "INVALID" && error.message.includes(ETCD_DENIED);
+}
+
+/** Whether a call failed because its caller, or the etcd user of a gateway, lacks a permission. */
+export function isForbidden(error: unknown): boolean {
+  return hasCode(error, "DENIED") || isDeniedByEtcd(error);
 }
