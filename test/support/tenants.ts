@@ -103,13 +103,13 @@ export function withKey(key: string, body: Sent["body"] = ""): Sent {
   return { headers: { "idempotency-key": key }, body };
 }
 
-/** The id that releases up to 0.4.0 derive from an Idempotency-Key of ann. */
-export function publicId(purpose: string, key: string): Buffer {
-  return createHash("sha256").update(`${purpose} ["ann","${key}"]`).digest().subarray(0, 8);
+/** The id that releases up to 0.4.0 derive from a user's Idempotency-Key. */
+export function publicId(purpose: string, key: string, user: string = "ann"): Buffer {
+  return createHash("sha256").update(`${purpose} ["${user}","${key}"]`).digest().subarray(0, 8);
 }
 
-export function publicLease(key: string, ttlMs: number, endsWithKeys: boolean): string {
-  const id = publicId(`lease ${ttlMs} ${endsWithKeys}`, key);
+export function publicLease(key: string, ttlMs: number, endsWithKeys: boolean, user?: string): string {
+  const id = publicId(`lease ${ttlMs} ${endsWithKeys}`, key, user);
   id[0]! &= 0x7f;
   return id.toString("hex");
 }

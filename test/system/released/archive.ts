@@ -8,8 +8,9 @@ import { constants, createBrotliCompress, createBrotliDecompress } from "node:zl
 /** The same files make the same archive. */
 const REPRODUCIBLE = ["--sort=name", "--owner=0", "--group=0", "--numeric-owner", "--mtime=@0"];
 /** Segments of a log are 16 MiB, and servers have the same entries in theirs: the window reaches that far back. */
-const SMALLEST = {
-  [constants.BROTLI_PARAM_QUALITY]: constants.BROTLI_MAX_QUALITY,
+const COMPRESSION = {
+  // The two higher levels take minutes for little gain.
+  [constants.BROTLI_PARAM_QUALITY]: 9,
   [constants.BROTLI_PARAM_LGWIN]: constants.BROTLI_MAX_WINDOW_BITS,
 };
 
@@ -18,7 +19,7 @@ export async function pack(directory: string, file: string, without: readonly st
   const args = [...REPRODUCIBLE, ...without.map((name) => `--exclude=${name}`), "-cC", directory, "."];
   const tar = spawn("tar", args, { stdio: ["ignore", "pipe", "inherit"] });
   const ended = once(tar, "close");
-  await pipeline(tar.stdout, createBrotliCompress({ params: SMALLEST }), createWriteStream(file));
+  await pipeline(tar.stdout, createBrotliCompress({ params: COMPRESSION }), createWriteStream(file));
   requireDone(await ended);
 }
 

@@ -1,8 +1,8 @@
 // test-limit-ms: 300000
-// test-budget-s: 75
+// test-budget-s: 100
 /**
  * What a release has written opens whole: with all keys as they can be read, sessions, members and hash; and with its
- * leases, locks, rights and settings.
+ * leases, locks, rights, settings, stamps and secret.
  */
 
 import { existsSync, readFileSync } from "node:fs";
@@ -26,6 +26,7 @@ import { type RealCluster, type Seat, withServers } from "../../support/real-clu
 import { entriesOf } from "../../support/revision-log.ts";
 import { certify, certsOf, clientOf } from "./certified.ts";
 import { RELEASED } from "./release.ts";
+import { HTTP_FLAGS, requireSecret } from "./secret-grant.ts";
 import {
   type Holdings,
   membersOf,
@@ -33,6 +34,8 @@ import {
   pairsOf,
   type Retry,
   rightsOf,
+  type Stamp,
+  stampsOf,
   type Truth,
   toBytes,
 } from "./truth.ts";
@@ -51,6 +54,7 @@ async function requireHistory(kv: KvClient, truth: Truth): Promise<void> {
   if (oldest > 1) await failureOfClass(KvRefusedError, pairsOf(kv, oldest - 1));
   for (let revision = oldest; revision <= truth.revision; revision = nextRevision(truth, revision))
     assert.equal(await pairsOf(kv, revision), pairsAt(truth, revision), `revision ${revision}`);
+  if (truth.stamps !== undefined) assert.equal(await stampsOf(kv, truth.revision), truth.stamps);
 }
 
 /** Skips the unused revisions that a restore has leaped over. */
@@ -110,12 +114,13 @@ async function requireRights(cluster: RealCluster, { rights }: Holdings): Promis
   }
 }
 
-/** The store still knows which of the replaced values had a lease. */
+/** The store still knows which of the replaced values had a lease, and which were lock entries. */
 async function requireLeaseHistory(kv: KvClient, { replaced = [] }: Holdings): Promise<void> {
-  for (const { key, revision, hadLease } of replaced) {
+  for (const { key, revision, hadLease, wasLock } of replaced) {
     const entry = (await kv.entry(key, { revision }))!;
     assert.not.ok(entry.isExpiryUnknown, `${key} at ${revision}`);
     assert.is(entry.lease !== undefined, hadLease, `${key} at ${revision}`);
+    if (wasLock) assert.ok(entry.isLock, `${key} at ${revision}`);
   }
 }
 
@@ -140,6 +145,7 @@ async function requireSameStore(cluster: RealCluster, truth: Truth): Promise<voi
   await requireHistory(kv, truth);
   assert.is((await kv.put("new", "value")).revision, revision + 1);
   if (holdings !== undefined) {
+    if (holdings.secretGrant !== undefined) await requireSecret(holdings.secretGrant);
     await requireLeaseHistory(kv, holdings);
     await requireLeases(kv, holdings);
     await requireQueue(kv, leader, holdings);
@@ -161,9 +167,16 @@ async function requireStampsFromNowOn(kv: KvClient): Promise<void> {
   assert.equal(earlier, old);
 }
 
+async function requireStampsContinue(kv: KvClient, [latest]: readonly Stamp[]): Promise<void> {
+  await kv.put("stamped", "value");
+  const [stamp] = await kv.stamps(["stamped"]);
+  assert.ok(stamp!.time!.getTime() >= latest!.timeMs!);
+}
+
 async function startAll(cluster: RealCluster, { holdings }: Truth): Promise<void> {
   for (const server of cluster.servers) {
     if (holdings !== undefined) await certify(server);
+    if (holdings?.secretGrant !== undefined) server.flags = [...server.flags, ...HTTP_FLAGS];
     server.start();
   }
   await cluster.leader();
@@ -185,7 +198,7 @@ for (const release of RELEASED) {
       const truth = release.truth(dataSet);
       const seats = await release.data(dataSet);
       const images = imagesOf(seats);
-      assert.is(images.length > 0, truth.holdings !== undefined);
+      assert.is(images.length > 0, truth.holdings !== undefined && truth.holdings.hasImage !== false);
       await withServers({ seats }, async (cluster) => {
         await startAll(cluster, truth);
         assert.equal(await membersOf(clientOf(cluster)), truth.members);
@@ -195,7 +208,8 @@ for (const release of RELEASED) {
           images.every((image, i) => now[i]?.equals(image)),
           "the key image is used",
         );
-        await requireStampsFromNowOn(clientOf(cluster));
+        if (truth.stamps === undefined) await requireStampsFromNowOn(clientOf(cluster));
+        else await requireStampsContinue(clientOf(cluster), truth.stamps);
       });
     });
   }

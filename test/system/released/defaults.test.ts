@@ -6,10 +6,10 @@ import { KV_ALARM_HISTORY_KEPT, KV_ALARM_OLDER_MEMBER } from "../../../src/kv/ge
 import { KV_SERVER } from "../../support/child-programs.ts";
 import { eventually } from "../../support/eventually.ts";
 import { type RealCluster, withCluster } from "../../support/real-cluster.ts";
-import { RELEASED } from "./release.ts";
+import { RELEASED, Release } from "./release.ts";
 
 const [first] = RELEASED;
-const latest = RELEASED.at(-1)!;
+const lastWithoutStamps = new Release("0.4.0");
 
 async function replaceAll(cluster: RealCluster, executable: string): Promise<void> {
   for (const server of cluster.servers) {
@@ -32,9 +32,9 @@ test("a new cluster has limits", async () => {
   });
 });
 
-// A cluster that today's version began records times and authors, and so cannot go back.
-test(`what ${latest.version} began has limits; it can go back to ${first!.version}, and has them when it returns`, async () => {
-  await withCluster({ executable: await latest.program("kv_server") }, async (cluster) => {
+// A cluster that a later release began records times and authors, and so cannot go back.
+test(`what ${lastWithoutStamps.version} began has limits; it can go back to ${first!.version}, and has them when it returns`, async () => {
+  await withCluster({ executable: await lastWithoutStamps.program("kv_server") }, async (cluster) => {
     const client = cluster.client();
     const { revision } = await client.put("key", "1");
     await replaceAll(cluster, KV_SERVER);

@@ -9,6 +9,7 @@ import { succeed } from "../../support/languages.ts";
 import { enterNamespaces } from "../../support/namespaces.ts";
 import { testThatNeeds } from "../../support/needs.ts";
 import { seatsFrom9001, withCluster } from "../../support/real-cluster.ts";
+import { type CommandResult, runKvClient } from "../../support/run-kv-client.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { RELEASED } from "./release.ts";
 import { type FilesTruth, pairsOf } from "./truth.ts";
@@ -34,11 +35,28 @@ for (const release of RELEASED.filter((one) => one.has("files"))) {
     }),
   );
 
+  if (expected.lock !== undefined)
+    testThatNeeds(lack, `the marks in an export of ${release.version} reveal locks and missing lines`, () =>
+      withCluster({ size: 1 }, async (cluster) => {
+        const lines = readFileSync(join(files, "export.jsonl"), "utf8").trimEnd().split("\n");
+        const importing = (some: readonly string[]): Promise<CommandResult> =>
+          runKvClient(cluster, ["--timeout=60s", "import", "--with-expiring"], { stdin: some.join("\n") });
+        const whole = await importing(lines);
+        assert.equal([whole.exitCode, whole.stderr.includes("warning")], [0, false], whole.stderr);
+        assert.match(whole.stderr, `skipped lock keys: "${expected.lock}"`);
+        assert.is((await importing(lines.slice(0, -1))).exitCode, 6);
+        assert.match((await importing(lines.toSpliced(1, 1))).stderr, "warning");
+      }),
+    );
+
   for (const part of ["part.jsonl", "part"].filter((name) => release.has(join("files", name))))
     testThatNeeds(lack, `the prefix and exclusions that ${release.version} recorded in ${part} apply`, () =>
       withCluster({ size: 1 }, async (cluster) => {
         const kv = cluster.client();
         for (const key of ["cfg/number", "cfg/stale", "other"]) await kv.put(key, "kept");
+        // The export's marks also protect the expiring keys that it skipped.
+        const skipped = Object.keys(expected.expiring).filter((key) => key.startsWith("cfg/"));
+        for (const key of skipped) await kv.put(key, "kept");
         const command = [process.execPath, KV_CLIENT, `--server=${cluster.addresses.join()}`, "import"];
         const prefix = part === "part" ? ["--prefix=cfg/"] : [];
         await succeed([...command, join(files, part), "--delete-others", ...prefix]);
@@ -47,6 +65,7 @@ for (const release of RELEASED.filter((one) => one.has("files"))) {
           "cfg/lines": expected.permanent["cfg/lines"],
           "cfg/number": "kept",
           other: "kept",
+          ...Object.fromEntries(skipped.map((key) => [key, "kept"])),
         });
       }),
     );

@@ -26,6 +26,7 @@ const VARYING_FIELDS = new Set([
   "leftMs",
   "validMs",
   "elapsedMs",
+  "time",
   "title",
   "detail",
 ]);

@@ -48,7 +48,19 @@ function languagesOf({ version }: Release): Language[] {
   return [python("Python", "blocking"), ...asyncio, GO];
 }
 
-async function requireWorking(command: readonly string[], executable: string): Promise<void> {
+/** Uses the log, the recipes and the namespaces that 0.5.0 added. */
+async function requireRecipes(client: Driver): Promise<void> {
+  await client.says("put r/a 1 → #", "stamps r/a → #,?", "log r/ → #,#,?,put:r/a");
+  await client.says("cache r/ → -", "cached r/a → 1", "contend count 3 → 3", "lead-add boss count → 4");
+  await client.says("register web/1 me 600000 → -", "registered → true", "deregister → -", "get web/1 → -");
+  await client.says("namespace r/ → -", "get a → 1");
+}
+
+async function requireWorking(
+  release: Release,
+  command: readonly string[],
+  executable: string,
+): Promise<void> {
   await withCluster({ size: 1, executable }, async (cluster) => {
     const client = new Driver(command, cluster.addresses, { tryTimeoutMs: 60_000 });
     const nextBatch = async (): Promise<string> => (await client.ask("next")).replace(/@\S+/g, "");
@@ -66,6 +78,7 @@ async function requireWorking(command: readonly string[], executable: string): P
       await client.says("release → -", "held → false", "delete a → true");
       await cluster.client().compact(3);
       await client.says("get a 1 → error COMPACTED");
+      if (release.has(join("drivers", "recipe_commands.py"))) await requireRecipes(client);
     } finally {
       client.signal("SIGKILL");
     }
@@ -75,12 +88,12 @@ async function requireWorking(command: readonly string[], executable: string): P
 for (const release of RELEASED.filter((one) => one.has("drivers"))) {
   for (const { name, lack, build } of languagesOf(release)) {
     testThatNeeds(lack, `the ${name} client of ${release.version} works with today's server`, async () =>
-      requireWorking(await build(release, await release.package()), KV_SERVER),
+      requireWorking(release, await build(release, await release.package()), KV_SERVER),
     );
     testThatNeeds(
       lack,
       `today's ${name} client works with a program and a server of ${release.version}`,
-      async () => requireWorking(await build(release, ROOT), await release.program("kv_server")),
+      async () => requireWorking(release, await build(release, ROOT), await release.program("kv_server")),
     );
   }
 }

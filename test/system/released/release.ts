@@ -66,6 +66,11 @@ export class Release {
     return (await import(pathToFileURL(path).href)) as Module;
   }
 
+  /** The directory in which `kv_client snapshot backup` rotated the backups of the data set `alone`. */
+  get backups(): string {
+    return join(this.kept, "backups");
+  }
+
   /** The requests that were sent to its HTTP API, with the responses. */
   get httpFile(): string {
     return join(this.kept, "http.json");

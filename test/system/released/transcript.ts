@@ -18,6 +18,8 @@ const RUN_COMMANDS = join(ROOT, "test", "system", "released", "run-commands.mjs"
 /** Their numbers depend on the moment, and a later version may say more. */
 const REPORTS: ReadonlySet<string> = new Set(["status", "member", "bench", "settings", "cert"]);
 
+const TIME = /\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)?/g;
+
 /** `sale.txt`, for `kv_client txn`. Kept transcripts depend on it. */
 const SALE = `
 if shop/seat missing
@@ -119,9 +121,13 @@ function wordsOf(text: string): string[] {
 }
 
 /** Without what is always different, or may be: sessions are drawn, and how they are kept is nobody's business. */
-function comparable([command]: readonly string[], text: string): string {
+function comparable([command]: readonly string[], printed: string): string {
+  const text = printed.replace(TIME, "<time>");
   if (command === "snapshot")
-    return text.replace(/\b[0-9a-f]{64}\b/g, "<hash>").replace(/\d+(?= bytes)|(?<="bytes":)\d+/g, "0");
+    return text
+      .replace(/backup-\w+-\w+/, "backup-<date>")
+      .replace(/\b[0-9a-f]{64}\b/g, "<hash>")
+      .replace(/\d+(?= bytes)|(?<="bytes":)\d+/g, "0");
   if (command === "export") return text.replace(/^\{.*$/gm, comparableExportLine);
   if (command === "lease") return text.replace(/\b[0-9a-f]{16}\b/g, "<lease>");
   if (!REPORTS.has(command!)) return text;

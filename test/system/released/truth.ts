@@ -1,6 +1,7 @@
 /** What is in data directories that a release wrote, as its clients were told at the time. */
 import type { KvStanding } from "../../../src/kv/gen/kv.ts";
 import type { KvClient, KvRight, KvSettingChanges } from "../../../src/kv/index.ts";
+import { entriesOf } from "../../support/revision-log.ts";
 
 /** Keys and values are bytes, a character each (latin1). */
 export interface Truth {
@@ -16,6 +17,15 @@ export interface Truth {
   /** The last write of each session, which gets the same result when it is sent again. */
   readonly retries: readonly Retry[];
   readonly holdings?: Holdings;
+  /** The time and author of each readable revision, newest first, if the cluster records them (from 0.5.0). */
+  readonly stamps?: readonly Stamp[];
+}
+
+export interface Stamp {
+  readonly revision: number;
+  readonly timeMs: number | null;
+  readonly author: string | null;
+  readonly isExpiry: boolean;
 }
 
 /** What is in a store that was compacted, and has more than pairs. */
@@ -36,6 +46,27 @@ export interface Holdings {
   readonly preferredLeaders?: readonly number[];
   /** Values that have been replaced, and whether each had a lease (from 0.4.0). */
   readonly replaced?: readonly ReplacedValue[];
+  /** A lease whose id was derived from the cluster's secret (from 0.5.0). */
+  readonly secretGrant?: SecretGrant;
+  /** False if the store has had too few changes for a key image. */
+  readonly hasImage?: boolean;
+}
+
+/** A lease that the user `admin` was granted over HTTP. */
+export interface SecretGrant {
+  readonly idempotencyKey: string;
+  readonly id: string;
+}
+
+/** The contents of the etcd data directory that a release's gateway wrote. */
+export interface GatewayTruth {
+  readonly pairs: readonly [key: string, pair: Pair][];
+  readonly rights: Rights;
+  /** The key of the holder of the lock `lock`. */
+  readonly holder: string;
+  readonly secretGrant: SecretGrant;
+  /** The value and revision of the epoch record. */
+  readonly epoch: object;
 }
 
 export interface ReplacedValue {
@@ -43,6 +74,8 @@ export interface ReplacedValue {
   /** A revision at which the key had the value. */
   readonly revision: number;
   readonly hadLease: boolean;
+  /** True for a lock entry (from 0.5.0). */
+  readonly wasLock?: boolean;
 }
 
 export interface Lease {
@@ -68,6 +101,8 @@ export interface BrokenTruth extends Pick<Truth, "members"> {
 export interface FilesTruth {
   readonly permanent: Readonly<Record<string, string>>;
   readonly expiring: Readonly<Record<string, string>>;
+  /** The lock key that the export file marks (from 0.5.0). */
+  readonly lock?: string;
   /** The output of `kv_client context list --output=json`. */
   readonly contexts: string;
 }
@@ -105,6 +140,17 @@ export async function pairsOf(kv: KvClient, revision = 0): Promise<[key: string,
 export async function membersOf(kv: KvClient): Promise<Truth["members"]> {
   const { members } = await kv.cluster.members();
   return members.map(({ server, address, standing }) => ({ server, address, standing }));
+}
+
+/** Returns the stamps up to a revision, newest first. */
+export async function stampsOf(kv: KvClient, revision: number): Promise<Stamp[]> {
+  const entries = await entriesOf(kv.log({ revision, withLocks: true }));
+  return entries.map((entry) => ({
+    revision: entry.revision,
+    timeMs: entry.time?.getTime() ?? null,
+    author: entry.author ?? null,
+    isExpiry: entry.isExpiry,
+  }));
 }
 
 export async function rightsOf(kv: KvClient): Promise<Rights> {

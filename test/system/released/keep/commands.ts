@@ -125,6 +125,30 @@ rollback --prefix=cfg/ --to=1
 del --prefix archive/ --with-locks
 get cfg/a --prefer-nearest
 settings preferred-leaders=1,2,3
+log --prefix=cfg/
+log cfg/a --limit=2 --output=json
+log --since=7 --until=9 --with-locks
+log --user=nobody
+get mykey --at=7
+get cfg/a --at=2000-01-01T00:00:00Z
+put app/a one --no-wait
+put app/b two --no-wait
+lock app/job -- true
+range --prefix=app/ --without-locks
+count --prefix=app/ --without-locks
+ls app/ --exclude=b --without-locks
+export --prefix=app/ --without-locks --exclude-optional=none --strict app.jsonl
+export --prefix=none/ --strict
+import app.jsonl --dry-run --exit-code
+put app/a changed --no-wait
+import app.jsonl --dry-run --diff --exit-code
+import app.jsonl --strict --delete-others --output=json
+rollback --prefix=app/ --to=7 --dry-run --diff
+del --prefix app/ --without-locks
+snapshot save latest.sundial --without-history
+snapshot backup backups --keep=1 --metrics-file=backup.prom
+settings time-and-author=on
+lock cron --wait=0 --min-hold=10ms --leave-background -- true
 put mykey
 put mykey value --if-revision=x
 frobnicate

@@ -2,7 +2,7 @@
  * Keeps a release for the tests, from the file that `npm pack` made of it: `npm run keep-release -- VERSION FILE.tgz`.
  * See ../README.md.
  */
-import { cpSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT, run } from "../../../support/child-programs.ts";
 import { enterNamespaces } from "../../../support/namespaces.ts";
@@ -15,12 +15,14 @@ import { COMMANDS } from "./commands.ts";
 import { recordBroken } from "./record-broken.ts";
 import { recordData } from "./record-data.ts";
 import { recordFiles } from "./record-files.ts";
+import { recordGateway } from "./record-gateway.ts";
 import { recordHttp } from "./record-http.ts";
-import { recordUsed } from "./record-used.ts";
+import { recordUpgraded, recordUsed } from "./record-used.ts";
 
 /** What nobody runs. */
 const NOT_KEPT = ["./docs", "./examples", "./README.md", "./CHANGELOG.md"];
 
+const DRIVERS = join(ROOT, "test", "system", "clients", "drivers");
 const BIOME = join(ROOT, "node_modules", ".bin", "biome");
 
 async function keepPackage(release: Release, tarball: string): Promise<void> {
@@ -49,12 +51,14 @@ async function main([version = "", tarball, ...rest]: readonly string[]): Promis
   await keepPackage(release, tarball);
   await recordData(release, join(release.kept, "data"));
   await recordUsed(release, join(release.kept, "data"));
+  await recordUpgraded(release, join(release.kept, "data"));
+  await recordGateway(release);
   await recordBroken(release);
   await recordTranscript(release);
   await recordFiles(release);
   await recordHttp(release);
-  for (const driver of ["driver.py", "driver.go"])
-    cpSync(join(ROOT, "test", "system", "clients", "drivers", driver), join(release.kept, "drivers", driver));
+  for (const name of readdirSync(DRIVERS).filter((file) => /\.(py|go)$/.test(file)))
+    cpSync(join(DRIVERS, name), join(release.kept, "drivers", name));
   const { code, stdout } = await run([BIOME, "format", "--write", release.kept]);
   if (code !== 0) throw new Error(stdout);
   console.log(`${release.version} is kept in ${release.kept}`);

@@ -1,12 +1,12 @@
 /**
  * Data directories that a release writes, at stages that differ in what lies on the disk:
  *
- * - `alone`: a server without others, with a log of several segments
+ * - `alone`: a server without others, with a log of several segments. `backups/` has its last two of three backups.
  * - `killed`: three servers, ended by kill -9: everything is in the log, and nowhere else
  * - `changed`: the same cluster later. Its log is cut off, one server got a snapshot, one was removed, one added, and one
  *   that was never started is a learner. `changed.sundial` is what `kv_client snapshot save` made of it.
  */
-import { readdirSync, writeFileSync } from "node:fs";
+import { readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { KV_CLIENT, run } from "../../../support/child-programs.ts";
 import { RealCluster, type RealClusterOptions, seatsFrom9001 } from "../../../support/real-cluster.ts";
@@ -16,7 +16,7 @@ import { pack } from "../archive.ts";
 import { clientOf } from "../certified.ts";
 import { fillLog, leaveBehind } from "../fill-log.ts";
 import type { Release } from "../release.ts";
-import { type BrokenTruth, membersOf, type Truth } from "../truth.ts";
+import { type BrokenTruth, membersOf, stampsOf, type Truth } from "../truth.ts";
 import { Chronicle } from "./chronicle.ts";
 
 const LEARNER = "localhost:9009";
@@ -26,7 +26,7 @@ const NOT_KEPT = ["lock-*", "*.mdb-lock"];
 /** Its ports are always the same ones, which the servers remember: the caller has a network of its own. */
 export async function recordData(release: Release, into: string): Promise<void> {
   const executable = await release.program("kv_server");
-  await recordOne({ executable }, into);
+  await recordOne({ executable }, release, into);
   await recordThree({ executable, flags: ["--log-retain-mib=1"] }, release, into);
 }
 
@@ -35,12 +35,18 @@ export async function start(options: RealClusterOptions, size: number): Promise<
   return RealCluster.start({ ...options, directory, seats: seatsFrom9001(size, directory) });
 }
 
-async function recordOne(options: RealClusterOptions, into: string): Promise<void> {
+async function recordOne(options: RealClusterOptions, release: Release, into: string): Promise<void> {
   const cluster = await start(options, 1);
   const chronicle = new Chronicle();
+  const backUp = (): Promise<void> => snapshot(cluster, release, "backup", release.backups, "--keep=2");
+  rmSync(release.backups, { recursive: true, force: true });
+  await backUp();
   await write(chronicle, cluster.servers[0]!, "alone");
+  await backUp();
   await fillLog(cluster);
   await write(chronicle, cluster.servers[0]!, "later");
+  await backUp();
+  if (readdirSync(release.backups).length !== 2) throw new Error("the first backup was not deleted");
   await keep(join(into, "alone"), cluster, await truthOf(cluster, chronicle), "SIGTERM");
   await cluster.stop();
 }
@@ -96,10 +102,19 @@ async function command(cluster: RealCluster, ...args: readonly string[]): Promis
   if (code !== 0) throw new Error(`kv_client ${args.join(" ")} ended with ${code}: ${stderr}`);
 }
 
-export async function saveSnapshot(cluster: RealCluster, release: Release, file: string): Promise<void> {
+export function saveSnapshot(cluster: RealCluster, release: Release, file: string): Promise<void> {
+  return snapshot(cluster, release, "save", file);
+}
+
+/** Runs the release's `kv_client snapshot`. */
+async function snapshot(
+  cluster: RealCluster,
+  release: Release,
+  ...operands: readonly string[]
+): Promise<void> {
   const program = await release.program("kv_client");
   const { certs } = cluster.servers[0]!;
-  const args = [`--server=${cluster.addresses.join()}`, "snapshot", "save", file];
+  const args = [`--server=${cluster.addresses.join()}`, "snapshot", ...operands];
   if (certs !== undefined) args.push(`--certs=${certs}`);
   const { code, stderr } = await run([process.execPath, program, ...args]);
   if (code !== 0) throw new Error(`${KV_CLIENT} ${args.join(" ")} ended with ${code}: ${stderr}`);
@@ -107,8 +122,16 @@ export async function saveSnapshot(cluster: RealCluster, release: Release, file:
 
 export async function truthOf(cluster: RealCluster, { writes, retries }: Chronicle): Promise<Truth> {
   const [first] = await cluster.settled();
-  const members = await membersOf(clientOf(cluster));
-  return { revision: first!.header.revision, storeHash: first!.status.storeHash, members, writes, retries };
+  const { revision } = first!.header;
+  const kv = clientOf(cluster);
+  const truth = {
+    revision,
+    storeHash: first!.status.storeHash,
+    members: await membersOf(kv),
+    writes,
+    retries,
+  };
+  return (await kv.cluster.recordsStamps()) ? { ...truth, stamps: await stampsOf(kv, revision) } : truth;
 }
 
 /**

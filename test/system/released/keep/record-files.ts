@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { succeed } from "../../../support/languages.ts";
 import { withCluster } from "../../../support/real-cluster.ts";
 import type { Release } from "../release.ts";
-import { type FilesTruth, toBytes } from "../truth.ts";
+import { type FilesTruth, toBytes, toText } from "../truth.ts";
 
 const PERMANENT = {
   "binary \0\xff": "\xfe\0\x01",
@@ -13,7 +13,11 @@ const PERMANENT = {
   "cfg/number": "007",
   "utf-8 \xc3\xa4": "\xe2\x82\xac",
 };
-const EXPIRING = { "web/1": "10.0.0.7:80" };
+const EXPIRING = {
+  "cfg/session": "ann",
+  "web/1": "10.0.0.7:80",
+  "web/0001798442000000": "has the form of a lock key",
+};
 
 export async function recordFiles(release: Release): Promise<void> {
   const into = join(release.kept, "files");
@@ -24,10 +28,12 @@ export async function recordFiles(release: Release): Promise<void> {
   const kvClient = (...args: string[]): Promise<string> =>
     succeed([process.execPath, program, ...args], { env });
 
+  let lock = "";
   await withCluster({ size: 1, executable: await release.program("kv_server") }, async (cluster) => {
     const kv = cluster.client();
     for (const [key, value] of Object.entries(PERMANENT)) await kv.put(toBytes(key), toBytes(value));
     for (const [key, value] of Object.entries(EXPIRING)) await kv.put(key, value, { ttlMs: 3_600_000 });
+    lock = toText((await kv.lock("jobs/nightly", { ttlMs: 3_600_000 })).place);
     await kvClient(`--server=${cluster.addresses.join()}`, "export", join(into, "export.jsonl"));
     const part = [`--server=${cluster.addresses.join()}`, "export", "--prefix=cfg/", "--exclude=number"];
     await kvClient(...part, join(into, "part.jsonl"));
@@ -44,6 +50,6 @@ export async function recordFiles(release: Release): Promise<void> {
   await kvClient("context", "set", "local", "--server=localhost:9001", "--output=json");
   await kvClient("context", "use", "local");
   const contexts = await kvClient("context", "list", "--output=json");
-  const expected: FilesTruth = { permanent: PERMANENT, expiring: EXPIRING, contexts };
+  const expected: FilesTruth = { permanent: PERMANENT, expiring: EXPIRING, lock, contexts };
   writeFileSync(join(into, "expected.json"), JSON.stringify(expected));
 }

@@ -1,49 +1,74 @@
 /**
- * Records two data sets, each with a snapshot file of the same name:
+ * Records three data sets. The first two have a snapshot file of the same name.
  *
  * - `used`: a server with transactions, leases, a lock, permissions, revocations and settings. Some of each are in its key
- *   image, some only in its checkpoint, and some only in its log.
+ *   image, some only in its checkpoint, and some only in its log. Its disk was nearly full, so a record is split.
  * - `restored`: a server that was restored from `used.sundial`, so that its revisions have leaped, and was then used again.
+ * - `upgraded`: a server that release 0.4.0 created. It has a secret but records no stamps, so it is at feature level 11.
  */
+import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { KV_LEASE_MAX_MS, KV_MAY_ADMINISTER, KV_MAY_READ, KV_MAY_WRITE } from "../../../../src/kv/gen/kv.ts";
+import {
+  KV_LEASE_MAX_MS,
+  KV_LEASE_MIN_MS,
+  KV_MAY_ADMINISTER,
+  KV_MAY_READ,
+  KV_MAY_WRITE,
+} from "../../../../src/kv/gen/kv.ts";
 import type { KvClient, KvRight } from "../../../../src/kv/index.ts";
 import { metaItemCodec } from "../../../../src/kv/native/store/format/meta-item.ts";
 import { unseal } from "../../../../src/kv/native/store/format/record-codec.ts";
 import { LmdbRecordStore } from "../../../../src/kv/native/store/lmdb/lmdb-record-store.ts";
+import { SECRET_LEVEL, STAMP_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
 import type { RpcClient } from "../../../../src/oncrpc/index.ts";
+import { eventually } from "../../../support/eventually.ts";
 import { type RealCluster, seatsFrom9001, withServers } from "../../../support/real-cluster.ts";
 import type { RealServer } from "../../../support/real-server.ts";
 import { scratchDirectory } from "../../../support/scratch-directory.ts";
+import { SmallDisk } from "../../../support/small-disk.ts";
 import { certify, clientOf } from "../certified.ts";
-import type { Release } from "../release.ts";
+import { Release } from "../release.ts";
+import { GRANT_TTL_MS, grantWithSecret, HTTP_FLAGS } from "../secret-grant.ts";
 import {
   type Holdings,
   type Lease,
   pairsOf,
   type ReplacedValue,
   rightsOf,
+  type SecretGrant,
   type Truth,
   toBytes,
   toText,
 } from "../truth.ts";
 import { Chronicle } from "./chronicle.ts";
 import { keep, saveSnapshot, truthOf } from "./record-data.ts";
+import { requireStored } from "./stored-features.ts";
 import { checkpoint, makeImages } from "./upkeep.ts";
 
 const ALL_RIGHTS = KV_MAY_READ | KV_MAY_WRITE | KV_MAY_ADMINISTER;
 const SAVED_SETTINGS = { quotaBytes: 3 * 2 ** 30, historyBytes: null };
 const LOGGED_SETTINGS = { historyChanges: 1_000_000 };
 const PREFERRED_LEADERS = [1];
+const ADMIN = right("user:admin", KV_MAY_ADMINISTER, "", "");
+/** A server writes a key image only while more than 1 GiB is free. */
+const DISK_MIB = 2_048;
+/** With less than 64 MiB of free space, a server splits the records that need several pages. */
+const NEARLY_FULL_BYTES = 48 << 20;
+const LARGE_VALUE = Array.from({ length: 2_000 }, (_, at) => at).join();
 
 export async function recordUsed(release: Release, into: string): Promise<void> {
   const user = new User();
   let oldest = 0;
-  await withServer(release, [], async (cluster, server, kv) => {
+  await withServer(release, ["--disk-reserve-mib=0"], async (cluster, server, kv, disk) => {
     user.connect(kv, server);
-    await kv.access.change({ granted: [right("user:admin", KV_MAY_ADMINISTER, "", "")] });
+    await kv.access.change({ granted: [ADMIN] });
     await user.use("image");
+    await leaveGaps(cluster, server, kv);
     oldest = await makeImages(cluster);
+    await disk.fill(NEARLY_FULL_BYTES);
+    await kv.put("split", LARGE_VALUE);
+    await user.createSecret();
+    await user.outliveKey();
     await user.use("saved");
     await kv.changeSettings(SAVED_SETTINGS);
     await kv.cluster.preferLeaders(PREFERRED_LEADERS);
@@ -63,23 +88,61 @@ export async function recordUsed(release: Release, into: string): Promise<void> 
     server.start();
     await saveSnapshot(cluster, release, join(into, "restored.sundial"));
   });
+  const features = { level: STAMP_LEVEL, hasSecret: true, hasStamps: true };
+  await requireStored(release, "used", { ...features, isSplit: true });
+  await requireStored(release, "restored", { ...features, isSplit: false });
 }
 
-/** Runs `record` with a new single server of the release, which requires certificates. */
+export async function recordUpgraded(release: Release, into: string): Promise<void> {
+  await withServer(new Release("0.4.0"), [], async (cluster, server, kv) => {
+    await kv.access.change({ granted: [ADMIN] });
+    await kv.changeSettings({ ...SAVED_SETTINGS, ...LOGGED_SETTINGS });
+    await kv.cluster.preferLeaders(PREFERRED_LEADERS);
+    await kv.put("created", "by 0.4.0");
+    await server.kill("SIGTERM");
+    server.executable = await release.program("kv_server");
+    server.start();
+    await cluster.leader();
+    const user = new User();
+    user.connect(kv, server);
+    await user.createSecret();
+    await user.use("saved");
+    await checkpoint(cluster, server);
+    await user.use("later");
+    const truth = await user.finish(cluster, 1);
+    const holdings = { ...truth.holdings!, hasImage: false };
+    await keep(join(into, "upgraded"), cluster, { ...truth, holdings }, "SIGKILL");
+    server.start();
+  });
+  const features = { level: SECRET_LEVEL, hasSecret: true, hasStamps: false, isSplit: false };
+  await requireStored(release, "upgraded", features);
+}
+
+/** Writes and deletes large values. Once compacted, they leave the free pages without which no record is split. */
+async function leaveGaps(cluster: RealCluster, server: RealServer, kv: KvClient): Promise<void> {
+  for (let at = 0; at < 4; at++) await kv.put(`gap/${at}`, Buffer.alloc(1_000_000));
+  await checkpoint(cluster, server);
+  await kv.deleteRange({ prefix: "gap/" });
+}
+
+/** Runs `record` with a new single server of the release, which requires certificates and has a disk of its own. */
 async function withServer(
   release: Release,
   flags: readonly string[],
-  record: (cluster: RealCluster, server: RealServer, kv: KvClient) => Promise<void>,
+  record: (cluster: RealCluster, server: RealServer, kv: KvClient, disk: SmallDisk) => Promise<void>,
 ): Promise<void> {
   const executable = await release.program("kv_server");
-  const directory = scratchDirectory();
-  await withServers({ executable, directory, flags, seats: seatsFrom9001(1, directory) }, async (cluster) => {
+  const disk = SmallDisk.mount(scratchDirectory(), DISK_MIB);
+  const directory = join(disk.path, "cluster");
+  mkdirSync(directory);
+  const seats = seatsFrom9001(1, directory);
+  await withServers({ executable, directory, flags: [...flags, ...HTTP_FLAGS], seats }, async (cluster) => {
     const server = cluster.server(1);
     await certify(server);
     server.start();
     await cluster.leader();
-    await record(cluster, server, clientOf(cluster));
-  });
+    await record(cluster, server, clientOf(cluster), disk);
+  }).finally(() => disk.unmount());
 }
 
 /** Uses each feature once, and remembers the state that this creates. */
@@ -88,6 +151,7 @@ class User {
   private readonly leases: Lease[] = [];
   private readonly queue: string[] = [];
   private readonly replaced: ReplacedValue[] = [];
+  private secretGrant!: SecretGrant;
   private rpc!: RpcClient;
   private kv!: KvClient;
 
@@ -110,6 +174,7 @@ class User {
       settings: { ...SAVED_SETTINGS, ...LOGGED_SETTINGS },
       preferredLeaders: PREFERRED_LEADERS,
       replaced: this.replaced.filter(({ revision }) => revision >= oldest),
+      secretGrant: this.secretGrant,
     };
     return { ...truth, holdings };
   }
@@ -125,6 +190,31 @@ class User {
     ];
     await this.kv.access.change({ granted });
     this.queue.push(await this.chronicle.lock(this.rpc, `${name}/s4`, "lock", KV_LEASE_MAX_MS));
+    await this.releaseLock();
+    await this.kv.put("lock/data", name);
+    await this.kv.deleteRange({ prefix: "lock/", withoutLocks: true });
+  }
+
+  async createSecret(): Promise<void> {
+    this.secretGrant = await grantWithSecret(this.kv);
+    this.leases.push({ id: this.secretGrant.id, ttlMs: GRANT_TTL_MS, endsWithKeys: false, keys: [] });
+  }
+
+  /** Waits for a key to expire, so that a stamp names the expiry as its author. */
+  async outliveKey(): Promise<void> {
+    await this.kv.put("expired", "", { ttlMs: KV_LEASE_MIN_MS });
+    await eventually(
+      "the key expires",
+      async () => (await this.kv.get("expired")) === undefined || undefined,
+    );
+  }
+
+  /** Leaves a lock entry in the history. */
+  private async releaseLock(): Promise<void> {
+    const lock = await this.kv.lock("released");
+    const { modRevision: revision } = (await this.kv.get(lock.place))!;
+    this.replaced.push({ key: toText(lock.place), revision, hadLease: true, wasLock: true });
+    await lock.release();
   }
 
   /** Each way in which a transaction can end is the last of a session. */

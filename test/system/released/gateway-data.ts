@@ -1,0 +1,38 @@
+/** What the recorder and the test of a gateway's data share. The caller needs a network namespace of its own. */
+import { certificates, KvClient } from "../../../src/kv/index.ts";
+import { eventually } from "../../support/eventually.ts";
+import type { RealEtcd } from "../../support/real-etcd.ts";
+import { certsOf } from "./certified.ts";
+import { HTTP_FLAGS } from "./secret-grant.ts";
+
+/** Restarts a one-member etcd with another data directory. */
+export async function useDataDirectory(etcd: RealEtcd, directory: string): Promise<void> {
+  await etcd.kill(0);
+  etcd.startMember(0, [`--data-dir=${directory}`]);
+  await eventually("etcd is up", () => etcd.ctl("endpoint", "health"));
+}
+
+/** Starts a gateway that requires certificates, and runs `body` with a client of the user `admin`. */
+export async function withGateway(
+  etcd: RealEtcd,
+  executable: string,
+  body: (kv: KvClient) => Promise<void>,
+): Promise<void> {
+  const flags = [`--certs=${await certsOf("localhost")}`, "--request-timeout-ms=60000", ...HTTP_FLAGS];
+  const { address, program } = await etcd.gateway(flags, {}, executable);
+  const transport = certificates(await certsOf("admin"));
+  const kv = new KvClient({ servers: [address], timeoutMs: 60_000, transport });
+  try {
+    await body(kv);
+  } finally {
+    kv.close();
+    program.process.kill("SIGKILL");
+    await program.ended;
+  }
+}
+
+/** Returns the base64 value and the revision of the epoch record, or undefined if there is none. */
+export async function epochRecordOf(etcd: RealEtcd): Promise<object | undefined> {
+  const [record] = JSON.parse(await etcd.ctl("get", "__sundial/epoch", "--write-out=json")).kvs ?? [];
+  return record && { value: record.value, modRevision: record.mod_revision };
+}

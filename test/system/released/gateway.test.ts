@@ -1,0 +1,65 @@
+// test-mostly-waits
+/** Today's gateway understands the records that the gateway of each release has stored in etcd. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { KvTakenError } from "../../../src/kv/index.ts";
+import { KV_SERVER } from "../../support/child-programs.ts";
+import { eventually } from "../../support/eventually.ts";
+import { failureOfClass } from "../../support/failure.ts";
+import { enterNamespaces } from "../../support/namespaces.ts";
+import { testThatNeeds } from "../../support/needs.ts";
+import { ETCD_LACK, RealEtcd } from "../../support/real-etcd.ts";
+import { scratchDirectory } from "../../support/scratch-directory.ts";
+import { unpack } from "./archive.ts";
+import { epochRecordOf, useDataDirectory, withGateway } from "./gateway-data.ts";
+import { RELEASED } from "./release.ts";
+import { requireSecret } from "./secret-grant.ts";
+import { type GatewayTruth, pairsOf, rightsOf } from "./truth.ts";
+
+function requireSameData(etcd: RealEtcd, truth: GatewayTruth): Promise<void> {
+  return withGateway(etcd, KV_SERVER, async (kv) => {
+    assert.equal(await pairsOf(kv), truth.pairs);
+    assert.equal(await rightsOf(kv), truth.rights);
+    assert.ok((await kv.entry("expiring"))!.lease);
+    assert.ok((await kv.entry(truth.holder))!.isLock);
+    await requireSecret(truth.secretGrant);
+    await failureOfClass(KvTakenError, kv.lock("lock", { waitMs: 0 }));
+    // A gateway that misread the epoch record would suspect a restore, pause all locks, and replace the record.
+    await (await kv.lock("free", { waitMs: 0 })).release();
+    assert.equal(await epochRecordOf(etcd), truth.epoch);
+  });
+}
+
+async function requireRestoreNoticed(etcd: RealEtcd, truth: GatewayTruth): Promise<void> {
+  await etcd.restore(await etcd.backUp());
+  await eventually("etcd is up", () => etcd.ctl("endpoint", "health"));
+  await withGateway(etcd, KV_SERVER, async (kv) => {
+    await failureOfClass(KvTakenError, kv.lock("free", { waitMs: 0 }));
+    assert.not.equal(await epochRecordOf(etcd), truth.epoch);
+  });
+  // Only the record knows the id of the original cluster.
+  assert.match(etcd.said, "a cluster with another id");
+}
+
+const lack = enterNamespaces() ?? ETCD_LACK;
+
+for (const release of RELEASED.filter((one) => one.has("gateway"))) {
+  testThatNeeds(lack, `the gateway records of ${release.version} apply, and reveal a restore`, async () => {
+    const kept = join(release.kept, "gateway");
+    const truth: GatewayTruth = JSON.parse(readFileSync(join(kept, "etcd.json"), "utf8"));
+    const directory = scratchDirectory();
+    await unpack(join(kept, "etcd.tar.br"), directory);
+    const etcd = await RealEtcd.start();
+    try {
+      await useDataDirectory(etcd, directory);
+      await requireSameData(etcd, truth);
+      await requireRestoreNoticed(etcd, truth);
+    } finally {
+      await etcd.stop();
+    }
+  });
+}
+
+test.run();

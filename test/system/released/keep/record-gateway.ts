@@ -1,0 +1,52 @@
+/** Records the data directory of an etcd in which a release's gateway has stored its own records. */
+import { mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { KV_LEASE_MAX_MS, KV_MAY_ADMINISTER } from "../../../../src/kv/gen/kv.ts";
+import { RealEtcd } from "../../../support/real-etcd.ts";
+import { scratchDirectory } from "../../../support/scratch-directory.ts";
+import { pack } from "../archive.ts";
+import { epochRecordOf, useDataDirectory, withGateway } from "../gateway-data.ts";
+import type { Release } from "../release.ts";
+import { grantWithSecret } from "../secret-grant.ts";
+import { type GatewayTruth, pairsOf, rightsOf, toBytes, toText } from "../truth.ts";
+
+const ADMIN = {
+  who: "user:admin",
+  denied: false,
+  may: KV_MAY_ADMINISTER,
+  start: toBytes(""),
+  end: toBytes(""),
+};
+
+export async function recordGateway(release: Release): Promise<void> {
+  const into = join(release.kept, "gateway");
+  mkdirSync(into, { recursive: true });
+  const directory = join(scratchDirectory(), "etcd");
+  const etcd = await RealEtcd.start();
+  try {
+    await useDataDirectory(etcd, directory);
+    await withGateway(etcd, await release.program("kv_server"), async (kv) => {
+      await kv.access.change({ granted: [ADMIN] });
+      await kv.put("permanent", "value");
+      await kv.put("expiring", "value", { ttlMs: KV_LEASE_MAX_MS });
+      const secretGrant = await grantWithSecret(kv);
+      const { place } = await kv.lock("lock", { ttlMs: KV_LEASE_MAX_MS });
+      const epoch = await epochRecordOf(etcd);
+      if (epoch === undefined) throw new Error("the gateway wrote no epoch record");
+      const pairs = await pairsOf(kv);
+      const truth: GatewayTruth = {
+        pairs,
+        rights: await rightsOf(kv),
+        holder: toText(place),
+        secretGrant,
+        epoch,
+      };
+      writeFileSync(join(into, "etcd.json"), JSON.stringify(truth));
+      await etcd.kill(0);
+    });
+  } finally {
+    await etcd.stop();
+  }
+  // etcd prepares its next log file under this name.
+  await pack(directory, join(into, "etcd.tar.br"), ["*.tmp"]);
+}
