@@ -1,6 +1,6 @@
 // test-limit-ms: 300000
 // test-budget-s: 25
-/** A server of this version and released servers, which do not report their health, hand over to each other. */
+/** A server of this version and released servers hand over to each other. Before 0.5.0, they report no health. */
 import { mkdtempSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
