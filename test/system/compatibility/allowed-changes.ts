@@ -60,6 +60,11 @@ export const ALLOWED_CHANGES: Readonly<Record<ChangeName, AllowedChange>> = {
   },
   "plain-export-marks-locks": {
     wrongResult: "Importing a plain export turned held locks into permanent keys, which blocked those locks.",
+    row: [
+      "compares the lines of `export --plain` for lock keys",
+      "finds the added field `lease`, which makes `import` skip them",
+      "Export with `--without-locks`.",
+    ],
   },
   "backup-jobs": {
     wrongResult: "One backup job could delete the backups of another, and hide its metric.",

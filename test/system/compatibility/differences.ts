@@ -25,4 +25,17 @@ export interface TaskDifference {
 
 export const TEST_EDITS: readonly TestEdit[] = [];
 
-export const TASK_DIFFERENCES: readonly TaskDifference[] = [];
+export const TASK_DIFFERENCES: readonly TaskDifference[] = [
+  {
+    cites: "plain-export-marks-locks",
+    step: "kv_client --server localhost:9005 import locks.jsonl --with-expiring",
+    released: "OK 1 written, 0 unchanged, 0 deleted\n\n[exit 0]",
+    today: "\n[exit 1]",
+  },
+  {
+    cites: "plain-export-marks-locks",
+    step: "kv_client --server localhost:9005 lock locks/nightly --wait 0 -- echo free in the copy",
+    released: "\n[exit 4]",
+    today: "free in the copy\n\n[exit 0]",
+  },
+];
