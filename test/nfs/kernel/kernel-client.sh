@@ -80,7 +80,9 @@ install -m 755 "$2" "$root/script"
 [ -z "${KC_FILES:-}" ] || { cp -r "$KC_FILES" "$root/files"; chmod 755 "$root/files"; }
 for program in ${KC_PROGRAMS:-}; do
   path=$(type -P "$program") || fail "$program is not installed"
-  cp -L "$path" "$root/usr/bin/"
+  # A program keeps its path, because it may find its libraries relative to it.
+  [ "$path" = "/usr/bin/$program" ] || ln -s "$path" "$root/usr/bin/$program"
+  echo "$path"
   ldd "$path" 2>/dev/null | grep -o '/[^ ]*' || true
 done | sort -u | xargs -r cp -L --parents -t "$root" || fail "cannot copy KC_PROGRAMS"
 printf 'root:x:0:0::/tmp:/bin/sh\nuser:x:1000:1000::/tmp:/bin/sh\n' >"$root/etc/passwd"

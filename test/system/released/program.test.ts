@@ -1,6 +1,14 @@
 // test-budget-s: 25
 /** A program that was written for a release, with code that its `rpcgen-ts` made, compiles and runs with today's package. */
-import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, symlinkSync } from "node:fs";
+import {
+  constants,
+  copyFileSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  symlinkSync,
+} from "node:fs";
 import { basename, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import fc from "fast-check";
@@ -27,7 +35,8 @@ function upTo(release: Release): Release[] {
 async function projectOf(release: Release, installed: string): Promise<string> {
   const directory = scratchDirectory();
   for (const { kept, version } of upTo(release)) {
-    cpSync(join(kept, "program"), directory, { recursive: true, force: false, errorOnExist: true });
+    for (const name of readdirSync(join(kept, "program")))
+      copyFileSync(join(kept, "program", name), join(directory, name), constants.COPYFILE_EXCL);
     renameSync(join(directory, "main.ts"), join(directory, `main-${version}.ts`));
   }
   mkdirSync(join(directory, "node_modules"));
