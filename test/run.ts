@@ -11,7 +11,7 @@
  * Which files share a process, and which begin first, is said in `support/runner/jobs.ts`; what a file may ask for in comments,
  * in `support/runner/test-file.ts`.
  *
- * `--all` also runs the cases whose turn is on other days (`support/day.ts`).
+ * `--all` also runs the cases whose turn is at other commits (`support/day.ts`).
  *
  * `--changed` runs only what a change can reach: since this branch left `main`, or since REVISION, with all that is not
  * committed (`support/runner/changed.ts`).
@@ -22,7 +22,7 @@ import { existsSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT } from "./support/child-programs.ts";
 import { DAY } from "./support/day.ts";
-import { changedFiles, Reach } from "./support/runner/changed.ts";
+import { changedFiles, commitCount, Reach } from "./support/runner/changed.ts";
 import { groupsOf, jobsOf } from "./support/runner/jobs.ts";
 import { describe, describeTimes, type Outcome } from "./support/runner/outcome.ts";
 import { runJob } from "./support/runner/run-job.ts";
@@ -92,7 +92,10 @@ async function main(args: readonly string[]): Promise<void> {
   // For the tests, too, which may go on beyond midnight.
   process.env["SUNDIAL_DAY"] = String(DAY);
   if (args.includes("--all")) process.env["SUNDIAL_ALL"] = "1";
-  console.log(`seeds of day ${DAY} (SUNDIAL_DAY=${DAY} with the same arguments plays them again)`);
+  process.env["SUNDIAL_TURN"] ??= String(commitCount() ?? DAY);
+  console.log(
+    `SUNDIAL_DAY=${DAY} SUNDIAL_TURN=${process.env["SUNDIAL_TURN"]} repeats these seeds and variants`,
+  );
   const outcomes = await runFiles(files, reach);
   const sum = (pick: (outcome: Outcome) => number): number =>
     outcomes.reduce((all, one) => all + pick(one), 0);

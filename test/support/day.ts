@@ -6,15 +6,21 @@ const DAY_MS = 86_400_000;
  */
 export const DAY: number = Number(process.env["SUNDIAL_DAY"] ?? Math.floor(Date.now() / DAY_MS));
 
-/** `npm test -- --all`: nothing is left to other days. */
+/**
+ * The number that decides whose turn it is. The runner sets it to the number of commits, and prints it. `SUNDIAL_TURN=n`
+ * repeats another turn.
+ */
+const TURN = Number(process.env["SUNDIAL_TURN"] ?? DAY);
+
+/** `npm test -- --all`: nothing is left to other turns. */
 const IS_ALL = process.env["SUNDIAL_ALL"] === "1";
 
 /**
- * Today's share of cases that take turns: variants of one fault with real processes, and tests of the tests themselves.
- * @param days  within so many each case has its turn. Default: one case a day
+ * This commit's share of cases that take turns: variants of one test with real processes, and tests of the tests themselves.
+ * @param turns  each case runs once in so many consecutive commits. Default: one case for each commit
  */
-export function inTurn<const T>(all: readonly T[], days: number = all.length): T[] {
-  return all.filter((_, at) => IS_ALL || at % days === DAY % days);
+export function inTurn<const T>(all: readonly T[], turns: number = all.length): T[] {
+  return all.filter((_, at) => IS_ALL || at % turns === TURN % turns);
 }
 
 /** How many cases a series draws from the seeds of the day. `--all` draws four times as many. */

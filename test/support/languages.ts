@@ -5,6 +5,8 @@ import { isInstalled } from "./program.ts";
 import { scratchDirectory } from "./scratch-directory.ts";
 
 export const PYTHON: string = process.env["SUNDIAL_PYTHON"] ?? "python3";
+/** The interpreters for the client's own tests. `SUNDIAL_OTHER_PYTHON` adds a second version, which needs no packages. */
+export const PYTHONS: readonly string[] = [PYTHON, process.env["SUNDIAL_OTHER_PYTHON"] ?? ""].filter(Boolean);
 export const PYTHON_CLIENT: string = join(ROOT, "clients", "python");
 export const GO_CLIENT: string = join(ROOT, "clients", "go");
 
@@ -49,9 +51,19 @@ export async function succeed(command: readonly string[], options?: ProgramOptio
   return stdout;
 }
 
-/** The command that runs a script or module, which may import `sundial`. */
+/** The command that runs a script or module, which may import `sundial`. All runs share one bytecode cache. */
 export function pythonCommand(...args: string[]): string[] {
-  return ["env", `PYTHONPATH=${PYTHON_CLIENT}`, PYTHON, "-B", ...args];
+  return commandOfPython(PYTHON, ...args);
+}
+
+/** Like `pythonCommand`, with one of `PYTHONS`. */
+export function commandOfPython(python: string, ...args: string[]): string[] {
+  const environment = [
+    `PYTHONPATH=${PYTHON_CLIENT}`,
+    `PYTHONPYCACHEPREFIX=${join(ROOT, "node_modules", ".cache", "python")}`,
+    "PYTHONDONTWRITEBYTECODE=",
+  ];
+  return ["env", ...environment, python, ...args];
 }
 
 /** @param source  a file or a package, in the module of the directory `cwd` */

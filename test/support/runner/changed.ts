@@ -29,6 +29,11 @@ export function changedFiles(revision: string | undefined): string[] {
   ].filter((path) => path !== "");
 }
 
+/** The number of commits up to the checked-out one, or undefined outside a git repository. */
+export function commitCount(): number | undefined {
+  return Number(git("rev-list", "--count", "HEAD")) || undefined;
+}
+
 function execGit(...args: string[]): string {
   return execFileSync("git", args, { cwd: ROOT, encoding: "utf8", stdio: ["ignore", "pipe", "pipe"] });
 }

@@ -3,6 +3,7 @@ import { existsSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { ROOT } from "../../support/child-programs.ts";
+import { inTurn } from "../../support/day.ts";
 import type { Seat } from "../../support/real-cluster.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { unpack } from "./archive.ts";
@@ -149,3 +150,6 @@ function requireInstalled(name: string): void {
 export const RELEASED: readonly Release[] = readdirSync(RELEASES)
   .filter((name) => VERSION_NAME.test(name))
   .map((version) => new Release(version));
+
+/** The latest release, and the earlier one whose turn it is. */
+export const RELEASES_IN_TURN: readonly Release[] = [...inTurn(RELEASED.slice(0, -1)), RELEASED.at(-1)!];
