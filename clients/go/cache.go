@@ -22,13 +22,16 @@ type CacheOptions struct {
 	MaxBytes int
 	// WithoutLocks leaves out the keys of lock holders and waiters.
 	WithoutLocks bool
+	// WaitForCluster repeats the first load until a server responds or the context ends, so the program can start
+	// before its cluster.
+	WaitForCluster bool
 }
 
 // Cache is a local copy of a key range, which follows the store. It always shows one revision, and keeps serving during
 // an outage. It is safe for concurrent use.
 //
-// A cache ends with ErrOtherCluster, ErrDenied or ErrClosed, or with ErrOutOfLimits beyond its size limit. Get, Entries,
-// Changes and WaitFor then fail with that error.
+// A cache ends with ErrOtherCluster or ErrClosed, or with ErrOutOfLimits beyond its size limit. Get, Entries,
+// Changes and WaitFor then fail with that error. While the servers deny the cache, Get and Entries fail with ErrDenied.
 type Cache[T any] struct {
 	namespace *Namespace[T]
 	feed      *cacheFeed
@@ -48,6 +51,7 @@ func (n *Namespace[T]) Cache(ctx context.Context, span Span, options CacheOption
 	}
 	state := newCacheState(cmp.Or(options.MaxBytes, defaultCacheBytes))
 	feed := &cacheFeed{client: n.client, span: n.prefix.span(span), withoutLocks: options.WithoutLocks, state: state, hurry: newWakeup()}
+	feed.job.waitsForCluster = options.WaitForCluster
 	if err := feed.start(ctx); err != nil {
 		return nil, err
 	}
@@ -77,12 +81,15 @@ func (c *Cache[T]) Entries() ([]Item[T], error) {
 	return mapSlice(sortedPairs(pairs), c.namespace.item), nil
 }
 
-// readError returns the error that has ended the cache. Shutdown stops the feed at once, but the work that it waits for
-// can still read the last revision (rule 13.5).
+// readError returns the error that has ended the cache, or its current denial. Shutdown stops the feed at once, but
+// the work that it waits for can still read the last revision (rule 13.5).
 func (c *Cache[T]) readError() error {
 	err := c.state.err()
 	if errors.Is(err, ErrClosed) && !c.isClosed.Load() && c.feed.client.open.Err() == nil {
-		return nil
+		err = nil
+	}
+	if denial := c.feed.job.denial.Load(); err == nil && denial != nil {
+		return *denial
 	}
 	return err
 }

@@ -14,6 +14,7 @@ type cacheFeed struct {
 	span         Span
 	withoutLocks bool
 	state        *cacheState
+	job          job
 	// hurry requests an extra poll, because a long poll does not return for a revision that changed only other keys.
 	hurry wakeup
 }
@@ -23,9 +24,16 @@ func (f *cacheFeed) start(ctx context.Context) error {
 	if err := checkWatchedSpan(f.span); err != nil {
 		return err
 	}
-	if err := f.load(ctx, false); err != nil {
+	var err error
+	if f.job.waitsForCluster {
+		err = f.loadAsJob(ctx)
+	} else {
+		err = f.load(ctx, false)
+	}
+	if err != nil {
 		return err
 	}
+	f.job.hasSucceeded.Store(true)
 	go func() { f.state.end(f.follow()) }()
 	go f.pollOnRequest()
 	return nil
@@ -66,7 +74,7 @@ func (f *cacheFeed) pollOnRequest() {
 func (f *cacheFeed) poll(wait time.Duration) error {
 	revision, _ := f.state.position()
 	w := watch{client: f.client, span: f.span, withoutLocks: f.withoutLocks, next: revision + 1, onFailure: f.state.markStale}
-	answer, err := w.ask(f.state.ctx, wait)
+	answer, err := w.ask(withJob(f.state.ctx, &f.job), wait)
 	if err == nil {
 		f.state.apply(answer, w.storeRevision)
 	}
@@ -75,7 +83,12 @@ func (f *cacheFeed) poll(wait time.Duration) error {
 
 func (f *cacheFeed) reload() error {
 	f.state.markStale()
-	ctx, end, err := f.client.beginWait(f.state.ctx)
+	return f.loadAsJob(f.state.ctx)
+}
+
+// loadAsJob is like load, but repeats its requests, and ends when the client shuts down.
+func (f *cacheFeed) loadAsJob(ctx context.Context) error {
+	ctx, end, err := f.client.beginWait(withJob(ctx, &f.job))
 	if err != nil {
 		return err
 	}

@@ -49,7 +49,8 @@ type Config struct {
 	// DiscoverMembers makes the client also use the addresses of the cluster's current members.
 	DiscoverMembers bool
 	// OnOutage is called with an error when a watch or another long-lived operation finds no working server, and with
-	// nil when a server responds again. By default, the client logs a warning after 10 seconds.
+	// nil when a server responds again. A running cache, registration or candidate that is denied counts as an outage
+	// too. By default, the client logs a warning after 10 seconds.
 	OnOutage func(error)
 }
 

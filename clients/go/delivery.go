@@ -111,6 +111,10 @@ func call[Args, Res any](ctx context.Context, c *Client, m method[Args, Res], ar
 		if errors.Is(err, ErrInvalid) {
 			return none, err
 		}
+		// Only a new handshake can present a renewed certificate (rule 19.2).
+		if conn := link.openConn(); conn != nil && isAnyOf(err, denials) && jobOf(ctx) != nil {
+			conn.Retire()
+		}
 		// A single impatient caller does not prove that the server has failed.
 		if !d.hasEnded(ctx) || progress.abandon(due) {
 			c.leave(server)
@@ -285,11 +289,15 @@ func (d *delivery) shouldRetry(ctx context.Context, failure error) bool {
 // failedBy counts the servers that have failed for one of these causes.
 func (d *delivery) failedBy(causes ...error) (count int) {
 	for _, failure := range d.failures {
-		if slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(failure, cause) }) {
+		if isAnyOf(failure, causes) {
 			count++
 		}
 	}
 	return count
+}
+
+func isAnyOf(err error, causes []error) bool {
+	return slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(err, cause) })
 }
 
 func (d *delivery) noAnswer(ctx context.Context) error {

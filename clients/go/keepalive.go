@@ -1,7 +1,6 @@
 package kv
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,14 +22,15 @@ type kept struct {
 	ctx      context.Context
 	end      context.CancelCauseFunc
 	giveBack func(context.Context) error
+	// signal is the context that the application sees. It ends with ctx, or earlier if Shutdown interrupts WithLock.
+	signal    context.Context
+	interrupt context.CancelCauseFunc
 	// isReleased is true once a server has confirmed the release, or the lease was detached.
 	isReleased atomic.Bool
 	// deletions counts the client's requests in flight that may delete the lock's entry by its key.
 	deletions atomic.Int32
 	// isGone is true once a server has reported the lease or the entry as missing.
 	isGone atomic.Bool
-	// section is nil for a lease.
-	section *criticalSection
 
 	mu sync.Mutex
 	// Nobody else can have it for ttl after since, which was taken before the call was sent.
@@ -43,6 +43,7 @@ type renewal func(context.Context, callOptions) (time.Duration, error)
 func (c *Client) keep(what string, since, ttl time.Duration, renew renewal, giveBack func(context.Context) error) *kept {
 	k := &kept{what: what, client: c, giveBack: giveBack, since: since, ttl: ttl}
 	k.ctx, k.end = context.WithCancelCause(context.Background())
+	k.signal, k.interrupt = context.WithCancelCause(k.ctx)
 	// On a slow network, connecting could use up the time of the first renewal.
 	c.startConnecting(c.preferred.Load().renewals)
 	go k.renew(renew)
@@ -90,7 +91,7 @@ func (h *heldContext) Err() error {
 
 // Context returns a context that is canceled, with ErrLost as its cause, before the lock or lease can expire on the
 // servers. Release also cancels it.
-func (k *kept) Context() context.Context { return &heldContext{k.ctx, func() { k.left() }} }
+func (k *kept) Context() context.Context { return &heldContext{k.signal, func() { k.left() }} }
 
 // Err returns nil while the lock or lease is certain to be held, and ErrLost afterwards. It reads the clock, so it is
 // correct even immediately after the process resumes from a pause.
@@ -104,10 +105,10 @@ func (k *kept) Err() error {
 	return k.endCause()
 }
 
-// endCause returns why the lock or lease has ended, or nil if it has not.
+// endCause returns why the lock or lease has ended for the application, or nil if it has not.
 func (k *kept) endCause() error {
 	k.left()
-	return context.Cause(k.ctx)
+	return context.Cause(k.signal)
 }
 
 // Release releases the lock or revokes the lease, even if ctx is already canceled. If the request fails, a lease expires
@@ -146,7 +147,7 @@ func (k *kept) release(ctx context.Context, cause *lostError) error {
 	ctx, cancel := withGrace(ctx, cleanupGrace)
 	defer cancel()
 	k.awaitWrites(ctx)
-	wasLost := k.endCause() != nil
+	wasLost := k.left() == 0
 	k.end(cause)
 	// One of those writes may have deleted the lock's entry.
 	if k.isReleased.Load() {
@@ -163,27 +164,8 @@ func (k *kept) release(ctx context.Context, cause *lostError) error {
 	return err
 }
 
-// shutDown releases the lock or lease. If WithLock is using it, shutDown cancels the work instead, and waits until
-// WithLock has released the lock or the lock expires. For a lock of Lead, it only waits.
-func (k *kept) shutDown(ctx context.Context) error {
-	cause := &lostError{what: k.what, why: "the client was shut down"}
-	if k.section == nil || k.section.done == nil {
-		return k.release(ctx, cause)
-	}
-	var expired <-chan time.Time
-	if !k.section.isLeader {
-		expired = time.After(k.left())
-		k.end(cause)
-	}
-	select {
-	case <-k.section.done:
-	case <-expired:
-	case <-k.client.open.Done():
-		if !k.isReleased.Load() {
-			return cmp.Or[error](ctx.Err(), ErrClosed)
-		}
-	}
-	return ctx.Err()
+func (k *kept) shutdownCause() *lostError {
+	return &lostError{what: k.what, why: "the client was shut down"}
 }
 
 // validUntil returns a time a little before the servers may give the lock or lease away, because clocks drift.

@@ -20,7 +20,7 @@ type LeadOptions struct {
 // context that work receives ends when the lock is lost, ctx ends, or the client starts to shut down. The lock is
 // released only after work has returned. Until then, work can read and write with another context, even during Shutdown.
 //
-// Lead campaigns again if the lock was lost, or if work failed with ErrUnavailable, ErrUncertain or ErrLost.
+// Lead campaigns again if the lock was lost, or if work failed with ErrUnavailable, ErrUncertain, ErrDenied or ErrLost.
 // Otherwise it returns the result of work. It returns nil if it stops because of ctx, Shutdown or Close. It logs the
 // errors of work that it does not return.
 func (c *Client) Lead(
@@ -33,6 +33,7 @@ func (c *Client) Lead(
 	defer cancel(nil)
 	stop := context.AfterFunc(c.accepting, func() { cancel(errClientClosed) })
 	defer stop()
+	candidacy := &job{}
 	for ctx.Err() == nil {
 		var failure error
 		observed := func(ctx context.Context, lock *Lock) error {
@@ -42,37 +43,40 @@ func (c *Client) Lead(
 			}
 			return err
 		}
-		wasLost, err := c.serveTerm(ctx, name, LockOptions{TTL: options.TTL, Value: options.Value}, observed)
-		if !wasLost && !isDisruption(err) && !c.isStoppedBy(ctx, err) {
+		wasLost, err := c.serveTerm(ctx, candidacy, name, LockOptions{TTL: options.TTL, Value: options.Value}, observed)
+		wasRejected := isRejection(err) && candidacy.hasSucceeded.Load()
+		if !wasLost && !wasRejected && !isDisruption(err) && !c.isStoppedBy(ctx, err) {
 			return err
 		}
 		if failure != nil {
-			slog.Warn("a leader failed during a loss, an outage or a shutdown", "lock", name, "error", failure)
+			slog.Warn("a leader failed during a loss, an outage, a denial or a shutdown", "lock", name, "error", failure)
 		}
-		sleep(ctx, pause)
+		if wasRejected {
+			sleep(ctx, maxRejectedPause)
+		} else {
+			sleep(ctx, pause)
+		}
 	}
 	return nil
 }
 
 // serveTerm acquires the lock, runs work, and releases the lock.
 func (c *Client) serveTerm(
-	ctx context.Context, name string, options LockOptions, work func(context.Context, *Lock) error,
+	ctx context.Context, candidacy *job, name string, options LockOptions, work func(context.Context, *Lock) error,
 ) (wasLost bool, _ error) {
-	section := &criticalSection{done: make(chan struct{}), isLeader: true}
-	defer close(section.done)
-	lock, err := retryWhile(ctx, c, isOutageOrFull, func() (*Lock, error) { return c.acquire(ctx, name, options, section) })
+	section := &criticalSection{hasWork: true, isLeader: true}
+	// The work's own calls do not belong to the job, so they are not retried.
+	campaigning := withJob(ctx, candidacy)
+	acquire := func() (*Lock, error) { return c.acquire(campaigning, name, options, section) }
+	lock, err := retryWhile(ctx, c, isOutageOrFull, acquire)
 	if err != nil {
 		return false, err
 	}
-	err = runAndRelease(ctx, lock, func(ctx context.Context, lock *Lock) error {
-		c.runningLeaders.Add(1)
-		defer c.runningLeaders.Add(-1)
-		return work(ctx, lock)
-	})
+	err = c.runAndRelease(ctx, lock, section, work)
 	wasLost = lock.loss() != nil || section.wasDeleted.Load()
-	if (wasLost || isDisruption(err)) && !lock.isReleased.Load() && ctx.Err() == nil {
+	if (wasLost || isDisruption(err) || isRejection(err)) && !lock.isReleased.Load() && ctx.Err() == nil {
 		// On a gateway, the entry can outlast an outage by its whole TTL, and would block every candidate.
-		_, _ = retryWhile(ctx, c, isOutageOrFull, func() (any, error) { return nil, lock.giveBack(ctx) })
+		_, _ = retryWhile(campaigning, c, isOutageOrFull, func() (any, error) { return nil, lock.giveBack(campaigning) })
 	}
 	return wasLost, err
 }

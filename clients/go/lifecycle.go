@@ -1,14 +1,12 @@
 package kv
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 )
 
@@ -29,20 +27,23 @@ type lifecycle struct {
 	// admission prevents an operation from starting while a context above is being canceled.
 	admission  sync.RWMutex
 	operations sync.WaitGroup
-	// releases also counts the calls that were admitted for a leader during Shutdown.
-	releases sync.WaitGroup
-	// runningLeaders counts the functions that run under Lead.
-	runningLeaders atomic.Int32
+	// releases also counts the calls that were admitted for a callback during Shutdown.
+	releases  sync.WaitGroup
+	callbacks callbacks
 	// slots holds one element for each ordinary call in flight.
 	slots chan struct{}
 
 	// Overlapping calls of Shutdown share one drain and its result.
 	drainOnce sync.Once
-	drainErr  error
+	// overdue is closed when only functions of WithLock are left that Shutdown no longer waits for.
+	overdue chan struct{}
+	// drainErr is set when drained is closed.
+	drained  chan struct{}
+	drainErr error
 }
 
 func newLifecycle() *lifecycle {
-	l := &lifecycle{slots: make(chan struct{}, maxCallsInFlight)}
+	l := &lifecycle{slots: make(chan struct{}, maxCallsInFlight), overdue: make(chan struct{}), drained: make(chan struct{})}
 	l.connected, l.disconnect = context.WithCancel(context.Background())
 	l.open, l.cancelAll = context.WithCancel(l.connected)
 	l.accepting, l.stopAccepting = context.WithCancel(l.open)
@@ -63,34 +64,69 @@ func (c *Client) Close() error {
 	return nil
 }
 
-// Shutdown closes the client gracefully. It rejects new calls, cancels watches and lock waits, and waits for the calls
-// in flight. It then releases the client's locks, and revokes the leases that Lease created. Stop any work that relies
-// on them first. If ctx ends before that is complete, Shutdown continues like Close and returns an error.
+// Shutdown closes the client gracefully. It cancels watches, lock waits, registrations and the contexts of the functions
+// that run under WithLock and Lead. It waits for those functions and for the calls in flight. It then releases the
+// client's locks, and revokes the leases that Lease created. Stop any other work that relies on them first.
 //
-// A function that runs under WithLock or Lead has its context canceled, and its lock is released only after it has
-// returned. While a function runs under Lead, new calls are still accepted.
+// While such a function runs, the client accepts calls and renews all its locks and leases. That continues after
+// Shutdown has returned, which it does when ctx ends, or when a function of WithLock has run for its lock's TTL. If ctx
+// ends while no such function runs, Shutdown continues like Close. It returns an error if ctx has ended.
 func (c *Client) Shutdown(ctx context.Context) error {
-	defer c.Close()
-	stop := context.AfterFunc(ctx, func() { c.Close() })
-	defer stop()
 	if c.open.Err() != nil {
+		c.Close()
 		return ctx.Err()
 	}
-	c.drainOnce.Do(func() { c.drainErr = c.drain(ctx) })
+	c.drainOnce.Do(c.startDrain)
+	select {
+	case <-c.overdue:
+	case <-c.open.Done():
+	case <-ctx.Done():
+	}
+	if c.callbacks.running.Load() > 0 {
+		if c.open.Err() != nil {
+			return withContextError(ctx, ErrClosed)
+		}
+		go c.closeAfterCallbacks()
+		return ctx.Err()
+	}
+	stop := context.AfterFunc(ctx, func() { c.Close() })
+	defer stop()
+	<-c.drained
 	if c.drainErr != nil {
 		return withContextError(ctx, c.drainErr)
 	}
 	return nil
 }
 
-// drain waits for the calls in flight, and then releases the client's locks and leases.
-func (c *Client) drain(ctx context.Context) error {
+func (c *Client) startDrain() {
 	c.admission.Lock()
 	c.stopAccepting()
 	c.admission.Unlock()
+	go func() {
+		defer close(c.drained)
+		defer c.Close()
+		c.drainErr = c.drain()
+	}()
+}
+
+// closeAfterCallbacks limits a drain that no call of Shutdown waits for any more.
+func (c *Client) closeAfterCallbacks() {
+	for c.callbacks.running.Load() > 0 && c.open.Err() == nil {
+		sleep(c.open, look)
+	}
+	sleep(c.open, c.config.Timeout)
+	c.Close()
+}
+
+// drain waits for the calls in flight and for the callbacks, and then releases the client's locks and leases.
+func (c *Client) drain() error {
+	// No callback begins after this, because acquiring its lock is an operation.
 	c.operations.Wait()
-	if ctx.Err() != nil || c.open.Err() != nil {
-		return cmp.Or[error](ctx.Err(), ErrClosed)
+	c.callbacks.awaited.Wait()
+	close(c.overdue)
+	c.callbacks.all.Wait()
+	if c.open.Err() != nil {
+		return ErrClosed
 	}
 
 	c.mu.Lock()
@@ -100,7 +136,7 @@ func (c *Client) drain(ctx context.Context) error {
 	owned = slices.DeleteFunc(owned, func(held *kept) bool { return held.Err() != nil })
 	results := make(chan error)
 	for _, held := range owned {
-		go func() { results <- held.shutDown(ctx) }()
+		go func() { results <- held.release(c.open, held.shutdownCause()) }()
 	}
 	var failures []error
 	for range owned {
@@ -148,10 +184,10 @@ func (l *lifecycle) admit(ctx, gate context.Context, group *sync.WaitGroup) erro
 	return nil
 }
 
-// admitCall admits a call until Shutdown starts, and after that while a leader is running (rule 15.3).
+// admitCall admits a call until Shutdown starts, and after that while a callback is running (rule 8.5).
 func (l *lifecycle) admitCall(ctx context.Context) (end func(), _ error) {
 	err := l.admit(ctx, l.accepting, &l.operations)
-	if err != nil && l.runningLeaders.Load() > 0 {
+	if err != nil && l.callbacks.running.Load() > 0 {
 		return l.releases.Done, l.admit(ctx, l.open, &l.releases)
 	}
 	return l.operations.Done, err

@@ -44,16 +44,6 @@ func (c *Client) Lock(ctx context.Context, name string, options LockOptions) (*L
 	return c.acquire(ctx, name, options, &criticalSection{})
 }
 
-// criticalSection is the state that WithLock or Lead shares with its lock.
-type criticalSection struct {
-	// done is closed after the work and the release. It is nil for a lock from Client.Lock.
-	done chan struct{}
-	// isLeader means that the lock is still renewed during Shutdown, because Lead cancels the work itself.
-	isLeader bool
-	// wasDeleted is true if the release found that somebody else had deleted the queue entry.
-	wasDeleted atomic.Bool
-}
-
 func (c *Client) acquire(ctx context.Context, name string, options LockOptions, section *criticalSection) (*Lock, error) {
 	if err := checkPair(name, options.Value); err != nil {
 		return nil, err
@@ -92,6 +82,9 @@ func (c *Client) acquire(ctx context.Context, name string, options LockOptions, 
 		} else {
 			res, err = outlast(ctx, c, step)
 		}
+		if job := jobOf(ctx); job != nil && err == nil {
+			job.hasSucceeded.Store(true)
+		}
 		switch ok := res.Result.Ok; {
 		case res.Result.Status == wire.KV_GONE:
 			place, err = nil, nil
@@ -116,17 +109,16 @@ func (c *Client) acquire(ctx context.Context, name string, options LockOptions, 
 }
 
 // WithLock acquires a lock, runs work, and releases the lock, even if work panics. The context that work receives ends
-// when ctx ends or the lock is lost. If the lock was lost before work returned, the error matches ErrLost.
+// when ctx ends, the lock is lost, or the client starts to shut down. In the last two cases, the error matches ErrLost.
 func (c *Client) WithLock(
 	ctx context.Context, name string, options LockOptions, work func(context.Context, *Lock) error,
 ) error {
-	section := &criticalSection{done: make(chan struct{})}
-	defer close(section.done)
+	section := &criticalSection{hasWork: true}
 	lock, err := c.acquire(ctx, name, options, section)
 	if err != nil {
 		return err
 	}
-	err = runAndRelease(ctx, lock, work)
+	err = c.runAndRelease(ctx, lock, section, work)
 	if lost := lock.loss(); lost != nil && !errors.Is(err, lost) {
 		return errors.Join(err, lost)
 	}
@@ -144,25 +136,9 @@ func (l *Lock) loss() error {
 	return nil
 }
 
-// runAndRelease runs work with a context that also ends when the lock is lost.
-func runAndRelease(ctx context.Context, lock *Lock, work func(context.Context, *Lock) error) error {
-	guarded, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	check := func() {
-		if lost := lock.endCause(); lost != nil {
-			cancel(lost)
-		}
-	}
-	stop := context.AfterFunc(lock.ctx, check)
-	defer stop()
-	// A failed release does not undo the work, and is repeated in the background.
-	defer lock.Release(ctx)
-	return work(&heldContext{guarded, check}, lock)
-}
-
 // abandon deletes the queue entry of a waiter or a former holder. It keeps trying until the entry would expire anyway.
 func (c *Client) abandon(ctx context.Context, place []byte, ttl time.Duration) {
-	ended, cancel := context.WithCancel(ctx)
+	ended, cancel := context.WithCancel(withJob(ctx, nil))
 	cancel()
 	leave := func(ctx context.Context) (any, error) {
 		return outlast(ctx, c, func() (any, error) { return nil, c.leaveQueue(ctx, place) })
@@ -210,7 +186,9 @@ func (c *Client) hold(name string, ok *wire.KvLockOk, since, ttl time.Duration, 
 	}
 	what := fmt.Sprintf("the lock at %q", ok.Place)
 	held = c.keep(what, since, duration(ok.ValidMs), renew, leave)
-	held.section = section
+	if section.hasWork {
+		c.callbacks.begin()
+	}
 	c.releaseOnShutdown(held)
 	c.locks.add(string(ok.Place), heldLock{held, lockQueue{name, string(ok.Place)}})
 	return &Lock{held, string(ok.Place), ok.Ticket}

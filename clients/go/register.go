@@ -17,6 +17,12 @@ type RegisterOptions struct {
 	// OnLoss is called with ErrLost each time the key is lost. Any other error has ended the registration. By default,
 	// the client logs a warning.
 	OnLoss func(error)
+	// Shared lets several processes register the same key with the same value. The key exists while any of them runs,
+	// and outlives the last Close by 2 seconds. Its value cannot be changed.
+	Shared bool
+	// WaitForCluster repeats the first put until a server responds or the context ends, so the program can start
+	// before its cluster.
+	WaitForCluster bool
 }
 
 // Registration is a key that exists while the program runs. It is safe for concurrent use.
@@ -42,7 +48,8 @@ func (c *Client) Register(ctx context.Context, key string, value []byte, options
 // Register is like Client.Register.
 func (n *Namespace[T]) Register(ctx context.Context, key string, value T, options RegisterOptions) (*Registration[T], error) {
 	c := n.client
-	leased := &leasedKey{client: c, key: n.prefix.key(key), ttl: cmp.Or(options.TTL, defaultTTL)}
+	leased := &leasedKey{client: c, key: n.prefix.key(key), ttl: cmp.Or(options.TTL, defaultTTL), isShared: options.Shared}
+	job := &job{waitsForCluster: options.WaitForCluster}
 	r := &Registration[T]{namespace: n, leased: leased, revoked: make(chan struct{})}
 	data, err := r.encode(value)
 	if err != nil {
@@ -53,7 +60,7 @@ func (n *Namespace[T]) Register(ctx context.Context, key string, value T, option
 	if err != nil {
 		return nil, err
 	}
-	revision, err := c.registerFirst(ctx, leased)
+	revision, err := c.registerFirst(withJob(ctx, job), leased)
 	if err != nil {
 		// If this fails, the lease expires.
 		_ = leased.cleanUp(cleanupGrace)
@@ -63,7 +70,8 @@ func (n *Namespace[T]) Register(ctx context.Context, key string, value T, option
 	if options.OnLoss == nil {
 		options.OnLoss = func(err error) { slog.Warn("a Sundial registration has lost its key", "error", err) }
 	}
-	r.ctx, r.end = context.WithCancelCause(running)
+	job.hasSucceeded.Store(true)
+	r.ctx, r.end = context.WithCancelCause(withJob(running, job))
 	go func() {
 		defer finish()
 		defer close(r.revoked)
@@ -80,10 +88,11 @@ func (c *Client) registerFirst(ctx context.Context, leased *leasedKey) (revision
 		return 0, err
 	}
 	defer end()
-	revision, err = leased.tryPut(ctx)
+	put := func() (uint64, error) { return leased.tryPut(ctx) }
+	revision, err = retryAsJob(ctx, c, put)
 	for revision == 0 && err == nil {
 		if err = leased.awaitPredecessor(ctx); err == nil {
-			revision, err = retryWhile(ctx, c, isOutageOrFull, func() (uint64, error) { return leased.tryPut(ctx) })
+			revision, err = retryWhile(ctx, c, isOutageOrFull, put)
 		}
 	}
 	return revision, err
@@ -94,11 +103,19 @@ func (r *Registration[T]) keep(revision uint64, onLoss func(error)) {
 	var callbacks callbackQueue
 	var err error
 	for err == nil {
-		if err = r.leased.holdUntilLost(r.ctx, revision); err == nil {
+		var mustTakeOver bool
+		if err = r.leased.holdUntilLost(r.ctx, revision); err == nil && r.leased.isShared {
+			mustTakeOver, err = r.leased.standBy(r.ctx)
+		}
+		if err != nil {
+			break
+		}
+		if !mustTakeOver {
+			r.leased.validUntil.Store(0)
 			const format = "%w: the key %q has expired, or was deleted or overwritten; it will be put again when it is free"
 			callbacks.add(onLoss, fmt.Errorf(format, ErrLost, r.leased.key))
-			revision, err = r.leased.putWhenFree(r.ctx)
 		}
+		revision, err = r.leased.putWhenFree(r.ctx)
 	}
 	isPermanent := r.ctx.Err() == nil && !errors.Is(err, ErrClosed)
 	r.end(fmt.Errorf("the registration of %q has ended: %w", r.leased.key, err))
@@ -112,6 +129,9 @@ func (r *Registration[T]) keep(revision uint64, onLoss func(error)) {
 func (r *Registration[T]) SetValue(ctx context.Context, value T) error {
 	if r.ctx.Err() != nil {
 		return ErrClosed
+	}
+	if r.leased.isShared {
+		return fmt.Errorf("%w: the value of the shared registration %q cannot be changed", ErrInvalid, r.leased.key)
 	}
 	data, err := r.encode(value)
 	if err != nil {

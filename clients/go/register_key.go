@@ -13,6 +13,8 @@ type leasedKey struct {
 	key    string
 	value  latestValue
 	ttl    time.Duration
+	// isShared means that other processes may keep the key with the same value.
+	isShared bool
 	// lease is the latest lease as long as it may exist, and otherwise zero.
 	lease LeaseID
 	// isOwned checks for the lease of the latest successful put. Unlike lease, any goroutine may read it.
@@ -39,7 +41,11 @@ func (k *leasedKey) tryPut(ctx context.Context) (revision uint64, err error) {
 	value := k.value.current()
 	put := Put(k.key, *value)
 	put.Lease = k.lease
-	done, err := k.client.Txn(ctx, If(Missing(k.key)).Then(put))
+	branches := []Branch{If(Missing(k.key)).Then(put)}
+	if k.isShared {
+		branches = append(branches, If(Equals(k.key, *value)).Then(put))
+	}
+	done, err := k.client.Txn(ctx, branches...)
 	if errors.Is(err, ErrConflict) || errors.Is(err, ErrLost) {
 		return 0, k.revoke(ctx)
 	}
@@ -87,9 +93,10 @@ func (k *leasedKey) awaitFree(ctx context.Context) error {
 			pair, revision, err = k.client.readPair(ctx, k.key)
 			return pair, err
 		})
-		if pair == nil {
+		if pair == nil || k.canShare(pair.Value) {
 			return err
 		}
+		k.validUntil.Store(0)
 		if err = k.awaitChange(ctx, revision); err != nil {
 			return err
 		}
@@ -107,7 +114,7 @@ func (k *leasedKey) awaitChange(ctx context.Context, revision uint64) (err error
 	return err
 }
 
-// holdUntilLost returns nil when the key that was put at revision is lost.
+// holdUntilLost returns nil when the key that was put at revision no longer has this registration's lease.
 func (k *leasedKey) holdUntilLost(ctx context.Context, revision uint64) error {
 	ctx, cancel := context.WithCancel(ctx)
 	results := make(chan error)
@@ -116,9 +123,6 @@ func (k *leasedKey) holdUntilLost(ctx context.Context, revision uint64) error {
 	err := <-results
 	cancel()
 	<-results
-	if err == nil {
-		k.validUntil.Store(0)
-	}
 	return err
 }
 
@@ -179,5 +183,10 @@ func (k *leasedKey) cleanUp(timeout time.Duration) error {
 	defer stop()
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+	if k.isShared {
+		if err := k.handOver(ctx); err != nil {
+			return err
+		}
+	}
 	return k.revoke(ctx)
 }

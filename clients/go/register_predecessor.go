@@ -17,8 +17,12 @@ const (
 
 // keyExpiry is the time until a key expires, according to the leader of one Raft term. It is 0 without a lease.
 type keyExpiry struct {
-	left time.Duration
-	term uint64
+	left     time.Duration
+	term     uint64
+	hasLease bool
+	value    []byte
+	// revision is the revision of the store at which the key was read.
+	revision uint64
 }
 
 // mayBeExpiring does not compare the times of different terms, because an election can restart a TTL.
@@ -35,7 +39,7 @@ func (k *leasedKey) awaitPredecessor(ctx context.Context) error {
 			return err
 		}
 		if before != nil && !mayBeExpiring(before, after) {
-			return fmt.Errorf("%w: the key %q still has another owner; use another key, or delete it", ErrConflict, k.key)
+			return fmt.Errorf("%w: the key %q still has another owner: %s", ErrConflict, k.key, k.conflictText(after))
 		}
 		before = after
 		round, cancel := context.WithCancel(ctx)
@@ -49,12 +53,23 @@ func (k *leasedKey) awaitPredecessor(ctx context.Context) error {
 	}
 }
 
+func (k *leasedKey) conflictText(other *keyExpiry) string {
+	switch {
+	case !other.hasLease:
+		return "it has no lease, so it never expires; use another key"
+	case k.isShared:
+		return "a running process renews it; processes that share a key must register the same value"
+	}
+	return "a running process renews it; use one key per process, or set Shared in every process that registers this key and value"
+}
+
 // readExpiry returns nil if the key does not exist.
 func (k *leasedKey) readExpiry(ctx context.Context) (*keyExpiry, error) {
-	args := entriesArgs(Key(k.key), 0, nil)
+	args := entriesArgs(Key(k.key), wire.KV_WITH_VALUES, nil)
 	res, err := call(ctx, k.client, wire.KvV1Client.Entries, args, callOptions{})
 	if err != nil || len(res.Result.Ok.Entries) == 0 {
 		return nil, err
 	}
-	return &keyExpiry{duration(res.Result.Ok.Entries[0].LeftMs), res.Header.Term}, nil
+	entry := res.Result.Ok.Entries[0]
+	return &keyExpiry{duration(entry.LeftMs), res.Header.Term, entry.TtlMs > 0, entry.Pair.Value, res.Result.Ok.Revision}, nil
 }

@@ -88,8 +88,9 @@ class Client:
     def shutdown(self, *, timeout: float | None = None, cancel: Cancellation | None = None) -> None:
         """Lets calls in flight finish, releases the client's locks and leases, and closes the client.
 
-        If any thread is inside the `with` block of a lock, that lock is released when the block ends. Anything
-        that has not finished after `timeout` is treated as in `close`.
+        It first signals `lead` and the `with` blocks of locks and leases. While any of them runs, the client stays
+        open and keeps renewing, even after this method has returned at its `timeout`. Any other work that has not
+        finished by then is treated as in `close`.
         """
         run_cleanup(self._client._shut_down(timeout, [threading.current_thread()]), cancel)
 
@@ -445,16 +446,22 @@ class Client:
         *,
         max_bytes: int = DEFAULT_MAX_BYTES,
         without_locks: bool = False,
+        wait_for_cluster: bool = False,
         timeout: float | None = None,
         cancel: Cancellation | None = None,
     ) -> Cache[bytes]:
         """Loads a key range into a local copy that follows the store.
 
         The cache ends with LimitError if its keys and values exceed `max_bytes`. `timeout` applies to each page of the
-        first load.
+        first load. With `wait_for_cluster`, that load is repeated until a server responds.
         """
         return self.namespace("").cache(
-            span, max_bytes=max_bytes, without_locks=without_locks, timeout=timeout, cancel=cancel
+            span,
+            max_bytes=max_bytes,
+            without_locks=without_locks,
+            wait_for_cluster=wait_for_cluster,
+            timeout=timeout,
+            cancel=cancel,
         )
 
     def register(
@@ -464,6 +471,8 @@ class Client:
         *,
         ttl: float = 10,
         on_loss: OnLoss | None = None,
+        shared: bool = False,
+        wait_for_cluster: bool = False,
         timeout: float | None = None,
         cancel: Cancellation | None = None,
     ) -> Registration[bytes]:
@@ -472,9 +481,19 @@ class Client:
         The key outlives a crash by `ttl`. If another owner's key is not expiring, raises TakenError.
         `on_loss` receives a LostError each time the key is lost, or another error if the registration has ended.
         By default, these are logged as warnings.
+
+        With `shared`, several processes can register the same key with the same value, and the key exists while any
+        of them runs. With `wait_for_cluster`, the first put is repeated until a server responds.
         """
         return self.namespace("").register(
-            key, to_bytes(value), ttl=ttl, on_loss=on_loss, timeout=timeout, cancel=cancel
+            key,
+            to_bytes(value),
+            ttl=ttl,
+            on_loss=on_loss,
+            shared=shared,
+            wait_for_cluster=wait_for_cluster,
+            timeout=timeout,
+            cancel=cancel,
         )
 
     def lead(

@@ -166,6 +166,11 @@ def conflict(mod_revision: int) -> ConflictError:
     return ConflictError(f"the condition does not hold: {found}", mod_revision)
 
 
+def is_rejection(error: BaseException) -> bool:
+    """Whether the error lasts until an operator acts, as a denial or a bad certificate does."""
+    return isinstance(error, DeniedError) or (isinstance(error, UnavailableError) and error.is_lasting)
+
+
 def is_outage(error: Exception) -> bool:
     """Whether the error can go away when the servers recover."""
     return isinstance(error, UncertainError) or (isinstance(error, UnavailableError) and not error.is_lasting)

@@ -22,8 +22,12 @@ class Cache(CacheHandle[V]):
     """A thread-safe local copy of a key range, which follows the store until it is closed."""
 
     def __init__(self, inner: aio.Cache[V]) -> None:
-        super().__init__(inner._feed, inner._scope)
+        super().__init__(inner._latest_feed, inner._scope)
         self._inner = inner
+
+    def _resume(self) -> None:
+        run(self._inner._catch_up())
+        self._latest_feed = self._inner._latest_feed
 
     def __enter__(self) -> Cache[V]:
         return self
@@ -33,6 +37,7 @@ class Cache(CacheHandle[V]):
 
     def changes(self, *, timeout: float | None = None, cancel: Cancellation | None = None) -> Stream[CacheChanges[V]]:
         """Yields the changes of each revision from now on. For a slow consumer, revisions are merged by key."""
+        self._resume_after_fork()
         return Stream(self._inner.changes(timeout=timeout), cancel)
 
     def wait_for(self, revision: int, *, timeout: float | None = None, cancel: Cancellation | None = None) -> None:

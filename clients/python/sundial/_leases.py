@@ -39,6 +39,7 @@ class _BlockingHandle(Handle):
         finally:
             # A signal handler may have raised an exception before the release started.
             self._hold.has_exited = True
+            self._hold.leave()
 
     def wait_lost(self, timeout: float = math.inf, *, cancel: Cancellation | None = None) -> bool:
         """Waits up to `timeout` seconds for the lock or lease to be lost. Returns True if it is not held."""

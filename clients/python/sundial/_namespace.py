@@ -18,7 +18,7 @@ from ._keys import EVERYTHING, Bytes, Span, key_list
 from ._leases import Lock, release_unclaimed
 from ._options import AddOptions, GetOptions, ListOptions, LockOptions, LogOptions, PutOptions, WatchOptions
 from ._recipes.cache import DEFAULT_MAX_BYTES
-from ._recipes.leader import Candidate, term
+from ._recipes.leader import Candidate
 from ._recipes.registration import OnLoss
 from ._recipes.scope import Scope
 from ._recipes.typed import TypedBatch, TypedChange, TypedLogChange, TypedPage, TypedPair, TypedTxnResult
@@ -203,10 +203,13 @@ class Namespace(Generic[V]):
         *,
         max_bytes: int = DEFAULT_MAX_BYTES,
         without_locks: bool = False,
+        wait_for_cluster: bool = False,
         timeout: float | None = None,
         cancel: Cancellation | None = None,
     ) -> Cache[V]:
-        loading = self._inner.cache(span, max_bytes=max_bytes, without_locks=without_locks, timeout=timeout)
+        loading = self._inner.cache(
+            span, max_bytes=max_bytes, without_locks=without_locks, wait_for_cluster=wait_for_cluster, timeout=timeout
+        )
         return Cache(run(loading, cancel, lambda unclaimed: unclaimed._feed.stop()))
 
     def register(
@@ -216,10 +219,20 @@ class Namespace(Generic[V]):
         *,
         ttl: float = 10,
         on_loss: OnLoss | None = None,
+        shared: bool = False,
+        wait_for_cluster: bool = False,
         timeout: float | None = None,
         cancel: Cancellation | None = None,
     ) -> Registration[V]:
-        putting = self._inner.register(key, value, ttl=ttl, on_loss=in_thread("on_loss", on_loss), timeout=timeout)
+        putting = self._inner.register(
+            key,
+            value,
+            ttl=ttl,
+            on_loss=in_thread("on_loss", on_loss),
+            shared=shared,
+            wait_for_cluster=wait_for_cluster,
+            timeout=timeout,
+        )
         return Registration(run(putting, cancel, lambda unclaimed: unclaimed._key.stop())._key, self._scope)
 
     def lead(
@@ -232,9 +245,9 @@ class Namespace(Generic[V]):
         cancel: Cancellation | None = None,
     ) -> T | None:
         require_plain_function("work", work)
-        candidate = Candidate(lambda: self._inner.lock(name, ttl=ttl, value=value), self._inner.delete)
+        candidate = self._inner._candidate(name, ttl, value)
         while lock := _campaign(candidate, cancel):
-            with term(lock), lock, on_cancel(cancel, lock._hold.interrupt):
+            with candidate.term(lock), lock, on_cancel(cancel, lock._hold.interrupt):
                 lock.check()
                 return work(lock)
         return None

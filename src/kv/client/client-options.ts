@@ -38,8 +38,9 @@ export interface KvClientOptions {
   readonly transport?: TransportFactory | undefined;
   /**
    * Called with the error when no server responds, and with undefined when a server responds again. Watches,
-   * `holders` and calls that wait for a lock keep retrying during such an outage. Default: one process warning
-   * per outage that lasts 10 seconds.
+   * `holders` and calls that wait for a lock keep retrying during such an outage. A running cache, registration or
+   * candidate that is denied counts as an outage too, and the error's `cause` is then the denial. Default: one process
+   * warning per outage that lasts 10 seconds.
    */
   readonly onOutage?: OnOutage | undefined;
   /** @internal Set by the command line and the HTTP front end. */

@@ -76,6 +76,7 @@ import {
 } from "./arguments/read-arguments.ts";
 import type { Delivery } from "./calls/delivery.ts";
 import { downloadLimits } from "./calls/delivery-limits.ts";
+import type { Job } from "./calls/job.ts";
 import type { SessionPool } from "./calls/session-pool.ts";
 import { conditionOf, deleteOutcome, emptyOutcome, NO_SESSION, putOutcome } from "./calls/session-writes.ts";
 import { ClientCore } from "./client-core.ts";
@@ -445,7 +446,7 @@ export class KvClient {
     options: KvLockOptions = NO_OPTIONS,
   ): Promise<T> {
     const lock = await this.lock(name, options);
-    return lock.guard(work);
+    return lock.guard(() => lock.runCallback(work));
   }
 
   /**
@@ -596,10 +597,11 @@ export class KvClient {
   }
 
   /**
-   * Closes the client gracefully. It cancels watches and lock waits, and waits for `withLock` callbacks and pending
-   * calls. It then releases its locks, and revokes the leases that it created and still renews. After `timeoutMs`, or
-   * when `signal` is aborted, the remaining work is cancelled as by {@link close}. If a callback is still running
-   * then, the leases are revoked nevertheless, which can take 2 more seconds. Callbacks can observe `lock.stopping`.
+   * Closes the client gracefully. It aborts `lock.stopping`, ends watches, lock waits and registrations, and waits for
+   * the callbacks of `withLock` and `lead` and for pending calls. It then releases its locks, and revokes the leases
+   * that it created and still renews. It resolves after `timeoutMs` at the latest, or when `signal` is aborted. If a
+   * callback is still running then, the client stays open and keeps renewing until that callback ends. Otherwise, the
+   * remaining work is cancelled as by {@link close}.
    */
   async shutdown(options: KvCallOptions = NO_OPTIONS): Promise<void> {
     CALL_OPTIONS.check(options);
@@ -612,8 +614,8 @@ export class KvClient {
   }
 
   /** @internal A watch that its caller reads page by page. */
-  pagedWatch(options: KvWatchOptions): Watch {
-    return new Watch(this.parts, WATCH_OPTIONS.check(WATCH_OPTIONS.copy(options)));
+  pagedWatch(options: KvWatchOptions, job?: Job): Watch {
+    return new Watch(this.parts, WATCH_OPTIONS.check(WATCH_OPTIONS.copy(options)), job);
   }
 
   /** @internal The connections for long polls. */

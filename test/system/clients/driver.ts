@@ -55,6 +55,11 @@ export class Driver {
     }
   }
 
+  /** What the driver has written to standard error, including the client's warnings. */
+  get log(): string {
+    return this.errors;
+  }
+
   signal(signal: NodeJS.Signals): void {
     this.child.kill(signal);
   }

@@ -11,6 +11,7 @@ import { CANCELLATION_SCENARIOS } from "./scenarios/cancellation.ts";
 import { CERTIFICATE_SCENARIOS } from "./scenarios/certificates.ts";
 import { CLUSTER_BINDING_SCENARIOS } from "./scenarios/cluster-binding.ts";
 import { DEADLINE_SCENARIOS } from "./scenarios/deadlines.ts";
+import { JOB_SCENARIOS, SECURE_JOB_SCENARIOS } from "./scenarios/jobs.ts";
 import { LEADER_SCENARIOS } from "./scenarios/leaders.ts";
 import { LEASE_SCENARIOS } from "./scenarios/leases.ts";
 import { LOCK_ENTRY_SCENARIOS } from "./scenarios/lock-entries.ts";
@@ -42,6 +43,8 @@ export const SCENARIOS: Scenarios = {
   ...UPDATE_SCENARIOS,
   ...NAMESPACE_SCENARIOS,
   ...LOG_SCENARIOS,
+  ...JOB_SCENARIOS,
+  ...SECURE_JOB_SCENARIOS,
 };
 
 /** `SUNDIAL_SCENARIOS=^8` runs only the scenarios whose titles match this regular expression. */
@@ -79,7 +82,8 @@ export function testScenarios(
     }
   };
   for (const [name, scenario] of Object.entries(SCENARIOS)) {
-    const lackOfTools = name in CERTIFICATE_SCENARIOS ? lackOf(CERTIFICATE_TOOLS_MISSING) : undefined;
+    const usesTls = name in CERTIFICATE_SCENARIOS || name in SECURE_JOB_SCENARIOS;
+    const lackOfTools = usesTls ? lackOf(CERTIFICATE_TOOLS_MISSING) : undefined;
     if (SELECTED.test(name)) testThatNeeds(lack ?? lackOfTools, `${language}: ${name}`, play(scenario));
   }
   test.after(async () => void (await (await secure)?.cluster.stop()));

@@ -73,7 +73,14 @@ func (c *Conn) LeaveAddress() {
 		return
 	}
 	c.peer.host.Avoid(c.socket.RemoteAddr())
-	c.isDraining.Store(true)
+	c.Retire()
+}
+
+// Retire moves new calls to a new connection, and closes this connection when its calls have finished.
+func (c *Conn) Retire() {
+	if c.isDraining.Swap(true) {
+		return
+	}
 	go func() {
 		for sleep(c.socket.open, checkInterval) {
 			if c.callsInFlight.Load() == 0 {

@@ -97,6 +97,8 @@ class Connection(asyncio.Protocol):
         self._target: Target | None = None
         #: False once new calls must use another connection.
         self.accepts_calls = True
+        #: Whether the server has denied a call on this connection.
+        self.was_denied = False
         self.is_closed = False
         self._opening = spawn(self._open())
         self._opening.add_done_callback(self._close_unless_ready)

@@ -287,6 +287,8 @@ class _Delivery(Generic[Args, Res]):
             self._engine.servers.leave(endpoint)
             if self._connection is not None and failure.code in _SERVER_FAILURES:
                 self._connection.leave_address()
+            if self._connection is not None and failure.code in _DENIALS:
+                self._connection.was_denied = True
 
     async def _pause_after_round(self, duration: float) -> None:
         if self._operation.kind != "call":

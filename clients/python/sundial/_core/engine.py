@@ -9,7 +9,7 @@ import os
 import time
 import weakref
 from collections.abc import Awaitable, Callable
-from typing import Literal
+from typing import TYPE_CHECKING, Literal
 
 from .._errors import ClosedError, Error
 from .cluster import Cluster
@@ -21,6 +21,9 @@ from .own_locks import OwnLocks
 from .servers import Servers
 from .sessions import SessionPool
 from .tasks import call_later, spawn
+
+if TYPE_CHECKING:
+    from .holds import Hold
 
 #: How long `close` waits for cleanup, such as leaving the queue of a lock.
 CLEANUP_WAIT = 2
@@ -45,6 +48,10 @@ class Engine:
         self.writes: set[Write] = set()
         #: The running updates, each with its thread or task. Those threads change it too, so iterate over a copy.
         self.updates: dict[object, object] = {}
+        #: The holds whose `with` block runs, even after a loss, each with its thread or task. Iterate over a copy.
+        self.blocks: dict[Hold, object] = {}
+        #: The task that completes a graceful shutdown.
+        self.shutting_down: asyncio.Task[None] | None = None
         self.stopped_kinds: set[Kind] = set()
         self._tasks: set[asyncio.Task[None]] = set()
         # The event loop refers to the connections, so they would outlive a client that is dropped without `close`.
@@ -54,6 +61,11 @@ class Engine:
     def is_idle(self) -> bool:
         # A call on a borrowed connection needs no cleanup, and its thread may be the one that closes the client.
         return all(operation.loan for operation in self.operations.copy()) and not self._tasks
+
+    @property
+    def serves_blocks(self) -> bool:
+        """Whether a `with` block is running, and can still make calls."""
+        return bool(self.blocks) and "call" not in self.stopped_kinds
 
     def start(self, operation: Operation, work: Callable[[Operation], Awaitable[object]]) -> asyncio.Task[None]:
         """Runs `work` in the background, where the caller's cancellation does not reach it. Its failure is ignored."""

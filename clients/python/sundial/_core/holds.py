@@ -11,12 +11,12 @@ import threading
 import time
 import weakref
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Container
+from collections.abc import Callable
 
 from .._errors import LostError
-from .engine import Engine, Operation, wait_until
+from .engine import Engine, Operation
 from .stand_in import stand_in_for_suspended_borrower
-from .tasks import call_later, running_task, spawn
+from .tasks import running_task
 
 RENEW_SHARE = 1 / 3
 # A hold counts as lost a little before the servers may give it away, because clocks drift.
@@ -24,7 +24,9 @@ _VALID_SHARE = 0.95
 #: The share of the TTL after which a renewal also goes to the next server.
 ATTEMPT_SHARE = 1 / 5
 # Timers stand still while the machine is suspended, so the clock is read at this interval instead.
-_TICK = 0.2
+TICK = 0.2
+# How long a block may run after the loss of its lock before the client logs a warning.
+_OVERRUN_WARNING_DELAY = 5
 
 _logger = logging.getLogger("sundial")
 
@@ -43,20 +45,20 @@ def is_fresh(since: float, ttl: float) -> bool:
 class Hold(ABC):
     """A lease or lock that this client holds. Its validity follows from the clock, even if the event loop is blocked.
 
-    `time_left`, `check`, `enter`, `interrupt` and `detach` are thread-safe. Everything else runs on the event loop.
+    `time_left`, `check`, `enter`, `leave`, `interrupt` and `detach` are thread-safe. The rest runs on the event loop.
     No method waits for a mutex, because a signal handler that interrupts its owner may wait for the event loop.
     """
 
     #: False if a graceful shutdown must not revoke it.
     is_owned = True
+    #: False for a lease.
+    is_lock = False
 
     def __init__(self, engine: Engine, description: str, since: float, ttl: float) -> None:
         self.engine = engine
         self.description = description
         #: The application's object. If it is garbage-collected, the keeper logs a warning.
         self.handle: weakref.ref[object] | None = None
-        #: The thread or task that is inside the `with` block.
-        self.entered_by: object = None
         #: Whether the application itself has ended the hold, before it was lost.
         self.is_given_up = False
         self.is_detached = False
@@ -69,6 +71,10 @@ class Hold(ABC):
         self.deletions: set[object] = set()
         #: Whether a renewal has found the lease or the entry missing.
         self.is_gone = False
+        #: Whether the event loop has stood still for so long since the last renewal that the next one was late.
+        self._was_blocked = False
+        #: When to warn about a block that outlasts the lock. It is None before the loss, and infinite once logged.
+        self._overrun_due: float | None = None
         #: Whether a release is waiting for earlier writes.
         self._awaits_writes = False
         self._since = since
@@ -139,13 +145,17 @@ class Hold(ABC):
         if not self._first_entry.acquire(blocking=False):
             raise RuntimeError(f"{self.description} is in use by another thread or task; acquire a new one for each")
         try:
-            # A shutdown ends the hold before it reads `entered_by`, so it either sees this block or fails this check.
-            self.entered_by = caller
+            # A shutdown ends the hold before it reads `blocks`, so it either sees this block or fails this check.
+            self.engine.blocks[self] = caller
             self.check()
             self._block_owner = owner
         except BaseException:
-            self.entered_by = None
+            self.leave()
             raise
+
+    def leave(self) -> None:
+        """Records the end of the outermost `with` block."""
+        self.engine.blocks.pop(self, None)
 
     def leave_nested(self) -> bool:
         """Ends a nested `with` block. Returns False if the block that ends is the outermost one."""
@@ -190,7 +200,6 @@ class Hold(ABC):
     def release(self) -> asyncio.Task[None]:
         self._awaits_writes |= self.time_left() > 0
         self.end("it was released")
-        self.entered_by = None
         if self._releasing is None:
             cleanup = cleanup_for(self.engine, max(self._ttl, self._release_timeout))
             self._releasing = self.engine.start(cleanup, self._release_after_writes)
@@ -204,7 +213,7 @@ class Hold(ABC):
                 while write in self.engine.writes and self.is_kept:
                     self.renew_if_due()
                     stand_in_for_suspended_borrower(self.engine)
-                    await operation.pause(_TICK)
+                    await operation.pause(TICK)
                     operation.restart_timeout()
         finally:
             self._awaits_writes = False
@@ -216,7 +225,7 @@ class Hold(ABC):
         if self.time_left() == 0:
             return
         self._end_reason = "the client was shut down"
-        if self.is_owned and self.entered_by is None:
+        if self.is_owned and self not in self.engine.blocks:
             engine.start(cleanup_for(engine, self._ttl), self.send_release)
 
     async def wait_lost(self, timeout: float) -> None:
@@ -244,10 +253,31 @@ class Hold(ABC):
                 self.description,
             )
 
+    def note_tick(self, delay: float) -> None:
+        """Records that the renewal timer has fired `delay` seconds late."""
+        self._was_blocked |= delay > self._ttl * RENEW_SHARE
+
+    def warn_if_overrun(self) -> None:
+        """Warns once if the running block has lost its lock some seconds ago (rule 6.15)."""
+        if not self.is_lock or self.is_given_up or self.time_left() > 0:
+            return
+        if self._overrun_due is None:
+            self._overrun_due = time.monotonic() + _OVERRUN_WARNING_DELAY
+        elif time.monotonic() >= self._overrun_due:
+            self._overrun_due = math.inf
+            cause = ". Its renewals were late because the event loop was blocked, or the process was paused"
+            _logger.warning(
+                "code is still running %d seconds after %s was lost, so another client may hold that lock; "
+                "stop when lock.held is False%s",
+                _OVERRUN_WARNING_DELAY,
+                self.description,
+                cause if self._was_blocked else "",
+            )
+
     def renew_if_due(self) -> None:
         # A jump in the time of day may be the only sign that a virtual machine was paused.
         age = max(lease_clock() - self._since, time.time() - self._renewed_at)
-        if age + _TICK >= self._ttl * RENEW_SHARE and (self._renewing is None or self._renewing.done()):
+        if age + TICK >= self._ttl * RENEW_SHARE and (self._renewing is None or self._renewing.done()):
             operation = Operation(self.engine, "cleanup", self.valid_until - lease_clock())
             self._renewing = self.engine.start(operation, self._renew_with_backup)
 
@@ -286,108 +316,9 @@ class Hold(ABC):
             self._ttl = ttl
             self._since = since
             self._renewed_at = renewed_at
+            self._was_blocked = False
 
 
 def cleanup_for(engine: Engine, ttl: float) -> Operation:
     """Returns an operation that keeps trying to release a lease or lock until that would expire anyway."""
     return Operation(engine, "cleanup", max(ttl, engine.cluster.timeout), outlives_cancel=True)
-
-
-class Keeper:
-    """Renews all holds of one engine with a single timer."""
-
-    def __init__(self, engine: Engine) -> None:
-        self.engine = engine
-        self._holds: set[Hold] = set()
-        #: The holds that a shutdown has ended. Overlapping shutdowns all wait for them.
-        self._draining: set[Hold] = set()
-        #: The holds whose own `with` block has called a shutdown.
-        self._calling: set[Hold] = set()
-        #: The holds of stopped event loops, which a shutdown releases on this loop.
-        self.stranded: list[Hold] = []
-        self._timer: asyncio.TimerHandle | None = None
-        self._closing: asyncio.Task[None] | None = None
-
-    def add(self, hold: Hold) -> None:
-        self._holds.add(hold)
-        # Connecting now saves the first renewal several round trips.
-        self.engine.servers.connection(self.engine.servers.preferred, "renewals")
-        if self._timer is None:
-            self._timer = call_later(_TICK, self._tick)
-
-    @property
-    def has_running_leader(self) -> bool:
-        return any(hold.is_for_leader and not hold.has_exited for hold in self.valid_holds())
-
-    def valid_holds(self) -> list[Hold]:
-        return [hold for hold in list(self._holds) if hold.time_left() > 0]
-
-    def _tick(self) -> None:
-        for hold in list(self._holds):
-            if hold.time_left() == 0:
-                hold.end("it could not be renewed in time")
-                self._holds.remove(hold)
-            elif hold.has_exited:
-                hold.release()
-            else:
-                hold.warn_if_dropped()
-                hold.renew_if_due()
-        self._timer = call_later(_TICK, self._tick) if self._holds else None
-
-    async def close(self) -> None:
-        """Closes the engine, and leaves the holds to expire (rule 8.3)."""
-        for hold in self._holds:
-            hold.end("the client is closed")
-        self._draining.clear()
-        await self.engine.close()
-
-    async def shut_down(self, timeout: float, callers: list[object]) -> None:
-        """Lets calls finish, releases the holds and closes the engine (rule 8.4)."""
-        deadline = time.monotonic() + timeout
-        self.engine.stop("wait")
-        for hold in self._holds:
-            if hold.is_for_leader:
-                hold.interrupt()
-        closes_later = False
-        try:
-            await wait_until(lambda: self._have_calls_ended(callers), deadline)
-            for hold in self._holds:
-                if hold.time_left() > 0:
-                    if not hold.is_interrupted:
-                        hold.end("the client was shut down")
-                    self._draining.add(hold)
-            for hold in self.stranded:
-                hold.release_through(self.engine)
-            own = {hold for hold in self._draining if hold.entered_by is not None and hold.entered_by in callers}
-            self._calling |= own
-            # Two blocks that both shut down the client must not wait for each other.
-            await wait_until(lambda: self._drain(excluded=self._calling if own else ()), deadline)
-            if (own or self.engine.updates) and time.monotonic() < deadline:
-                # The caller's own blocks and updates can end only after this call, and still need a connection.
-                if not self.has_running_leader and not self.engine.updates:
-                    self.engine.stop("call")
-                self._closing = self._closing or spawn(self._close_after_blocks(deadline))
-                closes_later = True
-        finally:
-            if not closes_later:
-                await self.close()
-
-    def _have_calls_ended(self, callers: list[object]) -> bool:
-        stand_in_for_suspended_borrower(self.engine)
-        if any(caller not in callers for caller in self.engine.updates.copy().values()):
-            return False
-        return all(operation.kind != "call" for operation in self.engine.operations.copy())
-
-    def _drain(self, excluded: Container[Hold] = ()) -> bool:
-        """Releases the holds that no block is using. Returns True if there is nothing left to wait for."""
-        for hold in [hold for hold in self._draining if hold.entered_by is None or hold.has_exited]:
-            self._draining.remove(hold)
-            if hold.is_owned and not hold.is_detached:
-                hold.release()
-        return self.engine.is_idle and all(hold in excluded for hold in self._draining)
-
-    async def _close_after_blocks(self, deadline: float) -> None:
-        try:
-            await wait_until(lambda: self._drain() and not self.engine.updates, deadline)
-        finally:
-            await self.close()

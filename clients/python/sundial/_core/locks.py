@@ -14,6 +14,7 @@ from .cluster import checked_timeout, seconds, ttl_milliseconds
 from .delivery import call
 from .engine import Engine, Operation
 from .holds import ATTEMPT_SHARE, Hold, cleanup_for, is_fresh, lease_clock
+from .job import Job
 from .sparing import Queue
 
 # Each long poll also renews the queue entry, so it may last only this share of the TTL.
@@ -27,6 +28,8 @@ _REQUEST_GRACE = 3
 
 
 class LockHold(Hold):
+    is_lock = True
+
     def __init__(self, engine: Engine, name: bytes, entry: kv.KvLockOk, since: float, ttl: float) -> None:
         super().__init__(engine, f"the lock at {entry.place!r}", since, entry.valid_ms / 1000)
         # On a gateway, the entry lasts for the requested TTL even if `valid_ms` is shorter.
@@ -60,10 +63,16 @@ class LockHold(Hold):
 class LockWaiter:
     """One acquisition of a lock."""
 
-    def __init__(self, engine: Engine, name: bytes, value: bytes, ttl: float, wait: float) -> None:
+    def __init__(
+        self, engine: Engine, name: bytes, value: bytes, ttl: float, wait: float, job: Job | None = None
+    ) -> None:
+        """`job` is the candidacy for which the lock is acquired, if any."""
         if not seconds("wait", wait) >= 0:
             raise ValueError(f"wait must not be negative; got {wait}")
         self._engine = engine
+        self._job = job
+        #: The time just before the request that returned the entry was sent.
+        self._since = -math.inf
         self._ttl = seconds("ttl", ttl)
         self._wait = wait
         self._wait_ends = time.monotonic() + wait
@@ -109,21 +118,29 @@ class LockWaiter:
 
     async def _wait_for_turn(self, operation: Operation) -> LockHold:
         while True:
-            since = lease_clock()
-            if self._entry is None:
-                # A waiter also joins again if its entry has expired during an outage.
-                await self._join(operation)
+            if self._job is None:
+                await self._advance(operation)
             else:
-                await self._poll_once(operation, self._entry)
+                await self._job.retry(operation, lambda: self._advance(operation))
+                self._job.has_succeeded |= self._entry is not None
             operation.require_running()
             if self._entry is None:
                 continue
-            if self._entry.held and is_fresh(since, self._entry.valid_ms / 1000):
-                return LockHold(self._engine, self._args.name, self._entry, since, self._ttl)
+            if self._entry.held and is_fresh(self._since, self._entry.valid_ms / 1000):
+                return LockHold(self._engine, self._args.name, self._entry, self._since, self._ttl)
             if not self._entry.held and time.monotonic() >= self._wait_ends:
                 raise self._taken()
 
+    async def _advance(self, operation: Operation) -> None:
+        self._since = lease_clock()
+        if self._entry is None:
+            # A waiter also joins again if its entry has expired during an outage.
+            await self._join(operation)
+        else:
+            await self._poll_once(operation, self._entry)
+
     async def _join(self, operation: Operation) -> None:
+        self._join_error = None
         request = Operation(self._engine, "cleanup", operation.time_left, outlives_cancel=True)
         request.extension = self._ttl
         task = self._engine.start(request, self._send_join)

@@ -21,6 +21,8 @@ class Outages:
         self._callback = callback
         self._began: float | None = None
         self._has_warned = False
+        #: The requests of jobs that are being rejected. The outage lasts until all succeed, even if other calls work.
+        self.rejected_requests: set[object] = set()
 
     def note_failed_round(self, error: Error) -> None:
         if self._began is None:
@@ -31,7 +33,7 @@ class Outages:
             _logger.warning("the client has been cut off for %d seconds, and keeps retrying: %s", _WARNING_DELAY, error)
 
     def note_response(self) -> None:
-        if self._began is not None:
+        if self._began is not None and not self.rejected_requests:
             self._began = None
             self._has_warned = False
             self._report(None)

@@ -89,6 +89,13 @@ class Servers:
         self._connections[endpoint, lane] = [*(other for other in existing if not other.is_closed), connection]
         return connection
 
+    def retire_denied_connections(self) -> None:
+        """Moves new calls to new connections after a denial, because only a handshake shows a renewed certificate."""
+        for connections in self._connections.values():
+            for connection in connections:
+                if connection.was_denied and connection.is_available:
+                    connection.retire()
+
     def lend(self) -> None:
         """Lends an idle connection to the preferred server, if there is one."""
         if self.loan is not None and not self.loan.has_ended:

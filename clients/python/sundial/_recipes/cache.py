@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import copy
 import itertools
 import math
 import weakref
+from abc import ABC, abstractmethod
 from collections.abc import Callable, Sequence
 from typing import Any, Generic, TypeVar
 
@@ -24,6 +26,8 @@ V = TypeVar("V")
 DEFAULT_MAX_BYTES = 64 << 20
 _POLL_TIME = 2
 _CATCH_UP_INTERVAL = 0.05
+#: How long the first read after a fork waits for the changes that the inherited copy lacks.
+_RESUME_WAIT = 2
 #: A cache applies a backlog of this many bytes more than its own size, because a reload merges revisions.
 _SLACK_BYTES = 4 << 20
 
@@ -87,16 +91,44 @@ class CacheFeed(Service):
         """A shutdown stops the feed, but the work that it waits for can still read the last revision (rule 13.5)."""
         if not self._was_stopped_by_client or "call" in self.engine.stopped_kinds:
             self.require_running()
+        if (denial := self.job.denial) is not None:
+            raise copy.copy(denial)
 
     def end(self, error: Error) -> None:
         if self.is_running:
             self._was_stopped_by_client = isinstance(error, ClosedError) and "wait" in self.engine.stopped_kinds
         super().end(error)
 
-    async def open(self, operation: Operation) -> None:
-        await self._load(operation)
+    async def open(self, operation: Operation, *, wait_for_cluster: bool) -> None:
+        self.job.waits_for_cluster = wait_for_cluster
+        await self.job.retry(operation, lambda: self._load(operation))
+        self._start_following()
+
+    def resumed_on(self, engine: Engine) -> CacheFeed:
+        """Returns a feed for a forked child, which continues at this feed's revision."""
+        feed = CacheFeed(engine, self.span, self._max_bytes, without_locks=self._without_locks)
+        # The fork may have interrupted `_apply`. Applying that revision again does no harm.
+        feed.pairs = {key: pair for key, pair in self.pairs.items() if pair is not None}
+        feed._bytes = sum(map(_size, feed.pairs.values()))
+        feed.revision = self.revision
+        feed.job.denial = self.job.denial
+        feed._start_following()
+        return feed
+
+    def _start_following(self) -> None:
+        self.job.has_succeeded = True
         self.start(self._follow)
         self.start(self._hurry)
+
+    @property
+    def is_current(self) -> bool:
+        return self.is_running and self.revision >= self.target_revision and not self.lag.is_behind
+
+    async def catch_up(self) -> None:
+        """Gives a resumed feed a short time to become current."""
+        with Operation(self.engine, "wait", _RESUME_WAIT) as operation, self.joined_by(operation):
+            while not self.is_current and operation.time_left > 0:
+                await operation.pause(_CATCH_UP_INTERVAL)
 
     async def wait_for(self, revision: int, timeout: float) -> None:
         with Operation(self.engine, "wait", timeout) as operation, self.joined_by(operation):
@@ -118,16 +150,20 @@ class CacheFeed(Service):
         while True:
             while not self._is_hurrying:
                 await operation.pause()
-            await self._poll(operation, 0)
+            await self.job.retry(operation, lambda: self._poll(operation, 0))
             self._is_hurrying = False
 
     async def _follow(self, operation: Operation) -> None:
         operation.on_failure = self._fall_behind
         while True:
-            # The rest of a backlog may change only other keys, for which a long poll would not return.
-            if not await self._poll(operation, 0 if self.lag.is_behind else _POLL_TIME):
+            if not await self.job.retry(operation, lambda: self._poll(operation, self._poll_time())):
                 self._fall_behind()
-                await self._load(operation)
+                await self.job.retry(operation, lambda: self._load(operation))
+
+    def _poll_time(self) -> float:
+        # The rest of a backlog may change only other keys, for which a long poll would not return. After a failure or
+        # a fork, only a response can show that the cache is current.
+        return 0 if self.lag.is_behind or self.target_revision == math.inf else _POLL_TIME
 
     def _fall_behind(self) -> None:
         self.target_revision = math.inf
@@ -205,12 +241,25 @@ class CacheFeed(Service):
             self.pairs = {}
 
 
-class CacheHandle(Generic[V]):
+class CacheHandle(ABC, Generic[V]):
     """The part of `Cache` that is the same in both clients. Once the cache has ended, reads raise the reason."""
 
     def __init__(self, feed: CacheFeed, scope: Scope[V]) -> None:
-        self._feed = feed
+        self._latest_feed = feed
         self._scope = scope
+
+    @property
+    def _feed(self) -> CacheFeed:
+        self._resume_after_fork()
+        return self._latest_feed
+
+    def _resume_after_fork(self) -> None:
+        if self._latest_feed.was_running_at_fork:
+            self._resume()
+
+    @abstractmethod
+    def _resume(self) -> None:
+        """Replaces the feed that a forked child has inherited."""
 
     @property
     def revision(self) -> int:
@@ -220,8 +269,7 @@ class CacheHandle(Generic[V]):
     @property
     def is_current(self) -> bool:
         """False until the cache has caught up after a failed request or a large backlog, and once it has ended."""
-        feed = self._feed
-        return feed.is_running and feed.revision >= feed.target_revision and not feed.lag.is_behind
+        return self._feed.is_current
 
     def get(self, key: Bytes) -> TypedPair[V] | None:
         """Returns a pair without making a request, or None if the key does not exist.
@@ -229,9 +277,10 @@ class CacheHandle(Generic[V]):
         Raises ValueError if the key is outside the cached range.
         """
         stored_key = self._scope.key(key)
-        pair = self._feed.pairs.get(stored_key)
-        self._feed.require_readable()
-        if pair is None and not contains(self._feed.span, stored_key):
+        feed = self._feed
+        pair = feed.pairs.get(stored_key)
+        feed.require_readable()
+        if pair is None and not contains(feed.span, stored_key):
             raise ValueError(
                 f"the key {key!r} is outside the cached range; pass the whole key, including the cache's prefix"
             )
@@ -239,8 +288,9 @@ class CacheHandle(Generic[V]):
 
     def entries(self) -> list[TypedPair[V]]:
         """Returns all pairs at one revision, in key order."""
-        pairs = self._feed.pairs.copy()
-        self._feed.require_readable()
+        feed = self._feed
+        pairs = feed.pairs.copy()
+        feed.require_readable()
         return [self._scope.pair(pair) for key in sorted(pairs) if (pair := pairs[key]) is not None]
 
     def _subscribe(self) -> Backlog[V]:

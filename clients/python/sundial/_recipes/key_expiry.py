@@ -20,15 +20,22 @@ class KeyExpiry:
 
     left_ms: int
     term: int
+    has_lease: bool
+    value: bytes
+    #: The revision of the store at which the key was read.
+    revision: int
 
 
 async def read_expiry(operation: Operation, key: bytes) -> KeyExpiry | None:
     """Returns None if the key does not exist."""
-    args = kv.KvEntriesArgs(kv.KvSpan(key, key), 0, 0, 1, 0, kv.KvConsistency.KV_LINEARIZABLE, b"")
+    args = kv.KvEntriesArgs(kv.KvSpan(key, key), kv.KV_WITH_VALUES, 0, 1, 0, kv.KvConsistency.KV_LINEARIZABLE, b"")
     response = await call(operation, procedures.ENTRIES, args)
     if (page := response.result.ok) is None:
         raise refusal(response.result)
-    return KeyExpiry(page.entries[0].left_ms, response.header.term) if page.entries else None
+    if not page.entries:
+        return None
+    [entry] = page.entries
+    return KeyExpiry(entry.left_ms, response.header.term, entry.ttl_ms > 0, entry.pair.value, page.revision)
 
 
 def may_be_expiring(before: KeyExpiry, after: KeyExpiry) -> bool:

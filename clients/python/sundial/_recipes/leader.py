@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-import asyncio
 import logging
+import math
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import contextmanager
 from typing import Generic, TypeVar
 
-from .._errors import CancelledError, ClosedError, Error, LostError, is_outage
+from .._core.engine import Engine, Operation
+from .._core.job import REJECTED_PAUSE_MAX, Job
+from .._errors import CancelledError, ClosedError, Error, LostError, is_outage, is_rejection
 from .._handles import LockHandle, was_raised_after_loss
 
 L = TypeVar("L", bound=LockHandle)
@@ -20,24 +22,27 @@ _logger = logging.getLogger("sundial")
 
 
 class Candidate(Generic[L]):
-    def __init__(self, acquire: Callable[[], Awaitable[L]], delete: Callable[[bytes], Awaitable[object]]) -> None:
+    def __init__(
+        self,
+        engine: Callable[[], Engine],
+        acquire: Callable[[Job], Awaitable[L]],
+        delete: Callable[[bytes], Awaitable[object]],
+    ) -> None:
+        self._engine = engine
         self._acquire = acquire
         self._delete = delete
+        self._job = Job(wait_for_cluster=True)
         self._previous_place: bytes | None = None
-        self._has_campaigned = False
+        #: The pause before the next attempt to join the queue.
+        self._pause = 0.0
 
     async def campaign(self) -> L | None:
         """Waits for the lock, also during an outage or in a full store. Returns None once the client is closed."""
         has_warned = False
         while True:
-            if self._has_campaigned:
-                await asyncio.sleep(_PAUSE)
-            self._has_campaigned = True
             try:
-                # On a gateway, a lost entry can outlast an outage by its whole TTL, and would block every candidate.
-                if self._previous_place is not None:
-                    await self._delete(self._previous_place)
-                lock = await self._acquire()
+                await self._prepare()
+                lock = await self._acquire(self._job)
             except ClosedError:
                 return None
             except Error as error:
@@ -52,28 +57,40 @@ class Candidate(Generic[L]):
                 self._previous_place = lock.place
                 return lock
 
+    async def _prepare(self) -> None:
+        pause, self._pause = self._pause, _PAUSE
+        with Operation(self._engine(), "wait", math.inf) as operation:
+            if pause > 0:
+                await operation.pause(pause)
+            # On a gateway, a lost entry can outlast an outage by its whole TTL, and would block every candidate.
+            if (place := self._previous_place) is not None:
+                await self._job.retry(operation, lambda: self._delete(place))
 
-@contextmanager
-def term(lock: LockHandle) -> Iterator[None]:
-    """Surrounds a leader's `with lock` block, and suppresses the errors of a loss, an outage or a request to stop."""
-    try:
-        yield
-    except Exception as error:
-        hold = lock._hold
-        was_lost = not hold.is_given_up
-        was_stopped = hold.is_interrupted and any(_match_causes(error, _is_stop))
-        if not was_lost and not was_stopped and not any(_match_causes(error, _is_disruption)):
-            raise
-        was_signalled = was_lost or hold.is_interrupted
-        if not was_signalled or not all(_match_causes(error, _is_reaction)):
-            _logger.warning(
-                "the leader with %s failed during a loss, an outage or a shutdown", hold.description, exc_info=True
-            )
+    @contextmanager
+    def term(self, lock: LockHandle) -> Iterator[None]:
+        """Surrounds a leader's `with lock` block, and suppresses the errors of a disruption or a request to stop."""
+        try:
+            yield
+        except Exception as error:
+            hold = lock._hold
+            was_lost = not hold.is_given_up
+            was_stopped = hold.is_interrupted and any(_match_causes(error, _is_stop))
+            if not was_lost and not was_stopped and not any(_match_causes(error, _is_disruption)):
+                raise
+            if any(_match_causes(error, is_rejection)):
+                self._pause = REJECTED_PAUSE_MAX
+            was_signalled = was_lost or hold.is_interrupted
+            if not was_signalled or not all(_match_causes(error, _is_reaction)):
+                _logger.warning(
+                    "the leader with %s failed during a loss, an outage, a denial or a shutdown",
+                    hold.description,
+                    exc_info=True,
+                )
 
 
 def _is_disruption(error: BaseException) -> bool:
-    """Whether the error reports an outage, or the loss of any lock or lease."""
-    if was_raised_after_loss(error):
+    """Whether the error reports an outage, a denial, or the loss of any lock or lease."""
+    if was_raised_after_loss(error) or is_rejection(error):
         return True
     if isinstance(error, LostError):
         return not error._is_deliberate

@@ -10,6 +10,7 @@ from collections.abc import Awaitable, Callable, Iterator
 from contextlib import contextmanager
 
 from .._core.engine import Engine, Operation
+from .._core.job import Job
 from .._errors import ClosedError, Error
 
 
@@ -19,6 +20,7 @@ class Service:
     def __init__(self, engine: Engine, description: str) -> None:
         self.engine = engine
         self.description = description
+        self.job = Job()
         self._error: Error | None = None
         self._operations: set[Operation] = set()
         self._tasks: list[asyncio.Task[None]] = []
@@ -27,12 +29,17 @@ class Service:
     def is_running(self) -> bool:
         return self._error is None and self.engine.pid == os.getpid()
 
+    @property
+    def was_running_at_fork(self) -> bool:
+        """Whether this process has inherited the service from its parent, where it was running."""
+        return self._error is None and self.engine.pid != os.getpid()
+
     def require_running(self) -> None:
         if self._error is not None:
             # The traceback of a single exception would grow each time that it is raised.
             raise copy.copy(self._error)
         if self.engine.pid != os.getpid():
-            raise ClosedError(f"{self.description} belongs to the parent process; create it after fork()")
+            raise ClosedError(f"{self.description} belongs to the parent process, which keeps it running")
 
     @contextmanager
     def joined_by(self, operation: Operation) -> Iterator[None]:
@@ -77,6 +84,7 @@ class Service:
 
     async def close(self) -> None:
         if self.engine.pid != os.getpid() or self.engine.loop.is_closed():
+            self._error = self._error or ClosedError(f"{self.description} is closed")
             return
         self._require_own_loop()
         self.stop()

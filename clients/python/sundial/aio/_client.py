@@ -14,7 +14,8 @@ from .._core.certificates import Certificates
 from .._core.cluster import Cluster, checked_addresses, checked_timeout
 from .._core.engine import Engine, Operation, Write
 from .._core.holders import Holders
-from .._core.holds import Keeper
+from .._core.job import Job
+from .._core.keeper import Keeper
 from .._core.lists import Entries, Entry, History, HistoryPage, Listing, Version
 from .._core.locks import LockWaiter
 from .._core.log import Log, LogChange, LogEntry, LogPage
@@ -94,7 +95,7 @@ class Client:
         await self._close_with(Keeper.close)
 
     async def shutdown(self, *, timeout: float | None = None) -> None:
-        """Lets calls in flight finish, releases the client's locks and leases, and closes the client."""
+        """Lets `async with` blocks of locks and calls in flight finish, releases the locks and leases, and closes."""
         await self._shut_down(timeout, calling_tasks())
 
     async def get(
@@ -318,16 +319,35 @@ class Client:
         *,
         max_bytes: int = DEFAULT_MAX_BYTES,
         without_locks: bool = False,
+        wait_for_cluster: bool = False,
         timeout: float | None = None,
     ) -> Acquisition[Cache[bytes]]:
         """Loads a key range into a local copy that follows the store. Use it with `async with` or `await`."""
-        return self.namespace("").cache(span, max_bytes=max_bytes, without_locks=without_locks, timeout=timeout)
+        return self.namespace("").cache(
+            span, max_bytes=max_bytes, without_locks=without_locks, wait_for_cluster=wait_for_cluster, timeout=timeout
+        )
 
     def register(
-        self, key: Bytes, value: Bytes, *, ttl: float = 10, on_loss: OnLoss | None = None, timeout: float | None = None
+        self,
+        key: Bytes,
+        value: Bytes,
+        *,
+        ttl: float = 10,
+        on_loss: OnLoss | None = None,
+        shared: bool = False,
+        wait_for_cluster: bool = False,
+        timeout: float | None = None,
     ) -> Acquisition[Registration[bytes]]:
         """Keeps a key in the store until the registration is closed. Use it with `async with` or `await`."""
-        return self.namespace("").register(key, to_bytes(value), ttl=ttl, on_loss=on_loss, timeout=timeout)
+        return self.namespace("").register(
+            key,
+            to_bytes(value),
+            ttl=ttl,
+            on_loss=on_loss,
+            shared=shared,
+            wait_for_cluster=wait_for_cluster,
+            timeout=timeout,
+        )
 
     async def lead(
         self, name: Bytes, work: Callable[[Lock], Awaitable[T]], *, ttl: float = 10, value: Bytes = b""
@@ -349,9 +369,11 @@ class Client:
         keeper.add(hold)
         return Lease(hold)
 
-    async def _hold_lock(self, name: bytes, value: bytes, ttl: float, wait: float, timeout: float | None) -> Lock:
+    async def _hold_lock(
+        self, name: bytes, value: bytes, ttl: float, wait: float, timeout: float | None, job: Job | None = None
+    ) -> Lock:
         keeper = self._keeper()
-        hold = await LockWaiter(keeper.engine, name, value, ttl, wait).acquire(timeout)
+        hold = await LockWaiter(keeper.engine, name, value, ttl, wait, job).acquire(timeout)
         keeper.add(hold)
         return Lock(hold)
 
@@ -363,8 +385,8 @@ class Client:
 
     def _keeper(self) -> Keeper:
         loop = asyncio.get_running_loop()
-        # A leader's callback can still make calls during a shutdown, so that it can save its work (rule 15.3).
-        if self._is_closed and not (loop in self._keepers and self._keepers[loop].has_running_leader):
+        # Code under a lock can still make calls during a shutdown, so that it can save its work (rule 8.5).
+        if self._is_closed and not (loop in self._keepers and self._keepers[loop].engine.serves_blocks):
             raise ClosedError("the client is closed")
         if loop not in self._keepers:
             for other, keeper in list(self._keepers.items()):

@@ -2,14 +2,20 @@
 
 from __future__ import annotations
 
+import contextlib
 import math
+from collections.abc import Callable
 from typing import Any, TypeVar, overload
 
 from .._core.cluster import checked_timeout
+from .._core.engine import Engine
+from .._core.tasks import running_task
+from .._errors import Error
 from .._keys import EVERYTHING, Bytes, Span
-from .._recipes.cache import CacheHandle
+from .._recipes.cache import CacheFeed, CacheHandle
 from .._recipes.cache_changes import CacheChanges
 from .._recipes.registration import RegistrationHandle
+from .._recipes.scope import Scope
 from .._recipes.typed import KeyValue
 from .._recipes.update_attempt import UpdateHandle
 from ._stream import Stream
@@ -19,6 +25,21 @@ V = TypeVar("V")
 
 class Cache(CacheHandle[V]):
     """A local copy of a key range, which follows the store until it is closed."""
+
+    def __init__(self, feed: CacheFeed, scope: Scope[V], engine: Callable[[], Engine]) -> None:
+        super().__init__(feed, scope)
+        self._engine = engine
+
+    def _resume(self) -> None:
+        # Without a task, there may be no event loop on which the feed could run.
+        if running_task() is not None:
+            self._latest_feed = self._latest_feed.resumed_on(self._engine())
+
+    async def _catch_up(self) -> None:
+        feed = self._feed
+        # If the feed ends meanwhile, the read itself reports the reason.
+        with contextlib.suppress(Error):
+            await feed.catch_up()
 
     async def __aenter__(self) -> Cache[V]:
         return self
@@ -35,7 +56,7 @@ class Cache(CacheHandle[V]):
         await self._feed.wait_for(revision, math.inf if timeout is None else checked_timeout(timeout, limit=math.inf))
 
     async def close(self) -> None:
-        await self._feed.close()
+        await self._latest_feed.close()
 
 
 class Registration(RegistrationHandle[V]):

@@ -35,8 +35,20 @@ class AsyncHandle(Handle):
     async def __aexit__(self, kind: object, error: object = None, *_: object) -> None:
         """Raises LostError if the lock or lease was lost inside the block, unless the block raised an exception."""
         if not self._hold.leave_nested():
-            await self.release(timeout=None if kind is None else CLEANUP_WAIT)
+            try:
+                await self.release(timeout=None if kind is None else CLEANUP_WAIT)
+            finally:
+                self._hold.leave()
+            await self._wait_for_shutdown()
         self._check_block(kind, error)
+
+    async def _wait_for_shutdown(self) -> None:
+        """After the last block, lets a shutdown release the other holds, because the program may exit next."""
+        engine = self._hold.engine
+        if engine.shutting_down is None or engine.loop is not asyncio.get_running_loop():
+            return
+        if not engine.blocks and not engine.updates:
+            await asyncio.wait([engine.shutting_down], timeout=CLEANUP_WAIT)
 
     async def wait_lost(self, timeout: float = math.inf) -> bool:
         """Waits up to `timeout` seconds for the lock or lease to be lost. Returns True if it is not held."""
@@ -57,7 +69,8 @@ class AsyncHandle(Handle):
         if timeout is None:
             timeout = self._hold.engine.cluster.timeout if is_valid else CLEANUP_WAIT
         timeout = checked_timeout(timeout)
-        self._hold.is_given_up |= is_valid
+        # A block that a shutdown has interrupted fails with LostError. A leader instead returns without an error.
+        self._hold.is_given_up |= is_valid and (self._hold.is_for_leader or not self._hold.is_interrupted)
         await asyncio.wait([self._hold.release()], timeout=timeout)
 
     def _require_own_loop(self) -> None:

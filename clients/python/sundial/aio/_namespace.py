@@ -1,19 +1,22 @@
 from __future__ import annotations
 
 import asyncio
+import math
 from collections.abc import Awaitable, Callable, Iterable
 from typing import TYPE_CHECKING, Any, Generic, TypeVar, overload
 
 from .._callbacks import require_plain_function
 from .._core.cluster import checked_timeout
+from .._core.engine import Operation
+from .._core.job import Job
 from .._core.lists import Entry
 from .._core.log import LogEntry, LogPage
 from .._core.stamps import KeyAt, Stamp, keys_at
 from .._core.transactions import Branch
-from .._keys import EVERYTHING, Bytes, Span, key_list
+from .._keys import EVERYTHING, Bytes, Span, key_bytes, key_list, to_bytes
 from .._options import AddOptions, GetOptions, ListOptions, LockOptions, LogOptions, PutOptions, WatchOptions
 from .._recipes.cache import DEFAULT_MAX_BYTES, CacheFeed
-from .._recipes.leader import Candidate, term
+from .._recipes.leader import Candidate
 from .._recipes.registration import OnLoss, RegisteredKey
 from .._recipes.scope import Scope
 from .._recipes.typed import TypedBatch, TypedChange, TypedLogChange, TypedPage, TypedPair, TypedTxnResult
@@ -145,18 +148,30 @@ class Namespace(Generic[V]):
         *,
         max_bytes: int = DEFAULT_MAX_BYTES,
         without_locks: bool = False,
+        wait_for_cluster: bool = False,
         timeout: float | None = None,
     ) -> Acquisition[Cache[V]]:
         async def load() -> Cache[V]:
-            with self._client._operation(timeout) as operation:
-                feed = CacheFeed(operation.engine, self._scope.span(span), max_bytes, without_locks=without_locks)
-                await feed.open(operation)
-            return Cache(feed, self._scope)
+            operation = self._client._operation(timeout)
+            engine = operation.engine
+            feed = CacheFeed(engine, self._scope.span(span), max_bytes, without_locks=without_locks)
+            # A shutdown lets a call finish, but must end a wait that has no limit.
+            with Operation(engine, "wait", operation.timeout) if wait_for_cluster else operation as loading:
+                await feed.open(loading, wait_for_cluster=wait_for_cluster)
+            return Cache(feed, self._scope, self._client._engine)
 
         return Acquisition(load())
 
     def register(
-        self, key: Bytes, value: V, *, ttl: float = 10, on_loss: OnLoss | None = None, timeout: float | None = None
+        self,
+        key: Bytes,
+        value: V,
+        *,
+        ttl: float = 10,
+        on_loss: OnLoss | None = None,
+        shared: bool = False,
+        wait_for_cluster: bool = False,
+        timeout: float | None = None,
     ) -> Acquisition[Registration[V]]:
         require_plain_function("on_loss", on_loss)
         limit = None if timeout is None else checked_timeout(timeout)
@@ -164,8 +179,8 @@ class Namespace(Generic[V]):
         data = self.encode(value)
 
         async def put() -> Registration[V]:
-            registered = RegisteredKey(self._client._engine(), full_key, data, ttl, on_loss)
-            await registered.open(limit)
+            registered = RegisteredKey(self._client._engine(), full_key, data, ttl, on_loss, shared=shared)
+            await registered.open(limit, wait_for_cluster=wait_for_cluster)
             return Registration(registered, self._scope)
 
         return Acquisition(put())
@@ -173,12 +188,21 @@ class Namespace(Generic[V]):
     async def lead(
         self, name: Bytes, work: Callable[[Lock], Awaitable[T]], *, ttl: float = 10, value: Bytes = b""
     ) -> T | None:
-        candidate = Candidate(lambda: self.lock(name, ttl=ttl, value=value), self.delete)
+        candidate = self._candidate(name, ttl, value)
         while lock := await candidate.campaign():
-            with term(lock):
+            with candidate.term(lock):
                 async with lock:
                     return await work(lock)
         return None
+
+    def _candidate(self, name: Bytes, ttl: float, value: Bytes) -> Candidate[Lock]:
+        async def acquire(job: Job) -> Lock:
+            full_name = key_bytes(self._scope.key(name))
+            lock = await self._client._hold_lock(full_name, to_bytes(value), ttl, math.inf, None, job)
+            lock._hold.namespace = self._scope.prefix
+            return lock
+
+        return Candidate(self._client._engine, acquire, self.delete)
 
     async def update(self, work: Callable[[Update[V]], Awaitable[T]], *, timeout: float | None = None) -> T:
         with Updater(self._client._engine(), asyncio.current_task(), timeout) as updater:

@@ -17,21 +17,49 @@ export interface AccessTestOptions {
   readonly group?: readonly string[];
 }
 
-/** Runs `access grant` and `access deny`. */
+/** One WHO RIGHTS [PREFIX] of a command line. */
+interface Rule {
+  readonly who: string;
+  readonly may: number;
+  readonly prefix: string | undefined;
+}
+
+/** Runs `access grant` and `access deny`. All rules take effect together, so nobody is denied between two grants. */
 export async function accessAdd(
   context: CommandContext,
   who: string,
   rights: string,
   prefix: string | undefined,
+  more: readonly string[],
   _options: object,
   command: Command,
 ): Promise<void> {
   const denied = command.name() === "deny";
-  if (isRevocation({ who }))
-    throw new CommandFailure(ExitCode.USAGE, `${who} is a certificate; use kv_client cert revoke`);
-  const granted = rightsOf(context, { who, denied, may: mayOf(rights), prefix });
-  await context.connect().access.change({ granted });
-  await printResult(context, `${who} ${denied ? "may not" : "may"} ${granted.map(rightText).join(", ")}`);
+  const rules = parseRules(prefix === undefined ? [who, rights] : [who, rights, prefix, ...more]);
+  const added = rules.map((rule) => rightsOf(context, { ...rule, denied }));
+  await context.connect().access.change({ granted: added.flat() });
+  const lines = added.map(
+    (own) => `${own[0]!.who} ${denied ? "may not" : "may"} ${own.map(rightText).join(", ")}`,
+  );
+  await printResult(context, lines.join("\n"));
+}
+
+/** Splits the arguments into rules. RIGHTS decides whether a prefix follows, so a prefix may look like a user. */
+function parseRules(words: readonly string[]): Rule[] {
+  const rules: Rule[] = [];
+  for (const rest = [...words]; rest.length > 0; ) {
+    const who = rest.shift()!;
+    const rights = rest.shift();
+    if (isRevocation({ who }))
+      throw new CommandFailure(ExitCode.USAGE, `${who} is a certificate; use kv_client cert revoke`);
+    if (rights === undefined)
+      throw new CommandFailure(ExitCode.USAGE, `expected read, write or admin after "${who}"`);
+    const may = mayOf(rights);
+    // A single word after admin cannot be another rule. It is taken as a prefix, which `rightsOf` rejects.
+    const hasPrefix = may !== KV_MAY_ADMINISTER || rest.length === 1;
+    rules.push({ who, may, prefix: hasPrefix ? rest.shift() : undefined });
+  }
+  return rules;
 }
 
 /** Revokes the named rights and denials, or all those of a user or group. */

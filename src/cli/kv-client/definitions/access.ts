@@ -12,9 +12,12 @@ export function addAccess(program: Command, run: Runner): void {
       "Show or change permissions. WHO is user:NAME or group:NAME, as named in certificates; RIGHTS is a comma-separated list of read, write and admin; PREFIX is a key prefix, or '' for all keys. Until the first grant, every user with a certificate may do everything.",
     );
   const add = (name: "grant" | "deny", summary: string): void => {
-    access.command(`${name} <who> <rights> [prefix]`).description(summary).action(run(code, "accessAdd"));
+    access
+      .command(`${name} <who> <rights> [prefix] [more...]`)
+      .description(`${summary} Repeat WHO RIGHTS [PREFIX] to apply several at once.`)
+      .action(run(code, "accessAdd"));
   };
-  add("grant", "Grant permissions to a user or group. The first grant must be admin.");
+  add("grant", "Grant permissions to a user or group. The first call must grant admin.");
   add("deny", "Deny permissions to a user or group, overriding any grant.");
   access
     .command("revoke <who> [rights] [prefix]")

@@ -28,6 +28,8 @@ const FLAGS: ReadonlySet<string> = new Set([
   "endsWithKeys",
   "learner",
   "discoverMembers",
+  "waitForCluster",
+  "shared",
 ]);
 
 /** The lower-case names that other stores or methods use for each option, for "did you mean" errors. */
@@ -238,10 +240,16 @@ export const LEAD_OPTIONS: KnownOptions = new KnownOptions(["ttlMs", "value", "s
   timeoutMs: "not supported; use signal to end the campaign",
 });
 export const CACHE_OPTIONS: KnownOptions = new KnownOptions(
-  [...FILTERED_SPAN_OPTION_NAMES, "maxBytes", ...CALL_OPTION_NAMES],
+  [...FILTERED_SPAN_OPTION_NAMES, "maxBytes", "waitForCluster", ...CALL_OPTION_NAMES],
   NO_KEY,
 );
-export const REGISTER_OPTIONS: KnownOptions = new KnownOptions(["ttlMs", "onLoss", ...CALL_OPTION_NAMES]);
+export const REGISTER_OPTIONS: KnownOptions = new KnownOptions([
+  "ttlMs",
+  "onLoss",
+  "shared",
+  "waitForCluster",
+  ...CALL_OPTION_NAMES,
+]);
 export const NAMESPACE_OPTIONS: KnownOptions = new KnownOptions(["codec"], {
   fromBytes: "pass the codec as { codec }",
   decode: "pass the codec as { codec }",

@@ -41,6 +41,8 @@ import {
   LOOKUP_PENDING,
   OtherClusterError,
   type TryFailure,
+  wasDenied,
+  wasRevoked,
 } from "./try-failure.ts";
 
 /** The fields that all responses with a status have in common. */
@@ -363,6 +365,7 @@ export class Delivery implements TimeoutExtender {
     if (this.endpoint.pendingLookup === undefined) this.failed(failure);
     else this.failedInLookup(failure);
     if (isServerFailure(failure)) this.endpoint.leaveAddress(link);
+    if (wasDenied(failure) || wasRevoked(failure)) this.endpoint.noteDenial(link);
     const { servers } = this;
     // A concurrent call has bound the client to another cluster, in which a retry could apply the write a second time.
     if (this.limits.isWrite && failure.mayBeApplied && servers.isOtherCluster(this.attemptCluster))

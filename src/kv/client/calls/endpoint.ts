@@ -36,7 +36,9 @@ export class Endpoint {
   private readonly server: HostPort;
   private readonly world: ClientWorld;
   private client: ServerLink | undefined;
-  /** Links to IP addresses that new calls avoid. Each link is closed when its calls have finished. */
+  /** The latest link on which a call was denied. */
+  private deniedLink: ServerLink | undefined;
+  /** Links that new calls avoid. Each link is closed when its calls have finished. */
   private readonly draining = new Set<ServerLink>();
   private isClosed = false;
 
@@ -119,6 +121,20 @@ export class Endpoint {
   leaveAddress(link: ServerLink): void {
     if (this.isClosed || link !== this.client || link.peer === undefined || !this.hasSeveralServers) return;
     this.world.names?.avoidAddress(link.peer);
+    this.retire(link);
+  }
+
+  noteDenial(link: ServerLink): void {
+    this.deniedLink = link;
+  }
+
+  /** Moves new calls to a new connection if a call was denied, because only a handshake shows a renewed certificate. */
+  replaceDeniedLink(): void {
+    if (!this.isClosed && this.client !== undefined && this.client === this.deniedLink)
+      this.retire(this.client);
+  }
+
+  private retire(link: ServerLink): void {
     this.client = undefined;
     this.clusterIdRequest = undefined;
     this.draining.add(link);

@@ -88,15 +88,23 @@ export class Lifecycle {
     else void orTimeout(this.world, CLEANUP_WAIT_MS, cleanups.idle()).then(() => connections.closeControl());
   }
 
+  /** Resolves at the timeout at the latest. While a callback runs, the client stays open even after that (rule 8.5). */
   async shutdown(timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
     this.drained ??= this.drain();
-    await orTimeout(this.world, timeoutMs, this.drained, signal).catch(() => {});
-    // A callback that is still running keeps its locks until they expire, but need not keep the client's leases.
-    const leases = this.criticalSections.isIdle ? [] : [...this.kept].filter(({ isLease }) => isLease);
-    release(leases);
-    this.close();
-    if (leases.length === 0) this.connections.closeControl();
-    else await orTimeout(this.world, CLEANUP_WAIT_MS, this.cleanups.idle(), signal);
+    const { drained, criticalSections } = this;
+    const waitForDrain = (ms: number, stop?: AbortSignal): Promise<unknown> =>
+      orTimeout(this.world, ms, drained, stop).catch(() => {});
+    const finish = (): void => {
+      this.close();
+      this.connections.closeControl();
+    };
+    await waitForDrain(timeoutMs, signal);
+    if (criticalSections.isIdle) finish();
+    else
+      void criticalSections
+        .idle()
+        .then(() => waitForDrain(Math.max(timeoutMs, CLEANUP_WAIT_MS)))
+        .then(finish);
   }
 
   private stopWaits(): void {
@@ -116,14 +124,10 @@ export class Lifecycle {
     if (!this.operations.isIdle) await this.operations.idle();
     this.acceptsCalls = false;
     await this.connections.data.queue.admitted.idle();
-    release(this.kept);
+    for (const alive of this.kept) {
+      alive.close();
+      alive.releaseAtShutdown?.();
+    }
     await this.cleanups.idle();
-  }
-}
-
-function release(kept: Iterable<KeepAlive>): void {
-  for (const alive of kept) {
-    alive.close();
-    alive.releaseAtShutdown?.();
   }
 }

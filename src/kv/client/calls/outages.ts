@@ -1,7 +1,9 @@
 import type { KvCallOptions } from "../arguments/call-options.ts";
-import { KvUnavailableError, KvUncertainError } from "../errors.ts";
+import { KvDeniedError, type KvError, KvUnavailableError, type KvUncertainError } from "../errors.ts";
+import { notify } from "./callbacks.ts";
+import { type Job, REJECTED_PAUSE_MAX_MS } from "./job.ts";
 import type { ServerList } from "./server-list.ts";
-import { hasCode, isHopeless } from "./try-failure.ts";
+import { hasCode, isHopeless, isOutage, isRejection } from "./try-failure.ts";
 
 /** Called once with the error when no server responds, and with undefined when a server responds again. */
 export type OnOutage = (error: KvUnavailableError | KvUncertainError | undefined) => void;
@@ -13,8 +15,11 @@ export const FULL_STORE_PAUSE_MS = 1_000;
 /** How long an operation may be cut off before a client without `onOutage` logs a warning. */
 const WARNING_MS = 10_000;
 
-export function isOutage(error: unknown): error is KvUnavailableError | KvUncertainError {
-  return error instanceof KvUnavailableError || error instanceof KvUncertainError;
+export interface RetryOptions extends KvCallOptions {
+  /** Retries an outage even if the client has never reached a server. */
+  readonly beforeFirstContact?: true;
+  /** The job that makes the request. It retries more errors than a watch or a wait for a lock does. */
+  readonly job?: Job | undefined;
 }
 
 /** Keeps operations without a deadline, such as watches, retrying while no server responds. */
@@ -24,6 +29,8 @@ export class Outages {
   private hasWarned = false;
   private isOn = false;
   private recoveries = 0;
+  /** How many requests of jobs are being rejected. The outage lasts until all succeed, even if other calls work. */
+  private rejectedRequests = 0;
 
   constructor(servers: ServerList, tell?: OnOutage) {
     this.servers = servers;
@@ -33,46 +40,54 @@ export class Outages {
   /**
    * Repeats `call` until a server responds. It gives up if the caller has set a timeout, if `isLate` returns true, if
    * no retry can succeed, or if the client has never reached a server, because the addresses may be wrong.
-   * `beforeFirstContact` lifts the last of these limits. `call` may report each failed attempt to its argument, so that
-   * the warning does not have to wait for the call's timeout.
+   * `RetryOptions` lift these limits. `call` may report each failed attempt to its argument, so that the warning does
+   * not have to wait for the call's timeout.
    */
   async outlast<Result>(
-    { timeoutMs, signal, beforeFirstContact }: KvCallOptions & { readonly beforeFirstContact?: true },
+    options: RetryOptions,
     call: (onFailure: (reason: string) => void) => Promise<Result>,
     isLate: () => boolean = () => false,
   ): Promise<Result> {
-    let cutOff: { readonly sinceMs: number; readonly recoveries: number } | undefined;
-    const onFailure = (reason: string): void => {
-      const nowMs = this.servers.world.nowMs();
-      if (cutOff?.recoveries !== this.recoveries) cutOff = { sinceMs: nowMs, recoveries: this.recoveries };
-      if (nowMs - cutOff.sinceMs >= WARNING_MS) this.warn(reason);
-    };
-    for (;;) {
-      const { recoveries } = this;
-      try {
-        const result = await call(onFailure);
-        this.hasWarned = false;
-        this.note(undefined);
-        return result;
-      } catch (error) {
-        if (
-          !isOutage(error) ||
-          timeoutMs !== undefined ||
-          (!this.servers.shared.hasReachedServer && !beforeFirstContact) ||
-          isHopeless(error) ||
-          isLate()
-        )
-          throw error;
-        // Record an outage only if no outage has ended since this call began. Otherwise, this failure is outdated.
-        if (recoveries === this.recoveries) this.note(error);
-        onFailure(error.message);
-        await this.pause(PAUSE_MS, signal);
+    const { signal, job } = options;
+    const onFailure = this.warnIfProlonged();
+    let rejections = 0;
+    let denial: KvDeniedError | undefined;
+    let result: Result;
+    try {
+      for (let failures = 0; ; failures++) {
+        const { recoveries } = this;
+        try {
+          result = await call(onFailure);
+          break;
+        } catch (error) {
+          if (!this.retries(options, error) || isLate()) throw error;
+          if (error instanceof KvDeniedError) denial = error;
+          if (isRejection(error) || !isOutage(error)) {
+            if (++rejections === 1) this.rejectedRequests += 1;
+            this.servers.replaceDeniedConnections();
+            // The certificate's files may have been renewed already, so a new connection gets a try before any report.
+            if (failures === 0) continue;
+          }
+          if (job !== undefined && denial !== undefined) job.denial = denial;
+          // Record an outage only if no outage has ended since this call began. Otherwise, this failure is outdated.
+          if (recoveries === this.recoveries) this.note(asOutage(error));
+          onFailure(error.message);
+          await this.pause(Math.min(PAUSE_MS * 2 ** rejections, REJECTED_PAUSE_MAX_MS), signal);
+        }
       }
+    } finally {
+      if (rejections > 0) this.rejectedRequests -= 1;
     }
+    if (job !== undefined) job.denial = undefined;
+    if (this.rejectedRequests === 0) {
+      this.hasWarned = false;
+      this.note(undefined);
+    }
+    return result;
   }
 
   /** Like `outlast`, but also waits for space. Servers whose disks are full refuse even renewals. */
-  async outlastFullStore<Result>(options: KvCallOptions, call: () => Promise<Result>): Promise<Result> {
+  async outlastFullStore<Result>(options: RetryOptions, call: () => Promise<Result>): Promise<Result> {
     for (;;) {
       try {
         return await this.outlast(options, call);
@@ -88,20 +103,42 @@ export class Outages {
     return this.servers.pauses.wait(ms, signal);
   }
 
+  private retries({ timeoutMs, beforeFirstContact, job }: RetryOptions, error: unknown): error is KvError {
+    if (job?.retries(error)) return true;
+    if (!isOutage(error) || isHopeless(error) || timeoutMs !== undefined) return false;
+    return this.servers.shared.hasReachedServer || beforeFirstContact === true;
+  }
+
+  /** Returns a function that receives the consecutive failures of one operation. */
+  private warnIfProlonged(): (reason: string) => void {
+    let cutOff: { readonly sinceMs: number; readonly recoveries: number } | undefined;
+    return (reason) => {
+      const nowMs = this.servers.world.nowMs();
+      if (cutOff?.recoveries !== this.recoveries) cutOff = { sinceMs: nowMs, recoveries: this.recoveries };
+      if (nowMs - cutOff.sinceMs >= WARNING_MS) this.warn(reason);
+    };
+  }
+
   private warn(reason: string): void {
     if (this.tell !== undefined || this.hasWarned) return;
     this.hasWarned = true;
     const message = `no Sundial server has been available for ${WARNING_MS / 1_000} s (${reason})`;
-    this.servers.world.warn?.(
-      `${message}; the client keeps retrying. Check the servers and their addresses`,
-      "SUNDIAL_OUTAGE",
-    );
+    const suspects =
+      this.rejectedRequests > 0
+        ? "the client's certificate and permissions"
+        : "the servers and their addresses";
+    this.servers.world.warn?.(`${message}; the client keeps retrying. Check ${suspects}`, "SUNDIAL_OUTAGE");
   }
 
   private note(error: Parameters<OnOutage>[0]): void {
     if (this.isOn === (error !== undefined)) return;
     this.isOn = !this.isOn;
     if (!this.isOn) this.recoveries += 1;
-    this.tell?.(error);
+    notify(this.servers.world, "onOutage", () => this.tell?.(error));
   }
+}
+
+/** Wraps a denial or a refusal, so that the callback receives only the errors that its type declares. */
+function asOutage(error: KvError): KvUnavailableError | KvUncertainError {
+  return isOutage(error) ? error : new KvUnavailableError(error.message, [], error.status, error);
 }

@@ -145,6 +145,11 @@ export class ServerList {
     for (const list of lists) list.survey = this.survey;
   }
 
+  /** Makes the client's next calls avoid each connection on which a call was denied. */
+  replaceDeniedConnections(): void {
+    for (const list of this.shared.lists) for (const endpoint of list.endpoints) endpoint.replaceDeniedLink();
+  }
+
   after(endpoint: Endpoint): Endpoint {
     const next = this.endpoints.indexOf(endpoint) + 1;
     return this.endpoints[next % this.endpoints.length]!;

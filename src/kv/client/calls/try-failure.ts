@@ -15,7 +15,13 @@ import {
   isRevokedError,
   timeoutReason,
 } from "../../platform/liveness/failure-reason.ts";
-import { KvError, type KvErrorCode, KvUnavailableError, type ServerFailure } from "../errors.ts";
+import {
+  KvError,
+  type KvErrorCode,
+  KvUnavailableError,
+  KvUncertainError,
+  type ServerFailure,
+} from "../errors.ts";
 
 /** Whether a call failed because the servers do not know the procedure. */
 export function areTooOld(error: unknown): boolean {
@@ -28,6 +34,15 @@ export const HOPELESS: WeakSet<Error> = new WeakSet();
 
 export function isHopeless(error: Error): boolean {
   return HOPELESS.has(error);
+}
+
+export function isOutage(error: unknown): error is KvUnavailableError | KvUncertainError {
+  return error instanceof KvUnavailableError || error instanceof KvUncertainError;
+}
+
+/** Whether a call was denied, or failed in another way that lasts until an operator acts, as with a bad certificate. */
+export function isRejection(error: unknown): boolean {
+  return hasCode(error, "DENIED") || (isOutage(error) && isHopeless(error));
 }
 
 /** Whether a call failed because the client's or the server's certificate is missing or not accepted. */

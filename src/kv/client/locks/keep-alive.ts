@@ -47,8 +47,8 @@ export class KeepAlive {
   releaseAtShutdown: (() => void) | undefined;
   /** Called when the lease or lock is lost, before its signal is aborted. */
   onLost: (() => void) | undefined;
-  /** True for a lease, and false for a lock. */
-  isLease = false;
+  /** True if the event loop has stood still for so long since the last renewal that the next one was late. */
+  wasBlocked = false;
   private readonly stopped = new AbortController();
   private readonly world: ClientWorld;
   private readonly kept: Set<KeepAlive>;
@@ -59,6 +59,8 @@ export class KeepAlive {
   private readonly warned = new AbortController();
   private since: Moment;
   private validMs: number;
+  /** When the next expiry check is due, on the clock `ClientWorld.bootMs`. */
+  private tickDueMs = Number.POSITIVE_INFINITY;
   private isRenewing = false;
   private isClosed = false;
   /** The latest permission error since the last successful renewal. */
@@ -140,7 +142,9 @@ export class KeepAlive {
    * the state also reads the clock.
    */
   private checkClock(): void {
-    if (!this.ended.signal.aborted && this.leftMs <= 0) this.lose(`it ${this.renewalProblem}`);
+    if (this.ended.signal.aborted) return;
+    this.wasBlocked ||= this.world.bootMs() - this.tickDueMs > this.validMs * RENEW_PART;
+    if (this.leftMs <= 0) this.lose(`it ${this.renewalProblem}`);
   }
 
   private tick(): void {
@@ -150,7 +154,9 @@ export class KeepAlive {
     const toRenewalMs = this.validMs * RENEW_PART - passedSince(this.world, this.since);
     if (toRenewalMs <= 0 && !this.isRenewing) void this.renewOnce(Math.min(leftMs, RENEWAL_MAX_MS));
     const nextMs = this.isRenewing ? leftMs : Math.min(leftMs, toRenewalMs);
-    this.cancelTick = this.world.after(Math.min(nextMs, TICK_MAX_MS), () => this.tick());
+    const delayMs = Math.min(nextMs, TICK_MAX_MS);
+    this.tickDueMs = this.world.bootMs() + delayMs;
+    this.cancelTick = this.world.after(delayMs, () => this.tick());
   }
 
   private async renewOnce(timeoutMs: number): Promise<void> {
@@ -166,6 +172,7 @@ export class KeepAlive {
       this.since = since;
       this.validMs = validMs;
       this.denial = undefined;
+      this.wasBlocked = false;
     } catch (error) {
       if (error instanceof KvDeniedError) this.denial = error;
       // A failed renewal is not reported here. It is retried if time remains, and otherwise the expiry check signals

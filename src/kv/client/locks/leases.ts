@@ -213,7 +213,6 @@ export class KvLeases {
       const delivery = core.controlDelivery(KV_LEASE_REVOKE, {}, { writes: core.writes });
       return core.lifecycle.cleanUp(revokeLease(delivery, id), waitMs);
     };
-    alive.isLease = true;
     if (isOwn) alive.releaseAtShutdown = () => void revoke();
     return new KvLease(id, held.validMs, alive, revoke);
   }

@@ -11,11 +11,11 @@ import {
 import { lockOf } from "../../protocol/lease.ts";
 import type { KvCallOptions } from "../arguments/call-options.ts";
 import { Delivery } from "../calls/delivery.ts";
-import { isOutage } from "../calls/outages.ts";
+import type { RetryOptions } from "../calls/outages.ts";
 import type { ServerList } from "../calls/server-list.ts";
 import type { SessionSource } from "../calls/session-pool.ts";
 import { conditionOf, deleteOutcome, NO_SESSION, REFUSED, writeInSession } from "../calls/session-writes.ts";
-import { isHopeless } from "../calls/try-failure.ts";
+import { isHopeless, isOutage } from "../calls/try-failure.ts";
 import type { ClientCore } from "../client-core.ts";
 import { KvTakenError, KvUnavailableError } from "../errors.ts";
 import { noteCancelled } from "../watches/watch-lines.ts";
@@ -30,7 +30,7 @@ export type LockRequest = Omit<KvLockArgs, "session" | "sequence">;
 export type Placing = KvLockOk | "taken" | "lost";
 
 /** The limits of a wait for a lock. */
-export interface LockWait extends KvCallOptions {
+export interface LockWait extends RetryOptions {
   /** When the wait ends, on the clock `ClientWorld.nowMs`. */
   readonly endMs: number;
   readonly ttlMs: number;

@@ -3,6 +3,7 @@ import type { KvLockOk } from "../../gen/kv.ts";
 import { ArgumentError } from "../arguments/argument-error.ts";
 import { type KvBytes, keyBytes, valueBytes } from "../arguments/key-value-bytes.ts";
 import { checkedTtl, millisecondsOf, signalOf } from "../arguments/read-arguments.ts";
+import type { Job } from "../calls/job.ts";
 import { ReservedSession } from "../calls/session-pool.ts";
 import type { ClientCore } from "../client-core.ts";
 import { KvCancelledError, type KvError, KvUnavailableError } from "../errors.ts";
@@ -41,7 +42,8 @@ export class LockWaiter {
   private readonly stop = new AbortController();
   private isBehindHolder = false;
 
-  constructor(core: ClientCore, name: KvBytes, options: KvLockOptions, scope: KeyScope) {
+  /** @param job  the candidacy for which the lock is acquired, if any */
+  constructor(core: ClientCore, name: KvBytes, options: KvLockOptions, scope: KeyScope, job?: Job) {
     const { waitMs = Number.POSITIVE_INFINITY, value = "", timeoutMs } = options;
     const ttlMs = checkedTtl(options.ttlMs ?? DEFAULT_TTL_MS);
     this.core = core;
@@ -56,7 +58,7 @@ export class LockWaiter {
       onlyIfFree: this.waitMs === 0,
     };
     this.claim = { name: this.request.name, place: undefined };
-    this.wait = { timeoutMs, signal: this.stop.signal, ttlMs, endMs: core.world.nowMs() + this.waitMs };
+    this.wait = { timeoutMs, signal: this.stop.signal, job, ttlMs, endMs: core.world.nowMs() + this.waitMs };
   }
 
   /** Waits for the lock. Rejects with `KvTakenError` if it is still held after `waitMs`, or with any call's errors. */
@@ -108,6 +110,7 @@ export class LockWaiter {
         // This call is not cancelled, because only its response names the entry that would have to be deleted.
         return joinQueue(core, request, { timeoutMs: wait.timeoutMs }, session);
       }).finally(() => session.release());
+      if (wait.job !== undefined) wait.job.hasSucceeded = true;
       if (entry === "taken") throw taken(request.name);
       const lock = entry === "lost" ? undefined : await this.holdOrLeave(entry, since);
       if (lock !== undefined) return lock;

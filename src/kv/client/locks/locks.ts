@@ -5,6 +5,7 @@
 import type { KvLockOk } from "../../gen/kv.ts";
 import type { KvCallOptions } from "../arguments/call-options.ts";
 import type { KvBytes } from "../arguments/key-value-bytes.ts";
+import type { Job } from "../calls/job.ts";
 import { CLEANUP_WAIT_MS } from "../calls/lifecycle.ts";
 import type { ClientCore } from "../client-core.ts";
 import { KvLostError } from "../errors.ts";
@@ -16,6 +17,9 @@ import { OwnEntry } from "./own-entry.ts";
 
 /** @internal The errors that ended a critical section whose lock was lost, such as the refusal of a fenced write. */
 export const THROWN_AFTER_LOSS: WeakSet<object> = new WeakSet();
+
+/** How long a callback may run after the loss of its lock before the client logs a warning. */
+const OVERRUN_WARNING_MS = 5_000;
 
 export interface KvLockOptions extends KvCallOptions {
   /**
@@ -51,6 +55,8 @@ export class KvLock {
   private readonly alive: KeepAlive;
   private readonly ttlMs: number;
   private released: Promise<void> | undefined;
+  /** Set while a callback of the application runs under the lock. */
+  private onLostDuringCallback: (() => void) | undefined;
   /** @internal True if the release found that another client had deleted the entry. */
   wasDeleted = false;
   /**
@@ -88,7 +94,10 @@ export class KvLock {
     const forget = (): void => core.locks.remove(this.entry);
     this.entry = new OwnEntry(ownPlace, this.alive, forget);
     core.locks.add(this.entry);
-    this.alive.onLost = forget;
+    this.alive.onLost = () => {
+      forget();
+      this.onLostDuringCallback?.();
+    };
     this.alive.releaseAtShutdown = () => void this.release();
   }
 
@@ -140,13 +149,39 @@ export class KvLock {
   }
 
   /** @internal Deletes the entry of a released lock again, and waits for that through an outage. */
-  async removeEntry(signal: AbortSignal): Promise<void> {
-    await this.core.outages.outlast({ signal }, () => leaveQueue(this.core, this.entry.place, signal));
+  async removeEntry(signal: AbortSignal, job?: Job): Promise<void> {
+    await this.core.outages.outlast({ signal, job }, () => leaveQueue(this.core, this.entry.place, signal));
   }
 
   /** @internal See `KeepAlive.interrupt`. */
   interrupt(reason: unknown): void {
     this.alive.interrupt(reason);
+  }
+
+  /** @internal Runs a callback of the application, and warns once if it continues after a loss (rule 6.15). */
+  async runCallback<Result>(work: (lock: KvLock) => Promise<Result>): Promise<Result> {
+    const { world } = this.core;
+    let stopTimer: (() => void) | undefined;
+    const warn = (): void => {
+      stopTimer?.();
+      const cause = this.alive.wasBlocked
+        ? ". Its renewals were late because the event loop was blocked, or the process was paused"
+        : "";
+      world.warn?.(
+        `a callback is still running ${OVERRUN_WARNING_MS / 1_000} s after the lock ${this.name} was lost, so another client may hold that lock; stop the callback when lock.signal is aborted${cause}`,
+        "SUNDIAL_LOCK_LOST",
+      );
+    };
+    this.onLostDuringCallback = () => {
+      // Unlike `after`, `every` does not keep the process alive.
+      stopTimer ??= world.every(OVERRUN_WARNING_MS, warn);
+    };
+    try {
+      return await work(this);
+    } finally {
+      this.onLostDuringCallback = undefined;
+      stopTimer?.();
+    }
   }
 
   /** @internal See `KvClient.withLock`. */

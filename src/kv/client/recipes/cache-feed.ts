@@ -1,5 +1,6 @@
 import { KvEventKind, type KvWatchOk } from "../../gen/kv.ts";
 import type { BackgroundReadOptions } from "../calls/delivery-limits.ts";
+import type { Job } from "../calls/job.ts";
 import { hasCode } from "../calls/try-failure.ts";
 import type { KvDeleteRangeOptions } from "../keys/transaction.ts";
 import { WAIT_MS, type Watch } from "../watches/watch.ts";
@@ -11,6 +12,7 @@ import type { Store } from "./store.ts";
 interface FeedOptions {
   readonly range: KvDeleteRangeOptions;
   readonly maxBytes: number;
+  readonly job: Job;
   /** Ends the feed. */
   readonly signal: AbortSignal;
   /** Called after the pairs have reached a revision. */
@@ -34,7 +36,7 @@ export class CacheFeed {
   constructor(store: Store, options: FeedOptions) {
     this.store = store;
     this.options = options;
-    this.watch = store.pagedWatch({ ...options.range, signal: options.signal });
+    this.watch = store.pagedWatch({ ...options.range, signal: options.signal }, options.job);
   }
 
   get isCurrent(): boolean {
@@ -79,8 +81,8 @@ export class CacheFeed {
   /** Applies the next changes. Polls may overlap, so that a caller need not wait for the end of a long poll. */
   async poll(waitMs: number): Promise<void> {
     if (await this.applyNext(waitMs)) return;
-    const { signal } = this.options;
-    this.reloading ??= this.store.core.outages.outlast({ signal }, () =>
+    const { signal, job } = this.options;
+    this.reloading ??= this.store.core.outages.outlast({ signal, job }, () =>
       this.load({ signal, finishesDownload: true }),
     );
     await this.reloading;

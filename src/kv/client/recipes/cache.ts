@@ -6,6 +6,7 @@ import type { KvCallOptions, KvRangeOptions } from "../arguments/call-options.ts
 import { type KvBytes, keyBytes } from "../arguments/key-value-bytes.ts";
 import { CALL_OPTIONS } from "../arguments/known-options.ts";
 import { boundsOf, checkedInteger, limitsOf, throwIfAborted } from "../arguments/read-arguments.ts";
+import { Job } from "../calls/job.ts";
 import { Pauses } from "../calls/pauses.ts";
 import { hasCode } from "../calls/try-failure.ts";
 import { KvCancelledError, KvUnavailableError } from "../errors.ts";
@@ -24,6 +25,11 @@ export interface KvCacheOptions
     Pick<KvRangeOptions, "prefix" | "start" | "end" | "withoutLocks"> {
   /** The cache fails with `KvLimitError` if its keys and values exceed this size. Default: 64 MiB. */
   readonly maxBytes?: number | undefined;
+  /**
+   * If true, the first load is repeated until a server responds, so the program can start before its cluster. Only
+   * `signal` limits the wait. Default: false.
+   */
+  readonly waitForCluster?: boolean | undefined;
 }
 
 /** The changes that have brought a cache to `revision`. */
@@ -38,12 +44,14 @@ const POLL_PAUSE_MS = 100;
 
 /**
  * A local copy of a key range, which always shows one revision and keeps serving during an outage. After it is closed
- * or has failed permanently, its methods throw the reason.
+ * or has failed permanently, its methods throw the reason. While the servers deny it, `get` and `entries` throw a
+ * `KvDeniedError`.
  */
 export class KvCache<Value = Buffer> {
   private readonly store: Store;
   private readonly scope: Scope<Value>;
   private readonly bounds: KeySpan;
+  private readonly job: Job;
   private readonly feed: CacheFeed;
   private readonly stop = new AbortController();
   private readonly backlogs = new Set<ChangeBacklog>();
@@ -58,7 +66,9 @@ export class KvCache<Value = Buffer> {
     options: KvCacheOptions,
   ): Promise<KvCache<Value>> {
     const cache = new KvCache(store, scope, options);
-    await cache.feed.load(limitsOf(options));
+    const limits = limitsOf(options);
+    await (options.waitForCluster ? cache.loadWhenAvailable(limits) : cache.feed.load(limits));
+    cache.job.hasSucceeded = true;
     cache.feed.follow().catch((error: unknown) => cache.end(error));
     return cache;
   }
@@ -68,7 +78,9 @@ export class KvCache<Value = Buffer> {
     this.scope = scope;
     this.waits = new Pauses(store.core.world);
     this.bounds = boundsOf(options);
+    this.job = new Job(options.waitForCluster);
     this.feed = new CacheFeed(store, {
+      job: this.job,
       range: { ...this.bounds, withoutLocks: options.withoutLocks },
       maxBytes: checkedInteger("maxBytes", options.maxBytes ?? DEFAULT_MAX_BYTES),
       signal: this.stop.signal,
@@ -154,11 +166,25 @@ export class KvCache<Value = Buffer> {
     this.close();
   }
 
+  private async loadWhenAvailable(limits: KvCallOptions): Promise<void> {
+    const { lifecycle, outages } = this.store.core;
+    const loading = lifecycle.controller(limits.signal);
+    const { signal } = loading;
+    try {
+      await outages.outlast({ signal, job: this.job }, () => this.feed.load({ ...limits, signal }));
+    } catch (error) {
+      throw signal.reason ?? error;
+    } finally {
+      loading.abort();
+    }
+  }
+
   /** A shutdown stops the feed at once, but the work that it waits for can still read the last revision (rule 13.5). */
   private requireReadable(): void {
     const { signal } = this.stop;
-    if (hasCode(signal.reason, "CLOSED") && this.store.core.lifecycle.isFinishingWork) return;
-    signal.throwIfAborted();
+    if (!hasCode(signal.reason, "CLOSED") || !this.store.core.lifecycle.isFinishingWork)
+      signal.throwIfAborted();
+    if (this.job.denial !== undefined) throw this.job.denial;
   }
 
   /**

@@ -1,4 +1,4 @@
-import { KV_ENTRIES, KvConsistency, KvStatus } from "../../gen/kv.ts";
+import { KV_ENTRIES, KV_WITH_VALUES, KvConsistency, KvStatus } from "../../gen/kv.ts";
 import type { KvCallOptions } from "../arguments/call-options.ts";
 import type { ClientCore } from "../client-core.ts";
 
@@ -6,6 +6,10 @@ import type { ClientCore } from "../client-core.ts";
 export interface KeyExpiry {
   readonly leftMs: number;
   readonly term: number;
+  readonly hasLease: boolean;
+  readonly value: Uint8Array;
+  /** The revision of the store at which the key was read. */
+  readonly revision: number;
 }
 
 /** A smaller decrease could come from reading a renewed lease at a slightly later point of its cycle. */
@@ -20,7 +24,7 @@ export async function readExpiry(
   const delivery = core.delivery(KV_ENTRIES, limits);
   const { header, result } = await delivery.carryOut(KV_ENTRIES, {
     span: { start: key, end: key },
-    flags: 0,
+    flags: KV_WITH_VALUES,
     separator: 0,
     limit: 1,
     revision: 0,
@@ -29,7 +33,15 @@ export async function readExpiry(
   });
   if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
   const [entry] = result.ok.entries;
-  return entry && { leftMs: entry.leftMs, term: header.term };
+  return (
+    entry && {
+      leftMs: entry.leftMs,
+      term: header.term,
+      hasLease: entry.ttlMs > 0,
+      value: entry.pair.value,
+      revision: header.revision,
+    }
+  );
 }
 
 /** Whether the key's owner may be dead. Times of different terms are not comparable, because an election can restart a TTL. */

@@ -1,15 +1,19 @@
 /** Classifies the errors of a leader's callback, which the application may have wrapped or grouped (rule 15.1). */
-import { isOutage } from "../calls/outages.ts";
-import { hasCode } from "../calls/try-failure.ts";
+import { hasCode, isOutage, isRejection } from "../calls/try-failure.ts";
 import { KvCancelledError } from "../errors.ts";
 import { THROWN_AFTER_LOSS } from "../locks/locks.ts";
 
 type Test = (error: unknown) => boolean;
 
-/** Whether an outage, or the loss of any lock or lease, has contributed to the error. */
+/** Whether an outage, a denial, or the loss of any lock or lease, has contributed to the error. */
 export function isDisruption(error: unknown): boolean {
   const isLoss: Test = (cause) => hasCode(cause, "GONE") || THROWN_AFTER_LOSS.has(cause as object);
-  return matchCauses(error, (cause) => isOutage(cause) || isLoss(cause)).includes(true);
+  return matchCauses(error, (cause) => isOutage(cause) || isRejection(cause) || isLoss(cause)).includes(true);
+}
+
+/** Whether a denial or a certificate error has contributed to the error. */
+export function wasRejected(error: unknown): boolean {
+  return matchCauses(error, isRejection).includes(true);
 }
 
 /** Whether a cancellation or a shutdown has contributed to the error. `stop` must be aborted. */

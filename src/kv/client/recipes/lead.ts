@@ -2,10 +2,11 @@ import { loadBuiltin } from "../../../base/load-builtin.ts";
 import { onAbort } from "../../../oncrpc/client/abort-watch.ts";
 import { LEAD_OPTIONS } from "../arguments/known-options.ts";
 import { signalOf } from "../arguments/read-arguments.ts";
+import { Job, REJECTED_PAUSE_MAX_MS } from "../calls/job.ts";
 import { hasCode } from "../calls/try-failure.ts";
 import type { ClientCore } from "../client-core.ts";
 import type { KvLock, KvLockOptions } from "../locks/locks.ts";
-import { isCancellation, isDisruption, onlyReflects } from "./lead-errors.ts";
+import { isCancellation, isDisruption, onlyReflects, wasRejected } from "./lead-errors.ts";
 
 export interface KvLeadOptions extends Pick<KvLockOptions, "ttlMs" | "value"> {
   /** Ends the campaign. A leader's `lock.signal` is aborted, and the lock is released when the callback has ended. */
@@ -18,7 +19,7 @@ const PAUSE_MS = 200;
 /** Implements `KvClient.lead`. */
 export async function lead<Result>(
   core: ClientCore,
-  acquire: (options: KvLockOptions) => Promise<KvLock>,
+  acquire: (options: KvLockOptions, job: Job) => Promise<KvLock>,
   work: (lock: KvLock) => Promise<Result>,
   options: KvLeadOptions,
 ): Promise<Result | undefined> {
@@ -27,19 +28,20 @@ export async function lead<Result>(
   lifecycle.requireOpen();
   const stop = lifecycle.controller(signalOf(options));
   const { signal } = stop;
+  const job = new Job();
   let previous: KvLock | undefined;
   const join = async (): Promise<KvLock> => {
     // On a gateway, the entry of a lost lock can outlast an outage by its whole TTL, and would block every candidate.
-    await previous?.removeEntry(signal);
-    previous = await acquire({ ttlMs, value, signal });
+    await previous?.removeEntry(signal, job);
+    previous = await acquire({ ttlMs, value, signal }, job);
     return previous;
   };
   try {
     while (!signal.aborted) {
       const lock = await campaign(core, join, signal);
       const outcome = await lifecycle.criticalSections.track(serveTerm(core, lock, work, signal));
-      if (outcome !== undefined) return outcome.value;
-      await outages.pause(PAUSE_MS, signal);
+      if (outcome?.status === "fulfilled") return outcome.value;
+      await outages.pause(wasRejected(outcome?.reason) ? REJECTED_PAUSE_MAX_MS : PAUSE_MS, signal);
     }
   } catch (error) {
     if (!signal.aborted || !isCancellation(error, signal)) throw error;
@@ -67,19 +69,22 @@ async function campaign(
   }
 }
 
-/** Runs `work`, and then releases the lock. Returns undefined if a loss, an outage or `stop` has left no result. */
+/**
+ * Runs `work`, and then releases the lock. Throws only an error that ends the candidacy, and returns undefined for
+ * a result that a loss has made void.
+ */
 async function serveTerm<Result>(
   { world }: ClientCore,
   lock: KvLock,
   work: (lock: KvLock) => Promise<Result>,
   stop: AbortSignal,
-): Promise<PromiseFulfilledResult<Result> | undefined> {
+): Promise<PromiseSettledResult<Result> | undefined> {
   const stopListening = onAbort(stop, () => lock.interrupt(stop.reason));
   const run = async (): Promise<Result> => {
     // Let the caller count this critical section first, in case `work` starts a shutdown.
     await Promise.resolve();
     stop.throwIfAborted();
-    return work(lock);
+    return lock.runCallback(work);
   };
   const [outcome] = await Promise.allSettled([run()]);
   stopListening();
@@ -92,8 +97,8 @@ async function serveTerm<Result>(
   if (!isVoid && !wasStopped && !isDisruption(error)) throw error;
   if (!onlyReflects(error, stop) && !onlyReflects(error, lock.signal))
     world.warn?.(
-      `the leader of ${lock.name} failed during a loss, an outage or a shutdown: ${loadBuiltin("node:util").inspect(error)}`,
+      `the leader of ${lock.name} failed during a loss, an outage, a denial or a shutdown: ${loadBuiltin("node:util").inspect(error)}`,
       "SUNDIAL_LEADER_FAILED",
     );
-  return undefined;
+  return outcome;
 }

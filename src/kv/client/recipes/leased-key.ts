@@ -1,11 +1,27 @@
-import { KV_LEASE_GRANT, KV_LEASE_REVOKE } from "../../gen/kv.ts";
+import {
+  KV_LEASE_GRANT,
+  KV_LEASE_MIN_MS,
+  KV_LEASE_REVOKE,
+  KV_TXN,
+  KvField,
+  KvOpKind,
+  KvRelation,
+} from "../../gen/kv.ts";
 import { orTimeout } from "../../platform/or-timeout.ts";
 import type { KvCallOptions } from "../arguments/call-options.ts";
 import { checkedTtl, throwIfAborted } from "../arguments/read-arguments.ts";
+import type { Job } from "../calls/job.ts";
 import { CLEANUP_WAIT_MS } from "../calls/lifecycle.ts";
+import { NO_SESSION, transactionOutcome, writeInSession } from "../calls/session-writes.ts";
+import { leaseBytes } from "../locks/lease-id.ts";
 import { newLeaseId, RENEW_EVERY_MAX_MS, revokeLease } from "../locks/leases.ts";
 import { TIMER_MAX_MS } from "../locks/lock-waiter.ts";
 import type { Store } from "./store.ts";
+
+export interface Pair {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+}
 
 /**
  * The successive leases of a registered key. `KvRegistration` and `kv_client put --ttl -- COMMAND` each decide when
@@ -51,7 +67,7 @@ export class LeasedKey {
   }
 
   /** Renews the lease through outages of any length. Resolves when the lease has ended or `signal` is aborted. */
-  async renewUntilGone(signal: AbortSignal): Promise<void> {
+  async renewUntilGone(signal: AbortSignal, job?: Job): Promise<void> {
     const { lease, ttlMs } = this;
     const { core, leases } = this.store;
     const renew = async (): Promise<boolean> => {
@@ -64,7 +80,7 @@ export class LeasedKey {
     do {
       const dueMs = this.renewedMs + Math.min(ttlMs / 3, RENEW_EVERY_MAX_MS);
       await core.outages.pause(Math.max(0, dueMs - core.world.bootMs()), signal);
-    } while (!signal.aborted && (await core.outages.outlastFullStore({ signal }, renew)));
+    } while (!signal.aborted && (await core.outages.outlastFullStore({ signal, job }, renew)));
   }
 
   async revoke(limits: KvCallOptions = {}): Promise<void> {
@@ -75,12 +91,37 @@ export class LeasedKey {
     this.lease = undefined;
   }
 
-  /** Revokes the lease. If no server responds, the lease expires after its TTL. */
-  async end(): Promise<void> {
+  /**
+   * Revokes the lease. If no server responds, the lease expires after its TTL.
+   * @param shared  the pair of a shared registration, which other processes get time to take over
+   */
+  async end(shared?: Pair): Promise<void> {
     const { lifecycle, timeoutMs, connections } = this.store.core;
     // Skip the revocation if the client has never reached a server, because it would only delay the caller's error.
     if (!connections.data.shared.hasReachedServer) return;
     const limits = { timeoutMs: this.isRenewed ? timeoutMs : Math.min(timeoutMs, CLEANUP_WAIT_MS) };
-    await lifecycle.cleanUp(this.revoke(limits), limits.timeoutMs);
+    const ending = shared === undefined ? this.revoke(limits) : this.handOver(shared, limits);
+    await lifecycle.cleanUp(ending, limits.timeoutMs);
+  }
+
+  /** Moves the key to a lease with the shortest TTL, and revokes the current lease. This also works during a shutdown. */
+  private async handOver({ key, value }: Pair, limits: KvCallOptions): Promise<void> {
+    const { core, leases } = this.store;
+    if (this.lease === undefined) return;
+    const own = leaseBytes(this.lease);
+    const lease = newLeaseId(core.world);
+    await leases.create(lease, KV_LEASE_MIN_MS, false, core.controlDelivery(KV_LEASE_GRANT, limits));
+    const target = { key, end: new Uint8Array(), number: 0 };
+    const branches = [
+      {
+        checks: [{ ...target, field: KvField.KV_KEY_LEASE, relation: KvRelation.KV_EQUAL, value: own }],
+        ops: [{ ...target, kind: KvOpKind.KV_OP_PUT, value, lease }],
+      },
+      { checks: [], ops: [] },
+    ];
+    const delivery = core.controlDelivery(KV_TXN, limits, { usesQueue: false });
+    const args = { session: NO_SESSION, sequence: 0, branches };
+    await writeInSession(core.sessions, delivery, KV_TXN, args, transactionOutcome);
+    await this.revoke(limits);
   }
 }

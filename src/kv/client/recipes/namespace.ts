@@ -254,7 +254,8 @@ export class KvNamespace<Value = Buffer> {
     work: (lock: KvLock) => Promise<Result>,
     options?: KvLockOptions,
   ): Promise<Result> {
-    return (await this.lock(name, options)).guard(work);
+    const lock = await this.lock(name, options);
+    return lock.guard(() => lock.runCallback(work));
   }
 
   /** Yields the current holder of a lock, and then each new holder. */
@@ -269,7 +270,13 @@ export class KvNamespace<Value = Buffer> {
     options: KvLeadOptions = {},
   ): Promise<Result | undefined> {
     const ownName = keyBytes(name);
-    return lead(this.store.core, (rest) => this.lock(ownName, rest), work, options);
+    const { core } = this.store;
+    return lead(
+      core,
+      (rest, job) => new LockWaiter(core, ownName, rest, this.scope, job).acquire(),
+      work,
+      options,
+    );
   }
 
   /** Keeps a local copy of a key range. */

@@ -1,9 +1,12 @@
 import { onAbort } from "../../../oncrpc/client/abort-watch.ts";
 import { orTimeout } from "../../platform/or-timeout.ts";
+import { ArgumentError } from "../arguments/argument-error.ts";
 import type { KvCallOptions } from "../arguments/call-options.ts";
 import { kindOf, valueBytes } from "../arguments/key-value-bytes.ts";
 import { CALL_OPTIONS } from "../arguments/known-options.ts";
 import { limitsOf } from "../arguments/read-arguments.ts";
+import { notify } from "../calls/callbacks.ts";
+import { Job } from "../calls/job.ts";
 import { hasCode } from "../calls/try-failure.ts";
 import { KvCancelledError, type KvError, KvLostError, KvTakenError } from "../errors.ts";
 import type { KvInput } from "../keys/codecs.ts";
@@ -12,7 +15,7 @@ import type { Scope } from "../keys/scope.ts";
 import { DEFAULT_TTL_MS, TIMER_MAX_MS } from "../locks/lock-waiter.ts";
 import { type KeyExpiry, mayBeExpiring, readExpiry } from "./key-expiry.ts";
 import { LatestValue } from "./latest-value.ts";
-import { LeasedKey } from "./leased-key.ts";
+import { LeasedKey, type Pair } from "./leased-key.ts";
 import type { Store } from "./store.ts";
 
 /** `timeoutMs` and `signal` apply only until the key is registered for the first time. */
@@ -24,13 +27,20 @@ export interface KvRegisterOptions extends KvCallOptions {
    * process warning.
    */
   readonly onLoss?: ((error: KvError) => void) | undefined;
+  /**
+   * If true, several processes can register the same key with the same value, and the key exists while any of them
+   * runs. It outlives the last `close` by 2 seconds, and its value cannot be changed. Default: false.
+   */
+  readonly shared?: boolean | undefined;
+  /**
+   * If true, the first put is repeated until a server responds, so the program can start before its cluster. Only
+   * `signal` limits the wait. Default: false.
+   */
+  readonly waitForCluster?: boolean | undefined;
 }
 
-interface Pair {
-  readonly key: Uint8Array;
-  readonly value: Uint8Array;
-}
-
+/** A process takes over a shared key when this fraction of the TTL is left. A live owner renews it before that. */
+const TAKEOVER_PART = 1 / 2;
 /** How long to wait for an earlier owner's key beyond the TTL, because leases can expire late. */
 const EXPIRY_MARGIN_MS = 3_000;
 
@@ -44,7 +54,11 @@ export class KvRegistration<Value = Buffer> {
   private readonly leased: LeasedKey;
   private readonly onLoss: (error: KvError) => void;
   private readonly stop: AbortController;
+  private readonly job: Job;
+  private readonly isShared: boolean;
   private hasKey = false;
+  /** Until when another process's lease keeps the shared key, on the clock `ClientWorld.bootMs`. */
+  private sharedUntilMs = Number.NEGATIVE_INFINITY;
   private revoked: Promise<void> | undefined;
 
   /** @internal See `KvClient.register`. */
@@ -74,7 +88,7 @@ export class KvRegistration<Value = Buffer> {
     store: Store,
     scope: Scope<Value>,
     pair: Pair,
-    { ttlMs = DEFAULT_TTL_MS, onLoss }: KvRegisterOptions,
+    { ttlMs = DEFAULT_TTL_MS, onLoss, shared, waitForCluster }: KvRegisterOptions,
   ) {
     if (onLoss !== undefined && typeof onLoss !== "function")
       throw new TypeError(`onLoss must be a function; got ${kindOf(onLoss)}`);
@@ -85,15 +99,18 @@ export class KvRegistration<Value = Buffer> {
     this.name = Buffer.from(pair.key).toString();
     this.leased = new LeasedKey(store, ttlMs);
     this.onLoss = onLoss ?? ((error) => this.warn(error));
+    this.job = new Job(waitForCluster);
+    this.isShared = shared === true;
     this.stop = store.core.lifecycle.controller();
     onAbort(this.signal, () => {
-      this.revoked = this.leased.end();
+      this.revoked = this.leased.end(this.isShared ? pair : undefined);
     });
   }
 
   /** True while the key is known to exist. It is false after a loss, and after a whole TTL without a renewal. */
   get isRegistered(): boolean {
-    return this.hasKey && this.leased.isRenewed && !this.signal.aborted;
+    const isKept = this.leased.isRenewed || this.store.core.world.bootMs() < this.sharedUntilMs;
+    return this.hasKey && isKept && !this.signal.aborted;
   }
 
   /** Aborted when the registration has ended, because it was closed or because of a permanent error. */
@@ -108,6 +125,8 @@ export class KvRegistration<Value = Buffer> {
   async setValue(value: KvInput<Value>, options: KvCallOptions = {}): Promise<void> {
     const limits = limitsOf(CALL_OPTIONS.check(options));
     if (this.signal.aborted) throw new KvCancelledError("CLOSED", false);
+    if (this.isShared)
+      throw new ArgumentError(`the value of the shared registration ${this.name} cannot be changed`);
     const bytes = valueBytes(this.scope.encode(value));
     await this.value.change(bytes, () => this.writeLatestValue(undefined, limits));
   }
@@ -125,12 +144,19 @@ export class KvRegistration<Value = Buffer> {
 
   /** Puts the key for the first time, and returns its revision. The key of a crashed predecessor gets time to expire. */
   private async start(limits: KvCallOptions): Promise<number> {
-    let revision = await this.tryPut(limits);
+    // Only a job that waits for the cluster repeats its first put.
+    const put = (): Promise<number | undefined> => this.tryPut(limits);
+    let revision = await (this.job.waitsForCluster ? this.retry(limits, put) : put());
     while (revision === undefined) {
       await this.waitForPredecessor(limits);
-      revision = await this.store.core.outages.outlast(limits, () => this.tryPut(limits));
+      revision = await this.retry(limits, put);
     }
+    this.job.hasSucceeded = true;
     return revision;
+  }
+
+  private retry<Result>(limits: KvCallOptions, request: () => Promise<Result>): Promise<Result> {
+    return this.store.core.outages.outlast({ ...limits, job: this.job }, request);
   }
 
   /** Waits until the key is free, for as long as its lease is running out on the servers (rule 14.1). */
@@ -138,15 +164,23 @@ export class KvRegistration<Value = Buffer> {
     const { core } = this.store;
     const waitMs = Math.min(this.leased.ttlMs + EXPIRY_MARGIN_MS, TIMER_MAX_MS);
     const read = (): Promise<KeyExpiry | undefined> =>
-      core.outages.outlast(limits, () => readExpiry(core, this.key, limits));
+      this.retry(limits, () => readExpiry(core, this.key, limits));
     let before = await read();
     const freed = this.waitUntilFree(limits).then(() => true);
     while (!(await orTimeout(core.world, waitMs, freed))) {
       const after = await read();
       if (after !== undefined && before !== undefined && !mayBeExpiring(before, after))
-        throw new KvTakenError(`the key ${this.name} still has another owner; use another key, or delete it`);
+        throw new KvTakenError(`the key ${this.name} still has another owner: ${this.conflictText(after)}`);
       before = after;
     }
+  }
+
+  private conflictText({ hasLease }: KeyExpiry): string {
+    if (!hasLease) return "it has no lease, so it never expires; use another key";
+    const advice = this.isShared
+      ? "processes that share a key must register the same value"
+      : "use one key per process, or set shared: true in every process that registers this key and value";
+    return `a running process renews it; ${advice}`;
   }
 
   private async keep(firstRevision: number): Promise<void> {
@@ -157,6 +191,8 @@ export class KvRegistration<Value = Buffer> {
       for (let revision = firstRevision; ; revision = await putAgain()) {
         await this.holdUntilLost(revision);
         signal.throwIfAborted();
+        if (this.isShared && (await this.standBy())) continue;
+        this.hasKey = false;
         this.report(
           new KvLostError(
             `the key ${this.name} has expired, or was deleted or overwritten; it will be put again when it is free`,
@@ -174,10 +210,10 @@ export class KvRegistration<Value = Buffer> {
     const { store, key, leased } = this;
     const value = this.value.current;
     try {
-      const done = await leased.put(
-        (lease) => store.txn(limits).if(key).isMissing().put(key, value, { lease }).commit(),
-        limits,
-      );
+      const done = await leased.put((lease) => {
+        const create = store.txn(limits).if(key).isMissing().put(key, value, { lease });
+        return (this.isShared ? create.else().if(key).is(value).put(key, value, { lease }) : create).commit();
+      }, limits);
       await this.writeLatestValue(value, limits);
       return done.revision;
     } catch (error) {
@@ -199,9 +235,8 @@ export class KvRegistration<Value = Buffer> {
   }
 
   private async putWhenFree(limits: KvCallOptions): Promise<number> {
-    const { core } = this.store;
     for (;;) {
-      const created = await core.outages.outlast(limits, () => this.tryPut(limits));
+      const created = await this.retry(limits, () => this.tryPut(limits));
       if (created !== undefined) return created;
       await this.waitUntilFree(limits);
     }
@@ -210,9 +245,35 @@ export class KvRegistration<Value = Buffer> {
   private async waitUntilFree(limits: KvCallOptions): Promise<void> {
     const { core } = this.store;
     for (;;) {
-      const { pair, revision } = await core.outages.outlast(limits, () => readPair(core, this.key, limits));
-      if (pair === undefined) return;
+      const { pair, revision } = await this.retry(limits, () => readPair(core, this.key, limits));
+      if (pair === undefined || this.canShare(pair.value)) return;
+      this.hasKey = false;
       await this.nextChange(revision, limits);
+    }
+  }
+
+  private canShare(value: Uint8Array): boolean {
+    return this.isShared && Buffer.compare(value, this.value.current) === 0;
+  }
+
+  /**
+   * Waits while another process renews the shared key (rule 14.5). Returns true when the key must be taken over, and
+   * false if it is lost.
+   */
+  private async standBy(): Promise<boolean> {
+    const { core } = this.store;
+    const limits = { signal: this.signal };
+    await core.outages.outlastFullStore({ ...limits, job: this.job }, () => this.leased.revoke(limits));
+    for (;;) {
+      const sentMs = core.world.bootMs();
+      const found = await this.retry(limits, () => readExpiry(core, this.key, limits));
+      if (found === undefined || !this.canShare(found.value)) return false;
+      this.sharedUntilMs = sentMs + found.leftMs;
+      const waitMs = found.leftMs - this.leased.ttlMs * TAKEOVER_PART;
+      if (waitMs <= 0) return true;
+      const waiting = core.lifecycle.controller(this.signal);
+      const changed = this.nextChange(found.revision, { signal: waiting.signal });
+      await orTimeout(core.world, Math.min(waitMs, TIMER_MAX_MS), changed).finally(() => waiting.abort());
     }
   }
 
@@ -221,9 +282,11 @@ export class KvRegistration<Value = Buffer> {
     const { signal } = holding;
     this.hasKey = true;
     try {
-      await Promise.race([this.leased.renewUntilGone(signal), this.watchUntilLost(revision, { signal })]);
+      await Promise.race([
+        this.leased.renewUntilGone(signal, this.job),
+        this.watchUntilLost(revision, { signal }),
+      ]);
     } finally {
-      this.hasKey = false;
       holding.abort();
     }
   }
@@ -234,22 +297,22 @@ export class KvRegistration<Value = Buffer> {
     const check = store.txn(limits).if(key).hasLease(leased.lease!).else();
     for (let state = { branch: 0, revision: since }; state.branch === 0; ) {
       await this.nextChange(state.revision, limits);
-      state = await store.core.outages.outlastFullStore(limits, () => check.commit());
+      state = await store.core.outages.outlastFullStore({ ...limits, job: this.job }, () => check.commit());
     }
   }
 
   /** Resolves when the key has changed after `revision`, or when a compaction hides whether it has. */
   private async nextChange(revision: number, limits: KvCallOptions): Promise<void> {
     try {
-      for await (const _ of this.store.watch({ key: this.key, from: revision + 1, ...limits })) break;
+      const watch = this.store.pagedWatch({ key: this.key, from: revision + 1, ...limits }, this.job);
+      for await (const { changes } of watch.batches()) if (changes.length > 0) break;
     } catch (error) {
       if (!hasCode(error, "COMPACTED")) throw error;
     }
   }
 
-  /** Calls `onLoss` like an event listener, so that its exceptions do not reach the registration. */
   private report(error: KvError): void {
-    queueMicrotask(() => this.onLoss(error));
+    queueMicrotask(() => notify(this.store.core.world, "onLoss", () => this.onLoss(error)));
   }
 
   private warn(error: KvError): void {

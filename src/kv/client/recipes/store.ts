@@ -10,6 +10,7 @@ import type {
   KvWriteOptions,
 } from "../arguments/call-options.ts";
 import type { KvBytes } from "../arguments/key-value-bytes.ts";
+import type { Job } from "../calls/job.ts";
 import type { ClientCore } from "../client-core.ts";
 import type {
   KvEntriesOptions,
@@ -47,6 +48,6 @@ export interface Store {
   count(options: KvCountOptions): Promise<number>;
   watch(options: KvWatchOptions): AsyncGenerator<KvChange, void>;
   watchBatches(options: KvWatchOptions): AsyncGenerator<KvBatch, void>;
-  pagedWatch(options: KvWatchOptions): Watch;
+  pagedWatch(options: KvWatchOptions, job?: Job): Watch;
   holders(name: KvBytes, options?: KvCallOptions): AsyncGenerator<KvHolder | undefined, void>;
 }

@@ -17,7 +17,8 @@ import { type KvBytes, keyAfter, keyBytes } from "../arguments/key-value-bytes.t
 import { boundsOf, checkedInteger, limitsOf } from "../arguments/read-arguments.ts";
 import { Delivery } from "../calls/delivery.ts";
 import type { BackgroundReadOptions } from "../calls/delivery-limits.ts";
-import type { Outages } from "../calls/outages.ts";
+import type { Job } from "../calls/job.ts";
+import type { Outages, RetryOptions } from "../calls/outages.ts";
 import { withUpgradeHint } from "../keys/old-servers.ts";
 import { type KvPair, type KvRange, ownBytes } from "../keys/results.ts";
 import { leavable } from "./leavable.ts";
@@ -112,6 +113,7 @@ export type WatchPage = KvWatchOk | KvRange;
 export class Watch {
   private readonly parts: WatchParts;
   private readonly limits: KvCallOptions;
+  private readonly retry: RetryOptions;
   private readonly span: KeySpan;
   private readonly after: WatchPosition | undefined;
   private readonly hasState: boolean;
@@ -127,12 +129,14 @@ export class Watch {
     | { readonly start: Uint8Array; readonly revision: number; readonly count: number }
     | undefined;
 
-  constructor(parts: WatchParts, options: KvWatchOptions) {
+  /** @param job  the cache or registration that the watch belongs to, if any */
+  constructor(parts: WatchParts, options: KvWatchOptions, job?: Job) {
     const { from, after, withState } = options;
     if (from !== undefined && (withState === true || after !== undefined))
       throw new ArgumentError("from cannot be combined with withState or after");
     this.parts = parts;
     this.limits = limitsOf(options);
+    this.retry = { ...this.limits, job };
     this.span = spanOf(options);
     this.after = after === undefined ? undefined : parsePosition(after);
     const bounds = [this.span.start, this.span.end].map((bound) => Buffer.from(bound).toString("hex"));
@@ -172,7 +176,7 @@ export class Watch {
     const end =
       Buffer.compare(span.start, span.end) === 0 && span.end.length > 0 ? keyAfter(span.start) : span.end;
     const finishesDownload = limits.timeoutMs === undefined;
-    return parts.outages.outlast(limits, () =>
+    return parts.outages.outlast(this.retry, () =>
       parts.range({ start, end, revision, withoutLocks, finishesDownload, ...limits }),
     );
   }
@@ -305,7 +309,7 @@ export class Watch {
     // The first call is not shared, because it must read the current revision after this watch has started. A call with
     // its own timeout or listener is not shared either.
     const isShared = waitMs > 0 && limits.timeoutMs === undefined && onFailure === undefined;
-    const watched = await parts.outages.outlast(limits, (report) =>
+    const watched = await parts.outages.outlast(this.retry, (report) =>
       isShared
         ? calls.join(`${from} ${waitMs} ${this.name}`, limits.signal, (signal) => call(signal, report))
         : call(limits.signal, report),

@@ -79,7 +79,7 @@ simulated(
     await sleep(500);
     await kv.shutdown({ timeoutMs: 500 });
     assert.is(await other.count({ prefix: "jobs/" }), 1);
-    assert.is(await working, true);
+    assert.is(await working, false);
   },
 );
 
@@ -109,14 +109,21 @@ simulated(
   },
 );
 
-simulated("shutdown revokes leases even if a callback never returns", async ({ kv, other, sleep }) => {
-  await kv.put("web/1", "", { lease: await kv.leases.grant(60_000) });
-  await kv.register("web/2", "");
-  void kv.withLock("jobs", () => new Promise(() => {}));
-  await sleep(500);
-  await kv.shutdown({ timeoutMs: 500 });
-  assert.equal([await other.count({ prefix: "web/" }), await other.count({ prefix: "jobs/" })], [0, 1]);
-});
+simulated(
+  "a callback that never returns keeps the leases, but no registration",
+  async ({ kv, other, sleep }) => {
+    await kv.put("web/1", "", { lease: await kv.leases.grant(2_000) });
+    await kv.register("web/2", "");
+    void kv.withLock("jobs", () => new Promise(() => {}), { ttlMs: 2_000 });
+    await sleep(500);
+    await kv.shutdown({ timeoutMs: 500 });
+    await sleep(10_000);
+    assert.equal([await other.count({ prefix: "web/" }), await other.count({ prefix: "jobs/" })], [1, 1]);
+    kv.close();
+    await sleep(4_000);
+    assert.is(await other.count(), 0);
+  },
+);
 
 simulated("withLock fails if its release finds the lock deleted", async ({ kv, other }) => {
   const working = kv.withLock("jobs", (lock) => other.delete(lock.place));

@@ -28,8 +28,10 @@ var (
 	lease      *kv.Lease
 	lock       *kv.Lock
 
-	withoutLocks bool
-	prefixes     []string
+	withoutLocks   bool
+	prefixes       []string
+	waitForCluster bool
+	isShared       bool
 
 	cache        *kv.Cache[[]byte]
 	nextChanges  func() (kv.ItemBatch[[]byte], error, bool)
@@ -306,6 +308,12 @@ func do(ctx context.Context, command, key string, w []string) (_ any, err error)
 		err = client.Close()
 	case "shutdown":
 		err = client.Shutdown(ctx)
+	case "shutdown-within":
+		limited, cancel := context.WithTimeout(ctx, ms(key))
+		defer cancel()
+		if err = client.Shutdown(limited); errors.Is(err, context.DeadlineExceeded) {
+			err = nil
+		}
 	case "servers":
 		client.Close()
 		config.Servers = strings.Split(key, ",")
@@ -318,10 +326,14 @@ func do(ctx context.Context, command, key string, w []string) (_ any, err error)
 		client.Close()
 		config.DiscoverMembers = true
 		client, err = kv.New(config)
-	case "report-outages":
+	case "report-outages", "report-outages-and-fail":
 		client.Close()
 		outages.Store("")
-		config.OnOutage = recordOutage
+		config.OnOutage = func(err error) {
+			if recordOutage(err); command == "report-outages-and-fail" {
+				panic("a bug in the callback")
+			}
+		}
 		client, err = kv.New(config)
 	case "outages":
 		return outages.Load(), nil
@@ -464,6 +476,14 @@ func pause() {
 	<-resumed
 }
 
+// serve waits for its signal, pauses, and returns.
+func serve(ctx context.Context, _ *kv.Lock) error {
+	runs.Add(1)
+	<-ctx.Done()
+	pause()
+	return ctx.Err()
+}
+
 // runSteps returns what the last run of an update has read. It relies on Update to report the errors of the Tx.
 func runSteps(ctx context.Context, steps []string) (string, error) {
 	var read []string
@@ -543,8 +563,12 @@ func doRecipe(ctx context.Context, command, key string, w []string) (_ any, err 
 		return getMany(ctx, arguments)
 	case "numbers":
 		return cachedNumbers(ctx, key)
+	case "wait-for-cluster":
+		waitForCluster = true
+	case "shared":
+		isShared = true
 	case "cache":
-		if cache, err = client.Cache(ctx, kv.Prefix(key), kv.CacheOptions{MaxBytes: number(w[0])}); err == nil {
+		if cache, err = client.Cache(ctx, kv.Prefix(key), kv.CacheOptions{MaxBytes: number(w[0]), WaitForCluster: waitForCluster}); err == nil {
 			nextChanges, _ = iter.Pull2(cache.Changes(context.Background()))
 		}
 	case "cached":
@@ -566,7 +590,7 @@ func doRecipe(ctx context.Context, command, key string, w []string) (_ any, err 
 		slices.Sort(texts)
 		return strings.Join(texts, " "), err
 	case "register":
-		options := kv.RegisterOptions{TTL: ms(w[1]), OnLoss: func(error) { losses.Add(1) }}
+		options := kv.RegisterOptions{TTL: ms(w[1]), OnLoss: func(error) { losses.Add(1) }, Shared: isShared, WaitForCluster: waitForCluster}
 		registration, err = client.Register(ctx, key, []byte(w[0]), options)
 	case "set-registered":
 		err = registration.SetValue(ctx, []byte(key))
@@ -586,12 +610,10 @@ func doRecipe(ctx context.Context, command, key string, w []string) (_ any, err 
 		}
 	case "lead":
 		runs.Store(0)
-		err = client.Lead(ctx, key, kv.LeadOptions{TTL: ms(w[0])}, func(ctx context.Context, _ *kv.Lock) error {
-			runs.Add(1)
-			<-ctx.Done()
-			pause()
-			return ctx.Err()
-		})
+		err = client.Lead(ctx, key, kv.LeadOptions{TTL: ms(w[0])}, serve)
+	case "section":
+		runs.Store(0)
+		err = client.WithLock(ctx, key, kv.LockOptions{TTL: ms(w[0])}, serve)
 	case "lead-add":
 		var sum int64
 		err = client.Lead(ctx, key, kv.LeadOptions{}, func(ctx context.Context, _ *kv.Lock) (err error) {

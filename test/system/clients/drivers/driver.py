@@ -60,6 +60,8 @@ class Driver:
                 self.kv = new_client(discover_members=True)
             case ["report-outages"]:
                 self.kv = new_client(on_outage=lambda error: self.outages.append("down" if error else "up"))
+            case ["report-outages-and-fail"]:
+                self.kv = new_client(on_outage=self.record_outage_and_fail)
             case ["outages"]:
                 return " ".join(self.outages)
             case ["namespace", prefix]:
@@ -68,9 +70,15 @@ class Driver:
                 await call(self.kv.close)
             case ["shutdown"]:
                 await call(self.kv.shutdown)
+            case ["shutdown-within", milliseconds]:
+                await call(self.kv.shutdown, timeout=int(milliseconds) / 1000)
             case _:
                 return await self.run_on_keys(words, None)
         return None
+
+    def record_outage_and_fail(self, error: object) -> None:
+        self.outages.append("down" if error else "up")
+        raise RuntimeError("a bug in the callback")
 
     async def run_in_background(self, words: list[str]) -> object:
         cancellation.set(self.cancellation)

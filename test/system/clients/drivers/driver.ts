@@ -168,6 +168,15 @@ const COMMANDS: Record<string, (...words: string[]) => Promise<unknown>> = {
     kv.close();
     kv = new KvClient({ ...clientOptions, onOutage: (error) => outages.push(error ? "down" : "up") });
   },
+  /** Like `report-outages`, but the callback throws after it has recorded each call. */
+  async "report-outages-and-fail"() {
+    kv.close();
+    const onOutage = (error: unknown): never => {
+      outages.push(error ? "down" : "up");
+      throw new Error("a bug in the callback");
+    };
+    kv = new KvClient({ ...clientOptions, onOutage });
+  },
   outages: async () => outages.join(" "),
   /** Enters a namespace of bytes, within the current namespace if there is one. */
   async namespace(prefix) {
@@ -177,6 +186,7 @@ const COMMANDS: Record<string, (...words: string[]) => Promise<unknown>> = {
   "put-keeping": async (key, value) => (await kv.put(key, value, { keepLease: true })).revision,
   "add-expiring": (key, ttlMs) => kv.add(key, 1, { ttlMs: Number(ttlMs) }),
   shutdown: () => kv.shutdown(),
+  "shutdown-within": (timeoutMs) => kv.shutdown({ timeoutMs: Number(timeoutMs) }),
   /** Runs a command with a deadline. For `lock`, this limits the wait. */
   within: (timeoutMs, ...words) => answerTo(words, { timeoutMs: Number(timeoutMs) }),
   /** Runs a command in the background. `cancel` and `result` refer to it. */

@@ -15,6 +15,7 @@ let cache: KvCache;
 let changes: ReturnType<KvCache["changes"]>;
 let registration: KvRegistration;
 let losses = 0;
+const jobOptions = { waitForCluster: false, shared: false };
 /** How often the callback of the latest `lead` or `steps` command has started. */
 let runs = 0;
 let resume: (() => void) | undefined;
@@ -27,9 +28,24 @@ function pause(): Promise<void> {
 }
 
 export const recipeCommands = (kv: () => KvClient, limits: () => KvCallOptions): Commands => ({
+  /** Sets the option for all later `cache` and `register` commands. */
+  async "wait-for-cluster"() {
+    jobOptions.waitForCluster = true;
+  },
+  /** Sets the option for all later `register` commands. */
+  async shared() {
+    jobOptions.shared = true;
+  },
+
   /** Opens a cache, and subscribes to its changes. */
   async cache(prefix, maxBytes) {
-    cache = await kv().cache({ prefix, ...limits(), maxBytes: Number(maxBytes) || undefined });
+    const { waitForCluster } = jobOptions;
+    cache = await kv().cache({
+      prefix,
+      waitForCluster,
+      ...limits(),
+      maxBytes: Number(maxBytes) || undefined,
+    });
     changes = cache.changes();
   },
   async cached(key) {
@@ -62,7 +78,11 @@ export const recipeCommands = (kv: () => KvClient, limits: () => KvCallOptions):
   },
 
   async register(key, value, ttlMs) {
-    registration = await kv().register(key, value, { ttlMs: Number(ttlMs), onLoss: () => losses++ });
+    registration = await kv().register(key, value, {
+      ...jobOptions,
+      ttlMs: Number(ttlMs),
+      onLoss: () => losses++,
+    });
   },
   "set-registered": (value) => registration.setValue(value),
   registered: async () => registration.isRegistered,
@@ -84,6 +104,16 @@ export const recipeCommands = (kv: () => KvClient, limits: () => KvCallOptions):
       await pause();
     };
     await kv().lead(name, work, { ttlMs: Number(ttlMs), signal: limits().signal });
+  },
+  /** Runs a callback under a lock that waits for its signal, pauses, and returns. */
+  async section(name, ttlMs) {
+    runs = 0;
+    const work = async ({ stopping }: { stopping: AbortSignal }): Promise<void> => {
+      runs += 1;
+      if (!stopping.aborted) await once(stopping, "abort");
+      await pause();
+    };
+    await kv().withLock(name, work, { ttlMs: Number(ttlMs) });
   },
   /** Leads with a callback that adds 1 to a key, and returns the sum. */
   "lead-add": (name, key) => kv().lead(name, () => kv().add(key)),

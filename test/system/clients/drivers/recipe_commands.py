@@ -35,15 +35,23 @@ def value_or_code(pair: Dynamic) -> object:
 class RecipeCommands:
     def __init__(self) -> None:
         self.losses: list[sundial.Error] = []
+        self.wait_for_cluster = False
+        self.shared = False
         self.runs = 0
         self.resumed = asyncio.Event()
         self.resumed.set()
 
     async def run(self, kv: Dynamic, words: list[str]) -> object:
         match words:
+            case ["wait-for-cluster"]:
+                self.wait_for_cluster = True
+            case ["shared"]:
+                self.shared = True
             case ["cache", prefix, *limit]:
                 options = {"max_bytes": int(limit[0])} if limit else {}
-                self.cache = await call(kv.cache, Span.prefix(prefix), **options)
+                self.cache = await call(
+                    kv.cache, Span.prefix(prefix), wait_for_cluster=self.wait_for_cluster, **options
+                )
                 self.changes = self.cache.changes()
             case ["cached", key]:
                 try:
@@ -73,7 +81,15 @@ class RecipeCommands:
                 return " ".join(f"{pair.key.decode()}={value_or_code(pair)}" for pair in numbers.entries())
             case ["register", key, value, ttl_ms]:
                 ttl = int(ttl_ms) / 1000
-                self.registration = await call(kv.register, key, value, ttl=ttl, on_loss=self.losses.append)
+                self.registration = await call(
+                    kv.register,
+                    key,
+                    value,
+                    ttl=ttl,
+                    on_loss=self.losses.append,
+                    shared=self.shared,
+                    wait_for_cluster=self.wait_for_cluster,
+                )
             case ["set-registered", value]:
                 await call(self.registration.set_value, value)
             case ["registered"]:
@@ -93,6 +109,9 @@ class RecipeCommands:
                 # A cancelled task always ends with this exception.
                 with contextlib.suppress(asyncio.CancelledError):
                     await call(kv.lead, name, callback(self.serve), ttl=int(ttl_ms) / 1000)
+            case ["section", name, ttl_ms]:
+                self.runs = 0
+                await self.run_section(kv, name, int(ttl_ms) / 1000)
             case ["lead-add", name, key]:
                 return await call(kv.lead, name, lambda _: kv.add(key, 1))
             case ["steps", *steps]:
@@ -114,6 +133,19 @@ class RecipeCommands:
             await uncancelled(lock.wait_lost)
         finally:
             await self.pause()
+
+    async def run_section(self, kv: Dynamic, name: str, ttl: float) -> None:
+        if not IS_BLOCKING:
+            async with kv.lock(name, ttl=ttl) as lock:
+                await self.serve(lock)
+            return
+        work = callback(self.serve)
+
+        def block() -> None:
+            with kv.lock(name, ttl=ttl) as lock:
+                work(lock)
+
+        await asyncio.to_thread(block)
 
     async def run_steps(self, tx: Dynamic, steps: list[str]) -> str:
         self.runs += 1

@@ -219,9 +219,11 @@ class BlockingClient(unittest.TestCase):
             client.lock("busy", ttl=LONG) as lock,
         ):
             threads.submit(client.shutdown)
-            self.wait_for_queue("idle", 0)
-            self.assertIsNotNone(self.kv.get(lock.place))
+            lock.wait_lost()
+            self.assertIsNotNone(client.get(lock.place))
+            self.assertEqual(client.count(Span.prefix("idle/")), 1)
         self.wait_for_queue("busy", 0)
+        self.wait_for_queue("idle", 0)
 
     def test_shutdown_inside_a_block_releases_the_lock_when_the_block_ends(self) -> None:
         client = sundial.Client([ADDRESS], timeout=60)

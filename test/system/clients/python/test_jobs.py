@@ -75,7 +75,21 @@ class Caches(WithClient):
 
     def test_a_forked_child_does_not_read_a_frozen_copy(self) -> None:
         cache = self.kv.cache(Span.key("quiet"))
-        self.assertTrue(succeeds_in_child(lambda: self.assertRaises(sundial.ClosedError, cache.get, "quiet")))
+
+        def follow() -> None:
+            self.kv.put("quiet", "before the first read")
+            self.assertEqual([pair.value for pair in cache.entries()], [b"before the first read"])
+            changes = cache.changes(timeout=60)
+            self.kv.delete("quiet")
+            self.assertEqual(next(changes).deleted, [b"quiet"])
+
+        def close() -> None:
+            cache.close()
+            self.assertRaises(sundial.ClosedError, cache.get, "quiet")
+
+        self.assertTrue(succeeds_in_child(follow))
+        self.assertTrue(succeeds_in_child(close))
+        cache.wait_for(self.kv.put("quiet", "parent"), timeout=60)
 
 
 class Registrations(WithClient):
@@ -114,9 +128,9 @@ class Registrations(WithClient):
         me = self.kv.register(
             "ended", "", ttl=LONG, on_loss=lambda error: reports.put((error.code, self.kv.get("ended")))
         )
-        with mock.patch.object(leases, "grant", side_effect=sundial.DeniedError):
+        with mock.patch.object(leases, "grant", side_effect=sundial.OtherClusterError):
             self.kv.delete("ended")
-            self.assertEqual([reports.get(timeout=60) for _ in range(2)], [("GONE", None), ("DENIED", None)])
+            self.assertEqual([reports.get(timeout=60) for _ in range(2)], [("GONE", None), ("OTHER_CLUSTER", None)])
         self.assertFalse(me.is_registered)
 
     def test_a_registration_renews_its_lease(self) -> None:

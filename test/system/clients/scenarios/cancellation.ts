@@ -1,6 +1,16 @@
 import * as assert from "uvu/assert";
 import { eventually } from "../../../support/eventually.ts";
-import { LONG, NO_TIMEOUTS, next, queueLength, type Scenarios, timesSent } from "./stage.ts";
+import {
+  gone,
+  LONG,
+  NO_TIMEOUTS,
+  next,
+  outliveLease,
+  queueLength,
+  repeatUntil,
+  type Scenarios,
+  timesSent,
+} from "./stage.ts";
 
 export const CANCELLATION_SCENARIOS: Scenarios = {
   async "8.1: calls, lock waits and watches can be cancelled while the server hangs"({ drive, proxy, port }) {
@@ -82,5 +92,28 @@ export const CANCELLATION_SCENARIOS: Scenarios = {
     await client.says("shutdown → -");
     assert.is(await kv.count({ prefix: "awaited/" }), 1);
     await client.says("result → error CLOSED");
+  },
+
+  async "8.5: a callback keeps all locks and leases until it ends, even after the shutdown has timed out"({
+    drive,
+    kv,
+  }) {
+    const lives = ["section", "lead"].map(async (construct) => {
+      const at = `outliving/${construct}`;
+      const client = drive();
+      await client.says(`lock ${at}/other 3000 me → #`, "lease 3000 → -", `leased ${at}/leased → #`);
+      await client.says(`lock ${at}/long ${LONG} me → #`, `register ${at}-registered me ${LONG} → -`);
+      await client.says(`start ${construct} ${at}/own 3000 → -`);
+      await repeatUntil(client, "runs", /^1$/);
+      await client.says("shutdown-within 100 → -");
+      await repeatUntil(client, "paused", /true/);
+      await gone(kv, `${at}-registered`);
+      await outliveLease(kv, 3_500);
+      assert.is(await kv.count({ prefix: `${at}/` }), 4);
+      await client.says("held → true", "lease-held → true", `put ${at}-saved v → #`, "resume → -");
+      await queueLength(kv, at, 0);
+      await repeatUntil(client, "get k", /error CLOSED/);
+    });
+    await Promise.all(lives);
   },
 };

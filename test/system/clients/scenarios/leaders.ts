@@ -69,6 +69,20 @@ export const LEADER_SCENARIOS: Scenarios = {
     await repeatUntil(client, "runs", /^1$/);
   },
 
+  async "6.15: a callback that goes on after its lock was lost causes one warning"({ drive, kv }) {
+    const overruns = ["section", "lead"].map(async (construct) => {
+      const name = `locks/overrun-${construct}`;
+      const client = drive();
+      await client.says(`start ${construct} ${name} 2000 → -`);
+      await repeatUntil(client, "runs", /^1$/);
+      await kv.deleteRange({ prefix: `${name}/` });
+      await eventually("it warns", () => /still running 5 s/.test(client.log) || undefined);
+      await repeatUntil(client, "paused", /true/);
+      assert.is(client.log.match(/still running/g)?.length, 1);
+    });
+    await Promise.all(overruns);
+  },
+
   async "15.2: a leader ends with the outcome of its callback"({ drive }) {
     await drive().says(
       "lead-add locks/once led → 1",

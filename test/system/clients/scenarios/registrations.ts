@@ -24,6 +24,7 @@ export const REGISTRATION_SCENARIOS: Scenarios = {
     await eventually("the key is back with a lease", async () => (await kv.entry("web/1"))?.lease);
     await repeatUntil(client, "losses", /^[1-9]/);
     await rival.says("result → error CONFLICT", "get web/taken → other");
+    assert.match(rival.log, /it has no lease/);
     await successor.says("result → -", "get web/slow → me");
   },
 
@@ -68,6 +69,42 @@ export const REGISTRATION_SCENARIOS: Scenarios = {
     await kv.delete("web/3");
     await repeatUntil(client, "get web/3", /draining/);
     await client.says("deregister → -", "set-registered late → error CLOSED", "get web/3 → -");
+  },
+
+  async "14.1, 14.5: a shared key exists while any process runs, and the error names the option"({
+    drive,
+    kv,
+  }) {
+    const [first, second, third, unshared] = [drive(), drive(), drive(), drive()] as const;
+    const { revision } = await kv.put("web/shared-start", "");
+    await kv.register("web/renewed", "me", { ttlMs: 2_000 });
+    await unshared.says("start register web/renewed me 2000 → -");
+    for (const worker of [first, second, third])
+      await worker.says("shared → -", "register web/shared me 4000 → -");
+    const takeover = async (end: () => Promise<unknown>): Promise<void> => {
+      const { modRevision } = (await kv.get("web/shared"))!;
+      await end();
+      await eventually("another process has the key", async () => {
+        const entry = await kv.entry("web/shared");
+        return (entry?.lease?.ttlMs === 4_000 && entry.modRevision > modRevision) || undefined;
+      });
+    };
+    await takeover(async () => third.signal("SIGKILL"));
+    await first.says("registered → true", "losses → 0");
+    // The newest process always has the key's lease.
+    await second.says("deregister → -", "register web/shared me 4000 → -");
+    await takeover(() => second.says("shutdown → -"));
+    await first.says("registered → true", "losses → 0");
+    const { revision: kept } = await kv.put("web/shared-start", "");
+    await first.says("deregister → -");
+    for await (const { kind, modRevision } of kv.watch({ key: "web/shared", from: revision })) {
+      if (kind !== "delete") continue;
+      assert.ok(modRevision > kept, "the key was missing while a process ran");
+      break;
+    }
+    await unshared.says("result → error CONFLICT");
+    assert.match(unshared.log, /a running process renews it.*shared/i);
+    assert.not.match(unshared.log, /delete/);
   },
 
   async "14.4: a value that was refused is not put after a loss"({ drive, kv }) {

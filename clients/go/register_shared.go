@@ -1,0 +1,55 @@
+package kv
+
+import (
+	"bytes"
+	"context"
+	"time"
+
+	wire "sundial.example/kv/gen/kv"
+)
+
+func (k *leasedKey) canShare(value []byte) bool {
+	return k.isShared && bytes.Equal(value, *k.value.current())
+}
+
+// standBy waits while another process renews the shared key (rule 14.5). It returns true when the key must be taken
+// over, and false if it is lost.
+func (k *leasedKey) standBy(ctx context.Context) (mustTakeOver bool, _ error) {
+	if _, err := retryWhile(ctx, k.client, isOutageOrFull, func() (any, error) { return nil, k.revoke(ctx) }); err != nil {
+		return false, err
+	}
+	for {
+		since := now()
+		found, err := outlast(ctx, k.client, func() (*keyExpiry, error) { return k.readExpiry(ctx) })
+		if found == nil || !k.canShare(found.value) {
+			return false, err
+		}
+		k.validUntil.Store(int64(since + found.left))
+		// A live owner renews the key before half of the TTL has passed.
+		wait := found.left - k.ttl/2
+		if wait <= 0 {
+			return true, nil
+		}
+		round, cancel := context.WithCancel(ctx)
+		timer := time.AfterFunc(wait, cancel)
+		err = k.awaitChange(round, found.revision)
+		isDue := !timer.Stop()
+		cancel()
+		if err != nil && !isDue {
+			return false, err
+		}
+	}
+}
+
+// handOver moves a shared key to a lease with the shortest TTL, so that another process has time to take it over.
+func (k *leasedKey) handOver(ctx context.Context) (err error) {
+	if k.lease == (LeaseID{}) || !k.client.hasReachedServer.Load() {
+		return nil
+	}
+	put := Put(k.key, *k.value.current())
+	if put.Lease, err = k.client.grant(ctx, duration(wire.KV_LEASE_MIN_MS), false); err != nil {
+		return err
+	}
+	_, err = k.client.Txn(ctx, If(HasLease(k.key, &Lease{ID: k.lease})).Then(put), Do())
+	return err
+}

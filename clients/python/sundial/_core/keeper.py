@@ -1,0 +1,141 @@
+"""Renews the leases and locks of an engine, and ends them when the client closes or shuts down (section 8)."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Collection
+
+from .engine import CLEANUP_WAIT, Engine, wait_until
+from .holds import TICK, Hold, lease_clock
+from .stand_in import stand_in_for_suspended_borrower
+from .tasks import call_later, spawn
+
+# A shutdown can wait for a block for a long time, so it checks less often than `wait_until` does.
+_BLOCK_POLL = 0.02
+
+
+class Keeper:
+    """Renews all holds of one engine with a single timer."""
+
+    def __init__(self, engine: Engine) -> None:
+        self.engine = engine
+        self._holds: set[Hold] = set()
+        #: The holds that existed when the shutdown began. It signals their blocks.
+        self._holds_to_signal: set[Hold] = set()
+        #: The threads and tasks that have called a shutdown from inside their own block or update.
+        self._inside_callers: set[object] = set()
+        #: Whether the shutdown has started to release the holds.
+        self._is_releasing = False
+        #: The holds of stopped event loops, which a shutdown releases on this loop.
+        self.stranded: list[Hold] = []
+        self._timer: asyncio.TimerHandle | None = None
+
+    def add(self, hold: Hold) -> None:
+        self._holds.add(hold)
+        # Connecting now saves the first renewal several round trips.
+        self.engine.servers.connection(self.engine.servers.preferred, "renewals")
+        if self._timer is None:
+            self._schedule_tick()
+
+    def valid_holds(self) -> list[Hold]:
+        return [hold for hold in list(self._holds) if hold.time_left() > 0]
+
+    def _schedule_tick(self) -> None:
+        self._timer = call_later(TICK, self._tick, lease_clock() + TICK)
+
+    def _tick(self, due_at: float) -> None:
+        delay = lease_clock() - due_at
+        for hold in list(self._holds):
+            hold.note_tick(delay)
+            if hold.time_left() == 0:
+                hold.end("it could not be renewed in time")
+                self._holds.remove(hold)
+            elif hold.has_exited:
+                hold.release()
+            else:
+                hold.warn_if_dropped()
+                hold.renew_if_due()
+        for hold in self.engine.blocks.copy():
+            hold.warn_if_overrun()
+        self._timer = None
+        if self._holds or self.engine.blocks:
+            self._schedule_tick()
+
+    async def close(self) -> None:
+        """Closes the engine, and leaves the holds to expire (rule 8.3)."""
+        for hold in self._holds:
+            hold.end("the client is closed")
+        await self.engine.close()
+
+    async def shut_down(self, timeout: float, callers: list[object]) -> None:
+        """Starts a shutdown, and waits up to `timeout` for it. It goes on while a block is running (rule 8.5)."""
+        engine = self.engine
+        deadline = time.monotonic() + timeout
+        if engine.shutting_down is None:
+            engine.stop("wait")
+            self._holds_to_signal = set(self._holds)
+            self._signal_blocks()
+            engine.shutting_down = spawn(self._finish(max(timeout, CLEANUP_WAIT)))
+        finishing = engine.shutting_down
+        inside = {*engine.blocks.copy().values(), *engine.updates.copy().values()}.intersection(callers)
+        self._inside_callers |= inside
+
+        def waits_only_for_caller() -> bool:
+            return bool(inside) and self._has_other_work_ended()
+
+        try:
+            await wait_until(lambda: finishing.done() or waits_only_for_caller(), deadline)
+        finally:
+            if not finishing.done() and not engine.serves_blocks and not waits_only_for_caller():
+                finishing.cancel()
+                await self.close()
+                await asyncio.wait([finishing])
+
+    def _signal_blocks(self) -> None:
+        for hold in self._holds_to_signal:
+            if not hold.is_interrupted and (hold.is_for_leader or hold in self.engine.blocks):
+                hold.interrupt()
+
+    def _has_other_work_ended(self) -> bool:
+        """Whether only the blocks and updates are left that have called a shutdown, and so can end only after it."""
+        blocks = self.engine.blocks.copy()
+        if not self._inside_callers.issuperset(blocks.values()) or not (blocks or self._is_releasing):
+            return False
+        return self._have_calls_ended(self._inside_callers) and self.engine.is_idle
+
+    def _have_calls_ended(self, ignored_callers: Collection[object]) -> bool:
+        stand_in_for_suspended_borrower(self.engine)
+        if any(caller not in ignored_callers for caller in self.engine.updates.copy().values()):
+            return False
+        return all(operation.kind != "call" for operation in self.engine.operations.copy())
+
+    async def _finish(self, timeout: float) -> None:
+        """Waits for all blocks. It then has `timeout` to let calls finish and release the holds, and closes."""
+        engine = self.engine
+        try:
+            while True:
+                await self._wait_for_blocks()
+                deadline = time.monotonic() + timeout
+                await wait_until(lambda: engine.serves_blocks or self._have_calls_ended(self._inside_callers), deadline)
+                if not engine.serves_blocks:
+                    break
+            held = self.valid_holds()
+            for hold in held:
+                hold.end("the client was shut down")
+            # Another thread may have entered a block just before its hold ended.
+            await self._wait_for_blocks()
+            for hold in held:
+                if hold.is_owned and not hold.is_detached:
+                    hold.release()
+            for hold in self.stranded:
+                hold.release_through(engine)
+            self._is_releasing = True
+            await wait_until(lambda: engine.is_idle and not engine.updates, deadline)
+        finally:
+            await self.close()
+
+    async def _wait_for_blocks(self) -> None:
+        while self.engine.serves_blocks:
+            self._signal_blocks()
+            await asyncio.sleep(_BLOCK_POLL)
