@@ -89,6 +89,16 @@ test("access revoke warns when it removes a denial", async () => {
   assert.match(stderr, /warning.*config\//);
 });
 
+test("access grant applies several grants together, or none of them", async () => {
+  const grant = (...words: string[]) => runAs("root", "access", "grant", "group:ops", "admin", ...words);
+  for (const wrong of [["x/"], ["user:cy", "read"], ["user:cy", "reed", "x/"], ["cy", "read", "x/"]])
+    assert.is.not((await grant(...wrong)).exitCode, 0, wrong.join(" "));
+  assert.not.match((await runAs("root", "access", "list")).stdout, "group:ops");
+  const { stdout } = await grant("user:cy", "read,write", "user:", "user:di", "read", "");
+  assert.match(stdout, /^group:ops may admin\nuser:cy may read,write "user:".*\nuser:di may read .*\n$/);
+  assert.is((await runAs("root", "access", "test", "user:cy", "write", "user:x")).stdout, "yes\n");
+});
+
 test("a revocation is named by status, by a lost lock and by the audit of HTTP requests", async () => {
   const home = join(secure.home, "ann");
   const lock = await secure.cluster.client({ transport: certificates(home) }).lock("drop/held");

@@ -20,10 +20,10 @@ class KeyExpiry:
 
     left_ms: int
     term: int
-    has_lease: bool
-    value: bytes
+    has_lease: bool = True
+    value: bytes = b""
     #: The revision of the store at which the key was read.
-    revision: int
+    revision: int = 0
 
 
 async def read_expiry(operation: Operation, key: bytes) -> KeyExpiry | None:

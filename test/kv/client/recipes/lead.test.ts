@@ -147,4 +147,23 @@ simulated(
   },
 );
 
+simulated(
+  "a callback that outlasts its lock by 5 s causes one warning",
+  async ({ kv, other, sleep, warnings }) => {
+    const overrun = (ms: number): Promise<string> =>
+      codeOf(
+        kv.withLock("locks/job", async ({ place, signal }) => {
+          await other.delete(place);
+          await once(signal, "abort");
+          await sleep(ms);
+        }),
+      );
+    assert.is(await overrun(4_000), "GONE");
+    await sleep(10_000);
+    assert.equal(warnings, []);
+    await overrun(30_000);
+    assert.equal(warnings, ["SUNDIAL_LOCK_LOST"]);
+  },
+);
+
 test.run();
