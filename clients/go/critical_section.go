@@ -59,7 +59,7 @@ func (c *Client) runAndRelease(
 			cancel(lost)
 		}
 	}
-	stop := context.AfterFunc(lock.signal, check)
+	stop := context.AfterFunc(lock.signal(), check)
 	defer stop()
 	// A failed release does not undo the work, and is repeated in the background.
 	defer lock.Release(ctx)

@@ -22,9 +22,9 @@ type kept struct {
 	ctx      context.Context
 	end      context.CancelCauseFunc
 	giveBack func(context.Context) error
-	// signal is the context that the application sees. It ends with ctx, or earlier if Shutdown interrupts WithLock.
-	signal    context.Context
-	interrupt context.CancelCauseFunc
+	// interruptible is set only for a lock of WithLock. It ends with ctx, or earlier when Shutdown calls interrupt.
+	interruptible context.Context
+	interrupt     context.CancelCauseFunc
 	// isReleased is true once a server has confirmed the release, or the lease was detached.
 	isReleased atomic.Bool
 	// deletions counts the client's requests in flight that may delete the lock's entry by its key.
@@ -43,7 +43,6 @@ type renewal func(context.Context, callOptions) (time.Duration, error)
 func (c *Client) keep(what string, since, ttl time.Duration, renew renewal, giveBack func(context.Context) error) *kept {
 	k := &kept{what: what, client: c, giveBack: giveBack, since: since, ttl: ttl}
 	k.ctx, k.end = context.WithCancelCause(context.Background())
-	k.signal, k.interrupt = context.WithCancelCause(k.ctx)
 	// On a slow network, connecting could use up the time of the first renewal.
 	c.startConnecting(c.preferred.Load().renewals)
 	go k.renew(renew)
@@ -91,7 +90,7 @@ func (h *heldContext) Err() error {
 
 // Context returns a context that is canceled, with ErrLost as its cause, before the lock or lease can expire on the
 // servers. Release also cancels it.
-func (k *kept) Context() context.Context { return &heldContext{k.signal, func() { k.left() }} }
+func (k *kept) Context() context.Context { return &heldContext{k.signal(), func() { k.left() }} }
 
 // Err returns nil while the lock or lease is certain to be held, and ErrLost afterwards. It reads the clock, so it is
 // correct even immediately after the process resumes from a pause.
@@ -105,10 +104,18 @@ func (k *kept) Err() error {
 	return k.endCause()
 }
 
+// signal returns the context that the application sees.
+func (k *kept) signal() context.Context {
+	if k.interruptible != nil {
+		return k.interruptible
+	}
+	return k.ctx
+}
+
 // endCause returns why the lock or lease has ended for the application, or nil if it has not.
 func (k *kept) endCause() error {
 	k.left()
-	return context.Cause(k.signal)
+	return context.Cause(k.signal())
 }
 
 // Release releases the lock or revokes the lease, even if ctx is already canceled. If the request fails, a lease expires

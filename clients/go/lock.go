@@ -189,6 +189,9 @@ func (c *Client) hold(name string, ok *wire.KvLockOk, since, ttl time.Duration, 
 	if section.hasWork {
 		c.callbacks.begin()
 	}
+	if section.hasWork && !section.isLeader {
+		held.interruptible, held.interrupt = context.WithCancelCause(held.ctx)
+	}
 	c.releaseOnShutdown(held)
 	c.locks.add(string(ok.Place), heldLock{held, lockQueue{name, string(ok.Place)}})
 	return &Lock{held, string(ok.Place), ok.Ticket}
