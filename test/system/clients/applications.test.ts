@@ -1,4 +1,5 @@
 // test-mostly-waits
+// test-priority
 // test-limit-ms: 400000
 // test-budget-s: 60
 /**
@@ -131,6 +132,8 @@ const EVENTS: Record<string, (site: Site, fleet: Fleet) => Promise<void>> = {
   },
   async "enabling permissions with a gap between the grants"(site, fleet) {
     await site.command("access", "grant", "user:admin", "admin");
+    // A cache learns of the denial when its long poll ends.
+    await site.admin.put("app/config/phase", "denied");
     await fleet.fails("the denial");
     await eventually(
       "the keys expire",
@@ -170,6 +173,8 @@ testThatNeeds(
       }
       await fleet.stop();
       await fleet.verifyCounters();
+    } catch (error) {
+      throw site.cluster.explained(error);
     } finally {
       fleet.kill();
     }
