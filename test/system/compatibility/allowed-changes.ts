@@ -41,10 +41,12 @@ export const ALLOWED_CHANGES: Readonly<Record<ChangeName, AllowedChange>> = {
   "shutdown-keeps-locks": {
     wrongResult:
       "A shutdown freed locks and leases while a callback relied on them, which admitted a second holder.",
+    row: ["shuts a client down while code runs under one of its locks, or as its leader", "keeps all its locks and granted leases until that code ends, even after the shutdown's timeout", "Return from the callback when it is signalled. Call `close()` to let them expire instead."],
   },
   "jobs-continue": {
     wrongResult:
       "A short denial, a certificate error or a callback's exception ended a cache, registration or candidacy for good.",
+    row: ["relies on a denial, a certificate error or an exception in a callback to end a running cache, registration or candidacy", "keeps that job, which retries and reports an outage. A cache's reads throw while it is denied.", "Close the job from the outage callback if it should end."],
   },
   "undo-by-time": {
     wrongResult: "An undo by time could reverse another change, and report success.",
