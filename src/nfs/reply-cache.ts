@@ -2,56 +2,126 @@ import { crc32 } from "node:zlib";
 import { LruCache } from "../base/lru-cache.ts";
 import type { CallContext, InterceptedCall } from "../oncrpc/index.ts";
 import { decodeXdr, XdrWriter } from "../xdr/index.ts";
+import { NFSPROC3_FSINFO } from "./gen/nfs.ts";
 import { claimedUserOf } from "./users.ts";
 
 const REPLIES_KEPT = 32_768;
-/**
- * How many argument bytes are compared to detect a retransmission. Only the data of a large WRITE is usually longer.
- */
-const COMPARED_BYTES = 1024;
+/** How long a reply can be replayed after it was last sent. The Linux server uses the same time. */
+export const REPLY_LIFETIME_MS = 120_000;
+
+interface Connection {
+  /** The client's address and port. */
+  readonly peer: string;
+  /** The number of changes that the server had started before this connection's first call. */
+  readonly earlierChanges: number;
+  /** Whether the client has mounted over this connection. A client that only reconnects does not mount again. */
+  hasMounted: boolean;
+  hasEnded: boolean;
+}
+
+interface Change {
+  /** The number of changes that the server had started before this change. */
+  readonly number: number;
+  /** The connection that sent the call last. */
+  connection: Connection;
+  /**
+   * The result while the change runs, and then its XDR encoding as a Latin-1 string, which takes a fifth of the memory
+   * of the object.
+   */
+  reply: Promise<unknown> | string;
+  /** When the reply was last sent, or infinity while the change runs. */
+  repliedMs: number;
+}
 
 /**
  * The duplicate request cache. After losing its connection, a client resends its calls, possibly from another port. A
  * change that has finished or is in progress returns its original reply instead of running again.
+ *
+ * Different clients at one address can send identical calls, including the xid. A reply therefore belongs to its
+ * connection, and passes only to a connection that can be the same client's next one.
  */
 export class ReplyCache {
-  private readonly running = new Map<string, Promise<unknown>>();
-  /** The XDR-encoded replies as Latin-1 strings, which take a fifth of the memory of the objects. */
-  private readonly replies = new LruCache<string, string>(REPLIES_KEPT);
+  private readonly connections = new WeakMap<object, Connection>();
+  /** The changes for each key. There are several if different clients have sent identical calls. */
+  private readonly changes = new LruCache<string, readonly Change[]>(REPLIES_KEPT, ({ length }) => length);
   private readonly writer = new XdrWriter();
+  private readonly nowMs: () => number;
+  private started = 0;
 
+  constructor(nowMs: () => number = () => performance.now()) {
+    this.nowMs = nowMs;
+  }
+
+  /** Records what a call shows about its connection. Pass every NFS call here first, also if it changes nothing. */
+  notice({ procedure, context }: InterceptedCall): void {
+    const connection = this.connectionOf(context!);
+    if (procedure === NFSPROC3_FSINFO) connection.hasMounted = true;
+  }
+
+  /** Executes a change, or returns the original result if the call is a retransmission. */
   once({ procedure, context }: InterceptedCall, execute: () => Promise<unknown>): Promise<unknown> {
+    const connection = this.connectionOf(context!);
     const key = keyOf(procedure.proc, context!);
-    const reply = this.replies.get(key);
-    if (reply !== undefined)
-      return Promise.resolve(decodeXdr(procedure.result, Buffer.from(reply, "latin1")));
-    const running = this.running.get(key);
-    if (running !== undefined) return running;
-    const result = execute().then(
+    const identical = this.unexpired(key);
+    const original =
+      identical.find((change) => change.connection === connection) ??
+      identical.findLast((change) => mayInherit(connection, change));
+    if (original !== undefined) {
+      original.connection = connection;
+      if (typeof original.reply !== "string") return original.reply;
+      original.repliedMs = this.nowMs();
+      return Promise.resolve(decodeXdr(procedure.result, Buffer.from(original.reply, "latin1")));
+    }
+    const reply = execute().then(
       (value) => {
-        this.running.delete(key);
+        change.repliedMs = this.nowMs();
         this.writer.truncate(0);
         procedure.result.encode(this.writer, value);
-        this.replies.set(key, latin1Of(this.writer.view()));
+        change.reply = latin1Of(this.writer.view());
         return value;
       },
       (error) => {
-        this.running.delete(key);
+        // Expire the entry, so that a retransmission runs again.
+        change.repliedMs = Number.NEGATIVE_INFINITY;
         throw error;
       },
     );
-    this.running.set(key, result);
-    return result;
+    const change: Change = { number: this.started, connection, reply, repliedMs: Number.POSITIVE_INFINITY };
+    this.started += 1;
+    this.changes.set(key, identical.concat(change));
+    return reply;
   }
+
+  private unexpired(key: string): Change[] {
+    const changes = this.changes.get(key) ?? [];
+    return changes.filter(({ repliedMs }) => this.nowMs() - repliedMs <= REPLY_LIFETIME_MS);
+  }
+
+  private connectionOf(context: CallContext): Connection {
+    const known = this.connections.get(context.caller!);
+    if (known !== undefined) return known;
+    const { peer } = context;
+    const connection: Connection = { peer, earlierChanges: this.started, hasMounted: false, hasEnded: false };
+    this.connections.set(context.caller!, connection);
+    context.onGone(() => {
+      connection.hasEnded = true;
+    });
+    return connection;
+  }
+}
+
+/** Whether `next` can be the connection that a client opened after it had lost the reply to `change`. */
+function mayInherit(next: Connection, { number, connection }: Change): boolean {
+  if (next.hasMounted || number >= next.earlierChanges) return false;
+  return connection.hasEnded || connection.peer === next.peer;
 }
 
 function keyOf(proc: number, context: CallContext): string {
   const { peer, xid, credential, argBytes } = context;
   const machine = credential.flavor === "sys" ? credential.machineName : "";
   const host = peer.slice(0, peer.lastIndexOf(":"));
-  const args = crc32(argBytes.subarray(0, COMPARED_BYTES));
   const { uid } = claimedUserOf(context);
-  return [host, uid, xid, proc, argBytes.length, args, machine].join(" ");
+  return [host, uid, xid, proc, argBytes.length, crc32(argBytes), machine].join(" ");
 }
 
 function latin1Of({ buffer, byteOffset, length }: Uint8Array): string {

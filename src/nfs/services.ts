@@ -36,6 +36,7 @@ export function servicesFor(
   };
   const withLock: Interceptor = (call, next) => {
     const work = (): Promise<unknown> => next(call).catch((error) => failure(failed(error)));
+    if (writer !== undefined) replyCache.notice(call);
     if (!isChange(call.procedure)) return work();
     if (writer === undefined) return Promise.resolve(failure(nfs.Nfsstat3.NFS3ERR_ROFS));
     return replyCache.once(call, () => locks.run(call.procedure, call.args, work));

@@ -1,6 +1,6 @@
 /** Who may connect, and what a new connection knows of the last. */
 import { once } from "node:events";
-import { connect } from "node:net";
+import { connect, type Socket } from "node:net";
 import { memfs } from "memfs";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
@@ -21,7 +21,7 @@ function record(xid: number, proc: number, args: Uint8Array = new Uint8Array(0))
   return Buffer.concat([Buffer.from(Uint32Array.from(words).buffer).swap32(), args]);
 }
 
-test("a change that comes again on another connection, while it runs or later, is made once", async () => {
+test("a change that comes again after a reconnect, while it runs or later, is made once", async () => {
   const files = await inMemory();
   const waiting: (() => void)[] = [];
   let made = 0;
@@ -34,16 +34,30 @@ test("a change that comes again on another connection, while it runs or later, i
     where: { dir: (await files.root()).handle, name: "lock" },
     attributes: sattr(),
   });
+  const replyOn = async (socket: Socket): Promise<Buffer> => (await once(socket, "data"))[0];
   const send = async (xid: number): Promise<Buffer> => {
     const socket = connect(server.port, server.host);
     socket.write(record(xid, 9, args));
-    return (await once(socket, "data").finally(() => socket.destroy()))[0];
+    return replyOn(socket).finally(() => socket.destroy());
   };
-  const early = [send(7), send(7)];
-  (await eventually("the first call runs", () => waiting[0]))();
-  const [first, second] = await Promise.all(early);
-  assert.is(first!.readUInt32BE(28), 0);
-  assert.equal([second, await send(7), made], [first, first, 1]);
+  const lost = connect(server.port, server.host);
+  lost.write(record(7, 9, args));
+  const finish = await eventually("the first call runs", () => waiting[0]);
+  lost.resetAndDestroy();
+  // The reply to procedure 0 shows that the server has read the retransmission too.
+  const next = connect(server.port, server.host);
+  next.write(Buffer.concat([record(7, 9, args), record(1, 0)]));
+  await replyOn(next);
+  finish();
+  const first = await replyOn(next);
+  assert.is(first.readUInt32BE(28), 0);
+  next.end();
+  await once(next, "close");
+  const last = connect(server.port, server.host);
+  last.write(record(7, 9, args));
+  assert.equal([await replyOn(last), made], [first, 1]);
+  assert.is((await send(7)).readUInt32BE(28), 17, "another client sends the same call: EXIST");
+  last.destroy();
   assert.is((await send(8)).readUInt32BE(28), 17, "another xid is another call: EXIST");
   await server.close();
 });
