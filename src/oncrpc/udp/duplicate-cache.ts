@@ -11,6 +11,11 @@ export interface DuplicateCacheLimits {
   readonly bytesLimit: number;
   /** How long a call stays cached after its reply was last sent. Default: 2 minutes. */
   readonly lifetimeMs: number;
+  /**
+   * Whether to replay replies to source ports below 1024. A libtirpc program that runs as root uses the same such port
+   * for each new client, and soon repeats an xid. Its call then gets an old reply, and never runs. Default: false.
+   */
+  readonly privilegedPorts?: boolean | undefined;
 }
 
 export const DEFAULT_DUPLICATE_CACHE_LIMITS: DuplicateCacheLimits = {
@@ -145,7 +150,7 @@ export class DuplicateCache {
 
   /** Caches the reply of a finished call. `reply` is empty if none was sent. */
   finish(key: CallKey, reply: Uint8Array, nowMs: number): void {
-    if (this.running.size > 0) this.stopRunning(key);
+    this.forget(key);
     this.append(key, reply.length <= this.replies.sizeBytes ? reply : NO_BYTES, nowMs);
   }
 
@@ -154,7 +159,9 @@ export class DuplicateCache {
     while (this.size > 0 && this.ageMs(this.oldest, nowMs) > this.limits.lifetimeMs) this.forgetOldest();
   }
 
-  private stopRunning(key: CallKey): void {
+  /** Ends a call without caching its reply, so that an identical call runs again. */
+  forget(key: CallKey): void {
+    if (this.running.size === 0) return;
     const calls = this.running.get(key.checksum) ?? NO_CALLS;
     const others = calls.filter((call) => call !== key);
     if (others.length === 0) this.running.delete(key.checksum);
