@@ -19,7 +19,7 @@ export const FileType = {
 export type FileType = (typeof FileType)[keyof typeof FileType];
 export const fileTypeCodec: Codec<FileType> = {
   encode(writer, value) {
-    writer.int32(checkFileType(value), "file_type");
+    writer.enumValue(value, checkFileType, "file_type");
   },
   decode(reader) {
     return reader.enumValue(checkFileType, "file_type");

@@ -69,6 +69,7 @@ export type {
   RpcbindStatistics,
   VersionStatistics,
 } from "./rpcbind/rpcbind-statistics.ts";
+export { type RunningRpcServer, type ServeRpcOptions, serveRpc } from "./rpcbind/serve-rpc.ts";
 export {
   type LocalPath,
   parseUniversalAddress,

@@ -73,12 +73,21 @@ export function writeResult<Result>(
 ): Result | Uint8Array {
   const result = made(returned);
   if (result instanceof EncodedResult || secured !== undefined) {
-    const bytes = encodeResult(codec, result);
+    const bytes = result instanceof EncodedResult ? result.bytes : encodeWith(writer, codec, result);
     writer.encoded(secured === undefined ? bytes : secured.seal(bytes));
     return bytes;
   }
   codec.encode(writer, result);
   return result;
+}
+
+/** Encodes a result by the rules of `writer`, which may be lenient, and leaves the writer's contents as they were. */
+function encodeWith<Result>(writer: XdrWriter, codec: Codec<Result>, result: Result): Uint8Array {
+  const start = writer.position;
+  codec.encode(writer, result);
+  const bytes = writer.viewFrom(start).slice();
+  writer.truncate(start);
+  return bytes;
 }
 
 /** Encodes a handler's return value as XDR; see `encodeXdr`. */

@@ -1,5 +1,6 @@
 import { Buffer, type PlatformBytes } from "./buffer.ts";
 import { outOfRange, XdrError } from "./errors.ts";
+import { intWithin } from "./int-within.ts";
 import { paddingOf } from "./padding.ts";
 import { bigints, biguints, HIGH, LOW, words } from "./scratch.ts";
 import { stringToBytes } from "./string-bytes.ts";
@@ -122,6 +123,24 @@ export class XdrWriter {
     if (value !== true && value !== false) throw outOfRange(value, "bool", field);
     const at = this.advance(4);
     this.numbers.setInt32(at, value ? 1 : 0);
+  }
+
+  /**
+   * Writes an enum (RFC 4506 §4.3).
+   * @param member  throws for a value that the enum does not define
+   */
+  enumValue(value: number, member: (value: number) => number, field?: string): void {
+    this.int32(member(value), field);
+  }
+
+  /** Returns the number to write for a C type that is narrower than an int, and holds `low` to `high`. */
+  narrowed(value: number, low: number, high: number, field?: string): number {
+    return intWithin(value, low, high, field);
+  }
+
+  /** Announces that the next value is a union's discriminant, which a writer must not convert. Returns this writer. */
+  discriminant(): this {
+    return this;
   }
 
   /** Writes a hyper from bigint (RFC 4506 §4.5). */

@@ -23,7 +23,10 @@ function bench() {
       onGone: (listener: () => void) => listeners.push(listener),
     };
     const call = (procedure: unknown, argBytes = new Uint8Array(4096)) => {
-      const made = { procedure, context: { ...shared, argBytes } as unknown as CallContext } as InterceptedCall;
+      const made = {
+        procedure,
+        context: { ...shared, argBytes } as unknown as CallContext,
+      } as InterceptedCall;
       cache.notice(made);
       return made;
     };

@@ -198,7 +198,7 @@ export const KvStatus = {
 export type KvStatus = (typeof KvStatus)[keyof typeof KvStatus];
 export const kvStatusCodec: Codec<KvStatus> = {
   encode(writer, value) {
-    writer.int32(checkKvStatus(value), "kv_status");
+    writer.enumValue(value, checkKvStatus, "kv_status");
   },
   decode(reader) {
     return reader.enumValue(checkKvStatus, "kv_status");
@@ -294,7 +294,7 @@ export const KvWhen = {
 export type KvWhen = (typeof KvWhen)[keyof typeof KvWhen];
 export const kvWhenCodec: Codec<KvWhen> = {
   encode(writer, value) {
-    writer.int32(checkKvWhen(value), "kv_when");
+    writer.enumValue(value, checkKvWhen, "kv_when");
   },
   decode(reader) {
     return reader.enumValue(checkKvWhen, "kv_when");
@@ -324,6 +324,8 @@ export const kvConditionCodec: Codec<KvCondition> = {
       case KvWhen.KV_IF_REVISION:
         writer.uhyperNumber(value.modRevision, "kv_condition.mod_revision");
         break;
+      default:
+        throw new XdrError("XDR_BAD_UNION", "there is no arm for it", "kv_condition.when");
     }
   },
   decode(reader) {
@@ -548,7 +550,7 @@ export const KvConsistency = {
 export type KvConsistency = (typeof KvConsistency)[keyof typeof KvConsistency];
 export const kvConsistencyCodec: Codec<KvConsistency> = {
   encode(writer, value) {
-    writer.int32(checkKvConsistency(value), "kv_consistency");
+    writer.enumValue(value, checkKvConsistency, "kv_consistency");
   },
   decode(reader) {
     return reader.enumValue(checkKvConsistency, "kv_consistency");
@@ -783,7 +785,7 @@ export const KvListWhat = {
 export type KvListWhat = (typeof KvListWhat)[keyof typeof KvListWhat];
 export const kvListWhatCodec: Codec<KvListWhat> = {
   encode(writer, value) {
-    writer.int32(checkKvListWhat(value), "kv_list_what");
+    writer.enumValue(value, checkKvListWhat, "kv_list_what");
   },
   decode(reader) {
     return reader.enumValue(checkKvListWhat, "kv_list_what");
@@ -1113,7 +1115,7 @@ export const KvEventKind = { KV_EVENT_PUT: 0, KV_EVENT_DELETE: 1 } as const;
 export type KvEventKind = (typeof KvEventKind)[keyof typeof KvEventKind];
 export const kvEventKindCodec: Codec<KvEventKind> = {
   encode(writer, value) {
-    writer.int32(checkKvEventKind(value), "kv_event_kind");
+    writer.enumValue(value, checkKvEventKind, "kv_event_kind");
   },
   decode(reader) {
     return reader.enumValue(checkKvEventKind, "kv_event_kind");
@@ -1327,7 +1329,7 @@ export const KvField = {
 export type KvField = (typeof KvField)[keyof typeof KvField];
 export const kvFieldCodec: Codec<KvField> = {
   encode(writer, value) {
-    writer.int32(checkKvField(value), "kv_field");
+    writer.enumValue(value, checkKvField, "kv_field");
   },
   decode(reader) {
     return reader.enumValue(checkKvField, "kv_field");
@@ -1364,7 +1366,7 @@ export const KvRelation = {
 export type KvRelation = (typeof KvRelation)[keyof typeof KvRelation];
 export const kvRelationCodec: Codec<KvRelation> = {
   encode(writer, value) {
-    writer.int32(checkKvRelation(value), "kv_relation");
+    writer.enumValue(value, checkKvRelation, "kv_relation");
   },
   decode(reader) {
     return reader.enumValue(checkKvRelation, "kv_relation");
@@ -1448,7 +1450,7 @@ export const KvOpKind = {
 export type KvOpKind = (typeof KvOpKind)[keyof typeof KvOpKind];
 export const kvOpKindCodec: Codec<KvOpKind> = {
   encode(writer, value) {
-    writer.int32(checkKvOpKind(value), "kv_op_kind");
+    writer.enumValue(value, checkKvOpKind, "kv_op_kind");
   },
   decode(reader) {
     return reader.enumValue(checkKvOpKind, "kv_op_kind");
@@ -1868,7 +1870,7 @@ export const KvAuthorKind = {
 export type KvAuthorKind = (typeof KvAuthorKind)[keyof typeof KvAuthorKind];
 export const kvAuthorKindCodec: Codec<KvAuthorKind> = {
   encode(writer, value) {
-    writer.int32(checkKvAuthorKind(value), "kv_author_kind");
+    writer.enumValue(value, checkKvAuthorKind, "kv_author_kind");
   },
   decode(reader) {
     return reader.enumValue(checkKvAuthorKind, "kv_author_kind");
@@ -2800,7 +2802,7 @@ export const KvRole = { KV_FOLLOWER: 0, KV_CANDIDATE: 1, KV_LEADER: 2 } as const
 export type KvRole = (typeof KvRole)[keyof typeof KvRole];
 export const kvRoleCodec: Codec<KvRole> = {
   encode(writer, value) {
-    writer.int32(checkKvRole(value), "kv_role");
+    writer.enumValue(value, checkKvRole, "kv_role");
   },
   decode(reader) {
     return reader.enumValue(checkKvRole, "kv_role");
@@ -3126,7 +3128,7 @@ export const KvSeverity = {
 export type KvSeverity = (typeof KvSeverity)[keyof typeof KvSeverity];
 export const kvSeverityCodec: Codec<KvSeverity> = {
   encode(writer, value) {
-    writer.int32(checkKvSeverity(value), "kv_severity");
+    writer.enumValue(value, checkKvSeverity, "kv_severity");
   },
   decode(reader) {
     return reader.enumValue(checkKvSeverity, "kv_severity");
@@ -3286,7 +3288,7 @@ export const KvStanding = {
 export type KvStanding = (typeof KvStanding)[keyof typeof KvStanding];
 export const kvStandingCodec: Codec<KvStanding> = {
   encode(writer, value) {
-    writer.int32(checkKvStanding(value), "kv_standing");
+    writer.enumValue(value, checkKvStanding, "kv_standing");
   },
   decode(reader) {
     return reader.enumValue(checkKvStanding, "kv_standing");
@@ -3427,7 +3429,7 @@ export const KvChangeKind = {
 export type KvChangeKind = (typeof KvChangeKind)[keyof typeof KvChangeKind];
 export const kvChangeKindCodec: Codec<KvChangeKind> = {
   encode(writer, value) {
-    writer.int32(checkKvChangeKind(value), "kv_change_kind");
+    writer.enumValue(value, checkKvChangeKind, "kv_change_kind");
   },
   decode(reader) {
     return reader.enumValue(checkKvChangeKind, "kv_change_kind");
@@ -3514,6 +3516,8 @@ export const kvChangeCodec: Codec<KvChange> = {
       case KvChangeKind.KV_UPDATE_MEMBER:
         kvUpdateMemberCodec.encode(writer, value.update);
         break;
+      default:
+        throw new XdrError("XDR_BAD_UNION", "there is no arm for it", "kv_change.kind");
     }
   },
   decode(reader) {

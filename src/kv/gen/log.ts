@@ -145,7 +145,7 @@ export const LogEntryKind = {
 export type LogEntryKind = (typeof LogEntryKind)[keyof typeof LogEntryKind];
 export const logEntryKindCodec: Codec<LogEntryKind> = {
   encode(writer, value) {
-    writer.int32(checkLogEntryKind(value), "log_entry_kind");
+    writer.enumValue(value, checkLogEntryKind, "log_entry_kind");
   },
   decode(reader) {
     return reader.enumValue(checkLogEntryKind, "log_entry_kind");

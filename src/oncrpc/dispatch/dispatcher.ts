@@ -21,6 +21,7 @@ import type { SecuredCall } from "../gss-context.ts";
 import { isPromise, writeResult } from "../late-result.ts";
 import { CallHeader, CallStatus } from "../message/call-header.ts";
 import { leniencyFor, withEnumRemedy, withRpcDefaults } from "../message/leniency.ts";
+import type { WriterLeniency } from "../message/lenient-writer.ts";
 import { encodeSuccessHeader, encodeVerifiedHeader } from "../message/reply-header.ts";
 import { PendingResult } from "../pending-result.ts";
 import { type Credential, type Procedure, Unanswered } from "../procedure.ts";
@@ -46,6 +47,8 @@ export interface FailedCall {
 export interface DispatcherOptions {
   /** Options for decoding arguments. */
   readonly xdr?: XdrReaderOptions | undefined;
+  /** Converts the numbers in results to their XDR types. */
+  readonly convertNumbers?: boolean | undefined;
   /**
    * Called with the error of a handler, or for a result that cannot be encoded or is too large for a datagram. The
    * caller sees only SYSTEM_ERR.
@@ -85,6 +88,8 @@ const PROG_UNAVAIL: AcceptedReplyData = { stat: AcceptStat.PROG_UNAVAIL };
 export class Dispatcher {
   /** The calls that wait for their turn. It is undefined without `oneCallAtATime`. */
   readonly queue: CallQueue | undefined;
+  /** What the writers of replies must accept. */
+  readonly leniency: WriterLeniency;
   private readonly table: DispatchTable;
   private readonly options: DispatcherOptions;
   private readonly header = new CallHeader();
@@ -96,6 +101,10 @@ export class Dispatcher {
     this.table = table;
     this.options = options;
     this.reader = new XdrReader(new Uint8Array(0), withRpcDefaults(options.xdr));
+    this.leniency = {
+      allowUnknownEnums: this.reader.allowsUnknownEnums,
+      convertNumbers: options.convertNumbers,
+    };
     if (options.oneCallAtATime === true)
       this.queue = new CallQueue((message, origin) => this.execute(message, origin), options.onDroppedCall);
     if (options.authenticate !== undefined)
@@ -333,7 +342,7 @@ export class Dispatcher {
       call.ended(written, bytes);
     } catch (error) {
       writer.truncate(start);
-      this.handlerFailed(procedure, call, withEnumRemedy(error, this.reader));
+      this.handlerFailed(procedure, call, withEnumRemedy(error, this.reader, "server"));
       return;
     }
     origin.endReply(start);

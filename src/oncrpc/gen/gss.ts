@@ -21,7 +21,7 @@ export const RpcGssProc = {
 export type RpcGssProc = (typeof RpcGssProc)[keyof typeof RpcGssProc];
 export const rpcGssProcCodec: Codec<RpcGssProc> = {
   encode(writer, value) {
-    writer.int32(checkRpcGssProc(value), "rpc_gss_proc");
+    writer.enumValue(value, checkRpcGssProc, "rpc_gss_proc");
   },
   decode(reader) {
     return reader.enumValue(checkRpcGssProc, "rpc_gss_proc");
@@ -49,7 +49,7 @@ export const RpcGssService = {
 export type RpcGssService = (typeof RpcGssService)[keyof typeof RpcGssService];
 export const rpcGssServiceCodec: Codec<RpcGssService> = {
   encode(writer, value) {
-    writer.int32(checkRpcGssService(value), "rpc_gss_service");
+    writer.enumValue(value, checkRpcGssService, "rpc_gss_service");
   },
   decode(reader) {
     return reader.enumValue(checkRpcGssService, "rpc_gss_service");
@@ -96,7 +96,7 @@ export const rpcGssCredVers1Codec: Codec<RpcGssCredVers1> = {
 export type RpcGssCred = { readonly vers: typeof RPCSEC_GSS_VERS_1; readonly call: RpcGssCredVers1 };
 export const rpcGssCredCodec: Codec<RpcGssCred> = {
   encode(writer, value) {
-    writer.uint32(value.vers, "rpc_gss_cred.vers");
+    writer.discriminant().uint32(value.vers, "rpc_gss_cred.vers");
     switch (value.vers) {
       case RPCSEC_GSS_VERS_1:
         rpcGssCredVers1Codec.encode(writer, value.call);

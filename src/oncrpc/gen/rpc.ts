@@ -29,7 +29,7 @@ export const AuthFlavor = {
 export type AuthFlavor = (typeof AuthFlavor)[keyof typeof AuthFlavor];
 export const authFlavorCodec: Codec<AuthFlavor> = {
   encode(writer, value) {
-    writer.int32(checkAuthFlavor(value), "auth_flavor");
+    writer.enumValue(value, checkAuthFlavor, "auth_flavor");
   },
   decode(reader) {
     return reader.enumValue(checkAuthFlavor, "auth_flavor");
@@ -76,7 +76,7 @@ export const MsgType = { CALL: 0, REPLY: 1 } as const;
 export type MsgType = (typeof MsgType)[keyof typeof MsgType];
 export const msgTypeCodec: Codec<MsgType> = {
   encode(writer, value) {
-    writer.int32(checkMsgType(value), "msg_type");
+    writer.enumValue(value, checkMsgType, "msg_type");
   },
   decode(reader) {
     return reader.enumValue(checkMsgType, "msg_type");
@@ -98,7 +98,7 @@ export const ReplyStat = { MSG_ACCEPTED: 0, MSG_DENIED: 1 } as const;
 export type ReplyStat = (typeof ReplyStat)[keyof typeof ReplyStat];
 export const replyStatCodec: Codec<ReplyStat> = {
   encode(writer, value) {
-    writer.int32(checkReplyStat(value), "reply_stat");
+    writer.enumValue(value, checkReplyStat, "reply_stat");
   },
   decode(reader) {
     return reader.enumValue(checkReplyStat, "reply_stat");
@@ -133,7 +133,7 @@ export const AcceptStat = {
 export type AcceptStat = (typeof AcceptStat)[keyof typeof AcceptStat];
 export const acceptStatCodec: Codec<AcceptStat> = {
   encode(writer, value) {
-    writer.int32(checkAcceptStat(value), "accept_stat");
+    writer.enumValue(value, checkAcceptStat, "accept_stat");
   },
   decode(reader) {
     return reader.enumValue(checkAcceptStat, "accept_stat");
@@ -164,7 +164,7 @@ export const RejectStat = {
 export type RejectStat = (typeof RejectStat)[keyof typeof RejectStat];
 export const rejectStatCodec: Codec<RejectStat> = {
   encode(writer, value) {
-    writer.int32(checkRejectStat(value), "reject_stat");
+    writer.enumValue(value, checkRejectStat, "reject_stat");
   },
   decode(reader) {
     return reader.enumValue(checkRejectStat, "reject_stat");
@@ -209,7 +209,7 @@ export const AuthStat = {
 export type AuthStat = (typeof AuthStat)[keyof typeof AuthStat];
 export const authStatCodec: Codec<AuthStat> = {
   encode(writer, value) {
-    writer.int32(checkAuthStat(value), "auth_stat");
+    writer.enumValue(value, checkAuthStat, "auth_stat");
   },
   decode(reader) {
     return reader.enumValue(checkAuthStat, "auth_stat");
@@ -344,6 +344,8 @@ export const rejectedReplyCodec: Codec<RejectedReply> = {
       case RejectStat.AUTH_ERROR:
         authStatCodec.encode(writer, value.authError);
         break;
+      default:
+        throw new XdrError("XDR_BAD_UNION", "there is no arm for it", "rejected_reply.stat");
     }
   },
   decode(reader) {
@@ -373,6 +375,8 @@ export const replyBodyCodec: Codec<ReplyBody> = {
       case ReplyStat.MSG_DENIED:
         rejectedReplyCodec.encode(writer, value.rreply);
         break;
+      default:
+        throw new XdrError("XDR_BAD_UNION", "there is no arm for it", "reply_body.stat");
     }
   },
   decode(reader) {
@@ -402,6 +406,8 @@ export const rpcMsgBodyCodec: Codec<RpcMsgBody> = {
       case MsgType.REPLY:
         replyBodyCodec.encode(writer, value.rbody);
         break;
+      default:
+        throw new XdrError("XDR_BAD_UNION", "there is no arm for it", "rpc_msg_body.mtype");
     }
   },
   decode(reader) {

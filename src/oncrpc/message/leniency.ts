@@ -26,12 +26,17 @@ export function withRpcDefaults(options: XdrReaderOptions = {}): Required<XdrRea
   return { allowAnyBool, allowNonZeroPadding, allowTrailingBytes, allowUnknownEnums, depthLimit };
 }
 
+/** How each side can send an enum value that `allowUnknownEnums` has let in. */
+const ENUM_REMEDIES = {
+  client: "allowUnknownEnums applies only to decoding, so add the value to the enum in the .x file",
+  server: "to send it, generate the code again with the current rpcgen-ts",
+} as const;
+
 /** Adds the remedy to an encoding error, if `reader` may have accepted the enum value that cannot be sent. */
-export function withEnumRemedy(error: unknown, reader: XdrReader): unknown {
+export function withEnumRemedy(error: unknown, reader: XdrReader, side: keyof typeof ENUM_REMEDIES): unknown {
   if (!(error instanceof XdrError && error.code === "XDR_BAD_ENUM" && reader.allowsUnknownEnums))
     return error;
   const { code, field, message } = error;
   const problem = field === undefined ? message : message.slice(`${field}: `.length);
-  const remedy = "allowUnknownEnums applies only to decoding, so add the value to the enum in the .x file";
-  return new XdrError(code, `${problem}; ${remedy}`, field);
+  return new XdrError(code, `${problem}; ${ENUM_REMEDIES[side]}`, field);
 }

@@ -7,6 +7,7 @@ import type { ByteStream, ClientTransport } from "../stream/byte-stream.ts";
 import { tcpTransport } from "../stream/tcp-stream.ts";
 import { unixTransport } from "../stream/unix-stream.ts";
 import { RpcbindClient, type RpcbindClientOptions } from "./rpcbind-client.ts";
+import type { ServiceAddress } from "./universal-address.ts";
 import { RPCBIND_SOCKET } from "./well-known.ts";
 
 /**
@@ -64,18 +65,27 @@ export async function connectRpcbind(
 /** Returns the transport that {@link connectRpcbind} uses. */
 export function rpcbindTransport(address: RpcbindAddress = {}): ClientTransport {
   warnOfIgnoredOptions("the address of an rpcbind", address);
+  const [first, second] = rpcbindEndpoints(address).map((endpoint) =>
+    "path" in endpoint ? unixTransport(endpoint.path) : tcpTransport(endpoint),
+  );
+  if (second === undefined) return first!;
+  return {
+    target: second.target,
+    connect: (signal) => connectEither(first!, second, signal),
+  };
+}
+
+/** Returns the one or two places at which to try an rpcbind, in order. */
+export function rpcbindEndpoints(address: RpcbindAddress): ServiceAddress[] {
   const { host = "localhost", port = RPCB_PORT, socketPath = RPCBIND_SOCKET } = address;
-  const overTcp = tcpTransport({ host, port });
-  if (!isThisMachine(host)) return overTcp;
-  const overUnix = unixTransport(socketPath);
+  const overTcp = { host, port };
+  if (!isThisMachine(host)) return [overTcp];
+  const overUnix = { path: socketPath };
   const hasOwnPort = port !== RPCB_PORT;
   const hasOwnSocket = socketPath !== RPCBIND_SOCKET;
-  if (hasOwnPort && !hasOwnSocket) return overTcp;
-  if (hasOwnSocket && !hasOwnPort) return overUnix;
-  return {
-    target: overTcp.target,
-    connect: (signal) => connectEither(overUnix, overTcp, signal),
-  };
+  if (hasOwnPort && !hasOwnSocket) return [overTcp];
+  if (hasOwnSocket && !hasOwnPort) return [overUnix];
+  return [overUnix, overTcp];
 }
 
 async function connectEither(

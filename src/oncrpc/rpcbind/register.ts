@@ -74,6 +74,13 @@ export async function registerWithRpcbind(
   return registration;
 }
 
+/** Removes the programs from all transports, whichever server has registered them. Another user's entries stay. */
+export function unsetAll(programs: readonly BoundProgram[], rpcbind: RpcbindAddress): Promise<void> {
+  return withRpcbind(rpcbind, async (client) => {
+    for (const { prog, vers } of programs) await client.unset({ prog, vers });
+  });
+}
+
 /**
  * Returns the universal address under which a program can be registered. The standard rpcbind accepts an
  * address of the wrong family, and clients then fail with "Unknown host".

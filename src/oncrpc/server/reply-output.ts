@@ -1,3 +1,4 @@
+import type { WriterLeniency } from "../message/lenient-writer.ts";
 import type { ByteStream } from "../stream/byte-stream.ts";
 import { CorkedOutput } from "../stream/corked-output.ts";
 import type { UnreadOutput, UnreadReplies } from "./unread-replies.ts";
@@ -21,8 +22,8 @@ export class ReplyOutput extends CorkedOutput implements UnreadOutput {
   private isOver = false;
 
   /** @param onGivenUp  called in the next tick if the connection must be closed to free memory */
-  constructor(stream: ByteStream, unread: UnreadReplies, onGivenUp: () => void) {
-    super(stream);
+  constructor(stream: ByteStream, leniency: WriterLeniency, unread: UnreadReplies, onGivenUp: () => void) {
+    super(stream, leniency);
     this.unread = unread;
     this.onGivenUp = onGivenUp;
     unread.add(this);

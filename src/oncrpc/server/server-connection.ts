@@ -125,7 +125,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
         "unfinishedLimitBytes was exceeded, and this connection held the most memory for the longest time",
       ),
     );
-    this.output = new ReplyOutput(this.stream, owner.unread, () => {
+    this.output = new ReplyOutput(this.stream, owner.dispatcher.leniency, owner.unread, () => {
       owner.onDroppedCall(evictedReplies(this.peer));
       this.close(
         "allUnsentLimitBytes was exceeded, and this connection held the most memory for the longest time",

@@ -70,8 +70,14 @@ export interface RpcServerOptions extends TcpOptions {
    * call starts, so replies are in order. Default: false.
    */
   readonly oneCallAtATime?: boolean | undefined;
-  /** Options for decoding arguments. */
+  /** Options for decoding arguments. With `allowUnknownEnums`, the server can also send such values. */
   readonly xdr?: XdrReaderOptions | undefined;
+  /**
+   * Converts a number in a result to its XDR type as an assignment in C does: a fraction is dropped, an integer wraps
+   * around, and a nonzero number is a true bool. A union's discriminant is never converted. Default: false, so the
+   * caller gets SYSTEM_ERR.
+   */
+  readonly convertNumbers?: boolean | undefined;
   /**
    * Called when a handler throws, or when its result cannot be encoded or is too large for a datagram. The caller
    * receives only SYSTEM_ERR. Default: a process warning.

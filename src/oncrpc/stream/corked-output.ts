@@ -1,4 +1,5 @@
-import { XdrWriter } from "../../xdr/index.ts";
+import type { XdrWriter } from "../../xdr/index.ts";
+import { type WriterLeniency, writerWith } from "../message/lenient-writer.ts";
 import type { ByteStream } from "./byte-stream.ts";
 
 const NEW_BUFFER_BYTES = 4096;
@@ -16,7 +17,7 @@ const NO_BYTES = new Uint8Array(0);
  */
 export class CorkedOutput {
   /** The buffer for outgoing records. After writing to it, call {@link flush} or {@link scheduleFlush}. */
-  readonly writer: XdrWriter = new XdrWriter(NEW_BUFFER_BYTES);
+  readonly writer: XdrWriter;
   private readonly stream: ByteStream;
   private keptBytes = 0;
   /** The total number of bytes that have left `writer`. */
@@ -33,7 +34,8 @@ export class CorkedOutput {
     this.flush();
   };
 
-  constructor(stream: ByteStream) {
+  constructor(stream: ByteStream, leniency: WriterLeniency = {}) {
+    this.writer = writerWith(leniency, NEW_BUFFER_BYTES);
     this.stream = stream;
   }
 

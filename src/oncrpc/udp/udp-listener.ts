@@ -1,12 +1,13 @@
 import type { RemoteInfo, Socket } from "node:dgram";
 import { logFor } from "../../base/debug-log.ts";
 import { timerDelay } from "../../base/timer-delay.ts";
-import { XdrWriter } from "../../xdr/index.ts";
+import type { XdrWriter } from "../../xdr/index.ts";
 import { formatAddress, type HostPort } from "../address.ts";
 import type { OnConnectionError } from "../contain.ts";
 import type { Dispatcher } from "../dispatch/dispatcher.ts";
 import { type OnDroppedCall, unfinishedCall } from "../dropped-calls.ts";
 import { CredentialReader } from "../message/credential.ts";
+import { writerWith } from "../message/lenient-writer.ts";
 import { type InheritedSocket, inheritedName, isInherited } from "../stream/inherited-socket.ts";
 import { checkListenPort, type ListenAddress, type Listener, listenFailed } from "../stream/listener.ts";
 import { type AddressSockets, type ServerSockets, serverSockets } from "./address-sockets.ts";
@@ -134,7 +135,7 @@ function adopt(inherited: InheritedSocket): Socket {
 export class UdpListener implements UdpPort, UdpCallOwner {
   readonly address: HostPort;
   readonly credentials: CredentialReader = new CredentialReader();
-  readonly writer: XdrWriter = new XdrWriter(NEW_BUFFER_BYTES);
+  readonly writer: XdrWriter;
   readonly replyLimitBytes: number;
   private readonly mainSocket: Socket;
   private readonly addressSockets: AddressSockets | undefined;
@@ -157,6 +158,7 @@ export class UdpListener implements UdpPort, UdpCallOwner {
     this.settings = settings;
     this.replyLimitBytes = settings.replyLimitBytes;
     this.owner = owner;
+    this.writer = writerWith(owner.dispatcher.leniency, NEW_BUFFER_BYTES);
     const { duplicateCache } = settings;
     this.duplicates =
       duplicateCache === undefined ? undefined : new DuplicateCache(duplicateCache, performance.now());

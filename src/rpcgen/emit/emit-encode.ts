@@ -127,8 +127,26 @@ export function encodeScalar(
   const place = field === undefined ? [] : [field];
   const method = `writer.${scalarMethod(kind, context)}`;
   if (range === undefined) return call(method, [value, ...place]);
-  const checked = call(context.imports.xdr("intWithin"), [value, ...range.map(String), ...place]);
+  const checked = call("writer.narrowed", [value, ...range.map(String), ...place]);
   return call(method, [checked, ...place]);
+}
+
+/** The statements that write a union's discriminant. A converted number could select another arm than the one sent. */
+export function encodeDiscriminant(
+  type: Type,
+  value: string,
+  field: string,
+  context: EmitContext,
+): Printable[] {
+  const inner = inPlace(type);
+  if (inner.kind === "enum") return encodeStatements(type, value, field, context);
+  // The resolver accepts only enums and integers as discriminants.
+  const { kind, range } = inner as ScalarType;
+  const checked =
+    range === undefined
+      ? value
+      : call(context.imports.xdr("intWithin"), [value, ...range.map(String), field]);
+  return [[call(`writer.discriminant().${scalarMethod(kind, context)}`, [checked, field]), ";"]];
 }
 
 function encodeArray(type: ArrayType, value: string, field: string, context: EmitContext): Printable[] {

@@ -25,7 +25,7 @@ function members(type: EnumModel, context: EmitContext): Printable {
 function codecAndCheck(type: EnumModel, context: EmitContext): Printable[] {
   const field = JSON.stringify(type.name);
   const check = context.names.helper(type);
-  const encode = [`writer.int32(${check}(value), ${field});`];
+  const encode = [[call("writer.enumValue", ["value", check, field]), ";"]];
   const decode = [[call("return reader.enumValue", [check, field]), ";"]];
   const problem = `\`\${value} is not a member of the enum\``;
   const error = call(`throw new ${context.imports.xdr("XdrError")}`, [`"XDR_BAD_ENUM"`, problem, field]);

@@ -12,7 +12,7 @@ import { codec } from "./emit-codec.ts";
 import type { EmitContext } from "./emit-context.ts";
 import { decodeExpression, decodeFields, fieldLabel, property } from "./emit-decode.ts";
 import { docComment } from "./emit-doc.ts";
-import { controlStatement, encodeStatements } from "./emit-encode.ts";
+import { controlStatement, encodeDiscriminant, encodeStatements } from "./emit-encode.ts";
 import { member } from "./emit-struct.ts";
 import { typeText } from "./emit-type.ts";
 import {
@@ -131,10 +131,10 @@ class UnionEmitter {
       const statements = this.encodeArm(arm);
       return this.switchCase(arm, arm.isDefault ? statements : [...statements, "break;"]);
     });
-    if (this.lacksArms())
+    if (this.needsNoArmCase())
       cases.push({ labels: ["default:"], statements: [this.noArm(`"there is no arm for it"`)] });
     return [
-      ...encodeStatements(this.type.discriminant.type, tag, this.tagLabel, this.context),
+      ...encodeDiscriminant(this.type.discriminant.type, tag, this.tagLabel, this.context),
       switchBlock(tag, cases),
     ];
   }
@@ -159,8 +159,7 @@ class UnionEmitter {
       const statements = decodeFields(this.type.name, fields, this.context, { ahead: [tag] });
       return { ...this.switchCase(arm, statements), hasVariables: statements.length > 1 };
     });
-    // Even an exhaustive switch needs a default case, because a reader may allow unknown enum values.
-    if (this.lacksArms() || (this.discriminant.kind === "enum" && coversAll(this.type))) {
+    if (this.needsNoArmCase()) {
       cases.push({ labels: ["default:"], statements: [this.noArm(`\`there is no arm for \${${local}}\``)] });
     }
     const read = decodeExpression(discriminant.type, this.tagLabel, this.context);
@@ -178,6 +177,11 @@ class UnionEmitter {
    */
   private lacksArms(): boolean {
     return !coversAll(this.type) && this.type.otherwise === undefined;
+  }
+
+  /** Even an exhaustive switch needs a default case, because a reader or writer may allow unknown enum values. */
+  private needsNoArmCase(): boolean {
+    return this.lacksArms() || (this.discriminant.kind === "enum" && coversAll(this.type));
   }
 
   private noArm(problem: string): Printable {

@@ -64,20 +64,44 @@ test("allowAnyBool: false makes servers and clients strict", async () => {
   });
 });
 
-test("the error for sending an unknown enum value names the remedy", async () => {
+test("a server that accepts unknown enum values sends them, and a client's error names the remedy", () =>
+  withEcho(authStatCodec, { xdr: { allowUnknownEnums: true } }, async (client, address) => {
+    assert.is(await client.call(INT, 99), 99);
+    const udp = new RpcUdpClient(address);
+    assert.is(await udp.call(INT, 99).finally(() => udp.close()), 99);
+    const error = await failureOfClass(
+      XdrError,
+      client.call({ ...INT, args: authStatCodec }, 99 as AuthStat),
+    );
+    assert.is(
+      error.message,
+      "auth_stat: 99 is not a member of the enum; " +
+        "allowUnknownEnums applies only to decoding, so add the value to the enum in the .x file",
+    );
+  }));
+
+test("code from an earlier compiler still sends members, and its error for other values names the remedy", async () => {
+  const member = (value: number): number => {
+    if (value === 1) return value;
+    throw new XdrError("XDR_BAD_ENUM", `${value} is not a member of the enum`, "one");
+  };
+  const codec: Codec<number> = {
+    encode: (writer, value) => writer.int32(member(value), "one"),
+    decode: (reader) => reader.enumValue(member, "one"),
+  };
   const errors: unknown[] = [];
   const options = {
     xdr: { allowUnknownEnums: true },
+    convertNumbers: true,
     onHandlerError: (error: unknown) => errors.push(error),
   };
-  await withEcho(authStatCodec, options, async (client) => {
+  await withEcho(codec, options, async (client) => {
+    assert.is(await client.call(INT, 1), 1);
     await failureOfClass(RpcAcceptedError, client.call(INT, 99));
-    errors.push(await failureOfClass(XdrError, client.call({ ...INT, args: authStatCodec }, 99 as AuthStat)));
   });
-  const expected =
-    "XdrError: auth_stat: 99 is not a member of the enum; " +
-    "allowUnknownEnums applies only to decoding, so add the value to the enum in the .x file";
-  assert.equal(errors.map(String), [expected, expected]);
+  assert.equal(errors.map(String), [
+    "XdrError: one: 99 is not a member of the enum; to send it, generate the code again with the current rpcgen-ts",
+  ]);
 });
 
 test.run();

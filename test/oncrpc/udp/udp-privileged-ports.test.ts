@@ -14,7 +14,12 @@ const CASES: readonly [string, number, UdpListenOptions, number][] = [
   ["a finished call from port 1023 runs again", 1023, {}, 2],
   ["a finished call from port 1024 is replayed", 1024, {}, 1],
   ["other limits of the cache do not turn replays on", 1023, { duplicateCache: { entriesLimit: 9 } }, 2],
-  ["privilegedPorts replays a finished call from port 1023", 1023, { duplicateCache: { privilegedPorts: true } }, 1],
+  [
+    "privilegedPorts replays a finished call from port 1023",
+    1023,
+    { duplicateCache: { privilegedPorts: true } },
+    1,
+  ],
 ];
 
 for (const [title, port, options, expectedRuns] of CASES)

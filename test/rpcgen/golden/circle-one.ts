@@ -9,7 +9,7 @@ import type {
   RpcCaller,
   RpcService,
 } from "../../../src/oncrpc/index.ts";
-import { type Codec, intWithin, narrowInt, XdrError, type XdrReader } from "../../../src/xdr/index.ts";
+import { type Codec, narrowInt, XdrError, type XdrReader } from "../../../src/xdr/index.ts";
 import { type Two, twoCodec } from "./circle-two.ts";
 
 /** enum colour */
@@ -17,7 +17,7 @@ export const Colour = { RED: 1, BLUE: 2 } as const;
 export type Colour = (typeof Colour)[keyof typeof Colour];
 export const colourCodec: Codec<Colour> = {
   encode(writer, value) {
-    writer.int32(checkColour(value), "colour");
+    writer.enumValue(value, checkColour, "colour");
   },
   decode(reader) {
     return reader.enumValue(checkColour, "colour");
@@ -85,7 +85,7 @@ export const SHORTER: Procedure<Two, number> = {
     return twoCodec;
   },
   result: {
-    encode: (writer, value) => writer.int32(intWithin(value, -32768, 32767)),
+    encode: (writer, value) => writer.int32(writer.narrowed(value, -32768, 32767)),
     decode: (reader) => narrowInt(reader.int32(), -32768, 32767),
   },
 };

@@ -15,7 +15,7 @@ export const Light = { RED: 7, OFF: 0 } as const;
 export type Light = (typeof Light)[keyof typeof Light];
 export const lightCodec: Codec<Light> = {
   encode(writer, value) {
-    writer.int32(checkLight(value), "light");
+    writer.enumValue(value, checkLight, "light");
   },
   decode(reader) {
     return reader.enumValue(checkLight, "light");
@@ -71,6 +71,8 @@ export const chosenCodec: Codec<Chosen> = {
         break;
       case Colour.BLUE:
         break;
+      default:
+        throw new XdrError("XDR_BAD_UNION", "there is no arm for it", "chosen.c");
     }
   },
   decode(reader) {

@@ -69,7 +69,7 @@ export const Color = {
 export type Color = (typeof Color)[keyof typeof Color];
 export const colorCodec: Codec<Color> = {
   encode(writer, value) {
-    writer.int32(checkColor(value), "color");
+    writer.enumValue(value, checkColor, "color");
   },
   decode(reader) {
     return reader.enumValue(checkColor, "color");

@@ -81,7 +81,7 @@ export const Implied = { A: 0, B: 1, C: 7, D: 8, E: 8, F: 9 } as const;
 export type Implied = (typeof Implied)[keyof typeof Implied];
 export const impliedCodec: Codec<Implied> = {
   encode(writer, value) {
-    writer.int32(checkImplied(value), "implied");
+    writer.enumValue(value, checkImplied, "implied");
   },
   decode(reader) {
     return reader.enumValue(checkImplied, "implied");
@@ -111,7 +111,7 @@ export const Again = {
 export type Again = (typeof Again)[keyof typeof Again];
 export const againCodec: Codec<Again> = {
   encode(writer, value) {
-    writer.int32(checkAgain(value), "again");
+    writer.enumValue(value, checkAgain, "again");
   },
   decode(reader) {
     return reader.enumValue(checkAgain, "again");
@@ -159,18 +159,18 @@ export const wordsCodec: Codec<Words> = {
     writer.uint32(value.a, "words.a");
     writer.hyper(value.b, "words.b");
     writer.int32(value.c, "words.c");
-    writer.int32(intWithin(value.d, -32768, 32767, "words.d"), "words.d");
-    writer.int32(intWithin(value.e, -128, 255, "words.e"), "words.e");
+    writer.int32(writer.narrowed(value.d, -32768, 32767, "words.d"), "words.d");
+    writer.int32(writer.narrowed(value.e, -128, 255, "words.e"), "words.e");
     writer.bool(value.f, "words.f");
     writer.uint32(value.g, "words.g");
-    writer.uint32(intWithin(value.h, 0, 255, "words.h"), "words.h");
+    writer.uint32(writer.narrowed(value.h, 0, 255, "words.h"), "words.h");
     writer.uhyper(value.i, "words.i");
     writer.hyper(value.j, "words.j");
-    writer.int32(intWithin(value.k, -32768, 32767, "words.k"), "words.k");
+    writer.int32(writer.narrowed(value.k, -32768, 32767, "words.k"), "words.k");
     writer.uint32(value.l, "words.l");
     writer.uint32(value.m, "words.m");
-    writer.uint32(intWithin(value.n, 0, 255, "words.n"), "words.n");
-    writer.uint32(intWithin(value.o, 0, 65535, "words.o"), "words.o");
+    writer.uint32(writer.narrowed(value.n, 0, 255, "words.n"), "words.n");
+    writer.uint32(writer.narrowed(value.o, 0, 65535, "words.o"), "words.o");
     writer.hyper(value.p, "words.p");
     writer.uhyper(value.q, "words.q");
     writer.int32(value.r, "words.r");
@@ -210,7 +210,7 @@ export const IncludedKind = { INCLUDED_ONE: 0, INCLUDED_MANY: 1 } as const;
 export type IncludedKind = (typeof IncludedKind)[keyof typeof IncludedKind];
 export const includedKindCodec: Codec<IncludedKind> = {
   encode(writer, value) {
-    writer.int32(checkIncludedKind(value), "included_kind");
+    writer.enumValue(value, checkIncludedKind, "included_kind");
   },
   decode(reader) {
     return reader.enumValue(checkIncludedKind, "included_kind");
@@ -380,7 +380,7 @@ export type Letter =
   | { readonly which: number; readonly others: Later | null };
 export const letterCodec: Codec<Letter> = {
   encode(writer, value) {
-    writer.int32(intWithin(value.which, -128, 255, "letter.which"), "letter.which");
+    writer.discriminant().int32(intWithin(value.which, -128, 255, "letter.which"), "letter.which");
     switch (value.which) {
       case 97:
         if (!("a" in value))
@@ -415,7 +415,7 @@ export const letterCodec: Codec<Letter> = {
 export type Truth = { readonly which: 1; readonly yes: number } | { readonly which: 0 };
 export const truthCodec: Codec<Truth> = {
   encode(writer, value) {
-    writer.int32(value.which, "truth.which");
+    writer.discriminant().int32(value.which, "truth.which");
     switch (value.which) {
       case 1:
         writer.int32(value.yes, "truth.yes");
@@ -444,7 +444,7 @@ export const Implied_ = { A: 0, B: 1 } as const;
 export type Implied_ = (typeof Implied_)[keyof typeof Implied_];
 export const impliedCodec_: Codec<Implied_> = {
   encode(writer, value) {
-    writer.int32(checkImplied_(value), "implied");
+    writer.enumValue(value, checkImplied_, "implied");
   },
   decode(reader) {
     return reader.enumValue(checkImplied_, "implied");
@@ -524,6 +524,8 @@ export const qualifiedCodec: Codec<Qualified> = {
         break;
       case Implied_.B:
         break;
+      default:
+        throw new XdrError("XDR_BAD_UNION", "there is no arm for it", "qualified.which");
     }
   },
   decode(reader) {
@@ -677,7 +679,7 @@ export interface TruthArgs {
 }
 export const truthArgsCodec: Codec<TruthArgs> = {
   encode(writer, value) {
-    writer.int32(intWithin(value.arg1, -128, 255, "TRUTH.arg1"), "TRUTH.arg1");
+    writer.int32(writer.narrowed(value.arg1, -128, 255, "TRUTH.arg1"), "TRUTH.arg1");
     writer.uhyper(value.arg2, "TRUTH.arg2");
   },
   decode(reader) {
@@ -700,11 +702,11 @@ export const SHORTER: Procedure<number, number> = {
   vers: ONE,
   proc: 11,
   args: {
-    encode: (writer, value) => writer.int32(intWithin(value, -128, 255)),
+    encode: (writer, value) => writer.int32(writer.narrowed(value, -128, 255)),
     decode: (reader) => narrowInt(reader.int32(), -128, 255),
   },
   result: {
-    encode: (writer, value) => writer.uint32(intWithin(value, 0, 65535)),
+    encode: (writer, value) => writer.uint32(writer.narrowed(value, 0, 65535)),
     decode: (reader) => narrowInt(reader.uint32(), 0, 65535),
   },
 };

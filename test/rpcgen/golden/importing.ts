@@ -49,6 +49,8 @@ export const choiceCodec: Codec<Choice> = {
       case IncludedKind_.INCLUDED_MANY:
         includedListCodec.encode(writer, value.many);
         break;
+      default:
+        throw new XdrError("XDR_BAD_UNION", "there is no arm for it", "choice.kind");
     }
   },
   decode(reader) {

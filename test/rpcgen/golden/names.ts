@@ -30,7 +30,7 @@ export const Enumeration = { constructor: 1, __proto___: 2, yield: 3 } as const;
 export type Enumeration = (typeof Enumeration)[keyof typeof Enumeration];
 export const enumerationCodec: Codec<Enumeration> = {
   encode(writer, value) {
-    writer.int32(checkEnumeration(value), "enumeration");
+    writer.enumValue(value, checkEnumeration, "enumeration");
   },
   decode(reader) {
     return reader.enumValue(checkEnumeration, "enumeration");
@@ -206,7 +206,7 @@ export type XdrReader_ =
   | { readonly reader: number; readonly value: number };
 export const xdrReaderCodec: Codec<XdrReader_> = {
   encode(writer, value) {
-    writer.int32(value.reader, "xdr_reader.reader");
+    writer.discriminant().int32(value.reader, "xdr_reader.reader");
     switch (value.reader) {
       case 1:
         if (!("reader_" in value))
@@ -280,7 +280,7 @@ export type Own =
   | { readonly kind: number; readonly hasOwnProperty_: number };
 export const ownCodec: Codec<Own> = {
   encode(writer, value) {
-    writer.int32(value.kind, "own.kind");
+    writer.discriminant().int32(value.kind, "own.kind");
     switch (value.kind) {
       case 1:
         if (!("valueOf_" in value))

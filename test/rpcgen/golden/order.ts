@@ -59,6 +59,8 @@ export const answerCodec: Codec<Answer> = {
       case Kind.LARGE:
         detailsCodec.encode(writer, value.more);
         break;
+      default:
+        throw new XdrError("XDR_BAD_UNION", "there is no arm for it", "answer.kind");
     }
   },
   decode(reader) {
@@ -141,7 +143,7 @@ export const Kind = { SMALL: 2, LARGE: 7 } as const;
 export type Kind = (typeof Kind)[keyof typeof Kind];
 export const kindCodec: Codec<Kind> = {
   encode(writer, value) {
-    writer.int32(checkKind(value), "kind");
+    writer.enumValue(value, checkKind, "kind");
   },
   decode(reader) {
     return reader.enumValue(checkKind, "kind");

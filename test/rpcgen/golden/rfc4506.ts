@@ -22,7 +22,7 @@ export const Filekind = {
 export type Filekind = (typeof Filekind)[keyof typeof Filekind];
 export const filekindCodec: Codec<Filekind> = {
   encode(writer, value) {
-    writer.int32(checkFilekind(value), "filekind");
+    writer.enumValue(value, checkFilekind, "filekind");
   },
   decode(reader) {
     return reader.enumValue(checkFilekind, "filekind");
@@ -68,6 +68,8 @@ export const filetypeCodec: Codec<Filetype> = {
       case Filekind.EXEC:
         writer.string(value.interpretor, MAXNAMELEN, "filetype.interpretor");
         break;
+      default:
+        throw new XdrError("XDR_BAD_UNION", "there is no arm for it", "filetype.kind");
     }
   },
   decode(reader) {

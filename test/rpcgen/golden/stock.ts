@@ -72,7 +72,7 @@ export const Implied = { A: 0, B: 1, C: 7, D: 8, E: 8, F: 9, G: -3, H: -2, I: -1
 export type Implied = (typeof Implied)[keyof typeof Implied];
 export const impliedCodec: Codec<Implied> = {
   encode(writer, value) {
-    writer.int32(checkImplied(value), "implied");
+    writer.enumValue(value, checkImplied, "implied");
   },
   decode(reader) {
     return reader.enumValue(checkImplied, "implied");
@@ -100,7 +100,7 @@ export const More = { J: 8, K: 9, L: 16, M: 17, N: 32, O: 33 } as const;
 export type More = (typeof More)[keyof typeof More];
 export const moreCodec: Codec<More> = {
   encode(writer, value) {
-    writer.int32(checkMore(value), "more");
+    writer.enumValue(value, checkMore, "more");
   },
   decode(reader) {
     return reader.enumValue(checkMore, "more");
@@ -126,7 +126,7 @@ export const Conditional = { IN_HEADER: 1 } as const;
 export type Conditional = (typeof Conditional)[keyof typeof Conditional];
 export const conditionalCodec: Codec<Conditional> = {
   encode(writer, value) {
-    writer.int32(checkConditional(value), "conditional");
+    writer.enumValue(value, checkConditional, "conditional");
   },
   decode(reader) {
     return reader.enumValue(checkConditional, "conditional");
@@ -178,25 +178,25 @@ export const wordsCodec: Codec<Words> = {
     writer.uint32(value.a, "words.a");
     writer.hyper(value.b, "words.b");
     writer.int32(value.c, "words.c");
-    writer.int32(intWithin(value.d, -32768, 32767, "words.d"), "words.d");
-    writer.int32(intWithin(value.e, -128, 255, "words.e"), "words.e");
+    writer.int32(writer.narrowed(value.d, -32768, 32767, "words.d"), "words.d");
+    writer.int32(writer.narrowed(value.e, -128, 255, "words.e"), "words.e");
     writer.uint32(value.f, "words.f");
-    writer.uint32(intWithin(value.g, 0, 255, "words.g"), "words.g");
+    writer.uint32(writer.narrowed(value.g, 0, 255, "words.g"), "words.g");
     writer.uhyper(value.h, "words.h");
-    writer.int32(intWithin(value.i, -32768, 32767, "words.i"), "words.i");
-    writer.uint32(intWithin(value.j, 0, 65535, "words.j"), "words.j");
+    writer.int32(writer.narrowed(value.i, -32768, 32767, "words.i"), "words.i");
+    writer.uint32(writer.narrowed(value.j, 0, 65535, "words.j"), "words.j");
     writer.uint32(value.k, "words.k");
     writer.uint32(value.l, "words.l");
-    writer.uint32(intWithin(value.m, 0, 255, "words.m"), "words.m");
-    writer.uint32(intWithin(value.n, 0, 65535, "words.n"), "words.n");
+    writer.uint32(writer.narrowed(value.m, 0, 255, "words.m"), "words.m");
+    writer.uint32(writer.narrowed(value.n, 0, 65535, "words.n"), "words.n");
     writer.hyper(value.o, "words.o");
     writer.uhyper(value.p, "words.p");
     writer.hyper(value.q, "words.q");
     writer.uhyper(value.r, "words.r");
-    writer.int32(intWithin(value.s, -128, 127, "words.s"), "words.s");
-    writer.uint32(intWithin(value.t, 0, 255, "words.t"), "words.t");
-    writer.int32(intWithin(value.u, -32768, 32767, "words.u"), "words.u");
-    writer.uint32(intWithin(value.v, 0, 65535, "words.v"), "words.v");
+    writer.int32(writer.narrowed(value.s, -128, 127, "words.s"), "words.s");
+    writer.uint32(writer.narrowed(value.t, 0, 255, "words.t"), "words.t");
+    writer.int32(writer.narrowed(value.u, -32768, 32767, "words.u"), "words.u");
+    writer.uint32(writer.narrowed(value.v, 0, 65535, "words.v"), "words.v");
     writer.int32(value.w, "words.w");
     writer.uint32(value.x, "words.x");
     writer.hyper(value.y, "words.y");
@@ -241,7 +241,7 @@ export type Letter =
   | { readonly which: number; readonly other: bigint };
 export const letterCodec: Codec<Letter> = {
   encode(writer, value) {
-    writer.int32(intWithin(value.which, -128, 255, "letter.which"), "letter.which");
+    writer.discriminant().int32(intWithin(value.which, -128, 255, "letter.which"), "letter.which");
     switch (value.which) {
       case 97:
         if (!("all" in value))
@@ -275,7 +275,7 @@ export const letterCodec: Codec<Letter> = {
 export type Truth = { readonly which: 1; readonly yes: Implied } | { readonly which: 0 };
 export const truthCodec: Codec<Truth> = {
   encode(writer, value) {
-    writer.int32(value.which, "truth.which");
+    writer.discriminant().int32(value.which, "truth.which");
     switch (value.which) {
       case 1:
         impliedCodec.encode(writer, value.yes);
@@ -325,7 +325,7 @@ export const nodeCodec: Codec<Node> = {
       writer.fixedOpaque(link.bytes, OCTAL, "node.bytes");
       writer.arrayLength(link.letters, 3, "node.letters");
       for (const item of link.letters)
-        writer.int32(intWithin(item, -128, 255, "node.letters"), "node.letters");
+        writer.int32(writer.narrowed(item, -128, 255, "node.letters"), "node.letters");
       writer.bool(link.next !== null, "node.next");
     }
   },
@@ -379,7 +379,7 @@ export type Wide =
   | { readonly which: bigint; readonly other: bigint };
 export const wideCodec: Codec<Wide> = {
   encode(writer, value) {
-    writer.hyper(value.which, "wide.which");
+    writer.discriminant().hyper(value.which, "wide.which");
     switch (value.which) {
       case -5000000000n:
         if (!("below" in value))
@@ -433,7 +433,7 @@ export type StockUnion =
   | { readonly which: 1n };
 export const stockUnionCodec: Codec<StockUnion> = {
   encode(writer, value) {
-    writer.uhyper(value.which, "stock_union.which");
+    writer.discriminant().uhyper(value.which, "stock_union.which");
     switch (value.which) {
       case 17293822569102704640n:
         stockListsCodec.encode(writer, value.lists);

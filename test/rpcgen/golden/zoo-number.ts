@@ -13,7 +13,7 @@ export const Color = { RED: 2, GREEN: 4, BLUE: -5 } as const;
 export type Color = (typeof Color)[keyof typeof Color];
 export const colorCodec: Codec<Color> = {
   encode(writer, value) {
-    writer.int32(checkColor(value), "color");
+    writer.enumValue(value, checkColor, "color");
   },
   decode(reader) {
     return reader.enumValue(checkColor, "color");
@@ -36,7 +36,7 @@ export const Numbers = { TWO_MORE: 4, ALSO_FOUR: 4 } as const;
 export type Numbers = (typeof Numbers)[keyof typeof Numbers];
 export const numbersCodec: Codec<Numbers> = {
   encode(writer, value) {
-    writer.int32(checkNumbers(value), "numbers");
+    writer.enumValue(value, checkNumbers, "numbers");
   },
   decode(reader) {
     return reader.enumValue(checkNumbers, "numbers");
@@ -81,6 +81,8 @@ export const shapeCodec: Codec<Shape> = {
       case Color.BLUE:
         pointCodec.encode(writer, value.corner);
         break;
+      default:
+        throw new XdrError("XDR_BAD_UNION", "there is no arm for it", "shape.which");
     }
   },
   decode(reader) {
@@ -303,7 +305,7 @@ export const UnnamedSwitch = { OFF: 0, ON: 1 } as const;
 export type UnnamedSwitch = (typeof UnnamedSwitch)[keyof typeof UnnamedSwitch];
 export const unnamedSwitchCodec: Codec<UnnamedSwitch> = {
   encode(writer, value) {
-    writer.int32(checkUnnamedSwitch(value), "unnamed_switch");
+    writer.enumValue(value, checkUnnamedSwitch, "unnamed_switch");
   },
   decode(reader) {
     return reader.enumValue(checkUnnamedSwitch, "unnamed_switch");
@@ -337,7 +339,7 @@ export const unnamedStructCodec: Codec<UnnamedStruct> = {
 export type UnnamedUnion = { readonly yes: true; readonly a: number } | { readonly yes: false };
 export const unnamedUnionCodec: Codec<UnnamedUnion> = {
   encode(writer, value) {
-    writer.bool(value.yes, "unnamed_union.yes");
+    writer.discriminant().bool(value.yes, "unnamed_union.yes");
     switch (value.yes) {
       case true:
         writer.int32(value.a, "unnamed_union.a");
@@ -911,7 +913,7 @@ export const InlineTypesTwo = { UP: 1, DOWN: 2 } as const;
 export type InlineTypesTwo = (typeof InlineTypesTwo)[keyof typeof InlineTypesTwo];
 export const inlineTypesTwoCodec: Codec<InlineTypesTwo> = {
   encode(writer, value) {
-    writer.int32(checkInlineTypesTwo(value), "inline_types_two");
+    writer.enumValue(value, checkInlineTypesTwo, "inline_types_two");
   },
   decode(reader) {
     return reader.enumValue(checkInlineTypesTwo, "inline_types_two");
@@ -953,7 +955,7 @@ export type InlineTypesThree =
   | { readonly kind: number };
 export const inlineTypesThreeCodec: Codec<InlineTypesThree> = {
   encode(writer, value) {
-    writer.uint32(value.kind, "inline_types_three.kind");
+    writer.discriminant().uint32(value.kind, "inline_types_three.kind");
     switch (value.kind) {
       case 1:
         if (!("many" in value))
@@ -998,7 +1000,7 @@ export const InlineTypesFive = { LEFT: 1, RIGHT: 2 } as const;
 export type InlineTypesFive = (typeof InlineTypesFive)[keyof typeof InlineTypesFive];
 export const inlineTypesFiveCodec: Codec<InlineTypesFive> = {
   encode(writer, value) {
-    writer.int32(checkInlineTypesFive(value), "inline_types_five");
+    writer.enumValue(value, checkInlineTypesFive, "inline_types_five");
   },
   decode(reader) {
     return reader.enumValue(checkInlineTypesFive, "inline_types_five");
@@ -1077,7 +1079,7 @@ export type ByInt =
   | { readonly tag: number; readonly o: Color };
 export const byIntCodec: Codec<ByInt> = {
   encode(writer, value) {
-    writer.int32(value.tag, "by_int.tag");
+    writer.discriminant().int32(value.tag, "by_int.tag");
     switch (value.tag) {
       case 0:
         break;
@@ -1192,7 +1194,7 @@ export type ByUint =
   | { readonly tag: typeof Color.RED; readonly b: readonly number[] };
 export const byUintCodec: Codec<ByUint> = {
   encode(writer, value) {
-    writer.uint32(value.tag, "by_uint.tag");
+    writer.discriminant().uint32(value.tag, "by_uint.tag");
     switch (value.tag) {
       case 4294967295:
         writer.int32(value.a, "by_uint.a");
@@ -1224,7 +1226,7 @@ export type ByUintDefault =
   | { readonly tag: number; readonly b: readonly Point[] };
 export const byUintDefaultCodec: Codec<ByUintDefault> = {
   encode(writer, value) {
-    writer.uint32(value.tag, "by_uint_default.tag");
+    writer.discriminant().uint32(value.tag, "by_uint_default.tag");
     switch (value.tag) {
       case 1:
         if (!("a" in value))
@@ -1260,7 +1262,7 @@ export const byUintDefaultCodec: Codec<ByUintDefault> = {
 export type ByBool = { readonly tag: true; readonly a: number } | { readonly tag: false };
 export const byBoolCodec: Codec<ByBool> = {
   encode(writer, value) {
-    writer.bool(value.tag, "by_bool.tag");
+    writer.discriminant().bool(value.tag, "by_bool.tag");
     switch (value.tag) {
       case true:
         writer.int32(value.a, "by_bool.a");
@@ -1286,7 +1288,7 @@ export type ByBoolDefault =
   | { readonly tag: true; readonly b: string };
 export const byBoolDefaultCodec: Codec<ByBoolDefault> = {
   encode(writer, value) {
-    writer.bool(value.tag, "by_bool_default.tag");
+    writer.discriminant().bool(value.tag, "by_bool_default.tag");
     switch (value.tag) {
       case false:
         writer.int32(value.a, "by_bool_default.a");
@@ -1365,6 +1367,8 @@ export const byEnumCoveredCodec: Codec<ByEnumCovered> = {
       case Numbers.TWO_MORE:
         writer.int32(value.a, "by_enum_covered.a");
         break;
+      default:
+        throw new XdrError("XDR_BAD_UNION", "there is no arm for it", "by_enum_covered.tag");
     }
   },
   decode(reader) {
@@ -1680,7 +1684,7 @@ export type Stringlist =
   | { readonly opted: false };
 export const stringlistCodec: Codec<Stringlist> = {
   encode(writer, value) {
-    writer.bool(value.opted, "stringlist.opted");
+    writer.discriminant().bool(value.opted, "stringlist.opted");
     switch (value.opted) {
       case true:
         stringlistElementCodec.encode(writer, value.element);
@@ -1770,7 +1774,7 @@ export const ZooInlineResult = { YES: 1, NO: 2 } as const;
 export type ZooInlineResult = (typeof ZooInlineResult)[keyof typeof ZooInlineResult];
 export const zooInlineResultCodec: Codec<ZooInlineResult> = {
   encode(writer, value) {
-    writer.int32(checkZooInlineResult(value), "ZOO_INLINE_result");
+    writer.enumValue(value, checkZooInlineResult, "ZOO_INLINE_result");
   },
   decode(reader) {
     return reader.enumValue(checkZooInlineResult, "ZOO_INLINE_result");

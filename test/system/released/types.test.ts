@@ -24,11 +24,11 @@ export type NewlyUndefined<Released, Today> = Exclude<MayBeUndefined<Today> & ke
 const NOT_MADE_BY_PROGRAMS: ReadonlySet<string> = new Set(["KvCluster", "KvAccess"]);
 
 /**
- * Added to `XdrReader` and `RpcClient`, which the toolkit also takes as arguments. They have private members, so what a
- * program passes is always an instance of today's class.
+ * Added to `XdrReader`, `XdrWriter` and `RpcClient`, which the toolkit also takes as arguments. They have private members,
+ * so what a program passes is always an instance of today's class.
  */
 const ADDED_MEMBERS =
-  /^ *(?:readonly allowsUnknownEnums: |enumValue: |get local\(\)|readonly timeoutMs: number;(?=\s*constructor\(transport)).*$/gm;
+  /^ *(?:readonly allowsUnknownEnums: |enumValue: |narrowed: |discriminant: |get local\(\)|readonly timeoutMs: number;(?=\s*constructor\(transport)).*$/gm;
 
 /**
  * The options of these releases did not accept an explicit `undefined`. docs/reference/upgrade-notes.md lists the

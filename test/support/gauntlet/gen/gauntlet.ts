@@ -24,7 +24,7 @@ export const GauntletColor = { GAUNTLET_RED: 1, GAUNTLET_GREEN: 2, GAUNTLET_BLUE
 export type GauntletColor = (typeof GauntletColor)[keyof typeof GauntletColor];
 export const gauntletColorCodec: Codec<GauntletColor> = {
   encode(writer, value) {
-    writer.int32(checkGauntletColor(value), "gauntlet_color");
+    writer.enumValue(value, checkGauntletColor, "gauntlet_color");
   },
   decode(reader) {
     return reader.enumValue(checkGauntletColor, "gauntlet_color");
@@ -144,6 +144,8 @@ export const gauntletChoiceCodec: Codec<GauntletChoice> = {
         break;
       case GauntletColor.GAUNTLET_BLUE:
         break;
+      default:
+        throw new XdrError("XDR_BAD_UNION", "there is no arm for it", "gauntlet_choice.color");
     }
   },
   decode(reader) {
@@ -165,7 +167,7 @@ export const gauntletChoiceCodec: Codec<GauntletChoice> = {
 export type GauntletFlag = { readonly on: true; readonly since: bigint } | { readonly on: false };
 export const gauntletFlagCodec: Codec<GauntletFlag> = {
   encode(writer, value) {
-    writer.bool(value.on, "gauntlet_flag.on");
+    writer.discriminant().bool(value.on, "gauntlet_flag.on");
     switch (value.on) {
       case true:
         writer.hyper(value.since, "gauntlet_flag.since");

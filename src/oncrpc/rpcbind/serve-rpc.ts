@@ -1,0 +1,164 @@
+import { withDefaults } from "../../base/with-defaults.ts";
+import { withInherited } from "../../base/with-inherited.ts";
+import type { XdrReaderOptions } from "../../xdr/index.ts";
+import type { HostPort } from "../address.ts";
+import { RpcTransportError } from "../errors.ts";
+import type { RpcService } from "../procedure.ts";
+import { RpcServer, type RpcServerOptions } from "../server/server.ts";
+import { DEFAULT_SERVER_LIMITS, type ServerLimits } from "../server/server-limits.ts";
+import type { UdpListenOptions } from "../udp/udp-limits.ts";
+import type { RpcbindAddress } from "./connect-rpcbind.ts";
+import { type RpcbindRegistration, registerWithRpcbind, type ServedProgram, unsetAll } from "./register.ts";
+import { closeOnSignals } from "./stop-signals.ts";
+import { unregisterAtExit } from "./unregister-at-exit.ts";
+
+/** The options of {@link serveRpc}. Those of `RpcServer` also apply, but some have the defaults of a C server. */
+export interface ServeRpcOptions extends RpcServerOptions {
+  /** The address to listen on. `::` serves both IPv4 and IPv6. Default: 0.0.0.0, which is every IPv4 address. */
+  readonly host?: string | undefined;
+  /** The port for both TCP and UDP. By default, each gets a free port. */
+  readonly port?: number | undefined;
+  /** Whether to serve TCP. Default: true. */
+  readonly tcp?: boolean | undefined;
+  /** The options for `listenUdp`, or false to serve no UDP. There is no duplicate request cache unless you pass one. */
+  readonly udp?: UdpListenOptions | false | undefined;
+  /** The rpcbind to register with, or false for none. Default: the local machine's. */
+  readonly rpcbind?: RpcbindAddress | false | undefined;
+  /** Whether to take the registration from a server that is still running, instead of failing. Default: true. */
+  readonly replaceRegistration?: boolean | undefined;
+  /**
+   * Whether SIGINT, SIGTERM and SIGHUP close the server, and then end the process unless it has its own listener for the
+   * signal. With such a listener, SIGHUP closes nothing. Default: true.
+   */
+  readonly closeOnSignals?: boolean | undefined;
+}
+
+/** A server that {@link serveRpc} has started. */
+export interface RunningRpcServer {
+  /** The underlying server, for its statistics or for more listeners. */
+  readonly server: RpcServer;
+  /** The TCP address, or undefined with `tcp: false`. */
+  readonly tcp: HostPort | undefined;
+  /** The UDP address, or undefined with `udp: false`. */
+  readonly udp: HostPort | undefined;
+  /** Removes the registrations, and closes the server as `RpcServer.close` does. */
+  close(): Promise<void>;
+}
+
+/** libtirpc has none of these limits. They are generous, but keep one client from exhausting or blocking the server. */
+const C_LIMITS: Partial<ServerLimits> = {
+  recordLimitBytes: 128 * 1024 * 1024,
+  recordTimeoutMs: 600_000,
+  writeTimeoutMs: 600_000,
+};
+
+const C_DECODING: XdrReaderOptions = {
+  allowNonZeroPadding: true,
+  allowTrailingBytes: true,
+  allowUnknownEnums: true,
+  depthLimit: 1000,
+};
+
+/**
+ * Does what the `main` function from rpcgen and `svc_run` do. It listens on TCP and UDP on all addresses, replaces the
+ * services' registrations with rpcbind, and removes them when the process exits. If there is no rpcbind, it emits a
+ * warning and serves anyway.
+ *
+ * Like a C server, it runs one call at a time, replays no reply, decodes leniently, sends unknown enum values, and
+ * converts numbers to their types. The options override each of these.
+ *
+ * @throws RpcTransportError `LISTEN_FAILED`
+ * @throws RpcBindingError `REGISTRATION_REFUSED`, for example if another user has registered one of the programs
+ */
+export async function serveRpc(options: ServeRpcOptions): Promise<RunningRpcServer> {
+  const { host = "0.0.0.0", port, rpcbind = {} } = options;
+  if (options.tcp === false && options.udp === false)
+    throw new TypeError("serveRpc needs a transport, but the options tcp and udp are both false");
+  const server = new RpcServer(withCDefaults(options));
+  try {
+    const address = { host, port: port ?? 0 };
+    const tcp = options.tcp === false ? undefined : await server.listen(address);
+    const udp =
+      options.udp === false
+        ? undefined
+        : await server.listenUdp(
+            address,
+            withDefaults<UdpListenOptions>({ duplicateCache: false }, options.udp),
+          );
+    const programs = [
+      ...programsAt(options.services, "tcp", tcp),
+      ...programsAt(options.services, "udp", udp),
+    ];
+    const registration =
+      rpcbind === false ? undefined : await register(programs, rpcbind, options.replaceRegistration ?? true);
+
+    let closing: Promise<void> | undefined;
+    const stop = async (): Promise<void> => {
+      stopListening?.();
+      await registration?.unregister();
+      await server.close();
+    };
+    const close = (): Promise<void> => {
+      closing ??= stop();
+      return closing;
+    };
+    const stopListening = options.closeOnSignals === false ? undefined : closeOnSignals(close);
+    return { server, tcp, udp, close };
+  } catch (error) {
+    await server.close();
+    throw error;
+  }
+}
+
+function withCDefaults(options: ServeRpcOptions): RpcServerOptions {
+  const limits = withDefaults(C_LIMITS, options.limits);
+  const { unfinishedLimitBytes } = DEFAULT_SERVER_LIMITS;
+  return {
+    ...withInherited(options, ["services", "tls", "authenticate", "gss", "credential"]),
+    oneCallAtATime: options.oneCallAtATime ?? true,
+    convertNumbers: options.convertNumbers ?? true,
+    tcpKeepAlive: options.tcpKeepAlive ?? false,
+    xdr: withDefaults(C_DECODING, options.xdr),
+    limits: { unfinishedLimitBytes: Math.max(unfinishedLimitBytes, 2 * limits.recordLimitBytes!), ...limits },
+  };
+}
+
+function programsAt(
+  services: readonly RpcService[],
+  protocol: "tcp" | "udp",
+  at: HostPort | undefined,
+): ServedProgram[] {
+  if (at === undefined) return [];
+  const isIpv6 = at.host.includes(":");
+  const netids = at.host === "::" ? [protocol, `${protocol}6`] : [isIpv6 ? `${protocol}6` : protocol];
+  return services.flatMap(({ prog, vers }) => netids.map((netid) => ({ prog, vers, netid, at })));
+}
+
+/** Returns undefined if there is no rpcbind. The registration's `unregister` warns instead of failing. */
+async function register(
+  programs: readonly ServedProgram[],
+  rpcbind: RpcbindAddress,
+  replaces: boolean,
+): Promise<RpcbindRegistration | undefined> {
+  let registration: RpcbindRegistration;
+  try {
+    if (replaces) await unsetAll(programs, rpcbind);
+    registration = await registerWithRpcbind(programs, rpcbind);
+  } catch (error) {
+    if (!(error instanceof RpcTransportError && error.code === "CONNECT_FAILED")) throw error;
+    warnOfRpcbind(`serving without a registration, so clients must know the port: ${error.message}`);
+    return undefined;
+  }
+  const cancel = unregisterAtExit(programs, rpcbind);
+  return {
+    unregister: () =>
+      registration
+        .unregister()
+        .catch((error: Error) => warnOfRpcbind(`cannot remove the registration: ${error.message}`))
+        .finally(cancel),
+  };
+}
+
+function warnOfRpcbind(message: string): void {
+  process.emitWarning(message, { code: "SUNDIAL_RPCBIND" });
+}

@@ -1,0 +1,28 @@
+const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
+
+type Close = () => Promise<void>;
+
+/** The `close` functions of this process's servers. They share one listener, so that the process waits for them all. */
+const servers = new Set<Close>();
+
+/**
+ * Calls `close` when the process is asked to stop. A second signal ends the process at once.
+ * @returns a function that cancels this, which `close` must call
+ */
+export function closeOnSignals(close: Close): () => void {
+  // Run before the program's listeners, because those added with `once` are gone afterwards.
+  if (servers.size === 0) for (const signal of SIGNALS) process.prependListener(signal, onSignal);
+  servers.add(close);
+  return () => {
+    servers.delete(close);
+    if (servers.size === 0) for (const signal of SIGNALS) process.off(signal, onSignal);
+  };
+}
+
+async function onSignal(signal: NodeJS.Signals): Promise<void> {
+  const isHandledByProgram = process.listenerCount(signal) > 1;
+  // Many servers reload their configuration on SIGHUP.
+  if (signal === "SIGHUP" && isHandledByProgram) return;
+  await Promise.all([...servers].map((close) => close()));
+  if (!isHandledByProgram) process.kill(process.pid, signal);
+}
