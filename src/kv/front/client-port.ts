@@ -167,6 +167,8 @@ export class ClientPort {
       xdr: { allowAnyBool: false },
       // Without a quorum, a disconnected client's write would delay the shutdown until the write times out.
       awaitsAbandonedCalls: false,
+      // Clients and peers retry after a lost reply, so an idle one need not delay the shutdown.
+      awaitsDelivery: false,
       // A client's malformed call is no failure of this server.
       onDroppedCall: () => {},
       onConnectionError,

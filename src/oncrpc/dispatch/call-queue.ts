@@ -18,6 +18,8 @@ export class CallQueue {
   private readonly waiting = new Map<CallOrigin, Uint8Array[]>();
   /** The origins that can take a turn, in order. An origin is absent while its peer has too many unread replies. */
   private readonly ready = new Set<CallOrigin>();
+  /** The origins whose calls must not start. */
+  private readonly dropped = new WeakSet<CallOrigin>();
   private isRunning = false;
   /** While closing, only the current turn continues. When closed, no call starts. */
   private state: "open" | "closing" | "closed" = "open";
@@ -36,6 +38,11 @@ export class CallQueue {
     }
     this.waiting.set(origin, [message]);
     this.schedule(origin);
+  }
+
+  /** Drops the calls of a connection that the application has closed, including the rest of its current turn. */
+  dropCallsOf(origin: CallOrigin): void {
+    this.dropped.add(origin);
   }
 
   /** Lets the current turn finish, and drops all other calls. */
@@ -72,7 +79,7 @@ export class CallQueue {
     const mayBegin = this.state === "open" && (origin.isOpen || origin.kind !== "udp");
     for (const [index, message] of messages.entries()) {
       const bytes = message.length;
-      if (!mayBegin || this.state === "closed") {
+      if (!mayBegin || this.state === "closed" || this.dropped.has(origin)) {
         this.onDroppedCall?.(unstartedCalls(origin.peer));
         origin.callEnded(bytes);
       } else if (origin.isOpen && !origin.hasRoom) {

@@ -2,7 +2,7 @@
 const COMPACT_RECORDS = 1024;
 
 /** Memory that a record takes in addition to its bytes. */
-const RECORD_OVERHEAD_BYTES = 256;
+export const RECORD_OVERHEAD_BYTES: number = 256;
 
 /** A FIFO queue of RPC records that tracks their memory use. */
 export class RecordQueue {

@@ -30,6 +30,9 @@ const LENGTH_MASK = 0x7fff_ffff;
  * `recordLimitBytes` is enough to bound their number.
  */
 const SMALL_FRAGMENT_BYTES = 512;
+/** Fragments below this size share buffers, because each buffer costs heap that no budget counts. */
+const SHARING_FRAGMENT_BYTES = 2048;
+const SHARED_BUFFER_BYTES = 16 * 1024;
 const JOINED_BYTES_MIN = 4096;
 const GROWTH_FACTOR = 4;
 const NO_BYTES = new Uint8Array(0);
@@ -59,10 +62,12 @@ export class RecordReader {
   /** The number of fragments of the current record that have begun. */
   private fragments = 0;
   private smallFragments = 0;
-  /** The complete fragments of the current record. They are concatenated once, when the record ends. */
+  /** The filled buffers of the current record. They are concatenated once, when the record ends. */
   private earlier: Uint8Array[] = [];
   private earlierBytes = 0;
-  /** The buffer in which the chunks of the current fragment are joined, and the number of bytes in it. */
+  /** The unused space at the ends of the buffers in `earlier`. */
+  private unusedBytes = 0;
+  /** The buffer that receives the current fragment, possibly behind earlier ones, and the number of bytes in it. */
   private joined: Uint8Array = NO_BYTES;
   private joinedBytes = 0;
 
@@ -88,7 +93,7 @@ export class RecordReader {
 
   /** Memory held by the unfinished record. */
   get heldBytes(): number {
-    return this.earlierBytes + this.joined.length;
+    return this.earlierBytes + this.unusedBytes + this.joined.length;
   }
 
   /** The error in the stream, if there was one. Nothing after it can be read. */
@@ -153,12 +158,13 @@ export class RecordReader {
 
   private beginFragment(header: number): void {
     const length = header & LENGTH_MASK;
-    this.isLastFragment = header < 0 || this.earlierBytes + length >= this.enoughBytes;
+    if (this.joinedBytes > 0 && this.joinedBytes + length > this.joined.length) this.keepBuffer();
+    const bytes = this.earlierBytes + this.joinedBytes + length;
+    this.isLastFragment = header < 0 || bytes >= this.enoughBytes;
     this.fragmentRemaining = length;
     this.fragments += 1;
     if (length < SMALL_FRAGMENT_BYTES) this.smallFragments += 1;
-    if (this.earlierBytes + length > this.recordLimitBytes) {
-      const bytes = this.earlierBytes + length;
+    if (bytes > this.recordLimitBytes) {
       this.fail(
         "RECORD_TOO_LARGE",
         `a record has ${bytes} bytes or more, the limit is ${this.recordLimitBytes} (recordLimitBytes)`,
@@ -182,7 +188,6 @@ export class RecordReader {
     if (this.fragmentRemaining === 0) {
       this.insideFragment = false;
       if (this.isLastFragment) this.endRecord();
-      else this.keepFragment();
     }
     return at + count;
   }
@@ -198,7 +203,10 @@ export class RecordReader {
   private grow(needed: number): boolean {
     // Grow the buffer geometrically to keep copying linear, but not beyond the size in the fragment's header.
     const announced = this.joinedBytes + this.fragmentRemaining;
-    const capacity = Math.min(announced, Math.max(needed * GROWTH_FACTOR, JOINED_BYTES_MIN));
+    const ownBytes = Math.min(announced, Math.max(needed * GROWTH_FACTOR, JOINED_BYTES_MIN));
+    // Leave room for further fragments, but no more than the record has so far.
+    const isShared = !this.isLastFragment && announced < SHARING_FRAGMENT_BYTES;
+    const capacity = Math.max(ownBytes, isShared ? Math.min(this.earlierBytes, SHARED_BUFFER_BYTES) : 0);
     const more = capacity - this.joined.length;
     if (this.budget?.take(more) === false) this.abandon();
     // `take` may have freed memory by discarding this reader's own record. In that case, give the new memory back.
@@ -220,20 +228,27 @@ export class RecordReader {
     this.budget?.give(this.heldBytes);
     this.earlier = [];
     this.earlierBytes = 0;
+    this.unusedBytes = 0;
     this.joined = NO_BYTES;
     this.joinedBytes = 0;
   }
 
-  private keepFragment(): void {
-    this.earlier.push(this.joined);
+  private keepBuffer(): void {
+    this.earlier.push(this.filled());
+    this.unusedBytes += this.joined.length - this.joinedBytes;
     this.earlierBytes += this.joinedBytes;
     this.joined = NO_BYTES;
     this.joinedBytes = 0;
   }
 
+  private filled(): Uint8Array {
+    return this.joinedBytes === this.joined.length ? this.joined : this.joined.subarray(0, this.joinedBytes);
+  }
+
   private endRecord(): void {
+    const bytes = this.earlierBytes + this.joinedBytes;
     const whole =
-      this.earlier.length === 0 ? this.joined : concatenate([...this.earlier, this.joined], this.heldBytes);
+      this.earlier.length === 0 ? this.joined : concatenate([...this.earlier, this.filled()], bytes);
     // Return the record without copying it. That is safe because the reader never reuses this buffer.
     this.records.push(new Uint8Array(whole.buffer, 0, whole.length));
     this.release();

@@ -1,5 +1,9 @@
+import { RECORD_OVERHEAD_BYTES, type RecordQueue } from "../message/record-queue.ts";
 import { GUARANTEED_CALL_BYTES, type InFlightMemory } from "./in-flight-memory.ts";
 import type { UploadSlots } from "./upload-slots.ts";
+
+/** The approximate heap use of a connection. */
+const CONNECTION_BYTES = 16 * 1024;
 
 /** The memory limits that all connections of a server share. */
 export interface SharedCallMemory {
@@ -12,6 +16,8 @@ export class CallLoad {
   /** The number of calls in flight. */
   calls = 0;
   private bytes = 0;
+  private waitingBytes = 0;
+  private waitingHeapBytes = 0;
   private readonly shared: SharedCallMemory;
   private readonly wake: () => void;
 
@@ -40,6 +46,22 @@ export class CallLoad {
     if (bytes >= GUARANTEED_CALL_BYTES && !this.isLarge) this.releaseUploadSlot();
   }
 
+  /** Counts the calls that the connection has received, but cannot start yet. */
+  countHeld(held: RecordQueue): void {
+    if (held.bytes !== this.waitingBytes) this.setWaiting(held.bytes, held.length * RECORD_OVERHEAD_BYTES);
+  }
+
+  /** Counts the connection itself, which its calls keep in memory, and `connectionsLimit` no longer covers. */
+  connectionClosed(): void {
+    this.setWaiting(0, CONNECTION_BYTES);
+  }
+
+  /** Frees the rest of a closed connection's share, after its last call. */
+  release(): void {
+    this.setWaiting(0, 0);
+    this.releaseUploadSlot();
+  }
+
   /** Whether an unfinished record of this size may grow only in an upload slot, or with a loan. */
   needsUploadSlot(unfinishedBytes: number): boolean {
     return this.shared.uploads !== undefined && unfinishedBytes >= GUARANTEED_CALL_BYTES;
@@ -64,7 +86,15 @@ export class CallLoad {
     return this.shared.uploads?.borrow(this.wake, unfinishedBytes + queuedBytes) === true;
   }
 
-  releaseUploadSlot(): void {
+  private releaseUploadSlot(): void {
     this.shared.uploads?.release(this.wake);
+  }
+
+  private setWaiting(bytes: number, heapBytes: number): void {
+    const moreBytes = bytes - this.waitingBytes;
+    const moreHeapBytes = heapBytes - this.waitingHeapBytes;
+    this.waitingBytes = bytes;
+    this.waitingHeapBytes = heapBytes;
+    this.shared.inFlight.addWaiting(moreBytes, moreHeapBytes);
   }
 }

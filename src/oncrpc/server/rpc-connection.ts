@@ -60,6 +60,8 @@ export interface ServerConnectionOwner<Connection extends RpcConnection> {
   readonly xdr: XdrReaderOptions | undefined;
   /** The credential for callbacks to the client, or undefined for AUTH_NONE. */
   readonly credential: Credential | undefined;
+  /** Whether an idle connection that finishes waits for its peer if replies may still be in transit. */
+  readonly awaitsDelivery: boolean;
   /** Reports an unexpected exception. It never throws. */
   readonly onError: OnConnectionError;
   /** Reports a call that was not executed or not answered. It never throws. */

@@ -20,6 +20,7 @@ import { ConnectionCaller } from "./connection-caller.ts";
 import { ConnectionTimeouts, Expiry } from "./connection-timeouts.ts";
 import { ConnectionTls } from "./connection-tls.ts";
 import { droppedRecord } from "./dropped-record.ts";
+import { CALL_BYTES } from "./in-flight-memory.ts";
 import { ReplyOutput } from "./reply-output.ts";
 import type { RpcConnection, ServerConnectionOwner } from "./rpc-connection.ts";
 import type { ServerLimits } from "./server-limits.ts";
@@ -29,8 +30,8 @@ const log = logFor("oncrpc:server");
 
 /** Replies are flushed at the end of the event loop turn, or as soon as this many bytes are buffered. */
 const FLUSH_BYTES = 128 * 1024;
-/** The approximate memory use of a call in flight, excluding its arguments. */
-const CALL_BYTES = 1024;
+/** A new TCP connection sends about this much without waiting for the peer. More can stay in the kernel for long. */
+const SENT_AT_ONCE_BYTES = 14 * 1024;
 /** How far a connection reads past its queued calls, to detect a disconnect or find calls with higher priority. */
 const READ_AHEAD_BYTES = 512 * 1024;
 /**
@@ -140,6 +141,12 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     const { reader, output, securing } = this;
     this.timeouts = new ConnectionTimeouts(owner.limits, { reader, output, securing });
     this.stream.start(this);
+    if (owner.inFlight.isExhausted) this.updateReading();
+  }
+
+  /** The time of the last activity, from `performance.now()`. */
+  get activeMs(): number {
+    return this.timeouts.activeMs;
   }
 
   /** Since when the connection is idle; undefined while it has calls, parts of records, or replies. */
@@ -165,12 +172,17 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     this.timeouts.postpone(stall);
   }
 
+  /** Pauses or resumes reading, because the server's memory for calls has run out or become available. */
+  updateReading(): void {
+    if (this.state === "open") this.pauseOrResume();
+  }
+
   /** Stops accepting calls, and closes the connection once the calls in flight are answered. */
   finish(): void {
     if (this.state !== "open" && this.state !== "securing") return;
-    // Close an idle connection at once, because C clients do not end their side until their next call. The kernel still
-    // sends the output that it has accepted, unless further input causes a reset.
-    const isDone = this.idleSinceMs !== undefined && !this.hasUnconfirmedSends;
+    // Close an idle connection at once if that is safe, because C clients do not end their side until their next call.
+    const isDone =
+      this.idleSinceMs !== undefined && !this.hasUnconfirmedSends && !this.mayHaveRepliesInTransit;
     if (isDone || this.state === "securing") {
       this.close("the server stops");
       return;
@@ -315,7 +327,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
 
   private releaseServerIfDone(): void {
     if (this.load.calls > 0) return;
-    this.load.releaseUploadSlot();
+    this.load.release();
     this.releaseServer?.();
     this.releaseServer = undefined;
   }
@@ -414,6 +426,18 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     return this.reverse !== undefined && this.reverse.callsInFlight > 0;
   }
 
+  /**
+   * Whether the kernel may still hold replies for a slow peer, which Node cannot find out. Once the socket is closed,
+   * the peer's next call causes a reset that discards them.
+   */
+  private get mayHaveRepliesInTransit(): boolean {
+    return (
+      this.owner.awaitsDelivery &&
+      this.output.sentBytes > SENT_AT_ONCE_BYTES &&
+      performance.now() - this.activeMs < this.limits.writeTimeoutMs
+    );
+  }
+
   private get hasUnconfirmedSends(): boolean {
     return this.reverse?.hasUnconfirmedSends === true;
   }
@@ -454,6 +478,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
   /** Flushes the buffered replies, and then decides whether to keep reading, pause, or close. */
   private settle(): void {
     if (this.state === "securing" && this.securing?.sinceMs === undefined) this.secure();
+    if (this.state !== "closed") this.load.countHeld(this.held);
     this.output.behindBytes = this.held.bytes + this.load.calls * CALL_BYTES;
     this.output.flush();
     this.budget?.endSteps();
@@ -481,13 +506,17 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     const mayRead = this.held.length > 0 || this.isFull() ? this.readsAhead() : hasMemory;
     // Replies to callbacks may arrive behind queued calls, so keep reading until `recordLimitBytes` are queued.
     const seeksReplies = this.dependsOnReading && this.held.bytes < this.limits.recordLimitBytes;
-    const mustPause = !mayRead && !seeksReplies;
+    const mustPause = (!mayRead || this.mustWaitForMemory) && !seeksReplies;
     if (mustPause === this.isPaused) return;
     this.isPaused = mustPause;
     for (const input of [this.stream, this.reader]) {
       if (mustPause) input.pause();
       else input.resume();
     }
+  }
+
+  private get mustWaitForMemory(): boolean {
+    return this.owner.inFlight.isExhausted && !this.isKept;
   }
 
   /** Whether to keep reading although no further call can start. */
@@ -528,11 +557,12 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     if (dropped !== undefined) this.owner.onDroppedCall({ ...dropped, peer: this.peer });
     this.reader.close();
     if (this.load.calls > 0) {
+      this.load.connectionClosed();
       this.releaseServer ??= this.owner.delayClose(this);
       // A synchronous handler that closes its own connection ends without `callEnded`.
       process.nextTick(() => this.releaseServerIfDone());
     } else {
-      this.load.releaseUploadSlot();
+      this.load.release();
     }
     this.owner.onClosed(this);
     for (const write of this.deferredReplies.splice(0)) write();

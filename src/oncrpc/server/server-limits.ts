@@ -39,7 +39,8 @@ export interface ServerLimits {
   readonly callsInFlightLimit: number;
   /**
    * The total size of the calls in progress on all connections. At the limit, the server stops reading from each
-   * connection whose calls in progress have 64 KiB or more. Default: 256 MiB.
+   * connection whose calls in progress have 64 KiB or more. It stops reading from all connections at twice the limit
+   * plus `recordLimitBytes`, or when calls take a quarter of V8's heap. `Infinity` turns all this off. Default: 256 MiB.
    */
   readonly allInFlightLimitBytes?: number;
   /**

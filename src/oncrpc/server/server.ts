@@ -121,6 +121,11 @@ export interface RpcServerOptions extends TcpOptions {
    * @internal
    */
   readonly awaitsAbandonedCalls?: boolean | undefined;
+  /**
+   * Whether `close` waits for idle clients whose replies may still be in transit. Default: true.
+   * @internal
+   */
+  readonly awaitsDelivery?: boolean | undefined;
 }
 
 /** Counters since the server was created. */
@@ -205,13 +210,14 @@ export class RpcServer {
       dispatcher,
       limits: this.limits,
       unfinished: new UnfinishedRecords(this.limits.unfinishedLimitBytes),
-      inFlight: new InFlightMemory(this.limits.allInFlightLimitBytes),
+      inFlight: new InFlightMemory(this.limits, () => this.updateReading()),
       uploads: dispatcher.queue === undefined ? undefined : new UploadSlots(this.limits),
       unread: new UnreadReplies(this.limits.allUnsentLimitBytes),
       budgetFor: options.budgetFor,
       tls: this.tls,
       xdr: options.xdr,
       credential,
+      awaitsDelivery: options.awaitsDelivery ?? true,
       onError,
       onDroppedCall,
       delayClose: (connection) => this.delayClose(connection),
@@ -267,12 +273,20 @@ export class RpcServer {
 
   /**
    * Closes selected connections immediately, for example those whose certificate has expired since the handshake.
+   * Their calls that have not started are dropped. With `oneCallAtATime`, `reasonFor` also gets the connections that
+   * have closed, but still have calls queued.
+   *
    * @param reasonFor  returns the reason to log for closing a connection, or undefined to keep it open
    */
   closeConnections(reasonFor: (connection: RpcConnection) => string | undefined): void {
-    for (const connection of this.connections) {
+    const { queue } = this.owner.dispatcher;
+    for (const connection of queue === undefined
+      ? this.connections
+      : [...this.connections, ...this.abandoned]) {
       const reason = synchronous("reasonFor", reasonFor(connection));
-      if (reason !== undefined) connection.close(reason);
+      if (reason === undefined) continue;
+      queue?.dropCallsOf(connection);
+      connection.close(reason);
     }
   }
 
@@ -366,8 +380,8 @@ export class RpcServer {
    * all output. It also waits for handlers whose callers have disconnected. After `closeTimeoutMs` (5 s by default),
    * it closes any remaining connections and resolves, even if handlers are still running.
    *
-   * A reply may still be in transit when its connection closes. It is lost if the client then sends another call,
-   * because the kernel resets the connection.
+   * Replies may still be in transit after that. A client that has received more than a few kilobytes therefore gets
+   * two seconds to close its side, and longer while it keeps sending.
    */
   close(): Promise<void> {
     this.closing ??= this.shutDown();
@@ -438,6 +452,12 @@ export class RpcServer {
   private forgetUdp(listener: UdpPort): void {
     this.udpListeners.delete(listener);
     if (this.isEmpty) this.whenEmpty?.();
+  }
+
+  private updateReading(): void {
+    // The connection that has waited longest reads first, because the memory may not be enough for all of them.
+    const connections = [...this.connections].sort((a, b) => a.activeMs - b.activeMs);
+    for (const connection of connections) connection.updateReading();
   }
 
   private sweep(): void {

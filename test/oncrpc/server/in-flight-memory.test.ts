@@ -130,4 +130,24 @@ test("with oneCallAtATime, the reply to a callback is found behind a large batch
   await Promise.all([client.close(), server.close()]);
 });
 
+for (const disconnects of [false, true])
+  test(`the single calls of many connections stop at the ceiling (disconnects: ${disconnects})`, async () => {
+    const { server, seen, finishAll } = slowServer({
+      limits: { ...TEN_CALLS, recordLimitBytes: CALL.length },
+    });
+    const clients = [];
+    for (let i = 0; i < 50; i++) {
+      const running = seen.waiting.length;
+      const client = upload(server, 1);
+      clients.push(client);
+      await turns(4);
+      if (disconnects && seen.waiting.length > running) client.stream.destroy();
+    }
+    // The ceiling is 21 calls: twice the limit, plus one record. A call counts twice as it passes from hook to handler.
+    assert.is(seen.waiting.length, 20);
+    await finishAll(50);
+    for (const client of clients) client.stream.destroy();
+    await server.close();
+  });
+
 test.run();

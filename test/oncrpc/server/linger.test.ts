@@ -1,4 +1,6 @@
 /** How long a connection stays open after the server has sent its last reply and ended its side. */
+import { once } from "node:events";
+import { connect } from "node:net";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { RpcServer } from "../../../src/oncrpc/index.ts";
@@ -37,5 +39,22 @@ for (const [title, sendsAgain, closeTimeoutMs, staysOpen] of [
     await server.close();
     assert.is(isOpen, staysOpen);
   });
+
+test("close delivers a reply that the kernel still holds, although the client sends another call", async () => {
+  const reply = new Uint8Array(500_000);
+  const server = new RpcServer({ services: [echoService(() => reply)], onDroppedCall: () => {} });
+  const { host, port } = await server.listen();
+  const socket = connect({ host, port, allowHalfOpen: true });
+  socket.write(CALL);
+  await once(socket, "readable");
+  const closing = server.close();
+  await turns(5);
+  socket.write(CALL);
+  await turns(5);
+  let received = 0;
+  for await (const chunk of socket) received += chunk.length;
+  await closing;
+  assert.ok(received > reply.length, `${received} bytes arrived`);
+});
 
 test.run();

@@ -54,8 +54,9 @@ function connect(server: RpcServer) {
       done();
     },
   });
-  server.serve(duplexStream(stream));
+  const connection = server.serve(duplexStream(stream));
   return {
+    connection,
     stream,
     replies,
     send: (...numbers: number[]) =>
@@ -274,5 +275,26 @@ test("queued calls run although their connection was reset", async () => {
   await server.close();
   assert.equal(seen.started, [1, 2, 3]);
 });
+
+for (const wasReset of [false, true])
+  test(`closeConnections drops the queued calls of the connections that it selects (reset: ${wasReset})`, async () => {
+    const { server, first, seen, finish } = await withSlowFirstCall();
+    const other = connect(server);
+    other.send(4);
+    first.send(5);
+    await turns();
+    if (wasReset) {
+      first.stream.destroy(new Error("reset"));
+      await until(() => server.stats.connections === 1, "the server notices the reset");
+    }
+    server.closeConnections((connection) => (connection === first.connection ? "revoked" : undefined));
+    finish();
+    await until(() => other.replies.length === 1, "the other client is answered");
+    await turns(3);
+    assert.equal(seen.started, [1, 4]);
+    assert.equal(seen.dropped, ["closed"]);
+    other.stream.destroy();
+    await server.close();
+  });
 
 test.run();
