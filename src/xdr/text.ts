@@ -1,7 +1,7 @@
 /** Matches a lone surrogate. With the `u` flag, the halves of a valid pair do not match. */
 const LONE_SURROGATE = /\p{Surrogate}/u;
 
-const ASCII_MAX = 0x7f;
+export const ASCII_MAX = 0x7f;
 
 /*
  * The longest ASCII strings that are encoded and decoded in JavaScript. Up to these lengths, that is faster than Node's
@@ -13,16 +13,6 @@ export const SHORT_READ_MAX = 24;
 /** Whether `text` can be encoded as UTF-8, which requires that it has no lone surrogates. */
 export function hasUtf8(text: string): boolean {
   return !LONE_SURROGATE.test(text);
-}
-
-/** Writes `text` as ASCII. Returns false if it has other characters; part of it may then have been written. */
-export function writeAscii(bytes: Uint8Array, at: number, text: string): boolean {
-  for (let i = 0; i < text.length; i++) {
-    const code = text.charCodeAt(i);
-    if (code > ASCII_MAX) return false;
-    bytes[at + i] = code;
-  }
-  return true;
 }
 
 /**

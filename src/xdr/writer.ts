@@ -4,10 +4,11 @@ import { intWithin } from "./int-within.ts";
 import { paddingOf } from "./padding.ts";
 import { bigints, biguints, HIGH, LOW, words } from "./scratch.ts";
 import { stringToBytes } from "./string-bytes.ts";
-import { hasUtf8, SHORT_WRITE_MAX, writeAscii } from "./text.ts";
+import { ASCII_MAX, hasUtf8, SHORT_WRITE_MAX } from "./text.ts";
 import { copyInto, isUint8Array } from "./typed-array.ts";
 
 const TWO_32 = 0x1_0000_0000;
+const INT_MAX = 0x7fff_ffff;
 const INITIAL_BYTES = 1024;
 
 /*
@@ -219,9 +220,37 @@ export class XdrWriter {
    */
   string(value: string, limit: number, field?: string): void {
     if (typeof value !== "string") throw outOfRange(value, "string", field);
-    if (value.length > SHORT_WRITE_MAX || value.length > limit || !this.shortAscii(value)) {
+    const length = value.length | 0;
+    const end = this.offset + ((length + 7) & ~3);
+    if (length > SHORT_WRITE_MAX || length > limit || end > this.capacity || end > INT_MAX) {
       this.text(value, limit, field);
+      return;
     }
+    // Write a short string as ASCII, four characters at a time, and start again if it had others. The `|` operators
+    // save V8 the checks for overflow.
+    const { numbers } = this;
+    let at = this.offset | 0;
+    numbers.setInt32(at, length);
+    const whole = length & ~3;
+    let all = 0;
+    for (let i = 0; i < whole; i = (i + 4) | 0) {
+      const a = value.charCodeAt(i);
+      const b = value.charCodeAt(i | 1);
+      const c = value.charCodeAt(i | 2);
+      const d = value.charCodeAt(i | 3);
+      all |= a | b | c | d;
+      at = (at + 4) | 0;
+      numbers.setInt32(at, a | (b << 8) | (c << 16) | (d << 24), true);
+    }
+    if (whole < length) {
+      const a = value.charCodeAt(whole);
+      const b = (whole | 1) < length ? value.charCodeAt(whole | 1) : 0;
+      const c = (whole | 2) < length ? value.charCodeAt(whole | 2) : 0;
+      all |= a | b | c;
+      numbers.setInt32((at + 4) | 0, a | (b << 8) | (c << 16), true);
+    }
+    if (all > ASCII_MAX) this.text(value, limit, field);
+    else this.offset = end;
   }
 
   /** Writes the element count of a variable-length array (RFC 4506 §4.13). */
@@ -307,16 +336,6 @@ export class XdrWriter {
     if (length === 0) return;
     const at = this.advancePadded(length);
     copyInto(this.bytes, value, at);
-  }
-
-  /** Writes a short ASCII string with its length. Returns false, and writes nothing, if the string is not ASCII. */
-  private shortAscii(value: string): boolean {
-    const length = value.length;
-    const at = this.advancePadded(4 + length);
-    this.numbers.setInt32(at, length);
-    if (writeAscii(this.bytes, at + 4, value)) return true;
-    this.offset = at;
-    return false;
   }
 
   private text(value: string, limit: number, field: string | undefined): void {

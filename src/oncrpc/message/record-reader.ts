@@ -71,7 +71,8 @@ export class RecordReader {
   private joined: Uint8Array = NO_BYTES;
   private joinedBytes = 0;
 
-  private readonly records: Uint8Array[] = [];
+  /** The reassembled record that `push` has yet to collect. */
+  private completed: Uint8Array | undefined;
   private violation: RpcProtocolError | undefined;
 
   constructor(options: RecordReaderOptions = {}) {
@@ -113,17 +114,28 @@ export class RecordReader {
    */
   push(chunk: Uint8Array): readonly Uint8Array[] {
     if (this.violation !== undefined) throw this.violation;
-    this.records.length = 0;
     // Read `chunk.buffer` only once, because each access is a call into V8's runtime.
     const { buffer, byteOffset, length: end } = chunk;
+    let records: Uint8Array[] | undefined;
     let at = 0;
     while (at < end && this.violation === undefined) {
-      at = this.insideFragment
-        ? this.readFragment(chunk, at)
-        : this.readHeader(chunk, at, buffer, byteOffset);
+      const length = this.wholeRecordBytes(chunk, at);
+      let record: Uint8Array | undefined;
+      if (length >= 0) {
+        record = new Uint8Array(buffer, byteOffset + at + HEADER_BYTES, length);
+        at += HEADER_BYTES + length;
+      } else {
+        at = this.insideFragment ? this.readFragment(chunk, at) : this.readHeaderByte(chunk, at);
+        record = this.completed;
+        this.completed = undefined;
+      }
+      if (record === undefined) continue;
+      // Most chunks have one record. A literal of that size is cheaper than an array that grows.
+      if (records === undefined) records = [record];
+      else records.push(record);
     }
-    if (this.violation !== undefined && this.records.length === 0) throw this.violation;
-    return this.records;
+    if (this.violation !== undefined && records === undefined) throw this.violation;
+    return records ?? [];
   }
 
   /** Discards the partly received record. The reader cannot be used afterwards. */
@@ -131,19 +143,13 @@ export class RecordReader {
     this.release();
   }
 
-  /** Reads a fragment header, and also the whole record if `chunk` contains it. Returns the next offset to read. */
-  private readHeader(chunk: Uint8Array, at: number, buffer: ArrayBufferLike, byteOffset: number): number {
-    if (this.headerBytes > 0 || chunk.length - at < HEADER_BYTES) return this.readHeaderByte(chunk, at);
+  /** Returns the length of the record at `at` if it is a single fragment that lies within `chunk`, and otherwise −1. */
+  private wholeRecordBytes(chunk: Uint8Array, at: number): number {
+    const availableBytes = chunk.length - at - HEADER_BYTES;
+    if (this.isInsideRecord || availableBytes < 0) return -1;
     const header = (chunk[at]! << 24) | (chunk[at + 1]! << 16) | (chunk[at + 2]! << 8) | chunk[at + 3]!;
-    const start = at + HEADER_BYTES;
     const length = header & LENGTH_MASK;
-    const isWhole = header < 0 && this.fragments === 0 && length <= chunk.length - start;
-    if (isWhole && length <= this.recordLimitBytes) {
-      this.records.push(new Uint8Array(buffer, byteOffset + start, length));
-      return start + length;
-    }
-    this.beginFragment(header);
-    return start;
+    return header < 0 && length <= availableBytes && length <= this.recordLimitBytes ? length : -1;
   }
 
   private readHeaderByte(chunk: Uint8Array, at: number): number {
@@ -250,7 +256,7 @@ export class RecordReader {
     const whole =
       this.earlier.length === 0 ? this.joined : concatenate([...this.earlier, this.filled()], bytes);
     // Return the record without copying it. That is safe because the reader never reuses this buffer.
-    this.records.push(new Uint8Array(whole.buffer, 0, whole.length));
+    this.completed = new Uint8Array(whole.buffer, 0, whole.length);
     this.release();
     this.fragments = 0;
     this.smallFragments = 0;

@@ -63,6 +63,7 @@ export class ReplyOutput extends CorkedOutput implements UnreadOutput {
     if (this.isOver) this.writer.truncate(0);
     this.nextCount = this.writer.position + UNCOUNTED_BYTES;
     const usedBytes = this.unsentBytes + (this.isBlocked ? this.behindBytes : 0);
+    if (usedBytes === this.heldBytes) return;
     const bytes = Math.min(usedBytes, this.unread.shareLimitBytes);
     const change = bytes - this.heldBytes;
     this.heldBytes = bytes;

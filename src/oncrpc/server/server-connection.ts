@@ -485,7 +485,7 @@ export class ServerConnection implements ByteStreamReceiver, CallOrigin, RpcConn
     if (this.deferredReplies.length > 0 && this.hasRoom && this.budget?.isThrottled !== true)
       this.scheduleTurn();
     // Wake one waiting call at a time: the remaining room is known only after each reply is written.
-    if (this.hasRoom) this.roomWaiters.shift()?.();
+    if (this.roomWaiters.length > 0 && this.hasRoom) this.roomWaiters.shift()!();
     if (this.hasPeerEnded && this.state === "open" && this.held.length === 0) this.state = "finishing";
     if (this.state === "open") this.pauseOrResume();
     else if (this.state === "finishing") this.endOrWait();

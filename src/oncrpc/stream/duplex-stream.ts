@@ -8,6 +8,7 @@ import { ensureClose } from "./ensure-close.ts";
 
 /** How long to wait for the TLS close_notify alert to be sent before destroying the socket. */
 const CLOSE_NOTIFY_TIMEOUT_MS = 1000;
+const NO_BYTES = new Uint8Array(0);
 
 /**
  * A {@link ByteStream} over a Node `Duplex`, such as a socket or a pipe to another process. It can be upgraded to TLS.
@@ -88,10 +89,15 @@ export class DuplexStream implements ByteStream {
       return false;
     }
     const { duplex } = this;
-    duplex.write(this.takesAtOnce ? bytes : new Uint8Array(bytes), this.afterWrite);
+    // A plain socket usually takes all bytes at once. A callback would then only cost Node a tick.
+    const isPlainSocket = this.takesAtOnce && this.session === undefined;
+    if (isPlainSocket) duplex.write(bytes);
+    else duplex.write(this.takesAtOnce ? bytes : new Uint8Array(bytes), this.afterWrite);
+    const isPending = duplex.writableLength > 0;
+    if (isPlainSocket && isPending) duplex.write(NO_BYTES, this.afterWrite);
     // Report backpressure unless the kernel accepted all bytes at once, as is usual without TLS. Check for failure too,
     // because a failed write also leaves `writableLength` at 0.
-    this.keepsBytes = duplex.writableLength > 0 || duplex.errored !== null || duplex.destroyed;
+    this.keepsBytes = isPending || duplex.errored !== null || duplex.destroyed;
     return !this.keepsBytes;
   }
 
