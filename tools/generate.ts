@@ -47,6 +47,7 @@ const CONTRACTS: Contracts = new Map<string, string | string[]>([
   ["examples/mount/mount.x", "examples/mount/mount.ts"],
   ["test/support/gauntlet/gauntlet.x", "test/support/gauntlet/gen/gauntlet.ts"],
   ["bench/peers/xdrmem/messages.x", "bench/gen/messages.ts"],
+  ["test/system/interop/c/twin.x", "test/system/interop/gen/twin.ts"],
   ["test/system/interop/c/pointer.x", "test/system/interop/gen/pointer.ts"],
 ]);
 
