@@ -1,7 +1,7 @@
 /** The port of server.c. Run it with `npx tsx examples/porting/server.ts [--no-cache]`. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Authenticate, AuthStat, RpcServer, registerWithRpcbind } from "sundial-kv/oncrpc";
-import { TALLY, TALLY_V1, TALLY_WHOAMI, type TallyV1Handlers, tallyV1Service } from "./tally.ts";
+import { type Authenticate, AuthStat, serveRpc } from "sundial-kv/oncrpc";
+import { TALLY_WHOAMI, type TallyV1Handlers, tallyV1Service } from "./tally.ts";
 
 let total = 0;
 
@@ -40,27 +40,10 @@ const authenticate: Authenticate = ({ proc, credential }) => {
   return AuthStat.AUTH_OK;
 };
 
-const udpOptions = process.argv.includes("--no-cache") ? { duplicateCache: false as const } : {};
+const udp = process.argv.includes("--no-cache") ? {} : { duplicateCache: {} };
 
-const server = new RpcServer({
-  services: [tallyV1Service(handlers)],
-  authenticate,
-  // Finish each call before the next one starts, as svc_run does.
-  oneCallAtATime: true,
-});
-const tcp = await server.listen({ host: "127.0.0.1" });
-const udp = await server.listenUdp({ host: "127.0.0.1" }, udpOptions);
-const registration = await registerWithRpcbind([
-  { prog: TALLY, vers: TALLY_V1, netid: "tcp", at: tcp },
-  { prog: TALLY, vers: TALLY_V1, netid: "udp", at: udp },
-]);
+await serveRpc({ services: [tallyV1Service(handlers)], authenticate, udp, host: "127.0.0.1" });
 
-async function stop(): Promise<void> {
-  // Finish the calls in progress even if rpcbind is down.
-  await registration.unregister().catch((error) => console.error(`cannot unregister: ${error.message}`));
-  await server.close();
-}
-
-process.once("SIGINT", stop);
-process.once("SIGTERM", stop);
+// serveRpc closes the server on these signals. With a listener, the process then exits with 0 instead of being killed.
+for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => console.log("stopping"));
 console.log("ready");

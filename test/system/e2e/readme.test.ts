@@ -12,14 +12,14 @@ import * as assert from "uvu/assert";
 import { ROOT } from "../../support/child-programs.ts";
 import { eventually } from "../../support/eventually.ts";
 import { lackOfGo, lackOfPython } from "../../support/languages.ts";
-import { enterNamespaces } from "../../support/namespaces.ts";
 import { lackOf, testThatNeeds } from "../../support/needs.ts";
 import { isInstalled } from "../../support/program.ts";
+import { enterRpcbindNamespaces } from "../../support/rpcbind-programs.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { Shell } from "../../support/shell.ts";
 import { missingCPackages } from "../../support/stock-rpcgen.ts";
 
-const lack = enterNamespaces();
+const lack = enterRpcbindNamespaces([]);
 
 /** Of the commands that the README shows without what they print: what says that they are ready. */
 const READY = { "npm start": "Ctrl-C stops all three.", kv_server: "listening on" };
