@@ -12,7 +12,7 @@ import { type RpcbindRegistration, registerWithRpcbind, type ServedProgram, unse
 import { closeOnSignals } from "./stop-signals.ts";
 import { unregisterAtExit } from "./unregister-at-exit.ts";
 
-/** The options of {@link serveRpc}. Those of `RpcServer` also apply, but some have the defaults of a C server. */
+/** The options of {@link serveRpc}. All options of `RpcServer` apply, but some have the defaults of a C server. */
 export interface ServeRpcOptions extends RpcServerOptions {
   /** The address to listen on. `::` serves both IPv4 and IPv6. Default: 0.0.0.0, which is every IPv4 address. */
   readonly host?: string | undefined;

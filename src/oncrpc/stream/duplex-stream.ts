@@ -89,8 +89,8 @@ export class DuplexStream implements ByteStream {
       return false;
     }
     const { duplex } = this;
-    // A plain socket usually takes all bytes at once. A callback would then only cost Node a tick.
-    const isPlainSocket = this.takesAtOnce && this.session === undefined;
+    // A TCP socket without TLS usually takes all bytes at once. A callback would then only cost Node a tick.
+    const isPlainSocket = this.kind === "tcp" && this.takesAtOnce && this.session === undefined;
     if (isPlainSocket) duplex.write(bytes);
     else duplex.write(this.takesAtOnce ? bytes : new Uint8Array(bytes), this.afterWrite);
     const isPending = duplex.writableLength > 0;
