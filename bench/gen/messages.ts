@@ -19,7 +19,8 @@ export const FileType = {
 export type FileType = (typeof FileType)[keyof typeof FileType];
 export const fileTypeCodec: Codec<FileType> = {
   encode(writer, value) {
-    writer.enumValue(value, checkFileType, "file_type");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "file_type");
+    else writer.int32(checkFileType(value), "file_type");
   },
   decode(reader) {
     return reader.enumValue(checkFileType, "file_type");

@@ -24,6 +24,8 @@ const INITIAL_BYTES = 1024;
  * `field`, is used only in error messages.
  */
 export class XdrWriter {
+  /** Whether codecs write the values that an enum does not define. It is true only in a lenient server's writers. */
+  readonly allowsUnknownEnums: boolean = false;
   private bytes: Buffer;
   /** A DataView of `bytes`, which is the faster way to write numbers. */
   private numbers: DataView;
@@ -126,12 +128,9 @@ export class XdrWriter {
     this.numbers.setInt32(at, value ? 1 : 0);
   }
 
-  /**
-   * Writes an enum (RFC 4506 §4.3).
-   * @param member  throws for a value that the enum does not define
-   */
-  enumValue(value: number, member: (value: number) => number, field?: string): void {
-    this.int32(member(value), field);
+  /** Writes an enum (RFC 4506 §4.3) without checking that the enum defines the value. */
+  anyEnum(value: number, field?: string): void {
+    this.int32(value, field);
   }
 
   /** Returns the number to write for a C type that is narrower than an int, and holds `low` to `high`. */

@@ -198,7 +198,8 @@ export const KvStatus = {
 export type KvStatus = (typeof KvStatus)[keyof typeof KvStatus];
 export const kvStatusCodec: Codec<KvStatus> = {
   encode(writer, value) {
-    writer.enumValue(value, checkKvStatus, "kv_status");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "kv_status");
+    else writer.int32(checkKvStatus(value), "kv_status");
   },
   decode(reader) {
     return reader.enumValue(checkKvStatus, "kv_status");
@@ -294,7 +295,8 @@ export const KvWhen = {
 export type KvWhen = (typeof KvWhen)[keyof typeof KvWhen];
 export const kvWhenCodec: Codec<KvWhen> = {
   encode(writer, value) {
-    writer.enumValue(value, checkKvWhen, "kv_when");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "kv_when");
+    else writer.int32(checkKvWhen(value), "kv_when");
   },
   decode(reader) {
     return reader.enumValue(checkKvWhen, "kv_when");
@@ -550,7 +552,8 @@ export const KvConsistency = {
 export type KvConsistency = (typeof KvConsistency)[keyof typeof KvConsistency];
 export const kvConsistencyCodec: Codec<KvConsistency> = {
   encode(writer, value) {
-    writer.enumValue(value, checkKvConsistency, "kv_consistency");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "kv_consistency");
+    else writer.int32(checkKvConsistency(value), "kv_consistency");
   },
   decode(reader) {
     return reader.enumValue(checkKvConsistency, "kv_consistency");
@@ -785,7 +788,8 @@ export const KvListWhat = {
 export type KvListWhat = (typeof KvListWhat)[keyof typeof KvListWhat];
 export const kvListWhatCodec: Codec<KvListWhat> = {
   encode(writer, value) {
-    writer.enumValue(value, checkKvListWhat, "kv_list_what");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "kv_list_what");
+    else writer.int32(checkKvListWhat(value), "kv_list_what");
   },
   decode(reader) {
     return reader.enumValue(checkKvListWhat, "kv_list_what");
@@ -1115,7 +1119,8 @@ export const KvEventKind = { KV_EVENT_PUT: 0, KV_EVENT_DELETE: 1 } as const;
 export type KvEventKind = (typeof KvEventKind)[keyof typeof KvEventKind];
 export const kvEventKindCodec: Codec<KvEventKind> = {
   encode(writer, value) {
-    writer.enumValue(value, checkKvEventKind, "kv_event_kind");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "kv_event_kind");
+    else writer.int32(checkKvEventKind(value), "kv_event_kind");
   },
   decode(reader) {
     return reader.enumValue(checkKvEventKind, "kv_event_kind");
@@ -1329,7 +1334,8 @@ export const KvField = {
 export type KvField = (typeof KvField)[keyof typeof KvField];
 export const kvFieldCodec: Codec<KvField> = {
   encode(writer, value) {
-    writer.enumValue(value, checkKvField, "kv_field");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "kv_field");
+    else writer.int32(checkKvField(value), "kv_field");
   },
   decode(reader) {
     return reader.enumValue(checkKvField, "kv_field");
@@ -1366,7 +1372,8 @@ export const KvRelation = {
 export type KvRelation = (typeof KvRelation)[keyof typeof KvRelation];
 export const kvRelationCodec: Codec<KvRelation> = {
   encode(writer, value) {
-    writer.enumValue(value, checkKvRelation, "kv_relation");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "kv_relation");
+    else writer.int32(checkKvRelation(value), "kv_relation");
   },
   decode(reader) {
     return reader.enumValue(checkKvRelation, "kv_relation");
@@ -1450,7 +1457,8 @@ export const KvOpKind = {
 export type KvOpKind = (typeof KvOpKind)[keyof typeof KvOpKind];
 export const kvOpKindCodec: Codec<KvOpKind> = {
   encode(writer, value) {
-    writer.enumValue(value, checkKvOpKind, "kv_op_kind");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "kv_op_kind");
+    else writer.int32(checkKvOpKind(value), "kv_op_kind");
   },
   decode(reader) {
     return reader.enumValue(checkKvOpKind, "kv_op_kind");
@@ -1870,7 +1878,8 @@ export const KvAuthorKind = {
 export type KvAuthorKind = (typeof KvAuthorKind)[keyof typeof KvAuthorKind];
 export const kvAuthorKindCodec: Codec<KvAuthorKind> = {
   encode(writer, value) {
-    writer.enumValue(value, checkKvAuthorKind, "kv_author_kind");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "kv_author_kind");
+    else writer.int32(checkKvAuthorKind(value), "kv_author_kind");
   },
   decode(reader) {
     return reader.enumValue(checkKvAuthorKind, "kv_author_kind");
@@ -2802,7 +2811,8 @@ export const KvRole = { KV_FOLLOWER: 0, KV_CANDIDATE: 1, KV_LEADER: 2 } as const
 export type KvRole = (typeof KvRole)[keyof typeof KvRole];
 export const kvRoleCodec: Codec<KvRole> = {
   encode(writer, value) {
-    writer.enumValue(value, checkKvRole, "kv_role");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "kv_role");
+    else writer.int32(checkKvRole(value), "kv_role");
   },
   decode(reader) {
     return reader.enumValue(checkKvRole, "kv_role");
@@ -3128,7 +3138,8 @@ export const KvSeverity = {
 export type KvSeverity = (typeof KvSeverity)[keyof typeof KvSeverity];
 export const kvSeverityCodec: Codec<KvSeverity> = {
   encode(writer, value) {
-    writer.enumValue(value, checkKvSeverity, "kv_severity");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "kv_severity");
+    else writer.int32(checkKvSeverity(value), "kv_severity");
   },
   decode(reader) {
     return reader.enumValue(checkKvSeverity, "kv_severity");
@@ -3288,7 +3299,8 @@ export const KvStanding = {
 export type KvStanding = (typeof KvStanding)[keyof typeof KvStanding];
 export const kvStandingCodec: Codec<KvStanding> = {
   encode(writer, value) {
-    writer.enumValue(value, checkKvStanding, "kv_standing");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "kv_standing");
+    else writer.int32(checkKvStanding(value), "kv_standing");
   },
   decode(reader) {
     return reader.enumValue(checkKvStanding, "kv_standing");
@@ -3429,7 +3441,8 @@ export const KvChangeKind = {
 export type KvChangeKind = (typeof KvChangeKind)[keyof typeof KvChangeKind];
 export const kvChangeKindCodec: Codec<KvChangeKind> = {
   encode(writer, value) {
-    writer.enumValue(value, checkKvChangeKind, "kv_change_kind");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "kv_change_kind");
+    else writer.int32(checkKvChangeKind(value), "kv_change_kind");
   },
   decode(reader) {
     return reader.enumValue(checkKvChangeKind, "kv_change_kind");

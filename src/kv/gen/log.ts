@@ -145,7 +145,8 @@ export const LogEntryKind = {
 export type LogEntryKind = (typeof LogEntryKind)[keyof typeof LogEntryKind];
 export const logEntryKindCodec: Codec<LogEntryKind> = {
   encode(writer, value) {
-    writer.enumValue(value, checkLogEntryKind, "log_entry_kind");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "log_entry_kind");
+    else writer.int32(checkLogEntryKind(value), "log_entry_kind");
   },
   decode(reader) {
     return reader.enumValue(checkLogEntryKind, "log_entry_kind");

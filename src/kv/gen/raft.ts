@@ -80,7 +80,8 @@ export const RaftStanding = {
 export type RaftStanding = (typeof RaftStanding)[keyof typeof RaftStanding];
 export const raftStandingCodec: Codec<RaftStanding> = {
   encode(writer, value) {
-    writer.enumValue(value, checkRaftStanding, "raft_standing");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "raft_standing");
+    else writer.int32(checkRaftStanding(value), "raft_standing");
   },
   decode(reader) {
     return reader.enumValue(checkRaftStanding, "raft_standing");
@@ -221,7 +222,8 @@ export const RaftStatus = {
 export type RaftStatus = (typeof RaftStatus)[keyof typeof RaftStatus];
 export const raftStatusCodec: Codec<RaftStatus> = {
   encode(writer, value) {
-    writer.enumValue(value, checkRaftStatus, "raft_status");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "raft_status");
+    else writer.int32(checkRaftStatus(value), "raft_status");
   },
   decode(reader) {
     return reader.enumValue(checkRaftStatus, "raft_status");
@@ -402,7 +404,8 @@ export const RaftEntryKind = {
 export type RaftEntryKind = (typeof RaftEntryKind)[keyof typeof RaftEntryKind];
 export const raftEntryKindCodec: Codec<RaftEntryKind> = {
   encode(writer, value) {
-    writer.enumValue(value, checkRaftEntryKind, "raft_entry_kind");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "raft_entry_kind");
+    else writer.int32(checkRaftEntryKind(value), "raft_entry_kind");
   },
   decode(reader) {
     return reader.enumValue(checkRaftEntryKind, "raft_entry_kind");

@@ -53,7 +53,8 @@ export const StoreRecordKind = {
 export type StoreRecordKind = (typeof StoreRecordKind)[keyof typeof StoreRecordKind];
 export const storeRecordKindCodec: Codec<StoreRecordKind> = {
   encode(writer, value) {
-    writer.enumValue(value, checkStoreRecordKind, "store_record_kind");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "store_record_kind");
+    else writer.int32(checkStoreRecordKind(value), "store_record_kind");
   },
   decode(reader) {
     return reader.enumValue(checkStoreRecordKind, "store_record_kind");
@@ -279,7 +280,8 @@ export const StoreLeaseKind = {
 export type StoreLeaseKind = (typeof StoreLeaseKind)[keyof typeof StoreLeaseKind];
 export const storeLeaseKindCodec: Codec<StoreLeaseKind> = {
   encode(writer, value) {
-    writer.enumValue(value, checkStoreLeaseKind, "store_lease_kind");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "store_lease_kind");
+    else writer.int32(checkStoreLeaseKind(value), "store_lease_kind");
   },
   decode(reader) {
     return reader.enumValue(checkStoreLeaseKind, "store_lease_kind");

@@ -67,7 +67,8 @@ export const Mountstat3 = {
 export type Mountstat3 = (typeof Mountstat3)[keyof typeof Mountstat3];
 export const mountstat3Codec: Codec<Mountstat3> = {
   encode(writer, value) {
-    writer.enumValue(value, checkMountstat3, "mountstat3");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "mountstat3");
+    else writer.int32(checkMountstat3(value), "mountstat3");
   },
   decode(reader) {
     return reader.enumValue(checkMountstat3, "mountstat3");

@@ -100,7 +100,8 @@ export const Nfsstat3 = {
 export type Nfsstat3 = (typeof Nfsstat3)[keyof typeof Nfsstat3];
 export const nfsstat3Codec: Codec<Nfsstat3> = {
   encode(writer, value) {
-    writer.enumValue(value, checkNfsstat3, "nfsstat3");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "nfsstat3");
+    else writer.int32(checkNfsstat3(value), "nfsstat3");
   },
   decode(reader) {
     return reader.enumValue(checkNfsstat3, "nfsstat3");
@@ -157,7 +158,8 @@ export const Ftype3 = {
 export type Ftype3 = (typeof Ftype3)[keyof typeof Ftype3];
 export const ftype3Codec: Codec<Ftype3> = {
   encode(writer, value) {
-    writer.enumValue(value, checkFtype3, "ftype3");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "ftype3");
+    else writer.int32(checkFtype3(value), "ftype3");
   },
   decode(reader) {
     return reader.enumValue(checkFtype3, "ftype3");
@@ -320,7 +322,8 @@ export const TimeHow = { DONT_CHANGE: 0, SET_TO_SERVER_TIME: 1, SET_TO_CLIENT_TI
 export type TimeHow = (typeof TimeHow)[keyof typeof TimeHow];
 export const timeHowCodec: Codec<TimeHow> = {
   encode(writer, value) {
-    writer.enumValue(value, checkTimeHow, "time_how");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "time_how");
+    else writer.int32(checkTimeHow(value), "time_how");
   },
   decode(reader) {
     return reader.enumValue(checkTimeHow, "time_how");
@@ -950,7 +953,8 @@ export const StableHow = { UNSTABLE: 0, DATA_SYNC: 1, FILE_SYNC: 2 } as const;
 export type StableHow = (typeof StableHow)[keyof typeof StableHow];
 export const stableHowCodec: Codec<StableHow> = {
   encode(writer, value) {
-    writer.enumValue(value, checkStableHow, "stable_how");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "stable_how");
+    else writer.int32(checkStableHow(value), "stable_how");
   },
   decode(reader) {
     return reader.enumValue(checkStableHow, "stable_how");
@@ -1091,7 +1095,8 @@ export const Createmode3 = { UNCHECKED: 0, GUARDED: 1, EXCLUSIVE: 2 } as const;
 export type Createmode3 = (typeof Createmode3)[keyof typeof Createmode3];
 export const createmode3Codec: Codec<Createmode3> = {
   encode(writer, value) {
-    writer.enumValue(value, checkCreatemode3, "createmode3");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "createmode3");
+    else writer.int32(checkCreatemode3(value), "createmode3");
   },
   decode(reader) {
     return reader.enumValue(checkCreatemode3, "createmode3");

@@ -21,7 +21,8 @@ export const RpcGssProc = {
 export type RpcGssProc = (typeof RpcGssProc)[keyof typeof RpcGssProc];
 export const rpcGssProcCodec: Codec<RpcGssProc> = {
   encode(writer, value) {
-    writer.enumValue(value, checkRpcGssProc, "rpc_gss_proc");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "rpc_gss_proc");
+    else writer.int32(checkRpcGssProc(value), "rpc_gss_proc");
   },
   decode(reader) {
     return reader.enumValue(checkRpcGssProc, "rpc_gss_proc");
@@ -49,7 +50,8 @@ export const RpcGssService = {
 export type RpcGssService = (typeof RpcGssService)[keyof typeof RpcGssService];
 export const rpcGssServiceCodec: Codec<RpcGssService> = {
   encode(writer, value) {
-    writer.enumValue(value, checkRpcGssService, "rpc_gss_service");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "rpc_gss_service");
+    else writer.int32(checkRpcGssService(value), "rpc_gss_service");
   },
   decode(reader) {
     return reader.enumValue(checkRpcGssService, "rpc_gss_service");

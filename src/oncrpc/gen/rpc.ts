@@ -29,7 +29,8 @@ export const AuthFlavor = {
 export type AuthFlavor = (typeof AuthFlavor)[keyof typeof AuthFlavor];
 export const authFlavorCodec: Codec<AuthFlavor> = {
   encode(writer, value) {
-    writer.enumValue(value, checkAuthFlavor, "auth_flavor");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "auth_flavor");
+    else writer.int32(checkAuthFlavor(value), "auth_flavor");
   },
   decode(reader) {
     return reader.enumValue(checkAuthFlavor, "auth_flavor");
@@ -76,7 +77,8 @@ export const MsgType = { CALL: 0, REPLY: 1 } as const;
 export type MsgType = (typeof MsgType)[keyof typeof MsgType];
 export const msgTypeCodec: Codec<MsgType> = {
   encode(writer, value) {
-    writer.enumValue(value, checkMsgType, "msg_type");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "msg_type");
+    else writer.int32(checkMsgType(value), "msg_type");
   },
   decode(reader) {
     return reader.enumValue(checkMsgType, "msg_type");
@@ -98,7 +100,8 @@ export const ReplyStat = { MSG_ACCEPTED: 0, MSG_DENIED: 1 } as const;
 export type ReplyStat = (typeof ReplyStat)[keyof typeof ReplyStat];
 export const replyStatCodec: Codec<ReplyStat> = {
   encode(writer, value) {
-    writer.enumValue(value, checkReplyStat, "reply_stat");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "reply_stat");
+    else writer.int32(checkReplyStat(value), "reply_stat");
   },
   decode(reader) {
     return reader.enumValue(checkReplyStat, "reply_stat");
@@ -133,7 +136,8 @@ export const AcceptStat = {
 export type AcceptStat = (typeof AcceptStat)[keyof typeof AcceptStat];
 export const acceptStatCodec: Codec<AcceptStat> = {
   encode(writer, value) {
-    writer.enumValue(value, checkAcceptStat, "accept_stat");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "accept_stat");
+    else writer.int32(checkAcceptStat(value), "accept_stat");
   },
   decode(reader) {
     return reader.enumValue(checkAcceptStat, "accept_stat");
@@ -164,7 +168,8 @@ export const RejectStat = {
 export type RejectStat = (typeof RejectStat)[keyof typeof RejectStat];
 export const rejectStatCodec: Codec<RejectStat> = {
   encode(writer, value) {
-    writer.enumValue(value, checkRejectStat, "reject_stat");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "reject_stat");
+    else writer.int32(checkRejectStat(value), "reject_stat");
   },
   decode(reader) {
     return reader.enumValue(checkRejectStat, "reject_stat");
@@ -209,7 +214,8 @@ export const AuthStat = {
 export type AuthStat = (typeof AuthStat)[keyof typeof AuthStat];
 export const authStatCodec: Codec<AuthStat> = {
   encode(writer, value) {
-    writer.enumValue(value, checkAuthStat, "auth_stat");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "auth_stat");
+    else writer.int32(checkAuthStat(value), "auth_stat");
   },
   decode(reader) {
     return reader.enumValue(checkAuthStat, "auth_stat");

@@ -15,9 +15,7 @@ export function writerWith(leniency: WriterLeniency, capacityBytes: number): Xdr
 
 /** A writer that accepts every int as a value of an enum. */
 class AnyEnumWriter extends XdrWriter {
-  override enumValue(value: number, _member: unknown, field?: string): void {
-    this.int32(value, field);
-  }
+  override readonly allowsUnknownEnums: boolean = true;
 }
 
 /**
@@ -25,7 +23,7 @@ class AnyEnumWriter extends XdrWriter {
  * values that are not numbers.
  */
 class ConvertingWriter extends XdrWriter {
-  private readonly allowsUnknownEnums: boolean;
+  override readonly allowsUnknownEnums: boolean;
   private isDiscriminantNext = false;
 
   constructor(capacityBytes: number, allowsUnknownEnums: boolean) {
@@ -44,8 +42,9 @@ class ConvertingWriter extends XdrWriter {
     super.truncate(position);
   }
 
-  override enumValue(value: number, member: (value: number) => number, field?: string): void {
-    super.int32(this.allowsUnknownEnums ? value : member(value), field);
+  /** An enum is not converted, because it may be a discriminant. */
+  override anyEnum(value: number, field?: string): void {
+    super.int32(value, field);
   }
 
   override narrowed(value: number, low: number, high: number): number {

@@ -46,9 +46,10 @@ export class CallLoad {
     if (bytes >= GUARANTEED_CALL_BYTES && !this.isLarge) this.releaseUploadSlot();
   }
 
-  /** Counts the calls that the connection has received, but cannot start yet. */
+  /** Counts the calls that the connection has received, but cannot start yet, and checks the server's ceiling. */
   countHeld(held: RecordQueue): void {
     if (held.bytes !== this.waitingBytes) this.setWaiting(held.bytes, held.length * RECORD_OVERHEAD_BYTES);
+    else if (this.calls > 0) this.shared.inFlight.check();
   }
 
   /** Counts the connection itself, which its calls keep in memory, and `connectionsLimit` no longer covers. */

@@ -51,7 +51,6 @@ export class InFlightMemory {
   add(bytes: number): void {
     this.bytes += bytes;
     this.heapBytes += CALL_BYTES;
-    this.check();
   }
 
   remove(bytes: number): void {
@@ -67,7 +66,8 @@ export class InFlightMemory {
     this.check();
   }
 
-  private check(): void {
+  /** Updates `isExhausted`. Call it after a batch of `add`s, before more is read. */
+  check(): void {
     const share = this.isExhausted ? RESUME_SHARE : 1;
     const isExhausted =
       this.bytes + this.waitingBytes >= share * this.ceilingBytes ||

@@ -2,6 +2,7 @@ import type { EnumMemberModel, EnumModel } from "../resolve/model.ts";
 import { codecConstant } from "./emit-codec.ts";
 import type { EmitContext } from "./emit-context.ts";
 import { docComment } from "./emit-doc.ts";
+import { controlStatement } from "./emit-encode.ts";
 import { block, call, group, indent, line, object, type Printable, switchBlock } from "./printable.ts";
 
 /** An enum: an object that holds its members, the union of their values, and a codec. */
@@ -25,7 +26,10 @@ function members(type: EnumModel, context: EmitContext): Printable {
 function codecAndCheck(type: EnumModel, context: EmitContext): Printable[] {
   const field = JSON.stringify(type.name);
   const check = context.names.helper(type);
-  const encode = [[call("writer.enumValue", ["value", check, field]), ";"]];
+  const encode = [
+    controlStatement("if (writer.allowsUnknownEnums)", [[call("writer.anyEnum", ["value", field]), ";"]]),
+    controlStatement("else", [[call("writer.int32", [`${check}(value)`, field]), ";"]]),
+  ];
   const decode = [[call("return reader.enumValue", [check, field]), ";"]];
   const problem = `\`\${value} is not a member of the enum\``;
   const error = call(`throw new ${context.imports.xdr("XdrError")}`, [`"XDR_BAD_ENUM"`, problem, field]);

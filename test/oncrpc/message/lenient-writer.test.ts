@@ -1,5 +1,6 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { authStatCodec } from "../../../src/oncrpc/gen/rpc.ts";
 import { writeResult } from "../../../src/oncrpc/late-result.ts";
 import { type WriterLeniency, writerWith } from "../../../src/oncrpc/message/lenient-writer.ts";
 import { int32Codec, XdrError, type XdrWriter } from "../../../src/xdr/index.ts";
@@ -22,9 +23,6 @@ function rejects(leniency: WriterLeniency, write: Write): void {
 }
 
 const CONVERTING = { convertNumbers: true };
-const noMember = (): number => {
-  throw new XdrError("XDR_BAD_ENUM", "not a member");
-};
 
 test("convertNumbers converts as an assignment in C does, and nothing else converts", () => {
   const conversions: [Write, string][] = [
@@ -62,7 +60,7 @@ test("convertNumbers rejects values that C has no integer for", () => {
 test("a discriminant is not converted, but the arm after it is", () => {
   rejects(CONVERTING, (writer) => writer.discriminant().bool(1 as never));
   rejects(CONVERTING, (writer) => writer.discriminant().uhyperNumber(-1));
-  rejects({ ...CONVERTING, allowUnknownEnums: true }, (writer) => writer.enumValue(1.5, noMember));
+  rejects({ ...CONVERTING, allowUnknownEnums: true }, (writer) => authStatCodec.encode(writer, 1.5 as never));
   const union: Write = (writer) => {
     writer.discriminant().int32(1);
     writer.int32(2.5);
@@ -71,10 +69,10 @@ test("a discriminant is not converted, but the arm after it is", () => {
 });
 
 test("only allowUnknownEnums sends an unknown enum value", () => {
-  const write: Write = (writer) => writer.enumValue(13, noMember);
+  const write: Write = (writer) => authStatCodec.encode(writer, 99 as never);
   rejects(CONVERTING, write);
   for (const convertNumbers of [false, true])
-    assert.is(written({ allowUnknownEnums: true, convertNumbers }, write), "0000000d");
+    assert.is(written({ allowUnknownEnums: true, convertNumbers }, write), "00000063");
 });
 
 test("a result that RPCSEC_GSS protects is converted too", () => {

@@ -143,8 +143,8 @@ for (const disconnects of [false, true])
       await turns(4);
       if (disconnects && seen.waiting.length > running) client.stream.destroy();
     }
-    // The ceiling is 21 calls: twice the limit, plus one record. A call counts twice as it passes from hook to handler.
-    assert.is(seen.waiting.length, 20);
+    // The ceiling is 21 calls: twice the limit, plus one record.
+    assert.is(seen.waiting.length, 21);
     await finishAll(50);
     for (const client of clients) client.stream.destroy();
     await server.close();

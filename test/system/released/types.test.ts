@@ -28,7 +28,7 @@ const NOT_MADE_BY_PROGRAMS: ReadonlySet<string> = new Set(["KvCluster", "KvAcces
  * so what a program passes is always an instance of today's class.
  */
 const ADDED_MEMBERS =
-  /^ *(?:readonly allowsUnknownEnums: |enumValue: |narrowed: |discriminant: |get local\(\)|readonly timeoutMs: number;(?=\s*constructor\(transport)).*$/gm;
+  /^ *(?:readonly allowsUnknownEnums: |enumValue: |anyEnum: |narrowed: |discriminant: |get local\(\)|readonly timeoutMs: number;(?=\s*constructor\(transport)).*$/gm;
 
 /**
  * The options of these releases did not accept an explicit `undefined`. docs/reference/upgrade-notes.md lists the

@@ -24,7 +24,8 @@ export const GauntletColor = { GAUNTLET_RED: 1, GAUNTLET_GREEN: 2, GAUNTLET_BLUE
 export type GauntletColor = (typeof GauntletColor)[keyof typeof GauntletColor];
 export const gauntletColorCodec: Codec<GauntletColor> = {
   encode(writer, value) {
-    writer.enumValue(value, checkGauntletColor, "gauntlet_color");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "gauntlet_color");
+    else writer.int32(checkGauntletColor(value), "gauntlet_color");
   },
   decode(reader) {
     return reader.enumValue(checkGauntletColor, "gauntlet_color");

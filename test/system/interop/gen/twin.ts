@@ -23,7 +23,8 @@ export const JobState = { QUEUED: 1, DONE: 2 } as const;
 export type JobState = (typeof JobState)[keyof typeof JobState];
 export const jobStateCodec: Codec<JobState> = {
   encode(writer, value) {
-    writer.enumValue(value, checkJobState, "job_state");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "job_state");
+    else writer.int32(checkJobState(value), "job_state");
   },
   decode(reader) {
     return reader.enumValue(checkJobState, "job_state");
@@ -45,7 +46,8 @@ export const TwinStat = { TWIN_OK: 0, TWIN_NOENT: 2 } as const;
 export type TwinStat = (typeof TwinStat)[keyof typeof TwinStat];
 export const twinStatCodec: Codec<TwinStat> = {
   encode(writer, value) {
-    writer.enumValue(value, checkTwinStat, "twin_stat");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "twin_stat");
+    else writer.int32(checkTwinStat(value), "twin_stat");
   },
   decode(reader) {
     return reader.enumValue(checkTwinStat, "twin_stat");
