@@ -17,7 +17,8 @@ export const Colour = { RED: 1, BLUE: 2 } as const;
 export type Colour = (typeof Colour)[keyof typeof Colour];
 export const colourCodec: Codec<Colour> = {
   encode(writer, value) {
-    writer.enumValue(value, checkColour, "colour");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "colour");
+    else writer.int32(checkColour(value), "colour");
   },
   decode(reader) {
     return reader.enumValue(checkColour, "colour");

@@ -15,7 +15,8 @@ export const Light = { RED: 7, OFF: 0 } as const;
 export type Light = (typeof Light)[keyof typeof Light];
 export const lightCodec: Codec<Light> = {
   encode(writer, value) {
-    writer.enumValue(value, checkLight, "light");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "light");
+    else writer.int32(checkLight(value), "light");
   },
   decode(reader) {
     return reader.enumValue(checkLight, "light");

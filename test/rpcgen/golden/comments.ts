@@ -69,7 +69,8 @@ export const Color = {
 export type Color = (typeof Color)[keyof typeof Color];
 export const colorCodec: Codec<Color> = {
   encode(writer, value) {
-    writer.enumValue(value, checkColor, "color");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "color");
+    else writer.int32(checkColor(value), "color");
   },
   decode(reader) {
     return reader.enumValue(checkColor, "color");

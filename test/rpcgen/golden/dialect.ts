@@ -81,7 +81,8 @@ export const Implied = { A: 0, B: 1, C: 7, D: 8, E: 8, F: 9 } as const;
 export type Implied = (typeof Implied)[keyof typeof Implied];
 export const impliedCodec: Codec<Implied> = {
   encode(writer, value) {
-    writer.enumValue(value, checkImplied, "implied");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "implied");
+    else writer.int32(checkImplied(value), "implied");
   },
   decode(reader) {
     return reader.enumValue(checkImplied, "implied");
@@ -111,7 +112,8 @@ export const Again = {
 export type Again = (typeof Again)[keyof typeof Again];
 export const againCodec: Codec<Again> = {
   encode(writer, value) {
-    writer.enumValue(value, checkAgain, "again");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "again");
+    else writer.int32(checkAgain(value), "again");
   },
   decode(reader) {
     return reader.enumValue(checkAgain, "again");
@@ -210,7 +212,8 @@ export const IncludedKind = { INCLUDED_ONE: 0, INCLUDED_MANY: 1 } as const;
 export type IncludedKind = (typeof IncludedKind)[keyof typeof IncludedKind];
 export const includedKindCodec: Codec<IncludedKind> = {
   encode(writer, value) {
-    writer.enumValue(value, checkIncludedKind, "included_kind");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "included_kind");
+    else writer.int32(checkIncludedKind(value), "included_kind");
   },
   decode(reader) {
     return reader.enumValue(checkIncludedKind, "included_kind");
@@ -444,7 +447,8 @@ export const Implied_ = { A: 0, B: 1 } as const;
 export type Implied_ = (typeof Implied_)[keyof typeof Implied_];
 export const impliedCodec_: Codec<Implied_> = {
   encode(writer, value) {
-    writer.enumValue(value, checkImplied_, "implied");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "implied");
+    else writer.int32(checkImplied_(value), "implied");
   },
   decode(reader) {
     return reader.enumValue(checkImplied_, "implied");

@@ -11,7 +11,8 @@ export const IncludedKind = { INCLUDED_ONE: 0, INCLUDED_MANY: 1 } as const;
 export type IncludedKind = (typeof IncludedKind)[keyof typeof IncludedKind];
 export const includedKindCodec: Codec<IncludedKind> = {
   encode(writer, value) {
-    writer.enumValue(value, checkIncludedKind, "included_kind");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "included_kind");
+    else writer.int32(checkIncludedKind(value), "included_kind");
   },
   decode(reader) {
     return reader.enumValue(checkIncludedKind, "included_kind");

@@ -30,7 +30,8 @@ export const Enumeration = { constructor: 1, __proto___: 2, yield: 3 } as const;
 export type Enumeration = (typeof Enumeration)[keyof typeof Enumeration];
 export const enumerationCodec: Codec<Enumeration> = {
   encode(writer, value) {
-    writer.enumValue(value, checkEnumeration, "enumeration");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "enumeration");
+    else writer.int32(checkEnumeration(value), "enumeration");
   },
   decode(reader) {
     return reader.enumValue(checkEnumeration, "enumeration");

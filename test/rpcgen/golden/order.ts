@@ -143,7 +143,8 @@ export const Kind = { SMALL: 2, LARGE: 7 } as const;
 export type Kind = (typeof Kind)[keyof typeof Kind];
 export const kindCodec: Codec<Kind> = {
   encode(writer, value) {
-    writer.enumValue(value, checkKind, "kind");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "kind");
+    else writer.int32(checkKind(value), "kind");
   },
   decode(reader) {
     return reader.enumValue(checkKind, "kind");

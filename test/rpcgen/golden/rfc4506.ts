@@ -22,7 +22,8 @@ export const Filekind = {
 export type Filekind = (typeof Filekind)[keyof typeof Filekind];
 export const filekindCodec: Codec<Filekind> = {
   encode(writer, value) {
-    writer.enumValue(value, checkFilekind, "filekind");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "filekind");
+    else writer.int32(checkFilekind(value), "filekind");
   },
   decode(reader) {
     return reader.enumValue(checkFilekind, "filekind");

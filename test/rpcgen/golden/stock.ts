@@ -72,7 +72,8 @@ export const Implied = { A: 0, B: 1, C: 7, D: 8, E: 8, F: 9, G: -3, H: -2, I: -1
 export type Implied = (typeof Implied)[keyof typeof Implied];
 export const impliedCodec: Codec<Implied> = {
   encode(writer, value) {
-    writer.enumValue(value, checkImplied, "implied");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "implied");
+    else writer.int32(checkImplied(value), "implied");
   },
   decode(reader) {
     return reader.enumValue(checkImplied, "implied");
@@ -100,7 +101,8 @@ export const More = { J: 8, K: 9, L: 16, M: 17, N: 32, O: 33 } as const;
 export type More = (typeof More)[keyof typeof More];
 export const moreCodec: Codec<More> = {
   encode(writer, value) {
-    writer.enumValue(value, checkMore, "more");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "more");
+    else writer.int32(checkMore(value), "more");
   },
   decode(reader) {
     return reader.enumValue(checkMore, "more");
@@ -126,7 +128,8 @@ export const Conditional = { IN_HEADER: 1 } as const;
 export type Conditional = (typeof Conditional)[keyof typeof Conditional];
 export const conditionalCodec: Codec<Conditional> = {
   encode(writer, value) {
-    writer.enumValue(value, checkConditional, "conditional");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "conditional");
+    else writer.int32(checkConditional(value), "conditional");
   },
   decode(reader) {
     return reader.enumValue(checkConditional, "conditional");

@@ -13,7 +13,8 @@ export const Color = { RED: 2, GREEN: 4, BLUE: -5 } as const;
 export type Color = (typeof Color)[keyof typeof Color];
 export const colorCodec: Codec<Color> = {
   encode(writer, value) {
-    writer.enumValue(value, checkColor, "color");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "color");
+    else writer.int32(checkColor(value), "color");
   },
   decode(reader) {
     return reader.enumValue(checkColor, "color");
@@ -36,7 +37,8 @@ export const Numbers = { TWO_MORE: 4, ALSO_FOUR: 4 } as const;
 export type Numbers = (typeof Numbers)[keyof typeof Numbers];
 export const numbersCodec: Codec<Numbers> = {
   encode(writer, value) {
-    writer.enumValue(value, checkNumbers, "numbers");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "numbers");
+    else writer.int32(checkNumbers(value), "numbers");
   },
   decode(reader) {
     return reader.enumValue(checkNumbers, "numbers");
@@ -305,7 +307,8 @@ export const UnnamedSwitch = { OFF: 0, ON: 1 } as const;
 export type UnnamedSwitch = (typeof UnnamedSwitch)[keyof typeof UnnamedSwitch];
 export const unnamedSwitchCodec: Codec<UnnamedSwitch> = {
   encode(writer, value) {
-    writer.enumValue(value, checkUnnamedSwitch, "unnamed_switch");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "unnamed_switch");
+    else writer.int32(checkUnnamedSwitch(value), "unnamed_switch");
   },
   decode(reader) {
     return reader.enumValue(checkUnnamedSwitch, "unnamed_switch");
@@ -913,7 +916,8 @@ export const InlineTypesTwo = { UP: 1, DOWN: 2 } as const;
 export type InlineTypesTwo = (typeof InlineTypesTwo)[keyof typeof InlineTypesTwo];
 export const inlineTypesTwoCodec: Codec<InlineTypesTwo> = {
   encode(writer, value) {
-    writer.enumValue(value, checkInlineTypesTwo, "inline_types_two");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "inline_types_two");
+    else writer.int32(checkInlineTypesTwo(value), "inline_types_two");
   },
   decode(reader) {
     return reader.enumValue(checkInlineTypesTwo, "inline_types_two");
@@ -1000,7 +1004,8 @@ export const InlineTypesFive = { LEFT: 1, RIGHT: 2 } as const;
 export type InlineTypesFive = (typeof InlineTypesFive)[keyof typeof InlineTypesFive];
 export const inlineTypesFiveCodec: Codec<InlineTypesFive> = {
   encode(writer, value) {
-    writer.enumValue(value, checkInlineTypesFive, "inline_types_five");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "inline_types_five");
+    else writer.int32(checkInlineTypesFive(value), "inline_types_five");
   },
   decode(reader) {
     return reader.enumValue(checkInlineTypesFive, "inline_types_five");
@@ -1774,7 +1779,8 @@ export const ZooInlineResult = { YES: 1, NO: 2 } as const;
 export type ZooInlineResult = (typeof ZooInlineResult)[keyof typeof ZooInlineResult];
 export const zooInlineResultCodec: Codec<ZooInlineResult> = {
   encode(writer, value) {
-    writer.enumValue(value, checkZooInlineResult, "ZOO_INLINE_result");
+    if (writer.allowsUnknownEnums) writer.anyEnum(value, "ZOO_INLINE_result");
+    else writer.int32(checkZooInlineResult(value), "ZOO_INLINE_result");
   },
   decode(reader) {
     return reader.enumValue(checkZooInlineResult, "ZOO_INLINE_result");
