@@ -30,6 +30,9 @@ const LENGTH_MASK = 0x7fff_ffff;
  * `recordLimitBytes` is enough to bound their number.
  */
 const SMALL_FRAGMENT_BYTES = 512;
+/** Fragments below this size share buffers, because each buffer costs heap that no budget counts. */
+const SHARING_FRAGMENT_BYTES = 2048;
+const SHARED_BUFFER_BYTES = 16 * 1024;
 const JOINED_BYTES_MIN = 4096;
 const GROWTH_FACTOR = 4;
 const NO_BYTES = new Uint8Array(0);
@@ -59,14 +62,17 @@ export class RecordReader {
   /** The number of fragments of the current record that have begun. */
   private fragments = 0;
   private smallFragments = 0;
-  /** The complete fragments of the current record. They are concatenated once, when the record ends. */
+  /** The filled buffers of the current record. They are concatenated once, when the record ends. */
   private earlier: Uint8Array[] = [];
   private earlierBytes = 0;
-  /** The buffer in which the chunks of the current fragment are joined, and the number of bytes in it. */
+  /** The unused space at the ends of the buffers in `earlier`. */
+  private unusedBytes = 0;
+  /** The buffer that receives the current fragment, possibly behind earlier ones, and the number of bytes in it. */
   private joined: Uint8Array = NO_BYTES;
   private joinedBytes = 0;
 
-  private readonly records: Uint8Array[] = [];
+  /** The reassembled record that `push` has yet to collect. */
+  private completed: Uint8Array | undefined;
   private violation: RpcProtocolError | undefined;
 
   constructor(options: RecordReaderOptions = {}) {
@@ -88,7 +94,7 @@ export class RecordReader {
 
   /** Memory held by the unfinished record. */
   get heldBytes(): number {
-    return this.earlierBytes + this.joined.length;
+    return this.earlierBytes + this.unusedBytes + this.joined.length;
   }
 
   /** The error in the stream, if there was one. Nothing after it can be read. */
@@ -108,17 +114,28 @@ export class RecordReader {
    */
   push(chunk: Uint8Array): readonly Uint8Array[] {
     if (this.violation !== undefined) throw this.violation;
-    this.records.length = 0;
     // Read `chunk.buffer` only once, because each access is a call into V8's runtime.
     const { buffer, byteOffset, length: end } = chunk;
+    let records: Uint8Array[] | undefined;
     let at = 0;
     while (at < end && this.violation === undefined) {
-      at = this.insideFragment
-        ? this.readFragment(chunk, at)
-        : this.readHeader(chunk, at, buffer, byteOffset);
+      const length = this.wholeRecordBytes(chunk, at);
+      let record: Uint8Array | undefined;
+      if (length >= 0) {
+        record = new Uint8Array(buffer, byteOffset + at + HEADER_BYTES, length);
+        at += HEADER_BYTES + length;
+      } else {
+        at = this.insideFragment ? this.readFragment(chunk, at) : this.readHeaderByte(chunk, at);
+        record = this.completed;
+        this.completed = undefined;
+      }
+      if (record === undefined) continue;
+      // Most chunks have one record. A literal of that size is cheaper than an array that grows.
+      if (records === undefined) records = [record];
+      else records.push(record);
     }
-    if (this.violation !== undefined && this.records.length === 0) throw this.violation;
-    return this.records;
+    if (this.violation !== undefined && records === undefined) throw this.violation;
+    return records ?? [];
   }
 
   /** Discards the partly received record. The reader cannot be used afterwards. */
@@ -126,19 +143,13 @@ export class RecordReader {
     this.release();
   }
 
-  /** Reads a fragment header, and also the whole record if `chunk` contains it. Returns the next offset to read. */
-  private readHeader(chunk: Uint8Array, at: number, buffer: ArrayBufferLike, byteOffset: number): number {
-    if (this.headerBytes > 0 || chunk.length - at < HEADER_BYTES) return this.readHeaderByte(chunk, at);
+  /** Returns the length of the record at `at` if it is a single fragment that lies within `chunk`, and otherwise −1. */
+  private wholeRecordBytes(chunk: Uint8Array, at: number): number {
+    const availableBytes = chunk.length - at - HEADER_BYTES;
+    if (this.isInsideRecord || availableBytes < 0) return -1;
     const header = (chunk[at]! << 24) | (chunk[at + 1]! << 16) | (chunk[at + 2]! << 8) | chunk[at + 3]!;
-    const start = at + HEADER_BYTES;
     const length = header & LENGTH_MASK;
-    const isWhole = header < 0 && this.fragments === 0 && length <= chunk.length - start;
-    if (isWhole && length <= this.recordLimitBytes) {
-      this.records.push(new Uint8Array(buffer, byteOffset + start, length));
-      return start + length;
-    }
-    this.beginFragment(header);
-    return start;
+    return header < 0 && length <= availableBytes && length <= this.recordLimitBytes ? length : -1;
   }
 
   private readHeaderByte(chunk: Uint8Array, at: number): number {
@@ -153,12 +164,13 @@ export class RecordReader {
 
   private beginFragment(header: number): void {
     const length = header & LENGTH_MASK;
-    this.isLastFragment = header < 0 || this.earlierBytes + length >= this.enoughBytes;
+    if (this.joinedBytes > 0 && this.joinedBytes + length > this.joined.length) this.keepBuffer();
+    const bytes = this.earlierBytes + this.joinedBytes + length;
+    this.isLastFragment = header < 0 || bytes >= this.enoughBytes;
     this.fragmentRemaining = length;
     this.fragments += 1;
     if (length < SMALL_FRAGMENT_BYTES) this.smallFragments += 1;
-    if (this.earlierBytes + length > this.recordLimitBytes) {
-      const bytes = this.earlierBytes + length;
+    if (bytes > this.recordLimitBytes) {
       this.fail(
         "RECORD_TOO_LARGE",
         `a record has ${bytes} bytes or more, the limit is ${this.recordLimitBytes} (recordLimitBytes)`,
@@ -182,7 +194,6 @@ export class RecordReader {
     if (this.fragmentRemaining === 0) {
       this.insideFragment = false;
       if (this.isLastFragment) this.endRecord();
-      else this.keepFragment();
     }
     return at + count;
   }
@@ -198,7 +209,10 @@ export class RecordReader {
   private grow(needed: number): boolean {
     // Grow the buffer geometrically to keep copying linear, but not beyond the size in the fragment's header.
     const announced = this.joinedBytes + this.fragmentRemaining;
-    const capacity = Math.min(announced, Math.max(needed * GROWTH_FACTOR, JOINED_BYTES_MIN));
+    const ownBytes = Math.min(announced, Math.max(needed * GROWTH_FACTOR, JOINED_BYTES_MIN));
+    // Leave room for further fragments, but no more than the record has so far.
+    const isShared = !this.isLastFragment && announced < SHARING_FRAGMENT_BYTES;
+    const capacity = Math.max(ownBytes, isShared ? Math.min(this.earlierBytes, SHARED_BUFFER_BYTES) : 0);
     const more = capacity - this.joined.length;
     if (this.budget?.take(more) === false) this.abandon();
     // `take` may have freed memory by discarding this reader's own record. In that case, give the new memory back.
@@ -220,22 +234,29 @@ export class RecordReader {
     this.budget?.give(this.heldBytes);
     this.earlier = [];
     this.earlierBytes = 0;
+    this.unusedBytes = 0;
     this.joined = NO_BYTES;
     this.joinedBytes = 0;
   }
 
-  private keepFragment(): void {
-    this.earlier.push(this.joined);
+  private keepBuffer(): void {
+    this.earlier.push(this.filled());
+    this.unusedBytes += this.joined.length - this.joinedBytes;
     this.earlierBytes += this.joinedBytes;
     this.joined = NO_BYTES;
     this.joinedBytes = 0;
   }
 
+  private filled(): Uint8Array {
+    return this.joinedBytes === this.joined.length ? this.joined : this.joined.subarray(0, this.joinedBytes);
+  }
+
   private endRecord(): void {
+    const bytes = this.earlierBytes + this.joinedBytes;
     const whole =
-      this.earlier.length === 0 ? this.joined : concatenate([...this.earlier, this.joined], this.heldBytes);
+      this.earlier.length === 0 ? this.joined : concatenate([...this.earlier, this.filled()], bytes);
     // Return the record without copying it. That is safe because the reader never reuses this buffer.
-    this.records.push(new Uint8Array(whole.buffer, 0, whole.length));
+    this.completed = new Uint8Array(whole.buffer, 0, whole.length);
     this.release();
     this.fragments = 0;
     this.smallFragments = 0;

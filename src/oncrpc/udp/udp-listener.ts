@@ -1,12 +1,13 @@
 import type { RemoteInfo, Socket } from "node:dgram";
 import { logFor } from "../../base/debug-log.ts";
 import { timerDelay } from "../../base/timer-delay.ts";
-import { XdrWriter } from "../../xdr/index.ts";
+import type { XdrWriter } from "../../xdr/index.ts";
 import { formatAddress, type HostPort } from "../address.ts";
 import type { OnConnectionError } from "../contain.ts";
 import type { Dispatcher } from "../dispatch/dispatcher.ts";
 import { type OnDroppedCall, unfinishedCall } from "../dropped-calls.ts";
 import { CredentialReader } from "../message/credential.ts";
+import { writerWith } from "../message/lenient-writer.ts";
 import { type InheritedSocket, inheritedName, isInherited } from "../stream/inherited-socket.ts";
 import { checkListenPort, type ListenAddress, type Listener, listenFailed } from "../stream/listener.ts";
 import { type AddressSockets, type ServerSockets, serverSockets } from "./address-sockets.ts";
@@ -22,6 +23,7 @@ const log = logFor("oncrpc:server");
  * The minimum size of a call: xid, mtype, rpcvers, prog, vers, proc, and a credential and a verifier without bodies.
  */
 const CALL_HEADER_BYTES = 40;
+const FIRST_UNPRIVILEGED_PORT = 1024;
 const NEW_BUFFER_BYTES = 16 * 1024;
 /** The largest reply buffer that is kept for reuse. Any valid reply fits into it. */
 const KEPT_BUFFER_BYTES = 128 * 1024;
@@ -133,7 +135,7 @@ function adopt(inherited: InheritedSocket): Socket {
 export class UdpListener implements UdpPort, UdpCallOwner {
   readonly address: HostPort;
   readonly credentials: CredentialReader = new CredentialReader();
-  readonly writer: XdrWriter = new XdrWriter(NEW_BUFFER_BYTES);
+  readonly writer: XdrWriter;
   readonly replyLimitBytes: number;
   private readonly mainSocket: Socket;
   private readonly addressSockets: AddressSockets | undefined;
@@ -156,6 +158,7 @@ export class UdpListener implements UdpPort, UdpCallOwner {
     this.settings = settings;
     this.replyLimitBytes = settings.replyLimitBytes;
     this.owner = owner;
+    this.writer = writerWith(owner.dispatcher.leniency, NEW_BUFFER_BYTES);
     const { duplicateCache } = settings;
     this.duplicates =
       duplicateCache === undefined ? undefined : new DuplicateCache(duplicateCache, performance.now());
@@ -317,7 +320,10 @@ export class UdpListener implements UdpPort, UdpCallOwner {
   private settle(call: UdpCall, reply: Uint8Array): void {
     if (!call.shouldCache) return;
     call.shouldCache = false;
-    this.duplicates?.finish(call, reply, performance.now());
+    // A privileged port does not identify a caller: see `DuplicateCacheLimits.privilegedPorts`.
+    if (call.port < FIRST_UNPRIVILEGED_PORT && this.settings.duplicateCache?.privilegedPorts !== true)
+      this.duplicates?.forget(call);
+    else this.duplicates?.finish(call, reply, performance.now());
   }
 
   private send(reply: Uint8Array, { address, port, socket }: UdpCall): void {
