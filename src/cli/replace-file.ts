@@ -1,6 +1,7 @@
 import { type Stats, writeFileSync } from "node:fs";
 import { type FileHandle, open, readlink, realpath, rename, rm, stat } from "node:fs/promises";
 import { basename, dirname, resolve } from "node:path";
+import { syncDirectory, syncFile } from "../base/os/sync.ts";
 import { describeSystemError, errnoOf } from "../base/system-error.ts";
 import { CommandFailure, ExitCode } from "./exit-codes.ts";
 import { withTemporaryName } from "./temporary-file.ts";
@@ -34,7 +35,7 @@ export async function replaceFile<T>(
     try {
       if (mode === "keep" && old !== undefined) await copyPermissions(old, file);
       const result = await fill((bytes) => writeAll(file, bytes));
-      await file.sync();
+      await syncFile(file);
       await rename(unfinished, place);
       await syncDirectory(dirname(place));
       return result;
@@ -58,7 +59,7 @@ export function createFile<T>(
     const file = await open(unfinished, "wx", OWNER_ONLY);
     try {
       const result = await fill((bytes) => writeAll(file, bytes));
-      await file.sync();
+      await syncFile(file);
       const path = await pathFor(unfinished, result);
       await rename(unfinished, path);
       await syncDirectory(dirname(path)).catch(async (error: unknown) => {
@@ -145,11 +146,6 @@ async function writeAll(file: FileHandle, bytes: Uint8Array): Promise<void> {
   for (let written = 0; written < bytes.length; ) {
     written += (await file.write(bytes, written, bytes.length - written)).bytesWritten;
   }
-}
-
-async function syncDirectory(path: string): Promise<void> {
-  const directory = await open(path, "r");
-  await directory.sync().finally(() => directory.close());
 }
 
 /** Whether a system call failed. This implies a file error, because the client wraps its network errors. */

@@ -2,6 +2,7 @@ import { type ChildProcess, fork } from "node:child_process";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
+import { resolverFlags } from "../base/resolver-flags.ts";
 import { describeSystemError } from "../base/system-error.ts";
 import type { StartMessage } from "../cli/embedded-server.ts";
 import { SERVER_EXIT_CODES } from "../cli/kv-server/exit.ts";
@@ -46,7 +47,7 @@ export class ServerProcess {
     const child = fork(programPath(), {
       cwd,
       env: environmentFor(args),
-      execArgv: [],
+      execArgv: resolverFlags(),
       stdio: ["ignore", "ignore", "pipe", "ipc"],
       // Detach the server, so that Ctrl-C reaches only the application, which may need the server while it shuts down.
       detached: true,

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { makeDirectory } from "../../src/base/make-directory.ts";
+import { lackOfLinux, testThatNeeds } from "../support/needs.ts";
 import { scratchDirectory } from "../support/scratch-directory.ts";
 
 test("makeDirectory creates missing parents with the same mode, and returns the topmost", () => {
@@ -24,7 +25,7 @@ test("makeDirectory fails, and makes nothing, where a file or a link to nothing 
   assert.equal(readdirSync(root).sort(), ["file", "link"]);
 });
 
-test("makeDirectory fails, and comes to an end, below /proc", () => {
+testThatNeeds(lackOfLinux(), "makeDirectory fails, and comes to an end, below /proc", () => {
   assert.throws(() => makeDirectory("/proc/none"), /ENOENT/);
   assert.throws(() => makeDirectory("/proc/none/a/b"), /ENOENT/);
 });

@@ -16,6 +16,7 @@ import {
 import { ECHO_PROG, ECHO_VERS, echoService } from "../support/echo-service.ts";
 import { failureOfClass } from "../support/failure.ts";
 import { freePorts } from "../support/free-ports.ts";
+import { lackOfLoopbackSubnet, testThatNeeds } from "../support/needs.ts";
 import { optionWarningsOf } from "../support/option-warnings.ts";
 import { type TestRpcbind, withRpcbind } from "../support/rpcbind-server.ts";
 import { scratchDirectory } from "../support/scratch-directory.ts";
@@ -185,15 +186,19 @@ test("a successor in the same process keeps its registration even at the same ad
     }
   }));
 
-test("RpcbindServer.start listens on host, accepts a program's own fields, and warns of a misspelling", async () => {
-  const options = { host: "127.0.0.2", name: "simulator", statefile: "registrations.json" };
-  const warnings = await optionWarningsOf(() =>
-    withRpcbind(options, async ({ server, port }) => {
-      assert.ok(server.listensOn.includes(`127.0.0.2:${port}`));
-    }),
-  );
-  assert.equal(warnings, ["RpcbindServer.start ignores the option statefile; did you mean stateFile?"]);
-});
+testThatNeeds(
+  lackOfLoopbackSubnet(),
+  "RpcbindServer.start listens on host, accepts a program's own fields, and warns of a misspelling",
+  async () => {
+    const options = { host: "127.0.0.2", name: "simulator", statefile: "registrations.json" };
+    const warnings = await optionWarningsOf(() =>
+      withRpcbind(options, async ({ server, port }) => {
+        assert.ok(server.listensOn.includes(`127.0.0.2:${port}`));
+      }),
+    );
+    assert.equal(warnings, ["RpcbindServer.start ignores the option statefile; did you mean stateFile?"]);
+  },
+);
 
 test("a failed registration keeps an identical entry that existed before", () =>
   withRpcbind({}, async (rpcbind) => {

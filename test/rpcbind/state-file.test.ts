@@ -4,6 +4,7 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { loadState, saveState } from "../../src/rpcbind/state-file.ts";
 import { failureOf } from "../support/failure.ts";
+import { lackOfLinux, testThatNeeds } from "../support/needs.ts";
 import { scratchDirectory } from "../support/scratch-directory.ts";
 
 const ENTRY = {
@@ -21,7 +22,7 @@ test("what was saved is loaded, also from a directory that was not there", async
   assert.equal(await loadState(path), [ENTRY]);
 });
 
-test("a file that cannot be written leaves nothing behind", async () => {
+testThatNeeds(lackOfLinux(), "a file that cannot be written leaves nothing behind", async () => {
   const root = scratchDirectory();
   mkdirSync(join(root, "directory"));
   assert.match(String(await failureOf(saveState(join(root, "directory"), [ENTRY]))), "EISDIR");

@@ -15,6 +15,7 @@ import { basename, join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { run } from "../../src/cli/rpcgen-ts/program.ts";
+import { lackOfLinux, testThatNeeds } from "../support/needs.ts";
 import { lines, ROOT } from "./support.ts";
 
 interface Result {
@@ -111,12 +112,13 @@ test("--out-dir makes the directories that it needs, writes a file for each, and
     assert.equal([existsSync("ge/n/good.ts"), existsSync("ge/n/bad.ts")], [true, false]);
   }));
 
-test("--out-dir says so where no directory can be made", () =>
+testThatNeeds(lackOfLinux(), "--out-dir says so where no directory can be made", () =>
   inDirectory(async () => {
     const { status, error } = await rpcgen(["good.x", "--out-dir", "/proc/none/gen"]);
     assert.is(status, 2);
     assert.match(error, "rpcgen-ts: cannot write /proc/none/gen/good.ts: no such file or directory (ENOENT)");
-  }));
+  }),
+);
 
 test("--check is content with what --out-dir wrote, and names a file that differs or is not there", () =>
   inDirectory(async () => {

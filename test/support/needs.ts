@@ -34,3 +34,15 @@ export function lackOfIpv6(): string | undefined {
   const addresses = Object.values(networkInterfaces()).flatMap((list) => list ?? []);
   return addresses.some(({ address }) => address === "::1") ? undefined : "the machine has no ::1";
 }
+
+/** The same for a test that uses /proc, /dev/full or another feature that only Linux has. */
+export function lackOfLinux(): string | undefined {
+  return process.platform === "linux" ? undefined : "the machine does not run Linux";
+}
+
+/** The same for a test that binds 127.0.0.2. Only Linux treats the loopback interface's whole subnet as local. */
+export function lackOfLoopbackSubnet(): string | undefined {
+  const addresses = Object.values(networkInterfaces()).flatMap((list) => list ?? []);
+  const hasSubnet = process.platform === "linux" && addresses.some(({ cidr }) => cidr === "127.0.0.1/8");
+  return hasSubnet ? undefined : "the machine has no 127.0.0.2";
+}

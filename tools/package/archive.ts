@@ -24,8 +24,9 @@ export async function buildArchive(tree: string): Promise<string> {
   execFileSync("cp", ["-a", tree, root]);
   for (const [command, program] of Object.entries(MANIFEST.bin))
     writeFile(join(root, "bin", command), launcher(program), 0o755);
-  const owner = ["--owner=0", "--group=0", "--numeric-owner"];
-  execFileSync("tar", ["-cf", `${root}.tar`, ...owner, "-C", dirname(root), name]);
+  // macOS has BSD tar, whose options differ from those of GNU tar.
+  const owner = process.platform === "darwin" ? ["--uid=0", "--gid=0"] : ["--owner=0", "--group=0"];
+  execFileSync("tar", ["-cf", `${root}.tar`, ...owner, "--numeric-owner", "-C", dirname(root), name]);
   await promisify(execFile)("xz", ["--threads=0", `${root}.tar`]);
   return `${root}.tar.xz`;
 }

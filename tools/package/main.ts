@@ -8,6 +8,7 @@ import { Command } from "commander";
 import { buildArchive } from "./archive.ts";
 import { buildDeb } from "./deb.ts";
 import { writeFile } from "./files.ts";
+import { bundledNodeWarning } from "./node-release.ts";
 import { buildTree } from "./tree.ts";
 
 function isInstalled(program: string): boolean {
@@ -29,6 +30,8 @@ function copyWithChecksums(paths: readonly string[], output: string): void {
 async function buildPackages(output: string): Promise<void> {
   for (const program of ["tar", "xz"])
     if (!isInstalled(program)) throw new Error(`${program} is needed to build the archive; install it`);
+  const warning = bundledNodeWarning(process.versions.node, new Date());
+  if (warning !== undefined) console.error(`warning: ${warning}`);
   const builders = [buildArchive];
   if (process.platform === "linux" && isInstalled("dpkg-shlibdeps")) builders.push(buildDeb);
   else console.error("Building only the archive. The .deb needs Debian or Ubuntu with dpkg-dev installed.");

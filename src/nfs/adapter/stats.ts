@@ -25,13 +25,24 @@ export function deviceNumbersOf({ rdev }: PromisesStats): FileInfo["deviceNumber
 }
 
 /**
- * Converts nanoseconds to seconds for `lutimes`. Node.js truncates times to microseconds, so half a microsecond is
- * added to keep a rounding error from losing a whole microsecond.
+ * Converts nanoseconds to seconds for `lutimes`, with a precision of microseconds. Node.js truncates the number, to
+ * microseconds or to nanoseconds depending on its version. A time that has no exact floating-point form is therefore
+ * rounded up, so that it stays in its microsecond.
  */
 export function secondsOf(ns: bigint): number {
   // Return a time before 1970 as a string, because Node.js would replace a negative number with the current time.
   if (ns < 0n) return String(-secondsOf(-ns)) as unknown as number;
-  return (Number(ns / 1000n) + (ns % 1_000_000_000n === 0n ? 0 : 0.5)) / 1e6;
+  const whole = Number(ns / 1_000_000_000n);
+  const microseconds = Number((ns / 1000n) % 1_000_000n);
+  const nearest = whole + microseconds / 1e6;
+  return (nearest - whole) * 1e9 < microseconds * 1000 ? nextAfter(nearest) : nearest;
+}
+
+/** Returns the smallest floating-point number above a positive number. */
+function nextAfter(value: number): number {
+  const number = Float64Array.of(value);
+  new BigUint64Array(number.buffer)[0]! += 1n;
+  return number[0]!;
 }
 
 type Time = "a" | "m" | "c" | "birth";

@@ -6,6 +6,7 @@ import { type ChildProcess, fork } from "node:child_process";
 import { existsSync } from "node:fs";
 import { realpath } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
+import { resolverFlags } from "../../base/resolver-flags.ts";
 import { describeSystemError } from "../../base/system-error.ts";
 import { withInherited } from "../../base/with-inherited.ts";
 import type { HostPort } from "../../oncrpc/index.ts";
@@ -156,7 +157,7 @@ function forkServer(): ChildProcess {
     return fork(program, {
       // The working directory could be in a mount, and the program's own options could load its code or open a debugger.
       cwd: "/",
-      execArgv: V8_FLAGS,
+      execArgv: [...V8_FLAGS, ...resolverFlags()],
       env: {
         ...process.env,
         ...MALLOC_SETTINGS,

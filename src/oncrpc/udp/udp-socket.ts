@@ -36,6 +36,8 @@ export function createUdpSocket(
     type: isIPv6(ip) ? "udp6" : "udp4",
     // Set `ipv6Only` only on IPv6 sockets, because the operating system rejects it for IPv4.
     ipv6Only: ipv6Only && isIPv6(ip),
+    // macOS rejects a datagram that is larger than the send buffer, which has 9,216 bytes by default.
+    ...(process.platform === "darwin" && { sendBufferSize: UDP_MESSAGE_MAX }),
     // Bypass DNS, since the socket is only given IP addresses. Node's lookup would delay each datagram by a tick.
     lookup: (address, family, done) => done(null, address, Number(family)),
   });

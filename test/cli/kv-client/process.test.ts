@@ -7,6 +7,7 @@ import * as assert from "uvu/assert";
 import { KvServiceBench } from "../../kv/native/support/kv-service-bench.ts";
 import { FakeKvServer } from "../../support/fake-kv-server.ts";
 import { loaderFlags } from "../../support/loader-flags.ts";
+import { lackOfLinux, testThatNeeds } from "../../support/needs.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";
 import { until } from "../../support/until.ts";
 
@@ -108,7 +109,7 @@ test("without any server: exit code 3, after the time that was given", async () 
   assert.match(stderr, /^kv_client: no answer within .*127\.0\.0\.1:1: connection refused \(ECONNREFUSED\)/);
 });
 
-test("output that cannot be written: one line, and exit code 74", async () => {
+testThatNeeds(lackOfLinux(), "output that cannot be written: one line, and exit code 74", async () => {
   const address = await server.listen();
   const line = `"${process.execPath}" ${RUN_MAIN.join(" ")} --server=${address} put k v >/dev/full`;
   const { code, stdout, stderr } = await end(spawn("sh", ["-c", line]));

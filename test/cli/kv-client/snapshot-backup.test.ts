@@ -1,15 +1,16 @@
 /** kv_client snapshot backup: which files it writes, deletes and keeps. */
-import {
+import fs, {
   copyFileSync,
   existsSync,
+  type NoParamCallback,
   readdirSync,
   readFileSync,
-  readlinkSync,
+  type Stats,
   statSync,
   symlinkSync,
   writeFileSync,
 } from "node:fs";
-import { type FileHandle, open } from "node:fs/promises";
+import { syncBuiltinESMExports } from "node:module";
 import { basename, join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
@@ -114,20 +115,19 @@ test("a run that cannot print its result adds and deletes nothing, even if the d
     assert.equal(readdirSync(directory), [first]);
   }));
 
-/** Runs `action` while syncing the chosen paths fails with ENOSPC. */
-async function withFullDisk<T>(isFull: (path: string) => boolean, action: () => Promise<T>): Promise<T> {
-  const handle = await open(process.execPath);
-  const prototype: FileHandle = Object.getPrototypeOf(handle);
-  await handle.close();
-  const { sync } = prototype;
-  prototype.sync = function (this: FileHandle): Promise<void> {
-    if (!isFull(readlinkSync(`/proc/self/fd/${this.fd}`))) return sync.call(this);
-    return Promise.reject(Object.assign(new Error("full"), { code: "ENOSPC", syscall: "fsync" }));
-  };
+/** Runs `action` while syncing the chosen files or directories fails with ENOSPC. */
+async function withFullDisk<T>(isFull: (synced: Stats) => boolean, action: () => Promise<T>): Promise<T> {
+  const { fsync } = fs;
+  const full = Object.assign(new Error("full"), { code: "ENOSPC", syscall: "fsync" });
+  const failing = (fd: number, done: NoParamCallback) =>
+    isFull(fs.fstatSync(fd)) ? done(full) : fsync(fd, done);
+  Object.assign(fs, { fsync: failing });
+  syncBuiltinESMExports();
   try {
     return await action();
   } finally {
-    prototype.sync = sync;
+    Object.assign(fs, { fsync });
+    syncBuiltinESMExports();
   }
 }
 
@@ -136,7 +136,7 @@ test("a full disk adds and deletes nothing, and the error names the backups of o
     const directory = scratchDirectory();
     const own = await backUp(server, directory);
     await server.kv.add("counter", 1);
-    const fail = async (isFull: (path: string) => boolean): Promise<string> => {
+    const fail = async (isFull: (synced: Stats) => boolean): Promise<string> => {
       const before = readdirSync(directory).sort();
       const args = ["snapshot", "backup", directory, "--keep=1"];
       const { exitCode, stderr } = await withFullDisk(isFull, () => runKvClient(server, args));
@@ -145,14 +145,19 @@ test("a full disk adds and deletes nothing, and the error names the backups of o
       return stderr;
     };
     // The directory is synced after the new backup has got its name.
-    assert.match(await fail((path) => path === directory), /ENOSPC.*free space for one more backup/);
+    assert.match(
+      await fail((synced) => synced.ino === statSync(directory).ino),
+      /ENOSPC.*free space for one more backup/,
+    );
     const bytes = readFileSync(join(directory, own));
     const about = decodeHeader(bytes.subarray(0, HEADER_BYTES));
     const other = join(directory, inYear(own, 2001));
     const header = encodeHeader({ ...about, cluster: about.cluster + 1 });
     writeFileSync(other, Buffer.concat([header, bytes.subarray(HEADER_BYTES)]));
     assert.match(
-      await fail((path) => path.startsWith(`${directory}/`)),
+      await fail((synced) =>
+        readdirSync(directory).some((name) => statSync(join(directory, name)).ino === synced.ino),
+      ),
       `take ${bytes.length} bytes and are never deleted automatically, so move or delete them: ${other}\n`,
     );
   }));

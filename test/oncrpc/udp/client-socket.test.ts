@@ -12,6 +12,7 @@ import {
 import { hex, words } from "../../support/bytes.ts";
 import { ECHO, NULL } from "../../support/echo-service.ts";
 import { failureOfClass } from "../../support/failure.ts";
+import { lackOfLoopbackSubnet, testThatNeeds } from "../../support/needs.ts";
 import { until } from "../../support/until.ts";
 
 const CALLED = "127.0.0.2";
@@ -58,55 +59,70 @@ async function withServer(
 const timesOut = (client: RpcUdpClient) =>
   failureOfClass(RpcTimeoutError, client.call(NULL, undefined, SHORT));
 
-test("a reply from another address counts if it has the server's port", () =>
+testThatNeeds(lackOfLoopbackSubnet(), "a reply from another address counts if it has the server's port", () =>
   withServer({}, async (client, server) => {
     server.replier = server.otherPort;
     await timesOut(client);
     server.replier = server.otherAddress;
     await client.call(NULL, undefined);
     assert.is(client.local?.host, "127.0.0.1");
-  }));
+  }),
+);
 
-test("anyAddress: false accepts only the address that was called", () =>
+testThatNeeds(lackOfLoopbackSubnet(), "anyAddress: false accepts only the address that was called", () =>
   withServer({ anyAddress: false }, async (client, server) => {
     server.replier = server.otherAddress;
     await timesOut(client);
     server.replier = server.called;
     await client.call(NULL, undefined);
-  }));
+  }),
+);
 
-test("anyAddress: true always accepts any address and port", () =>
+testThatNeeds(lackOfLoopbackSubnet(), "anyAddress: true always accepts any address and port", () =>
   withServer({ anyAddress: true }, async (client, server) => {
     for (const replier of [server.called, server.otherAddress, server.otherPort]) {
       server.replier = replier;
       await client.call(NULL, undefined);
     }
-  }));
+  }),
+);
 
-test("after a reply from the called address, other addresses are ignored until two calls have timed out", () =>
-  withServer({}, async (client, server) => {
-    server.replier = server.called;
-    await client.call(NULL, undefined);
-    server.replier = server.otherAddress;
-    await timesOut(client);
-    await timesOut(client);
-    await client.call(NULL, undefined);
-  }));
+testThatNeeds(
+  lackOfLoopbackSubnet(),
+  "after a reply from the called address, other addresses are ignored until two calls have timed out",
+  () =>
+    withServer({}, async (client, server) => {
+      server.replier = server.called;
+      await client.call(NULL, undefined);
+      server.replier = server.otherAddress;
+      await timesOut(client);
+      await timesOut(client);
+      await client.call(NULL, undefined);
+    }),
+);
 
-test("an unanswered call is followed by a call of procedure 0", () =>
+testThatNeeds(lackOfLoopbackSubnet(), "an unanswered call is followed by a call of procedure 0", () =>
   withServer({}, async (client, { received }) => {
     client.call(ECHO, Uint8Array.of(1)).catch(() => {});
     await until(() => received.length === 2, "the probe arrives");
     assert.is(hex(received[1]!.subarray(4)), hex(words(0, 2, ECHO.prog, ECHO.vers, 0, 0, 0, 0, 0)));
-  }));
+  }),
+);
 
-test("a call fails without a retransmission if a server that replied from another address has stopped", () =>
-  withServer({}, async (client, server) => {
-    server.replier = server.otherAddress;
-    await client.call(NULL, undefined);
-    server.called.close();
-    assert.is((await failureOfClass(RpcTransportError, client.call(NULL, undefined))).code, "CONNECT_FAILED");
-  }));
+testThatNeeds(
+  lackOfLoopbackSubnet(),
+  "a call fails without a retransmission if a server that replied from another address has stopped",
+  () =>
+    withServer({}, async (client, server) => {
+      server.replier = server.otherAddress;
+      await client.call(NULL, undefined);
+      server.called.close();
+      assert.is(
+        (await failureOfClass(RpcTransportError, client.call(NULL, undefined))).code,
+        "CONNECT_FAILED",
+      );
+    }),
+);
 
 test("a reply counts if the server closed its port just afterwards, and the system reports that first", async () => {
   // Without a lookup, Node sends a datagram at once.

@@ -6,6 +6,7 @@ import { RpcTimeoutError, RpcTransportError, RpcUdpClient } from "../../../src/o
 import { words } from "../../support/bytes.ts";
 import { NULL } from "../../support/echo-service.ts";
 import { failureOfClass } from "../../support/failure.ts";
+import { lackOfLoopbackSubnet, testThatNeeds } from "../../support/needs.ts";
 
 async function bound(host: string): Promise<Socket> {
   const socket = createSocket("udp4");
@@ -39,12 +40,13 @@ test("a reply from another port of the server counts when that is asked for, as 
     strict.close();
   }));
 
-test("a reply from another address never counts", () =>
+testThatNeeds(lackOfLoopbackSubnet(), "a reply from another address never counts", () =>
   withOddServer("127.0.0.2", async (port) => {
     const client = new RpcUdpClient({ host: "127.0.0.1", port }, { anyPort: true, timeoutMs: 100 });
     await failureOfClass(RpcTimeoutError, client.call(NULL, undefined));
     client.close();
-  }));
+  }),
+);
 
 test("a port that is none is an error of the transport, too", async () => {
   for (const port of [0, 65_536]) {

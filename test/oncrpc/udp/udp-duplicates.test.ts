@@ -12,6 +12,7 @@ import {
 import { bytes, hex, words } from "../../support/bytes.ts";
 import { echoCall, echoReply, xidOf } from "../../support/echo-messages.ts";
 import { ECHO, echoService, NULL } from "../../support/echo-service.ts";
+import { lackOfLoopbackSubnet, testThatNeeds } from "../../support/needs.ts";
 import { RawDatagrams } from "../../support/raw-datagrams.ts";
 import { turns, until } from "../../support/until.ts";
 
@@ -109,42 +110,50 @@ test("a call that comes again while its credential is judged is dropped, too", a
   });
 });
 
-test("two callers with the same xid do not get each other's replies: the key has address and port", () =>
-  withServer({}, async (caller, counted, server, address) => {
-    const { port } = caller.address;
-    const otherPort = await RawDatagrams.open(address);
-    assert.is(hex(await caller.exchange(echoCall(1, A))), hex(echoReply(1, bytes("6101"))));
-    assert.is(hex(await otherPort.exchange(echoCall(1, A))), hex(echoReply(1, bytes("6102"))));
-    // Another machine, as it were, with the very same port.
-    const otherAddress = await RawDatagrams.open(address, "127.0.0.2", port);
-    assert.is(hex(await otherAddress.exchange(echoCall(1, A))), hex(echoReply(1, bytes("6103"))));
-    assert.is(hex(await caller.exchange(echoCall(1, A))), hex(echoReply(1, bytes("6101"))));
-    assert.is(counted.calls.length, 3);
-    assert.is(server.stats.udp.duplicatesAnswered, 1);
-    otherPort.destroy();
-    otherAddress.destroy();
-  }));
+testThatNeeds(
+  lackOfLoopbackSubnet(),
+  "two callers with the same xid do not get each other's replies: the key has address and port",
+  () =>
+    withServer({}, async (caller, counted, server, address) => {
+      const { port } = caller.address;
+      const otherPort = await RawDatagrams.open(address);
+      assert.is(hex(await caller.exchange(echoCall(1, A))), hex(echoReply(1, bytes("6101"))));
+      assert.is(hex(await otherPort.exchange(echoCall(1, A))), hex(echoReply(1, bytes("6102"))));
+      // Another machine, as it were, with the very same port.
+      const otherAddress = await RawDatagrams.open(address, "127.0.0.2", port);
+      assert.is(hex(await otherAddress.exchange(echoCall(1, A))), hex(echoReply(1, bytes("6103"))));
+      assert.is(hex(await caller.exchange(echoCall(1, A))), hex(echoReply(1, bytes("6101"))));
+      assert.is(counted.calls.length, 3);
+      assert.is(server.stats.udp.duplicatesAnswered, 1);
+      otherPort.destroy();
+      otherAddress.destroy();
+    }),
+);
 
-test("two callers with the same xid and port whose calls are in progress at the same time are both answered", async () => {
-  const waiting: ((data: Uint8Array) => void)[] = [];
-  const answer: Answer = () => new Promise((resolve) => waiting.push(resolve));
-  await withServer({ answer }, async (caller, _counted, _server, address) => {
-    const other = await RawDatagrams.open(address, "127.0.0.2", caller.address.port);
-    caller.send(echoCall(1, A));
-    await until(() => waiting.length === 1, "the first call is in progress");
-    other.send(echoCall(1, A));
-    await until(() => waiting.length === 2, "both calls are in progress");
-    waiting[1]!(B);
-    waiting[0]!(A);
-    assert.is(hex((await caller.receive(1))[0]!), hex(echoReply(1, A)));
-    assert.is(hex((await other.receive(1))[0]!), hex(echoReply(1, B)));
-    for (const peer of [caller, other]) await peer.exchange(echoCall(1, A));
-    assert.is(hex(caller.messages[1]!), hex(echoReply(1, A)));
-    assert.is(hex(other.messages[1]!), hex(echoReply(1, B)));
-    assert.is(waiting.length, 2);
-    other.destroy();
-  });
-});
+testThatNeeds(
+  lackOfLoopbackSubnet(),
+  "two callers with the same xid and port whose calls are in progress at the same time are both answered",
+  async () => {
+    const waiting: ((data: Uint8Array) => void)[] = [];
+    const answer: Answer = () => new Promise((resolve) => waiting.push(resolve));
+    await withServer({ answer }, async (caller, _counted, _server, address) => {
+      const other = await RawDatagrams.open(address, "127.0.0.2", caller.address.port);
+      caller.send(echoCall(1, A));
+      await until(() => waiting.length === 1, "the first call is in progress");
+      other.send(echoCall(1, A));
+      await until(() => waiting.length === 2, "both calls are in progress");
+      waiting[1]!(B);
+      waiting[0]!(A);
+      assert.is(hex((await caller.receive(1))[0]!), hex(echoReply(1, A)));
+      assert.is(hex((await other.receive(1))[0]!), hex(echoReply(1, B)));
+      for (const peer of [caller, other]) await peer.exchange(echoCall(1, A));
+      assert.is(hex(caller.messages[1]!), hex(echoReply(1, A)));
+      assert.is(hex(other.messages[1]!), hex(echoReply(1, B)));
+      assert.is(waiting.length, 2);
+      other.destroy();
+    });
+  },
+);
 
 test("the same xid with other arguments is another call: a client that was started anew may use it again", () =>
   withServer({}, async (caller, counted) => {

@@ -10,6 +10,9 @@ const WITH_TIMES = 'exec 2>&1; "$@" 3>&-; code=$?; times >&3; exit $code';
 /** What a shell adds to the number of the signal that has ended a command. */
 const SIGNALLED = 128;
 
+/** The default on macOS is behind a symbolic link, and leaves too little of the 103 bytes of a socket's path. */
+const TEMPORARY_DIRECTORY = process.platform === "darwin" ? { TMPDIR: "/private/tmp" } : {};
+
 const running = new Set<number>();
 
 function killGroup(pid: number): void {
@@ -43,7 +46,13 @@ async function runProcess(
   const child = spawn("sh", ["-c", WITH_TIMES, "sh", process.execPath, ...command], {
     detached: true,
     // No test calls the outside world, and with extra authorities each start of Node takes three times as long.
-    env: { ...process.env, NODE_EXTRA_CA_CERTS: undefined, NO_COLOR: "1", FORCE_COLOR: "0" },
+    env: {
+      ...process.env,
+      ...TEMPORARY_DIRECTORY,
+      NODE_EXTRA_CA_CERTS: undefined,
+      NO_COLOR: "1",
+      FORCE_COLOR: "0",
+    },
     stdio: ["ignore", "pipe", "ignore", "pipe"],
   });
   const pid = child.pid!;

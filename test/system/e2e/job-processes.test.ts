@@ -6,7 +6,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { readProcessFile } from "../../../src/cli/kv-client/job/processes.ts";
+import { readProcessFile } from "../../../src/base/os/job-processes.ts";
 import { KV_CLIENT, KV_SERVER, type RunningProgram, run, start } from "../../support/child-programs.ts";
 import { eventually } from "../../support/eventually.ts";
 import { freePorts } from "../../support/free-ports.ts";

@@ -1,6 +1,7 @@
 import type { X509Certificate } from "node:crypto";
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
+import { IS_WINDOWS } from "../../../base/os/sync.ts";
 import { describeSystemError } from "../../../base/system-error.ts";
 import { holderOf, hostsOf, isOfClient, isOfServer } from "../../../kv/platform/certs/certificate.ts";
 import { AUTHORITY_FILE, CertificateDirectory } from "../../../kv/platform/certs/directory.ts";
@@ -102,7 +103,8 @@ function described(file: string, certificate: X509Certificate, problems: readonl
 async function problemsOf(directory: string, name: string, own: X509Certificate): Promise<string[]> {
   const key = join(directory, name.replace(/\.crt$/, ".key"));
   const mode = statSync(key, { throwIfNoEntry: false })?.mode ?? 0;
-  const open = (mode & 0o077) === 0 ? [] : [`others can read ${key}: chmod 600 it`];
+  // On Windows, the mode does not show who may read a file.
+  const open = IS_WINDOWS || (mode & 0o077) === 0 ? [] : [`others can read ${key}: chmod 600 it`];
   if (!["server.crt", "client.crt", "tls.crt"].includes(name)) return open;
   try {
     const isServer = name === "server.crt" || (name === "tls.crt" && isOfServer(own) && isOfClient(own));

@@ -3,6 +3,7 @@ import { constants, existsSync, readFileSync, statSync } from "node:fs";
 import { isIP } from "node:net";
 import { join } from "node:path";
 import { makeDirectory } from "../../../base/make-directory.ts";
+import { IS_WINDOWS } from "../../../base/os/sync.ts";
 import { describeSystemError } from "../../../base/system-error.ts";
 import { isRoot, signersOf } from "../../../kv/platform/certs/chain.ts";
 import {
@@ -125,7 +126,8 @@ async function certify(
   await write(directory, keyFile(role), made.key);
   await write(directory, certificateFile(role), [certificate, ...intermediates].join(""));
   const keyPath = join(directory, keyFile(role));
-  if (statSync(keyPath).mode & constants.S_IROTH)
+  // On Windows, the mode does not show who may read a file.
+  if (!IS_WINDOWS && statSync(keyPath).mode & constants.S_IROTH)
     warnings.push(
       `${keyPath} keeps the previous key's mode, which lets all users read it; restrict it with chmod 600`,
     );

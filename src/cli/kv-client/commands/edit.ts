@@ -4,12 +4,13 @@ import { once } from "node:events";
 import { mkdtemp, readFile, rm, rmdir, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { JobProcesses } from "../../../base/os/job-processes.ts";
+import { IS_WINDOWS } from "../../../base/os/sync.ts";
 import { describeSystemError } from "../../../base/system-error.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { startsWith } from "../bulk/key-prefix.ts";
 import type { CommandContext } from "../command-context.ts";
 import { parseData } from "../data-text.ts";
-import { JobProcesses } from "../job/processes.ts";
 import { failureReport } from "../output/failure-report.ts";
 import { render } from "../output/output-format.ts";
 import type { Table } from "../output/table.ts";
@@ -95,15 +96,15 @@ async function clear({ note }: CommandContext, file: string): Promise<void> {
 
 /** Runs the user's editor on a file. Returns an error message, or undefined if the editor succeeded. */
 async function runEditor(file: string, variables: NodeJS.ProcessEnv): Promise<string | undefined> {
-  const editor = process.env["VISUAL"] || process.env["EDITOR"] || "vi";
+  const editor = process.env["VISUAL"] || process.env["EDITOR"] || (IS_WINDOWS ? "notepad" : "vi");
   // Ctrl-C is meant for the editor, so both this process and the shell in between must survive it.
   const ignore = (): void => {};
   process.on("SIGINT", ignore);
   try {
-    const child = spawn("sh", ["-c", `trap : INT; ${editor} "$1"`, "sh", file], {
-      stdio: "inherit",
-      env: { ...process.env, ...variables },
-    });
+    const options = { stdio: "inherit", env: { ...process.env, ...variables } } as const;
+    const child = IS_WINDOWS
+      ? spawn(`${editor} "${file}"`, { ...options, shell: true })
+      : spawn("sh", ["-c", `trap : INT; ${editor} "$1"`, "sh", file], options);
     const [code, signal] = await once(child, "exit");
     if (code === 127) return `the editor "${editor}" was not found; set VISUAL or EDITOR`;
     return code === 0 ? undefined : `the editor ended with ${signal ?? `exit code ${code}`}`;

@@ -9,7 +9,7 @@ import { atDashes, typedWords } from "../arguments/dashes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { formatData, parseData, quoteData } from "../data-text.ts";
 import { heldLocksVariable } from "../job/held-locks.ts";
-import { runJob } from "../job/job-runner.ts";
+import { requireStoppableJobs, runJob } from "../job/job-runner.ts";
 
 /** An entry that outlasts its lost lock by at most this long is left to expire. */
 const LINGER_IGNORED_MS = 2_000;
@@ -44,6 +44,7 @@ export async function lock(
       ExitCode.USAGE,
       "write the command after --, as in: kv_client lock locks/jobs -- ./work.sh",
     );
+  requireStoppableJobs();
   const held = await acquireLock(context, name, { ttlMs, ...(waitMs !== undefined && { waitMs }) }).catch(
     (error: unknown) => {
       if (!(error instanceof KvTakenError)) throw error;

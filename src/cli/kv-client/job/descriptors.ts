@@ -2,7 +2,7 @@
 import { constants, openSync, readdirSync, unlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { descriptorTarget, readProcessFile } from "./processes.ts";
+import { descriptorTarget, readProcessFile } from "../../../base/os/job-processes.ts";
 
 const FIRST_EXTRA = 3;
 /**

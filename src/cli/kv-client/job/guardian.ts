@@ -3,7 +3,7 @@
  * expires. Each line of standard input is a `GuardedJob`. The input ends when `kv_client` exits.
  */
 import { createInterface } from "node:readline";
-import { type JobIdentity, JobProcesses } from "./processes.ts";
+import { type JobIdentity, JobProcesses } from "../../../base/os/job-processes.ts";
 
 export interface GuardedJob {
   /** The job to guard, or undefined while no job is running. */

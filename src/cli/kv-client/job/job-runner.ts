@@ -11,13 +11,20 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { isatty } from "node:tty";
 import { fileURLToPath } from "node:url";
 import { hasControllingTerminal, isUnderNohup } from "../../../base/nohup.ts";
+import {
+  isInForeground,
+  isProtected,
+  JobProcesses,
+  requireConfinement,
+} from "../../../base/os/job-processes.ts";
+import { IS_WINDOWS } from "../../../base/os/sync.ts";
+import { resolverFlags } from "../../../base/resolver-flags.ts";
 import { describeSystemError } from "../../../base/system-error.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { extraStdio, type MarkFile, openMarkFile } from "./descriptors.ts";
 import type { GuardedJob } from "./guardian.ts";
 import { jobCluster } from "./job-cluster.ts";
-import { isInForeground, isProtected, JobProcesses } from "./processes.ts";
 
 /** The lock that a job must not outlive. */
 export interface JobLock {
@@ -82,7 +89,7 @@ export class JobRunner {
     this.clusterVariables = variables;
     if (warning !== undefined) void context.note(`warning: ${warning}`);
     const env = { ...process.env, NODE_OPTIONS: "" };
-    const child = spawn(process.execPath, [guardianFile()], {
+    const child = spawn(process.execPath, [...resolverFlags(), guardianFile()], {
       env,
       detached: true,
       stdio: ["pipe", "ignore", "ignore"],
@@ -97,12 +104,14 @@ export class JobRunner {
     const mark = randomBytes(8).toString("hex");
     const markFile = lock && openMarkFile(mark);
     const job = JobProcesses.marked(mark, markFile?.inJob);
+    if (lock !== undefined) orRefuse(() => job.confine());
     const tracking = this.track(job, lock);
     try {
       return await this.supervise(job, this.start(job, markFile, options), options);
     } finally {
       clearInterval(tracking);
       this.sendToGuardian({});
+      job.release();
       if (markFile !== undefined) closeSync(markFile.own);
     }
   }
@@ -113,8 +122,8 @@ export class JobRunner {
     { env, input, lock }: JobOptions,
   ): ChildProcess {
     // Start the command in a new session only under nohup or without a terminal. A new session detaches it from the
-    // terminal, and so from the terminal's SIGHUP.
-    const leadsSession = isUnderNohup() || !hasControllingTerminal();
+    // terminal, and so from the terminal's SIGHUP. Windows has no sessions.
+    const leadsSession = !IS_WINDOWS && (isUnderNohup() || !hasControllingTerminal());
     const [file, ...args] = this.command;
     this.guard(job, lock);
     const child = spawn(file!, args, {
@@ -219,6 +228,23 @@ export class JobRunner {
         );
       await sleep(waitedMs < NOTE_MS ? POLL_MS : SLOW_POLL_MS);
     }
+  }
+}
+
+/** Refuses a job that could not be stopped when its lock is lost. Call this before waiting for the lock. */
+export function requireStoppableJobs(): void {
+  orRefuse(requireConfinement);
+}
+
+function orRefuse(confine: () => void): void {
+  try {
+    confine();
+  } catch (error) {
+    const [reason] = describeSystemError(error).split("\n");
+    throw new CommandFailure(
+      ExitCode.USAGE,
+      `the command was not run, because it could not be stopped if the lock were lost (${reason}); on Windows, install the package koffi next to sundial-kv, or use WSL`,
+    );
   }
 }
 

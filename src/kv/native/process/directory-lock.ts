@@ -10,20 +10,16 @@ import {
   unlinkSync,
   writeSync,
 } from "node:fs";
-import { connect, createServer, type Server } from "node:net";
+import type { Server } from "node:net";
 import { hostname } from "node:os";
 import { join } from "node:path";
+import { connectTo, listenAt, SOCKET_PATH_MAX } from "../../../base/os/lock-sockets.ts";
 import { KvServerError } from "../../platform/server-error.ts";
 
 /** Matches the socket names of the processes that hold the lock or are trying to acquire it. */
 const NAME = /^lock-[0-9a-f]{8}$/;
 /** The file that identifies the process that most recently took over the directory. */
 const OWNER_FILE = "owner";
-/**
- * The longest path of a Unix socket. Including its final 0, sun_path has 108 bytes on Linux (unix(7)), and 104 on macOS
- * and the BSDs (unix(4)).
- */
-const SOCKET_PATH_MAX = process.platform === "linux" ? 107 : 103;
 const ATTEMPTS = 20;
 const PAUSE_MS = 50;
 /** How long to wait for a response on a lock socket. A stopped process (SIGSTOP) accepts but never responds. */
@@ -40,7 +36,7 @@ interface Rival {
 /**
  * Ensures that only one process at a time uses a data directory.
  *
- * A process listens on its own Unix socket in the directory, and then connects to all other sockets there. If no other
+ * A process listens on its own socket in the directory, and then connects to all other sockets there. If no other
  * process is listening, it holds the lock. Otherwise it removes its socket, and retries or gives up. The kernel closes
  * a socket however its process ends, even with kill -9. A socket that refuses connections is therefore stale, and is
  * removed. A live socket responds with its process id. (Node has no flock(2), and a PID file is meaningless in another
@@ -179,19 +175,13 @@ function close(server: Server | undefined): Promise<void> {
   });
 }
 
-function listen(path: string, answer: () => string): Promise<Server> {
-  return new Promise((resolve, reject) => {
-    const server = createServer((socket) => {
-      socket.on("error", () => {});
-      // Destroy the socket here, because a peer that kept it open would prevent the server from closing.
-      socket.end(answer(), () => socket.destroy());
-    });
-    server.once("error", reject);
-    server.listen(path, () => {
-      server.unref();
-      resolve(server);
-    });
+async function listen(path: string, answer: () => string): Promise<Server> {
+  const server = await listenAt(path, (socket) => {
+    socket.on("error", () => {});
+    // Destroy the socket here, because a peer that kept it open would prevent the server from closing.
+    socket.end(answer(), () => socket.destroy());
   });
+  return server.unref();
 }
 
 /** Returns the other processes that listen on lock sockets in the directory, and removes stale sockets. */
@@ -210,7 +200,7 @@ async function findRivals(directory: string, ownName: string): Promise<Rival[]> 
 function ask(path: string): Promise<Rival | null> {
   return new Promise((resolve, reject) => {
     let answer = "";
-    const socket = connect(path);
+    const socket = connectTo(path);
     const silent = (): void => {
       socket.destroy();
       resolve({ processId: "unknown (it does not answer)", isOwner: true });

@@ -1,6 +1,7 @@
 import * as fs from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { makeDirectory } from "../../../base/make-directory.ts";
+import { syncDirectory, syncOpenDirectory } from "../../../base/os/sync.ts";
 import type { Disk, DiskFile } from "../../platform/ports.ts";
 
 /**
@@ -74,7 +75,7 @@ export class RealDisk implements Disk {
   }
 
   syncDirectory(): Promise<void> {
-    return this.directory.sync();
+    return syncOpenDirectory(this.directory);
   }
 
   /** Returns the disk space that the file `name` occupies, and the free space of the file system. */
@@ -171,12 +172,5 @@ function settle<T>(start: (done: (error: Error | null, result?: T) => void) => v
 
 /** Makes the new directories from `made` down to `path` durable, by syncing the parent of each. */
 async function syncParents(path: string, made: string): Promise<void> {
-  for (let at = path; at.length >= made.length; at = dirname(at)) {
-    const parent = await fs.promises.open(dirname(at), "r");
-    try {
-      await parent.sync();
-    } finally {
-      await parent.close();
-    }
-  }
+  for (let at = path; at.length >= made.length; at = dirname(at)) await syncDirectory(dirname(at));
 }

@@ -5,6 +5,7 @@
 import { open as openFile, rename } from "node:fs/promises";
 import { dirname } from "node:path";
 import { setImmediate } from "node:timers/promises";
+import { IS_WINDOWS, syncDirectory, syncOpenDirectory } from "../../../../base/os/sync.ts";
 import { fromLatin1, toLatin1 } from "../../../protocol/model/latin1.ts";
 import { viewOfPart } from "../format/byte-views.ts";
 import { CheckpointError } from "../format/errors.ts";
@@ -25,7 +26,7 @@ import { readMeta, writeMeta } from "./meta-slot.ts";
 import { requireWithinLimits } from "./process-limits.ts";
 import { type SessionItem, SLICE_BYTES, SLICE_ITEMS, SLICE_RECORDS, sessionsAfter } from "./slices.ts";
 import { type RecordLayout, RecordWriter, wholeRecord } from "./split-records.ts";
-import { copyOf, exceedsQuota, freeBytesAt, removeCopy, syncDirectoryOf } from "./store-directory.ts";
+import { copyOf, exceedsQuota, freeBytesAt, removeCopy } from "./store-directory.ts";
 import { explainWriteFailure, requireFreeSpace, SPARE_BYTES } from "./write-failure.ts";
 
 /** The minimum size of a file that is worth shrinking. */
@@ -85,7 +86,8 @@ export class LmdbRecordStore implements RecordStore {
       null,
       () => new LmdbRecordStore(lmdb, path, freeBytes, requireHeld, onTransaction),
     );
-    await syncDirectoryOf(path);
+    // LMDB does not sync the directory after creating its file.
+    await syncDirectory(dirname(path));
     if (store.hasStagedSessions()) await store.applyStagedSessions();
     return store;
   }
@@ -236,6 +238,8 @@ export class LmdbRecordStore implements RecordStore {
   }
 
   get isLoose(): boolean {
+    // Windows cannot replace a file that is mapped into memory, so the file only reuses its free pages there.
+    if (IS_WINDOWS) return false;
     const { fileBytes, usedBytes } = sizesOf(this.file);
     return fileBytes >= LOOSE_MIN_BYTES && usedBytes * 2 < fileBytes;
   }
@@ -308,7 +312,7 @@ export class LmdbRecordStore implements RecordStore {
       try {
         await rename(copy.path, this.path);
         this.file = copy.file;
-        await directory.sync();
+        await syncOpenDirectory(directory);
       } finally {
         await directory.close();
       }

@@ -16,12 +16,6 @@ export async function removeCopy(path: string): Promise<void> {
   for (const left of [copy, `${copy}-lock`]) await rm(left, { force: true });
 }
 
-/** Syncs the directory that contains `path`. LMDB does not do that after creating its file. */
-export async function syncDirectoryOf(path: string): Promise<void> {
-  const directory = await open(dirname(path), "r");
-  await directory.sync().finally(() => directory.close());
-}
-
 /** The free space of the file system that holds a file. */
 export async function freeBytesAt(path: string): Promise<number> {
   const { bavail, bsize } = await statfs(dirname(path));

@@ -1,4 +1,12 @@
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
+import {
+  enterJobObject,
+  loadJobObjects,
+  membersOfJobObject,
+  releaseJobObject,
+  sealJobObject,
+} from "./job-object.ts";
+import { IS_WINDOWS } from "./sync.ts";
 
 /** The variable that identifies a job's processes. It lists the random ids (marks) of the job and enclosing jobs. */
 export const MARK_VARIABLE = "SUNDIAL_JOB";
@@ -20,6 +28,8 @@ export interface JobIdentity {
   members: Record<number, number>;
   /** The sessions that the job's processes created. */
   sessions: number[];
+  /** The Windows job object that contains the job's processes, and the process that created it and is also a member. */
+  jobObject?: { readonly name: string; readonly creator: number };
 }
 
 interface ProcessEntry {
@@ -35,7 +45,8 @@ interface ProcessEntry {
  * Finds and signals the processes of a job.
  *
  * On Linux, a process belongs to the job if it has the job's mark, is in one of the job's sessions, or is the child of
- * a member. It then stays a member until it exits. Elsewhere, the job is the command or its process group.
+ * a member. It then stays a member until it exits. On Windows, a confined job consists of the members of a job object.
+ * Otherwise, the job is the command or its process group.
  */
 export class JobProcesses {
   readonly identity: JobIdentity;
@@ -54,6 +65,22 @@ export class JobProcesses {
   /** The environment variable that identifies this job's processes. It also lists the ids of enclosing jobs. */
   get variables(): NodeJS.ProcessEnv {
     return { [MARK_VARIABLE]: `${process.env[MARK_VARIABLE] ?? ""} ${this.identity.mark}`.trim() };
+  }
+
+  /**
+   * Ensures that the command's descendants can be found and killed. Call it before starting the command, and at most once
+   * per process: on Windows, every process that this process starts afterwards belongs to the job.
+   */
+  confine(): void {
+    if (!IS_WINDOWS) return;
+    const name = `sundial-job-${this.identity.mark}`;
+    enterJobObject(name);
+    this.identity.jobObject = { name, creator: process.pid };
+  }
+
+  /** Lets the remaining processes of a confined job outlive this process. */
+  release(): void {
+    if (this.identity.jobObject !== undefined) releaseJobObject(this.identity.jobObject.name);
   }
 
   addCommand(pid: number, leadsSession: boolean): void {
@@ -76,12 +103,24 @@ export class JobProcesses {
     return this.scan(new Set());
   }
 
+  /** Asks the processes to exit. Windows has no such request, so they are killed there. */
   terminate(): void {
-    for (const pid of this.list()) signal(pid, "SIGTERM");
+    if (IS_WINDOWS) this.kill();
+    else for (const pid of this.list()) signal(pid, "SIGTERM");
+  }
+
+  kill(): void {
+    if (IS_WINDOWS) this.sealAndKill();
+    else this.stopAndKill();
+  }
+
+  private sealAndKill(): void {
+    if (this.identity.jobObject !== undefined) sealJobObject(this.identity.jobObject.name);
+    for (const pid of this.list()) signal(pid, "SIGKILL");
   }
 
   /** Stops all processes before killing them, so that none can start another in between. */
-  kill(): void {
+  private stopAndKill(): void {
     const stopped = new Set<number>();
     for (let count = -1; count < stopped.size; ) {
       count = stopped.size;
@@ -100,6 +139,9 @@ export class JobProcesses {
 
   private scan(skipped: ReadonlySet<number>): number[] {
     const { identity } = this;
+    const { jobObject } = identity;
+    if (jobObject !== undefined)
+      return membersOfJobObject(jobObject.name).filter((pid) => pid !== jobObject.creator);
     if (process.platform !== "linux")
       return identity.target !== undefined && signal(identity.target, 0) ? [identity.target] : [];
     const entries = this.readEntries(skipped);
@@ -148,6 +190,11 @@ export class JobProcesses {
       (markDescriptor !== undefined && descriptorTarget(thread, markDescriptor).includes(mark))
     );
   }
+}
+
+/** @throws Error with the reason, if `JobProcesses.confine` cannot work on this machine */
+export function requireConfinement(): void {
+  if (IS_WINDOWS) loadJobObjects();
 }
 
 function threadsOf(pid: number): number[] {

@@ -1,0 +1,29 @@
+/*
+ * This folder has the operations that differ between Linux, macOS and Windows: syncing files and directories (this
+ * file), the sockets that lock a directory (`lock-sockets.ts`), and stopping a process tree (`job-processes.ts`). Start
+ * reading at `syncFile`.
+ */
+import { fsync } from "node:fs";
+import { type FileHandle, open } from "node:fs/promises";
+
+export const IS_WINDOWS: boolean = process.platform === "win32";
+
+/**
+ * Makes a file's content durable. On Windows, the file must be open for writing. On macOS, Node.js uses F_FULLFSYNC,
+ * which also flushes the drive's cache.
+ */
+export function syncFile(file: Pick<FileHandle, "fd">): Promise<void> {
+  // Sync the descriptor, because Yarn's Plug'n'Play replaces `FileHandle` with a class whose `sync` throws.
+  return new Promise((resolve, reject) => fsync(file.fd, (error) => (error ? reject(error) : resolve())));
+}
+
+/** Makes the creation, renaming and removal of a directory's entries durable. Windows cannot sync a directory. */
+export async function syncOpenDirectory(directory: FileHandle): Promise<void> {
+  if (!IS_WINDOWS) await syncFile(directory);
+}
+
+/** Like `syncOpenDirectory`, for a directory that is not open. */
+export async function syncDirectory(path: string): Promise<void> {
+  const directory = await open(path, "r");
+  await syncOpenDirectory(directory).finally(() => directory.close());
+}
