@@ -32,7 +32,7 @@ test("a time is stored exactly if a double can hold it, and otherwise stays with
     const object = await nfs.file(await nfs.root(), "timed");
     const seconds = 1_800_000_000;
     const excessNs = async (nseconds: number): Promise<number> => {
-      const mtime = { setIt: TimeHow.SET_TO_CLIENT_TIME, mtime: { seconds, nseconds } };
+      const mtime = { setIt: TimeHow.SET_TO_CLIENT_TIME, time: { seconds, nseconds } };
       await nfs.setattr({ object, newAttributes: sattr({ mtime }), guard: null });
       const { mtimeNs } = statSync(join(directory, "timed"), { bigint: true });
       return Number(mtimeNs - BigInt(seconds) * 1_000_000_000n) - nseconds;

@@ -22,8 +22,12 @@ export async function outputOf(command: readonly string[], options?: ProgramOpti
 }
 
 /** Runs `npm install` with these arguments in a new project, and returns the project's directory. */
-export async function npmInstall(args: readonly string[], cwd: string = scratchDirectory()): Promise<string> {
-  writeFileSync(join(cwd, "package.json"), '{ "private": true }');
+export async function npmInstall(
+  args: readonly string[],
+  cwd: string = scratchDirectory(),
+  manifest: object = {},
+): Promise<string> {
+  writeFileSync(join(cwd, "package.json"), JSON.stringify({ private: true, ...manifest }));
   // npm run adds the checkout's compiler to the PATH, where a user would not have it.
   const PATH = process.env["PATH"]!.split(":")
     .filter((path) => !path.endsWith("node_modules/.bin"))

@@ -1,0 +1,196 @@
+/** The packed file on Node.js for Windows, under Wine. Needs wine and micromamba. */
+import { existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "uvu";
+import * as assert from "uvu/assert";
+import { ROOT } from "../../support/child-programs.ts";
+import { eventually } from "../../support/eventually.ts";
+import { freePorts } from "../../support/free-ports.ts";
+import { installedProject, outputOf } from "../../support/installed-package.ts";
+import { checkStoreExamples, checkToolkitExample, EMBEDDED_PROGRAM } from "./readme-examples.ts";
+import {
+  NODE,
+  PYTHON,
+  prepareWine,
+  startWindows,
+  stopWine,
+  type WindowsProgram,
+  windowsOutputOf,
+} from "./wine.ts";
+
+const BIN = "node_modules/sundial-kv/bin";
+const PATIENCE_MS = 120_000;
+
+/** Starts a detached grandchild through a child that exits at once, so that nothing links it to the command. */
+const JOB = `
+  const { spawn } = require("node:child_process");
+  const { writeFileSync } = require("node:fs");
+  const [, file, role] = process.argv;
+  const next = { command: "child", child: "orphan", leave: "child" }[role];
+  if (next) spawn(process.execPath, [file, next], { detached: true, stdio: "ignore" }).unref();
+  writeFileSync(role + ".pids", JSON.stringify([process.pid, process.ppid]));
+  if (role === "command" || role === "orphan") setTimeout(() => {}, 600_000);
+`;
+
+let cwd: string;
+let ports: number[];
+let servers: WindowsProgram[];
+
+const node = (...args: string[]): Promise<string> => windowsOutputOf([NODE, ...args], { cwd });
+const clientOf = (at: number): string[] => [
+  `${BIN}/kv_client`,
+  `--server=localhost:${ports[at]}`,
+  "--timeout=60s",
+];
+const client = (...args: string[]): Promise<string> => node(...clientOf(1), ...args);
+const waitFor = <T>(what: string, ask: () => T): Promise<T> =>
+  eventually(what, () => ask() || undefined, PATIENCE_MS);
+
+function startServer(id: number, port = ports[id - 1]): WindowsProgram {
+  const peers = ports.map((one) => (one === ports[id - 1] ? port : one)).map((one) => `localhost:${one}`);
+  return startWindows([NODE, `${BIN}/kv_server`, `--id=${id}`, `--port=${port}`, `--peers=${peers}`], {
+    cwd,
+  });
+}
+
+const pidsOf = (role: string): Promise<number[]> =>
+  waitFor(`the ${role} starts`, () => JSON.parse(readFileSync(join(cwd, `${role}.pids`), "utf8")));
+
+async function isRunning(pid: number): Promise<boolean> {
+  const probe = `try { process.kill(${pid}, 0); console.log("yes") } catch { console.log("no") }`;
+  return (await node("--eval", probe)) === "yes\n";
+}
+
+function startJob(args: readonly string[], role = "command"): WindowsProgram {
+  for (const name of readdirSync(cwd)) if (name.endsWith(".pids")) rmSync(join(cwd, name));
+  return startWindows([NODE, ...clientOf(1), ...args, "--", "node", "job.cjs", role], { cwd });
+}
+
+/** Runs a job, ends its lock in some way, and checks that none of its processes is left. */
+async function checkJobEnds(
+  args: readonly string[],
+  end: (holder: WindowsProgram, holderPid: number) => Promise<unknown> | unknown,
+): Promise<WindowsProgram> {
+  const holder = startJob(args);
+  const [command, holderPid] = await pidsOf("command");
+  const [orphan] = await pidsOf("orphan");
+  assert.ok(await isRunning(orphan!));
+  await end(holder, holderPid!);
+  for (const pid of [command!, orphan!])
+    await eventually(`process ${pid} ends`, async () => !(await isRunning(pid)) || undefined, PATIENCE_MS);
+  return holder;
+}
+
+test.before(async () => {
+  await prepareWine();
+  // Install with the npm of this machine. Wine 8 lacks the TCP keepalive options that npm's connections need.
+  cwd = await installedProject(["koffi@3.3.4", "--os=win32", "--cpu=x64", "--ignore-scripts"]);
+  writeFileSync(join(cwd, "job.cjs"), JOB);
+  ports = await freePorts(3);
+  servers = [1, 2, 3].map((id) => startServer(id));
+  for (const { output } of servers) await waitFor("a server listens", () => output().includes("listening"));
+});
+
+test.after(stopWine);
+
+test("the README's transcript works, and each server logs once that production needs Linux", async () => {
+  assert.match(await node(...clientOf(0), "put", "mykey", "Hello World"), /^OK \(replicated to/);
+  assert.is(await client("get", "mykey"), "Hello World\n");
+  process.kill(servers[0]!.pid, "SIGKILL");
+  await servers[0]!.exitCode;
+  assert.is(await node(...clientOf(2), "get", "mykey"), "Hello World\n");
+  for (const { output } of servers) assert.is(output().match(/production needs Linux/g)?.length, 1);
+});
+
+test("a killed server starts again on its directory, and a second server does not", async () => {
+  servers[0] = startServer(1);
+  await waitFor("the server listens", () => servers[0]!.output().includes("listening"));
+  assert.is(await node(...clientOf(0), "get", "mykey"), "Hello World\n");
+  const second = startServer(1, (await freePorts(1))[0]);
+  assert.is.not(await second.exitCode, 0);
+  assert.match(second.output(), "is in use by the server with process id");
+});
+
+test("kv_client writes exports, backups, certificates and contexts, and edits a key", async () => {
+  for (let time = 0; time < 2; time++) await client("export", "keys.jsonl");
+  assert.match(readFileSync(join(cwd, "keys.jsonl"), "utf8"), "Hello World");
+  await client("import", "keys.jsonl");
+  await client("snapshot", "save", "one.snapshot");
+  await client("snapshot", "backup", "backups");
+  assert.ok(readdirSync(join(cwd, "backups")).length > 0);
+  await client("cert", "ca");
+  assert.not.match(await client("cert", "client", "ann"), "chmod");
+  const env = { SUNDIAL_CONFIG: "contexts.json", EDITOR: "node editor.cjs" };
+  await windowsOutputOf([NODE, ...clientOf(1), "context", "set", "local"], { cwd, env });
+  assert.ok(existsSync(join(cwd, "contexts.json")));
+  writeFileSync(join(cwd, "editor.cjs"), 'require("node:fs").writeFileSync(process.argv[2], "edited");');
+  await windowsOutputOf([NODE, ...clientOf(1), "edit", "note"], { cwd, env });
+  assert.is(await client("get", "note"), "edited\n");
+});
+
+test("a job and its orphans are killed when the lock is deleted", async () => {
+  const holder = await checkJobEnds(["lock", "locks/a"], () =>
+    client("del", "--prefix", "locks/a/", "--with-locks"),
+  );
+  assert.is(await holder.exitCode, 5);
+});
+
+test("a leader's job and its orphans are killed when kv_client is killed", () =>
+  checkJobEnds(["elect", "locks/b", "me"], (_, pid) => node("--eval", `process.kill(${pid})`)).then(
+    () => {},
+  ));
+
+test("a job and its orphans are killed when kv_client is suspended until the lock expires", async () => {
+  const holder = await checkJobEnds(["lock", "locks/c"], ({ pid }) => process.kill(pid, "SIGSTOP"));
+  process.kill(holder.pid, "SIGCONT");
+  assert.is(await holder.exitCode, 5);
+});
+
+test("--leave-background lets a background process outlive kv_client", async () => {
+  const holder = startJob(["lock", "locks/d", "--leave-background"], "leave");
+  assert.is(await holder.exitCode, 0);
+  const [orphan] = await pidsOf("orphan");
+  assert.ok(await isRunning(orphan!));
+  await node("--eval", `process.kill(${orphan})`);
+});
+
+test("without koffi, a job under a lock is refused, and other jobs run", async () => {
+  const koffi = join(cwd, "node_modules/koffi");
+  renameSync(koffi, `${koffi}.away`);
+  try {
+    const holder = startJob(["lock", "locks/e"]);
+    assert.is(await holder.exitCode, 2);
+    assert.match(holder.output(), "install the package koffi");
+    assert.not.ok(existsSync(join(cwd, "command.pids")));
+    assert.match(await client("put", "up", "1", "--ttl=30s", "--", "node", "--print", "6 * 7"), "42");
+  } finally {
+    renameSync(`${koffi}.away`, koffi);
+  }
+});
+
+test("the README's examples and sundial-kv/server work", async () => {
+  const runScript = async (file: string): Promise<string> => {
+    const sources = readdirSync(cwd).filter((name) => name.endsWith(".mts"));
+    const esbuild = join(ROOT, "node_modules/.bin/esbuild");
+    await outputOf([esbuild, ...sources, "--outdir=.", "--out-extension:.js=.mjs"], { cwd });
+    return node(file.replace(".mts", ".mjs"));
+  };
+  await checkToolkitExample(cwd, "sundial-kv", (...args) => node(`${BIN}/rpcgen-ts`, ...args), runScript);
+  await checkStoreExamples(cwd, "sundial-kv", runScript);
+  writeFileSync(join(cwd, "embedded.mts"), EMBEDDED_PROGRAM);
+  assert.is(await runScript("embedded.mts"), "b\n");
+});
+
+test("the Python client reads, writes and locks", async () => {
+  const program = [
+    "import sundial",
+    `with sundial.Client(["localhost:${ports[1]}"]) as kv, kv.lock("locks/python"):`,
+    '    kv.put("language", "Python")',
+    '    print(kv.get("language").value.decode())',
+  ];
+  writeFileSync(join(cwd, "client.py"), program.join("\n"));
+  const env = { PYTHONPATH: "node_modules/sundial-kv/clients/python" };
+  assert.is(await windowsOutputOf([PYTHON, "client.py"], { cwd, env }), "Python\n");
+});
+
+test.run();
