@@ -1,6 +1,7 @@
 import { closeSync, openSync, readFileSync } from "node:fs";
 import { isatty } from "node:tty";
 import { descriptorStatus } from "./descriptor-status.ts";
+import { IS_WINDOWS } from "./os/platform.ts";
 
 const STANDARD_STREAMS = [0, 1, 2];
 const STDOUT = 1;
@@ -14,6 +15,7 @@ let wasDetected: boolean | undefined;
  * terminal and the parent process still exist. Later calls return the first result.
  */
 export function isUnderNohup(): boolean {
+  if (IS_WINDOWS) return false;
   // nohup redirects the standard streams away from the terminal, so it is ruled out if any of them is a terminal.
   wasDetected ??=
     !STANDARD_STREAMS.some(isatty) && (shellRanNohup() || parentIgnoresHangUp() || logsToFileFromTerminal());

@@ -7,7 +7,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { createServer } from "node:net";
 import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
-import { IS_WINDOWS } from "../base/os/sync.ts";
+import { IS_WINDOWS } from "../base/os/platform.ts";
 import { KvV1Client } from "../kv/gen/kv.ts";
 import { RpcClient, RpcError, tcpTransport } from "../oncrpc/index.ts";
 import { isEtcdInstalled, LOCAL_ETCD_PORTS, LOCAL_ETCD_URL, startLocalEtcd } from "./local-etcd.ts";

@@ -11,6 +11,7 @@ import {
   type PromisesStats,
 } from "../../src/nfs/index.ts";
 import { eventually } from "../support/eventually.ts";
+import { lackOfLinux, testThatNeeds } from "../support/needs.ts";
 
 function withStats(fs: PromisesFs, override: (stats: PromisesStats) => Partial<PromisesStats>): PromisesFs {
   const edit = (stats: PromisesStats): PromisesStats => ({ ...stats, ...override(stats) });
@@ -59,7 +60,7 @@ for (const [kind, adapt] of Object.entries(KINDS)) {
     }
   });
 
-  test(`handles survive the server's own changes (${kind})`, async () => {
+  testThatNeeds(lackOfLinux(), `handles survive the server's own changes (${kind})`, async () => {
     const files = await fromPromises(adapt(memfs({ "/d/f": "" }).fs.promises), "/");
     const writer = files.writer!;
     let directory = await at(files, "d");

@@ -17,7 +17,7 @@ import { AcceptStat, type RpcAcceptedError } from "../../src/oncrpc/index.ts";
 import { encodeXdr } from "../../src/xdr/index.ts";
 import { scratchDirectory } from "../support/scratch-directory.ts";
 import { seededRandom } from "../support/seeded-random.ts";
-import { cookieverf, NfsCaller, resok, sattr, statusOf, withNfs } from "./support.ts";
+import { ADMIT_TESTS, cookieverf, NfsCaller, resok, sattr, statusOf, withNfs } from "./support.ts";
 
 interface Served {
   readonly nfs: NfsCaller;
@@ -47,6 +47,7 @@ function onBoth(
       const restart: Served["restart"] = async (options) => {
         servers.push(
           await serveNfs(await fromPromises(kind === "blockingFs" ? blockingFs : fs, path, options), {
+            ...ADMIT_TESTS,
             onError: (error) => errors.push(error),
           }),
         );

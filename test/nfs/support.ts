@@ -13,6 +13,9 @@ import {
 import { type FileSystem, type NfsServerOptions, serveNfs } from "../../src/nfs/index.ts";
 import { authSys, RpcClient, tcpTransport } from "../../src/oncrpc/index.ts";
 
+/** Only on Linux can a server see that a local connection comes from its own user, and admit it by default. */
+export const ADMIT_TESTS: NfsServerOptions = process.platform === "linux" ? {} : { admit: () => true };
+
 const KEEP = { setIt: TimeHow.DONT_CHANGE };
 export const cookieverf: Uint8Array = new Uint8Array(8);
 
@@ -41,7 +44,7 @@ export async function withNfs(
   options: NfsServerOptions,
   body: (as: (uid: number) => NfsCaller) => Promise<void>,
 ): Promise<void> {
-  const server = await serveNfs(files, options);
+  const server = await serveNfs(files, { ...ADMIT_TESTS, ...options });
   const callers: NfsCaller[] = [];
   try {
     await body((uid) => {

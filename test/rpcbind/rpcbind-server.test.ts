@@ -18,6 +18,7 @@ import {
 import { systemAddress } from "../../src/rpcbind/system-address.ts";
 import { ECHO, ECHO_PROG, ECHO_VERS, echoService, NULL } from "../support/echo-service.ts";
 import { failureOfClass } from "../support/failure.ts";
+import { lackOfLinux, testThatNeeds } from "../support/needs.ts";
 import { withRpcbind } from "../support/rpcbind-server.ts";
 import { scratchDirectory } from "../support/scratch-directory.ts";
 
@@ -47,22 +48,26 @@ test("the port mapper registers itself, as rpcbind does and in its order", () =>
   }));
 
 for (const vers of [4, 3, 2] as const) {
-  test(`RFC 1833: SET, GETADDR, DUMP and UNSET in version ${vers}, over TCP and a Unix-domain socket`, () =>
-    withRpcbind({}, async ({ overUnix, overTcp }) => {
-      const address = vers === 2 ? "0.0.0.0.35.41" : "127.0.0.1.35.41";
-      for (const caller of [overTcp(), overUnix()]) {
-        const rpcbind = version(caller, vers);
-        assert.is(await rpcbind.set({ ...PROGRAM, address }), true);
-        assert.is(await rpcbind.set({ ...PROGRAM, address }), true);
-        assert.is(await rpcbind.set({ ...PROGRAM, address: "127.0.0.1.35.42" }), false);
-        const listed = (await rpcbind.dump()).filter(({ prog }) => prog === PROGRAM.prog);
-        assert.equal(listed, [{ ...PROGRAM, address, owner: vers === 2 ? "unknown" : ME }]);
-        assert.is(await version(overTcp(), 4).getAddr(PROGRAM), "127.0.0.1.35.41");
-        assert.is(await rpcbind.unset(PROGRAM), true);
-        assert.is(await rpcbind.unset(PROGRAM), true);
-        assert.is(await version(overTcp(), 4).getAddr(PROGRAM), undefined);
-      }
-    }));
+  testThatNeeds(
+    lackOfLinux(),
+    `RFC 1833: SET, GETADDR, DUMP and UNSET in version ${vers}, over TCP and a Unix-domain socket`,
+    () =>
+      withRpcbind({}, async ({ overUnix, overTcp }) => {
+        const address = vers === 2 ? "0.0.0.0.35.41" : "127.0.0.1.35.41";
+        for (const caller of [overTcp(), overUnix()]) {
+          const rpcbind = version(caller, vers);
+          assert.is(await rpcbind.set({ ...PROGRAM, address }), true);
+          assert.is(await rpcbind.set({ ...PROGRAM, address }), true);
+          assert.is(await rpcbind.set({ ...PROGRAM, address: "127.0.0.1.35.42" }), false);
+          const listed = (await rpcbind.dump()).filter(({ prog }) => prog === PROGRAM.prog);
+          assert.equal(listed, [{ ...PROGRAM, address, owner: vers === 2 ? "unknown" : ME }]);
+          assert.is(await version(overTcp(), 4).getAddr(PROGRAM), "127.0.0.1.35.41");
+          assert.is(await rpcbind.unset(PROGRAM), true);
+          assert.is(await rpcbind.unset(PROGRAM), true);
+          assert.is(await version(overTcp(), 4).getAddr(PROGRAM), undefined);
+        }
+      }),
+  );
 }
 
 test("RFC 1833 §3: the port mapper speaks of TCP and UDP over IPv4 alone", () =>

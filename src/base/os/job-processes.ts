@@ -6,7 +6,7 @@ import {
   releaseJobObject,
   sealJobObject,
 } from "./job-object.ts";
-import { IS_WINDOWS } from "./sync.ts";
+import { IS_WINDOWS } from "./platform.ts";
 
 /** The variable that identifies a job's processes. It lists the random ids (marks) of the job and enclosing jobs. */
 export const MARK_VARIABLE = "SUNDIAL_JOB";

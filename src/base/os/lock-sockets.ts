@@ -8,7 +8,7 @@ import { once } from "node:events";
 import { rmSync, writeFileSync } from "node:fs";
 import { connect, createServer, type Server, type Socket } from "node:net";
 import { basename } from "node:path";
-import { IS_WINDOWS } from "./sync.ts";
+import { IS_WINDOWS } from "./platform.ts";
 
 /**
  * The longest path of a Unix socket. Including its final 0, sun_path has 108 bytes on Linux (unix(7)), and 104 on macOS

@@ -1,12 +1,6 @@
-/*
- * This folder has the operations that differ between Linux, macOS and Windows: syncing files and directories (this
- * file), the sockets that lock a directory (`lock-sockets.ts`), and stopping a process tree (`job-processes.ts`). Start
- * reading at `syncFile`.
- */
 import { fsync } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
-
-export const IS_WINDOWS: boolean = process.platform === "win32";
+import { IS_WINDOWS } from "./platform.ts";
 
 /**
  * Makes a file's content durable. On Windows, the file must be open for writing. On macOS, Node.js uses F_FULLFSYNC,

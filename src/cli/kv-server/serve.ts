@@ -1,5 +1,5 @@
 import { sendLogTo } from "../../base/debug-log.ts";
-import { IS_WINDOWS } from "../../base/os/sync.ts";
+import { IS_WINDOWS } from "../../base/os/platform.ts";
 import { describeSystemError } from "../../base/system-error.ts";
 import type { EtcdGateway, EtcdGatewayOptions } from "../../kv/etcd/gateway.ts";
 import type { EtcdEvent } from "../../kv/etcd/health.ts";

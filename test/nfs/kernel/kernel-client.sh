@@ -11,7 +11,7 @@
 # `nfs_mount DIR PORT` makes further ones.
 # Prints what the script prints. Exit code: the script's; 124 if time ran out; 125 if it could not be started.
 #
-#   KC_PROGRAMS  programs of the host, copied with their libraries to /usr/bin, such as "bash cp sed git flock".
+#   KC_PROGRAMS  programs of the host, copied with their libraries and put on the PATH, such as "bash cp sed git flock".
 #                Use them from #!/usr/bin/bash: busybox's sh prefers its own commands to those on the PATH
 #   KC_FILES     a directory of the host, copied to /files
 #   KC_TIMEOUT   seconds                                                 300
@@ -80,7 +80,10 @@ install -m 755 "$2" "$root/script"
 [ -z "${KC_FILES:-}" ] || { cp -r "$KC_FILES" "$root/files"; chmod 755 "$root/files"; }
 for program in ${KC_PROGRAMS:-}; do
   path=$(type -P "$program") || fail "$program is not installed"
-  cp -L "$path" "$root/usr/bin/"
+  # A program keeps its path, because it may locate its libraries relative to itself.
+  path=$(realpath "$path")
+  [ "$path" = "/usr/bin/$program" ] || ln -s "$path" "$root/usr/bin/$program"
+  echo "$path"
   ldd "$path" 2>/dev/null | grep -o '/[^ ]*' || true
 done | sort -u | xargs -r cp -L --parents -t "$root" || fail "cannot copy KC_PROGRAMS"
 printf 'root:x:0:0::/tmp:/bin/sh\nuser:x:1000:1000::/tmp:/bin/sh\n' >"$root/etc/passwd"

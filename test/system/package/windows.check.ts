@@ -32,10 +32,6 @@ const JOB = `
   if (role === "command" || role === "orphan") setTimeout(() => {}, 600_000);
 `;
 
-let cwd: string;
-let ports: number[];
-let servers: WindowsProgram[];
-
 const node = (...args: string[]): Promise<string> => windowsOutputOf([NODE, ...args], { cwd });
 const clientOf = (at: number): string[] => [
   `${BIN}/kv_client`,
@@ -51,6 +47,11 @@ function startServer(id: number, port = ports[id - 1]): WindowsProgram {
   return startWindows([NODE, `${BIN}/kv_server`, `--id=${id}`, `--port=${port}`, `--peers=${peers}`], {
     cwd,
   });
+}
+
+async function untilListening({ exitCode, output }: WindowsProgram): Promise<void> {
+  await Promise.race([exitCode, waitFor("the server listens", () => output().includes("listening"))]);
+  assert.match(output(), "listening", output());
 }
 
 const pidsOf = (role: string): Promise<number[]> =>
@@ -81,15 +82,14 @@ async function checkJobEnds(
   return holder;
 }
 
-test.before(async () => {
-  await prepareWine();
-  // Install with the npm of this machine. Wine 8 lacks the TCP keepalive options that npm's connections need.
-  cwd = await installedProject(["koffi@3.3.4", "--os=win32", "--cpu=x64", "--ignore-scripts"]);
-  writeFileSync(join(cwd, "job.cjs"), JOB);
-  ports = await freePorts(3);
-  servers = [1, 2, 3].map((id) => startServer(id));
-  for (const { output } of servers) await waitFor("a server listens", () => output().includes("listening"));
-});
+// Set up outside `test.before`, whose errors uvu does not print.
+await prepareWine();
+// Install with the npm of this machine. Wine 8 lacks the TCP keepalive options that npm's connections need.
+const cwd = await installedProject(["koffi@3.3.4", "--os=win32", "--cpu=x64", "--ignore-scripts"]);
+writeFileSync(join(cwd, "job.cjs"), JOB);
+const ports = await freePorts(3);
+const servers = [1, 2, 3].map((id) => startServer(id));
+for (const server of servers) await untilListening(server);
 
 test.after(stopWine);
 
@@ -104,7 +104,7 @@ test("the README's transcript works, and each server logs once that production n
 
 test("a killed server starts again on its directory, and a second server does not", async () => {
   servers[0] = startServer(1);
-  await waitFor("the server listens", () => servers[0]!.output().includes("listening"));
+  await untilListening(servers[0]);
   assert.is(await node(...clientOf(0), "get", "mykey"), "Hello World\n");
   const second = startServer(1, (await freePorts(1))[0]);
   assert.is.not(await second.exitCode, 0);

@@ -1,7 +1,7 @@
 import type { X509Certificate } from "node:crypto";
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { IS_WINDOWS } from "../../../base/os/sync.ts";
+import { IS_WINDOWS } from "../../../base/os/platform.ts";
 import { describeSystemError } from "../../../base/system-error.ts";
 import { holderOf, hostsOf, isOfClient, isOfServer } from "../../../kv/platform/certs/certificate.ts";
 import { AUTHORITY_FILE, CertificateDirectory } from "../../../kv/platform/certs/directory.ts";

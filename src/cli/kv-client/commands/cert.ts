@@ -3,7 +3,7 @@ import { constants, existsSync, readFileSync, statSync } from "node:fs";
 import { isIP } from "node:net";
 import { join } from "node:path";
 import { makeDirectory } from "../../../base/make-directory.ts";
-import { IS_WINDOWS } from "../../../base/os/sync.ts";
+import { IS_WINDOWS } from "../../../base/os/platform.ts";
 import { describeSystemError } from "../../../base/system-error.ts";
 import { isRoot, signersOf } from "../../../kv/platform/certs/chain.ts";
 import {

@@ -5,7 +5,7 @@ import { mkdtemp, readFile, rm, rmdir, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { JobProcesses } from "../../../base/os/job-processes.ts";
-import { IS_WINDOWS } from "../../../base/os/sync.ts";
+import { IS_WINDOWS } from "../../../base/os/platform.ts";
 import { describeSystemError } from "../../../base/system-error.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { startsWith } from "../bulk/key-prefix.ts";

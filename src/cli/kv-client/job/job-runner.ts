@@ -17,7 +17,7 @@ import {
   JobProcesses,
   requireConfinement,
 } from "../../../base/os/job-processes.ts";
-import { IS_WINDOWS } from "../../../base/os/sync.ts";
+import { IS_WINDOWS } from "../../../base/os/platform.ts";
 import { resolverFlags } from "../../../base/resolver-flags.ts";
 import { describeSystemError } from "../../../base/system-error.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";

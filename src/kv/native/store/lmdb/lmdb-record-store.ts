@@ -5,7 +5,8 @@
 import { open as openFile, rename } from "node:fs/promises";
 import { dirname } from "node:path";
 import { setImmediate } from "node:timers/promises";
-import { IS_WINDOWS, syncDirectory, syncOpenDirectory } from "../../../../base/os/sync.ts";
+import { IS_WINDOWS } from "../../../../base/os/platform.ts";
+import { syncDirectory, syncOpenDirectory } from "../../../../base/os/sync.ts";
 import { fromLatin1, toLatin1 } from "../../../protocol/model/latin1.ts";
 import { viewOfPart } from "../format/byte-views.ts";
 import { CheckpointError } from "../format/errors.ts";
