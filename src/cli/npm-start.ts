@@ -7,7 +7,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { createServer } from "node:net";
 import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
-import { IS_WINDOWS } from "../base/os/platform.ts";
+import { HAS_LOCK_SOCKETS } from "../base/os/lock-sockets.ts";
 import { KvV1Client } from "../kv/gen/kv.ts";
 import { RpcClient, RpcError, tcpTransport } from "../oncrpc/index.ts";
 import { isEtcdInstalled, LOCAL_ETCD_PORTS, LOCAL_ETCD_URL, startLocalEtcd } from "./local-etcd.ts";
@@ -69,19 +69,13 @@ function isPortTaken(port: number): Promise<boolean> {
   });
 }
 
-/** Returns what the user types to run a launcher. Windows does not run a script by its first line. */
-function commandFor(launcher: string): string {
-  const path = relative(process.cwd(), launcher);
-  return IS_WINDOWS ? `node ${path}` : path;
-}
-
 function reportEnd(id: number, how: string, args: readonly string[]): void {
   if (phase === "stopping") return;
   if (phase === "starting") {
     sayLine(`server ${id} could not start (${how}), so the others are stopped, too`);
     return;
   }
-  const command = [commandFor(args[0]!), ...args.slice(1)].join(" ");
+  const command = [relative(process.cwd(), args[0]!), ...args.slice(1)].join(" ");
   sayLine(`server ${id} has ended (${how}); the others keep running. To start it again: ${command}`);
 }
 
@@ -130,9 +124,7 @@ function whenNpmEnds(callback: () => void): void {
 }
 
 function sayWhatNext(servers: readonly Server[]): void {
-  const client = commandFor(join(BIN, "kv_client"));
-  const pid = servers[0]!.process.pid;
-  const kill = IS_WINDOWS ? `taskkill /F /PID ${pid}` : `kill -9 ${pid}`;
+  const client = relative(process.cwd(), join(BIN, "kv_client"));
   const what = WITH_ETCD
     ? "Three gateways are up, in front of an etcd with its data in ./kv_data"
     : "Three servers are up, with their data in ./kv_data";
@@ -142,7 +134,7 @@ ${what}. In another terminal, try:
 
   ${client} --server=localhost:9001 put mykey "Hello World"
   ${client} --server=localhost:9002 get mykey${etcdctl}
-  ${kill}        # server 1; the others go on
+  kill -9 ${servers[0]!.process.pid}        # server 1; the others go on
   ${client} --server=localhost:9003 get mykey
   ${client} status
   ${client} --help
@@ -159,6 +151,11 @@ async function main(): Promise<void> {
     sayLine(
       "npm start takes no arguments but --engine=etcd; bin/kv_server starts one server, on a port that you choose",
     );
+    process.exitCode = 2;
+    return;
+  }
+  if (!WITH_ETCD && !HAS_LOCK_SOCKETS) {
+    sayLine("npm start: a server cannot store data on Windows; run npm ci and npm start in WSL");
     process.exitCode = 2;
     return;
   }

@@ -1,5 +1,4 @@
 import { sendLogTo } from "../../base/debug-log.ts";
-import { IS_WINDOWS } from "../../base/os/platform.ts";
 import { describeSystemError } from "../../base/system-error.ts";
 import type { EtcdGateway, EtcdGatewayOptions } from "../../kv/etcd/gateway.ts";
 import type { EtcdEvent } from "../../kv/etcd/health.ts";
@@ -36,15 +35,11 @@ export interface ServerRun {
   readonly audit: string | undefined;
 }
 
-const WINDOWS_WARNING =
-  "on Windows, this server is only for development, and a power failure can lose data; production needs Linux";
-
 /** Starts the server, logs its events, and exits the process on a signal or a fatal error. */
 export async function serve(options: EngineOptions, run: ServerRun): Promise<void> {
   const { rpcbind, http } = run;
   const { observation, log } = observationAndLog(options, run.logFormat);
   const say = (text: string): void => log.say({ text });
-  if (IS_WINDOWS) log.say({ text: WINDOWS_WARNING, severity: KvSeverity.KV_WARNING, event: "platform" });
   const audit = openAudit(run.audit, log, observation);
   sendLogTo(sayLine);
   // Ignore write errors, so that the server keeps running if the reader of standard error exits.

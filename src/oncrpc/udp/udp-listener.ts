@@ -327,7 +327,8 @@ export class UdpListener implements UdpPort, UdpCallOwner {
       return;
     }
     socket.send(reply, port, address);
-    this.isBlocked = socket.getSendQueueCount() > 0;
+    // Deno does not have this method.
+    this.isBlocked = socket.getSendQueueCount?.() > 0;
   }
 }
 

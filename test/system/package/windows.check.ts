@@ -1,4 +1,4 @@
-/** The packed file on Node.js for Windows, under Wine. Needs wine and micromamba. */
+/** The packed file on Node.js for Windows, under Wine, with a server on Linux. Needs wine and micromamba. */
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
@@ -7,6 +7,7 @@ import { ROOT } from "../../support/child-programs.ts";
 import { eventually } from "../../support/eventually.ts";
 import { freePorts } from "../../support/free-ports.ts";
 import { installedProject, outputOf } from "../../support/installed-package.ts";
+import { RealCluster } from "../../support/real-cluster.ts";
 import { checkStoreExamples, checkToolkitExample, EMBEDDED_PROGRAM } from "./readme-examples.ts";
 import {
   NODE,
@@ -33,26 +34,11 @@ const JOB = `
 `;
 
 const node = (...args: string[]): Promise<string> => windowsOutputOf([NODE, ...args], { cwd });
-const clientOf = (at: number): string[] => [
-  `${BIN}/kv_client`,
-  `--server=localhost:${ports[at]}`,
-  "--timeout=60s",
-];
-const client = (...args: string[]): Promise<string> => node(...clientOf(1), ...args);
+const clientCommand = (): string[] => [NODE, `${BIN}/kv_client`, `--server=${address}`, "--timeout=60s"];
+const client = (...args: string[]): Promise<string> =>
+  windowsOutputOf([...clientCommand(), ...args], { cwd });
 const waitFor = <T>(what: string, ask: () => T): Promise<T> =>
   eventually(what, () => ask() || undefined, PATIENCE_MS);
-
-function startServer(id: number, port = ports[id - 1]): WindowsProgram {
-  const peers = ports.map((one) => (one === ports[id - 1] ? port : one)).map((one) => `localhost:${one}`);
-  return startWindows([NODE, `${BIN}/kv_server`, `--id=${id}`, `--port=${port}`, `--peers=${peers}`], {
-    cwd,
-  });
-}
-
-async function untilListening({ exitCode, output }: WindowsProgram): Promise<void> {
-  await Promise.race([exitCode, waitFor("the server listens", () => output().includes("listening"))]);
-  assert.match(output(), "listening", output());
-}
 
 const pidsOf = (role: string): Promise<number[]> =>
   waitFor(`the ${role} starts`, () => JSON.parse(readFileSync(join(cwd, `${role}.pids`), "utf8")));
@@ -64,7 +50,7 @@ async function isRunning(pid: number): Promise<boolean> {
 
 function startJob(args: readonly string[], role = "command"): WindowsProgram {
   for (const name of readdirSync(cwd)) if (name.endsWith(".pids")) rmSync(join(cwd, name));
-  return startWindows([NODE, ...clientOf(1), ...args, "--", "node", "job.cjs", role], { cwd });
+  return startWindows([...clientCommand(), ...args, "--", "node", "job.cjs", role], { cwd });
 }
 
 /** Runs a job, ends its lock in some way, and checks that none of its processes is left. */
@@ -87,28 +73,28 @@ await prepareWine();
 // Install with the npm of this machine. Wine 8 lacks the TCP keepalive options that npm's connections need.
 const cwd = await installedProject(["koffi@3.3.4", "--os=win32", "--cpu=x64", "--ignore-scripts"]);
 writeFileSync(join(cwd, "job.cjs"), JOB);
-const ports = await freePorts(3);
-const servers = [1, 2, 3].map((id) => startServer(id));
-for (const server of servers) await untilListening(server);
+const cluster = await RealCluster.start({ size: 1 });
+const [address] = cluster.addresses;
 
-test.after(stopWine);
-
-test("the README's transcript works, and each server logs once that production needs Linux", async () => {
-  assert.match(await node(...clientOf(0), "put", "mykey", "Hello World"), /^OK \(replicated to/);
-  assert.is(await client("get", "mykey"), "Hello World\n");
-  process.kill(servers[0]!.pid, "SIGKILL");
-  await servers[0]!.exitCode;
-  assert.is(await node(...clientOf(2), "get", "mykey"), "Hello World\n");
-  for (const { output } of servers) assert.is(output().match(/production needs Linux/g)?.length, 1);
+test.after(async () => {
+  await stopWine();
+  await cluster.stop();
 });
 
-test("a killed server starts again on its directory, and a second server does not", async () => {
-  servers[0] = startServer(1);
-  await untilListening(servers[0]);
-  assert.is(await node(...clientOf(0), "get", "mykey"), "Hello World\n");
-  const second = startServer(1, (await freePorts(1))[0]);
-  assert.is.not(await second.exitCode, 0);
-  assert.match(second.output(), "is in use by the server with process id");
+test("kv_client puts and gets a key", async () => {
+  assert.match(await client("put", "mykey", "Hello World"), /^OK/);
+  assert.is(await client("get", "mykey"), "Hello World\n");
+});
+
+test("kv_server, npm start and sundial-kv/server exit at once, and name WSL", async () => {
+  writeFileSync(join(cwd, "embedded.mjs"), EMBEDDED_PROGRAM);
+  const server = [`${BIN}/kv_server`, "--id=1", `--port=${await freePorts(1)}`];
+  for (const args of [server, ["node_modules/sundial-kv/dist/cli/npm-start.js"], ["embedded.mjs"]]) {
+    const { exitCode, output } = startWindows([NODE, ...args], { cwd });
+    assert.is.not(await exitCode, 0);
+    assert.match(output(), /cannot store data on Windows.*WSL/, output());
+  }
+  assert.not.ok(existsSync(join(cwd, "kv_data")));
 });
 
 test("kv_client writes exports, backups, certificates and contexts, and edits a key", async () => {
@@ -121,10 +107,10 @@ test("kv_client writes exports, backups, certificates and contexts, and edits a 
   await client("cert", "ca");
   assert.not.match(await client("cert", "client", "ann"), "chmod");
   const env = { SUNDIAL_CONFIG: "contexts.json", EDITOR: "node editor.cjs" };
-  await windowsOutputOf([NODE, ...clientOf(1), "context", "set", "local"], { cwd, env });
+  await windowsOutputOf([...clientCommand(), "context", "set", "local"], { cwd, env });
   assert.ok(existsSync(join(cwd, "contexts.json")));
   writeFileSync(join(cwd, "editor.cjs"), 'require("node:fs").writeFileSync(process.argv[2], "edited");');
-  await windowsOutputOf([NODE, ...clientOf(1), "edit", "note"], { cwd, env });
+  await windowsOutputOf([...clientCommand(), "edit", "note"], { cwd, env });
   assert.is(await client("get", "note"), "edited\n");
 });
 
@@ -168,7 +154,7 @@ test("without koffi, a job under a lock is refused, and other jobs run", async (
   }
 });
 
-test("the README's examples and sundial-kv/server work", async () => {
+test("the README's examples work", async () => {
   const runScript = async (file: string): Promise<string> => {
     const sources = readdirSync(cwd).filter((name) => name.endsWith(".mts"));
     const esbuild = join(ROOT, "node_modules/.bin/esbuild");
@@ -177,14 +163,12 @@ test("the README's examples and sundial-kv/server work", async () => {
   };
   await checkToolkitExample(cwd, "sundial-kv", (...args) => node(`${BIN}/rpcgen-ts`, ...args), runScript);
   await checkStoreExamples(cwd, "sundial-kv", runScript);
-  writeFileSync(join(cwd, "embedded.mts"), EMBEDDED_PROGRAM);
-  assert.is(await runScript("embedded.mts"), "b\n");
 });
 
 test("the Python client reads, writes and locks", async () => {
   const program = [
     "import sundial",
-    `with sundial.Client(["localhost:${ports[1]}"]) as kv, kv.lock("locks/python"):`,
+    `with sundial.Client(["${address}"]) as kv, kv.lock("locks/python"):`,
     '    kv.put("language", "Python")',
     '    print(kv.get("language").value.decode())',
   ];

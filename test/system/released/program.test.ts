@@ -27,7 +27,13 @@ function upTo(release: Release): Release[] {
 async function projectOf(release: Release, installed: string): Promise<string> {
   const directory = scratchDirectory();
   for (const { kept, version } of upTo(release)) {
-    cpSync(join(kept, "program"), directory, { recursive: true, force: false, errorOnExist: true });
+    // Copy entry by entry, because `errorOnExist` in Node.js 26 also rejects an existing target directory.
+    for (const name of readdirSync(join(kept, "program")))
+      cpSync(join(kept, "program", name), join(directory, name), {
+        recursive: true,
+        force: false,
+        errorOnExist: true,
+      });
     renameSync(join(directory, "main.ts"), join(directory, `main-${version}.ts`));
   }
   mkdirSync(join(directory, "node_modules"));

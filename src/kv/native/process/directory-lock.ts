@@ -10,10 +10,10 @@ import {
   unlinkSync,
   writeSync,
 } from "node:fs";
-import type { Server } from "node:net";
+import { connect, type Server } from "node:net";
 import { hostname } from "node:os";
 import { join } from "node:path";
-import { connectTo, listenAt, SOCKET_PATH_MAX } from "../../../base/os/lock-sockets.ts";
+import { HAS_LOCK_SOCKETS, listenAt, SOCKET_PATH_MAX } from "../../../base/os/lock-sockets.ts";
 import { KvServerError } from "../../platform/server-error.ts";
 
 /** Matches the socket names of the processes that hold the lock or are trying to acquire it. */
@@ -36,7 +36,7 @@ interface Rival {
 /**
  * Ensures that only one process at a time uses a data directory.
  *
- * A process listens on its own socket in the directory, and then connects to all other sockets there. If no other
+ * A process listens on its own Unix socket in the directory, and then connects to all other sockets there. If no other
  * process is listening, it holds the lock. Otherwise it removes its socket, and retries or gives up. The kernel closes
  * a socket however its process ends, even with kill -9. A socket that refuses connections is therefore stale, and is
  * removed. A live socket responds with its process id. (Node has no flock(2), and a PID file is meaningless in another
@@ -61,8 +61,13 @@ export class DirectoryLock {
   private watching: NodeJS.Timeout | undefined;
   private lookedMs = Number.NEGATIVE_INFINITY;
 
-  /** @throws KvServerError `USAGE` if the directory's path is too long to contain a Unix socket */
+  /** @throws KvServerError `USAGE` on Windows, or if the directory's path is too long to contain a Unix socket */
   constructor(directory: string) {
+    if (!HAS_LOCK_SOCKETS)
+      throw new KvServerError(
+        "USAGE",
+        "a server cannot store data on Windows; run it in WSL, where Windows clients can reach it at localhost",
+      );
     this.directory = directory;
     const name = newName();
     const most = SOCKET_PATH_MAX - 1 - name.length;
@@ -200,7 +205,7 @@ async function findRivals(directory: string, ownName: string): Promise<Rival[]> 
 function ask(path: string): Promise<Rival | null> {
   return new Promise((resolve, reject) => {
     let answer = "";
-    const socket = connectTo(path);
+    const socket = connect(path);
     const silent = (): void => {
       socket.destroy();
       resolve({ processId: "unknown (it does not answer)", isOwner: true });

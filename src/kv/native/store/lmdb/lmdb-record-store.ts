@@ -5,7 +5,6 @@
 import { open as openFile, rename } from "node:fs/promises";
 import { dirname } from "node:path";
 import { setImmediate } from "node:timers/promises";
-import { IS_WINDOWS } from "../../../../base/os/platform.ts";
 import { syncDirectory, syncOpenDirectory } from "../../../../base/os/sync.ts";
 import { fromLatin1, toLatin1 } from "../../../protocol/model/latin1.ts";
 import { viewOfPart } from "../format/byte-views.ts";
@@ -239,8 +238,6 @@ export class LmdbRecordStore implements RecordStore {
   }
 
   get isLoose(): boolean {
-    // Windows cannot replace a file that is mapped into memory, so the file only reuses its free pages there.
-    if (IS_WINDOWS) return false;
     const { fileBytes, usedBytes } = sizesOf(this.file);
     return fileBytes >= LOOSE_MIN_BYTES && usedBytes * 2 < fileBytes;
   }

@@ -19,7 +19,7 @@ export async function makeLmdbFile(
   const lock = `${made}-lock`;
   for (const left of [made, lock]) await rm(left, { force: true });
   await openLmdb({ ...options, path: made }).close();
-  const file = await open(made, "r+");
+  const file = await open(made, "r");
   await syncFile(file).finally(() => file.close());
   await rm(lock, { force: true });
   await rename(made, path);
