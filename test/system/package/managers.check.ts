@@ -73,7 +73,10 @@ function commandIn(cwd: string, command: readonly string[]): (...args: string[])
   return (...args) => outputOf([...command, ...args], { cwd, env });
 }
 
-async function projectWith({ add, manifest }: Route, files: Readonly<Record<string, string>>): Promise<string> {
+async function projectWith(
+  { add, manifest }: Route,
+  files: Readonly<Record<string, string>>,
+): Promise<string> {
   const project = scratchDirectory();
   writeFileSync(join(project, "package.json"), JSON.stringify({ private: true, ...manifest }));
   await commandIn(project, add(files))();
