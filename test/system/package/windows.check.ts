@@ -9,15 +9,7 @@ import { freePorts } from "../../support/free-ports.ts";
 import { installedProject, outputOf } from "../../support/installed-package.ts";
 import { RealCluster } from "../../support/real-cluster.ts";
 import { checkStoreExamples, checkToolkitExample, EMBEDDED_PROGRAM } from "./readme-examples.ts";
-import {
-  NODE,
-  PYTHON,
-  prepareWine,
-  startWindows,
-  stopWine,
-  type WindowsProgram,
-  windowsOutputOf,
-} from "./wine.ts";
+import { NODE, prepareWine, startWindows, stopWine, type WindowsProgram, windowsOutputOf } from "./wine.ts";
 
 const BIN = "node_modules/sundial-kv/bin";
 const PATIENCE_MS = 120_000;
@@ -174,7 +166,9 @@ test("the Python client reads, writes and locks", async () => {
   ];
   writeFileSync(join(cwd, "client.py"), program.join("\n"));
   const env = { PYTHONPATH: "node_modules/sundial-kv/clients/python" };
-  assert.is(await windowsOutputOf([PYTHON, "client.py"], { cwd, env }), "Python\n");
+  // Let cmd open the standard streams, because Python rejects those that Wine inherits from Linux.
+  await startWindows(["cmd", "/c", "python client.py <nul >python.out 2>&1"], { cwd, env }).exitCode;
+  assert.is(readFileSync(join(cwd, "python.out"), "utf8"), "Python\r\n");
 });
 
 test.run();

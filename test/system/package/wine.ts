@@ -11,7 +11,6 @@ const PROGRAMS = join(CACHE, "programs");
 const WINE = { WINEPREFIX: join(CACHE, "prefix"), WINEDEBUG: "-all" };
 
 export const NODE: string = join(PROGRAMS, "node.exe");
-export const PYTHON: string = join(PROGRAMS, "python.exe");
 
 export interface WindowsProgram {
   /** The ID of the Linux process in which the program runs. */
