@@ -7,6 +7,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { createServer } from "node:net";
 import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
+import { HAS_LOCK_SOCKETS } from "../base/os/lock-sockets.ts";
 import { KvV1Client } from "../kv/gen/kv.ts";
 import { RpcClient, RpcError, tcpTransport } from "../oncrpc/index.ts";
 import { isEtcdInstalled, LOCAL_ETCD_PORTS, LOCAL_ETCD_URL, startLocalEtcd } from "./local-etcd.ts";
@@ -150,6 +151,11 @@ async function main(): Promise<void> {
     sayLine(
       "npm start takes no arguments but --engine=etcd; bin/kv_server starts one server, on a port that you choose",
     );
+    process.exitCode = 2;
+    return;
+  }
+  if (!WITH_ETCD && !HAS_LOCK_SOCKETS) {
+    sayLine("npm start: a server cannot store data on Windows; run npm ci and npm start in WSL");
     process.exitCode = 2;
     return;
   }

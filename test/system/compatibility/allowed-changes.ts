@@ -34,9 +34,11 @@ export type ChangeName =
 export const ALLOWED_CHANGES: Readonly<Record<ChangeName, AllowedChange>> = {
   "udp-replay": {
     wrongResult: "A UDP call from a privileged port could get an earlier client's reply, and never run.",
+    row: ["serves UDP, and relies on a retransmission from a port below 1024 to get the cached reply of a finished call", "runs that call again", "Pass `duplicateCache: { privilegedPorts: true }`, unless libtirpc programs call it as root."],
   },
   "nfs-replay": {
     wrongResult: "An NFS client could get another client's reply, so its change was lost.",
+    row: ["sends the same NFS call on two open connections, or repeats it after two minutes", "runs that call twice", "None for Linux and libnfs. Another client must close its old connection before it resends a call."],
   },
   "shutdown-keeps-locks": {
     wrongResult:
@@ -76,5 +78,6 @@ export const ALLOWED_CHANGES: Readonly<Record<ChangeName, AllowedChange>> = {
   },
   "windows-jobs": {
     wrongResult: "On Windows, a job kept running after its lock was lost.",
+    row: ["runs a job under `kv_client lock` or `elect` on Windows", "kills the job when the lock is lost, and exits with 2 if the package `koffi` is missing", "Install `koffi` next to `sundial-kv`."],
   },
 };

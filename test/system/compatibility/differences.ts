@@ -40,6 +40,12 @@ cites: "call that failed and now works", file: "test/system/clients/python/test_
 
 export const TASK_DIFFERENCES: readonly TaskDifference[] = [
   {
+    cites: "udp-replay",
+    step: "node --import tsx toolkit.mjs",
+    released: "from port 700 is replayed: true",
+    today: "from port 700 is replayed: false",
+  },
+  {
     cites: "shutdown-keeps-locks",
     step: "node client.mjs",
     released: "times out during a callback: false",

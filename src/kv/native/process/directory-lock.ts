@@ -10,20 +10,16 @@ import {
   unlinkSync,
   writeSync,
 } from "node:fs";
-import { connect, createServer, type Server } from "node:net";
+import { connect, type Server } from "node:net";
 import { hostname } from "node:os";
 import { join } from "node:path";
+import { HAS_LOCK_SOCKETS, listenAt, SOCKET_PATH_MAX } from "../../../base/os/lock-sockets.ts";
 import { KvServerError } from "../../platform/server-error.ts";
 
 /** Matches the socket names of the processes that hold the lock or are trying to acquire it. */
 const NAME = /^lock-[0-9a-f]{8}$/;
 /** The file that identifies the process that most recently took over the directory. */
 const OWNER_FILE = "owner";
-/**
- * The longest path of a Unix socket. Including its final 0, sun_path has 108 bytes on Linux (unix(7)), and 104 on macOS
- * and the BSDs (unix(4)).
- */
-const SOCKET_PATH_MAX = process.platform === "linux" ? 107 : 103;
 const ATTEMPTS = 20;
 const PAUSE_MS = 50;
 /** How long to wait for a response on a lock socket. A stopped process (SIGSTOP) accepts but never responds. */
@@ -65,8 +61,13 @@ export class DirectoryLock {
   private watching: NodeJS.Timeout | undefined;
   private lookedMs = Number.NEGATIVE_INFINITY;
 
-  /** @throws KvServerError `USAGE` if the directory's path is too long to contain a Unix socket */
+  /** @throws KvServerError `USAGE` on Windows, or if the directory's path is too long to contain a Unix socket */
   constructor(directory: string) {
+    if (!HAS_LOCK_SOCKETS)
+      throw new KvServerError(
+        "USAGE",
+        "a server cannot store data on Windows; run it in WSL, where Windows clients can reach it at localhost",
+      );
     this.directory = directory;
     const name = newName();
     const most = SOCKET_PATH_MAX - 1 - name.length;
@@ -179,19 +180,13 @@ function close(server: Server | undefined): Promise<void> {
   });
 }
 
-function listen(path: string, answer: () => string): Promise<Server> {
-  return new Promise((resolve, reject) => {
-    const server = createServer((socket) => {
-      socket.on("error", () => {});
-      // Destroy the socket here, because a peer that kept it open would prevent the server from closing.
-      socket.end(answer(), () => socket.destroy());
-    });
-    server.once("error", reject);
-    server.listen(path, () => {
-      server.unref();
-      resolve(server);
-    });
+async function listen(path: string, answer: () => string): Promise<Server> {
+  const server = await listenAt(path, (socket) => {
+    socket.on("error", () => {});
+    // Destroy the socket here, because a peer that kept it open would prevent the server from closing.
+    socket.end(answer(), () => socket.destroy());
   });
+  return server.unref();
 }
 
 /** Returns the other processes that listen on lock sockets in the directory, and removes stale sockets. */

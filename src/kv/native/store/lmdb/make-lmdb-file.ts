@@ -1,5 +1,6 @@
 import { open, rename, rm, stat } from "node:fs/promises";
 import type { RootDatabaseOptionsWithPath } from "lmdb";
+import { syncFile } from "../../../../base/os/sync.ts";
 import type { LmdbLibrary } from "./lmdb-library.ts";
 
 /**
@@ -19,7 +20,7 @@ export async function makeLmdbFile(
   for (const left of [made, lock]) await rm(left, { force: true });
   await openLmdb({ ...options, path: made }).close();
   const file = await open(made, "r");
-  await file.sync().finally(() => file.close());
+  await syncFile(file).finally(() => file.close());
   await rm(lock, { force: true });
   await rename(made, path);
 }
