@@ -23,7 +23,13 @@ import {
 import { start } from "../../support/child-programs.ts";
 import { eventually } from "../../support/eventually.ts";
 import { freePorts } from "../../support/free-ports.ts";
-import { goCommand, lackOfGo, lackOfPython, lackOfPythonPackage, pythonCommand } from "../../support/languages.ts";
+import {
+  goCommand,
+  lackOfGo,
+  lackOfPython,
+  lackOfPythonPackage,
+  pythonCommand,
+} from "../../support/languages.ts";
 import { loaderFlags } from "../../support/loader-flags.ts";
 import { lackOf, testThatNeeds } from "../../support/needs.ts";
 import { RealCluster } from "../../support/real-cluster.ts";

@@ -34,21 +34,37 @@ export type ChangeName =
 export const ALLOWED_CHANGES: Readonly<Record<ChangeName, AllowedChange>> = {
   "udp-replay": {
     wrongResult: "A UDP call from a privileged port could get an earlier client's reply, and never run.",
-    row: ["serves UDP, and relies on a retransmission from a port below 1024 to get the cached reply of a finished call", "runs that call again", "Pass `duplicateCache: { privilegedPorts: true }`, unless libtirpc programs call it as root."],
+    row: [
+      "serves UDP, and relies on a retransmission from a port below 1024 to get the cached reply of a finished call",
+      "runs that call again",
+      "Pass `duplicateCache: { privilegedPorts: true }`, unless libtirpc programs call it as root.",
+    ],
   },
   "nfs-replay": {
     wrongResult: "An NFS client could get another client's reply, so its change was lost.",
-    row: ["sends the same NFS call on two open connections, or repeats it after two minutes", "runs that call twice", "None for Linux and libnfs. Another client must close its old connection before it resends a call."],
+    row: [
+      "sends the same NFS call on two open connections, or repeats it after two minutes",
+      "runs that call twice",
+      "None for Linux and libnfs. Another client must close its old connection before it resends a call.",
+    ],
   },
   "shutdown-keeps-locks": {
     wrongResult:
       "A shutdown freed locks and leases while a callback relied on them, which admitted a second holder.",
-    row: ["shuts a client down while code runs under one of its locks, or as its leader", "keeps all its locks and granted leases until that code ends, even after the shutdown's timeout", "Return from the callback when it is signalled. Call `close()` to let them expire instead."],
+    row: [
+      "shuts a client down while code runs under one of its locks, or as its leader",
+      "keeps all its locks and granted leases until that code ends, even after the shutdown's timeout",
+      "Return from the callback when it is signalled. Call `close()` to let them expire instead.",
+    ],
   },
   "jobs-continue": {
     wrongResult:
       "A short denial, a certificate error or a callback's exception ended a cache, registration or candidacy for good.",
-    row: ["relies on a denial, a certificate error or an exception in a callback to end a running cache, registration or candidacy", "keeps that job, which retries and reports an outage. A cache's reads throw while it is denied.", "Close the job from the outage callback if it should end."],
+    row: [
+      "relies on a denial, a certificate error or an exception in a callback to end a running cache, registration or candidacy",
+      "keeps that job, which retries and reports an outage. A cache's reads throw while it is denied.",
+      "Close the job from the outage callback if it should end.",
+    ],
   },
   "undo-by-time": {
     wrongResult: "An undo by time could reverse another change, and report success.",
@@ -78,6 +94,10 @@ export const ALLOWED_CHANGES: Readonly<Record<ChangeName, AllowedChange>> = {
   },
   "windows-jobs": {
     wrongResult: "On Windows, a job kept running after its lock was lost.",
-    row: ["runs a job under `kv_client lock` or `elect` on Windows", "kills the job when the lock is lost, and exits with 2 if the package `koffi` is missing", "Install `koffi` next to `sundial-kv`."],
+    row: [
+      "runs a job under `kv_client lock` or `elect` on Windows",
+      "kills the job when the lock is lost, and exits with 2 if the package `koffi` is missing",
+      "Install `koffi` next to `sundial-kv`.",
+    ],
   },
 };

@@ -24,18 +24,42 @@ export interface TaskDifference {
 }
 
 export const TEST_EDITS: readonly TestEdit[] = [
-{
-cites: "shutdown-keeps-locks", file: "test/kv/client/calls/shutdown.test.ts", released: "1);\n    assert.is(await working, true);", today: "1);\n    assert.is(await working, false);" },
-{
-cites: "shutdown-keeps-locks", file: "test/kv/client/calls/shutdown.test.ts", released: "\"jobs/\" })], [0, 1]);", today: "\"jobs/\" })], [1, 1]);" },
-{
-cites: "shutdown-keeps-locks", file: "test/system/clients/python/test_blocking.py", released: "self.wait_for_queue(\"idle\", 0)", today: "self.wait_for_queue(\"idle\", 1)" },
-{
-cites: "jobs-continue", file: "test/system/clients/python/test_jobs.py", released: "\"grant\", side_effect=sundial.DeniedError", today: "\"grant\", side_effect=sundial.OtherClusterError" },
-{
-cites: "jobs-continue", file: "test/system/clients/python/test_jobs.py", released: "(\"DENIED\", None)", today: "(\"OTHER_CLUSTER\", None)" },
-{
-cites: "call that failed and now works", file: "test/system/clients/python/test_jobs.py", released: "self.assertRaises(sundial.ClosedError, cache.get, \"quiet\")", today: "cache.get(\"quiet\")" },
+  {
+    cites: "shutdown-keeps-locks",
+    file: "test/kv/client/calls/shutdown.test.ts",
+    released: "1);\n    assert.is(await working, true);",
+    today: "1);\n    assert.is(await working, false);",
+  },
+  {
+    cites: "shutdown-keeps-locks",
+    file: "test/kv/client/calls/shutdown.test.ts",
+    released: '"jobs/" })], [0, 1]);',
+    today: '"jobs/" })], [1, 1]);',
+  },
+  {
+    cites: "shutdown-keeps-locks",
+    file: "test/system/clients/python/test_blocking.py",
+    released: 'self.wait_for_queue("idle", 0)',
+    today: 'self.wait_for_queue("idle", 1)',
+  },
+  {
+    cites: "jobs-continue",
+    file: "test/system/clients/python/test_jobs.py",
+    released: '"grant", side_effect=sundial.DeniedError',
+    today: '"grant", side_effect=sundial.OtherClusterError',
+  },
+  {
+    cites: "jobs-continue",
+    file: "test/system/clients/python/test_jobs.py",
+    released: '("DENIED", None)',
+    today: '("OTHER_CLUSTER", None)',
+  },
+  {
+    cites: "call that failed and now works",
+    file: "test/system/clients/python/test_jobs.py",
+    released: 'self.assertRaises(sundial.ClosedError, cache.get, "quiet")',
+    today: 'cache.get("quiet")',
+  },
 ];
 
 export const TASK_DIFFERENCES: readonly TaskDifference[] = [
