@@ -46,6 +46,7 @@ test("an edit that cites no change cannot alter a result", () => {
   const nowWorks = "call that failed and now works";
   assert.ok(passes(nowWorks, "assert.throws(() => cache.get(key))", "cache.get(key)"));
   assert.not(passes(nowWorks, "cache.get(key)", "assert.throws(() => cache.get(key))"));
+  assert.not(passes(nowWorks, "[exit 4]", "[exit 3]"));
   assert.not(passes(nowWorks, "assert.throws(call, /A/)", "assert.throws(call, /B/)"));
 
   assert.ok(passes("addition", '"put"', '"put", "du"'));

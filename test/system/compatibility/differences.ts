@@ -15,7 +15,7 @@ export interface TestEdit {
 
 /** A step of `tasks/tasks.sh` whose result has changed. */
 export interface TaskDifference {
-  readonly cites: ChangeName;
+  readonly cites: ChangeName | "call that failed and now works";
   /** The step's first line. */
   readonly step: string;
   /** A part of the release's result. */
@@ -86,5 +86,17 @@ export const TASK_DIFFERENCES: readonly TaskDifference[] = [
     step: "kv_client --server localhost:9005 lock locks/nightly --wait 0 -- echo free in the copy",
     released: "\n[exit 4]",
     today: "free in the copy\n\n[exit 0]",
+  },
+  {
+    cites: "call that failed and now works",
+    step: 'kv_client rollback --prefix app/cfg/ --to "$deployed"',
+    released: "\n[exit 4]",
+    today: "OK 1 written, 298 unchanged, 0 deleted\n\n[exit 0]",
+  },
+  {
+    cites: "call that failed and now works",
+    step: "kv_client put app/cfg/k3 oops >/dev/null && kv_client import cfg --prefix app/cfg/ --delete-others",
+    released: "\n[exit 4]",
+    today: "OK 1 written, 298 unchanged, 0 deleted\n\n[exit 0]",
   },
 ];

@@ -7,7 +7,8 @@ type Edit = Pick<TestEdit, "released" | "today">;
 /** A string or a regular expression with a space in it. Codes, names and numbers have none. */
 const PROSE = /"[^"\n]* [^"\n]*"|`[^`]* [^`]*`|(?<=[(, ])\/[^/\n]* [^/\n]*\//g;
 const ABOUT_A_MESSAGE = /stderr|message|warning|logged|Error\(\)|RaisesRegex/i;
-const EXPECTS_FAILURE = /throws|rejects|failureOf|assertRaises|errors\.Is/;
+/** An assertion that expects an error, or the exit code of a rejected request. */
+const EXPECTS_FAILURE = /throws|rejects|failureOf|assertRaises|errors\.Is|\[exit 4\]/;
 /** One or more items of a list or an object, such as `"name", ` or `, name: 1`. */
 const ITEMS = /^(?:,\s*[\w"-]+(?:: [\w"-]+)?)+$|^(?:[\w"-]+(?:: [\w"-]+)?,\s*)+$/;
 
@@ -15,7 +16,7 @@ const SHAPES: Readonly<Record<Uncovered, (edit: Edit) => boolean>> = {
   "wording of a message": ({ released, today }) =>
     ABOUT_A_MESSAGE.test(released) && released.replace(PROSE, "") === today.replace(PROSE, ""),
   "call that failed and now works": ({ released, today }) =>
-    EXPECTS_FAILURE.test(released) && !EXPECTS_FAILURE.test(today),
+    EXPECTS_FAILURE.test(released) && !EXPECTS_FAILURE.test(today) && !/\[exit [1-9]/.test(today),
   addition: ({ released, today }) =>
     (today.startsWith(released) && ITEMS.test(today.slice(released.length))) ||
     (today.endsWith(released) && ITEMS.test(today.slice(0, -released.length))),

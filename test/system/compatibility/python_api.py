@@ -4,11 +4,22 @@ import sys
 
 import griffe
 
+INTERNALS = ("sundial._core.", "sundial._recipes.")
 
-def is_break(breakage: griffe.Breakage) -> bool:
-    """griffe also reports a changed expression for an attribute. Only a constant's value is a promise."""
+
+def needs_internals(constructor: griffe.Function) -> bool:
+    """Whether a constructor takes an object that only the client can make, so that no program calls it."""
+    annotations = [parameter.annotation for parameter in constructor.parameters]
+    names = [name for one in annotations if isinstance(one, griffe.Expr) for name in one.iterate()]
+    return any(isinstance(name, griffe.ExprName) and name.canonical_path.startswith(INTERNALS) for name in names)
+
+
+def is_break(breakage: griffe.Breakage, released: griffe.Object | griffe.Alias) -> bool:
     if breakage.kind is griffe.BreakageKind.ATTRIBUTE_CHANGED_VALUE:
+        # griffe reports any change to the expression that is assigned. Only a constant's value is a promise.
         return breakage.obj.name.isupper()
+    if breakage.obj.name == "__init__":
+        return not needs_internals(released.modules_collection[breakage.obj.path])
     return True
 
 
@@ -16,7 +27,7 @@ def main(released_path: str, today_path: str) -> None:
     released = griffe.load("sundial", search_paths=[released_path], resolve_aliases=True)
     today = griffe.load("sundial", search_paths=[today_path], resolve_aliases=True)
     for breakage in griffe.find_breaking_changes(released, today):
-        if is_break(breakage):
+        if is_break(breakage, released):
             print(f"{breakage.obj.path}: {breakage.kind.value}: {breakage.old_value} -> {breakage.new_value}")
 
 

@@ -1,12 +1,21 @@
 # The functions that tasks.sh uses. They print only what is the same in every run.
 
-# Repeats a command until it succeeds, for at most two minutes.
+# Repeats a command until it succeeds, for at most PATIENCE seconds.
 until_ok() {
-  local end=$((SECONDS + 120))
+  local end=$((SECONDS + ${PATIENCE:-120}))
   until "$@" >/dev/null 2>&1; do
     ((SECONDS < end)) || return 1
     sleep 0.1
   done
+}
+
+fails() {
+  ! "$@"
+}
+
+# Hides the ids of leases, which also end the names of lock keys on etcd.
+without_ids() {
+  sed -E 's/[0-9a-f]{16}/0/g'
 }
 
 # serve PORT FLAGS… starts a server with the HTTP API at PORT + 100, and waits until it is ready.
@@ -37,7 +46,7 @@ start_store() {
 # http METHOD PATH CURL-FLAGS… prints a response's status, the headers that programs read, and its body.
 http() {
   curl -s -X "$1" -D headers.txt -o body.txt "${@:3}" "localhost:9101$2"
-  tr -d '\r' <headers.txt | grep -iE '^(HTTP/|content-type|etag|sundial-|retry-after|allow|location)' | sed -E 's/[0-9a-f]{16}/ID/'
+  tr -d '\r' <headers.txt | grep -iE '^(HTTP/|content-type|etag|sundial-|retry-after|allow|location)' | without_ids
   if grep -qi '^content-type:.*json' headers.txt; then stable <body.txt; else cat body.txt; fi
 }
 

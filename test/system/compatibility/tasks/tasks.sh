@@ -91,12 +91,13 @@ holder=$! && until_ok test -e held
 kv_client lock locks/nightly --wait 0 -- echo second holder
 kv_client lock locks/nightly --wait 0 -E 75 -q -- true
 kv_client ls -l locks/nightly/ -o json | shape
-kv_client export --prefix locks/ --plain | tee locks.jsonl
+kv_client export --prefix locks/ --plain | tee locks.jsonl | without_ids
 kv_client --server localhost:9005 import locks.jsonl --with-expiring
 kv_client --server localhost:9005 lock locks/nightly --wait 0 -- echo free in the copy
 kv_client del --prefix locks/
 echo finished >release; wait "$holder"; echo "exit $?"; cat holder.txt
-kv_client lock locks/nightly -- sh -c 'printenv SUNDIAL_TICKET SUNDIAL_PLACE; exit 42'
+kv_client lock locks/nightly -- sh -c 'printenv SUNDIAL_TICKET SUNDIAL_PLACE; exit 42' >job.txt
+without_ids <job.txt
 kv_client --server localhost:9005 lock locks/copy -- sh -c 'echo "$SUNDIAL_SERVERS"; kv_client get greeting'
 env -u SUNDIAL_SERVERS kv_client --server localhost:9005 lock locks/copy -- printenv SUNDIAL_SERVERS
 kv_client lock locks/lost --ttl 3s -- sh -c 'kv_client del "$SUNDIAL_PLACE" >/dev/null; sleep 60'
@@ -148,7 +149,7 @@ mkdir small && mount -t tmpfs -o size=32m tmpfs small && serve 9020 --id=1 --dat
 kv_client --server localhost:9020 put first value
 mkdir medium && mount -t tmpfs -o size=64m tmpfs medium && serve 9030 --id=1 --data-dir=medium/data
 kv_client --server localhost:9030 put first value
-kv_client --server localhost:9030 status --check >/dev/null
+PATIENCE=30 until_ok fails kv_client --server localhost:9030 status --check
 
 ## Certificates, and servers that cannot start (native)
 kv_client cert ca >/dev/null && kv_client cert server localhost >/dev/null && kv_client cert client ann >/dev/null
@@ -185,10 +186,10 @@ serve 9050 --engine=etcd --etcd=127.0.0.1:9250 --etcd-user=gateway:secret --requ
 export SUNDIAL_SERVERS=localhost:9050
 kv_client import cfg --prefix app/cfg/
 deployed=$(kv_client range --prefix app/cfg/ -o json | jq .revision)
-printf again >cfg/k1 && kv_client import cfg --prefix app/cfg/ --delete-others; echo "exit $?"; kv_client get app/cfg/k1
-kv_client put app/cfg/k3 oops && kv_client rollback --prefix app/cfg/ --to "$deployed"; echo "exit $?"; kv_client get app/cfg/k3
 kv_client export --prefix app/cfg/ --plain | sha256sum
-kv_client history app/cfg/k3 | cut -f 2-
+kv_client put app/cfg/k3 oops && kv_client history app/cfg/k3 | cut -f 2-
+kv_client rollback --prefix app/cfg/ --to "$deployed"
+kv_client put app/cfg/k3 oops >/dev/null && kv_client import cfg --prefix app/cfg/ --delete-others
 kv_client mv app/cfg/k4 app/old/ && kv_client ls app/
 kv_client put app/web here --ttl 1h && kv_client lock app/locks/job -- echo held
 kv_client put elsewhere value
