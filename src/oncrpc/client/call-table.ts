@@ -154,7 +154,7 @@ export class CallTable {
       procedure.args.encode(writer, args);
     } catch (error) {
       writer.truncate(start);
-      throw withEnumRemedy(error, this.reader, "client");
+      throw withEnumRemedy(error, this.reader);
     }
     const { messageLimitBytes: limitBytes, messageLimitOption: option } = this.options;
     const bytes = writer.position - start;

@@ -342,7 +342,7 @@ export class Dispatcher {
       call.ended(written, bytes);
     } catch (error) {
       writer.truncate(start);
-      this.handlerFailed(procedure, call, withEnumRemedy(error, this.reader, "server"));
+      this.handlerFailed(procedure, call, withEnumRemedy(error, this.reader));
       return;
     }
     origin.endReply(start);

@@ -26,17 +26,14 @@ export function withRpcDefaults(options: XdrReaderOptions = {}): Required<XdrRea
   return { allowAnyBool, allowNonZeroPadding, allowTrailingBytes, allowUnknownEnums, depthLimit };
 }
 
-/** How each side can send an enum value that `allowUnknownEnums` has let in. */
-const ENUM_REMEDIES = {
-  client: "allowUnknownEnums applies only to decoding, so add the value to the enum in the .x file",
-  server: "to send it, generate the code again with the current rpcgen-ts",
-} as const;
+const ENUM_REMEDY =
+  "a server can send it with code from the current rpcgen-ts; otherwise, add the value to the enum in the .x file";
 
 /** Adds the remedy to an encoding error, if `reader` may have accepted the enum value that cannot be sent. */
-export function withEnumRemedy(error: unknown, reader: XdrReader, side: keyof typeof ENUM_REMEDIES): unknown {
+export function withEnumRemedy(error: unknown, reader: XdrReader): unknown {
   if (!(error instanceof XdrError && error.code === "XDR_BAD_ENUM" && reader.allowsUnknownEnums))
     return error;
   const { code, field, message } = error;
   const problem = field === undefined ? message : message.slice(`${field}: `.length);
-  return new XdrError(code, `${problem}; ${ENUM_REMEDIES[side]}`, field);
+  return new XdrError(code, `${problem}; ${ENUM_REMEDY}`, field);
 }

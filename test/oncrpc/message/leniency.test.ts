@@ -76,7 +76,7 @@ test("a server that accepts unknown enum values sends them, and a client's error
     assert.is(
       error.message,
       "auth_stat: 99 is not a member of the enum; " +
-        "allowUnknownEnums applies only to decoding, so add the value to the enum in the .x file",
+        "a server can send it with code from the current rpcgen-ts; otherwise, add the value to the enum in the .x file",
     );
   }));
 
@@ -100,7 +100,7 @@ test("code from an earlier compiler still sends members, and its error for other
     await failureOfClass(RpcAcceptedError, client.call(INT, 99));
   });
   assert.equal(errors.map(String), [
-    "XdrError: one: 99 is not a member of the enum; to send it, generate the code again with the current rpcgen-ts",
+    "XdrError: one: 99 is not a member of the enum; a server can send it with code from the current rpcgen-ts; otherwise, add the value to the enum in the .x file",
   ]);
 });
 

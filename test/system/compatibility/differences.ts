@@ -25,6 +25,26 @@ export interface TaskDifference {
 
 export const TEST_EDITS: readonly TestEdit[] = [
   {
+    cites: "wording of a message",
+    file: "test/oncrpc/message/leniency.test.ts",
+    released:
+      '"XdrError: auth_stat: 99 is not a member of the enum; " +\n    "allowUnknownEnums applies only to decoding, so add the value to the enum in the .x file"',
+    today:
+      '"XdrError: auth_stat: 99 is not a member of the enum; " +\n    "a server can send it with code from the current rpcgen-ts; otherwise, add the value to the enum in the .x file"',
+  },
+  {
+    cites: "nfs-replay",
+    file: "test/nfs/connections.test.ts",
+    released: "[send(7), send(7)]",
+    today: "[send(7)]",
+  },
+  {
+    cites: "nfs-replay",
+    file: "test/nfs/connections.test.ts",
+    released: "[second, await send(7), made], [first, first, 1]",
+    today: "made, 1",
+  },
+  {
     cites: "shutdown-keeps-locks",
     file: "test/kv/client/calls/shutdown.test.ts",
     released: "1);\n    assert.is(await working, true);",

@@ -14,13 +14,15 @@ export const FROM_RELEASE: readonly string[] = [
   "test",
   "examples",
   "docs",
+  "idl",
+  "ops",
   "README.md",
   "tools",
   "bench",
   "tsconfig.json",
 ];
 /** `dist` comes last, because the release's test runner rebuilds it if it is older than `src`. */
-const FROM_BUILD = ["package.json", "bin", "clients", "idl", "ops", "page", "man", "src", "dist"];
+const FROM_BUILD = ["package.json", "bin", "clients", "page", "man", "src", "dist"];
 /** The folder for the release's own `src`. */
 const RELEASED = "released";
 

@@ -10,8 +10,8 @@ const ENTRIES = ["kv", "xdr", "oncrpc", "gssapi", "rpcgen", "json", "rpcbind", "
   (folder) => `src/${folder}/index.ts`,
 );
 
-/** The functions behind the programs in `bin/`. Tests call them to run a command without a process. */
-const COMMAND = /^src\/cli\/[\w-]+\/program\.ts$/;
+/** The code behind the programs in `bin/`, as `FILE#NAME`. Tests use it to run a command or a server without a process. */
+const PROGRAM = /^src\/cli\/[\w-]+\/program\.ts#run|^src\/kv\/native\/process\/server\.ts#KvServer$/;
 
 export class PublicNames {
   private readonly root: string;
@@ -30,9 +30,9 @@ export class PublicNames {
     this.entries = entries;
   }
 
-  /** Returns the entry point or the command that exports a name of a source file, or undefined for an internal name. */
+  /** Returns the entry point or the program that exports a name of a source file, or undefined for an internal name. */
   async entryOf(file: string, name: string): Promise<string | undefined> {
-    if (this.entries.has(file) || (COMMAND.test(file) && name.startsWith("run"))) return file;
+    if (this.entries.has(file) || PROGRAM.test(`${file}#${name}`)) return file;
     for (const [entry, exports] of this.entries) {
       if (name in exports && exports[name] === (await importFile(join(this.root, file)))[name]) return entry;
     }

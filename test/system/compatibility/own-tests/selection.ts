@@ -3,15 +3,23 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT } from "../../../support/child-programs.ts";
 import { inTurn } from "../../../support/day.ts";
-import { Reach } from "../../../support/runner/changed.ts";
+import { importsOf } from "../../../support/source-files.ts";
 import type { InternalImports } from "./mixed-tree.ts";
 
 /** Tests of the real programs. Their internal imports only prepare or inspect data. */
 const SYSTEM_TEST = /^test\/(system\/)?(behaviour|clients|e2e|interop|ops)\//;
 /** Tests of the libraries and commands, which count if they import nothing internal. */
 const UNIT_TEST = /^test\/(cli|embedded|json|kv\/client|nfs|oncrpc|rpcbind|rpcgen|xdr)\//;
+/** Tests of what the promise does not cover: the web page, and the text of generated code. */
+const NOT_COVERED = /\/e2e\/keys-page|\/rpcgen\/golden/;
 /** Generated stubs and constants are data for a test, and not its subject. */
 const DATA = /\/gen\/|#[A-Z][A-Z0-9_]+$/;
+
+/** The modules that can hold a test's assertions. The others are shared helpers. */
+const OWN_MODULE = /^(examples|test(?!\/support|\/system\/released))\//;
+const IMPORT = /^import [^;]*;$/gm;
+/** A string that can be the name of a file, or a part of a path. */
+const NAMED_PATH = /"(?:\.{1,2}\/)*([\w-]+(?:[./][\w-]+)+)\/?"/g;
 
 /** Each test file that today's suite repeats has its turn once in so many runs. */
 const TURNS = 40;
@@ -19,7 +27,7 @@ const TURNS = 40;
 /** The test files that use only public entry points and commands. */
 export function publicTests(internals: InternalImports): string[] {
   return [...internals]
-    .filter(([file]) => file.endsWith(".test.ts"))
+    .filter(([file]) => file.endsWith(".test.ts") && !NOT_COVERED.test(file))
     .filter(
       ([file, names]) =>
         SYSTEM_TEST.test(file) || (UNIT_TEST.test(file) && names.every((name) => DATA.test(name))),
@@ -41,14 +49,29 @@ export function withoutRepeated(
   released: string,
 ): string[] {
   const rewritten = altered.filter(
-    (file) =>
-      !file.startsWith("test/support/") &&
-      !(existsSync(join(ROOT, file)) && isKept(read(released, file), read(ROOT, file))),
+    (file) => !existsSync(join(ROOT, file)) || !isKept(read(released, file), read(ROOT, file)),
   );
-  const affected = new Set(new Reach().testsFor(rewritten, tests));
-  const repeated = tests.filter((file) => !affected.has(file) && !rewritten.includes(file));
+  const repeated = tests.filter((test) => {
+    const inputs = inputsOf(test, released);
+    return !rewritten.some((file) => inputs.some((input) => `/${file}/`.includes(`/${input}/`)));
+  });
   const inTurnNow = inTurn(repeated, TURNS);
   return tests.filter((file) => !repeated.includes(file) || inTurnNow.includes(file));
+}
+
+/** Returns a test's own modules, and the paths that they name, such as a guide or a folder of Python tests. */
+function inputsOf(test: string, root: string): string[] {
+  const modules = new Set([test]);
+  const named: string[] = [];
+  // The loop also visits the modules that it adds.
+  for (const path of modules) {
+    const text = read(root, path);
+    for (const imported of importsOf({ path, text }))
+      if (OWN_MODULE.test(imported) && existsSync(join(root, imported))) modules.add(imported);
+    const strings = text.replace(IMPORT, "").matchAll(NAMED_PATH);
+    named.push(...Array.from(strings, ([, name]) => name!));
+  }
+  return [...modules, ...named];
 }
 
 /** Whether a file still has each of its released top-level blocks. Imports and comments may differ, and blocks may be added. */
@@ -59,7 +82,8 @@ export function isKept(released: string, today: string): boolean {
 
 function blocksOf(text: string): string[] {
   return text
-    .replace(/^import [^;]*;$|^\s*\/\*\*[\s\S]*?\*\/$|^\s*\/\/.*$/gm, "")
+    .replace(IMPORT, "")
+    .replace(/^\s*\/\*\*[\s\S]*?\*\/$|^\s*\/\/.*$/gm, "")
     .split(/\n{2,}(?=\S)/)
     .map((block) => block.trim())
     .filter((block) => block !== "");
