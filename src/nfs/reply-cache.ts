@@ -12,15 +12,18 @@ export const REPLY_LIFETIME_MS = 120_000;
 interface Connection {
   /** The client's address and port. */
   readonly peer: string;
-  /** The number of changes that the server had started before this connection's first call. */
-  readonly earlierChanges: number;
+  /** The numbers of the connection's first and latest call. The calls of all connections are numbered in order. */
+  readonly firstCall: number;
+  latestCall: number;
   /** Whether the client has mounted over this connection. A client that only reconnects does not mount again. */
   hasMounted: boolean;
+  /** Whether the client has mounted over this connection, or over one whose replies this connection has inherited. */
+  hasMountedClient: boolean;
   hasEnded: boolean;
 }
 
 interface Change {
-  /** The number of changes that the server had started before this change. */
+  /** The number of the call that started the change. */
   readonly number: number;
   /** The connection that sent the call last. */
   connection: Connection;
@@ -46,7 +49,7 @@ export class ReplyCache {
   private readonly changes = new LruCache<string, readonly Change[]>(REPLIES_KEPT, ({ length }) => length);
   private readonly writer = new XdrWriter();
   private readonly nowMs: () => number;
-  private started = 0;
+  private calls = 0;
 
   constructor(nowMs: () => number = () => performance.now()) {
     this.nowMs = nowMs;
@@ -55,7 +58,11 @@ export class ReplyCache {
   /** Records what a call shows about its connection. Pass every NFS call here first, also if it changes nothing. */
   notice({ procedure, context }: InterceptedCall): void {
     const connection = this.connectionOf(context!);
-    if (procedure === NFSPROC3_FSINFO) connection.hasMounted = true;
+    connection.latestCall = this.calls;
+    this.calls += 1;
+    if (procedure !== NFSPROC3_FSINFO) return;
+    connection.hasMounted = true;
+    connection.hasMountedClient = true;
   }
 
   /** Executes a change, or returns the original result if the call is a retransmission. */
@@ -67,6 +74,7 @@ export class ReplyCache {
       identical.find((change) => change.connection === connection) ??
       identical.findLast((change) => mayInherit(connection, change));
     if (original !== undefined) {
+      connection.hasMountedClient ||= original.connection.hasMountedClient;
       original.connection = connection;
       if (typeof original.reply !== "string") return original.reply;
       original.repliedMs = this.nowMs();
@@ -86,8 +94,12 @@ export class ReplyCache {
         throw error;
       },
     );
-    const change: Change = { number: this.started, connection, reply, repliedMs: Number.POSITIVE_INFINITY };
-    this.started += 1;
+    const change: Change = {
+      number: connection.latestCall,
+      connection,
+      reply,
+      repliedMs: Number.POSITIVE_INFINITY,
+    };
     this.changes.set(key, identical.concat(change));
     return reply;
   }
@@ -101,7 +113,14 @@ export class ReplyCache {
     const known = this.connections.get(context.caller!);
     if (known !== undefined) return known;
     const { peer } = context;
-    const connection: Connection = { peer, earlierChanges: this.started, hasMounted: false, hasEnded: false };
+    const connection: Connection = {
+      peer,
+      firstCall: this.calls,
+      latestCall: this.calls,
+      hasMounted: false,
+      hasMountedClient: false,
+      hasEnded: false,
+    };
     this.connections.set(context.caller!, connection);
     context.onGone(() => {
       connection.hasEnded = true;
@@ -112,8 +131,11 @@ export class ReplyCache {
 
 /** Whether `next` can be the connection that a client opened after it had lost the reply to `change`. */
 function mayInherit(next: Connection, { number, connection }: Change): boolean {
-  if (next.hasMounted || number >= next.earlierChanges) return false;
-  return connection.hasEnded || connection.peer === next.peer;
+  if (next.hasMounted || number >= next.firstCall) return false;
+  if (connection.hasEnded || connection.peer === next.peer) return true;
+  // After an outage, the server may not know yet that the client has given up its connection, which is just silent. A
+  // different client of the same kind would have mounted first.
+  return connection.hasMountedClient && connection.latestCall < next.firstCall;
 }
 
 function keyOf(proc: number, context: CallContext): string {

@@ -66,6 +66,21 @@ test("a reconnect from the same port gets the reply before the old connection is
   assert.is(await connect(700).change(), 1);
 });
 
+test("a mounted client that reconnects after an outage gets the reply of its silent connection", async () => {
+  const { connect } = bench();
+  const first = connect(1);
+  first.call(NFSPROC3_FSINFO);
+  await first.change();
+  assert.is(await connect(2).change(), 1);
+  const third = connect(3);
+  assert.is(await third.change(), 1);
+
+  const other = connect(4);
+  other.call(NFSPROC3_NULL);
+  third.call(NFSPROC3_NULL);
+  assert.is(await other.change(), 2, "a connection that is still in use keeps its replies");
+});
+
 test("no reply passes to another machine, to a connection that was already in use, or to a new mount", async () => {
   const { connect } = bench();
   const neighbour = connect(2);
