@@ -1,6 +1,7 @@
 // test-limit-ms: 300000
 /** A libtirpc client cannot tell a server of `serveRpc` from the one that rpcgen generates. */
 import { execFileSync } from "node:child_process";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
@@ -47,8 +48,8 @@ function buildCPrograms(): { server: string; client: string } {
   };
 }
 
-async function startPort(ending = "close"): Promise<RunningProgram> {
-  const server = start([process.execPath, bundles.pathOf(SERVER), ending]);
+async function startPort(ending = "close", wrapper: readonly string[] = []): Promise<RunningProgram> {
+  const server = start([...wrapper, process.execPath, bundles.pathOf(SERVER), ending]);
   servers.push(server);
   await eventually("the server prints its port", () => server.stdout().endsWith("\n") || undefined);
   return server;
@@ -118,6 +119,25 @@ testThatNeeds(LACK, "a server that ends leaves the registration of its successor
     }
     assert.equal(await registrations(), before);
   }),
+);
+
+testThatNeeds(
+  LACK,
+  "SIGTERM ends a server that is process 1, and SIGHUP none that runs under nohup",
+  async () => {
+    const first = await startPort("close", ["unshare", "--pid", "--fork", "--kill-child"]);
+    const child = readFileSync(`/proc/${first.pid}/task/${first.pid}/children`, "utf8");
+    process.kill(Number(child), "SIGTERM");
+    assert.is((await first.ended).code, 143);
+
+    const immune = await startPort("close", ["env", "_=/usr/bin/nohup", "nohup"]);
+    immune.process.kill("SIGHUP");
+    const client = new RpcClient(tcpTransport({ host: "127.0.0.1", port: Number(immune.stdout()) }));
+    for (const count of [1, 2]) assert.is(await client.call(TWIN_NEXT, undefined), count);
+    client.close();
+    immune.process.kill("SIGUSR2");
+    assert.is((await immune.ended).code, 0);
+  },
 );
 
 testThatNeeds(LACK, "without an rpcbind, a server warns once and serves", async () => {
