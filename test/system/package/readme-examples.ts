@@ -3,6 +3,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as assert from "uvu/assert";
 import { ROOT } from "../../support/child-programs.ts";
+import { freePorts } from "../../support/free-ports.ts";
 import { withCluster } from "../../support/real-cluster.ts";
 
 /** Runs a TypeScript file of the project, and returns its standard output. */
@@ -27,8 +28,12 @@ export async function checkToolkitExample(
   rpcgen: (...args: string[]) => Promise<unknown>,
   runScript: RunScript,
 ): Promise<void> {
+  const [port] = await freePorts(1);
   writeFileSync(join(project, "calc.x"), example("calc.x", packageName));
-  writeFileSync(join(project, "add.mts"), example("add.mts", packageName).replace("port: 7000", "port: 0"));
+  writeFileSync(
+    join(project, "add.mts"),
+    example("add.mts", packageName).replaceAll("port: 7000", `port: ${port}`),
+  );
   await rpcgen("calc.x", "-o", "calc.mts");
   assert.is(await runScript("add.mts"), "42\n");
 }

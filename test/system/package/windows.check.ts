@@ -106,6 +106,22 @@ test("kv_client writes exports, backups, certificates and contexts, and edits a 
   assert.is(await client("get", "note"), "edited\n");
 });
 
+test("a directory export keeps the keys that it excluded or that Windows cannot name", async () => {
+  const keys = ["App/x", "app/y", "b?c", "nul", "secrets/db", "z"].map((name) => `tree/${name}`);
+  for (const key of keys) await client("put", key, "value");
+  const exported = client("export", "--prefix=tree/", "--dir=tree", "--exclude=secrets");
+  assert.match(await exported.catch(String), /not valid file paths.*app\/y.*b\?c.*nul/);
+  assert.equal(readdirSync(join(cwd, "tree/App")), ["x"]);
+  await client("import", "tree", "--prefix=tree/", "--delete-others").catch(() => {});
+  for (const key of keys) assert.is(await client("get", key), "value\n", key);
+});
+
+test("a batch file as a job is refused with advice", async () => {
+  writeFileSync(join(cwd, "job.cmd"), "@echo ran\r\n");
+  assert.match(await client("lock", "locks/batch", "--", "job.cmd").catch(String), "put cmd /c before");
+  assert.match(await client("lock", "locks/batch", "--", "cmd", "/c", "job.cmd"), "ran");
+});
+
 test("a job and its orphans are killed when the lock is deleted", async () => {
   const holder = await checkJobEnds(["lock", "locks/a"], () =>
     client("del", "--prefix", "locks/a/", "--with-locks"),

@@ -10,6 +10,7 @@ import type { EntryPage } from "../bulk/store-reader.ts";
 import type { CommandContext } from "../command-context.ts";
 import { quoteData } from "../data-text.ts";
 import { AFTER_SLASH, matches } from "../wildcard.ts";
+import { withSlashes } from "./tree-paths.ts";
 
 export const EXCLUDED: SkipReason = { message: "skipped keys that match --exclude", isFailure: false };
 
@@ -87,7 +88,7 @@ export class Exclusions {
     for (const { text } of this.patterns)
       for (const { index } of text.matchAll(/(?<=.)\/(?=.)/g)) {
         const start = text.slice(0, index).replace(/^\*+\//, "");
-        if (resolve(start) === root || root.endsWith(`/${start}`))
+        if (resolve(start) === root || withSlashes(root).endsWith(`/${start}`))
           yield { text, rest: text.slice(index + 1) };
       }
   }

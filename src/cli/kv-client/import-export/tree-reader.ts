@@ -9,7 +9,7 @@ import type { SkipReason } from "../bulk/skipped-keys.ts";
 import { EXCLUDED, Exclusions } from "./exclusions.ts";
 import type { ExportMarker } from "./export-lines.ts";
 import { type InputPair, markerOf, VALUE_TOO_LARGE } from "./pair-file.ts";
-import { isGitDirectory, isPath, MARKER_FILE } from "./tree-paths.ts";
+import { isGitDirectory, isPath, MARKER_FILE, withSlashes } from "./tree-paths.ts";
 
 const NOT_A_FILE: SkipReason = {
   message: "skipped symbolic links and special files (use --exclude if that is intended)",
@@ -36,7 +36,7 @@ export class TreeReader {
   private readonly root: string;
   private readonly prefix: Buffer;
   private readonly excludedPaths: Pick<Exclusions, "has" | "hasAll">;
-  /** The finished exports that had exclusions, by the real path of their directory with a final separator. */
+  /** The finished exports that had exclusions, by the real path of their directory, with slashes and a final slash. */
   private readonly exports = new Map<string, { readonly prefix: Buffer; readonly exclusions: Exclusions }>();
   /** The paths of the files that an export did not write, although their keys existed. */
   private readonly skippedPaths = new Set<string>();
@@ -96,14 +96,17 @@ export class TreeReader {
   /** Whether the export that wrote the directory left out this key, which must have the directory's prefix. */
   isExcludedByExport(key: Buffer): boolean {
     const path = join(this.root, key.subarray(this.prefix.length).toString());
-    return this.skippedPaths.has(path) || this.wasExcluded(path, "has");
+    return this.skippedPaths.has(path) || this.wasExcluded(withSlashes(path), "has");
   }
 
   /** Whether the import, or the export that wrote the directory, excludes every key that starts with `prefix`. */
   excludesAll(prefix: Buffer): boolean {
     if (!startsWith(prefix, this.prefix)) return false;
     const rest = prefix.subarray(this.prefix.length);
-    return this.excludedPaths.hasAll(rest) || this.wasExcluded(`${join(this.root, sep)}${rest}`, "hasAll");
+    return (
+      this.excludedPaths.hasAll(rest) ||
+      this.wasExcluded(`${withSlashes(join(this.root, sep))}${rest}`, "hasAll")
+    );
   }
 
   private wasExcluded(path: string, test: "has" | "hasAll"): boolean {
@@ -151,7 +154,7 @@ export class TreeReader {
     const marker = parseMarker(readFileSync(path, "utf8"));
     for (const skipped of marker?.skipped ?? []) this.skippedPaths.add(join(directory, skipped));
     if (marker?.last)
-      this.exports.set(join(directory, sep), {
+      this.exports.set(withSlashes(join(directory, sep)), {
         prefix: marker.prefix,
         exclusions: new Exclusions(marker.exclude),
       });

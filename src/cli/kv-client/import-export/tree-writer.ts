@@ -1,4 +1,13 @@
-import { lstatSync, mkdirSync, readdirSync, unlinkSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  realpathSync,
+  unlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { basename } from "node:path";
 import { errnoOf } from "../../../base/system-error.ts";
 import type { KvEntry } from "../../../kv/client/keys/entries.ts";
 import { type Expiry, expiryOf } from "../../../kv/client/keys/expiry.ts";
@@ -39,6 +48,8 @@ export class TreeWriter {
   private readonly skipped: SkippedKeys;
   /** The missing files that an import would take for deleted keys. */
   private readonly skippedPaths: string[] = [];
+  /** The paths of the directories that have been created, as their keys spell them. */
+  private readonly directories = new Set<string>();
 
   /** @throws CommandFailure if the directory is not empty, or a system error if it cannot be written */
   constructor(root: string, range: ExportRange, skipped: SkippedKeys) {
@@ -109,6 +120,7 @@ export class TreeWriter {
 
   private writeFolder(path: string): void {
     mkdirSync(path);
+    this.directories.add(path);
     this.folders += 1;
   }
 
@@ -117,15 +129,21 @@ export class TreeWriter {
     this.files += 1;
   }
 
+  /** @throws EEXIST if the file system takes the name for another one, as when it ignores case */
   private makeDirectory(relativePath: string): void {
     const path = `${this.root}/${relativePath}`;
-    const found = lstatSync(path, { throwIfNoEntry: false });
-    if (found?.isDirectory() === true) return;
-    if (found !== undefined) {
+    if (this.directories.has(path)) return;
+    if (existsAsSpelled(path)) {
       unlinkSync(path);
       this.files -= 1;
       this.skipped.add(ALSO_A_DIRECTORY, Buffer.concat([this.range.prefix, Buffer.from(relativePath)]));
     }
     mkdirSync(path);
+    this.directories.add(path);
   }
+}
+
+/** Whether a file exists, and has this name on disk too. */
+function existsAsSpelled(path: string): boolean {
+  return existsSync(path) && basename(realpathSync.native(path)) === basename(path);
 }

@@ -126,11 +126,17 @@ export class JobRunner {
     const leadsSession = !IS_WINDOWS && (isUnderNohup() || !hasControllingTerminal());
     const [file, ...args] = this.command;
     this.guard(job, lock);
-    const child = spawn(file!, args, {
-      env: { ...process.env, ...this.clusterVariables, ...env, ...job.variables },
-      stdio: [input === undefined ? "inherit" : "pipe", "inherit", "inherit", ...extraStdio(markFile)],
-      detached: leadsSession,
-    });
+    let child: ChildProcess;
+    try {
+      child = spawn(file!, args, {
+        env: { ...process.env, ...this.clusterVariables, ...env, ...job.variables },
+        stdio: [input === undefined ? "inherit" : "pipe", "inherit", "inherit", ...extraStdio(markFile)],
+        detached: leadsSession,
+      });
+    } catch (error) {
+      // Node.js throws some errors instead of emitting them, such as that for a batch file on Windows.
+      throw IS_WINDOWS ? cannotRun(file!, error) : error;
+    }
     if (child.pid !== undefined) job.addCommand(child.pid, leadsSession);
     this.guard(job, lock);
     // Write errors are ignored, because the command does not have to read its input.
@@ -206,11 +212,7 @@ export class JobRunner {
 
   private endOf(child: ChildProcess): Promise<Omit<JobEnd, "wasInterrupted">> {
     return new Promise((resolve, reject) => {
-      child.on("error", (error) => {
-        reject(
-          new CommandFailure(ExitCode.USAGE, `cannot run ${this.command[0]}: ${describeSystemError(error)}`),
-        );
-      });
+      child.on("error", (error) => reject(cannotRun(this.command[0]!, error)));
       child.on("exit", (code, name) =>
         resolve({ code: code ?? 128 + constants.signals[name!], how: name ?? `exit code ${code}` }),
       );
@@ -229,6 +231,11 @@ export class JobRunner {
       await sleep(waitedMs < NOTE_MS ? POLL_MS : SLOW_POLL_MS);
     }
   }
+}
+
+function cannotRun(file: string, error: unknown): CommandFailure {
+  const advice = IS_WINDOWS ? "; put cmd /c before a batch file, npm or a command of the shell" : "";
+  return new CommandFailure(ExitCode.USAGE, `cannot run ${file}: ${describeSystemError(error)}${advice}`);
 }
 
 /** Refuses a job that could not be stopped when its lock is lost. Call this before waiting for the lock. */
