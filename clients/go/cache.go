@@ -31,7 +31,7 @@ type CacheOptions struct {
 // an outage. It is safe for concurrent use.
 //
 // A cache ends with ErrOtherCluster or ErrClosed, or with ErrOutOfLimits beyond its size limit. Get, Entries,
-// Changes and WaitFor then fail with that error. While the servers deny the cache, Get and Entries fail with ErrDenied.
+// Changes and WaitFor then fail with that error. While the servers deny or refuse its requests, Get and Entries do too.
 type Cache[T any] struct {
 	namespace *Namespace[T]
 	feed      *cacheFeed
@@ -101,7 +101,7 @@ func (c *Cache[T]) Revision() uint64 {
 }
 
 // IsCurrent is false after a failed poll, during a reload and during a large backlog, until the cache has caught up.
-func (c *Cache[T]) IsCurrent() bool { return c.state.isCurrent() }
+func (c *Cache[T]) IsCurrent() bool { return c.state.isCurrent() && c.feed.job.denial.Load() == nil }
 
 // Changes yields the changes of each revision after the cache has applied them. It starts with the call of Changes, not
 // with the iteration. After a reload, or if the consumer falls behind, a batch has the net changes of several revisions.

@@ -23,7 +23,7 @@ type job struct {
 	waitsForCluster bool
 	// hasSucceeded is set once the cache has been loaded, the key has been put, or the candidate has joined the queue.
 	hasSucceeded atomic.Bool
-	// denial is the reason why the servers deny the job's requests, until a request succeeds again.
+	// denial is the reason why the servers deny or refuse the job's requests, until a request succeeds again.
 	denial atomic.Pointer[error]
 }
 

@@ -49,7 +49,7 @@ func retryWhile[T any](ctx context.Context, c *Client, isTemporary func(error) b
 		if !isTemporary(err) && !job.retries(err) {
 			return result, err
 		}
-		if errors.Is(err, ErrDenied) {
+		if !isAnyOf(err, []error{ErrUnavailable, ErrUncertain, ErrNoSpace}) {
 			denial = &err
 		}
 		if !isOutageOrFull(err) {

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable
 from typing import TypeVar
 
-from .._errors import DeniedError, Error, is_outage
+from .._errors import Error, UnavailableError, UncertainError, is_outage
 from .engine import Operation
 
 T = TypeVar("T")
@@ -25,13 +25,13 @@ class Job:
         self.waits_for_cluster = wait_for_cluster
         #: True once the cache has been loaded, the key has been put, or the candidate has joined the queue.
         self.has_succeeded = False
-        #: The reason why the servers deny the job's requests, until a request succeeds again.
-        self.denial: DeniedError | None = None
+        #: The reason why the servers deny or refuse the job's requests, until a request succeeds again.
+        self.denial: Error | None = None
 
     async def retry(self, operation: Operation, request: Callable[[], Awaitable[T]]) -> T:
         """Repeats a request of `operation` until it succeeds, or fails with an error that the job does not retry."""
         engine = operation.engine
-        denial: DeniedError | None = None
+        denial: Error | None = None
         is_first_failure = True
         pause = _PAUSE
         key = object()
@@ -44,7 +44,7 @@ class Job:
                     if not self._retries(error):
                         raise
                     failure = error
-                if isinstance(failure, DeniedError):
+                if not isinstance(failure, (UnavailableError, UncertainError)):
                     denial = failure
                 if not is_outage(failure):
                     engine.outages.rejected_requests.add(key)

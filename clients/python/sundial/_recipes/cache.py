@@ -122,7 +122,8 @@ class CacheFeed(Service):
 
     @property
     def is_current(self) -> bool:
-        return self.is_running and self.revision >= self.target_revision and not self.lag.is_behind
+        is_served = self.is_running and self.job.denial is None
+        return is_served and self.revision >= self.target_revision and not self.lag.is_behind
 
     async def catch_up(self) -> None:
         """Gives a resumed feed a short time to become current."""

@@ -1,4 +1,4 @@
-import { type KvDeniedError, KvError } from "../errors.ts";
+import { KvError } from "../errors.ts";
 import { hasCode, isOutage, isRejection } from "./try-failure.ts";
 
 /** The longest pause between the attempts of a job that the servers reject. */
@@ -8,8 +8,8 @@ export const REJECTED_PAUSE_MAX_MS = 2_000;
 export class Job {
   /** True once the cache has been loaded, the key has been put, or the candidate has joined the queue. */
   hasSucceeded = false;
-  /** The reason why the servers deny the job's requests, until a request succeeds again. */
-  denial: KvDeniedError | undefined;
+  /** The reason why the servers deny or refuse the job's requests, until a request succeeds again. */
+  denial: KvError | undefined;
   /** Whether the job outlasts an outage even before its first success. */
   readonly waitsForCluster: boolean;
 

@@ -1,5 +1,5 @@
 import type { KvCallOptions } from "../arguments/call-options.ts";
-import { KvDeniedError, type KvError, KvUnavailableError, type KvUncertainError } from "../errors.ts";
+import { type KvError, KvUnavailableError, type KvUncertainError } from "../errors.ts";
 import { notify } from "./callbacks.ts";
 import { type Job, REJECTED_PAUSE_MAX_MS } from "./job.ts";
 import type { ServerList } from "./server-list.ts";
@@ -51,7 +51,7 @@ export class Outages {
     const { signal, job } = options;
     const onFailure = this.warnIfProlonged();
     let rejections = 0;
-    let denial: KvDeniedError | undefined;
+    let denial: KvError | undefined;
     let result: Result;
     try {
       for (let failures = 0; ; failures++) {
@@ -61,7 +61,7 @@ export class Outages {
           break;
         } catch (error) {
           if (!this.retries(options, error) || isLate()) throw error;
-          if (error instanceof KvDeniedError) denial = error;
+          if (!isOutage(error)) denial = error;
           if (isRejection(error) || !isOutage(error)) {
             if (++rejections === 1) this.rejectedRequests += 1;
             this.servers.replaceDeniedConnections();

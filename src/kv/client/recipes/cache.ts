@@ -44,8 +44,8 @@ const POLL_PAUSE_MS = 100;
 
 /**
  * A local copy of a key range, which always shows one revision and keeps serving during an outage. After it is closed
- * or has failed permanently, its methods throw the reason. While the servers deny it, `get` and `entries` throw a
- * `KvDeniedError`.
+ * or has failed permanently, its methods throw the reason. While the servers deny or refuse its requests, `get` and
+ * `entries` throw that error.
  */
 export class KvCache<Value = Buffer> {
   private readonly store: Store;
@@ -95,7 +95,7 @@ export class KvCache<Value = Buffer> {
 
   /** False until the cache has caught up after a failed request or a large backlog, and after the cache has ended. */
   get isCurrent(): boolean {
-    return this.feed.isCurrent && !this.stop.signal.aborted;
+    return this.feed.isCurrent && this.job.denial === undefined && !this.stop.signal.aborted;
   }
 
   /**
