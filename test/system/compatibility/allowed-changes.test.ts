@@ -26,10 +26,13 @@ test("each difference cites a change that was made, or is outside the promise", 
     assert.is(objectionTo(difference, ALLOWED_CHANGES), undefined, difference.released);
 });
 
-test("a difference cannot pass with a reason of its own, or with a change that has no row", () => {
-  const allowed = { made: { wrongResult: "", row: ["a", "b", "c"] as const }, planned: { wrongResult: "" } };
-  const objection = (cites: string) => objectionTo({ cites, released: "code, 5", today: "code, 1" }, allowed);
+test("a difference cannot pass with a reason of its own, an unrelated change, or a change that has no row", () => {
+  const planned = { wrongResult: "", concerns: /locks/ };
+  const allowed = { planned, made: { ...planned, row: ["a", "b", "c"] as const } };
+  const objection = (cites: string, file = "locks.test.ts") =>
+    objectionTo({ cites, file, released: "code, 5", today: "code, 1" }, allowed);
   assert.is(objection("made"), undefined);
+  assert.match(objection("made", "export.test.ts")!, "does not concern");
   assert.match(objection("planned")!, "has no row");
   assert.match(objection("see the upgrade notes")!, "not an allowed change");
 });
@@ -43,9 +46,12 @@ test("an edit that cites no change cannot alter a result", () => {
   assert.not(passes(wording, '[code, stderr], [2, "no key"]', '[code, stderr], [3, "no key"]'));
   assert.not(passes(wording, 'stderr.status, "NOT_FOUND"', 'stderr.status, "GONE"'));
 
+  assert.not(passes(wording, '[stdout, stderr], ["OK 1 written"', '[stdout, stderr], ["Wrote one key"'));
+
   const nowWorks = "call that failed and now works";
   assert.ok(passes(nowWorks, "assert.throws(() => cache.get(key))", "cache.get(key)"));
   assert.not(passes(nowWorks, "cache.get(key)", "assert.throws(() => cache.get(key))"));
+  assert.not(passes(nowWorks, "failureOfClass(KvDeniedError, put)", "put"));
   assert.not(passes(nowWorks, "[exit 4]", "[exit 3]"));
   assert.not(passes(nowWorks, "assert.throws(call, /A/)", "assert.throws(call, /B/)"));
 

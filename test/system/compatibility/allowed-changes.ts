@@ -10,6 +10,8 @@ export const CHANGED_RELEASE = "0.5.0";
 export interface AllowedChange {
   /** What the release does wrong. */
   readonly wrongResult: string;
+  /** The test files and task steps that may cite this change. */
+  readonly concerns: RegExp;
   /**
    * The change's row in docs/reference/upgrade-notes.md. It is missing until the change
    * is made, and no difference can cite the change until then.
@@ -34,6 +36,7 @@ export type ChangeName =
 export const ALLOWED_CHANGES: Readonly<Record<ChangeName, AllowedChange>> = {
   "udp-replay": {
     wrongResult: "A UDP call from a privileged port could get an earlier client's reply, and never run.",
+    concerns: /udp|toolkit\.mjs/,
     row: [
       "serves UDP, and relies on a retransmission from a port below 1024 to get the cached reply of a finished call",
       "runs that call again",
@@ -42,15 +45,17 @@ export const ALLOWED_CHANGES: Readonly<Record<ChangeName, AllowedChange>> = {
   },
   "nfs-replay": {
     wrongResult: "An NFS client could get another client's reply, so its change was lost.",
+    concerns: /nfs\/connections/,
     row: [
-      "sends the same NFS call on two open connections, or repeats it after two minutes",
+      "sends the same NFS call on two connections that are in use at once, or repeats it after two minutes",
       "runs that call twice",
-      "None for Linux and libnfs. Another client must close its old connection before it resends a call.",
+      "None for Linux and libnfs. Another client should close its old connection before it resends a call.",
     ],
   },
   "shutdown-keeps-locks": {
     wrongResult:
       "A shutdown freed locks and leases while a callback relied on them, which admitted a second holder.",
+    concerns: /shutdown|test_blocking|client\.mjs/,
     row: [
       "shuts a client down while code runs under one of its locks, or as its leader",
       "keeps all its locks and granted leases until that code ends, even after the shutdown's timeout",
@@ -60,40 +65,49 @@ export const ALLOWED_CHANGES: Readonly<Record<ChangeName, AllowedChange>> = {
   "jobs-continue": {
     wrongResult:
       "A short denial, a certificate error or a callback's exception ended a cache, registration or candidacy for good.",
+    concerns: /recipes\/|test_jobs/,
     row: [
       "relies on a denial, a certificate error or an exception in a callback to end a running cache, registration or candidacy",
-      "keeps that job, which retries and reports an outage. A cache's reads throw while it is denied.",
-      "Close the job from the outage callback if it should end.",
+      "keeps that job, which retries and reports an outage. A cache's reads throw while it is denied. A leader whose callback is denied logs a warning, and campaigns again.",
+      "To end the job, close it in the outage callback, or catch the denial in the leader's callback and return.",
     ],
   },
   "undo-by-time": {
     wrongResult: "An undo by time could reverse another change, and report success.",
+    concerns: /undo|times|history/,
   },
   "until-covers-period": {
     wrongResult: "`--until` left out the changes of the day, minute or second that was typed.",
+    concerns: /until|times|time-text/,
   },
   "unknown-time-zone": {
     wrongResult: "A local time was read in the wrong zone if Node.js did not understand `TZ`.",
+    concerns: /times|time-text/,
   },
   "log-reports-unknown": {
     wrongResult: "`log` gave 0 for an unknown revision, and the history's age stopped at the last write.",
+    concerns: /\blog\b|settings/,
   },
   "plain-export-marks-locks": {
     wrongResult: "Importing a plain export turned held locks into permanent keys, which blocked those locks.",
+    concerns: /--plain|locks\.jsonl|free in the copy|export/,
     row: [
-      "compares the lines of `export --plain` for lock keys",
-      "finds the added field `lease`, which makes `import` skip them",
-      "Export with `--without-locks`.",
+      "exports lock keys with `export --plain`",
+      "finds the added field `lease` in their lines. `import` skips them, and exits with 1 if the file has no other keys.",
+      "Do not import lock keys.",
     ],
   },
   "backup-jobs": {
     wrongResult: "One backup job could delete the backups of another, and hide its metric.",
+    concerns: /backup/,
   },
   "small-volumes": {
     wrongResult: "An empty store on a small volume refused every put.",
+    concerns: /localhost:90[23]0|disk-full/,
   },
   "windows-jobs": {
     wrongResult: "On Windows, a job kept running after its lock was lost.",
+    concerns: /windows/,
     row: [
       "runs a job under `kv_client lock` or `elect` on Windows",
       "kills the job when the lock is lost, and exits with 2 if the package `koffi` is missing",

@@ -14,9 +14,14 @@ const ITEMS = /^(?:,\s*[\w"-]+(?:: [\w"-]+)?)+$|^(?:[\w"-]+(?:: [\w"-]+)?,\s*)+$
 
 const SHAPES: Readonly<Record<Uncovered, (edit: Edit) => boolean>> = {
   "wording of a message": ({ released, today }) =>
-    ABOUT_A_MESSAGE.test(released) && released.replace(PROSE, "") === today.replace(PROSE, ""),
+    ABOUT_A_MESSAGE.test(released) &&
+    !/stdout/.test(released) &&
+    released.replace(PROSE, "") === today.replace(PROSE, ""),
   "call that failed and now works": ({ released, today }) =>
-    EXPECTS_FAILURE.test(released) && !EXPECTS_FAILURE.test(today) && !/\[exit [1-9]/.test(today),
+    EXPECTS_FAILURE.test(released) &&
+    !/denied/i.test(released) &&
+    !EXPECTS_FAILURE.test(today) &&
+    !/\[exit [1-9]/.test(today),
   addition: ({ released, today }) =>
     (today.startsWith(released) && ITEMS.test(today.slice(released.length))) ||
     (today.endsWith(released) && ITEMS.test(today.slice(0, -released.length))),
@@ -24,12 +29,15 @@ const SHAPES: Readonly<Record<Uncovered, (edit: Edit) => boolean>> = {
 
 /** Returns why a difference may not pass, or undefined if it may. */
 export function objectionTo(
-  difference: Edit & { readonly cites: string },
+  difference: Edit & { readonly cites: string; readonly file?: string; readonly step?: string },
   allowed: Readonly<Record<string, AllowedChange>>,
 ): string | undefined {
   const { cites } = difference;
   if (Object.hasOwn(SHAPES, cites))
     return SHAPES[cites as Uncovered](difference) ? undefined : `the edit is more than "${cites}"`;
   if (!Object.hasOwn(allowed, cites)) return `"${cites}" is not an allowed change`;
-  return allowed[cites]!.row === undefined ? `"${cites}" has no row for the upgrade notes` : undefined;
+  const { concerns, row } = allowed[cites]!;
+  const place = difference.file ?? difference.step ?? "";
+  if (!concerns.test(place)) return `"${cites}" does not concern ${place}`;
+  return row === undefined ? `"${cites}" has no row for the upgrade notes` : undefined;
 }

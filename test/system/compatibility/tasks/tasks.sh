@@ -166,8 +166,10 @@ kv_server --id=1 --port=9040 --certs="$FUTURE_CERTS"
 ## Options and their defaults (native)
 for program in kv_server kv_client rpcgen-ts rpcbind-ts rpcinfo-ts rpcjson-ts nfsd-ts; do
   echo "{\"$program\": $($program --help | options)}"; done | jq -sc add
-for command in put get del range ls count incr log history diff watch cp mv export import rollback lock elect status mount bench; do
-  echo "{\"$command\": $(kv_client help $command | options)}"; done | jq -sc add
+for command in put get del range ls count incr log history diff watch cp mv export import rollback lock elect status mount bench \
+  observe 'snapshot save' 'snapshot backup' 'member add' 'lease renew' 'cert ca' 'cert server' 'cert client' relay; do
+  echo "{\"$command\": $(kv_client $command --help | options)}"; done | jq -sc add
+jq -c '{engines, bin}' node_modules/sundial-kv/package.json
 
 ## The libraries and the toolkit (native)
 rpcgen-ts probe.x -o probe.ts && rpcgen-ts probe.x -o probe.ts --check
@@ -193,4 +195,5 @@ kv_client put app/cfg/k3 oops >/dev/null && kv_client import cfg --prefix app/cf
 kv_client mv app/cfg/k4 app/old/ && kv_client ls app/
 kv_client put app/web here --ttl 1h && kv_client lock app/locks/job -- echo held
 kv_client put elsewhere value
+node cache.mjs
 kv_client del --prefix app/
