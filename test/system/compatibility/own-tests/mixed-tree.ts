@@ -69,7 +69,12 @@ async function redirectImports(file: string, original: string, names: PublicName
       const name = item.split(" ")[0]!;
       const entry = await names.entryOf(source, name);
       if (entry === undefined) internals.push(`${source}#${name}`);
-      const target = relative(folder, entry ?? join(RELEASED, source)).replace(/^(?!\.)/, "./");
+      // A test that patches a class, in order to interleave a write, must patch the class that today's code uses.
+      const isPatched = file.startsWith("test/") && original.includes(`${name}.prototype`);
+      const target = relative(folder, entry ?? (isPatched ? source : join(RELEASED, source))).replace(
+        /^(?!\.)/,
+        "./",
+      );
       statements.push(`${keyword} ${name === "*" ? item : `{ ${item} }`} from "${target}";`);
     }
     text = text.replace(statement, () => statements.join(" "));
