@@ -5,8 +5,8 @@
  * come from git history, and `differences.ts` lists every edit that they need.
  */
 import { spawnSync } from "node:child_process";
-import { readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { chmodSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { scratchDirectory } from "../../../support/scratch-directory.ts";
 import { ALLOWED_CHANGES, CHANGED_RELEASE } from "../allowed-changes.ts";
 import { BUILD, RELEASE, RELEASE_COMMIT } from "../compared.ts";
@@ -37,6 +37,8 @@ function chosenTests(tests: readonly string[], args: readonly string[]): string[
 
 async function main(args: readonly string[]): Promise<number> {
   const tree = scratchDirectory();
+  // Some tests run a program as another user.
+  for (const directory of [dirname(tree), tree]) chmodSync(directory, 0o755);
   const tests = publicTests(await buildMixedTree(tree, RELEASE_COMMIT, BUILD));
   const chosen = chosenTests(tests, args);
   if (chosen.length === 0) throw new Error(`no public test of ${RELEASE.version} matches ${args.join(" ")}`);
