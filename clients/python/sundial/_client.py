@@ -88,9 +88,9 @@ class Client:
     def shutdown(self, *, timeout: float | None = None, cancel: Cancellation | None = None) -> None:
         """Lets calls in flight finish, releases the client's locks and leases, and closes the client.
 
-        It first signals `lead` and the `with` blocks of locks and leases. While any of them runs, the client stays
-        open and keeps renewing, even after this method has returned at its `timeout`. Any other work that has not
-        finished by then is treated as in `close`.
+        It first signals `lead` and the `with` blocks of locks. While any of them runs, the client stays open and
+        keeps renewing, even after this method has returned at its `timeout`. Any other work that has not finished
+        by then is treated as in `close`. A lease that is in a `with` block is revoked when that block ends.
         """
         run_cleanup(self._client._shut_down(timeout, [threading.current_thread()]), cancel)
 

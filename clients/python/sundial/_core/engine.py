@@ -64,8 +64,8 @@ class Engine:
 
     @property
     def serves_blocks(self) -> bool:
-        """Whether a `with` block is running, and can still make calls."""
-        return bool(self.blocks) and "call" not in self.stopped_kinds
+        """Whether the `with` block of a lock is running, and can still make calls. A lease's block does not count."""
+        return any(hold.is_lock for hold in self.blocks.copy()) and "call" not in self.stopped_kinds
 
     def start(self, operation: Operation, work: Callable[[Operation], Awaitable[object]]) -> asyncio.Task[None]:
         """Runs `work` in the background, where the caller's cancellation does not reach it. Its failure is ignored."""

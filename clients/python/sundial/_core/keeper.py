@@ -69,7 +69,7 @@ class Keeper:
         await self.engine.close()
 
     async def shut_down(self, timeout: float, callers: list[object]) -> None:
-        """Starts a shutdown, and waits up to `timeout` for it. It goes on while a block is running (rule 8.5)."""
+        """Starts a shutdown, and waits up to `timeout` for it. It goes on while a lock's block runs (rule 8.5)."""
         engine = self.engine
         deadline = time.monotonic() + timeout
         if engine.shutting_down is None:
@@ -93,14 +93,17 @@ class Keeper:
                 await asyncio.wait([finishing])
 
     def _signal_blocks(self) -> None:
+        # Code under a lock may be waiting for the block of a lease, so those blocks are then signalled too.
+        blocks = self.engine.blocks.copy() if self.engine.serves_blocks else {}
         for hold in self._holds_to_signal:
-            if not hold.is_interrupted and (hold.is_for_leader or hold in self.engine.blocks):
+            if not hold.is_interrupted and (hold.is_for_leader or hold in blocks):
                 hold.interrupt()
 
     def _has_other_work_ended(self) -> bool:
         """Whether only the blocks and updates are left that have called a shutdown, and so can end only after it."""
-        blocks = self.engine.blocks.copy()
-        if not self._inside_callers.issuperset(blocks.values()) or not (blocks or self._is_releasing):
+        if not self._inside_callers.issuperset(self.engine.blocks.copy().values()):
+            return False
+        if not self.engine.serves_blocks and not self._is_releasing:
             return False
         return self._have_calls_ended(self._inside_callers) and self.engine.is_idle
 
@@ -111,7 +114,7 @@ class Keeper:
         return all(operation.kind != "call" for operation in self.engine.operations.copy())
 
     async def _finish(self, timeout: float) -> None:
-        """Waits for all blocks. It then has `timeout` to let calls finish and release the holds, and closes."""
+        """Waits for the blocks of locks. It then has `timeout` to let calls finish and release the holds, and closes."""
         engine = self.engine
         try:
             while True:
@@ -120,22 +123,40 @@ class Keeper:
                 await wait_until(lambda: engine.serves_blocks or self._have_calls_ended(self._inside_callers), deadline)
                 if not engine.serves_blocks:
                     break
-            held = self.valid_holds()
+            held = set(self.valid_holds())
             for hold in held:
                 hold.end("the client was shut down")
             # Another thread may have entered a block just before its hold ended.
             await self._wait_for_blocks()
-            for hold in held:
-                if hold.is_owned and not hold.is_detached:
-                    hold.release()
             for hold in self.stranded:
                 hold.release_through(engine)
             self._is_releasing = True
-            await wait_until(lambda: engine.is_idle and not engine.updates, deadline)
+            await wait_until(lambda: self._drain(held) and not engine.updates, deadline)
         finally:
             await self.close()
 
+    def _drain(self, held: set[Hold]) -> bool:
+        """Releases and removes the holds that no block is using. Returns True if there is nothing left to wait for."""
+        for hold in held.difference(self.engine.blocks.copy()):
+            held.remove(hold)
+            if hold.is_owned and not hold.is_detached:
+                hold.release()
+        return self.engine.is_idle and not self.engine.blocks
+
     async def _wait_for_blocks(self) -> None:
+        """Outlasts the end of `asyncio.run`, which cancels this task together with the tasks of the blocks."""
+        is_cancelled = False
         while self.engine.serves_blocks:
+            if is_cancelled and not self._has_block_in_live_task():
+                raise asyncio.CancelledError
             self._signal_blocks()
-            await asyncio.sleep(_BLOCK_POLL)
+            try:
+                await asyncio.sleep(_BLOCK_POLL)
+            except asyncio.CancelledError:
+                if "call" in self.engine.stopped_kinds:
+                    raise
+                is_cancelled = True
+
+    def _has_block_in_live_task(self) -> bool:
+        """A block can outlive its task, for example in a generator. It may then never end."""
+        return any(isinstance(caller, asyncio.Task) and not caller.done() for caller in self.engine.blocks.values())
