@@ -43,7 +43,7 @@ func (k *leasedKey) tryPut(ctx context.Context) (revision uint64, err error) {
 	put.Lease = k.lease
 	branches := []Branch{If(Missing(k.key)).Then(put)}
 	if k.isShared {
-		branches = append(branches, If(Equals(k.key, *value)).Then(put))
+		branches = append(branches, If(Equals(k.key, *value), hasAnyLease(k.key)).Then(put))
 	}
 	done, err := k.client.Txn(ctx, branches...)
 	if errors.Is(err, ErrConflict) || errors.Is(err, ErrLost) {
@@ -93,8 +93,14 @@ func (k *leasedKey) awaitFree(ctx context.Context) error {
 			pair, revision, err = k.client.readPair(ctx, k.key)
 			return pair, err
 		})
-		if pair == nil || k.canShare(pair.Value) {
+		if pair == nil {
 			return err
+		}
+		if k.isShared {
+			found, err := outlast(ctx, k.client, func() (*keyExpiry, error) { return k.readExpiry(ctx) })
+			if err != nil || k.canShare(found) {
+				return err
+			}
 		}
 		k.validUntil.Store(0)
 		if err = k.awaitChange(ctx, revision); err != nil {

@@ -8,8 +8,13 @@ import (
 	wire "sundial.example/kv/gen/kv"
 )
 
-func (k *leasedKey) canShare(value []byte) bool {
-	return k.isShared && bytes.Equal(value, *k.value.current())
+// canShare is false for a key without a lease, which belongs to no registration even if it has the same value.
+func (k *leasedKey) canShare(found *keyExpiry) bool {
+	return found != nil && found.hasLease && bytes.Equal(found.value, *k.value.current())
+}
+
+func hasAnyLease(key string) Check {
+	return check(wire.KV_KEY_LEASE, wire.KV_NOT_EQUAL, Span{Start: key}, 0, nil)
 }
 
 // standBy waits while another process renews the shared key (rule 14.5). It returns true when the key must be taken
@@ -21,7 +26,7 @@ func (k *leasedKey) standBy(ctx context.Context) (mustTakeOver bool, _ error) {
 	for {
 		since := now()
 		found, err := outlast(ctx, k.client, func() (*keyExpiry, error) { return k.readExpiry(ctx) })
-		if found == nil || !k.canShare(found.value) {
+		if !k.canShare(found) {
 			return false, err
 		}
 		k.validUntil.Store(int64(since + found.left))

@@ -158,13 +158,16 @@ class RegisteredKey(Service):
             # If an earlier put was applied despite its error, its key would look like another owner's.
             await self._revoke(operation)
             pair, self._revision = await reads.get(operation, self._key)
-            if pair is not None and not self._can_share(pair.value):
-                return False
+            if pair is not None:
+                found = await read_expiry(operation, self._key) if self._is_shared else None
+                if found is None or not self._can_share(found):
+                    return False
             if await self._try_put(operation):
                 return True
 
-    def _can_share(self, value: bytes) -> bool:
-        return self._is_shared and value == self._value.current
+    def _can_share(self, found: KeyExpiry) -> bool:
+        """A key without a lease belongs to no registration, even if it has the same value."""
+        return found.has_lease and found.value == self._value.current
 
     async def _try_put(self, operation: Operation) -> bool:
         """Returns False if the key is taken, or if the new lease has already expired."""
@@ -180,7 +183,8 @@ class RegisteredKey(Service):
         put = op.put(self._key, value, lease=lease)
         branches = [Branch(when=[check.missing(self._key)], then=[put])]
         if self._is_shared:
-            branches.append(Branch(when=[check.equals(self._key, value)], then=[put]))
+            has_any_lease = kv.KvCheck(kv.KvField.KV_KEY_LEASE, kv.KvRelation.KV_NOT_EQUAL, self._key, b"", 0, b"")
+            branches.append(Branch(when=[check.equals(self._key, value), has_any_lease], then=[put]))
         try:
             self._revision = (await transact(operation, *branches)).revision
             await self._write_latest_value(operation, value)
@@ -211,7 +215,7 @@ class RegisteredKey(Service):
         while True:
             since = lease_clock()
             found = await self._read_expiry(operation)
-            if found is None or not self._can_share(found.value):
+            if found is None or not self._can_share(found):
                 return False
             self._revision = found.revision
             self._shared_until = since + found.left_ms / 1000

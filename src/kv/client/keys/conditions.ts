@@ -71,6 +71,12 @@ export class KvKeyCondition<Transaction, Value = Buffer> {
     return this.add({ field: KvField.KV_KEY_LEASE, relation: KvRelation.KV_EQUAL, number: 0, value });
   }
 
+  /** @internal Requires that the key is attached to a lease. */
+  hasAnyLease(): Transaction {
+    const relation = KvRelation.KV_NOT_EQUAL;
+    return this.add({ field: KvField.KV_KEY_LEASE, relation, number: 0, value: NO_VALUE });
+  }
+
   private ofValue(relation: KvRelation, value: KvInput<Value>): Transaction {
     return this.add({
       field: KvField.KV_VALUE,

@@ -163,16 +163,18 @@ export class KvRegistration<Value = Buffer> {
   private async waitForPredecessor(limits: KvCallOptions): Promise<void> {
     const { core } = this.store;
     const waitMs = Math.min(this.leased.ttlMs + EXPIRY_MARGIN_MS, TIMER_MAX_MS);
-    const read = (): Promise<KeyExpiry | undefined> =>
-      this.retry(limits, () => readExpiry(core, this.key, limits));
-    let before = await read();
+    let before = await this.readExpiry(limits);
     const freed = this.waitUntilFree(limits).then(() => true);
     while (!(await orTimeout(core.world, waitMs, freed))) {
-      const after = await read();
+      const after = await this.readExpiry(limits);
       if (after !== undefined && before !== undefined && !mayBeExpiring(before, after))
         throw new KvTakenError(`the key ${this.name} still has another owner: ${this.conflictText(after)}`);
       before = after;
     }
+  }
+
+  private readExpiry(limits: KvCallOptions): Promise<KeyExpiry | undefined> {
+    return this.retry(limits, () => readExpiry(this.store.core, this.key, limits));
   }
 
   private conflictText({ hasLease }: KeyExpiry): string {
@@ -212,7 +214,8 @@ export class KvRegistration<Value = Buffer> {
     try {
       const done = await leased.put((lease) => {
         const create = store.txn(limits).if(key).isMissing().put(key, value, { lease });
-        return (this.isShared ? create.else().if(key).is(value).put(key, value, { lease }) : create).commit();
+        if (!this.isShared) return create.commit();
+        return create.else().if(key).is(value).if(key).hasAnyLease().put(key, value, { lease }).commit();
       }, limits);
       await this.writeLatestValue(value, limits);
       return done.revision;
@@ -246,14 +249,16 @@ export class KvRegistration<Value = Buffer> {
     const { core } = this.store;
     for (;;) {
       const { pair, revision } = await this.retry(limits, () => readPair(core, this.key, limits));
-      if (pair === undefined || this.canShare(pair.value)) return;
+      if (pair === undefined) return;
+      if (this.isShared && this.canShare(await this.readExpiry(limits))) return;
       this.hasKey = false;
       await this.nextChange(revision, limits);
     }
   }
 
-  private canShare(value: Uint8Array): boolean {
-    return this.isShared && Buffer.compare(value, this.value.current) === 0;
+  /** A key without a lease belongs to no registration, even if it has the same value. */
+  private canShare(found: KeyExpiry | undefined): found is KeyExpiry {
+    return found?.hasLease === true && Buffer.compare(found.value, this.value.current) === 0;
   }
 
   /**
@@ -266,8 +271,8 @@ export class KvRegistration<Value = Buffer> {
     await core.outages.outlastFullStore({ ...limits, job: this.job }, () => this.leased.revoke(limits));
     for (;;) {
       const sentMs = core.world.bootMs();
-      const found = await this.retry(limits, () => readExpiry(core, this.key, limits));
-      if (found === undefined || !this.canShare(found.value)) return false;
+      const found = await this.readExpiry(limits);
+      if (!this.canShare(found)) return false;
       this.sharedUntilMs = sentMs + found.leftMs;
       const waitMs = found.leftMs - this.leased.ttlMs * TAKEOVER_PART;
       if (waitMs <= 0) return true;

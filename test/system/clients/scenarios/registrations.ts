@@ -107,6 +107,17 @@ export const REGISTRATION_SCENARIOS: Scenarios = {
     assert.not.match(unshared.log, /delete/);
   },
 
+  async "14.5: a key without a lease is not shared, even if it has the same value"({ drive, kv }) {
+    const [running, starting] = [drive(), drive()] as const;
+    await running.says("shared → -", `register web/permanent me ${LONG} → -`);
+    const { revision } = await kv.put("web/permanent", "me");
+    await repeatUntil(running, "losses", /^1$/);
+    await starting.says("shared → -", "register web/permanent me 2000 → error CONFLICT");
+    assert.match(starting.log, /it has no lease/);
+    await running.says("registered → false", "deregister → -");
+    assert.is((await kv.get("web/permanent"))?.modRevision, revision);
+  },
+
   async "14.4: a value that was refused is not put after a loss"({ drive, kv }) {
     const client = drive();
     await client.says(`register web/4 up ${LONG} → -`, "set-registered busy → -");
