@@ -25,6 +25,14 @@ type keyExpiry struct {
 	revision uint64
 }
 
+// mostLeft returns the most time that the key may have left. An etcd gateway rounds that time down to whole seconds.
+func (e *keyExpiry) mostLeft() time.Duration {
+	if e.left%time.Second == 0 {
+		return e.left + time.Second
+	}
+	return e.left
+}
+
 // mayBeExpiring does not compare the times of different terms, because an election can restart a TTL.
 func mayBeExpiring(before, after *keyExpiry) bool {
 	return after.term != before.term || after.left <= before.left-minExpiryProgress

@@ -8,6 +8,9 @@ import (
 	wire "sundial.example/kv/gen/kv"
 )
 
+// minStandBy is the shortest wait between two reads of a shared key that has not changed.
+const minStandBy = 200 * time.Millisecond
+
 // canShare is false for a key without a lease, which belongs to no registration even if it has the same value.
 func (k *leasedKey) canShare(found *keyExpiry) bool {
 	return found != nil && found.hasLease && bytes.Equal(found.value, *k.value.current())
@@ -31,12 +34,11 @@ func (k *leasedKey) standBy(ctx context.Context) (mustTakeOver bool, _ error) {
 		}
 		k.validUntil.Store(int64(since + found.left))
 		// A live owner renews the key before half of the TTL has passed.
-		wait := found.left - k.ttl/2
-		if wait <= 0 {
+		if found.mostLeft() <= k.ttl/2 {
 			return true, nil
 		}
 		round, cancel := context.WithCancel(ctx)
-		timer := time.AfterFunc(wait, cancel)
+		timer := time.AfterFunc(max(found.left-k.ttl/2, minStandBy), cancel)
 		err = k.awaitChange(round, found.revision)
 		isDue := !timer.Stop()
 		cancel()

@@ -25,6 +25,11 @@ class KeyExpiry:
     #: The revision of the store at which the key was read.
     revision: int = 0
 
+    @property
+    def most_left_ms(self) -> int:
+        """The most time that the key may have left. An etcd gateway rounds that time down to whole seconds."""
+        return self.left_ms + 1000 if self.left_ms % 1000 == 0 else self.left_ms
+
 
 async def read_expiry(operation: Operation, key: bytes) -> KeyExpiry | None:
     """Returns None if the key does not exist."""

@@ -35,6 +35,8 @@ _POLL_TIME = 5
 _RETRY_PAUSE = 0.5
 # A process takes over a shared key when this share of the TTL is left. A live owner renews it before that.
 _TAKEOVER_SHARE = 1 / 2
+# The shortest wait between two reads of a shared key that has not changed.
+_STANDBY_MIN = 0.2
 
 _logger = logging.getLogger("sundial")
 
@@ -219,9 +221,10 @@ class RegisteredKey(Service):
                 return False
             self._revision = found.revision
             self._shared_until = since + found.left_ms / 1000
-            wait = found.left_ms / 1000 - self._ttl * _TAKEOVER_SHARE
-            if wait <= 0:
+            takeover = self._ttl * _TAKEOVER_SHARE
+            if found.most_left_ms / 1000 <= takeover:
                 return True
+            wait = max(found.left_ms / 1000 - takeover, _STANDBY_MIN)
             await self._wait_for_change(operation, time.monotonic() + wait)
 
     async def _wait_for_change(self, operation: Operation, deadline: float) -> bool:
@@ -308,5 +311,8 @@ class RegistrationHandle(Generic[V]):
 
     @property
     def is_registered(self) -> bool:
-        """True while the key is known to exist. It is False after a loss, and after a whole TTL without a renewal."""
+        """True while the key is known to exist. It is False after a loss, and after a whole TTL without a renewal.
+
+        It is always False in a forked child, although the parent may keep the key. Read the key there instead.
+        """
         return self._key.is_registered

@@ -44,6 +44,11 @@ export async function readExpiry(
   );
 }
 
+/** Returns the most time that the key may have left. An etcd gateway rounds that time down to whole seconds. */
+export function mostLeftMs({ leftMs }: KeyExpiry): number {
+  return leftMs % 1_000 === 0 ? leftMs + 1_000 : leftMs;
+}
+
 /** Whether the key's owner may be dead. Times of different terms are not comparable, because an election can restart a TTL. */
 export function mayBeExpiring(before: KeyExpiry, after: KeyExpiry): boolean {
   return after.term !== before.term || after.leftMs <= before.leftMs - PROGRESS_MIN_MS;

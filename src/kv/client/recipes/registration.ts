@@ -13,7 +13,7 @@ import type { KvInput } from "../keys/codecs.ts";
 import { readPair } from "../keys/get-many.ts";
 import type { Scope } from "../keys/scope.ts";
 import { DEFAULT_TTL_MS, TIMER_MAX_MS } from "../locks/lock-waiter.ts";
-import { type KeyExpiry, mayBeExpiring, readExpiry } from "./key-expiry.ts";
+import { type KeyExpiry, mayBeExpiring, mostLeftMs, readExpiry } from "./key-expiry.ts";
 import { LatestValue } from "./latest-value.ts";
 import { LeasedKey, type Pair } from "./leased-key.ts";
 import type { Store } from "./store.ts";
@@ -41,6 +41,8 @@ export interface KvRegisterOptions extends KvCallOptions {
 
 /** A process takes over a shared key when this fraction of the TTL is left. A live owner renews it before that. */
 const TAKEOVER_PART = 1 / 2;
+/** The shortest wait between two reads of a shared key that has not changed. */
+const STANDBY_MIN_MS = 200;
 /** How long to wait for an earlier owner's key beyond the TTL, because leases can expire late. */
 const EXPIRY_MARGIN_MS = 3_000;
 
@@ -274,8 +276,9 @@ export class KvRegistration<Value = Buffer> {
       const found = await this.readExpiry(limits);
       if (!this.canShare(found)) return false;
       this.sharedUntilMs = sentMs + found.leftMs;
-      const waitMs = found.leftMs - this.leased.ttlMs * TAKEOVER_PART;
-      if (waitMs <= 0) return true;
+      const takeoverMs = this.leased.ttlMs * TAKEOVER_PART;
+      if (mostLeftMs(found) <= takeoverMs) return true;
+      const waitMs = Math.max(found.leftMs - takeoverMs, STANDBY_MIN_MS);
       const waiting = core.lifecycle.controller(this.signal);
       const changed = this.nextChange(found.revision, { signal: waiting.signal });
       await orTimeout(core.world, Math.min(waitMs, TIMER_MAX_MS), changed).finally(() => waiting.abort());

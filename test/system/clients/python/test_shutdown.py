@@ -4,8 +4,9 @@ import asyncio
 import contextlib
 import unittest
 
-import sundial
 from support import ADDRESS, LONG
+
+import sundial
 
 
 class Shutdown(unittest.TestCase):

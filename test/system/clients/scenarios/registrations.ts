@@ -91,8 +91,13 @@ export const REGISTRATION_SCENARIOS: Scenarios = {
     };
     await takeover(async () => third.signal("SIGKILL"));
     await first.says("registered → true", "losses → 0");
+    await second.says("deregister → -");
+    await eventually("no handover is pending", async () => {
+      const entry = await kv.entry("web/shared");
+      return entry?.lease?.ttlMs === 4_000 || undefined;
+    });
     // The newest process always has the key's lease.
-    await second.says("deregister → -", "register web/shared me 4000 → -");
+    await second.says("register web/shared me 4000 → -");
     await takeover(() => second.says("shutdown → -"));
     await first.says("registered → true", "losses → 0");
     const { revision: kept } = await kv.put("web/shared-start", "");
