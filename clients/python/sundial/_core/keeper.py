@@ -114,7 +114,7 @@ class Keeper:
         return all(operation.kind != "call" for operation in self.engine.operations.copy())
 
     async def _finish(self, timeout: float) -> None:
-        """Waits for the blocks of locks. It then has `timeout` to let calls finish and release the holds, and closes."""
+        """Waits for the lock blocks. It then has `timeout` to let calls finish and release the holds, and closes."""
         engine = self.engine
         try:
             while True:
