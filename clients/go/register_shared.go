@@ -8,8 +8,16 @@ import (
 	wire "sundial.example/kv/gen/kv"
 )
 
-func (k *leasedKey) canShare(value []byte) bool {
-	return k.isShared && bytes.Equal(value, *k.value.current())
+// minStandBy is the shortest wait between two reads of a shared key that has not changed.
+const minStandBy = 200 * time.Millisecond
+
+// canShare is false for a key without a lease, which belongs to no registration even if it has the same value.
+func (k *leasedKey) canShare(found *keyExpiry) bool {
+	return found != nil && found.hasLease && bytes.Equal(found.value, *k.value.current())
+}
+
+func hasAnyLease(key string) Check {
+	return check(wire.KV_KEY_LEASE, wire.KV_NOT_EQUAL, Span{Start: key}, 0, nil)
 }
 
 // standBy waits while another process renews the shared key (rule 14.5). It returns true when the key must be taken
@@ -21,17 +29,16 @@ func (k *leasedKey) standBy(ctx context.Context) (mustTakeOver bool, _ error) {
 	for {
 		since := now()
 		found, err := outlast(ctx, k.client, func() (*keyExpiry, error) { return k.readExpiry(ctx) })
-		if found == nil || !k.canShare(found.value) {
+		if !k.canShare(found) {
 			return false, err
 		}
 		k.validUntil.Store(int64(since + found.left))
 		// A live owner renews the key before half of the TTL has passed.
-		wait := found.left - k.ttl/2
-		if wait <= 0 {
+		if found.mostLeft() <= k.ttl/2 {
 			return true, nil
 		}
 		round, cancel := context.WithCancel(ctx)
-		timer := time.AfterFunc(wait, cancel)
+		timer := time.AfterFunc(max(found.left-k.ttl/2, minStandBy), cancel)
 		err = k.awaitChange(round, found.revision)
 		isDue := !timer.Stop()
 		cancel()

@@ -35,6 +35,8 @@ _POLL_TIME = 5
 _RETRY_PAUSE = 0.5
 # A process takes over a shared key when this share of the TTL is left. A live owner renews it before that.
 _TAKEOVER_SHARE = 1 / 2
+# The shortest wait between two reads of a shared key that has not changed.
+_STANDBY_MIN = 0.2
 
 _logger = logging.getLogger("sundial")
 
@@ -158,13 +160,16 @@ class RegisteredKey(Service):
             # If an earlier put was applied despite its error, its key would look like another owner's.
             await self._revoke(operation)
             pair, self._revision = await reads.get(operation, self._key)
-            if pair is not None and not self._can_share(pair.value):
-                return False
+            if pair is not None:
+                found = await read_expiry(operation, self._key) if self._is_shared else None
+                if found is None or not self._can_share(found):
+                    return False
             if await self._try_put(operation):
                 return True
 
-    def _can_share(self, value: bytes) -> bool:
-        return self._is_shared and value == self._value.current
+    def _can_share(self, found: KeyExpiry) -> bool:
+        """A key without a lease belongs to no registration, even if it has the same value."""
+        return found.has_lease and found.value == self._value.current
 
     async def _try_put(self, operation: Operation) -> bool:
         """Returns False if the key is taken, or if the new lease has already expired."""
@@ -180,7 +185,8 @@ class RegisteredKey(Service):
         put = op.put(self._key, value, lease=lease)
         branches = [Branch(when=[check.missing(self._key)], then=[put])]
         if self._is_shared:
-            branches.append(Branch(when=[check.equals(self._key, value)], then=[put]))
+            has_any_lease = kv.KvCheck(kv.KvField.KV_KEY_LEASE, kv.KvRelation.KV_NOT_EQUAL, self._key, b"", 0, b"")
+            branches.append(Branch(when=[check.equals(self._key, value), has_any_lease], then=[put]))
         try:
             self._revision = (await transact(operation, *branches)).revision
             await self._write_latest_value(operation, value)
@@ -211,13 +217,14 @@ class RegisteredKey(Service):
         while True:
             since = lease_clock()
             found = await self._read_expiry(operation)
-            if found is None or not self._can_share(found.value):
+            if found is None or not self._can_share(found):
                 return False
             self._revision = found.revision
             self._shared_until = since + found.left_ms / 1000
-            wait = found.left_ms / 1000 - self._ttl * _TAKEOVER_SHARE
-            if wait <= 0:
+            takeover = self._ttl * _TAKEOVER_SHARE
+            if found.most_left_ms / 1000 <= takeover:
                 return True
+            wait = max(found.left_ms / 1000 - takeover, _STANDBY_MIN)
             await self._wait_for_change(operation, time.monotonic() + wait)
 
     async def _wait_for_change(self, operation: Operation, deadline: float) -> bool:
@@ -304,5 +311,8 @@ class RegistrationHandle(Generic[V]):
 
     @property
     def is_registered(self) -> bool:
-        """True while the key is known to exist. It is False after a loss, and after a whole TTL without a renewal."""
+        """True while the key is known to exist. It is False after a loss, and after a whole TTL without a renewal.
+
+        It is always False in a forked child, although the parent may keep the key. Read the key there instead.
+        """
         return self._key.is_registered

@@ -91,8 +91,13 @@ export const REGISTRATION_SCENARIOS: Scenarios = {
     };
     await takeover(async () => third.signal("SIGKILL"));
     await first.says("registered → true", "losses → 0");
+    await second.says("deregister → -");
+    await eventually("no handover is pending", async () => {
+      const entry = await kv.entry("web/shared");
+      return entry?.lease?.ttlMs === 4_000 || undefined;
+    });
     // The newest process always has the key's lease.
-    await second.says("deregister → -", "register web/shared me 4000 → -");
+    await second.says("register web/shared me 4000 → -");
     await takeover(() => second.says("shutdown → -"));
     await first.says("registered → true", "losses → 0");
     const { revision: kept } = await kv.put("web/shared-start", "");
@@ -105,6 +110,17 @@ export const REGISTRATION_SCENARIOS: Scenarios = {
     await unshared.says("result → error CONFLICT");
     assert.match(unshared.log, /a running process renews it.*shared/i);
     assert.not.match(unshared.log, /delete/);
+  },
+
+  async "14.5: a key without a lease is not shared, even if it has the same value"({ drive, kv }) {
+    const [running, starting] = [drive(), drive()] as const;
+    await running.says("shared → -", `register web/permanent me ${LONG} → -`);
+    const { revision } = await kv.put("web/permanent", "me");
+    await repeatUntil(running, "losses", /^1$/);
+    await starting.says("shared → -", "register web/permanent me 2000 → error CONFLICT");
+    assert.match(starting.log, /it has no lease/);
+    await running.says("registered → false", "deregister → -");
+    assert.is((await kv.get("web/permanent"))?.modRevision, revision);
   },
 
   async "14.4: a value that was refused is not put after a loss"({ drive, kv }) {
