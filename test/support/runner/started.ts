@@ -5,6 +5,16 @@ const NFS_PROCESS = ["src/cli/nfsd-ts/program.ts", "src/nfs/process/nfs-director
 const RPCBIND = "src/cli/rpcbind-ts/program.ts";
 const RPCINFO = "src/cli/rpcinfo-ts/program.ts";
 const TOOLKIT = "src/oncrpc/index.ts";
+const ENTRY_POINTS = [
+  "src/kv/index.ts",
+  "src/xdr/index.ts",
+  "src/rpcgen/index.ts",
+  "src/gssapi/index.ts",
+  "src/json/index.ts",
+  "src/nfs/index.ts",
+  "src/rpcbind/index.ts",
+  TOOLKIT,
+];
 
 /**
  * What modules of the tests run without importing it: programs of `bin/` and `dist/` by the source that they begin with,
@@ -82,6 +92,11 @@ export const STARTED: Readonly<Record<string, readonly string[]>> = {
   "test/system/ops/ops.test.ts": [KV_SERVER, KV_CLIENT],
   "test/system/ops/pods.ts": [KV_SERVER, KV_CLIENT],
   "test/system/package/debian.check.ts": [KV_SERVER, KV_CLIENT],
+  "test/system/package/managers.check.ts": [KV_SERVER, KV_CLIENT, "src/kv/index.ts", TOOLKIT],
+  "test/system/package/windows.check.ts": [KV_SERVER, KV_CLIENT, "src/kv/index.ts", TOOLKIT],
+  "test/system/compatibility/tasks/run-tasks.ts": [KV_SERVER, KV_CLIENT, "src/kv/index.ts", TOOLKIT],
+  "test/system/compatibility/types.test.ts": ENTRY_POINTS,
+  "test/system/released/gateway.test.ts": [KV_SERVER],
   "test/system/package/npm-routes.check.ts": [KV_SERVER, KV_CLIENT],
   "test/system/package/three-servers.ts": [KV_SERVER, KV_CLIENT],
   "test/system/released/certified.ts": [KV_CLIENT],
@@ -103,16 +118,7 @@ export const STARTED: Readonly<Record<string, readonly string[]>> = {
   ],
   "test/system/released/replacement.test.ts": [KV_SERVER],
   "test/system/released/secret.test.ts": [KV_SERVER],
-  "test/system/released/types.test.ts": [
-    "src/kv/index.ts",
-    "src/xdr/index.ts",
-    "src/rpcgen/index.ts",
-    "src/gssapi/index.ts",
-    "src/json/index.ts",
-    "src/nfs/index.ts",
-    "src/rpcbind/index.ts",
-    TOOLKIT,
-  ],
+  "test/system/released/types.test.ts": ENTRY_POINTS,
   "test/rpcgen/command-line.test.ts": ["src/cli/rpcgen-ts/program.ts"],
   "test/embedded/application.ts": [EMBEDDED_SERVER, "src/embedded/index.ts"],
   "test/embedded/embedded.test.ts": [EMBEDDED_SERVER],
