@@ -16,6 +16,7 @@ import {
   type KvHeader,
   type KvListArgs,
   type KvListRes,
+  type KvMembersArgs,
   type KvMembersRes,
   type KvMoveLeaderArgs,
   type KvMoveLeaderRes,
@@ -265,13 +266,16 @@ export class FakeKvServer
     return this.carryOut(run, (result) => ({ header: this.header, result }));
   }
 
-  members(): Promise<KvMembersRes> {
+  members(_args: KvMembersArgs, { caller }: CallContext): Promise<KvMembersRes> {
     this.saw("KV_MEMBERS");
     const run = (): KvMembersRes => ({
       header: this.header,
       result: { status: KvStatus.KV_OK, ok: this.membership.now },
     });
-    return this.carryOut(run, (result) => ({ header: this.header, result }));
+    // A survey asks for the status on another connection, which a hang-up would hit or miss by chance.
+    const hangUp = (): void =>
+      this.rpc.closeConnections((one) => (one.caller === caller ? "a fault" : undefined));
+    return this.carryOut(run, (result) => ({ header: this.header, result }), hangUp);
   }
 
   changeMembers({ change }: KvChangeMembersArgs): Promise<KvChangeMembersRes> {
@@ -458,6 +462,7 @@ export class FakeKvServer
   private async carryOut<Res>(
     run: () => Res,
     refuse: (result: { status: Failure; message: string }) => Res,
+    hangUp: () => void = () => this.hangUp(),
   ): Promise<Res> {
     const fault = this.faultOf.get(this.calls.at(-1)!) ?? this.faults.shift() ?? this.fault();
     if (fault === undefined) return run();
@@ -469,7 +474,7 @@ export class FakeKvServer
       case "silence":
         return new Promise(() => {});
       case "hang-up":
-        this.hangUp();
+        hangUp();
         return new Promise(() => {});
       case "throw":
         throw new Error("the fake server is told to fail");
