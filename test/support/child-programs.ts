@@ -6,6 +6,9 @@ export const ROOT: string = join(dirname(fileURLToPath(import.meta.url)), "..", 
 export const KV_SERVER: string = join(ROOT, "bin", "kv_server");
 export const KV_CLIENT: string = join(ROOT, "bin", "kv_client");
 
+/** Programs do not inherit NODE_OPTIONS, except for the startup snapshot that `.ci/run` makes. */
+export const NODE_OPTIONS: string = /--snapshot-blob=\S+/.exec(process.env["NODE_OPTIONS"] ?? "")?.[0] ?? "";
+
 export interface ProgramOptions {
   readonly cwd?: string;
   readonly env?: Readonly<Record<string, string>>;
@@ -48,7 +51,7 @@ export function start(command: readonly string[], options: ProgramOptions = {}):
   const [file, ...args] = hasSetpriv ? ["setpriv", "--pdeathsig", "KILL", "--", ...command] : command;
   const child = spawn(file!, args, {
     cwd: options.cwd,
-    env: { ...process.env, NODE_OPTIONS: "", ...options.env },
+    env: { ...process.env, NODE_OPTIONS, ...options.env },
     stdio: ["ignore", "pipe", "pipe"],
   });
   if (child.pid === undefined) throw new Error(`${command.join(" ")} does not start`);

@@ -13,7 +13,7 @@ import { BUILD, RELEASE, RELEASE_COMMIT } from "../compared.ts";
 import { TEST_EDITS, type TestEdit } from "../differences.ts";
 import { objectionTo } from "../justification.ts";
 import { alteredSince, extract } from "./git.ts";
-import { buildMixedTree, FROM_RELEASE, KERNEL_LAUNCHER } from "./mixed-tree.ts";
+import { buildMixedTree, FROM_RELEASE, LAUNCHERS } from "./mixed-tree.ts";
 import { publicTests, withoutRepeated } from "./selection.ts";
 
 function applyEdit(tree: string, edit: TestEdit): void {
@@ -32,7 +32,7 @@ function chosenTests(tests: readonly string[], args: readonly string[]): string[
     return tests.filter((file) => args.length === 0 || args.some((part) => file.includes(part)));
   const released = scratchDirectory();
   extract(RELEASE_COMMIT, FROM_RELEASE, released);
-  const altered = alteredSince(RELEASE_COMMIT, FROM_RELEASE).filter((file) => file !== KERNEL_LAUNCHER);
+  const altered = alteredSince(RELEASE_COMMIT, FROM_RELEASE).filter((file) => !LAUNCHERS.includes(file));
   return withoutRepeated(tests, altered, released);
 }
 

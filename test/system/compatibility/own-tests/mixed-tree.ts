@@ -23,8 +23,14 @@ export const FROM_RELEASE: readonly string[] = [
 ];
 /** `dist` comes last, because the release's test runner rebuilds it if it is older than `src`. */
 const FROM_BUILD = ["package.json", "bin", "clients", "page", "man", "src", "dist"];
-/** Boots the virtual machine of the NFS tests, and asserts nothing. The release's version needs a statically linked Node.js. */
-export const KERNEL_LAUNCHER = "test/nfs/kernel/kernel-client.sh";
+/**
+ * These start programs and the virtual machine of the NFS tests, and assert nothing. Today's versions are used, because the
+ * release's do not suit conda-forge's Node.js, which is linked dynamically and has no startup snapshot.
+ */
+export const LAUNCHERS: readonly string[] = [
+  "test/support/child-programs.ts",
+  "test/nfs/kernel/kernel-client.sh",
+];
 /** The folder for the release's own `src`. */
 const RELEASED = "released";
 
@@ -37,7 +43,7 @@ export async function buildMixedTree(tree: string, commit: string, build: string
   extract(commit, FROM_RELEASE, tree);
   extract(commit, ["src"], join(tree, RELEASED));
   for (const name of FROM_BUILD) cpSync(join(build, name), join(tree, name), { recursive: true });
-  cpSync(join(ROOT, KERNEL_LAUNCHER), join(tree, KERNEL_LAUNCHER));
+  for (const path of LAUNCHERS) cpSync(join(ROOT, path), join(tree, path));
   symlinkSync(join(ROOT, "node_modules"), join(tree, "node_modules"));
 
   // Nothing is written until all files are planned, because `PublicNames` loads the release's source on demand.

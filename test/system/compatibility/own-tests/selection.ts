@@ -23,6 +23,8 @@ const NAMED_PATH = /"(?:\.{1,2}\/)*([\w-]+(?:[./][\w-]+)+)\/?"/g;
 
 /** Each test file that today's suite repeats has its turn once in so many runs. */
 const TURNS = 40;
+/** The same scenarios in each of the four clients, which take minutes. */
+const SCENARIOS = /^test\/system\/clients\/(go|python|python-asyncio|typescript)\.test\.ts$/;
 
 /** The test files that use only public entry points and commands. */
 export function publicTests(internals: InternalImports): string[] {
@@ -38,7 +40,7 @@ export function publicTests(internals: InternalImports): string[] {
 
 /**
  * Leaves out the files whose assertions today's suite runs word for word. A few of those remain, in turn, because they
- * depend on shared helpers that may have changed.
+ * depend on shared helpers that may have changed. The clients take turns with their scenarios, even if those have changed.
  *
  * @param altered  the release's files that have been modified or deleted
  * @param released  a directory with the release's unchanged files
@@ -55,8 +57,13 @@ export function withoutRepeated(
     const inputs = inputsOf(test, released);
     return !rewritten.some((file) => inputs.some((input) => `/${file}/`.includes(`/${input}/`)));
   });
-  const inTurnNow = inTurn(repeated, TURNS);
-  return tests.filter((file) => !repeated.includes(file) || inTurnNow.includes(file));
+  const changed = tests.filter((test) => !repeated.includes(test));
+  const chosen = [
+    ...inTurn(repeated, TURNS),
+    ...inTurn(changed.filter((test) => SCENARIOS.test(test))),
+    ...changed.filter((test) => !SCENARIOS.test(test)),
+  ];
+  return chosen.sort();
 }
 
 /** Returns a test's own modules, and the paths that they name, such as a guide or a folder of Python tests. */
