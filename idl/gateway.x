@@ -10,9 +10,13 @@
  *     ending/HEX      empty, bound to the lease with this id, which has lost its last key and accepts no new keys
  *     epoch           a gateway_epoch; written before the first lock, and replaced after each snapshot restore
  *     grace           a gateway_grace, bound to a lease that ends the grace period after a restore
+ *     validity/MS     empty, bound to a lease; while it exists, a lock can have a valid_ms of up to MS (decimal)
  *     secret          random bytes, from which the session and lease for an Idempotency-Key are derived
  *     progress        empty; written so that a watch passes the revisions that a gRPC proxy's namespace hides
  */
+
+/* The cap on valid_ms and the length of the grace period, unless a validity record raises both. It can never be lowered. */
+const GATEWAY_VALIDITY_MS = 60000;
 
 /* The last write of a session. It is put by the transaction that writes, so its mod_revision is that of the write. */
 struct gateway_write {

@@ -6,9 +6,11 @@ import { type Command, Option } from "commander";
 import { describeSystemError } from "../../base/system-error.ts";
 import type { EtcdOptions } from "../../kv/etcd/client.ts";
 import type { EtcdTls } from "../../kv/etcd/dial.ts";
+import { GATEWAY_VALIDITY_MS } from "../../kv/gen/gateway.ts";
 import { KvServerError } from "../../kv/platform/server-error.ts";
 import { formatAddress, parseAddress } from "../../oncrpc/address.ts";
 import { RpcAddressError } from "../../oncrpc/errors.ts";
+import { integerParser } from "../command-line.ts";
 
 export interface EtcdFlags {
   readonly engine: "sundial" | "etcd";
@@ -18,7 +20,11 @@ export interface EtcdFlags {
   readonly etcdKey?: string;
   readonly etcdUser?: string;
   readonly etcdPassword?: string;
+  readonly etcdLockValidityMs?: number;
 }
+
+/** The highest value of `--etcd-lock-validity-ms`. A restore of etcd then pauses all locks for a day. */
+const LOCK_VALIDITY_MAX_MS = 86_400_000;
 
 const MEMBER_FLAGS: readonly string[] = [
   "--id",
@@ -53,7 +59,13 @@ export function addEtcdFlags(program: Command): Command {
     .option("--etcd-cert <file>", "client certificate for etcd (env: ETCDCTL_CERT)")
     .option("--etcd-key <file>", "private key for --etcd-cert (env: ETCDCTL_KEY)")
     .option("--etcd-user <name[:password]>", "etcd user name (env: ETCDCTL_USER)")
-    .option("--etcd-password <password>", "password for --etcd-user (env: ETCDCTL_PASSWORD)");
+    .option("--etcd-password <password>", "password for --etcd-user (env: ETCDCTL_PASSWORD)")
+    .option(
+      "--etcd-lock-validity-ms <ms>",
+      "longest time that a lock stays valid without a renewal, and the pause of all locks after a restore of etcd; all gateways use the highest value among them; upgrade them all first",
+      integerParser(GATEWAY_VALIDITY_MS, LOCK_VALIDITY_MAX_MS),
+      GATEWAY_VALIDITY_MS,
+    );
 }
 
 /**

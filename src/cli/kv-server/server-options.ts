@@ -123,7 +123,11 @@ export function gatewayOptions(flags: ServerFlags): Omit<EtcdGatewayOptions, "on
     flags,
     flags.certs === undefined ? formatAddress(flags.host, port) : undefined,
   );
-  return { etcd: etcdOptions(flags, process.env), ...portOptions(flags, advertise) };
+  return {
+    etcd: etcdOptions(flags, process.env),
+    lockValidityMs: flags.etcdLockValidityMs,
+    ...portOptions(flags, advertise),
+  };
 }
 
 function portOptions(flags: ServerFlags, advertise: string): Omit<PortOptions, "onEvent"> {

@@ -26,6 +26,7 @@ import { type EtcdEvent, EtcdHealth } from "./health.ts";
 import { KeyLeases } from "./key-leases.ts";
 import { KeyedMutex } from "./keyed-mutex.ts";
 import { etcdLeaseAnswers } from "./leases.ts";
+import { LockValidity } from "./lock-validity.ts";
 import { LockWaiters } from "./lock-waiters.ts";
 import { lockAnswers, lockWaitAnswers } from "./locks.ts";
 import { EtcdMembers } from "./members.ts";
@@ -43,6 +44,7 @@ import type { WriterParts } from "./writer.ts";
 
 export interface EtcdEngineOptions {
   readonly etcd: EtcdOptions;
+  readonly lockValidityMs?: number | undefined;
   readonly requestTimeoutMs: number;
   readonly limits: KvLimits;
   readonly watchersLimit: number;
@@ -73,7 +75,8 @@ export class EtcdEngine implements KnownRights {
     const waits = new Waits(options.watchersLimit);
     const watchers = new EtcdWatchers({ ...basics, random }, waits, limits.rangeBytes);
     const leases = new OwnLeases(etcd, random);
-    const restores = new RestoreGuard(forRenewals, leases);
+    const validity = new LockValidity(forRenewals, leases, options.lockValidityMs);
+    const restores = new RestoreGuard(forRenewals, leases, validity);
     const parts = {
       ...basics,
       waits,
@@ -83,6 +86,7 @@ export class EtcdEngine implements KnownRights {
       random,
       leases,
       restores,
+      validity,
       keyLeases: new KeyLeases(basics),
       mutex: new KeyedMutex(),
     };
@@ -96,7 +100,7 @@ export class EtcdEngine implements KnownRights {
       ...transactionAnswers(parts),
       ...etcdLeaseAnswers(forRenewals),
       ...lockAnswers(parts, parts.lockWaiters),
-      ...lockWaitAnswers({ ...forRenewals, leases, restores }, parts.lockWaiters, waits),
+      ...lockWaitAnswers({ ...forRenewals, leases, restores, validity }, parts.lockWaiters, waits),
       ...etcdAccessAnswers(parts),
       ...clusterAnswers(parts),
       ...logAnswers(parts, limits),

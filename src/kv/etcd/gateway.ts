@@ -7,6 +7,8 @@ import type { EtcdEvent } from "./health.ts";
 
 export interface EtcdGatewayOptions extends PortOptions {
   readonly etcd: EtcdOptions;
+  /** The cap on a lock's `valid_ms`, and the length of the grace period after a restore. See `LockValidity`. */
+  readonly lockValidityMs?: number | undefined;
   readonly onEvent: (event: PortEvent | EtcdEvent) => void;
 }
 

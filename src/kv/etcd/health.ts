@@ -126,6 +126,15 @@ export class EtcdHealth {
     }
   }
 
+  private async refreshValidity(): Promise<void> {
+    try {
+      await this.parts.validity.refresh(this.parts.etcd.newCall());
+    } catch (error) {
+      // The next check tries again. Until then, the gateway promises only what the known records cover.
+      if (!(error instanceof Refused)) throw error;
+    }
+  }
+
   private warnIfUntested(version: string): void {
     if (traitsOf(version).isTested) return;
     this.warnOnce(
@@ -157,7 +166,10 @@ export class EtcdHealth {
 
   private async report(failure: EtcdError | undefined): Promise<void> {
     const cluster = await this.parts.members.look();
-    if (failure === undefined) await this.checkForRestore();
+    if (failure === undefined) {
+      await this.checkForRestore();
+      await this.refreshValidity();
+    }
     if (this.isStopped) return;
     for (const version of cluster.versions) this.warnIfUntested(version);
     if (this.parts.etcd.endpoints.some(({ isProxyWithPassword }) => isProxyWithPassword))

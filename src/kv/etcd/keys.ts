@@ -58,6 +58,23 @@ export function endingKey(leaseId: string): Buffer {
   return keyOfLease("ending", leaseId);
 }
 
+/** Returns the key that records a raised cap on a lock's `valid_ms`. See `LockValidity`. */
+export function validityKey(validMs: number): Buffer {
+  return Buffer.from(`${PREFIX}validity/${validMs}`);
+}
+
+/** The range of all keys that `validityKey` returns. */
+export const VALIDITIES: EtcdRange = {
+  key: Buffer.from(`${PREFIX}validity/`),
+  rangeEnd: endOfPrefix(Buffer.from(`${PREFIX}validity/`)),
+};
+
+/** Returns the milliseconds in a key of `VALIDITIES`, or undefined if no gateway has written the key. */
+export function validityIn(key: Uint8Array): number | undefined {
+  const text = toLatin1(key.subarray(VALIDITIES.key.length));
+  return /^\d{1,10}$/.test(text) ? Number(text) : undefined;
+}
+
 function keyOfLease(folder: string, leaseId: string): Buffer {
   return Buffer.from(`${PREFIX}${folder}/${BigInt(leaseId).toString(16).padStart(16, "0")}`);
 }

@@ -10,14 +10,16 @@ import { isPresent } from "./compares.ts";
 import { unless } from "./errors.ts";
 import type { EtcdCall } from "./etcd-call.ts";
 import { mapInBatches } from "./leases.ts";
-import { isOwnLease, type OwnLeases } from "./own-leases.ts";
+import type { LockValidity } from "./lock-validity.ts";
+import { isOwnLease, type OwnLeases, ttlSeconds } from "./own-leases.ts";
 import { LEASE_LEASES, LEASE_TIME_TO_LIVE, TXN } from "./protocol.ts";
-import { GRACE_MS, type GracePeriod, type RestoreGuard } from "./restore-guard.ts";
+import type { GracePeriod, RestoreGuard } from "./restore-guard.ts";
 
 export interface BarrierParts {
   readonly etcd: EtcdClient;
   readonly leases: OwnLeases;
   readonly restores: RestoreGuard;
+  readonly validity: LockValidity;
 }
 
 /** The value of a barrier, which clients show as the lock's holder. */
@@ -25,14 +27,19 @@ const BARRIER_VALUE = Buffer.from("nobody (etcd was restored)");
 /** Gateways compute the end of a grace period up to a second apart. A barrier outlasts all their estimates. */
 const BARRIER_MARGIN_MS = 1_000;
 
-export const LOCKS_PAUSED: KvLockResult = refusal(
-  KvStatus.KV_CONFLICT,
-  "etcd was restored, and an earlier holder may still be working; try again in a minute",
-);
 const LOST_IN_RESTORE: KvLockResult = refusal(
   KvStatus.KV_GONE,
   "the place in the queue is lost, because etcd was restored",
 );
+
+/** Returns the response to a request for a lock that does not want to wait for the end of the grace period. */
+export function locksPaused({ etcd }: BarrierParts, { endsMs }: GracePeriod): KvLockResult {
+  const seconds = Math.max(1, ttlSeconds(endsMs - etcd.clock.nowMs()));
+  return refusal(
+    KvStatus.KV_CONFLICT,
+    `etcd was restored, and an earlier holder may still be working; try again in ${seconds} s`,
+  );
+}
 
 /** Grants a lease for the rest of the grace period, and returns the operation that makes `key` a barrier. */
 export async function barrierAt(
@@ -56,7 +63,7 @@ export async function shortenVoidEntries(parts: BarrierParts, grace: GracePeriod
     const call = etcd.newCall();
     const { ttl, keys } = await etcd.ask(call, "repeatable", LEASE_TIME_TO_LIVE, { id, keys: true });
     const [key] = keys;
-    if (key === undefined || Number(ttl) * 1_000 <= GRACE_MS) return;
+    if (key === undefined || Number(ttl) * 1_000 <= grace.lengthMs) return;
     const isOld = { key, target: "CREATE", result: "LESS", createRevision: grace.revision } as const;
     const success = [await barrierAt(parts, call, key, grace)];
     await etcd.ask(call, "repeatable", TXN, { compare: [isPresent(key), isOld], success });
@@ -79,7 +86,7 @@ export async function promised(
   const { place, held, ticket, validMs } = result.ok;
   const grace = await parts.restores.grace(call);
   if (grace === undefined || grace.keepsHolders || (!held && ticket > grace.revision))
-    return { ...result, ok: { ...result.ok, validMs: Math.min(validMs, GRACE_MS) } };
+    return { ...result, ok: { ...result.ok, validMs: Math.min(validMs, parts.validity.capMs) } };
   const success = [await barrierAt(parts, call, place, grace)];
   await parts.etcd.ask(call, "renewal", TXN, { compare: [isPresent(place)], success });
   return LOST_IN_RESTORE;

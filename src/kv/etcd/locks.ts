@@ -27,13 +27,12 @@ import { unless } from "./errors.ts";
 import { type EtcdCall, withTimeoutSignal } from "./etcd-call.ts";
 import { counterKey, NO_KEY, requireOrdinary } from "./keys.ts";
 import { keepAlive } from "./leases.ts";
-import { type BarrierParts, barrierAt, LOCKS_PAUSED, promised } from "./lock-barriers.ts";
+import { type BarrierParts, barrierAt, locksPaused, promised } from "./lock-barriers.ts";
 import { holderOfAny } from "./lock-entries.ts";
 import type { LockWaiter, LockWaiters } from "./lock-waiters.ts";
 import { isOwnLease } from "./own-leases.ts";
 import { pairsIn } from "./pair.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";
-import { GRACE_MS } from "./restore-guard.ts";
 import type { Waits } from "./waits.ts";
 import { type EtcdWrite, WriteOnce, type WriterParts } from "./writer.ts";
 
@@ -70,7 +69,7 @@ export function lockWaitAnswers(
         waiter = waiters.add(result.ok, renewed.lease);
         validMs = result.ok.validMs;
       } else {
-        validMs = Math.min(await waiters.renew(waiter), GRACE_MS);
+        validMs = Math.min(await waiters.renew(waiter), parts.validity.capMs);
         if (validMs === 0) return LOST;
       }
       context.reservation?.executed();
@@ -124,7 +123,7 @@ function placeFor(
       const outerHolder = await holderOfAny(reader, queuesAround(name));
       if (outerHolder !== undefined) return insideQueue(outerHolder);
       const grace = await parts.restores.knownGrace(call);
-      if (grace !== undefined && onlyIfFree) return LOCKS_PAUSED;
+      if (grace !== undefined && onlyIfFree) return locksPaused(parts, grace);
       // An entry that has joined during the grace period is a barrier, or stood behind one.
       const needsBarrier = grace !== undefined && (first?.createRevision ?? 0) < grace.revision;
       const barriers = needsBarrier

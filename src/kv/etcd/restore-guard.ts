@@ -9,16 +9,12 @@ import { Refused, unless } from "./errors.ts";
 import { type EtcdCall, sleep } from "./etcd-call.ts";
 import { EPOCH_KEY, GRACE_KEY } from "./keys.ts";
 import { stateOf } from "./leases.ts";
-import type { OwnLeases } from "./own-leases.ts";
+import type { LockValidity } from "./lock-validity.ts";
+import { type OwnLeases, ttlSeconds } from "./own-leases.ts";
 import { type EtcdPair, pairsIn } from "./pair.ts";
 import { MEMBER_STATUS, TXN } from "./protocol.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";
 
-/**
- * The length of the grace period after a restore, and therefore the cap on a lock's `valid_ms`. All gateways of one
- * etcd must agree on it, so it can never be lowered.
- */
-export const GRACE_MS = 60_000;
 /** The pause before a check is repeated because the member that returned its status was lagging. */
 const LAG_PAUSE_MS = 10;
 const WITHOUT_HOLDERS = encodeXdr(gatewayGraceCodec, { keepsHolders: false });
@@ -28,6 +24,7 @@ const WITH_HOLDERS = encodeXdr(gatewayGraceCodec, { keepsHolders: true });
 export interface GracePeriod {
   /** The revision at which the period began. */
   readonly revision: number;
+  readonly lengthMs: number;
   readonly endsMs: number;
   /** True if the restore may have been long ago. Existing holders then keep their locks. */
   readonly keepsHolders: boolean;
@@ -57,6 +54,7 @@ export class RestoreGuard {
   onNotice: (message: string, isLasting: boolean) => void = () => {};
   private readonly parts: EtcdParts;
   private readonly leases: OwnLeases;
+  private readonly validity: LockValidity;
   /** The latest check that has started. It is valid until `EtcdClient.period` changes. */
   private latest: Check | undefined;
   /** The result of the latest check that has ended, unless it failed. */
@@ -69,9 +67,10 @@ export class RestoreGuard {
   /** The value of the epoch record at the previous check. Only a restore replaces it. */
   private knownRecord: Buffer | undefined;
 
-  constructor(parts: EtcdParts, leases: OwnLeases) {
+  constructor(parts: EtcdParts, leases: OwnLeases, validity: LockValidity) {
     this.parts = parts;
     this.leases = leases;
+    this.validity = validity;
   }
 
   /**
@@ -79,12 +78,12 @@ export class RestoreGuard {
    * no request. Rejects with `Refused`.
    */
   async grace(call: EtcdCall): Promise<GracePeriod | undefined> {
-    return this.runningGrace(await this.finding(call));
+    return (await this.finding(call)).grace;
   }
 
   /** Like `grace`, but it can miss a very recent restore. It serves to plan a lock, and never to promise one. */
   async knownGrace(call: EtcdCall): Promise<GracePeriod | undefined> {
-    return this.runningGrace(await this.recentFinding(call));
+    return (await this.recentFinding(call)).grace;
   }
 
   /** Creates the epoch record unless it exists. Only locks need it, so a gateway does not write it at startup. */
@@ -94,24 +93,26 @@ export class RestoreGuard {
     await this.within(call, this.nextCheck());
   }
 
-  private runningGrace({ grace }: Finding): GracePeriod | undefined {
-    return grace !== undefined && this.parts.etcd.clock.nowMs() < grace.endsMs ? grace : undefined;
+  /** Whether a finding still applies. Only a new check can end a grace period, which another gateway may have extended. */
+  private isCurrent({ grace }: Finding): boolean {
+    const { clock, pin } = this.parts.etcd;
+    // A response can reveal a restore within a period, if it comes through a proxy.
+    if (this.guardedEpoch !== pin.timeline.progress.epoch) return false;
+    return grace === undefined || clock.nowMs() < grace.endsMs;
   }
 
   /** Behind a distant proxy, a check is outdated before it ends, so a call must not wait for several of them. */
   private async recentFinding(call: EtcdCall): Promise<Finding> {
-    const { hasProxy, pin } = this.parts.etcd;
-    const mayReuse = hasProxy && this.guardedEpoch === pin.timeline.progress.epoch;
-    return (mayReuse ? this.lastFinding : undefined) ?? this.finding(call);
+    const { lastFinding } = this;
+    const mayReuse = this.parts.etcd.hasProxy && lastFinding !== undefined && this.isCurrent(lastFinding);
+    return mayReuse ? lastFinding : this.finding(call);
   }
 
   private async finding(call: EtcdCall): Promise<Finding> {
     const { latest } = this;
-    const { period, pin } = this.parts.etcd;
-    if (latest?.period === period) {
+    if (latest?.period === this.parts.etcd.period) {
       const finding = latest.finding ?? (await this.within(call, latest.running));
-      // A response can reveal a restore within a period, if it comes through a proxy.
-      if (this.guardedEpoch === pin.timeline.progress.epoch) return finding;
+      if (this.isCurrent(finding)) return finding;
     }
     return this.within(call, this.nextCheck());
   }
@@ -148,6 +149,7 @@ export class RestoreGuard {
   private async check(call: EtcdCall, createsRecord: boolean): Promise<Finding> {
     const { etcd } = this.parts;
     const { timeline } = etcd.pin;
+    let expiredMarker: number | undefined;
     for (;;) {
       const inspection = await this.inspect(call);
       const { record, marker, position } = inspection;
@@ -169,8 +171,15 @@ export class RestoreGuard {
       } else if (record === undefined && createsRecord) {
         const success = [{ put: { key: EPOCH_KEY, value: epochRecordAt(position) } }];
         await etcd.ask(call, "repeatable", TXN, { compare: [isAt(EPOCH_KEY, 0)], success });
+      } else if (marker === undefined || marker.modRevision === expiredMarker) {
+        return { hasRecord: record !== undefined, grace: undefined };
       } else {
-        return { hasRecord: record !== undefined, grace: marker && (await this.periodOf(call, marker)) };
+        const grace = await this.periodOf(call, marker);
+        // Inspect again if the marker's lease has expired, because the marker may have been replaced just before.
+        if (grace === undefined) expiredMarker = marker.modRevision;
+        else if (grace.lengthMs < (await this.validity.graceMs(call)))
+          await this.extendGrace(call, inspection);
+        else return { hasRecord: record !== undefined, grace };
       }
     }
   }
@@ -205,7 +214,10 @@ export class RestoreGuard {
     replacesRecord: boolean,
     keepsHolders: boolean,
   ): Promise<void> {
-    const lease = await this.leases.grant(call, "sessions", GRACE_MS);
+    // The marker that is replaced may be from a gateway that knows of longer promises.
+    const running = marker && (await this.periodOf(call, marker));
+    const lengthMs = Math.max(await this.validity.graceMs(call), running?.lengthMs ?? 0);
+    const lease = await this.leases.grant(call, "sessions", lengthMs);
     const value = epochRecordAt(position);
     const success = [
       { put: { key: GRACE_KEY, value: keepsHolders ? WITH_HOLDERS : WITHOUT_HOLDERS, lease } },
@@ -218,7 +230,13 @@ export class RestoreGuard {
     ];
     const { succeeded } = await this.parts.etcd.ask(call, "repeatable", TXN, { compare, success });
     if (replacesRecord) this.knownRecord = undefined;
-    if (succeeded) this.onNotice(keepsHolders ? ONCE_RESTORED : PAUSED, false);
+    if (succeeded) this.onNotice(pausedText(lengthMs, keepsHolders), false);
+  }
+
+  /** Starts a grace period anew because it is too short. It keeps no entries, because their barriers expire too early. */
+  private async extendGrace(call: EtcdCall, inspection: Inspection): Promise<void> {
+    await this.beginGrace(call, inspection, false, false);
+    this.onNotice(EXTENDED, false);
   }
 
   private async periodOf(call: EtcdCall, marker: EtcdPair): Promise<GracePeriod | undefined> {
@@ -227,6 +245,7 @@ export class RestoreGuard {
     if (ttlMs === 0) return undefined;
     return {
       revision: marker.modRevision,
+      lengthMs: ttlMs,
       // etcd rounds the remaining time down to whole seconds.
       endsMs: etcd.clock.nowMs() + leftMs + 1_000,
       keepsHolders: Buffer.compare(marker.value, WITH_HOLDERS) === 0,
@@ -234,8 +253,15 @@ export class RestoreGuard {
   }
 }
 
+function pausedText(lengthMs: number, keepsHolders: boolean): string {
+  const seconds = ttlSeconds(lengthMs);
+  return keepsHolders
+    ? `etcd was restored from a backup at an unknown time, so no new lock is granted for ${seconds} seconds`
+    : `no lock is granted for ${seconds} seconds, until the holders from before the restore must have stopped`;
+}
+
 const TIMED_OUT = "timed out checking whether etcd was restored; try again";
-const PAUSED = `no lock is granted for ${GRACE_MS / 1_000} seconds, until the holders from before the restore must have stopped`;
-const ONCE_RESTORED = `etcd was restored from a backup at an unknown time, so no new lock is granted for ${GRACE_MS / 1_000} seconds`;
+const EXTENDED =
+  "another gateway had paused the locks for too short a time, so the pause was extended; restart any gateway of release 0.5.0 now, or it can grant a lock to a second holder";
 const STATUS_DENIED =
   "etcd denies its status to the gateway's user, so a restore can go unnoticed and a lock can get two holders; upgrade etcd, or give the user the root role";

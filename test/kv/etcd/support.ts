@@ -2,6 +2,7 @@ import { EtcdClient } from "../../../src/kv/etcd/client.ts";
 import { KeyLeases } from "../../../src/kv/etcd/key-leases.ts";
 import { KeyedMutex } from "../../../src/kv/etcd/keyed-mutex.ts";
 import type { BarrierParts } from "../../../src/kv/etcd/lock-barriers.ts";
+import { LockValidity } from "../../../src/kv/etcd/lock-validity.ts";
 import { OwnLeases } from "../../../src/kv/etcd/own-leases.ts";
 import { TXN } from "../../../src/kv/etcd/protocol.ts";
 import { EtcdReader, partsFor } from "../../../src/kv/etcd/reader.ts";
@@ -19,7 +20,7 @@ import { B } from "../../system/behaviour/caller.ts";
 export interface InProcess extends WatchParts {
   reader(revision?: number): EtcdReader;
   /** Returns the parts for writing. Each result acts as another gateway, but on the same connections. */
-  writer(): WriterParts & BarrierParts;
+  writer(lockValidityMs?: number): WriterParts & BarrierParts;
   /** Writes the keys as another etcd client would, 125 per revision. */
   fill(keys: readonly string[], value?: string): Promise<void>;
 }
@@ -39,10 +40,11 @@ export async function inProcess(
   };
   const reader = (revision = 0): EtcdReader => new EtcdReader(parts, etcd.newCall(), revision);
   const keyLeases = new KeyLeases(parts);
-  const writer = (): WriterParts & BarrierParts => {
+  const writer = (lockValidityMs?: number): WriterParts & BarrierParts => {
     const leases = new OwnLeases(etcd, realRandom);
-    const restores = new RestoreGuard(parts, leases);
-    return { ...parts, random: realRandom, mutex: new KeyedMutex(), leases, keyLeases, restores };
+    const validity = new LockValidity(parts, leases, lockValidityMs);
+    const restores = new RestoreGuard(parts, leases, validity);
+    return { ...parts, random: realRandom, mutex: new KeyedMutex(), leases, keyLeases, restores, validity };
   };
   await body({ ...parts, random: realRandom, reader, writer, fill }).finally(() => {
     keyLeases.stop();
