@@ -30,6 +30,16 @@ export function parseData(text: string, isHex: boolean): Uint8Array {
 }
 
 /**
+ * Converts the value of `--separator` to a byte. A slash is the default, and needs no hex.
+ * @throws CommandFailure USAGE unless it is one byte long
+ */
+export function parseSeparator(text: string | undefined, isHex: boolean): number {
+  const bytes = text === undefined || text === "/" ? Buffer.from("/") : parseData(text, isHex);
+  if (bytes.length === 1) return bytes[0]!;
+  throw new CommandFailure(ExitCode.USAGE, "--separator: must be one byte, such as :");
+}
+
+/**
  * Formats a key or value on one line. Control characters, line separators, bidirectional controls and backslashes are
  * escaped as in C (`\n`, `\x1b`, `\\`). If the data is not UTF-8, every non-ASCII byte is escaped too.
  */

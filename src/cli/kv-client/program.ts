@@ -32,6 +32,7 @@ import { addCount } from "./definitions/count.ts";
 import { addCp } from "./definitions/cp.ts";
 import { addDel } from "./definitions/del.ts";
 import { addDiff } from "./definitions/diff.ts";
+import { addDu } from "./definitions/du.ts";
 import { addEdit } from "./definitions/edit.ts";
 import { addElect } from "./definitions/elect.ts";
 import { addExport } from "./definitions/export.ts";
@@ -61,7 +62,7 @@ import { paint } from "./output/paint.ts";
 
 /** The commands under their headings, in the order of the help. */
 const COMMAND_GROUPS = {
-  "Keys:": [addPut, addGet, addDel, addRange, addLs, addCount, addIncr, addTtl, addEdit, addTxn],
+  "Keys:": [addPut, addGet, addDel, addRange, addLs, addCount, addDu, addIncr, addTtl, addEdit, addTxn],
   "History and changes:": [addLog, addHistory, addDiff, addWatch],
   "Bulk changes:": [addCp, addExport, addImport, addRollback],
   "Locks, elections and leases:": [addLock, addElect, addLease],
@@ -192,6 +193,7 @@ Examples:
   kv_client txn sale.txt                  see kv_client txn --help for the syntax
   kv_client range --prefix user/ --output json
   kv_client ls user/                      list one level of keys
+  kv_client du                            show which levels use the space
   kv_client history mykey                 list the changes of a key
   kv_client log --prefix cfg/ --since 1h  who changed what in the last hour
   kv_client get mykey --at "2026-12-28 09:00"

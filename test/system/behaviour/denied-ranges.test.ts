@@ -40,6 +40,20 @@ test.after(async () => {
   await cluster.stop();
 });
 
+test("du counts only the keys that the user may read, and reports that it left some out", async () => {
+  const sums = async (user: "root" | "ann", prefix: string, exitCode: number): Promise<unknown> => {
+    const { stdout, stderr } = await as(user, `-o json du ${prefix}`.trim(), exitCode);
+    const { keys, isComplete, levels } = JSON.parse(stdout);
+    assert.is(/you may not read/.test(stderr), !isComplete);
+    return [keys, isComplete, levels.map(({ level }: { level: string }) => level)];
+  };
+  assert.equal(await sums("root", "ann/", 0), [6, true, ["ann/db/", "ann/secrets/"]]);
+  assert.equal(await sums("ann", "ann/", 6), [4, false, ["ann/db/"]]);
+  assert.equal(await sums("ann", "", 6), [4, false, ["ann/"]]);
+  assert.equal(await sums("ann", "ann/db/h", 0), [1, true, []]);
+  for (const prefix of ["ann/secrets/", "bob/"]) assert.is((await as("ann", `du ${prefix}`, 4)).stdout, "");
+});
+
 test("a denial names the denied range", async () => {
   const commands = [
     "ls ann/",

@@ -4,9 +4,8 @@ import type { KvEntry } from "../../../kv/client/keys/entries.ts";
 import { entryJson } from "../../../kv/client/keys/json-views.ts";
 import type { KvKeyEntry } from "../../../kv/client/keys/results.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
-import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
-import { formatData, jsonData, parseData } from "../data-text.ts";
+import { formatData, jsonData, parseData, parseSeparator } from "../data-text.ts";
 import { type ListFormat, printList } from "../output/listing.ts";
 import type { Page } from "../output/page-json.ts";
 import { leftText } from "../output/pair-views.ts";
@@ -63,11 +62,10 @@ export function printKeys(context: CommandContext, kv: KvClient, request: KvList
 
 function listOptions(
   prefix: Uint8Array | undefined,
-  { separator = "/", recursive = false, ...reading }: Resolved<LsOptions>,
+  { separator, recursive = false, ...reading }: Resolved<LsOptions>,
   isHex: boolean,
 ): KvListOptions {
-  const byte = separator === "/" ? Buffer.from("/") : parseData(separator, isHex);
-  if (byte.length !== 1) throw new CommandFailure(ExitCode.USAGE, "--separator: must be one byte, such as :");
+  const byte = Uint8Array.of(parseSeparator(separator, isHex));
   return { ...reading, ...(prefix !== undefined && { prefix }), ...(!recursive && { separator: byte }) };
 }
 
