@@ -119,10 +119,13 @@ export class ChangeReader {
     );
     if (change.revision !== revision || Buffer.compare(change.key, key) !== 0)
       throw new StoreDamagedError(this.path, revision, "the record does not match the key index");
-    const { key: _, value, ...numbers } = pairOf(change);
-    if (item.length >= LARGE_RECORD_BYTES)
-      this.largeMetadata.set(revision, { ...numbers, value: BLANK.subarray(0, value.length) });
-    return { ...numbers, key, value };
+    // Name the fields, because rest and spread syntax would be a large part of a listing's CPU time.
+    const { value, createRevision, modRevision, keyVersion } = pairOf(change);
+    if (item.length >= LARGE_RECORD_BYTES) {
+      const blank = BLANK.subarray(0, value.length);
+      this.largeMetadata.set(revision, { value: blank, createRevision, modRevision, keyVersion });
+    }
+    return { key, value, createRevision, modRevision, keyVersion };
   }
 
   /** Returns a record that must exist. It is verified, and valid until the next read or change. */

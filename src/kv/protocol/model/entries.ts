@@ -41,8 +41,9 @@ export function pairEntry(
   { lease, ttlMs, leftMs }: EntryLease = NO_LEASE,
 ): KvEntry {
   const unitMs = flags & KV_TIMES_IN_SECONDS ? 1_000 : 1;
+  const { key, createRevision, modRevision, keyVersion } = pair;
   return {
-    pair: flags & KV_WITH_VALUES ? pair : { ...pair, value: NO_VALUE },
+    pair: flags & KV_WITH_VALUES ? pair : { key, value: NO_VALUE, createRevision, modRevision, keyVersion },
     valueSize: pair.value.length,
     lease: flags & KV_WITH_LEASE_NAMES ? lease : NO_LEASE_NAME,
     ttlMs: cappedTime(Math.ceil(ttlMs / unitMs)),
