@@ -40,6 +40,7 @@ const ROWS: readonly Row[] = [
   { line: "range" },
   { line: "ls" },
   { line: "count" },
+  { line: "du" },
   { line: "ttl a" },
   { line: "history a" },
   { line: "history missing -o json", code: 1 },

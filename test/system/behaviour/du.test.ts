@@ -2,6 +2,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KvClient } from "../../../src/kv/index.ts";
+import { eventually } from "../../support/eventually.ts";
 import { runKvClient } from "../../support/run-kv-client.ts";
 import { onBothEngines, type Site } from "./site.ts";
 
@@ -44,6 +45,15 @@ onBothEngines({
       "2.07 KiB     3  b/",
       "    15 B     2  a/",
     ]);
+  },
+
+  async "the prefix of du is completed with levels"({ engine }) {
+    const line = `kv_client --server=${engine.addresses.join()} du b/c`;
+    // Completion gives up quickly on a busy machine.
+    await eventually("the level is offered", async () => {
+      const { stdout } = await runKvClient(engine, ["__complete", "--", line]);
+      return stdout === "words\nb/c/\n" || undefined;
+    });
   },
 
   async "du escapes binary levels, and rejects bad options"(site) {
