@@ -1,13 +1,14 @@
 # A nightly backup of the cluster in kubernetes.yaml; see docs/operations/backup.md. Create its certificate first:
 #   kv_client cert client backup
 #   kubectl create secret generic sundial-backup-certs --from-file=certs/backup
+# A second job needs a volume of its own, and a name that starts with "sundial-backup", which the alert rules look for.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
   name: sundial-backups
 spec:
   accessModes: [ReadWriteOnce]
-  # The volume needs space for one more backup than --keep. After a restore, move the old cluster's backups elsewhere.
+  # The volume needs space for one more backup than --keep. After a restore, the old cluster's backups stay in addition.
   resources: { requests: { storage: 64Gi } }
 ---
 apiVersion: batch/v1

@@ -46,7 +46,7 @@ test("the newest backups are kept, and the metrics file has the time of the last
       assert.is(statSync(join(directory, name)).mode & 0o777, 0o600);
       assert.is((await runKvClient(server, ["snapshot", "status", join(directory, name)])).exitCode, 0);
     }
-    const seconds = /^sundial_backup_timestamp_seconds (\d+)$/m.exec(readFileSync(metrics, "utf8"))![1];
+    const seconds = /^sundial_backup_timestamp_seconds\{.*\} (\d+)$/m.exec(readFileSync(metrics, "utf8"))![1];
     const time = new Date(Number(seconds) * 1_000).toISOString().replace(/[-:]|\.000/g, "");
     assert.match(names[2]!, new RegExp(`^backup-${time}-[0-9a-f]{12}\\.sundial$`));
   }));
@@ -158,7 +158,7 @@ test("a full disk adds and deletes nothing, and the error names the backups of o
       await fail((synced) =>
         readdirSync(directory).some((name) => statSync(join(directory, name)).ino === synced.ino),
       ),
-      `take ${bytes.length} bytes and are never deleted automatically, so move or delete them: ${other}\n`,
+      `take ${bytes.length} bytes; they may be the only copy of their data, so enlarge the volume or move them to another: ${other}\n`,
     );
   }));
 

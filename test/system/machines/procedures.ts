@@ -208,7 +208,10 @@ async function backups(): Promise<void> {
   assert.equal([older, others], [before.split("\n")[1], []]);
   const asNobody = "setpriv --reuid=nobody --regid=nogroup --clear-groups";
   const metrics = await db2.run(`${asNobody} cat /var/lib/sundial-backup/sundial-backup.prom`);
-  assert.match(metrics, /^sundial_backup_timestamp_seconds \d{10}$/m);
+  assert.match(
+    metrics,
+    /^sundial_backup_timestamp_seconds\{directory="\/var\/lib\/sundial-backup"\} \d{10}$/m,
+  );
   await db2.run(`cp ${newest} restore.sundial && ! ${asNobody} cat ${newest}`);
 }
 

@@ -8,7 +8,9 @@ import { snapshotFileAt } from "../../../kv/native/process/file-on-disk.ts";
 import { SnapshotFileError } from "../../../kv/native/snapshot-file/errors.ts";
 import {
   decodeHeader,
+  decodeHistory,
   HEADER_BYTES,
+  HISTORY_BYTES,
   hasMagic,
   type SnapshotAbout,
 } from "../../../kv/native/snapshot-file/header.ts";
@@ -82,8 +84,12 @@ export async function verified(path: string): Promise<SnapshotFileReader> {
 
 /** Reads a backup file's header. Returns undefined if the file is not a backup. */
 export async function readHeader(file: string): Promise<SnapshotAbout | undefined> {
-  for await (const chunk of snapshotFileAt(file).read())
-    return hasMagic(chunk) ? decodeHeader(chunk.subarray(0, HEADER_BYTES)) : undefined;
+  for await (const chunk of snapshotFileAt(file).read()) {
+    if (!hasMagic(chunk)) return undefined;
+    const { hasHistory: hasExtension, ...about } = decodeHeader(chunk.subarray(0, HEADER_BYTES));
+    if (!hasExtension) return about;
+    return { ...about, missing: decodeHistory(chunk.subarray(HEADER_BYTES, HEADER_BYTES + HISTORY_BYTES)) };
+  }
   return undefined;
 }
 

@@ -22,8 +22,14 @@ export async function keepBackup(file: string, replacement: SnapshotAbout): Prom
     return errnoOf(error) === "ENOENT" ? undefined : keepUnreadable(file, error);
   }
   if (old === undefined) return undefined;
-  if (old.cluster !== replacement.cluster)
-    return keepCopy(file, `cluster-${old.cluster}-${old.revision}`, "a backup of another cluster");
+  if (old.cluster !== replacement.cluster) {
+    const note = await keepCopy(
+      file,
+      `cluster-${old.cluster}-${old.revision}`,
+      "a backup of another cluster",
+    );
+    return `the cluster has changed, and the previous backup may be the only copy of its data: ${note}`;
+  }
   if (comparePositions(old, replacement) <= 0) return undefined;
   const suffix = `newer-${old.cluster}-${old.appliedTerm}-${old.appliedIndex}`;
   return keepCopy(file, suffix, "newer than this snapshot");

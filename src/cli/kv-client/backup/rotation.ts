@@ -26,7 +26,9 @@ interface DatedFile {
 export interface Rotation {
   /** The backups to delete, oldest first. */
   readonly outdated: readonly string[];
-  /** A note for each backup that is kept because the new backup does not supersede it. */
+  /** The number of backups to keep that was applied. */
+  readonly kept: number;
+  /** Notes about the backups that are kept because the new backup does not supersede them. */
   readonly notes: readonly string[];
 }
 
@@ -43,30 +45,61 @@ function datedName(time: Date, hash: string): string {
 }
 
 /**
- * Chooses the backups to delete, so that `keep` remain, including `latest`. Only earlier backups of the same cluster
- * count: servers that have lost their disks can form an empty cluster, whose backups must not displace the real data.
+ * Chooses the backups to delete. A backup is outdated once `keep` later backups of its cluster hold at least as much,
+ * and `latest` is among them. Servers that have lost their disks can form an empty cluster, whose backups must not
+ * displace the real data.
+ *
+ * @param mayShrink  false raises `keep` to the number of earlier backups, so that `latest` displaces at most one
  */
-export async function planRotation(directory: string, latest: Backup, keep: number): Promise<Rotation> {
+export async function planRotation(
+  directory: string,
+  latest: Backup,
+  keep: number,
+  mayShrink: boolean = true,
+): Promise<Rotation> {
+  const { superseded, notes } = await compareWithLatest(directory, latest);
+  const kept = mayShrink ? keep : Math.max(keep, superseded.length);
+  // The log position decides before the date, which depends on the machine's clock.
+  superseded.sort((a, b) => comparePositions(b.about, a.about) || (a.path < b.path ? 1 : -1));
+  const withHistory = superseded.filter(hasHistory).slice(kept - 1);
+  const withoutHistory = superseded.slice(kept - 1).filter((backup) => !hasHistory(backup));
+  const outdated = superseded.filter((one) => withHistory.includes(one) || withoutHistory.includes(one));
+  return { outdated: outdated.map(({ path }) => path).reverse(), kept, notes };
+}
+
+/** Returns the backups that `latest` supersedes, and notes about the others. */
+async function compareWithLatest(
+  directory: string,
+  latest: Backup,
+): Promise<{ readonly superseded: Backup[]; readonly notes: readonly string[] }> {
   const superseded: Backup[] = [];
+  const ofOtherClusters: string[] = [];
+  const fuller: string[] = [];
   const notes: string[] = [];
   for (const { path, about } of await datedFiles(directory)) {
     if (path === latest.path) continue;
     if (about === undefined) notes.push(`${path} is kept, because it is unreadable or has been changed`);
-    else if (about.cluster !== latest.about.cluster)
-      notes.push(
-        `${path} is kept, because it is a backup of another cluster; move or delete it to free its space`,
-      );
+    else if (about.cluster !== latest.about.cluster) ofOtherClusters.push(path);
     else if (comparePositions(about, latest.about) > 0)
       notes.push(`${path} is kept, because it has newer data than the cluster`);
+    else if (hasHistory({ path, about }) && !hasHistory(latest)) fuller.push(path);
     // Two overlapping runs must not delete each other's backups of the same data.
     else if (comparePositions(about, latest.about) === 0 && path > latest.path)
       notes.push(`${path} is kept, because it has the same data and a later date`);
     else superseded.push({ path, about });
   }
-  // The log position decides before the date, which depends on the machine's clock.
-  superseded.sort((a, b) => comparePositions(b.about, a.about) || (a.path < b.path ? 1 : -1));
-  const outdated = superseded.slice(keep - 1).map(({ path }) => path);
-  return { outdated: outdated.reverse(), notes };
+  if (fuller.length > 0)
+    notes.push(`the new backup has no history, so the backups with history are kept: ${fuller.join(", ")}`);
+  if (ofOtherClusters.length > 0)
+    notes.push(
+      `warning: the cluster has changed; if you did not expect this, see docs/operations/restore.md. The backups of other clusters are kept, because they may be the only copy of their data: ${ofOtherClusters.join(", ")}`,
+    );
+  return { superseded, notes };
+}
+
+/** Whether a backup can be read at an earlier revision than its last. */
+function hasHistory({ about }: Backup): boolean {
+  return about.missing.compacted < about.revision;
 }
 
 /** Returns the paths and total size of the dated backups that belong to clusters other than `cluster`. */

@@ -1,12 +1,16 @@
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
+import type { Command } from "commander";
 import { makeDirectory } from "../../../base/make-directory.ts";
 import { describeSystemError, errnoOf } from "../../../base/system-error.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
-import { createFile, replaceFile } from "../../replace-file.ts";
-import { download, downloadLatest, verified } from "../backup/backup-file.ts";
-import { type Backup, otherClustersUsage, planRotation, unusedDatedPath } from "../backup/rotation.ts";
+import { createFile } from "../../replace-file.ts";
+import { download, downloadLatest, readHeader, verified } from "../backup/backup-file.ts";
+import { writeMetric } from "../backup/backup-metric.ts";
+import { recordedKeep, recordKeep } from "../backup/keep-record.ts";
+import { otherClustersUsage, planRotation, unusedDatedPath } from "../backup/rotation.ts";
 import type { CommandContext } from "../command-context.ts";
+import { DEFAULT_KEEP } from "../definitions/snapshot.ts";
 import { summaryText } from "../output/snapshot-summary.ts";
 
 export interface SnapshotBackupOptions {
@@ -17,9 +21,6 @@ export interface SnapshotBackupOptions {
 }
 
 const DIRECTORY_MODE = 0o700;
-/** The node exporter reads the metrics file as another user. */
-const METRICS_MODE = 0o644;
-const METRIC = "sundial_backup_timestamp_seconds";
 
 /**
  * Saves a dated backup, verifies it, and only then deletes the oldest backups.
@@ -30,7 +31,8 @@ const METRIC = "sundial_backup_timestamp_seconds";
 export async function snapshotBackup(
   context: CommandContext,
   directory: string,
-  { keep, metricsFile, withoutHistory }: SnapshotBackupOptions,
+  { keep, metricsFile, withoutHistory = false }: SnapshotBackupOptions,
+  command: Command,
 ): Promise<void> {
   const { stdout, stderr } = context.io;
   if (directory === "" || directory === "-")
@@ -56,8 +58,17 @@ export async function snapshotBackup(
     await rm(path, { force: true });
     throw error;
   }
-  await orWarn(context, () => deleteOutdated(context, directory, { path, about: snapshot.about }, keep));
-  if (metricsFile !== undefined) await orWarn(context, () => writeMetrics(metricsFile, time));
+  const givenKeep = command.getOptionValueSource("keep") === "default" ? undefined : keep;
+  await orWarn(context, () => deleteOutdated(context, directory, path, givenKeep));
+  if (givenKeep !== undefined)
+    await orWarn(context, () =>
+      recordKeep(directory, withoutHistory, keep > DEFAULT_KEEP ? keep : undefined),
+    );
+  if (metricsFile === undefined) return;
+  await orWarn(context, async () => {
+    const warning = await writeMetric(metricsFile, directory, time);
+    if (warning !== undefined) await context.note(warning);
+  });
 }
 
 function isDiskFull(error: unknown): error is CommandFailure {
@@ -74,20 +85,28 @@ async function withSpaceAdvice(
   const advice =
     others === undefined || others.paths.length === 0
       ? "old backups are deleted only after a new backup is saved, so free space for one more backup"
-      : `backups of other clusters take ${others.bytes} bytes and are never deleted automatically, so move or delete them: ${others.paths.join(", ")}`;
+      : `the cluster has changed, and backups of other clusters take ${others.bytes} bytes; they may be the only copy of their data, so enlarge the volume or move them to another: ${others.paths.join(", ")}`;
   return new CommandFailure(failure.exitCode, `${failure.message}; ${advice}`);
 }
 
+/**
+ * Deletes the backups that the new backup at `latest` displaces.
+ * @param givenKeep  the value of `--keep`. Without it, the run keeps as many backups as earlier runs did.
+ */
 async function deleteOutdated(
   context: CommandContext,
   directory: string,
-  latest: Backup,
-  keep: number,
+  latest: string,
+  givenKeep: number | undefined,
 ): Promise<void> {
-  const { outdated, notes } = await orFail(`${directory} could not be listed`, () =>
-    planRotation(directory, latest, keep),
-  );
+  const keep = givenKeep ?? Math.max(DEFAULT_KEEP, await recordedKeep(directory));
+  const { outdated, kept, notes } = await orFail(`${directory} could not be listed`, async () => {
+    const about = (await readHeader(latest))!;
+    return planRotation(directory, { path: latest, about }, keep, givenKeep !== undefined);
+  });
   for (const note of notes) await context.note(note);
+  if (givenKeep === undefined && kept > DEFAULT_KEEP)
+    await context.note(`${directory} keeps ${kept} backups, as in earlier runs; pass --keep to change this`);
   for (const path of outdated) {
     await orWarn(context, async () => {
       await orFail(`${path} could not be deleted`, () => rm(path, { force: true }));
@@ -102,15 +121,6 @@ async function orWarn(context: CommandContext, action: () => Promise<void>): Pro
   } catch (error) {
     await context.note(`warning: ${describeSystemError(error)}`);
   }
-}
-
-/** Writes the time of the backup for the textfile collector of Prometheus's node exporter. */
-function writeMetrics(path: string, time: Date): Promise<void> {
-  const text = `# HELP ${METRIC} Time of the last verified backup, in seconds since 1970.
-# TYPE ${METRIC} gauge
-${METRIC} ${Math.floor(time.getTime() / 1_000)}
-`;
-  return replaceFile(path, (write) => write(Buffer.from(text)), METRICS_MODE);
 }
 
 async function orFail<T>(problem: string, action: () => Promise<T>): Promise<T> {

@@ -3,7 +3,7 @@ import type { Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
 import { serializableOption } from "./shared-options.ts";
 
-const KEEP = 7;
+export const DEFAULT_KEEP = 7;
 const KEEP_MAX = 1_000_000;
 
 export function addSnapshot(program: Command, run: Runner): void {
@@ -23,9 +23,14 @@ export function addSnapshot(program: Command, run: Runner): void {
     .command("backup <directory>")
     .summary("Save and verify a dated backup, and delete the oldest backups.")
     .description(
-      "Save a dated backup in a directory, verify it, and then delete the oldest backups that this command has saved there.",
+      "Save a dated backup in a directory, verify it, and then delete the oldest backups that this command has saved there. Give each backup job its own directory.",
     )
-    .option("--keep <number>", "number of backups to keep", integerParser(1, KEEP_MAX), KEEP)
+    .option(
+      "--keep <number>",
+      "number of backups to keep in the directory; if omitted, a larger number from earlier runs applies",
+      integerParser(1, KEEP_MAX),
+      DEFAULT_KEEP,
+    )
     .option(
       "--metrics-file <file>",
       "write the time of the backup to this file, for Prometheus's node exporter",
