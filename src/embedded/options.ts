@@ -32,7 +32,10 @@ export interface CommonOptions {
   readonly logRetainMib?: number | undefined;
   /** The memory for keys and their history. Default: half of the machine's memory. */
   readonly keyMemoryMib?: number | undefined;
-  /** The disk space that puts must leave for deletes. Default: 44 to 300, depending on the number of keys. */
+  /**
+   * The disk space that puts must leave for deletes. Default: 44 to 300, depending on the number of keys, and at most
+   * 60% of the volume.
+   */
   readonly diskReserveMib?: number | undefined;
   /** Starts a new cluster from this backup file, or from a surviving server's data directory. */
   readonly restore?: string | undefined;

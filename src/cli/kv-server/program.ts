@@ -183,7 +183,7 @@ function addLimits(program: Command): Command {
     )
     .option(
       "--disk-reserve-mib <number>",
-      "MiB of disk space that puts must leave for deletes (default: 44 to 300, depending on the number of keys)",
+      "MiB of disk space that puts must leave for deletes (default: 44 to 300, depending on the number of keys, and at most 60% of the volume)",
       integerParser(0, DISK_RESERVE_MIB_MAX),
     );
 }

@@ -58,7 +58,7 @@ export class KeyMemory implements CapacityLimit {
     const more = "start the servers with a larger --key-memory-mib";
     const advice = this.isExhausted
       ? more
-      : `${mayDelete ? "delete keys, " : ""}discard history (kv_client compact), or ${more}`;
+      : `${mayDelete ? "delete keys (kv_client du counts them by prefix), " : ""}discard history (kv_client compact), or ${more}`;
     return `the servers' memory is full: ${taken}; nothing was written, ${goesOn}; ${advice}`;
   }
 

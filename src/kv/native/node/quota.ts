@@ -32,7 +32,7 @@ export class Quota implements CapacityLimit {
     if (!adds || !this.isFull) return undefined;
     const taken = `keys and values use ${sizeText(this.machine.store.liveBytes)} of ${sizeText(this.limitBytes)}`;
     const factor = Math.floor(this.machine.store.liveBytes / this.limitBytes) + 1;
-    const advice = `delete keys, or raise the quota: kv_client settings quota=${sizeText(factor * this.limitBytes, "")}`;
+    const advice = `delete keys (kv_client du shows what uses the space), or raise the quota: kv_client settings quota=${sizeText(factor * this.limitBytes, "")}`;
     return `the cluster's quota is used up: ${taken}; nothing was written, but reads and deletes still work; ${advice}`;
   }
 

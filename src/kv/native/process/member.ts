@@ -80,7 +80,7 @@ export interface MemberNodeOptions {
   /** Reports whether the disk is hung or nearly full. By default, the disk is not monitored. */
   readonly disk?: DiskCondition;
   /** The disk's free space, and how much of it is kept for deletes. By default, no reserve is kept. */
-  readonly space?: Pick<DiskRoomParts, "freeBytes" | "reserveBytes">;
+  readonly space?: Pick<DiskRoomParts, "freeBytes" | "totalBytes" | "reserveBytes">;
   /** The limit for changes that no checkpoint has written yet. */
   readonly backlogLimitBytes: number;
   /** The source of the server's monitoring reports. Default: none. */

@@ -5,9 +5,11 @@ import { turns } from "../../../support/until.ts";
 
 const MIB = 2 ** 20;
 
-test("space is low below a tenth of the disk, within 48 MiB and 1 GiB", async () => {
+test("space is low below a tenth of the disk, within 48 MiB and 1 GiB, but never above a quarter", async () => {
   for (const [totalMib, lowMib] of [
-    [100, 48],
+    [32, 8],
+    [100, 25],
+    [200, 48],
     [5_000, 500],
     [1_000_000, 1_024],
   ] as const) {

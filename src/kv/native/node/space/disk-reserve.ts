@@ -56,7 +56,7 @@ export class DiskReserve {
     const [absent] = [...this.parts.peers].find(([, peer]) => !peer.reachable) ?? [];
     const trimLog =
       absent === undefined ? "" : `bring back or remove server ${absent}, for which the log is kept; `;
-    const advice = `${trimLog}delete keys and then discard history (kv_client compact), or free some disk space`;
+    const advice = `${trimLog}delete keys (kv_client du shows what uses the space) and then discard history (kv_client compact), or free some disk space; the servers' --disk-reserve-mib sets how much space is kept for deletes`;
     return `the disk of server ${server} is almost full; nothing was written, but reads and deletes still work; ${advice}`;
   }
 

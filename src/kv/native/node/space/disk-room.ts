@@ -14,6 +14,11 @@ const MEASURE_EVERY_MS = 1_000;
 export const WAY_OUT_BYTES: number = 4 << 20;
 /** The reserve of an empty store. The log needs two segments of 16 MiB, and a checkpoint needs 8 MiB. */
 const RESERVE_BYTES_MIN = (40 << 20) + WAY_OUT_BYTES;
+/**
+ * The most that the default reserve takes of a volume. With less, a store on a small volume outgrows the space that its
+ * log leaves. With more, a single log segment uses up the rest.
+ */
+const RESERVE_SHARE_MAX = 3 / 5;
 /** The part of the reserve that must be usable by the log, which cannot use the free space within the store. */
 const LOG_RESERVE_BYTES = (4 << 20) + WAY_OUT_BYTES;
 /** The most that is reserved for the records that deleting keys writes. More keys must be deleted in several steps. */
@@ -24,7 +29,9 @@ const PAGE_BYTES = 4096;
 export interface DiskRoomParts {
   /** Returns the disk's free space, or undefined if it is unknown. */
   readonly freeBytes: () => Promise<number | undefined>;
-  /** The size of the reserve. 0 turns it off. By default, it depends on the number of keys. */
+  /** Returns the size of the volume, or undefined if it is unknown. By default, it is unknown. */
+  readonly totalBytes?: () => Promise<number | undefined>;
+  /** The size of the reserve. 0 turns it off. By default, it depends on the number of keys and on the volume. */
   readonly reserveBytes?: number | undefined;
   readonly log: Pick<
     Log,
@@ -92,8 +99,6 @@ export class DiskRoom {
   private async measureNow(): Promise<void> {
     const { log, machine } = this.parts;
     const { store } = machine;
-    // The record of a deletion is about as large as the key's entry in the index.
-    const { reserveBytes = RESERVE_BYTES_MIN + Math.min(store.indexBytes, DELETION_BYTES_MAX) } = this.parts;
     // Read these before the free space, so that a concurrent write is counted twice instead of not at all.
     const owedBytes =
       withPadding(store.uncheckpointedBytes, store.revision - store.savedRevision) +
@@ -105,10 +110,19 @@ export class DiskRoom {
       this.isTight = false;
       return;
     }
-    const logRoomBytes = log.capacityWith(freeBytes) - Math.min(LOG_RESERVE_BYTES, reserveBytes);
+    const logBytes = log.capacityWith(freeBytes);
+    const reserveBytes =
+      this.parts.reserveBytes ?? defaultReserve(store.indexBytes, await this.parts.totalBytes?.());
+    const logRoomBytes = logBytes - Math.min(LOG_RESERVE_BYTES, reserveBytes);
     this.lastBytes = Math.min(freeBytes + ownedBytes - owedBytes - reserveBytes, logRoomBytes);
     this.isTight = freeBytes - owedBytes < reserveBytes + log.sizeBytes;
   }
+}
+
+function defaultReserve(indexBytes: number, totalBytes: number = Number.POSITIVE_INFINITY): number {
+  // The record of a deletion is about as large as the key's entry in the index.
+  const wantedBytes = RESERVE_BYTES_MIN + Math.min(indexBytes, DELETION_BYTES_MAX);
+  return Math.min(wantedBytes, Math.floor(RESERVE_SHARE_MAX * totalBytes));
 }
 
 /** Returns the most disk space that records of this total size can take. Each wastes at most a page or its size. */

@@ -80,4 +80,24 @@ test("a hung disk is asked only once", () => {
   assert.is(calls, 1);
 });
 
+test("the reserve is at most 60% of the volume, unless its size is given", async () => {
+  const { store, log } = roomOf(async () => 0);
+  for (const [totalMib, givenMib, reserveMib] of [
+    [30, undefined, 18],
+    [100, undefined, 44],
+    [undefined, undefined, 44],
+    [30, 25, 25],
+  ] as const) {
+    const room = new DiskRoom({
+      freeBytes: async () => 28 * MIB,
+      totalBytes: async () => totalMib && totalMib * MIB,
+      reserveBytes: givenMib && givenMib * MIB,
+      log,
+      machine: { appliedIndex: 0, store },
+      clock: { nowMs: () => 0 },
+    });
+    assert.is(await room.measure(), (28 - reserveMib) * MIB);
+  }
+});
+
 test.run();
