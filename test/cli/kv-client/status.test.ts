@@ -214,4 +214,45 @@ test("status with --timeout also connects a second time", async () => {
   assert.is((await runKvClient(cluster, ["status", "--timeout=30s"])).exitCode, 0);
 });
 
+/** Runs `status --watch` on a terminal until its first refresh, and returns the output. */
+async function firstRefresh(cluster: FakeCluster, ...flags: readonly string[]): Promise<string> {
+  let enough = (): void => {};
+  const { exitCode, stdout } = await runKvClient(cluster, ["status", "--watch", ...flags], {
+    isAlone: true,
+    isTerminal: true,
+    onOutput: () => enough(),
+    interrupt: new Promise((resolve) => {
+      enough = resolve;
+    }),
+  });
+  assert.is(exitCode, 0);
+  return stdout;
+}
+
+test("status --check and --watch print only JSON with --output json", async () => {
+  const cluster = new FakeCluster(3);
+  const run = (...flags: readonly string[]) =>
+    runKvClient(cluster, ["status", "-o", "json", ...flags], { isAlone: true });
+  assert.equal(JSON.parse(await firstRefresh(cluster, "-o", "json")), JSON.parse((await run()).stdout));
+  const healthy = await run("--check");
+  assert.is(healthy.exitCode, 0);
+  assert.is(JSON.parse(healthy.stdout).status, "OK");
+  assert.match(JSON.parse(healthy.stdout).message, /^Healthy: /);
+  assert.is(await firstRefresh(cluster, "--check", "-o", "json"), healthy.stdout);
+  cluster.servers[2]!.isDown = true;
+  const wrong = await run("--check");
+  assert.equal([wrong.exitCode, wrong.stdout, JSON.parse(wrong.stderr).status], [1, "", "NO"]);
+  assert.is(await firstRefresh(cluster, "--check", "-o", "json"), wrong.stderr);
+  for (const server of cluster.servers) server.leader = 0;
+  assert.is(JSON.parse(await firstRefresh(cluster, "--check", "-o", "json")).status, "UNAVAILABLE");
+});
+
+test("status --watch --check shows only the summary", async () => {
+  const text = await firstRefresh(new FakeCluster(3), "--check");
+  assert.is(
+    text,
+    "\x1b[H\x1b[JHealthy: server 1 leads, all 3 servers answer, and 1 may fail without harm.\n",
+  );
+});
+
 test.run();

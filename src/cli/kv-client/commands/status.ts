@@ -6,6 +6,7 @@ import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { ClusterSurvey, type Survey } from "../cluster-survey.ts";
 import type { CommandContext } from "../command-context.ts";
 import { clusterJson, clusterTable } from "../output/cluster-table.ts";
+import { failureReport } from "../output/failure-report.ts";
 import { render } from "../output/output-format.ts";
 import { reportJson, statusTable } from "../output/status-table.ts";
 
@@ -28,41 +29,92 @@ export async function status(
   // With --server on the command line, the table shows only those servers instead of all members.
   const isNamed = command.getOptionValueSourceWithGlobals("server") === "cli";
   const survey = new ClusterSurvey(context);
-  if (options.watch === true) return watch(context, survey);
-  const result = await survey.take();
-  const { problems, sentence } = result;
-  const { stdout, stderr } = context.io;
-  if (options.check !== true) await stdout.write(await (isNamed ? namedText : wholeText)(context, result));
-  const reports = isNamed ? result.named : result.members.map(({ report }) => report);
-  if (!reports.some(knowsLeader)) {
-    const isSilent = isNamed && reports.every((report) => !report.up && !isCertificateFailure(report));
-    throw new CommandFailure(ExitCode.UNAVAILABLE, isSilent ? "none of the servers answers" : sentence);
+  if (options.watch === true) {
+    const refresh =
+      options.check === true
+        ? () => checkRefresh(context, survey, isNamed)
+        : () => fullRefresh(context, survey);
+    return watch(context, refresh);
   }
-  if (options.check === true && problems.length > 0) throw new CommandFailure(ExitCode.NO, sentence);
-  if (context.options.output === "json" && options.check !== true) return;
-  await (isNamed && options.check !== true ? stderr : stdout).write(`${sentence}\n`);
+  const result = await survey.take();
+  const { stdout, stderr } = context.io;
+  if (options.check === true) {
+    const failure = checkFailure(result, isNamed);
+    if (failure !== undefined) throw failure;
+    return stdout.write(summaryText(context, "OK", result.sentence));
+  }
+  await stdout.write(await (isNamed ? namedText : wholeText)(context, result));
+  const failure = leaderFailure(result, isNamed);
+  if (failure !== undefined) throw failure;
+  if (context.options.output !== "json") await (isNamed ? stderr : stdout).write(`${result.sentence}\n`);
 }
 
-async function watch(context: CommandContext, survey: ClusterSurvey): Promise<void> {
-  const { io } = context;
+/** Returns a failure if none of the servers in the table knows a leader. */
+function leaderFailure({ named, members, sentence }: Survey, isNamed: boolean): CommandFailure | undefined {
+  const reports = isNamed ? named : members.map(({ report }) => report);
+  if (reports.some(knowsLeader)) return undefined;
+  const isSilent = isNamed && reports.every((report) => !report.up && !isCertificateFailure(report));
+  return new CommandFailure(ExitCode.UNAVAILABLE, isSilent ? "none of the servers answers" : sentence);
+}
+
+/** Returns the failure that `--check` reports, or undefined if the cluster is healthy. */
+function checkFailure(result: Survey, isNamed: boolean): CommandFailure | undefined {
+  const problem = result.problems.length > 0 ? new CommandFailure(ExitCode.NO, result.sentence) : undefined;
+  return leaderFailure(result, isNamed) ?? problem;
+}
+
+/** The line that `--check` prints. In JSON, it has the same fields as an error. */
+function summaryText({ options }: CommandContext, status: string, message: string): string {
+  return `${options.output === "json" ? JSON.stringify({ status, message }) : message}\n`;
+}
+
+async function watch(context: CommandContext, refresh: () => Promise<string>): Promise<void> {
+  const { io, options } = context;
+  const start = io.stdout.isTerminal && options.output !== "json" ? CLEAR : "";
   for (;;) {
-    const text = await io.orInterrupted(refreshedText(context, survey));
+    const text = await io.orInterrupted(refresh());
     if (text === undefined) return;
-    await io.stdout.write(io.stdout.isTerminal ? `${CLEAR}${text}` : `${text}\n`);
+    await io.stdout.write(`${start}${text}`);
     if (io.stdout.isClosed) return;
     const pause = new Promise<"over">((resolve) => setTimeout(resolve, WATCH_PAUSE_MS, "over"));
     if ((await io.orInterrupted(pause)) === undefined) return;
   }
 }
 
-/** The text of one refresh. Servers can stop during a survey, which must not end the watch. */
-async function refreshedText(context: CommandContext, survey: ClusterSurvey): Promise<string> {
+/** The text of one refresh of `--watch`. */
+async function fullRefresh(context: CommandContext, survey: ClusterSurvey): Promise<string> {
+  const result = await surveyOrProblem(survey);
+  if (context.options.output !== "json") {
+    const text =
+      typeof result === "string" ? result : `${await wholeText(context, result)}${result.sentence}`;
+    return context.io.stdout.isTerminal ? `${text}\n` : `${text}\n\n`;
+  }
+  if (typeof result !== "string") return wholeText(context, result);
+  await context.note(result);
+  return "";
+}
+
+/** The line of one refresh of `--watch --check`. */
+async function checkRefresh(
+  context: CommandContext,
+  survey: ClusterSurvey,
+  isNamed: boolean,
+): Promise<string> {
+  const result = await surveyOrProblem(survey);
+  if (typeof result === "string") return summaryText(context, "UNAVAILABLE", result);
+  const failure = checkFailure(result, isNamed);
+  if (failure === undefined) return summaryText(context, "OK", result.sentence);
+  const { status, message } = failureReport(failure, undefined);
+  return summaryText(context, status, message);
+}
+
+/** Returns a survey, or why there is none. Servers can stop during a survey, which must not end a watch. */
+async function surveyOrProblem(survey: ClusterSurvey): Promise<Survey | string> {
   try {
-    const result = await survey.take();
-    return `${await wholeText(context, result)}${result.sentence}\n`;
+    return await survey.take();
   } catch (error) {
     if (!(error instanceof KvUnavailableError)) throw error;
-    return `The member list is unavailable: ${error.message}\n`;
+    return `The member list is unavailable: ${error.message}`;
   }
 }
 
