@@ -966,6 +966,7 @@ const KV_ALARM_UNREACHABLE = 1048576;   /* a majority responds to this server, b
 const KV_ALARM_BLOCKED = 2097152;   /* the server refuses entries; another alarm names the resource that it lacks */
 const KV_ALARM_DISK_RESERVE = 4194304;  /* the remaining disk space is reserved for deletes */
 const KV_ALARM_CERTIFICATE_FILES = 16777216;    /* the certificate files are unusable, so the next start would fail */
+const KV_ALARM_AUTHORITY = 8388608; /* the expiring certificate is a CA; KV_ALARM_CERTIFICATE is set too */
 
 struct kv_server_status {
     string software<KV_TEXT_MAX>;   /* name and version */

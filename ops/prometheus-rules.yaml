@@ -6,13 +6,23 @@ groups:
   - name: sundial
     interval: 15s
     rules:
+      # A server that is not a member pages only if no other server of its cluster has a leader.
       - alert: SundialNoLeader
-        expr: sundial_has_leader == 0
+        expr: >-
+          sundial_has_leader == 0
+          unless (sundial_is_member == 0 and on (job, cluster) sundial_has_leader == 1)
         for: 30s
         labels: { severity: page }
         annotations:
           summary: "{{ $labels.instance }} has no leader and can serve only serializable reads"
           action: "Start the servers that are down; kv_client status lists them."
+      - alert: SundialServerWaits
+        expr: sundial_is_member == 0 and on (job, cluster) sundial_has_leader == 1
+        for: 10m
+        labels: { severity: look }
+        annotations:
+          summary: "{{ $labels.instance }} is running, but is not a member of the cluster"
+          action: "Its log shows what it is waiting for. The other servers still serve clients."
       - alert: SundialNoTargets
         expr: absent(up{job=~"sundial.*"})
         for: 2m
@@ -58,8 +68,9 @@ groups:
           summary: "The leader has changed {{ $value }} times in 15 minutes"
           action: "Look for a slow disk, a busy machine, or a network that loses packets or has a wrong MTU; then raise --election-timeout-ms."
       # One failure keeps the rate above 0 for the whole window, so the window is less than half of the wait.
+      # Clients retry on another server what a server that is not a member rejects.
       - alert: SundialWritesFail
-        expr: rate(sundial_proposals_failed_total[2m]) > 0
+        expr: rate(sundial_proposals_failed_total[2m]) > 0 unless sundial_is_member == 0
         for: 5m
         labels: { severity: page }
         annotations:
@@ -80,7 +91,7 @@ groups:
         labels: { severity: page }
         annotations:
           summary: "{{ $labels.instance }} refuses writes: {{ $labels.alarm }}"
-          action: "Run kv_client status for instructions."
+          action: "Run kv_client status for instructions. If the store is full, kv_client du shows what uses the space."
       - alert: SundialStoresDiffer
         expr: sundial_alarm{alarm="store_differs"} == 1
         labels: { severity: page }
@@ -112,21 +123,21 @@ groups:
         labels: { severity: look }
         annotations:
           summary: "{{ $value | humanizePercentage }} of the quota is used"
-          action: "Delete keys, or raise the quota with kv_client settings quota=…"
+          action: "Delete keys (kv_client du shows what uses the space), or raise the quota with kv_client settings quota=…"
       - alert: SundialKeyMemorySoonUsed
         expr: sundial_key_memory_bytes / sundial_key_memory_limit_bytes > 0.8
         for: 10m
         labels: { severity: look }
         annotations:
           summary: "Keys use {{ $value | humanizePercentage }} of their memory limit on {{ $labels.instance }}"
-          action: "Restart the servers one at a time with a larger --key-memory-mib."
+          action: "Delete keys (kv_client du counts them by prefix), or restart the servers one at a time with a larger --key-memory-mib."
       - alert: SundialDiskSoonFull
         expr: predict_linear(sundial_disk_free_bytes[6h], 24 * 3600) < 0
         for: 30m
         labels: { severity: look }
         annotations:
           summary: "The disk of {{ $labels.instance }} will be full within a day"
-          action: "Free some disk space; kv_client settings shows how much history is kept."
+          action: "Free some disk space; kv_client du shows what uses the space in the store, including the history."
       - alert: SundialHealthWarning
         expr: sundial_alarm{alarm=~"disk_low|disk_slow|backlog|behind|unreachable"} == 1
         for: 2m
@@ -149,11 +160,19 @@ groups:
           summary: "The main thread of {{ $labels.instance }} is busy {{ $value | humanizePercentage }} of the time"
           action: "The server is near its maximum throughput. Spread clients across the servers."
       - alert: SundialCertificateEnds
-        expr: sundial_certificate_expiry_seconds - time() and on (job, cluster, instance) sundial_alarm{alarm="certificate_ends"} == 1
+        expr: >-
+          sundial_certificate_expiry_seconds - time() and on (job, cluster, instance) sundial_alarm{alarm="certificate_ends"} == 1
+          unless on (job, cluster, instance) sundial_alarm{alarm="authority_ends"} == 1
         labels: { severity: look }
         annotations:
           summary: "The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           action: "Create a new certificate with kv_client cert server and replace the files. No restart is needed."
+      - alert: SundialAuthorityEnds
+        expr: sundial_alarm{alarm="authority_ends"} == 1
+        labels: { severity: look }
+        annotations:
+          summary: "The CA of {{ $labels.instance }} has expired or will expire soon"
+          action: 'Renewing a certificate does not help. Follow "Replace the CA" in docs/operations/security.md.'
       # The wait lets a renewal replace the files one at a time.
       - alert: SundialCertificateFiles
         expr: sundial_alarm{alarm="certificate_files"} == 1
@@ -175,41 +194,55 @@ groups:
           summary: "{{ $labels.instance }} has dropped lines of its audit log"
           action: "Free space on the audit log's disk, or restart the program that reads its pipe."
       # The first metric comes from sundial-backup.service, and the second from kube-state-metrics.
+      # A backup job is identified by its directory, or by its CronJob, whose name must start with "sundial-backup".
       - alert: SundialBackupOld
         expr: >-
           time() - (sundial_backup_timestamp_seconds
-          or kube_cronjob_status_last_successful_time{cronjob="sundial-backup"}) > 26 * 3600
+          or kube_cronjob_status_last_successful_time{cronjob=~"sundial-backup.*"}) > 26 * 3600
         labels: { severity: look }
         annotations:
-          summary: "The last verified backup is {{ $value | humanizeDuration }} old"
-          action: "Read journalctl -u sundial-backup, or the log of the CronJob sundial-backup."
+          summary: "The last verified backup{{ with or $labels.directory $labels.cronjob }} of {{ . }}{{ end }} is {{ $value | humanizeDuration }} old"
+          action: "Read journalctl -u 'sundial-backup*', or the log of the CronJob."
       # A time in the future would keep SundialBackupOld silent while later backups fail.
       - alert: SundialBackupInFuture
         expr: >-
           (sundial_backup_timestamp_seconds
-          or kube_cronjob_status_last_successful_time{cronjob="sundial-backup"}) - time() > 3600
+          or kube_cronjob_status_last_successful_time{cronjob=~"sundial-backup.*"}) - time() > 3600
         labels: { severity: look }
         annotations:
-          summary: "The last backup is dated {{ $value | humanizeDuration }} in the future, so its age is unknown"
+          summary: "The last backup{{ with or $labels.directory $labels.cronjob }} of {{ . }}{{ end }} is dated {{ $value | humanizeDuration }} in the future, so its age is unknown"
           action: "Correct the clock of the machine that makes the backups, and then make a backup."
-      # The terms find: a value of the label "cluster" that has servers but no backup metric; a machine without that
-      # label, or a namespace, whose metric has disappeared in the last week; and no backup metric at all.
+      # The terms find, in this order:
+      # - a value of the label "cluster" whose servers have no backup metric, and no CronJob in their namespace;
+      # - a directory of such a cluster whose metric has disappeared in the last week;
+      # - the same for a directory on a machine without the label "cluster";
+      # - the same for a machine whose metric had no directory, as in release 0.5.0;
+      # - the same for a CronJob;
+      # - a CronJob that has not succeeded in its first 26 hours;
+      # - no backup metric at all.
       - alert: SundialBackupMissing
         expr: >-
-          (count by (cluster) (up{job=~"sundial.*",cluster!=""})
+          (count by (cluster) (up{job=~"sundial.*",cluster!=""}
+          unless on (namespace) kube_cronjob_status_last_successful_time{cronjob=~"sundial-backup.*",cluster="",namespace!=""})
           unless on (cluster) (sundial_backup_timestamp_seconds
-          or kube_cronjob_status_last_successful_time{cronjob="sundial-backup"}))
-          or (count by (instance) (last_over_time(sundial_backup_timestamp_seconds{cluster=""}[7d]))
+          or kube_cronjob_status_last_successful_time{cronjob=~"sundial-backup.*"}))
+          or (count by (cluster, directory) (last_over_time(sundial_backup_timestamp_seconds{cluster!="",directory!=""}[7d]))
+          unless on (cluster, directory) sundial_backup_timestamp_seconds)
+          or (count by (instance, directory) (last_over_time(sundial_backup_timestamp_seconds{cluster="",directory!=""}[7d]))
+          unless on (instance, directory) sundial_backup_timestamp_seconds)
+          or (count by (instance) (last_over_time(sundial_backup_timestamp_seconds{cluster="",directory=""}[7d]))
           unless on (instance) sundial_backup_timestamp_seconds)
-          or (count by (cluster, namespace)
-          (last_over_time(kube_cronjob_status_last_successful_time{cronjob="sundial-backup"}[7d]))
-          unless on (cluster, namespace) kube_cronjob_status_last_successful_time{cronjob="sundial-backup"})
+          or (count by (cluster, namespace, cronjob)
+          (last_over_time(kube_cronjob_status_last_successful_time{cronjob=~"sundial-backup.*"}[7d]))
+          unless on (cluster, namespace, cronjob) kube_cronjob_status_last_successful_time)
+          or (count by (cluster, namespace, cronjob) (time() - kube_cronjob_created{cronjob=~"sundial-backup.*"} > 26 * 3600)
+          unless on (cluster, namespace, cronjob) kube_cronjob_status_last_successful_time)
           or on () absent(sundial_backup_timestamp_seconds
-          or kube_cronjob_status_last_successful_time{cronjob="sundial-backup"})
+          or kube_cronjob_status_last_successful_time{cronjob=~"sundial-backup.*"})
         for: 2h
         labels: { severity: look }
         annotations:
-          summary: "No verified backup is known{{ with or $labels.namespace $labels.cluster $labels.instance }} for {{ . }}{{ end }}"
+          summary: "No verified backup{{ with or $labels.directory $labels.cronjob }} of {{ . }}{{ end }} is known{{ with or $labels.namespace $labels.cluster $labels.instance }} for {{ . }}{{ end }}"
           action: 'Set up "Nightly backups" as described in docs/operations/backup.md, and check that Prometheus scrapes their metric.'
   # This group is evaluated every second, so that the alert fires at the first scrape that shows the alarm.
   - name: sundial-disk

@@ -8,6 +8,7 @@ import { type RaftSeat, RaftStanding } from "../../kv/gen/raft.ts";
 import type { Awaited } from "../../kv/native/members/formation.ts";
 import type { ServerEvent } from "../../kv/native/process/events.ts";
 import type { FileSystemKind } from "../../kv/native/process/file-system.ts";
+import { REPLACE_AUTHORITY } from "../../kv/platform/certs/validity.ts";
 import type { Health, HealthCause } from "../../kv/protocol/health.ts";
 
 /** Formats a server event as a log line. */
@@ -94,7 +95,7 @@ function describeMembers(event: MembersEvent): string {
     case "asking":
       return `waiting for the member list from ${awaitedText(event.awaited, " or ")}`;
     case "excluded":
-      return `waiting to be added to the cluster: ${event.message}`;
+      return `waiting to ${event.isRestoring ? "form the restored cluster" : "be added to the cluster"}: ${event.message}`;
     case "joined":
       return `joined the cluster: ${members(event.cluster.members)}`;
     case "membersChanged":
@@ -230,13 +231,24 @@ function describeRestore(event: RestoreEvent): string {
   }
 }
 
+function describeAuthorityEnd(
+  name: string,
+  { day, daysLeft }: { readonly day: string; readonly daysLeft: number },
+): string {
+  const end = daysLeft < 0 ? `expired on ${day}` : `expires on ${day}, in ${daysLeft} days`;
+  return `${name} ${end}; ${REPLACE_AUTHORITY}`;
+}
+
 function describeCertificateEvent(event: CertificateEvent): string {
   switch (event.kind) {
     case "certificateEnds":
+      if (event.isAuthority) return describeAuthorityEnd(`a CA in ${event.file}`, event);
       return event.daysLeft < 0
         ? `${event.file} expired on ${event.day} and is no longer accepted; create a new certificate with kv_client cert`
         : `${event.file} expires on ${event.day}, in ${event.daysLeft} days; create a new certificate with kv_client cert and replace the file`;
     case "clientCertificateEnds":
+      if (event.isAuthority)
+        return describeAuthorityEnd(`the CA of the user ${JSON.stringify(event.user)}`, event);
       return `the certificate of the user ${JSON.stringify(event.user)} expires on ${event.day}, in ${event.daysLeft} days; renew it with kv_client cert client`;
     case "certificatesMissing":
       return "this cluster has permissions, so all reads and writes without TLS are denied; restart this server with --certs";

@@ -6,6 +6,7 @@ export type CertificateEvent =
   | {
       readonly kind: "certificateEnds";
       readonly file: string;
+      readonly isAuthority: boolean;
       readonly day: string;
       readonly daysLeft: number;
     }
@@ -13,6 +14,8 @@ export type CertificateEvent =
   | {
       readonly kind: "clientCertificateEnds";
       readonly user: string;
+      /** Whether it is a CA above the user's certificate that expires. */
+      readonly isAuthority: boolean;
       readonly day: string;
       readonly daysLeft: number;
     }

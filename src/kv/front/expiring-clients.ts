@@ -69,6 +69,7 @@ export class ExpiringClients {
     this.onEvent({
       kind: "clientCertificateEnds",
       user,
+      isAuthority: endingFirst.ca,
       day: lastDay(endingFirst),
       daysLeft: daysLeft(endingFirst),
     });

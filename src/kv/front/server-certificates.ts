@@ -8,10 +8,15 @@ import { isForHost } from "../../oncrpc/tls/certificate-host.ts";
 import type { TlsIdentity } from "../../oncrpc/tls/tls-identity.ts";
 import type { TlsServerOptions } from "../../oncrpc/tls/tls-offer.ts";
 import type { TlsOutcome } from "../../oncrpc/tls-session.ts";
-import { KV_ALARM_CERTIFICATE, KV_ALARM_CERTIFICATE_FILES } from "../gen/kv.ts";
+import { KV_ALARM_AUTHORITY, KV_ALARM_CERTIFICATE, KV_ALARM_CERTIFICATE_FILES } from "../gen/kv.ts";
 import { RAFT_NULL } from "../gen/raft.ts";
 import { hostsOf, isOfServer } from "../platform/certs/certificate.ts";
-import { CertificateDirectory, type Identity } from "../platform/certs/directory.ts";
+import {
+  CertificateDirectory,
+  type FiledCertificate,
+  firstToExpire,
+  type Identity,
+} from "../platform/certs/directory.ts";
 import { CertificateError } from "../platform/certs/errors.ts";
 import { adviceOfServer } from "../platform/certs/handshake-advice.ts";
 import { type PeerChain, PeerChains } from "../platform/certs/peer-chains.ts";
@@ -128,8 +133,19 @@ export class ServerCertificates implements CertificateChecks {
 
   /** The KV_ALARM_ flags for the certificates in use and for the files on disk. */
   get alarms(): number {
-    const isEnding = this.current().chain.some(({ certificate }) => endsSoon(certificate));
-    return (isEnding ? KV_ALARM_CERTIFICATE : 0) | (this.hasUnusableFiles ? KV_ALARM_CERTIFICATE_FILES : 0);
+    const ending = this.ending();
+    return (
+      (ending === undefined ? 0 : KV_ALARM_CERTIFICATE) |
+      (ending?.isAuthority ? KV_ALARM_AUTHORITY : 0) |
+      (this.hasUnusableFiles ? KV_ALARM_CERTIFICATE_FILES : 0)
+    );
+  }
+
+  /** Returns the most urgent member of this server's chain that expires soon, if there is one. */
+  private ending(): (FiledCertificate & { readonly isAuthority: boolean }) | undefined {
+    const { chain } = this.current();
+    const first = firstToExpire(chain.filter(({ certificate }) => endsSoon(certificate)));
+    return first && { ...first, isAuthority: first !== chain[0] };
   }
 
   get expiringClients(): ExpiringClient[] {
@@ -230,13 +246,14 @@ export class ServerCertificates implements CertificateChecks {
    */
   watch(server: Pick<RpcServer, "closeConnections">): void {
     this.cancel = this.clock.after(CHECK_INTERVAL_MS, () => this.watch(server));
-    const ending = this.current().chain.find(({ certificate }) => endsSoon(certificate));
+    const ending = this.ending();
     if (ending !== undefined && this.clock.nowMs() >= this.warnAtMs) {
-      const { file, certificate } = ending;
+      const { file, certificate, isAuthority } = ending;
       this.warnAtMs = this.clock.nowMs() + DAY_MS;
       this.onEvent({
         kind: "certificateEnds",
         file,
+        isAuthority,
         day: lastDay(certificate),
         daysLeft: daysLeft(certificate),
       });

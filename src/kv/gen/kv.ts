@@ -2911,6 +2911,8 @@ export const KV_ALARM_BLOCKED = 2097152;
 export const KV_ALARM_DISK_RESERVE = 4194304;
 /** the certificate files are unusable, so the next start would fail */
 export const KV_ALARM_CERTIFICATE_FILES = 16777216;
+/** the expiring certificate is a CA; KV_ALARM_CERTIFICATE is set too */
+export const KV_ALARM_AUTHORITY = 8388608;
 
 /** struct kv_server_status */
 export interface KvServerStatus {

@@ -36,6 +36,7 @@ export const STARTED: Readonly<Record<string, readonly string[]>> = {
   "test/system/e2e/audit.test.ts": [KV_SERVER],
   "test/system/ops/procedures.test.ts": [KV_SERVER],
   "test/system/e2e/certificate-state.test.ts": [KV_SERVER],
+  "test/system/e2e/expiring-authority.test.ts": [KV_SERVER],
   "test/system/machines/machine.ts": [KV_SERVER, KV_CLIENT],
   "test/system/e2e/certificates.test.ts": [KV_SERVER, KV_CLIENT],
   "test/system/e2e/disaster.test.ts": [KV_SERVER],

@@ -391,3 +391,96 @@ tests:
             exp_annotations:
               summary: The disk of a does not respond, so the server cannot store writes
               action: Check the disk or replace the server. Do not stop any other server.
+  - name: a server that waits to be added pages nobody, unless its cluster has no leader
+    interval: 1m
+    input_series:
+      - { series: 'sundial_has_leader{job="s",cluster="up",instance="member"}', values: "1x12" }
+      - { series: 'sundial_is_member{job="s",cluster="up",instance="member"}', values: "1x12" }
+      - { series: 'sundial_has_leader{job="s",cluster="up",instance="cut-off"}', values: "0x12" }
+      - { series: 'sundial_is_member{job="s",cluster="up",instance="cut-off"}', values: "1x12" }
+      - { series: 'sundial_has_leader{job="s",cluster="up",instance="new"}', values: "0x12" }
+      - { series: 'sundial_is_member{job="s",cluster="up",instance="new"}', values: "0x12" }
+      - { series: 'sundial_proposals_failed_total{job="s",cluster="up",instance="new"}', values: "0+5x12" }
+      - { series: 'sundial_has_leader{job="s",cluster="down",instance="alone"}', values: "0x12" }
+      - { series: 'sundial_is_member{job="s",cluster="down",instance="alone"}', values: "0x12" }
+    promql_expr_test:
+      - expr: count by (alertname, severity, instance) (ALERTS{alertstate="firing",job="s"})
+        eval_time: 11m
+        exp_samples:
+          - { labels: '{alertname="SundialServerWaits",severity="look",instance="new"}', value: 1 }
+          - { labels: '{alertname="SundialNoLeader",severity="page",instance="cut-off"}', value: 1 }
+          - { labels: '{alertname="SundialNoLeader",severity="page",instance="alone"}', value: 1 }
+  - name: an expiring CA is reported as the CA
+    interval: 1m
+    input_series:
+      - { series: 'sundial_certificate_expiry_seconds{instance="ca"}', values: "3600x3" }
+      - { series: 'sundial_alarm{instance="ca",alarm="certificate_ends"}', values: "1x3" }
+      - { series: 'sundial_alarm{instance="ca",alarm="authority_ends"}', values: "1x3" }
+      - { series: 'sundial_certificate_expiry_seconds{instance="own"}', values: "3600x3" }
+      - { series: 'sundial_alarm{instance="own",alarm="certificate_ends"}', values: "1x3" }
+      - { series: 'sundial_alarm{instance="own",alarm="authority_ends"}', values: "0x3" }
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing",instance!=""})
+        eval_time: 2m
+        exp_samples:
+          - { labels: '{alertname="SundialAuthorityEnds",instance="ca"}', value: 1 }
+          - { labels: '{alertname="SundialCertificateEnds",instance="own"}', value: 1 }
+  - name: each backup job of a machine or a namespace is watched, and gaining the label is no loss
+    interval: 1m
+    input_series:
+      - { series: 'sundial_backup_timestamp_seconds{instance="a",directory="/fresh"}', values: "0x130" }
+      - { series: 'sundial_backup_timestamp_seconds{instance="a",directory="/old"}', values: "-172800x130" }
+      - { series: 'sundial_backup_timestamp_seconds{instance="a",directory="/gone"}', values: "0 stale" }
+      - { series: 'sundial_backup_timestamp_seconds{instance="a"}', values: "0 stale" }
+      - {
+          series: 'sundial_backup_timestamp_seconds{cluster="c",instance="b",directory="/lost"}',
+          values: "0 stale",
+        }
+      - {
+          series: 'sundial_backup_timestamp_seconds{cluster="c",instance="b",directory="/moved"}',
+          values: "0 stale",
+        }
+      - {
+          series: 'sundial_backup_timestamp_seconds{cluster="c",instance="d",directory="/moved"}',
+          values: "0x130",
+        }
+      - { series: 'kube_cronjob_created{namespace="n",cronjob="sundial-backup"}', values: "-100000x130" }
+      - {
+          series: 'kube_cronjob_created{namespace="n",cronjob="sundial-backup-never"}',
+          values: "-100000x130",
+        }
+      - { series: 'kube_cronjob_created{namespace="n",cronjob="sundial-backup-new"}', values: "0x130" }
+      - series: 'kube_cronjob_status_last_successful_time{namespace="n",cronjob="sundial-backup"}'
+        values: "0x130"
+      - series: 'kube_cronjob_status_last_successful_time{namespace="n",cronjob="sundial-backup-old"}'
+        values: "-172800x130"
+      - series: 'kube_cronjob_status_last_successful_time{namespace="n",cronjob="sundial-backup-gone"}'
+        values: "0 stale"
+      # A CronJob counts for the servers of its namespace, unless it has the label of another cluster.
+      - { series: 'up{job="sundial",cluster="saved",namespace="a"}', values: "1x130" }
+      - { series: 'up{job="sundial",cluster="unsaved",namespace="b"}', values: "1x130" }
+      - series: 'kube_cronjob_status_last_successful_time{namespace="a",cronjob="sundial-backup"}'
+        values: "0x130"
+      - series: 'kube_cronjob_status_last_successful_time{cluster="far",namespace="b",cronjob="sundial-backup"}'
+        values: "0x130"
+    alert_rule_test:
+      - alertname: SundialBackupOld
+        eval_time: 0m
+        exp_alerts:
+          - exp_labels: { severity: look, instance: a, directory: /old }
+            exp_annotations:
+              summary: The last verified backup of /old is 2d 0h 0m 0s old
+              action: Read journalctl -u 'sundial-backup*', or the log of the CronJob.
+          - exp_labels: { severity: look, namespace: "n", cronjob: sundial-backup-old }
+            exp_annotations:
+              summary: The last verified backup of sundial-backup-old is 2d 0h 0m 0s old
+              action: Read journalctl -u 'sundial-backup*', or the log of the CronJob.
+    promql_expr_test:
+      - expr: count by (cluster, directory, cronjob) (ALERTS{alertname="SundialBackupMissing",alertstate="firing"})
+        eval_time: 125m
+        exp_samples:
+          - { labels: '{directory="/gone"}', value: 1 }
+          - { labels: '{cluster="c",directory="/lost"}', value: 1 }
+          - { labels: '{cronjob="sundial-backup-gone"}', value: 1 }
+          - { labels: '{cronjob="sundial-backup-never"}', value: 1 }
+          - { labels: '{cluster="unsaved"}', value: 1 }

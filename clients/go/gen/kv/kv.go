@@ -2841,6 +2841,9 @@ const KV_ALARM_DISK_RESERVE = 4194304
 // the certificate files are unusable, so the next start would fail
 const KV_ALARM_CERTIFICATE_FILES = 16777216
 
+// the expiring certificate is a CA; KV_ALARM_CERTIFICATE is set too
+const KV_ALARM_AUTHORITY = 8388608
+
 type KvServerStatus struct {
 	// name and version
 	Software string

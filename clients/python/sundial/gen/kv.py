@@ -2485,6 +2485,8 @@ KV_ALARM_BLOCKED: Final = 2097152
 KV_ALARM_DISK_RESERVE: Final = 4194304
 # the certificate files are unusable, so the next start would fail
 KV_ALARM_CERTIFICATE_FILES: Final = 16777216
+# the expiring certificate is a CA; KV_ALARM_CERTIFICATE is set too
+KV_ALARM_AUTHORITY: Final = 8388608
 
 
 @dataclass(slots=True)

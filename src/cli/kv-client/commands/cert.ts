@@ -1,4 +1,4 @@
-import { randomBytes } from "node:crypto";
+import { randomBytes, type X509Certificate } from "node:crypto";
 import { constants, existsSync, readFileSync, statSync } from "node:fs";
 import { isIP } from "node:net";
 import { join } from "node:path";
@@ -14,7 +14,7 @@ import {
   keyFile,
 } from "../../../kv/platform/certs/directory.ts";
 import { certificatesIn, privateKeyIn } from "../../../kv/platform/certs/pem.ts";
-import { hasExpired, lastDay } from "../../../kv/platform/certs/validity.ts";
+import { endMs, hasExpired, lastDay } from "../../../kv/platform/certs/validity.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { replaceFile } from "../../replace-file.ts";
 import { type MadeCertificate, makeCertificate, NAME_MAX, type Subject } from "../certs/make-certificate.ts";
@@ -36,6 +36,7 @@ const DEFAULT_DIRECTORY = "certs";
 /** Certificate directories hold private keys, so only their owner has access. */
 const DIRECTORY_MODE = 0o700;
 const PUBLIC_MODE = 0o644;
+const DAY_MS = 86_400_000;
 
 /** Creates a CA. Fails if the directory already has one, because its users would not trust the new CA. */
 export async function certCa(context: CommandContext, { days }: CertOptions): Promise<void> {
@@ -118,6 +119,7 @@ async function certify(
   const issuers = signersOf(certificate, [], certificatesIn(authority.certificate, home)) ?? [];
   const intermediates = issuers.filter((issuer) => !isRoot(issuer));
   const warnings = await prepareRenewal(directory, certificateFile(role), certificate);
+  warnings.push(...shorteningWarnings(issuers, days));
   if (role === "client" && !p12 && existsSync(join(directory, BROWSER_FILE)))
     warnings.push(
       `${join(directory, BROWSER_FILE)} still holds an earlier certificate; add --p12 to renew it`,
@@ -142,6 +144,15 @@ async function certify(
   // The password is printed only here and is not stored, so a closed pipe must be an error.
   context.io.stdout.requireReader();
   await printCreated(context, directory, [...files, BROWSER_FILE], made, advice, password);
+}
+
+/** Warns if a CA above a new certificate expires before the requested number of days has passed. */
+function shorteningWarnings(issuers: readonly X509Certificate[], days: number): string[] {
+  const [first] = issuers.toSorted((a, b) => endMs(a) - endMs(b));
+  if (first === undefined || endMs(first) >= Date.now() + days * DAY_MS) return [];
+  return [
+    `the CA expires on ${lastDay(first)}, so the certificate is valid only until then, instead of for ${days} days; before that date, follow "Replace the CA" in docs/operations/security.md`,
+  ];
 }
 
 function directoryOf({ options }: CommandContext): string {

@@ -1,6 +1,7 @@
 import { isGateway, type ServerReport, type UpReport } from "../../../kv/client/admin/server-report.ts";
 import { alarmsOf, haveOtherData, isUnformed } from "../../../kv/front/diagnosis/cluster-view.ts";
 import {
+  KV_ALARM_AUTHORITY,
   KV_ALARM_BACKLOG,
   KV_ALARM_BEHIND,
   KV_ALARM_CERTIFICATE,
@@ -89,6 +90,7 @@ const ALARM_NOTES: readonly (readonly [alarm: number, note: string])[] = [
   [KV_ALARM_HISTORY_WAITS, "too much history: not compacted until all servers are upgraded"],
   [KV_ALARM_TLS_OFF, "denies all clients: restart it with --certs"],
   [KV_ALARM_CERTIFICATE_FILES, "unusable certificate files: see its log before a restart"],
+  [KV_ALARM_AUTHORITY, "its CA expires soon or has expired: see its log"],
   [KV_ALARM_CERTIFICATE, "its certificate expires soon or has expired: see its log"],
   [KV_ALARM_HISTORY_KEPT, "keeps all history: kv_client settings history-size=1GiB limits it"],
 ];

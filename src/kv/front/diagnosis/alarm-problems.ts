@@ -1,5 +1,6 @@
 import type { UpReport } from "../../client/admin/server-report.ts";
 import {
+  KV_ALARM_AUTHORITY,
   KV_ALARM_BACKLOG,
   KV_ALARM_BEHIND,
   KV_ALARM_CERTIFICATE,
@@ -21,6 +22,7 @@ import {
   KV_ALARM_TLS_OFF,
   KV_ALARM_UNREACHABLE,
 } from "../../gen/kv.ts";
+import { REPLACE_AUTHORITY } from "../../platform/certs/validity.ts";
 import { alarmsOf } from "./cluster-view.ts";
 import type { Problem } from "./problems.ts";
 
@@ -61,7 +63,8 @@ const ALARMS: readonly Alarm[] = [
   {
     alarm: KV_ALARM_DISK_RESERVE,
     text: "has disk space only for deletes, so puts are rejected unless a quorum has more",
-    advice: "delete keys and then compact the history (kv_client compact), or free some disk space",
+    advice:
+      "delete keys (kv_client du shows what uses the space) and then compact the history (kv_client compact), or free some disk space",
     isSerious: true,
   },
   {
@@ -74,13 +77,14 @@ const ALARMS: readonly Alarm[] = [
     alarm: KV_ALARM_MEMORY_FULL,
     text: "has no memory for more keys, so puts are rejected",
     advice:
-      "delete keys and compact the history (kv_client compact), or start it with a larger --key-memory-mib",
+      "delete keys (kv_client du counts them by prefix) and compact the history (kv_client compact), or start it with a larger --key-memory-mib",
     isSerious: true,
   },
   {
     alarm: KV_ALARM_QUOTA_FULL,
     text: "the quota is used up, so puts are rejected",
-    advice: "delete keys, or allow more with kv_client settings quota=…",
+    advice:
+      "delete keys (kv_client du shows what uses the space), or allow more with kv_client settings quota=…",
     isSerious: true,
     isShared: true,
   },
@@ -118,7 +122,7 @@ const ALARMS: readonly Alarm[] = [
   {
     alarm: KV_ALARM_DISK_LOW,
     text: "has little disk space left",
-    advice: "free some before writes fail",
+    advice: "free some before writes fail; kv_client du shows what uses the space in the store",
   },
   {
     alarm: KV_ALARM_STALLED,
@@ -140,6 +144,11 @@ const ALARMS: readonly Alarm[] = [
     alarm: KV_ALARM_CERTIFICATE_FILES,
     text: "has unusable certificate files, and could not start again",
     advice: "fix the problem that its log names before you restart it",
+  },
+  {
+    alarm: KV_ALARM_AUTHORITY,
+    text: "has a CA that has expired or will expire soon",
+    advice: REPLACE_AUTHORITY,
   },
   {
     alarm: KV_ALARM_CERTIFICATE,

@@ -1,5 +1,7 @@
 import { isGateway, type ServerReport, type UpReport } from "../../client/admin/server-report.ts";
 import {
+  KV_ALARM_AUTHORITY,
+  KV_ALARM_CERTIFICATE,
   KV_ALARM_DIFFERS,
   KV_ALARM_DISK_HUNG,
   KV_ALARM_SNAPSHOT,
@@ -92,7 +94,10 @@ export function isUnformed(report: UpReport): boolean {
 /** Returns the server's alarms, without the general alarms that accompany more specific ones. */
 export function alarmsOf({ status }: UpReport): number {
   const alarms = withoutImpliedDiskFull(status.alarms);
-  return alarms & KV_ALARM_DISK_HUNG ? alarms & ~KV_ALARM_STALLED : alarms;
+  const implied =
+    (alarms & KV_ALARM_DISK_HUNG ? KV_ALARM_STALLED : 0) |
+    (alarms & KV_ALARM_AUTHORITY ? KV_ALARM_CERTIFICATE : 0);
+  return alarms & ~implied;
 }
 
 /** Whether two servers at the same revision have different data. Key counts are ignored during a snapshot transfer. */

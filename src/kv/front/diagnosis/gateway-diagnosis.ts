@@ -1,5 +1,6 @@
 import type { UpReport } from "../../client/admin/server-report.ts";
 import {
+  KV_ALARM_AUTHORITY,
   KV_ALARM_CERTIFICATE,
   KV_ALARM_CERTIFICATE_FILES,
   KV_ALARM_DIFFERS,
@@ -9,6 +10,7 @@ import {
   KV_LEADER_UNTOLD,
   KV_MEMBERS_MAX,
 } from "../../gen/kv.ts";
+import { REPLACE_AUTHORITY } from "../../platform/certs/validity.ts";
 import type { MemberView } from "./cluster-view.ts";
 import {
   CHECK_CERTIFICATES,
@@ -61,7 +63,8 @@ function gatewayProblems({ address, status }: UpReport): Problem[] {
       serious(0, `the gateway ${address} does not reach ${unreached}`, "see its log for the reason"),
       ...strayProblems,
     ];
-  const room = "free some space with etcdctl del, compact and defrag, then etcdctl alarm disarm";
+  const room =
+    "free some space with etcdctl del, compact and defrag, then etcdctl alarm disarm; kv_client du shows what uses the space";
   const repair = "fix the problem that its log names before you restart it";
   return [
     ...(leader === 0 ? [serious(0, "etcd has no leader", "start the members that are down")] : []),
@@ -92,14 +95,14 @@ function gatewayProblems({ address, status }: UpReport): Problem[] {
     ...(alarms & KV_ALARM_CERTIFICATE_FILES
       ? [minor(0, `${address} has unusable certificate files, and could not start again`, repair)]
       : []),
-    ...(alarms & KV_ALARM_CERTIFICATE
-      ? [
-          minor(
-            0,
-            `the certificate of ${address} has expired or will expire soon`,
-            "replace it (kv_client cert server)",
-          ),
-        ]
-      : []),
+    ...expiryProblems(address, alarms),
   ];
+}
+
+function expiryProblems(address: string, alarms: number): Problem[] {
+  const expires = `of ${address} has expired or will expire soon`;
+  if (alarms & KV_ALARM_AUTHORITY) return [minor(0, `the CA ${expires}`, REPLACE_AUTHORITY)];
+  if (alarms & KV_ALARM_CERTIFICATE)
+    return [minor(0, `the certificate ${expires}`, "replace it (kv_client cert server)")];
+  return [];
 }

@@ -1,4 +1,5 @@
 import {
+  KV_ALARM_AUTHORITY,
   KV_ALARM_BACKLOG,
   KV_ALARM_BEHIND,
   KV_ALARM_BLOCKED,
@@ -90,6 +91,7 @@ const ALARMS: readonly (readonly [alarm: number, name: string])[] = [
   [KV_ALARM_HISTORY_KEPT, "history_kept"],
   [KV_ALARM_HISTORY_WAITS, "history_waits"],
   [KV_ALARM_CERTIFICATE, "certificate_ends"],
+  [KV_ALARM_AUTHORITY, "authority_ends"],
   [KV_ALARM_CERTIFICATE_FILES, "certificate_files"],
   [KV_ALARM_STALLED, "stalled"],
   [KV_ALARM_DIFFERS, "store_differs"],
@@ -143,7 +145,16 @@ function clusterMetrics({ meters, voters, status: { header, status } }: Findings
       meters.leaderChanges,
     ),
     gauge("members", "Number of cluster members known to this server.", status.members.length),
-    ...(voters === undefined ? [] : [gauge("voters", "Number of cluster members that vote.", voters)]),
+    ...(voters === undefined
+      ? []
+      : [
+          gauge("voters", "Number of cluster members that vote.", voters),
+          gauge(
+            "is_member",
+            "1 if this server is an active member of a cluster.",
+            flag(header.cluster !== 0),
+          ),
+        ]),
     gauge(
       "peer_reachable",
       "1 if the peer responds to this server.",

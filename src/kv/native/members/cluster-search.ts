@@ -4,6 +4,7 @@ import { admitToCluster } from "./admission.ts";
 import { agreeOnMembers } from "./agreement.ts";
 import { Formation, type FormationOptions, type OnWaiting } from "./formation.ts";
 import { findOwnSeat, type Seeking } from "./own-seat.ts";
+import { withRestoreAdvice } from "./restore-advice.ts";
 
 /** The other servers, as listed in `--peers`. */
 export interface PeerList {
@@ -79,8 +80,12 @@ export class ClusterSearch {
         onWaiting,
         onExcluded,
         decide(newcomer, answers) {
-          if (approach.kind === "seek") return findOwnSeat(newcomer, answers, approach);
-          if (approach.kind === "form") return agreeOnMembers(newcomer, answers);
+          if (approach.kind === "seek") {
+            const seat = findOwnSeat(newcomer, answers, approach);
+            return approach.formerCluster === 0 ? withRestoreAdvice(seat, newcomer, answers) : seat;
+          }
+          if (approach.kind === "form")
+            return withRestoreAdvice(agreeOnMembers(newcomer, answers), newcomer, answers);
           const agreement = admitToCluster(newcomer, answers, approach.clusterId);
           const isUnanswered = agreement.kind === "waiting" && clock.nowMs() - startedMs >= FALLBACK_AFTER_MS;
           return isUnanswered && approach.fallback

@@ -38,7 +38,7 @@ export type ServerEvent =
   /** With `--id=auto`, the server has determined its id. */
   | { readonly kind: "identified"; readonly server: ServerId }
   /** With `--id=auto`, the cluster's member list has no entry for this server yet. */
-  | { readonly kind: "excluded"; readonly message: string }
+  | { readonly kind: "excluded"; readonly message: string; readonly isRestoring: boolean }
   /** Another server was started with this server's id. It reports the same, or exits and leaves this server waiting. */
   | { readonly kind: "sharedId"; readonly server: ServerId; readonly address: string }
   /** For the cluster to be formed these servers must answer. */

@@ -278,7 +278,8 @@ export class KvServer {
       onWaiting: (awaited) => this.reportWaiting(isForming, awaited),
       onExcluded: (message) => {
         this.obstacle = message;
-        onEvent({ kind: "excluded", message });
+        const isRestoring = before.cluster === null && before.beganWith !== undefined;
+        onEvent({ kind: "excluded", message, isRestoring });
       },
     });
     this.search = search;
@@ -333,6 +334,7 @@ export class KvServer {
       images: { disk: opened.disk, freeBytes: async () => (await opened.disk.space())?.freeBytes ?? 0 },
       space: {
         freeBytes: async () => (await opened.disk.space())?.freeBytes,
+        totalBytes: async () => (await opened.disk.space())?.totalBytes,
         reserveBytes: options.diskReserveBytes,
       },
       backlogLimitBytes: MEMORY_LIMITS.backlogBytes,

@@ -131,10 +131,7 @@ export class CertificateDirectory {
       key: key.export({ type: "pkcs8", format: "pem" }).toString(),
     };
     if (role === "server") requireUsable(tls, file);
-    const endingFirst = chain.reduce((first, one) =>
-      endMs(one.certificate) < endMs(first.certificate) ? one : first,
-    );
-    return { tls, certificate, authorities, chain, endingFirst };
+    return { tls, certificate, authorities, chain, endingFirst: firstToExpire(chain)! };
   }
 
   private notSigned(certificate: X509Certificate, between: readonly X509Certificate[]): CertificateError {
@@ -165,6 +162,15 @@ export class CertificateDirectory {
       return `${path} holds a server's certificate, but a client needs its own: create one with kv_client cert client NAME`;
     return `kv_client cert ${role === "server" ? "server HOST" : "client NAME"} creates a directory with the required files`;
   }
+}
+
+/**
+ * Returns the member of a chain that expires first. If a certificate and its CA expire together, it returns the CA,
+ * because a renewal would not help.
+ */
+export function firstToExpire(chain: readonly FiledCertificate[]): FiledCertificate | undefined {
+  const firstMs = Math.min(...chain.map(({ certificate }) => endMs(certificate)));
+  return chain.findLast(({ certificate }) => endMs(certificate) === firstMs);
 }
 
 /** Describes the first certificate of a chain that is not valid now, if there is one. */

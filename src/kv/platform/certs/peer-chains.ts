@@ -14,7 +14,7 @@ export interface PeerChain {
   readonly serials: readonly string[];
   /** When the chain expires, in ms since 1970. Undefined if it does not lead to a trusted CA. */
   readonly trustedUntilMs: number | undefined;
-  /** The certificate in the chain that expires at `trustedUntilMs`. */
+  /** The highest certificate in the chain that expires at `trustedUntilMs`. */
   readonly endingFirst: X509Certificate | undefined;
 }
 
@@ -47,7 +47,7 @@ export class PeerChains {
     const { authorities } = this;
     const issuers = allIssuersOf(shown, [...authorities, ...sentWith(shown)]);
     const signers = issuers.length > ISSUERS_MAX ? undefined : signersOf(shown, issuers, authorities);
-    const endingFirst = signers?.reduce((first, one) => (endMs(one) < endMs(first) ? one : first), shown);
+    const endingFirst = signers?.reduce((first, one) => (endMs(one) <= endMs(first) ? one : first), shown);
     return {
       serials: [shown, ...issuers].map(({ serialNumber }) => serialName(serialNumber)),
       trustedUntilMs: endingFirst && endMs(endingFirst),

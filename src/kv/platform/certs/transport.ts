@@ -91,5 +91,5 @@ function expiryWarning({ certificate: own, endingFirst }: Identity): string | un
   const expires = `expires at ${clockText(endMs(certificate))}`;
   return certificate === own
     ? `the certificate ${file} ${expires}; renew it with kv_client cert client`
-    : `the CA certificate ${nameOf(certificate)} in ${file} ${expires}; replace it and the certificates that it signed`;
+    : `the CA certificate ${nameOf(certificate)} in ${file} ${expires}; replace it and the certificates that it signed (see "Replace the CA" in docs/operations/security.md)`;
 }

@@ -8,6 +8,10 @@ const DAY_MS = 86_400_000;
 const SOON_MS = 30 * DAY_MS;
 const SOON_PART = 1 / 10;
 
+/** The advice for a CA that expires. No certificate is valid for longer than its CA. */
+export const REPLACE_AUTHORITY =
+  'renewing a certificate does not help, so follow "Replace the CA" in docs/operations/security.md';
+
 /** Returns whether a certificate expires soon or has already expired. */
 export function endsSoon(certificate: X509Certificate): boolean {
   return endMs(certificate) - Date.now() <= warningPeriodMs(certificate);
