@@ -123,12 +123,13 @@ testThatNeeds(lack, "a quota that fills up", () =>
 );
 
 testThatNeeds(lack, "a disk that fills up", async () => {
-  const disk = SmallDisk.mount(scratchDirectory(), 512);
+  const disk = SmallDisk.mount(scratchDirectory(), 200);
   await withCluster(servers(1, [], disk.path), async (cluster) => {
     const kv = cluster.client({ timeoutMs: 5_000 });
     await kv.put("first", "");
     const scrape = await scrapesOf(cluster);
-    await disk.fill(40 * MIB);
+    // This leaves 40 MiB beside the log. `fill` would shrink the volume, and with it the threshold of `disk_low`.
+    execFileSync("fallocate", ["--length=143MiB", join(disk.path, "other")]);
     await expectAlerts(["SundialDiskSoonFull", "SundialHealthWarning"], scrape);
     await disk.fill(0);
     await expectAlerts(["SundialAlarm"], async () => {

@@ -100,10 +100,20 @@ export const ALLOWED_CHANGES: Readonly<Record<ChangeName, AllowedChange>> = {
   "backup-jobs": {
     wrongResult: "One backup job could delete the backups of another, and hide its metric.",
     concerns: /backup/,
+    row: [
+      "runs `snapshot backup` without `--keep` or with `--without-history`, or reads its metrics file",
+      "keeps more files: a run without `--keep` never reduces their number, and a backup without history displaces none with history. A `--keep` above 7 is recorded in a hidden file. The metric has the label `directory`.",
+      "Pass `--keep`, and give each job its own directory. Allow for the label if you parse the file.",
+    ],
   },
   "small-volumes": {
     wrongResult: "An empty store on a small volume refused every put.",
     concerns: /localhost:90[23]0|disk-full/,
+    row: [
+      "relies on the disk reserve or the alarm `disk_low` on a volume below 500 MiB",
+      "gets them later: the default reserve is at most 60% of the volume, and `disk_low` needs less than a quarter to be free",
+      "Pass `--disk-reserve-mib` for a fixed reserve, and alert on `sundial_disk_free_bytes` for a fixed threshold.",
+    ],
   },
   "windows-jobs": {
     wrongResult: "On Windows, a job kept running after its lock was lost.",

@@ -108,6 +108,24 @@ export const TASK_DIFFERENCES: readonly TaskDifference[] = [
     today: "free in the copy\n\n[exit 0]",
   },
   {
+    cites: "backup-jobs",
+    step: `ls nightly | sed -E 's/[0-9a-f]{6,}/N/g'; grep -v '^# HELP' backup.prom | sed -E "s/ [0-9.]+$//; s|$PWD|.|"`,
+    released: "\nsundial_backup_timestamp_seconds\n",
+    today: '\nsundial_backup_timestamp_seconds{directory="./nightly"}\n',
+  },
+  {
+    cites: "small-volumes",
+    step: "kv_client --server localhost:9020 put first value",
+    released: "\n[exit 4]",
+    today: "OK (replicated to 1 node)\n\n[exit 0]",
+  },
+  {
+    cites: "small-volumes",
+    step: "kv_client --server localhost:9030 status | grep -q 'little disk space' && echo low || echo enough",
+    released: "low",
+    today: "enough",
+  },
+  {
     cites: "call that failed and now works",
     step: 'kv_client rollback --prefix app/cfg/ --to "$deployed"',
     released: "\n[exit 4]",

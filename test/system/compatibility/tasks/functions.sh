@@ -1,16 +1,12 @@
 # The functions that tasks.sh uses. They print only what is the same in every run.
 
-# Repeats a command until it succeeds, for at most PATIENCE seconds.
+# Repeats a command until it succeeds, for at most two minutes.
 until_ok() {
-  local end=$((SECONDS + ${PATIENCE:-120}))
+  local end=$((SECONDS + 120))
   until "$@" >/dev/null 2>&1; do
     ((SECONDS < end)) || return 1
     sleep 0.1
   done
-}
-
-fails() {
-  ! "$@"
 }
 
 # Hides the ids of leases, which also end the names of lock keys on etcd.

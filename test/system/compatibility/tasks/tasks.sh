@@ -139,7 +139,7 @@ kv_client snapshot save backup.sundial -o json | shape
 kv_client snapshot status backup.sundial -o json | jq -c '[.revision, .keys]'
 head -c 100 backup.sundial >damaged.sundial && kv_client snapshot status damaged.sundial
 for run in 1 2 3; do kv_client put run $run && kv_client snapshot backup nightly --keep 2 --metrics-file backup.prom >/dev/null; done
-ls nightly | sed -E 's/[0-9a-f]{6,}/N/g'; grep -v '^# HELP' backup.prom | sed -E 's/ [0-9.]+$//'
+ls nightly | sed -E 's/[0-9a-f]{6,}/N/g'; grep -v '^# HELP' backup.prom | sed -E "s/ [0-9.]+$//; s|$PWD|.|"
 serve 9010 --id=1 --data-dir=restored --restore=backup.sundial && kv_client --server localhost:9010 range --prefix cfg/ | sha256sum
 kv_client compact "$good" && kv_client get greeting --revision 1
 kv_client settings quota=1KiB >/dev/null; kv_client put over quota
@@ -147,9 +147,9 @@ kv_client settings quota=1KiB >/dev/null; kv_client put over quota
 ## A small volume (native)
 mkdir small && mount -t tmpfs -o size=32m tmpfs small && serve 9020 --id=1 --data-dir=small/data
 kv_client --server localhost:9020 put first value
-mkdir medium && mount -t tmpfs -o size=64m tmpfs medium && serve 9030 --id=1 --data-dir=medium/data
+mkdir medium && mount -t tmpfs -o size=48m tmpfs medium && serve 9030 --id=1 --data-dir=medium/data
 kv_client --server localhost:9030 put first value
-PATIENCE=30 until_ok fails kv_client --server localhost:9030 status --check
+kv_client --server localhost:9030 status | grep -q 'little disk space' && echo low || echo enough
 
 ## Certificates, and servers that cannot start (native)
 kv_client cert ca >/dev/null && kv_client cert server localhost >/dev/null && kv_client cert client ann >/dev/null
