@@ -7,10 +7,10 @@ import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { createFile } from "../../replace-file.ts";
 import { download, downloadLatest, readHeader, verified } from "../backup/backup-file.ts";
 import { writeMetric } from "../backup/backup-metric.ts";
+import { DEFAULT_KEEP } from "../backup/default-keep.ts";
 import { recordedKeep, recordKeep } from "../backup/keep-record.ts";
 import { otherClustersUsage, planRotation, unusedDatedPath } from "../backup/rotation.ts";
 import type { CommandContext } from "../command-context.ts";
-import { DEFAULT_KEEP } from "../definitions/snapshot.ts";
 import { summaryText } from "../output/snapshot-summary.ts";
 
 export interface SnapshotBackupOptions {

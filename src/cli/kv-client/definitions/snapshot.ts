@@ -1,9 +1,9 @@
 import { integerParser } from "../arguments/option-values.ts";
 import type { Command } from "../arguments/typed-commander.ts";
+import { DEFAULT_KEEP } from "../backup/default-keep.ts";
 import type { Runner } from "../command-context.ts";
 import { serializableOption } from "./shared-options.ts";
 
-export const DEFAULT_KEEP = 7;
 const KEEP_MAX = 1_000_000;
 
 export function addSnapshot(program: Command, run: Runner): void {
