@@ -966,6 +966,7 @@ const KV_ALARM_UNREACHABLE = 1048576;   /* a majority responds to this server, b
 const KV_ALARM_BLOCKED = 2097152;   /* the server refuses entries; another alarm names the resource that it lacks */
 const KV_ALARM_DISK_RESERVE = 4194304;  /* the remaining disk space is reserved for deletes */
 const KV_ALARM_CERTIFICATE_FILES = 16777216;    /* the certificate files are unusable, so the next start would fail */
+const KV_ALARM_HISTORY_SHORT = 33554432;    /* KV_HISTORY_BYTES keeps the history shorter than KV_HISTORY_MS */
 
 struct kv_server_status {
     string software<KV_TEXT_MAX>;   /* name and version */
@@ -1235,6 +1236,12 @@ const KV_PREFERRED_LEADERS_MAX = 16;
  * 0. It is on in a new cluster. Once it is on, it cannot be turned off, and releases up to 0.4.0 cannot be members.
  */
 const KV_TIME_AND_AUTHOR = 6;
+
+/*
+ * A measurement that KV_SETTINGS lists, and that cannot be changed: its usage is the number of milliseconds from the earliest
+ * time that can be read to the present. It is missing if that time is unknown, and in release 0.5.0 and earlier.
+ */
+const KV_HISTORY_REACH = 7;
 
 struct kv_setting {
     unsigned int name;              /* such as KV_HISTORY_BYTES; ignore unknown names, which later versions may add */

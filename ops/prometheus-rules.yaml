@@ -113,6 +113,13 @@ groups:
         annotations:
           summary: "{{ $value | humanizePercentage }} of the quota is used"
           action: "Delete keys, or raise the quota with kv_client settings quota=…"
+      - alert: SundialHistoryShort
+        expr: max by (job, cluster) (sundial_alarm{alarm="history_short"}) == 1
+        for: 10m
+        labels: { severity: look }
+        annotations:
+          summary: "The size limit keeps the history shorter than history-age"
+          action: "Raise the limit with kv_client settings history-size=…, or lower history-age."
       - alert: SundialKeyMemorySoonUsed
         expr: sundial_key_memory_bytes / sundial_key_memory_limit_bytes > 0.8
         for: 10m

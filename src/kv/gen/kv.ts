@@ -2911,6 +2911,8 @@ export const KV_ALARM_BLOCKED = 2097152;
 export const KV_ALARM_DISK_RESERVE = 4194304;
 /** the certificate files are unusable, so the next start would fail */
 export const KV_ALARM_CERTIFICATE_FILES = 16777216;
+/** KV_HISTORY_BYTES keeps the history shorter than KV_HISTORY_MS */
+export const KV_ALARM_HISTORY_SHORT = 33554432;
 
 /** struct kv_server_status */
 export interface KvServerStatus {
@@ -3786,6 +3788,13 @@ export const KV_PREFERRED_LEADERS_MAX = 16;
  * members.
  */
 export const KV_TIME_AND_AUTHOR = 6;
+/**
+ * A measurement that KV_SETTINGS lists, and that cannot be changed: its usage is the number of milliseconds
+ * from the earliest
+ * time that can be read to the present. It is missing if that time is unknown, and in release 0.5.0 and
+ * earlier.
+ */
+export const KV_HISTORY_REACH = 7;
 
 /** struct kv_setting */
 export interface KvSetting {

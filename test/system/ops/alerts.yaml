@@ -378,6 +378,22 @@ tests:
       - expr: count by (instance) (ALERTS{alertname="SundialCertificateEnds",alertstate="firing"})
         eval_time: 2m
         exp_samples: [{ labels: '{instance="bad"}', value: 1 }]
+  - name: a history that stays too short raises one alert for its cluster, and a brief one raises none
+    interval: 1m
+    input_series:
+      - { series: 'sundial_alarm{cluster="short",instance="a",alarm="history_short"}', values: "1x15" }
+      - { series: 'sundial_alarm{cluster="short",instance="b",alarm="history_short"}', values: "1x15" }
+      - { series: 'sundial_alarm{cluster="brief",instance="c",alarm="history_short"}', values: "0x6 1x8" }
+      - { series: 'sundial_alarm{cluster="long",instance="d",alarm="history_short"}', values: "0x15" }
+      - { series: 'sundial_alarm{cluster="long",instance="d",alarm="history_kept"}', values: "1x15" }
+    alert_rule_test:
+      - alertname: SundialHistoryShort
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: { severity: look, cluster: short }
+            exp_annotations:
+              summary: The size limit keeps the history shorter than history-age
+              action: Raise the limit with kv_client settings history-size=…, or lower history-age.
   - name: a hung disk raises an alert at the first scrape that shows it
     interval: 15s
     input_series:

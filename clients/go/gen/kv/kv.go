@@ -2841,6 +2841,9 @@ const KV_ALARM_DISK_RESERVE = 4194304
 // the certificate files are unusable, so the next start would fail
 const KV_ALARM_CERTIFICATE_FILES = 16777216
 
+// KV_HISTORY_BYTES keeps the history shorter than KV_HISTORY_MS
+const KV_ALARM_HISTORY_SHORT = 33554432
+
 type KvServerStatus struct {
 	// name and version
 	Software string
@@ -3711,6 +3714,10 @@ const KV_PREFERRED_LEADERS_MAX = 16
 // Another setting that is not a limit: its value is 1 if the cluster records the time and author of changes, and otherwise
 // 0. It is on in a new cluster. Once it is on, it cannot be turned off, and releases up to 0.4.0 cannot be members.
 const KV_TIME_AND_AUTHOR = 6
+
+// A measurement that KV_SETTINGS lists, and that cannot be changed: its usage is the number of milliseconds from the earliest
+// time that can be read to the present. It is missing if that time is unknown, and in release 0.5.0 and earlier.
+const KV_HISTORY_REACH = 7
 
 type KvSetting struct {
 	// such as KV_HISTORY_BYTES; ignore unknown names, which later versions may add

@@ -2485,6 +2485,8 @@ KV_ALARM_BLOCKED: Final = 2097152
 KV_ALARM_DISK_RESERVE: Final = 4194304
 # the certificate files are unusable, so the next start would fail
 KV_ALARM_CERTIFICATE_FILES: Final = 16777216
+# KV_HISTORY_BYTES keeps the history shorter than KV_HISTORY_MS
+KV_ALARM_HISTORY_SHORT: Final = 33554432
 
 
 @dataclass(slots=True)
@@ -3248,6 +3250,9 @@ KV_PREFERRED_LEADERS_MAX: Final = 16
 # Another setting that is not a limit: its value is 1 if the cluster records the time and author of changes, and otherwise
 # 0. It is on in a new cluster. Once it is on, it cannot be turned off, and releases up to 0.4.0 cannot be members.
 KV_TIME_AND_AUTHOR: Final = 6
+# A measurement that KV_SETTINGS lists, and that cannot be changed: its usage is the number of milliseconds from the earliest
+# time that can be read to the present. It is missing if that time is unknown, and in release 0.5.0 and earlier.
+KV_HISTORY_REACH: Final = 7
 
 
 @dataclass(slots=True)

@@ -1,5 +1,7 @@
 import { sizeText } from "../../../base/size-text.ts";
-import { KvStatus } from "../../../kv/gen/kv.ts";
+import { historyReachOf } from "../../../kv/client/admin/settings.ts";
+import type { KvClient } from "../../../kv/client/kv-client.ts";
+import { KV_SETTINGS, KvConsistency, KvStatus } from "../../../kv/gen/kv.ts";
 import { statusText } from "../../../kv/protocol/refusal.ts";
 import {
   PREFERRED_LEADERS,
@@ -9,6 +11,7 @@ import {
   TIME_AND_AUTHOR,
 } from "../arguments/setting-values.ts";
 import type { CommandContext } from "../command-context.ts";
+import { ageText } from "../output/age-text.ts";
 import { render } from "../output/output-format.ts";
 import type { Table } from "../output/table.ts";
 
@@ -51,30 +54,21 @@ export async function settings(context: CommandContext, words: readonly string[]
   await context.io.stdout.write(
     await render(output === "json" ? "json" : "table", { simple: () => "", json, table }),
   );
-  // This is a note and not a row, because scripts expect the output to consist of limits.
-  if (words.length === 0 && !(await client.cluster.recordsStamps()))
-    await context.note(statusText(KvStatus.KV_NO_STAMPS));
+  if (words.length === 0) await noteUnknownTimes(context, client);
+}
+
+/** Prints what the servers do not know about times. This is a note and not a row, because scripts expect only limits. */
+async function noteUnknownTimes({ note }: CommandContext, client: KvClient): Promise<void> {
+  if (!(await client.cluster.recordsStamps())) return note(statusText(KvStatus.KV_NO_STAMPS));
+  const consistency = KvConsistency.KV_LINEARIZABLE;
+  const response = await client.delivery(KV_SETTINGS, {}).carryOut(KV_SETTINGS, { consistency });
+  if (historyReachOf(response) === undefined)
+    await note(
+      "this server measures the history's age only up to the last write, so the history may reach further back",
+    );
 }
 
 function valueText({ kind }: SettingName, value: number): string {
   if (kind === "size") return sizeText(value);
-  return kind === "time" ? timeText(value) : String(value);
-}
-
-const MINUTE_MS = 60_000;
-const HOUR_MS = 60 * MINUTE_MS;
-const DAY_MS = 24 * HOUR_MS;
-
-/** A time with at most two units, as in `3d 4h`. */
-function timeText(ms: number): string {
-  const parts = [
-    [Math.floor(ms / DAY_MS), "d"],
-    [Math.floor((ms % DAY_MS) / HOUR_MS), "h"],
-    [Math.floor((ms % HOUR_MS) / MINUTE_MS), "m"],
-    [Math.floor((ms % MINUTE_MS) / 1_000), "s"],
-  ] as const;
-  const first = parts.findIndex(([count]) => count > 0);
-  if (first === -1) return "0s";
-  const shown = parts.slice(first, first + 2).filter(([count]) => count > 0);
-  return shown.map(([count, unit]) => `${count}${unit}`).join(" ");
+  return kind === "time" ? ageText(value) : String(value);
 }

@@ -6,6 +6,7 @@ import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { ClusterSurvey, type Survey } from "../cluster-survey.ts";
 import type { CommandContext } from "../command-context.ts";
 import { clusterJson, clusterTable } from "../output/cluster-table.ts";
+import { historyLine, historyWarning } from "../output/history-reach.ts";
 import { render } from "../output/output-format.ts";
 import { reportJson, statusTable } from "../output/status-table.ts";
 
@@ -33,6 +34,7 @@ export async function status(
   const { problems, sentence } = result;
   const { stdout, stderr } = context.io;
   if (options.check !== true) await stdout.write(await (isNamed ? namedText : wholeText)(context, result));
+  await mentionHistory(context, result, options, isNamed);
   const reports = isNamed ? result.named : result.members.map(({ report }) => report);
   if (!reports.some(knowsLeader)) {
     const isSilent = isNamed && reports.every((report) => !report.up && !isCertificateFailure(report));
@@ -41,6 +43,19 @@ export async function status(
   if (options.check === true && problems.length > 0) throw new CommandFailure(ExitCode.NO, sentence);
   if (context.options.output === "json" && options.check !== true) return;
   await (isNamed && options.check !== true ? stderr : stdout).write(`${sentence}\n`);
+}
+
+/** Prints how far back the history reaches, where the summary goes. `--check` and JSON get only a warning, as a note. */
+async function mentionHistory(
+  { io, options, note }: CommandContext,
+  { members }: Survey,
+  { check }: StatusOptions,
+  isNamed: boolean,
+): Promise<void> {
+  if (check !== true && options.output !== "json")
+    return (isNamed ? io.stderr : io.stdout).write(historyLine(members));
+  const warning = historyWarning(members);
+  if (warning !== undefined) await note(warning);
 }
 
 async function watch(context: CommandContext, survey: ClusterSurvey): Promise<void> {
@@ -59,7 +74,8 @@ async function watch(context: CommandContext, survey: ClusterSurvey): Promise<vo
 async function refreshedText(context: CommandContext, survey: ClusterSurvey): Promise<string> {
   try {
     const result = await survey.take();
-    return `${await wholeText(context, result)}${result.sentence}\n`;
+    const history = context.options.output === "json" ? "" : historyLine(result.members);
+    return `${await wholeText(context, result)}${history}${result.sentence}\n`;
   } catch (error) {
     if (!(error instanceof KvUnavailableError)) throw error;
     return `The member list is unavailable: ${error.message}\n`;

@@ -198,6 +198,7 @@ export function reportJson(report: ServerReport): Record<string, unknown> {
     ...status,
     role: roleOf(report),
     roundTrips: report.roundTrips,
+    historyMs: report.historyMs ?? null,
     syncedTerm: report.storage?.lastTerm,
     syncedIndex: report.storage?.lastIndex,
   };

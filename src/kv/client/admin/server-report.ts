@@ -1,5 +1,13 @@
 import { RpcTimeoutError, RpcTransportError } from "../../../oncrpc/errors.ts";
-import { KV_ROUND_TRIPS, KV_STATUS, KV_STORAGE, type KvRoundTrip, type KvStorage } from "../../gen/kv.ts";
+import {
+  KV_ROUND_TRIPS,
+  KV_SETTINGS,
+  KV_STATUS,
+  KV_STORAGE,
+  KvConsistency,
+  type KvRoundTrip,
+  type KvStorage,
+} from "../../gen/kv.ts";
 import { distantTimeout } from "../../platform/liveness/distant-timeout.ts";
 import { orTimeout } from "../../platform/or-timeout.ts";
 import type { Endpoint } from "../calls/endpoint.ts";
@@ -7,6 +15,7 @@ import type { ServerList } from "../calls/server-list.ts";
 import { failureOfError, LOOKUP_PENDING } from "../calls/try-failure.ts";
 import { KvCancelledError, KvUnavailableError } from "../errors.ts";
 import type { KvServerReport } from "../keys/results.ts";
+import { historyReachOf } from "./settings.ts";
 
 /** The report of a server that responds. */
 export type UpReport = Extract<KvServerReport, { up: true }> & {
@@ -16,6 +25,8 @@ export type UpReport = Extract<KvServerReport, { up: true }> & {
    */
   readonly storage?: KvStorage | undefined;
   readonly roundTrips?: readonly KvRoundTrip[] | undefined;
+  /** How far back in time the server's store can be read, or undefined if that is not known. */
+  readonly historyMs?: number | undefined;
 };
 
 export type ServerReport = UpReport | Extract<KvServerReport, { up: false }>;
@@ -120,7 +131,7 @@ async function awaitLookup(
   return false;
 }
 
-/** Like `reportOf`, and adds the data directory and the round-trip times if the server can report them. */
+/** Like `reportOf`, and adds the data directory, the round-trip times and the history's reach if the server can report them. */
 export async function reportWithStorage(
   servers: Pick<ServerList, "isClosed" | "world" | "policy">,
   endpoint: Endpoint,
@@ -129,9 +140,11 @@ export async function reportWithStorage(
 ): Promise<ServerReport> {
   const report = await reportOf(servers, endpoint, timeoutMs, undefined, totalMs);
   if (!report.up || isGateway(report)) return report;
-  const [directory, network] = await Promise.all([
+  const consistency = KvConsistency.KV_SERIALIZABLE;
+  const [directory, network, historyMs] = await Promise.all([
     endpoint.rpc.call(KV_STORAGE, undefined, { timeoutMs }).catch(() => undefined),
     endpoint.rpc.call(KV_ROUND_TRIPS, undefined, { timeoutMs }).catch(() => undefined),
+    endpoint.rpc.call(KV_SETTINGS, { consistency }, { timeoutMs }).then(historyReachOf, () => undefined),
   ]);
-  return { ...report, storage: directory?.storage, roundTrips: network?.roundTrips };
+  return { ...report, storage: directory?.storage, roundTrips: network?.roundTrips, historyMs };
 }

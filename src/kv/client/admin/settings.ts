@@ -2,10 +2,12 @@ import {
   KV_HISTORY_BYTES,
   KV_HISTORY_CHANGES,
   KV_HISTORY_MS,
+  KV_HISTORY_REACH,
   KV_QUOTA_BYTES,
   KV_SETTINGS,
   type KvChangeSettingsArgs,
   type KvConsistency,
+  type KvSettingsRes,
   KvStatus,
 } from "../../gen/kv.ts";
 import { ArgumentError } from "../arguments/argument-error.ts";
@@ -57,6 +59,12 @@ export async function readSettings(delivery: Delivery, consistency: KvConsistenc
     return [name, { limit: setting.limit === 0 ? null : setting.limit, used, isDefault }];
   });
   return Object.fromEntries(limits) as unknown as KvSettings;
+}
+
+/** Returns how far back in time the store can be read, in milliseconds, or undefined if the server does not report it. */
+export function historyReachOf({ result }: KvSettingsRes): number | undefined {
+  if (result.status !== KvStatus.KV_OK) return undefined;
+  return result.ok.settings.find(({ setting }) => setting.name === KV_HISTORY_REACH)?.used;
 }
 
 /**

@@ -12,6 +12,7 @@ import {
   KV_ALARM_DISK_SLOW,
   KV_ALARM_FAULT,
   KV_ALARM_HISTORY_KEPT,
+  KV_ALARM_HISTORY_SHORT,
   KV_ALARM_HISTORY_WAITS,
   KV_ALARM_MEMORY_FULL,
   KV_ALARM_OLDER_MEMBER,
@@ -24,6 +25,8 @@ import {
   KV_ALARM_UNREACHABLE,
   KV_ALARM_VOTER_LAGS,
   KV_HISTORY_BYTES,
+  KV_HISTORY_MS,
+  KV_HISTORY_REACH,
   KV_QUOTA_BYTES,
   KvRole,
   type KvSettingInUse,
@@ -89,6 +92,7 @@ const ALARMS: readonly (readonly [alarm: number, name: string])[] = [
   [KV_ALARM_QUOTA_FULL, "quota_full"],
   [KV_ALARM_HISTORY_KEPT, "history_kept"],
   [KV_ALARM_HISTORY_WAITS, "history_waits"],
+  [KV_ALARM_HISTORY_SHORT, "history_short"],
   [KV_ALARM_CERTIFICATE, "certificate_ends"],
   [KV_ALARM_CERTIFICATE_FILES, "certificate_files"],
   [KV_ALARM_STALLED, "stalled"],
@@ -197,6 +201,7 @@ function storeMetrics({ status: { header, status }, settings, holdings }: Findin
   const setting = (name: number): KvSettingInUse | undefined =>
     settings.find((one) => one.setting.name === name);
   const limit = (name: number): number => setting(name)?.setting.limit || Number.POSITIVE_INFINITY;
+  const reach = setting(KV_HISTORY_REACH);
   const quotas: MetricFamily[] = [
     gauge("live_bytes", "Size of the current keys and values.", setting(KV_QUOTA_BYTES)?.used ?? 0),
     gauge(
@@ -210,6 +215,12 @@ function storeMetrics({ status: { header, status }, settings, holdings }: Findin
       setting(KV_HISTORY_BYTES)?.used ?? 0,
     ),
     gauge("history_limit_bytes", "Limit on the size of the history.", limit(KV_HISTORY_BYTES)),
+    gauge(
+      "history_seconds",
+      "How far back in time the store can be read; absent if no times are recorded.",
+      reach === undefined ? [] : reach.used / 1_000,
+    ),
+    gauge("history_limit_seconds", "Limit on the age of the history.", limit(KV_HISTORY_MS) / 1_000),
   ];
   return [
     ...data,

@@ -1,5 +1,5 @@
 import { isGateway } from "../../client/admin/server-report.ts";
-import { type KvMetric, KvRole, KvSeverity, KvStanding } from "../../gen/kv.ts";
+import { KV_ALARM_HISTORY_SHORT, type KvMetric, KvRole, KvSeverity, KvStanding } from "../../gen/kv.ts";
 import { type Health, healthOf } from "../../protocol/health.ts";
 import { diagnose } from "../diagnosis/diagnosis.ts";
 import type { Problem } from "../diagnosis/problems.ts";
@@ -37,6 +37,8 @@ export interface ServerData {
   /** The number of committed log entries that the server has not applied yet. */
   readonly behind?: number;
   readonly startedMs?: number;
+  /** Whether the size limit keeps the history shorter than its configured age. */
+  readonly isHistoryShort?: boolean;
   /** Selected metrics, by their names in docs/reference/metrics.md without the prefix `sundial_`. */
   readonly values: Readonly<Record<string, number>>;
 }
@@ -65,6 +67,8 @@ const SHOWN: ReadonlySet<string> = new Set([
   "quota_bytes",
   "history_bytes",
   "history_limit_bytes",
+  "history_seconds",
+  "history_limit_seconds",
   "sessions",
   "key_memory_bytes",
   "key_memory_limit_bytes",
@@ -117,6 +121,7 @@ function serverData({ seat, report, metrics, downSinceMs }: ObservedMember, last
     revision: header.revision,
     role: seats[standing] ?? (standing === KvStanding.KV_LEARNER ? "learner" : "joining"),
     behind: Math.max(0, last - status.appliedIndex),
+    isHistoryShort: (status.alarms & KV_ALARM_HISTORY_SHORT) !== 0,
     ...(started !== undefined && { startedMs: started * 1_000 }),
     values: { memory_bytes: status.memoryBytes, ...valuesOf(metrics) },
   };

@@ -3,6 +3,7 @@ import { SOFTWARE } from "../../../base/version.ts";
 import type { Raft, Role } from "../../../raft/index.ts";
 import {
   KV_ALARM_HISTORY_KEPT,
+  KV_ALARM_HISTORY_SHORT,
   KV_ALARM_HISTORY_WAITS,
   KV_ALARM_OLDER_MEMBER,
   KV_ALARM_QUOTA_FULL,
@@ -22,11 +23,10 @@ import type { FailureDetector } from "../node/peers/failure-detector.ts";
 import type { Peers } from "../node/peers/peers.ts";
 import type { Quota } from "../node/quota.ts";
 import { keepsAllUnasked } from "../state/limits.ts";
-import type { StateMachine } from "../state/state-machine.ts";
+import { type HistoryReachParts, isHistoryShort } from "./history-reach.ts";
 
-export interface ServerStatusParts {
+export interface ServerStatusParts extends HistoryReachParts {
   readonly raft: Pick<Raft, "status">;
-  readonly machine: StateMachine;
   readonly membership: Membership;
   readonly detector: Pick<FailureDetector, "suspects">;
   readonly peers: Pick<Peers, "isReachable">;
@@ -77,6 +77,7 @@ function alarms(parts: ServerStatusParts): number {
     (machine.sessions.isFull(machine.logTimeMs) ? KV_ALARM_SESSIONS_FULL : 0) |
     (quota.isFull ? KV_ALARM_QUOTA_FULL : 0) |
     (keepsAllUnasked(machine) ? KV_ALARM_HISTORY_KEPT : 0) |
+    (isHistoryShort(parts) ? KV_ALARM_HISTORY_SHORT : 0) |
     (housekeeper.isHeldUp ? KV_ALARM_HISTORY_WAITS : 0)
   );
 }

@@ -17,6 +17,7 @@ import { type Author, EXPIRY, type Run } from "../state/stamps/stamp-page.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import { isLeap, leapTimeMs, mayBeLeap } from "../store/format/leap.ts";
 import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
+import { earliestTimeMs } from "./history-reach.ts";
 import { INSTALLING_SNAPSHOT } from "./pairs.ts";
 
 export interface StampAnswerParts extends AnswerHeaderParts {
@@ -107,10 +108,11 @@ function revisionBeforeRestore(
 }
 
 /** Explains why a time is before the history, and names the earliest time that has a revision. */
-function whyTooEarly({ store, stamps }: StateMachine): string {
-  const { start } = stamps.clock;
-  if (start === undefined || store.revision === 0) return "no change with a time has been recorded yet";
-  const earliestMs = stamps.runOf(Math.max(1, store.oldestRevision))?.timeMs ?? start.timeMs;
+function whyTooEarly(machine: StateMachine): string {
+  const { store } = machine;
+  const { start } = machine.stamps.clock;
+  const earliestMs = earliestTimeMs(machine);
+  if (start === undefined || earliestMs === undefined) return "no change with a time has been recorded yet";
   const earliest = `the earliest time that can be read is ${timeText(earliestMs)}`;
   if (store.oldestRevision > start.revision) return `${HISTORY_COMPACTED}: ${earliest}`;
   if (start.revision === 0) return `that time is before the store's first change; ${earliest}`;
