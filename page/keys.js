@@ -21,6 +21,7 @@ const searchInput = /** @type {HTMLInputElement} */ (byId("search"));
 const prefixInput = /** @type {HTMLInputElement} */ (byId("prefix"));
 const activityPrefix = /** @type {HTMLInputElement} */ (byId("activity-prefix"));
 const activitySince = /** @type {HTMLSelectElement} */ (byId("activity-since"));
+const activityTime = /** @type {HTMLInputElement} */ (byId("activity-time"));
 const activityUser = /** @type {HTMLInputElement} */ (byId("activity-user"));
 let running = new AbortController();
 /** @type {Rights | undefined} */
@@ -43,7 +44,9 @@ function updateActivity(rights) {
   activity = filter && new Activity(filter, rights);
   fill(activityPrefix, prefix);
   fill(activityUser, user);
-  activitySince.value = since;
+  const isListed = [...activitySince.options].some(({ value }) => value === since);
+  activitySince.value = isListed ? since : "";
+  if (activityTime.value !== since) activityTime.value = isListed ? "" : since;
 }
 
 /** Starts or ends the search, if the address asks for a different one. */
@@ -139,8 +142,11 @@ for (const input of [prefixInput, searchInput]) {
     void follow();
   });
 }
-byId("filters").addEventListener("input", () => {
-  const link = activityLink(typed(activityPrefix.value), activitySince.value, typed(activityUser.value));
+byId("filters").addEventListener("input", ({ target }) => {
+  if (target === activitySince) activityTime.value = "";
+  if (target === activityTime) activitySince.value = "";
+  const since = activityTime.value || activitySince.value;
+  const link = activityLink(typed(activityPrefix.value), since, typed(activityUser.value));
   history.replaceState(null, "", link);
   void follow();
 });

@@ -1,7 +1,7 @@
 import { absoluteUrl, resultOf } from "./api.js";
 import { drawAnew, drawCharts, knownMs, resizeCharts } from "./charts.js";
 import { bar, byId, element, show } from "./elements.js";
-import { clock, count, counted, nameOf, size, span, time } from "./words.js";
+import { count, counted, dateTime, nameOf, size, span, time } from "./words.js";
 
 /** @typedef {import("../src/kv/front/monitor/page-data.ts").PageData} PageData */
 /** @typedef {import("../src/kv/front/monitor/page-data.ts").ServerData} ServerData */
@@ -79,6 +79,7 @@ function totalsOf({ charts, servers }) {
       : [
           sized("Data", values["live_bytes"], values["quota_bytes"]),
           sized("History", values["history_bytes"], values["history_limit_bytes"]),
+          historyReach(values, leader?.isHistoryShort === true),
         ]),
   ];
 }
@@ -90,6 +91,17 @@ let rates;
 function sized(label, used = 0, limit) {
   if (limit === undefined) return { label, value: size(used), note: "no limit" };
   return { label, value: size(used), note: `of ${size(limit)}`, used, limit };
+}
+
+/** @param {ServerData["values"]} values @param {boolean} isShort @returns {Total} */
+function historyReach(values, isShort) {
+  const label = "History reaches back";
+  const seconds = values["history_seconds"];
+  const limitSeconds = values["history_limit_seconds"];
+  const value = seconds === undefined ? "unknown" : span(seconds * 1_000);
+  if (limitSeconds === undefined) return { label, value };
+  const limit = `of ${span(limitSeconds * 1_000)}`;
+  return { label, value, note: isShort ? `${limit}, cut short by the size limit` : limit };
 }
 
 /** @param {Total} total */
@@ -130,7 +142,11 @@ function card(server, { timeMs }) {
   );
   const place = element("p", { class: "address" }, address);
   if (role === "down") {
-    const since = element("p", {}, `Not responding since ${clock(server.downSinceMs ?? timeMs)}`);
+    const since = element(
+      "p",
+      {},
+      `Not responding since ${dateTime(new Date(server.downSinceMs ?? timeMs))}`,
+    );
     return element("li", { class: "down" }, head, place, since, element("p", {}, reason ?? ""));
   }
   const disk = (values["file_bytes"] ?? 0) + (values["disk_free_bytes"] ?? 0);
@@ -172,7 +188,7 @@ function row(label, value) {
 
 /** @param {PageData["events"][number]} event */
 function event({ timeMs, server, severity, text }) {
-  const when = element("time", { datetime: new Date(timeMs).toISOString() }, clock(timeMs));
+  const when = element("time", { datetime: new Date(timeMs).toISOString() }, dateTime(new Date(timeMs)));
   const who = element("span", { class: "who" }, nameOf(server));
   return element("li", { class: severity }, when, " ", who, " ", element("span", {}, text));
 }

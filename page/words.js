@@ -40,18 +40,16 @@ export function span(ms) {
   return hours < 48 ? `${hours} h ${minutes % 60} min` : `${Math.floor(hours / 24)} days`;
 }
 
-/** @param {number} ms  since 1970 */
-export function clock(ms) {
-  const date = new Date(ms);
-  const isToday = date.toDateString() === new Date().toDateString();
-  const hour = date.toLocaleTimeString([], { timeStyle: "medium", hourCycle: "h23" });
-  return isToday ? hour : `${date.toLocaleDateString([], { day: "numeric", month: "short" })}, ${hour}`;
-}
-
-/** A local date and time, such as "2026-12-28 09:00:00". @param {Date} date */
+/**
+ * A time as `kv_client log` prints it, such as "2026-12-28T09:00:00.250+01:00". The offset and the milliseconds let it
+ * name the same change wherever it is pasted.
+ * @param {Date} date
+ */
 export function dateTime(date) {
-  const local = new Date(date.getTime() - date.getTimezoneOffset() * 60_000);
-  return local.toISOString().slice(0, 19).replace("T", " ");
+  const offsetMs = Math.round(-date.getTimezoneOffset()) * 60_000;
+  const local = new Date(date.getTime() + offsetMs).toISOString();
+  const hoursAndMinutes = new Date(Math.abs(offsetMs)).toISOString().slice(11, 16);
+  return offsetMs === 0 ? local : local.replace("Z", `${offsetMs < 0 ? "-" : "+"}${hoursAndMinutes}`);
 }
 
 /** A gateway to etcd has no id. @param {number | string} server */

@@ -299,7 +299,12 @@ const MOUSE_TASKS: typeof TASKS = {
     await page.route(/v1\/log.*limit=30/, (route) => route.fulfill({ json }), { times: 1 });
     await user.press("Show new changes");
     await user.sees(`${MARKUP}\\xe2\\x80\\xae`, ".author");
-    await user.sees("2026-12-28 14:30:00", "#revisions");
+    await user.sees("2026-12-28T14:30:00.000+05:30", "#revisions");
+    const pasted = page.waitForRequest(
+      (request) => new URL(request.url()).searchParams.get("since") === "2026-12-28T14:30:00.000+05:30",
+    );
+    await user.fill("Or since", "2026-12-28T14:30:00.000+05:30");
+    await pasted;
     await page.getByLabel("Period").selectOption("1h");
     await user.sees("etcd", "#log .failure");
   },
