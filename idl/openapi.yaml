@@ -230,16 +230,16 @@ paths:
         - $ref: "#/components/parameters/prefix"
         - name: since
           in: query
-          description: Selects the changes at or after this time.
-          schema: { $ref: "#/components/schemas/TimeOrAge" }
+          description: Selects the changes at or after this revision or time.
+          schema: { $ref: "#/components/schemas/RevisionOrTime" }
         - name: until
           in: query
-          description: Selects the changes at or before this time.
-          schema: { $ref: "#/components/schemas/TimeOrAge" }
+          description: Selects the changes up to this revision, or to the end of this day, minute or second.
+          schema: { $ref: "#/components/schemas/RevisionOrTime" }
         - {
             name: user,
             in: query,
-            description: Selects the changes of this author.,
+            description: "Selects the changes of this author, given as NAME or user:NAME.",
             schema: { type: string },
           }
         - name: revision
@@ -285,7 +285,7 @@ paths:
       - name: revision
         in: query
         required: true
-        description: The revision to reverse. A time selects the last change under the prefix up to then.
+        description: The revision to reverse. A time must cover exactly one revision under the prefix.
         schema: { oneOf: [{ type: integer, minimum: 1 }, { $ref: "#/components/schemas/Timestamp" }] }
       - $ref: "#/components/parameters/prefix"
       - name: readableOnly
@@ -688,13 +688,27 @@ components:
         failed: { type: array, items: { type: integer } }
         key: { type: string, description: The key whose later change prevents an undo. }
         keyHex: { $ref: "#/components/schemas/Hex" }
+        candidates:
+          type: array
+          description: The nearest revisions, newest first, if the time of an undo does not name exactly one.
+          items:
+            type: object
+            required: [revision, time, author, isExpiry, url]
+            properties:
+              revision: { type: integer }
+              time: { $ref: "#/components/schemas/ChangeTime" }
+              author: { $ref: "#/components/schemas/Author" }
+              isExpiry: { $ref: "#/components/schemas/IsExpiry" }
+              url: { type: string, description: The URL that undoes this revision. }
     Timestamp:
       type: string
-      description: "A time in the format of RFC 3339, such as 2026-12-28T09:00:00Z."
+      description: >-
+        A time in the format of RFC 3339, such as 2026-12-28T09:00:00Z. Without its seconds or its time of day, it covers a
+        minute or a day.
     TimeOrAge:
       type: string
       description: >-
-        A time in the format of RFC 3339, or an age with the unit s, m, h or d, such as 10m. An age counts back from the
+        A time in the format of RFC 3339, or an age with the units ms, s, m, h, d and w, such as 10m. An age counts back from the
         clock of the server that receives the request.
     RevisionOrTime: { oneOf: [{ type: integer, minimum: 1 }, { $ref: "#/components/schemas/TimeOrAge" }] }
     ChangeTime:

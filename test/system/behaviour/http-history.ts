@@ -41,7 +41,6 @@ export const HISTORY_BEHAVIOURS: Record<string, HttpBehaviour> = {
     await lock.release();
     for (const query of [
       "since=yesterday",
-      "since=5",
       "until=2026-12-28T09:00:00",
       "key=a&prefix=a",
       "user=",
@@ -151,9 +150,11 @@ export const WITH_STAMPS: Record<string, HttpBehaviour> = {
       [await unchangedSince(time), await unchangedSince(deletion.time), await unchangedSince("10m")],
       ["409 CONFLICT", "200", "400 INVALID"],
     );
-    const ticks = (await b.ask(`GET undo?revision=${deletion.time}&prefix=tick`)).json;
+    const ticks = (await b.ask(`GET undo?revision=${await timeOf("tick")}&prefix=tick`)).json;
     assert.equal([...ticks.restored, ...ticks.deleted], [{ key: "tick" }]);
-    assert.equal((await b.ask(`POST undo?revision=${deletion.time}`)).json.restored, [{ key: "timed/a" }]);
+    assert.equal((await b.ask(`POST undo?revision=${deletion.time}&prefix=timed/`)).json.restored, [
+      { key: "timed/a" },
+    ]);
     assert.is(await b.outcome("GET keys/timed/a?revision=2001-01-01T00:00:00Z"), "410 COMPACTED");
     assert.is(await b.outcome("GET keys/timed/a?revision=9999-01-01T00:00:00Z"), "400 FUTURE_REVISION");
   },

@@ -146,8 +146,8 @@ test("--if-revision with a time writes only if the key has not changed since", a
   await as("root", `del hidden --if-revision ${changes[2]!.time}`);
 });
 
-test("rollback undoes the last change up to a time, or goes back to a time", async () => {
-  await as("root", "rollback --prefix app/ --undo now");
+test("rollback undoes the change of a time, or goes back to a time", async () => {
+  await as("root", `rollback --prefix app/ --undo ${changes[2]!.time}`);
   assert.is(await output("range --prefix app/"), "app/port\t81\n");
   await as("root", `rollback --prefix app/ --to ${changes[0]!.time}`);
   assert.is(await output("range --prefix app/"), "app/old\t1\napp/port\t80\n");
@@ -160,13 +160,14 @@ test("an undo by time passes over the changes of excluded keys, even if they are
   for (const user of ["root", "ann"] as const) {
     for (const change of ["site/a older", "site/z bad", "site/secrets/pw new", "site/local new"])
       await as("root", `put ${change}`);
-    await as(user, "rollback --prefix site/ --undo now --exclude secrets --exclude local");
+    const [{ time }] = JSON.parse(await output("-o json log site/z")).entries;
+    await as(user, `rollback --prefix site/ --undo ${time} --exclude secrets --exclude local`);
     assert.is(
       await output("range --prefix site/"),
       "site/a\tolder\nsite/local\tnew\nsite/secrets/pw\tnew\nsite/z\tgood\n",
     );
   }
-  const { stderr } = await as("root", "rollback --prefix site/ --undo now --exclude site", 1);
+  const { stderr } = await as("root", "rollback --prefix site/ --undo 00:00Z --exclude site", 1);
   assert.match(stderr, "the history has no change of the selected keys");
 });
 

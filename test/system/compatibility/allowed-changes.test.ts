@@ -52,6 +52,8 @@ test("an edit that cites no change cannot alter a result", () => {
   assert.ok(passes(nowWorks, "assert.throws(() => cache.get(key))", "cache.get(key)"));
   assert.not(passes(nowWorks, "cache.get(key)", "assert.throws(() => cache.get(key))"));
   assert.not(passes(nowWorks, "failureOfClass(KvDeniedError, put)", "put"));
+  assert.ok(passes(nowWorks, '"a",\n"b"]) assert.throws(call)', '"b"]) assert.throws(call)'));
+  assert.not(passes(nowWorks, '"a",\n"b"]) assert.ok(call)', '"b"]) assert.ok(call)'));
   assert.not(passes(nowWorks, "[exit 4]", "[exit 3]"));
   assert.not(passes(nowWorks, "assert.throws(call, /A/)", "assert.throws(call, /B/)"));
 

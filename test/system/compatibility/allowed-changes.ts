@@ -75,18 +75,38 @@ export const ALLOWED_CHANGES: Readonly<Record<ChangeName, AllowedChange>> = {
   "undo-by-time": {
     wrongResult: "An undo by time could reverse another change, and report success.",
     concerns: /undo|times|history/,
+    row: [
+      "passes a time to `rollback --undo` or `/v1/undo`",
+      "undoes a change only if exactly one revision changed the selected keys in that day, minute, second or millisecond. Otherwise it fails, and lists candidates. A duration or `now` causes exit code 2.",
+      "Pass the revision. `log --until TIME --limit 1` finds the last change up to a time.",
+    ],
   },
   "until-covers-period": {
     wrongResult: "`--until` left out the changes of the day, minute or second that was typed.",
     concerns: /until|times|time-text/,
+    row: [
+      "passes a date, or a time without milliseconds, to `log --until` or to `until` of `/v1/log`",
+      "also gets the changes within that day, minute or second",
+      "To end at the start of the period, write the time with milliseconds.",
+    ],
   },
   "unknown-time-zone": {
     wrongResult: "A local time was read in the wrong zone if Node.js did not understand `TZ`.",
     concerns: /times|time-text/,
+    row: [
+      "passes a local time to `kv_client` while Node.js does not understand `TZ`, as with a POSIX rule for daylight saving time",
+      "gets exit code 2",
+      "Add an offset to the time, or set `TZ` to a name such as `Europe/Berlin`.",
+    ],
   },
   "log-reports-unknown": {
     wrongResult: "`log` gave 0 for an unknown revision, and the history's age stopped at the last write.",
     concerns: /\blog\b|settings/,
+    row: [
+      "reads `revision` from `log -o json` or `history -o json`, or the used `history-age` from `settings`",
+      "gets the newest listed revision, or null in place of 0 if it is unknown. The age is measured to the present.",
+      "Handle null.",
+    ],
   },
   "plain-export-marks-locks": {
     wrongResult: "Importing a plain export turned held locks into permanent keys, which blocked those locks.",

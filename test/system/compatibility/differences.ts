@@ -1,3 +1,4 @@
+// biome-ignore-all lint/suspicious/noTemplateCurlyInString: the strings quote the source of tests
 /** Where today's build differs from the release. `justification.ts` decides whether a difference may pass. */
 import type { ChangeName } from "./allowed-changes.ts";
 
@@ -79,6 +80,45 @@ export const TEST_EDITS: readonly TestEdit[] = [
     file: "test/system/clients/python/test_jobs.py",
     released: 'self.assertRaises(sundial.ClosedError, cache.get, "quiet")',
     today: 'cache.get("quiet")',
+  },
+  {
+    cites: "undo-by-time",
+    file: "test/system/behaviour/times.test.ts",
+    released: '"rollback --prefix app/ --undo now"',
+    today: "`rollback --prefix app/ --undo ${changes[2]!.time}`",
+  },
+  {
+    cites: "undo-by-time",
+    file: "test/system/behaviour/times.test.ts",
+    released: 'await as(user, "rollback --prefix site/ --undo now --exclude secrets --exclude local");',
+    today:
+      'const [{ time }] = JSON.parse(await output("-o json log site/z")).entries;\n    await as(user, `rollback --prefix site/ --undo ${time} --exclude secrets --exclude local`);',
+  },
+  {
+    cites: "undo-by-time",
+    file: "test/system/behaviour/times.test.ts",
+    released: '--undo now --exclude site"',
+    today: '--undo 00:00Z --exclude site"',
+  },
+  {
+    cites: "undo-by-time",
+    file: "test/system/behaviour/http-history.ts",
+    released: "undo?revision=${deletion.time}&prefix=tick",
+    today: 'undo?revision=${await timeOf("tick")}&prefix=tick',
+  },
+  {
+    cites: "undo-by-time",
+    file: "test/system/behaviour/http-history.ts",
+    released: "POST undo?revision=${deletion.time}`",
+    today: "POST undo?revision=${deletion.time}&prefix=timed/`",
+  },
+  {
+    cites: "call that failed and now works",
+    file: "test/system/behaviour/http-history.ts",
+    released:
+      '      "since=5",\n      "until=2026-12-28T09:00:00",\n      "key=a&prefix=a",\n      "user=",\n      "after=99999999",\n    ])\n      assert.match(await a.outcome(`GET log?${query}`), /^400 /',
+    today:
+      '      "until=2026-12-28T09:00:00",\n      "key=a&prefix=a",\n      "user=",\n      "after=99999999",\n    ])\n      assert.match(await a.outcome(`GET log?${query}`), /^400 /',
   },
 ];
 

@@ -8,7 +8,9 @@ type Edit = Pick<TestEdit, "released" | "today">;
 const PROSE = /"[^"\n]* [^"\n]*"|`[^`]* [^`]*`|(?<=[(, ])\/[^/\n]* [^/\n]*\//g;
 const ABOUT_A_MESSAGE = /stderr|message|warning|logged|Error[:(]|RaisesRegex/i;
 /** An assertion that expects an error, or the exit code of a rejected request. */
-const EXPECTS_FAILURE = /throws|rejects|failureOf|assertRaises|errors\.Is|\[exit 4\]/;
+const EXPECTS_FAILURE = /throws|rejects|failureOf|assertRaises|errors\.Is|\[exit 4\]|\/\^400 /;
+/** A line with one string of a list, such as a list of invalid inputs. */
+const FIRST_LISTED_INPUT = /^ *"[^"\n]*",\n/;
 /** One or more items of a list or an object, such as `"name", ` or `, name: 1`. */
 const ITEMS = /^(?:,\s*[\w"-]+(?:: [\w"-]+)?)+$|^(?:[\w"-]+(?:: [\w"-]+)?,\s*)+$/;
 
@@ -20,8 +22,8 @@ const SHAPES: Readonly<Record<Uncovered, (edit: Edit) => boolean>> = {
   "call that failed and now works": ({ released, today }) =>
     EXPECTS_FAILURE.test(released) &&
     !/denied/i.test(released) &&
-    !EXPECTS_FAILURE.test(today) &&
-    !/\[exit [1-9]/.test(today),
+    (today === released.replace(FIRST_LISTED_INPUT, "") ||
+      (!EXPECTS_FAILURE.test(today) && !/\[exit [1-9]/.test(today))),
   addition: ({ released, today }) =>
     (today.startsWith(released) && ITEMS.test(today.slice(released.length))) ||
     (today.endsWith(released) && ITEMS.test(today.slice(0, -released.length))),

@@ -1,18 +1,20 @@
+import type { KvRangeOptions } from "../../../kv/client/arguments/call-options.ts";
 import { keyAfter } from "../../../kv/client/arguments/key-value-bytes.ts";
 import type { KvPair } from "../../../kv/client/keys/results.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
-import type { KeySpan } from "../../../kv/protocol/arguments.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { keyNotFound, parseData, quoteData } from "../data-text.ts";
 import { type ExcludeOptions, Exclusions } from "../import-export/exclusions.ts";
 import { type Difference, differenceJson, unifiedDiff } from "../output/unified-diff.ts";
+import { resolveVersion } from "../time/key-version.ts";
 import { resolveRevision } from "../time/resolve.ts";
 import type { RevisionOrTime } from "../time/time-text.ts";
 
 export interface DiffOptions extends ExcludeOptions {
   readonly prefix?: boolean;
   readonly at?: RevisionOrTime;
+  readonly withoutLocks?: boolean;
 }
 
 export async function diff(
@@ -20,7 +22,7 @@ export async function diff(
   keyText: string,
   older: RevisionOrTime | undefined,
   newer: RevisionOrTime | undefined,
-  { prefix = false, at, exclude, excludeOptional }: DiffOptions,
+  { prefix = false, at, exclude, excludeOptional, withoutLocks }: DiffOptions,
 ): Promise<void> {
   const { stdout } = context.io;
   const { hex, output } = context.options;
@@ -34,12 +36,13 @@ export async function diff(
     );
   const start = parseData(keyText, hex);
   const kv = context.connect();
-  const from =
-    given === undefined ? await beforeLastChange(kv, start, hex) : await resolveRevision(context, given);
-  const to = newer === undefined ? undefined : await resolveRevision(context, newer);
+  const resolve = (point: RevisionOrTime): Promise<number> =>
+    prefix ? resolveRevision(context, point) : resolveVersion(context, start, point);
+  const from = given === undefined ? await beforeLastChange(kv, start, hex) : await resolve(given);
+  const to = newer === undefined ? undefined : await resolve(newer);
   const span = prefix ? { prefix: start } : { start, end: keyAfter(start) };
   const exclusions = new Exclusions(exclude, excludeOptional);
-  const ranges = await exclusions.rangesToRead(kv, span);
+  const ranges = (await exclusions.rangesToRead(kv, span)).map((range) => ({ ...range, withoutLocks }));
   let hasKeys = false;
   for await (const difference of versions(kv, ranges, from, to)) {
     hasKeys = true;
@@ -71,7 +74,7 @@ async function beforeLastChange(kv: KvClient, key: Uint8Array, isHex: boolean): 
 /** Yields each key in `ranges` with its values at the revisions `from` and `to`. */
 async function* versions(
   kv: KvClient,
-  ranges: readonly KeySpan[],
+  ranges: readonly KvRangeOptions[],
   from: number,
   to: number | undefined,
 ): AsyncGenerator<Difference> {
@@ -94,7 +97,7 @@ async function* versions(
 /** Yields the pairs of sorted key ranges, all at one revision. Revision 0 means the latest revision. */
 async function* pairsIn(
   kv: KvClient,
-  ranges: readonly KeySpan[],
+  ranges: readonly KvRangeOptions[],
   wanted: number,
 ): AsyncGenerator<KvPair, void> {
   let revision = wanted;

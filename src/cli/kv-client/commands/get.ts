@@ -8,6 +8,7 @@ import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { formatData, isPrintable, keyNotFound, parseData } from "../data-text.ts";
 import { render } from "../output/output-format.ts";
+import { readVersion } from "../time/key-version.ts";
 import { resolveOptions } from "../time/resolve.ts";
 import type { RevisionOrTime } from "../time/time-text.ts";
 
@@ -40,17 +41,21 @@ export async function get(
     return getSeveral(context, [keyText, ...others], prefix, await resolveOptions(context, given));
   }
   const key = parseData(keyText, hex);
-  const reading = await resolveOptions(context, given);
+  const { serializable } = given;
   const kv = context.connect();
-  const pair = await (metadata || output === "json" ? withLease(kv, key, reading) : kv.get(key, reading));
-  if (pair === undefined) throw keyNotFound([key], hex, reading.revision);
+  const pair = await readVersion(context, key, given, async (revision) => {
+    const reading = { revision, serializable };
+    const found = await (metadata || output === "json" ? withLease(kv, key, reading) : kv.get(key, reading));
+    if (found === undefined) throw keyNotFound([key], hex, revision);
+    return found;
+  });
   if (raw) return io.stdout.write(pair.value);
   if (output === "simple" && !metadata && !hex) return writeValue(context, pair.value);
   const { pairTable, metadataText } = await import("../output/pair-views.ts");
   const { lease, isExpiryUnknown, isLock } = pair as Partial<KvEntry>;
   // In a pipe, scripts rely on the number of lines of `--metadata`, so they get the stamp only in JSON.
   const showsStamp = metadata && (output === "json" || io.stdout.isTerminal);
-  const [stamp] = showsStamp ? await kv.stamps([pair], { serializable: reading.serializable }) : [];
+  const [stamp] = showsStamp ? await kv.stamps([pair], { serializable }) : [];
   const text = await render(output, {
     simple: () =>
       metadata ? metadataText(pair, hex, io.stdout.isTerminal, stamp) : `${formatData(pair.value, hex)}\n`,

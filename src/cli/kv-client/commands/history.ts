@@ -37,7 +37,9 @@ export async function history(
       yield {
         items: page.changes.map((change, at) => ({ ...change, stamp: stamps[at] })),
         more: page.next !== undefined,
-        revision: page.changes[0]?.modRevision ?? 0,
+        // Revision 0 states that the key has never existed, which only a complete history shows.
+        revision: page.changes[0]?.modRevision ?? (isCutOff ? null : 0),
+        isCutOff,
       };
     }
   }

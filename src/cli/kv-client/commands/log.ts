@@ -7,8 +7,8 @@ import { formatData, parseData } from "../data-text.ts";
 import { printList } from "../output/listing.ts";
 import { type Page, pageJson } from "../output/page-json.ts";
 import { paint } from "../output/paint.ts";
-import { unifiedDiff } from "../output/unified-diff.ts";
-import { describeTime, type ReadingAt, resolveRevision } from "../time/resolve.ts";
+import { type Difference, unifiedDiff } from "../output/unified-diff.ts";
+import { describeTime, type ReadingAt, resolveLastRevision, resolveRevision } from "../time/resolve.ts";
 import { stampCells } from "../time/stamp-views.ts";
 import type { GivenTime, RevisionOrTime } from "../time/time-text.ts";
 
@@ -45,11 +45,11 @@ export async function log(
       ({ next, isCutOff } = page);
       count += page.entries.length;
       const items = options.patch ? await withPreviousValues(kv, page.entries, options) : page.entries;
-      yield { items, more: next !== undefined, revision: items[0]?.revision ?? 0 };
+      yield { items, more: next !== undefined, revision: items[0]?.revision ?? null, isCutOff };
     }
   }
   if (output === "json") await printJson(context, pages(), options.patch === true);
-  else if (options.patch) await printPatches(context, pages());
+  else if (options.patch) await printPatches(context, pages(), options);
   else await printChanges(context, pages());
   if (io.stdout.isClosed) return;
   if (next !== undefined) await note(`to see older changes, add --until ${next}`);
@@ -71,13 +71,13 @@ async function requestOf(
   if (patch && output === "table") throw usage("--patch cannot be shown as a table");
   if (isAfter(since, until)) throw usage("--since is later than --until");
   if (typeof since === "object") await noteStart(context, since, { serializable });
-  else if (since !== undefined && since > 0) await requireRevision(context, since, { serializable });
+  else if (since !== undefined && since > 1) await requireRevision(context, since - 1, { serializable });
   return {
     ...(keyText !== undefined && { key: parseData(keyText, hex) }),
     ...(prefix !== undefined && { prefix: parseData(prefix, hex) }),
-    ...(typeof since === "object" && { since: since.timeMs }),
+    ...(typeof since === "object" && { since: since.startMs }),
     ...(typeof since === "number" && { after: Math.max(0, since - 1) }),
-    ...(until !== undefined && { revision: await resolveRevision(context, until, { serializable }) }),
+    ...(until !== undefined && { revision: await resolveLastRevision(context, until, { serializable }) }),
     limit: limit ?? (context.io.stdout.isTerminal && output !== "json" ? TERMINAL_LIMIT : undefined),
     values: patch,
     user,
@@ -87,7 +87,7 @@ async function requestOf(
 }
 
 function isAfter(a: RevisionOrTime | undefined, b: RevisionOrTime | undefined): boolean {
-  if (typeof a === "object" && typeof b === "object") return a.timeMs > b.timeMs;
+  if (typeof a === "object" && typeof b === "object") return a.startMs > b.endMs;
   return typeof a === "number" && typeof b === "number" && a > b;
 }
 
@@ -161,10 +161,25 @@ async function printChanges(context: CommandContext, pages: Pages): Promise<void
   });
 }
 
+/** Marks each side of a revision's change whose value had a lease. */
+async function withLeases(
+  kv: KvClient,
+  { key, before, after }: Difference,
+  revision: number,
+  serializable: boolean | undefined,
+): Promise<Difference> {
+  const marked = async (side: Difference["before"], at: number): Promise<Difference["before"]> =>
+    side && { ...side, hasLease: (await kv.entry(key, { revision: at, serializable }))?.lease !== undefined };
+  const [old, now] = await Promise.all([marked(before, revision - 1), marked(after, revision)]);
+  return { key, before: old, after: now };
+}
+
 async function printPatches(
-  { io: { stdout }, options: { hex } }: CommandContext,
+  context: CommandContext,
   pages: Pages,
+  { serializable }: LogOptions,
 ): Promise<void> {
+  const { stdout } = context.io;
   let separator = "";
   for await (const { items } of pages) {
     for (const entry of items) {
@@ -173,7 +188,12 @@ async function printPatches(
       separator = "\n";
       for (const change of entry.changes) {
         const after = change.kind === "put" ? change : undefined;
-        await stdout.write(unifiedDiff(stdout, { key: change.key, before: change.previous, after }, hex));
+        const plain = { key: change.key, before: change.previous, after };
+        // Scripts rely on the labels that a pipe gets.
+        const shown = stdout.isTerminal
+          ? await withLeases(context.connect(), plain, entry.revision, serializable)
+          : plain;
+        await stdout.write(unifiedDiff(stdout, shown, context.options.hex));
       }
     }
     if (stdout.isClosed) return;

@@ -30,7 +30,7 @@ export function excluding<Item extends KvKeyEntry>(
     let left = limit;
     for (const range of ranges)
       for await (const page of list({ ...request, ...range, revision })) {
-        revision ??= page.revision;
+        revision ??= page.revision ?? undefined;
         const found: Item[] = [];
         for (const item of page.items.filter(isIncluded)) {
           // If an excluded range divides a level, the server lists the contents of its second part. Group them again.

@@ -1,6 +1,6 @@
+import type { Command } from "commander";
 import { isForbidden } from "../../../kv/client/calls/try-failure.ts";
 import { KvError } from "../../../kv/client/errors.ts";
-import { lastChangeUpTo } from "../../../kv/client/keys/changes-between.ts";
 import type { KvEntry } from "../../../kv/client/keys/entries.ts";
 import { expiryOf } from "../../../kv/client/keys/expiry.ts";
 import type { KvSpanOptions } from "../../../kv/client/keys/transaction.ts";
@@ -27,9 +27,10 @@ import {
 import type { CommandContext } from "../command-context.ts";
 import { parseData, quoteData } from "../data-text.ts";
 import { EXCLUDED, type ExcludeOptions, Exclusions } from "../import-export/exclusions.ts";
+import { resolveVersion } from "../time/key-version.ts";
 import { resolveRevision } from "../time/resolve.ts";
-import { stampCells } from "../time/stamp-views.ts";
 import type { RevisionOrTime } from "../time/time-text.ts";
+import { revisionToUndo } from "../time/undo-time.ts";
 
 export interface RollbackOptions extends ExcludeOptions, DryRunOptions, StrictOptions {
   readonly prefix?: string;
@@ -64,6 +65,7 @@ export async function rollback(
   context: CommandContext,
   keyText: string | undefined,
   options: RollbackOptions,
+  command: Command,
 ): Promise<void> {
   const { replaceExpiring, dryRun = false } = options;
   checkDryRunOptions(options);
@@ -74,7 +76,7 @@ export async function rollback(
   const reader = new StoreReader(context, false);
   const ranges = await exclusions.rangesToRead(reader.kv, span);
   // Resolve a time first, so that its revision cannot be later than the revision at which the command starts.
-  const named = await namedRevision(context, ranges, exclusions, options);
+  const named = await namedRevision(context, command, { keyText, ranges, exclusions }, options);
   const undo = options.undo === undefined ? undefined : named;
   const before = await reader.revision(ranges[0]!).catch(async (error: unknown) => {
     if (isForbidden(error) && (keyText ?? options.prefix) === undefined)
@@ -149,36 +151,27 @@ function requireKnownExpiry({ skipped }: Plan): void {
   );
 }
 
-/** Returns the revision that `--to` or `--undo` names. For `--undo`, a time names the last change of the selected keys. */
+/** The keys that the command line selects. */
+interface Selection {
+  readonly keyText: string | undefined;
+  readonly ranges: readonly KeySpan[];
+  readonly exclusions: Exclusions;
+}
+
+/** Returns the revision that `--to` or `--undo` names. */
 async function namedRevision(
   context: CommandContext,
-  ranges: readonly KeySpan[],
-  exclusions: Exclusions,
+  command: Command,
+  { keyText, ranges, exclusions }: Selection,
   { to, undo }: RollbackOptions,
 ): Promise<number> {
-  const revision = await resolveRevision(context, undo ?? to!);
-  if (typeof undo !== "object") return revision;
-  const isSelected = exclusions.isEmpty ? undefined : (key: Buffer): boolean => !exclusions.has(key);
-  const results = await Promise.all(
-    ranges.map((range) => lastChangeUpTo(context.connect(), range, revision, isSelected)),
-  );
-  const changes = results.filter((result) => typeof result === "object");
-  const last = changes.sort((a, b) => a.revision - b.revision).at(-1);
-  if (last === undefined && results.includes("compacted"))
-    throw new CommandFailure(
-      ExitCode.REFUSED,
-      "cannot undo: any change of the selected keys up to that time has been compacted",
-      "COMPACTED",
-    );
-  if (last === undefined)
-    throw new CommandFailure(
-      ExitCode.NO,
-      "nothing to undo: the history has no change of the selected keys up to that time",
-      "NOT_FOUND",
-    );
-  const [time, author] = stampCells(last);
-  await context.note(`the last change up to then is revision ${last.revision}, at ${time} by ${author}`);
-  return last.revision;
+  if (undo === undefined)
+    return keyText === undefined
+      ? resolveRevision(context, to!)
+      : resolveVersion(context, parseData(keyText, context.options.hex), to!);
+  if (typeof undo === "number") return undo;
+  const has = exclusions.isEmpty ? undefined : (key: Buffer): boolean => !exclusions.has(key);
+  return revisionToUndo(context, command, { spans: ranges, has }, undo);
 }
 
 /** @param named  the revision that the user named with `--to` or `--undo` */

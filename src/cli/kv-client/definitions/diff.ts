@@ -1,7 +1,12 @@
 import type { Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
 import { revisionOrTimeParser } from "../time/time-text.ts";
-import { excludeOption, excludeOptionalOption, REVISION_OR_TIME } from "./shared-options.ts";
+import {
+  excludeOption,
+  excludeOptionalOption,
+  REVISION_OR_TIME,
+  withoutLocksOption,
+} from "./shared-options.ts";
 
 export function addDiff(program: Command, run: Runner): void {
   program
@@ -24,5 +29,6 @@ export function addDiff(program: Command, run: Runner): void {
     )
     .addOption(excludeOption("leave out matching keys"))
     .addOption(excludeOptionalOption())
+    .addOption(withoutLocksOption())
     .action(run(() => import("../commands/diff.ts"), "diff"));
 }

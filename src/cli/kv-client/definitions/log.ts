@@ -17,7 +17,7 @@ export function addLog(program: Command, run: Runner): void {
     .option("--since <revision>", "end with this revision or time", revisionOrTimeParser(0))
     .option(
       "--until <revision>",
-      "start at this revision or time, and go back from there",
+      "start at this revision, or at the end of this day, minute or second, and go back from there",
       revisionOrTimeParser(1),
     )
     .option("--user <user>", "list only the changes of this user, given as NAME or user:NAME", parseUser)

@@ -1,6 +1,7 @@
+import { InvalidArgumentError } from "commander";
 import type { Command } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
-import { revisionOrTimeParser } from "../time/time-text.ts";
+import { type RevisionOrTime, revisionOrTimeParser } from "../time/time-text.ts";
 import {
   diffOption,
   excludeOption,
@@ -24,8 +25,8 @@ export function addRollback(program: Command, run: Runner): void {
     )
     .option(
       "--undo <revision>",
-      "reverse this revision, or the last change of the keys up to this time; fail if one of its keys has changed again",
-      revisionOrTimeParser(1),
+      "reverse this revision, or the only change of the keys in this day, minute, second or millisecond; fail if one of its keys has changed again",
+      parseUndo,
     )
     .option("--prefix <prefix>", "roll back all keys with this prefix")
     .option("--whole-store", "roll back every key in the store")
@@ -43,4 +44,12 @@ export function addRollback(program: Command, run: Runner): void {
     .addOption(diffOption())
     .addOption(exitCodeOption())
     .action(run(() => import("../commands/rollback.ts"), "rollback"));
+}
+
+function parseUndo(text: string): RevisionOrTime {
+  const given = revisionOrTimeParser(1)(text);
+  if (typeof given === "number" || given.form !== "age") return given;
+  throw new InvalidArgumentError(
+    "A duration names no single change. Write the revision or the time that kv_client log shows, or go back to a time with --to.",
+  );
 }

@@ -7,6 +7,7 @@ interface Side {
   readonly value: Buffer;
   /** The revision that wrote the value, or undefined if a dry run has only planned the write. */
   readonly modRevision?: number;
+  readonly hasLease?: boolean;
 }
 
 /** A key before and after a change. A side is undefined if the key does not exist there. */
@@ -57,7 +58,8 @@ export function unifiedDiff(output: Output, { key, before, after }: Difference, 
 
 function labelOf(side: Side | undefined): string {
   if (side === undefined) return "no such key";
-  return side.modRevision === undefined ? "planned" : `revision ${side.modRevision}`;
+  if (side.modRevision === undefined) return "planned";
+  return `revision ${side.modRevision}${side.hasLease ? ", with a TTL" : ""}`;
 }
 
 /** Splits a value into lines, and escapes them unless `isPlainText`. A final newline gives an empty last line. */

@@ -22,7 +22,7 @@ export async function resolveOptions<Options extends ReadingAt>(
   return { ...others, revision: await resolveRevision(context, revision, others as ReadingAt) };
 }
 
-/** Returns the revision that was current at a time, and prints both on standard error. A revision is returned as it is. */
+/** Returns the revision that was current at the start of a period, and prints both on standard error. A revision is returned as it is. */
 export async function resolveRevision(
   context: CommandContext,
   given: RevisionOrTime,
@@ -42,10 +42,30 @@ export async function resolveFirstRevision(context: CommandContext, given: Revis
   // Include the changes that were made in that very millisecond.
   for await (const { entries } of context
     .connect()
-    .log({ revision: current, since: given.timeMs, withLocks: true }))
+    .log({ revision: current, since: given.startMs, withLocks: true }))
     revision = entries.at(-1)?.revision ?? revision;
   await context.note(`${describeTime(given)}; the changes since then start at revision ${revision}`);
   return revision;
+}
+
+/** Returns the revision that was current at the end of a period, and prints both. Undefined means the present. */
+export async function resolveLastRevision(
+  context: CommandContext,
+  given: RevisionOrTime,
+  reading: ReadingAt,
+): Promise<number | undefined> {
+  if (typeof given === "number") return given;
+  const end = `${nameOf(given)} ends at ${timeText(given.endMs)}`;
+  try {
+    const revision = await context.connect().revisionAt(given.endMs, { serializable: reading.serializable });
+    await context.note(`${end}, when the store was at revision ${revision}`);
+    return revision;
+  } catch (error) {
+    if (!(error instanceof KvRefusedError)) throw error;
+    if (error.code !== "FUTURE_REVISION") throw refusalOf(end, error);
+    await context.note(`${end}, so it includes the present`);
+    return undefined;
+  }
 }
 
 /**
@@ -63,21 +83,26 @@ export async function resolveCondition(
 }
 
 /** Returns the start of a sentence that gives the absolute form of a time. */
-export function describeTime({ text, timeMs }: GivenTime): string {
-  const absolute = timeText(timeMs);
-  return `${text === absolute ? "the time" : quoteData(Buffer.from(text), false)} is ${absolute}`;
+export function describeTime(given: GivenTime): string {
+  return `${nameOf(given)} is ${timeText(given.startMs)}`;
+}
+
+function nameOf({ text, startMs }: GivenTime): string {
+  return text === timeText(startMs) ? "the time" : quoteData(Buffer.from(text), false);
+}
+
+/** Returns an error handler that adds the absolute form of a time to the server's refusal of that time. */
+export function explainRefusal(given: GivenTime): (error: unknown) => never {
+  return (error) => {
+    throw error instanceof KvRefusedError ? refusalOf(describeTime(given), error) : error;
+  };
+}
+
+function refusalOf(subject: string, { message, code }: KvRefusedError): CommandFailure {
+  return new CommandFailure(ExitCode.REFUSED, `${subject}: ${message}`, code);
 }
 
 /** @throws CommandFailure REFUSED if the time is in the future or before the history, or if no times are recorded */
-async function revisionAt(
-  context: CommandContext,
-  given: GivenTime,
-  { serializable }: ReadingAt,
-): Promise<number> {
-  try {
-    return await context.connect().revisionAt(given.timeMs, { serializable });
-  } catch (error) {
-    if (!(error instanceof KvRefusedError)) throw error;
-    throw new CommandFailure(ExitCode.REFUSED, `${describeTime(given)}: ${error.message}`, error.code);
-  }
+function revisionAt(context: CommandContext, given: GivenTime, { serializable }: ReadingAt): Promise<number> {
+  return context.connect().revisionAt(given.startMs, { serializable }).catch(explainRefusal(given));
 }

@@ -1,33 +1,13 @@
-/** Searches the history for changes of keys. An undo uses it to find its revision, and later changes. */
+/** Searches the history for changes of keys. An undo uses it to find later changes. */
 import { KV_WATCH, KV_WATCH_NO_VALUES, KvStatus } from "../../gen/kv.ts";
 import { keyAfter } from "../arguments/key-value-bytes.ts";
 import { boundsOf } from "../arguments/read-arguments.ts";
 import { KvError } from "../errors.ts";
 import type { KvClient } from "../kv-client.ts";
 import type { KvPair } from "./results.ts";
-import type { KvLogEntry } from "./revision-log.ts";
 import type { KvSpanOptions } from "./transaction.ts";
 
 type ChangedKey = Pick<KvPair, "key" | "modRevision">;
-
-/**
- * Returns the last change in `span` up to a revision, ignoring locks, or the reason why the log has none.
- * @param isSelected  if given, the changes of other keys are ignored too
- */
-export async function lastChangeUpTo(
-  kv: Pick<KvClient, "log">,
-  span: KvSpanOptions,
-  revision: number,
-  isSelected?: (key: Buffer) => boolean,
-): Promise<KvLogEntry | "compacted" | "none"> {
-  const limit = isSelected === undefined ? 1 : undefined;
-  for await (const { entries, isCutOff } of kv.log({ ...span, revision, limit })) {
-    const last = entries.find(({ changes }) => changes.some(({ key }) => isSelected?.(key) ?? true));
-    if (last !== undefined) return last;
-    if (isCutOff) return "compacted";
-  }
-  return "none";
-}
 
 /** Yields each change of the sorted keys at least once. It may also yield changes of the keys between them. */
 export async function* changesAround(

@@ -20,7 +20,7 @@ import { invalid, Problem } from "./problem.ts";
 import type { Query } from "./query.ts";
 import type { Headers, Reply } from "./reply.ts";
 import type { ApiRequest, Route } from "./route.ts";
-import { READING, readingOf } from "./times.ts";
+import { READING, readingOf, readVersion } from "./times.ts";
 
 /** The header with the revision of the whole store, after which a watch can start. */
 const REVISION = "sundial-revision";
@@ -87,7 +87,7 @@ async function get(request: ApiRequest): Promise<Reply> {
   const { kv, name, query } = request;
   const preconditions = new Preconditions(request.headers);
   if (query.flag("metadata")) return getMetadata(request, preconditions);
-  const { pair, revision } = await kv.read(name, await readingOf(request));
+  const { pair, revision } = await readVersion(request, (reading) => kv.read(name, reading));
   if (pair === undefined) throw notFound({ [REVISION]: String(revision) });
   const headers = {
     etag: etagOf(pair.modRevision),
@@ -102,9 +102,9 @@ async function get(request: ApiRequest): Promise<Reply> {
 async function getMetadata(request: ApiRequest, preconditions: Preconditions): Promise<Reply> {
   const { kv, name, query } = request;
   const values = query.flag("values", true);
-  const reading = await readingOf(request);
-  const pages = kv.entries({ ...reading, start: keyBytes(name), end: keyAfter(name), values });
-  const { entries, revision } = (await pages.next()).value!;
+  const span = { start: keyBytes(name), end: keyAfter(name) };
+  const page = await readVersion(request, (reading) => kv.entries({ ...reading, ...span, values }).next());
+  const { entries, revision } = page.value!;
   const [entry] = entries;
   if (entry === undefined) throw notFound({ [REVISION]: String(revision) });
   const headers = { etag: etagOf(entry.modRevision), [REVISION]: String(revision) };

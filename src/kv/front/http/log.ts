@@ -1,9 +1,10 @@
+import type { TimePeriod } from "../../../base/time-period.ts";
 import { logEntryJson } from "../../client/keys/json-views.ts";
 import { KV_EVENTS_MAX } from "../../gen/kv.ts";
 import { Problem } from "./problem.ts";
 import type { Reply } from "./reply.ts";
 import type { ApiRequest, Route } from "./route.ts";
-import { READING, revisionOf, timeOf } from "./times.ts";
+import { READING, revisionOf, revisionOrTimeOf } from "./times.ts";
 
 export const LOG_ROUTES: readonly Route[] = [
   {
@@ -26,31 +27,43 @@ export const LOG_ROUTES: readonly Route[] = [
   },
 ];
 
+/** Returns the lower of the revisions that `revision` and `until` name, if any. */
+async function newestRevisionOf(
+  request: ApiRequest,
+  until: number | TimePeriod | undefined,
+): Promise<number | undefined> {
+  const revision = await revisionOf(request, "revision");
+  return typeof until === "number" ? Math.min(until, revision ?? until) : revision;
+}
+
 async function log(request: ApiRequest): Promise<Reply> {
   const { kv, query } = request;
   const key = query.bytes("key");
   const prefix = query.bytes("prefix");
-  const since = timeOf(request, "since");
-  const until = timeOf(request, "until");
-  const user = query.text("user");
+  const since = revisionOrTimeOf(request, "since", 0);
+  const until = revisionOrTimeOf(request, "until");
+  const user = query.text("user")?.replace(/^user:/, "");
   const values = query.flag("values");
   const serializable = query.flag("serializable");
   const options = {
     ...(key !== undefined && { key }),
     ...(prefix !== undefined && { prefix }),
-    ...(since !== undefined && { since }),
-    ...(until !== undefined && { until }),
+    ...(typeof since === "object" && { since: since.startMs }),
+    ...(typeof until === "object" && { until: until.endMs }),
     ...(user !== undefined && { user }),
     values,
     serializable,
     withLocks: query.flag("withLocks"),
     limit: query.integer("limit", 1, KV_EVENTS_MAX) ?? KV_EVENTS_MAX,
-    after: (await revisionOf(request, "after", 0)) ?? 0,
+    after: Math.max((await revisionOf(request, "after", 0)) ?? 0, typeof since === "number" ? since - 1 : 0),
   };
   // Report the revision at which the log starts, so that a client can poll for newer changes even if nothing matched.
-  const revision = (await revisionOf(request, "revision")) ?? (await kv.currentRevision(serializable));
+  const revision = (await newestRevisionOf(request, until)) ?? (await kv.currentRevision(serializable));
   if (options.after > revision && options.after > (await kv.currentRevision(serializable)))
-    throw new Problem("FUTURE_REVISION", `after names revision ${options.after}, which does not exist yet`);
+    throw new Problem(
+      "FUTURE_REVISION",
+      `the log starts after revision ${options.after}, which does not exist yet`,
+    );
   const { entries, next, isCutOff } = (await kv.log({ ...options, revision }).next()).value!;
   return {
     buildJson: () => ({

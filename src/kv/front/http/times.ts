@@ -1,76 +1,77 @@
+import { parsePeriod, TimeError, type TimePeriod } from "../../../base/time-period.ts";
 import type { KvReadOptions } from "../../client/arguments/call-options.ts";
+import { KvError } from "../../client/errors.ts";
+import { isNamedBy, oldestVersion } from "../../client/keys/oldest-version.ts";
 import { invalid } from "./problem.ts";
 import type { ApiRequest } from "./route.ts";
 
-type TimedQuery = Pick<ApiRequest, "query" | "clock">;
+/** The space before an offset, if a query string has decoded it from `+`. It follows a time of day, or another space. */
+const DECODED_PLUS = /(?<=:\d\d(?:[.,]\d+)?| ) (?=\d\d(?::?\d\d)?$)/;
 
-/** An RFC 3339 time. A space also stands for the offset's `+`, because a query string decodes `+` as a space. */
-const TIMESTAMP = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d:\d\d)(\.\d+)?(?:Z|([-+ ])([01]\d|2[0-3]):([0-5]\d))$/i;
-const AGE = /^(\d+(?:\.\d+)?)([smhd])(?: ago)?$/;
-const UNIT_MS: Readonly<Record<string, number>> = { s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 };
+const TIMESTAMP_FORM = "a time with a time zone, such as 2026-12-28T09:00:00Z";
 
-export const TIMESTAMP_FORM = "a time with a time zone, such as 2026-12-28T09:00:00Z";
-const TIME_FORMS = `${TIMESTAMP_FORM}, or an age such as 10m`;
-
-/** Returns milliseconds since 1970, or undefined if the text is not a valid RFC 3339 time since then. */
-export function parseTimestamp(text: string): number | undefined {
-  const [, date, time, fraction = ".", sign, hours = 0, minutes = 0] = TIMESTAMP.exec(text) ?? [];
-  const wallTime = `${date}T${time}${fraction.padEnd(4, "0").slice(0, 4)}Z`;
-  // Compare the round trip, because `Date` turns 30 February into a day in March.
-  if (new Date(wallTime).toJSON() !== wallTime) return undefined;
-  const offsetMs = (Number(hours) * 60 + Number(minutes)) * 60_000;
-  const timeMs = Date.parse(wallTime) + (sign === "-" ? offsetMs : -offsetMs);
-  return timeMs < 0 ? undefined : timeMs;
+function unknownZone(): never {
+  throw new TimeError("The server does not know your time zone, so add Z or an offset.");
 }
 
-/** Parses a timestamp or an age, which counts back from the cluster's clock. */
-function parseTime(text: string, clock: ApiRequest["clock"]): number | undefined {
-  const [, amount, unit] = AGE.exec(text) ?? [];
-  if (unit === undefined) return parseTimestamp(text);
-  return Math.max(0, Math.floor(clock.timeOfDayMs() - Number(amount) * UNIT_MS[unit]!));
+/**
+ * Parses a time. An age stops at 1970.
+ * @param expectation  the start of the error message, which names the parameter and its forms
+ * @throws Problem
+ */
+function periodOf(text: string, nowMs: number, expectation: string): TimePeriod {
+  const problem = `${expectation}; got "${text}"`;
+  try {
+    const period = parsePeriod(text.replace(DECODED_PLUS, "+"), nowMs, unknownZone);
+    if (period === undefined) throw invalid(problem);
+    if (period.startMs >= 0) return period;
+    if (period.form === "age") return { ...period, startMs: 0, endMs: 0 };
+    throw new TimeError("The time is before 1970.");
+  } catch (error) {
+    throw error instanceof TimeError ? invalid(`${problem}. ${error.message}`) : error;
+  }
 }
 
-/** Reads a parameter that holds a time. @throws Problem */
-export function timeOf({ query, clock }: TimedQuery, name: string): number | undefined {
-  const text = query.text(name);
-  if (text === undefined) return undefined;
-  const timeMs = parseTime(text, clock);
-  if (timeMs === undefined) throw invalid(`${name} must be ${TIME_FORMS}; got "${text}"`);
-  return timeMs;
+/**
+ * Parses the time of a write. It must have a date, because any other time can select another revision when the request
+ * is repeated.
+ * @throws Problem
+ */
+export function datedPeriodOf(name: string, text: string): TimePeriod {
+  const expectation = `${name} must be a revision, or ${TIMESTAMP_FORM}`;
+  const period = periodOf(text, 0, expectation);
+  if (period.form !== "dated") throw invalid(`${expectation}; got "${text}", which has no date`);
+  return period;
 }
 
-/** Reads a parameter that holds a revision or a time. A bare number is always a revision. */
-function pointOf(
-  { query, clock }: TimedQuery,
+/** Reads a parameter that holds a revision or a time. A bare number is always a revision. @throws Problem */
+export function revisionOrTimeOf(
+  { query, clock }: Pick<ApiRequest, "query" | "clock">,
   name: string,
-  least: number,
-): { revision?: number | undefined; timeMs?: number } {
+  least: number = 1,
+): number | TimePeriod | undefined {
   const text = query.text(name);
-  if (text === undefined || /^-?\d*$/.test(text)) return { revision: query.integer(name, least) };
-  const timeMs = parseTime(text, clock);
-  if (timeMs === undefined) throw invalid(`${name} must be a revision, ${TIME_FORMS}; got "${text}"`);
-  return { timeMs };
+  if (text === undefined || /^-?\d*$/.test(text)) return query.integer(name, least);
+  const expectation = `${name} must be a revision, ${TIMESTAMP_FORM}, or an age such as 10m`;
+  return periodOf(text, clock.timeOfDayMs(), expectation);
 }
 
-/** Returns the revision that a parameter names. For a time, it is the revision that was current then. */
+/** Returns the revision that a parameter names. For a time, it is the revision that was current at its start. */
 export async function revisionOf(
-  { kv, query, clock }: ApiRequest,
+  request: ApiRequest,
   name: string,
   least: number = 1,
 ): Promise<number | undefined> {
-  const { revision, timeMs } = pointOf({ query, clock }, name, least);
-  return timeMs === undefined
-    ? revision
-    : kv.revisionAt(timeMs, { serializable: query.flag("serializable") });
+  const given = revisionOrTimeOf(request, name, least);
+  if (typeof given !== "object") return given;
+  return request.kv.revisionAt(given.startMs, { serializable: request.query.flag("serializable") });
 }
 
 /** Like `revisionOf`, but a time selects the first revision at or after it. */
-export async function firstRevisionOf(
-  { kv, query, clock }: ApiRequest,
-  name: string,
-): Promise<number | undefined> {
-  const { revision, timeMs } = pointOf({ query, clock }, name, 1);
-  return timeMs === undefined ? revision : (await kv.revisionAt(Math.max(0, timeMs - 1))) + 1;
+export async function firstRevisionOf(request: ApiRequest, name: string): Promise<number | undefined> {
+  const given = revisionOrTimeOf(request, name);
+  if (typeof given !== "object") return given;
+  return (await request.kv.revisionAt(Math.max(0, given.startMs - 1))) + 1;
 }
 
 /** The parameters that `readingOf` reads. */
@@ -81,4 +82,21 @@ export async function readingOf(request: ApiRequest): Promise<KvReadOptions> {
     revision: (await revisionOf(request, "revision")) ?? 0,
     serializable: request.query.flag("serializable"),
   };
+}
+
+/** Reads the request's key at its `revision`, which may also name the key's oldest version after a compaction. */
+export async function readVersion<Result>(
+  request: ApiRequest,
+  read: (reading: KvReadOptions) => Promise<Result>,
+): Promise<Result> {
+  const given = revisionOrTimeOf(request, "revision");
+  const serializable = request.query.flag("serializable");
+  try {
+    return await read(await readingOf(request));
+  } catch (error) {
+    if (given === undefined || !(error instanceof KvError && error.code === "COMPACTED")) throw error;
+    const oldest = await oldestVersion(request.kv, request.name, serializable);
+    if (oldest === undefined || !isNamedBy(oldest, given)) throw error;
+    return read({ revision: oldest.readableAt, serializable });
+  }
 }

@@ -13,7 +13,7 @@ import { invalid } from "./problem.ts";
 import type { Reply } from "./reply.ts";
 import { type ApiRequest, JSON_BYTES, type Route } from "./route.ts";
 import type { Store } from "./store.ts";
-import { parseTimestamp, TIMESTAMP_FORM } from "./times.ts";
+import { datedPeriodOf } from "./times.ts";
 
 // biome-ignore lint/suspicious/noExplicitAny: its results are known only when the body is read
 type Transaction = KvTransaction<any, any, any>;
@@ -96,9 +96,7 @@ function addBody(txn: Transaction, body: Buffer): { views: View[][]; times: Cond
 /** Reads `unchangedSince`. For a time, it calls `onTime` and returns a placeholder. */
 function unchangedSinceOf(fields: JsonFields, onTime: (timeMs: number) => void): number | undefined {
   if (!fields.hasText("unchangedSince")) return fields.integer("unchangedSince");
-  const timeMs = parseTimestamp(fields.text("unchangedSince")!);
-  if (timeMs === undefined) throw invalid(`unchangedSince must be an integer, or ${TIMESTAMP_FORM}`);
-  onTime(timeMs);
+  onTime(datedPeriodOf("unchangedSince", fields.text("unchangedSince")!).startMs);
   return 0;
 }
 

@@ -1,15 +1,16 @@
 import { jsonData } from "../../../base/json-data.ts";
 import { KvConditionsError, KvError } from "../../client/errors.ts";
-import { changesAround, lastChangeUpTo } from "../../client/keys/changes-between.ts";
+import { changesAround } from "../../client/keys/changes-between.ts";
 import type { KvEntry } from "../../client/keys/entries.ts";
 import { type Expiry, expiryOf } from "../../client/keys/expiry.ts";
 import { KvTransaction } from "../../client/keys/transaction.ts";
 import { KV_ITEM_MAX, KV_OPS_MAX } from "../../gen/kv.ts";
-import { invalid, Problem } from "./problem.ts";
+import { Problem } from "./problem.ts";
 import type { Reply } from "./reply.ts";
 import type { ApiRequest, Route } from "./route.ts";
 import type { Store } from "./store.ts";
-import { parseTimestamp, revisionOf, TIMESTAMP_FORM } from "./times.ts";
+import { datedPeriodOf } from "./times.ts";
+import { revisionToUndo } from "./undo-time.ts";
 
 const PARAMETERS = ["revision", "prefix", "readableOnly"];
 
@@ -70,7 +71,7 @@ async function undo(request: ApiRequest): Promise<Reply> {
  * with an Idempotency-Key records that it has passed this check, and its transaction then returns the original result.
  */
 async function requireNoConflict({ kv, idempotency, query }: ApiRequest, plan: UndoPlan): Promise<void> {
-  const fact = `no conflict with undo ${plan.revision} ${query.bytes("prefix")?.toString("hex") ?? ""}`;
+  const fact = noConflictFact(plan.revision, query.bytes("prefix") ?? ALL_KEYS);
   const conflict = await findConflict(kv, plan);
   if (conflict !== undefined) {
     if (!(await idempotency?.isMarked(fact))) throw conflict;
@@ -79,13 +80,14 @@ async function requireNoConflict({ kv, idempotency, query }: ApiRequest, plan: U
   }
 }
 
+function noConflictFact(revision: number, prefix: Buffer): string {
+  return `no conflict with undo ${revision} ${prefix.toString("hex")}`;
+}
+
 async function planUndo(request: ApiRequest): Promise<UndoPlan> {
-  const { kv, query } = request;
+  const { kv, query, idempotency } = request;
   const text = query.text("revision") ?? "";
-  // An age is not accepted, because it would select another revision when the request is repeated.
-  const isTime = !/^\d+$/.test(text);
-  if (isTime && parseTimestamp(text) === undefined)
-    throw invalid(`revision must be a revision, or ${TIMESTAMP_FORM}; got "${text}"`);
+  const named = /^\d+$/.test(text) ? query.integer("revision", 1)! : datedPeriodOf("revision", text);
   const prefix = query.bytes("prefix") ?? ALL_KEYS;
   // The log leaves out keys that the caller may not read, so a plan could otherwise miss a part of the revision.
   const denial = query.flag("readableOnly") ? undefined : await denialOf(kv, prefix);
@@ -94,8 +96,10 @@ async function planUndo(request: ApiRequest): Promise<UndoPlan> {
       "DENIED",
       `${denial.message}; add readableOnly=true to undo only the changes of keys that you may read`,
     );
-  const named = (await revisionOf(request, "revision"))!;
-  const revision = isTime ? await lastRevisionUpTo(kv, prefix, named) : named;
+  const wasAccepted =
+    idempotency && ((undone: number) => idempotency.isMarked(noConflictFact(undone, prefix)));
+  const revision =
+    typeof named === "number" ? named : await revisionToUndo(request, prefix, named, wasAccepted);
   const changed = await keysChangedAt(kv, revision);
   const keys = changed.filter((key) => key.subarray(0, prefix.length).equals(prefix));
   if (keys.length === 0)
@@ -130,16 +134,6 @@ async function denialOf(kv: Store, prefix: Buffer): Promise<KvError | undefined>
     if (error instanceof KvError && error.code === "DENIED") return error;
     throw error;
   }
-}
-
-/** Returns the last revision up to `revision` that changed a key with the prefix. */
-async function lastRevisionUpTo(kv: Store, prefix: Buffer, revision: number): Promise<number> {
-  const last = await lastChangeUpTo(kv, { prefix }, revision);
-  if (last === "compacted")
-    throw new Problem("COMPACTED", "any change of the selected keys up to that time has been compacted");
-  if (last === "none")
-    throw new Problem("NOT_FOUND", "the history has no change of the selected keys up to that time");
-  return last.revision;
 }
 
 /** Returns the readable keys that a revision changed, in sorted order. */

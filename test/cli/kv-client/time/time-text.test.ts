@@ -17,7 +17,7 @@ function inZone<Result>(zone: string, work: () => Result): Result {
 }
 
 function utc(text: string, zone: string = "Europe/Berlin"): string {
-  return inZone(zone, () => new Date(parseTime(text, NOW)!).toISOString());
+  return inZone(zone, () => new Date(parseTime(text, NOW)!.startMs).toISOString());
 }
 
 test("a bare number is a revision, even if it looks like a year or a Unix time", () => {
@@ -30,7 +30,7 @@ test("a duration counts back from now, with or without the word ago", () => {
   const seconds = { now: 0, "500ms": 0.5, "90s": 90, "10m ago": 600, "1.5h": 5_400, "1h30m": 5_400 };
   const spelled = { " 2 Days  AGO ": 172_800, "1 hour 5 min ago": 3_900, "1w": 604_800 };
   for (const [text, age] of Object.entries({ ...seconds, ...spelled }))
-    assert.is(NOW - parseTime(text, NOW)!, age * 1_000, text);
+    assert.is(NOW - parseTime(text, NOW)!.startMs, age * 1_000, text);
 });
 
 test("RFC 3339 §5.6: an offset, a fraction, lower case, a space and a leap second are accepted", () => {
@@ -82,7 +82,7 @@ test("a printed time is parsed to the same millisecond in every time zone", () =
   for (const zone of ["UTC", "Europe/Berlin", "America/St_Johns", "Asia/Kathmandu"]) {
     const property = fc.property(
       fc.integer({ min: 0, max: 2 * NOW }),
-      (ms) => parseTime(timeText(ms), NOW) === ms,
+      (ms) => parseTime(timeText(ms), NOW)?.startMs === ms,
     );
     inZone(zone, () => fc.assert(property, { seed: 74 }));
   }
@@ -90,6 +90,44 @@ test("a printed time is parsed to the same millisecond in every time zone", () =
     inZone("America/St_Johns", () => timeText(NOW)),
     "2026-12-28T20:00:00.000-03:30",
   );
+});
+
+test("a time covers the unit of its last digit, and a local day follows the clocks", () => {
+  const lengthMs = (text: string, zone = "Europe/Berlin"): number => {
+    const { startMs, endMs } = inZone(zone, () => parseTime(text, NOW)!);
+    return endMs + 1 - startMs;
+  };
+  const hourMs = 3_600_000;
+  const lengths = {
+    "2026-12-28": 24 * hourMs,
+    "2026-10-25Z": 24 * hourMs,
+    "2026-10-25 +02:00": 24 * hourMs,
+    "2026-10-25": 25 * hourMs,
+    "2026-03-29": 23 * hourMs,
+    "09:00": 60_000,
+    "09:00:07": 1_000,
+    "09:00:07.5": 100,
+    "09:00:07.500": 1,
+    "09:00:07.500123": 1,
+    "1h": 1,
+  };
+  for (const [text, expected] of Object.entries(lengths)) assert.is(lengthMs(text), expected, text);
+  // These zones repeat or skip the last hour of the day.
+  assert.is(lengthMs("2023-04-01", "America/Santiago"), 25 * hourMs);
+  assert.is(lengthMs("2023-09-02", "America/Santiago"), 24 * hourMs);
+  assert.is(lengthMs("2024-03-30", "America/Nuuk"), 23 * hourMs);
+  assert.is(parseTime("2026-12-28-09:00", NOW), undefined);
+});
+
+test("a local time is rejected if Node does not follow TZ, and a time with an offset never is", () => {
+  for (const zone of ["EST5EDT,M3.2.0,M11.1.0", "IST-5:30", "<+03>-3", "Europe/Berlim", "/no/such/zone"]) {
+    assert.throws(() => utc("2026-12-28 09:00", zone), /TZ=.* is not understood/, zone);
+    assert.is(utc("2026-12-28 09:00+01:00", zone), "2026-12-28T08:00:00.000Z");
+    assert.is(utc("1h", zone), "2026-12-28T22:30:00.000Z");
+  }
+  const hours = { "": "09", UTC: "09", UTC0: "09", "JST-9": "00", EST5EDT: "14", ":Europe/Berlin": "08" };
+  for (const [zone, hour] of Object.entries(hours))
+    assert.is(utc("2026-12-28 09:00", zone), `2026-12-28T${hour}:00:00.000Z`, zone);
 });
 
 test.run();
