@@ -83,12 +83,7 @@ export async function rollback(
       await context.note("use --prefix to limit the rollback to keys that you may read");
     throw error;
   });
-  if (named > before)
-    throw new CommandFailure(
-      ExitCode.REFUSED,
-      `revision ${named} does not exist yet; the current revision is ${before}`,
-      "FUTURE_REVISION",
-    );
+  if (named > before) throw futureRevision(named, before);
   const pagesOf = (revision: number): AsyncIterator<EntryPage> =>
     readAhead(pagesAt(reader, ranges, revision));
   const versions: Versions =
@@ -131,6 +126,14 @@ export async function rollback(
   if (undo !== undefined && (keyText ?? options.prefix) !== undefined)
     await warnOfPartialUndo(context, reader, span, undo);
   await report(context, result, named, options);
+}
+
+function futureRevision(named: number, current: number): CommandFailure {
+  return new CommandFailure(
+    ExitCode.REFUSED,
+    `revision ${named} does not exist yet; the current revision is ${current}`,
+    "FUTURE_REVISION",
+  );
 }
 
 /** Rethrows an error of an undo. The server's message for a compaction is replaced, because it is meant for a watch. */
