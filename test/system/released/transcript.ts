@@ -87,7 +87,7 @@ async function runCommands(
 /** The same result is the same text; a report also says the same when it says more in between. */
 export function saysTheSame(released: Exchange, today: Exchange): boolean {
   if (released.code !== today.code) return false;
-  if (!REPORTS.has(released.command[0]!)) return released.stdout === withoutAddedFields(today, released);
+  if (!REPORTS.has(released.command[0]!)) return isSameOutput(released, today);
   const said = wordsOf(today.stdout);
   let at = 0;
   // Releases named a file that exists neither in a clone nor after an installation.
@@ -97,13 +97,17 @@ export function saysTheSame(released: Exchange, today: Exchange): boolean {
   });
 }
 
-/** Returns today's output. If it is JSON, the fields that the release did not print are left out. */
-function withoutAddedFields(today: Exchange, released: Exchange): string {
-  if (!released.command.includes("--output=json") || today.stdout === released.stdout) return today.stdout;
-  const releasedLines = released.stdout.split("\n");
-  const reduced = (line: string, at: number): string =>
-    line && JSON.stringify(withoutAdditions(JSON.parse(line), JSON.parse(releasedLines[at] || "null")));
-  return today.stdout.split("\n").map(reduced).join("\n");
+/** Compares two outputs. In JSON, the fields that the release did not print are left out. */
+function isSameOutput(released: Exchange, today: Exchange): boolean {
+  if (today.stdout === released.stdout) return true;
+  if (!released.command.includes("--output=json")) return false;
+  if (today.stdout.split("\n").length !== released.stdout.split("\n").length) return false;
+  // A list continues its JSON document on the next line after each comma between items.
+  const documentsOf = ({ stdout }: Exchange): string[] => stdout.replaceAll(",\n", ",").split("\n");
+  const expected = documentsOf(released);
+  const reduced = (document: string, at: number): string =>
+    document && JSON.stringify(withoutAdditions(JSON.parse(document), JSON.parse(expected[at] || "null")));
+  return documentsOf(today).map(reduced).join("\n") === expected.join("\n");
 }
 
 /**
