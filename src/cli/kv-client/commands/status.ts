@@ -7,6 +7,7 @@ import { ClusterSurvey, type Survey } from "../cluster-survey.ts";
 import type { CommandContext } from "../command-context.ts";
 import { clusterJson, clusterTable } from "../output/cluster-table.ts";
 import { failureReport } from "../output/failure-report.ts";
+import { historyLine, historyWarning } from "../output/history-reach.ts";
 import { render } from "../output/output-format.ts";
 import { reportJson, statusTable } from "../output/status-table.ts";
 
@@ -39,14 +40,19 @@ export async function status(
   const result = await survey.take();
   const { stdout, stderr } = context.io;
   if (options.check === true) {
+    await warnOfShortHistory(context, result);
     const failure = checkFailure(result, isNamed);
     if (failure !== undefined) throw failure;
     return stdout.write(summaryText(context, "OK", result.sentence));
   }
   await stdout.write(await (isNamed ? namedText : wholeText)(context, result));
+  const isJson = context.options.output === "json";
+  const summary = isNamed ? stderr : stdout;
+  if (isJson) await warnOfShortHistory(context, result);
+  else await summary.write(historyLine(result.members));
   const failure = leaderFailure(result, isNamed);
   if (failure !== undefined) throw failure;
-  if (context.options.output !== "json") await (isNamed ? stderr : stdout).write(`${result.sentence}\n`);
+  if (!isJson) await summary.write(`${result.sentence}\n`);
 }
 
 /** Returns a failure if none of the servers in the table knows a leader. */
@@ -68,6 +74,12 @@ function summaryText({ options }: CommandContext, status: string, message: strin
   return `${options.output === "json" ? JSON.stringify({ status, message }) : message}\n`;
 }
 
+/** Notes that the size limit cuts the history short, for the forms of output that have no line about the history. */
+async function warnOfShortHistory({ note }: CommandContext, { members }: Survey): Promise<void> {
+  const warning = historyWarning(members);
+  if (warning !== undefined) await note(warning);
+}
+
 async function watch(context: CommandContext, refresh: () => Promise<string>): Promise<void> {
   const { io, options } = context;
   const start = io.stdout.isTerminal && options.output !== "json" ? CLEAR : "";
@@ -86,7 +98,9 @@ async function fullRefresh(context: CommandContext, survey: ClusterSurvey): Prom
   const result = await surveyOrProblem(survey);
   if (context.options.output !== "json") {
     const text =
-      typeof result === "string" ? result : `${await wholeText(context, result)}${result.sentence}`;
+      typeof result === "string"
+        ? result
+        : `${await wholeText(context, result)}${historyLine(result.members)}${result.sentence}`;
     return context.io.stdout.isTerminal ? `${text}\n` : `${text}\n\n`;
   }
   if (typeof result !== "string") return wholeText(context, result);
