@@ -15,11 +15,9 @@ import {
   KV_LOG,
   KV_PUT,
   KV_RANGE,
-  KV_REPLICAS,
   KV_REVISION_AT,
   KV_SETTINGS,
   KV_SNAPSHOT_OPEN,
-  KV_WAIT_MAX_MS,
   type KvBranch,
   type KvDeleteOk,
   type KvPutOk,
@@ -31,10 +29,10 @@ import type { KvCall } from "../protocol/procedures.ts";
 import { KvAccess } from "./admin/kv-access.ts";
 import { KvCluster } from "./admin/kv-cluster.ts";
 import type { KvSnapshot } from "./admin/kv-snapshot.ts";
-import { reportOf, reportWithStorage, type ServerReport } from "./admin/server-report.ts";
+import { countReplicas } from "./admin/replicas.ts";
+import { reportsOf, reportsWithStorage, type ServerReport } from "./admin/server-report.ts";
 import { type KvSettingChanges, type KvSettings, readSettings, settingsArgs } from "./admin/settings.ts";
 import { copyKey } from "./arguments/argument-copies.ts";
-import { ArgumentError } from "./arguments/argument-error.ts";
 import type {
   KvAddOptions,
   KvCallOptions,
@@ -58,7 +56,6 @@ import {
   isPlainPut,
   LOG_OPTIONS,
   RANGE_OPTIONS,
-  REPLICAS_OPTIONS,
   STAMP_OPTIONS,
   TRANSACTION_OPTIONS,
   WATCH_OPTIONS,
@@ -66,11 +63,9 @@ import {
 import {
   boundsOf,
   checkedInteger,
-  checkedTimeout,
   consistencyOf,
   limitOf,
   limitsOf,
-  millisecondsOf,
   revisionOf,
   signalOf,
 } from "./arguments/read-arguments.ts";
@@ -504,22 +499,8 @@ export class KvClient {
   }
 
   /** Returns how many servers have `revision` on disk. An acknowledged write is always on a majority. */
-  async replicas(revision: number, options: KvReplicasOptions = NO_OPTIONS): Promise<KvReplicasOk> {
-    const waitMs = checkedInteger(
-      "waitMs",
-      millisecondsOf("waitMs", REPLICAS_OPTIONS.check(options).waitMs ?? 0),
-    );
-    if (waitMs > KV_WAIT_MAX_MS)
-      throw new ArgumentError(`waitMs must be at most ${KV_WAIT_MAX_MS}; got ${waitMs}`);
-    const { core } = this;
-    const delivery = core.delivery(KV_REPLICAS, options, {
-      timeoutMs: core.timeoutOf(options) + waitMs,
-      tryTimeoutMs: core.tryTimeoutMs + waitMs,
-    });
-    const args = { revision: checkedInteger("revision", revision), waitMs };
-    const { result } = await core.lifecycle.run(() => delivery.carryOut(KV_REPLICAS, args));
-    if (result.status === KvStatus.KV_OK) return result.ok;
-    throw delivery.refusal(result);
+  replicas(revision: number, options: KvReplicasOptions = NO_OPTIONS): Promise<KvReplicasOk> {
+    return countReplicas(this.core, revision, options);
   }
 
   /**
@@ -563,28 +544,13 @@ export class KvClient {
    * down.
    * @throws KvCancelledError if the call is cancelled
    */
-  async status(options: KvCallOptions = NO_OPTIONS): Promise<KvServerReport[]> {
-    const signal = signalOf(options);
-    const limitMs = checkedTimeout(
-      options.timeoutMs ?? Math.min(this.core.tryTimeoutMs, this.core.timeoutMs),
-    );
-    const servers = this.core.connections.data;
-    return Promise.all(
-      servers.endpoints.map((endpoint) =>
-        reportOf(servers, endpoint, limitMs, signal, this.core.timeoutOf(options)),
-      ),
-    );
+  status(options: KvCallOptions = NO_OPTIONS): Promise<KvServerReport[]> {
+    return reportsOf(this.core, options);
   }
 
   /** @internal Like `status`, and adds each server's log position for `kv_client status`. */
   statusWithStorage(): Promise<ServerReport[]> {
-    const { tryTimeoutMs, timeoutMs } = this.core;
-    const servers = this.core.connections.data;
-    // A fixed timeout does not grow with the server's distance, so the one attempt gets all of it.
-    const limitMs = servers.policy.deadline === undefined ? timeoutMs : Math.min(tryTimeoutMs, timeoutMs);
-    return Promise.all(
-      servers.endpoints.map((endpoint) => reportWithStorage(servers, endpoint, limitMs, timeoutMs)),
-    );
+    return reportsWithStorage(this.core);
   }
 
   /**

@@ -2,9 +2,12 @@ import { RpcTimeoutError, RpcTransportError } from "../../../oncrpc/errors.ts";
 import { KV_ROUND_TRIPS, KV_STATUS, KV_STORAGE, type KvRoundTrip, type KvStorage } from "../../gen/kv.ts";
 import { distantTimeout } from "../../platform/liveness/distant-timeout.ts";
 import { orTimeout } from "../../platform/or-timeout.ts";
+import type { KvCallOptions } from "../arguments/call-options.ts";
+import { checkedTimeout, signalOf } from "../arguments/read-arguments.ts";
 import type { Endpoint } from "../calls/endpoint.ts";
 import type { ServerList } from "../calls/server-list.ts";
 import { failureOfError, LOOKUP_PENDING } from "../calls/try-failure.ts";
+import type { ClientCore } from "../client-core.ts";
 import { KvCancelledError, KvUnavailableError } from "../errors.ts";
 import type { KvServerReport } from "../keys/results.ts";
 
@@ -36,12 +39,35 @@ const CLOSE_CHECK_MS = 100;
  */
 const reported = new WeakSet<Endpoint>();
 
+/** Implements `KvClient.status`. */
+export async function reportsOf(core: ClientCore, options: KvCallOptions): Promise<KvServerReport[]> {
+  const signal = signalOf(options);
+  const limitMs = checkedTimeout(options.timeoutMs ?? Math.min(core.tryTimeoutMs, core.timeoutMs));
+  const servers = core.connections.data;
+  return Promise.all(
+    servers.endpoints.map((endpoint) =>
+      reportOf(servers, endpoint, limitMs, signal, core.timeoutOf(options)),
+    ),
+  );
+}
+
+/** Implements `KvClient.statusWithStorage`. */
+export function reportsWithStorage(core: ClientCore): Promise<ServerReport[]> {
+  const { tryTimeoutMs, timeoutMs } = core;
+  const servers = core.connections.data;
+  // A fixed timeout does not grow with the server's distance, so the one attempt gets all of it.
+  const limitMs = servers.policy.deadline === undefined ? timeoutMs : Math.min(tryTimeoutMs, timeoutMs);
+  return Promise.all(
+    servers.endpoints.map((endpoint) => reportWithStorage(servers, endpoint, limitMs, timeoutMs)),
+  );
+}
+
 /**
  * Requests one server's status. The request is sent at most once. Rejects with `KvCancelledError` if the call is
  * cancelled.
  * @param totalMs  the time limit including a slow DNS lookup
  */
-export async function reportOf(
+async function reportOf(
   servers: Pick<ServerList, "isClosed" | "world" | "policy">,
   endpoint: Endpoint,
   timeoutMs: number,
@@ -121,7 +147,7 @@ async function awaitLookup(
 }
 
 /** Like `reportOf`, and adds the data directory and the round-trip times if the server can report them. */
-export async function reportWithStorage(
+async function reportWithStorage(
   servers: Pick<ServerList, "isClosed" | "world" | "policy">,
   endpoint: Endpoint,
   timeoutMs: number,
