@@ -2,7 +2,8 @@ import { logFor } from "../../base/debug-log.ts";
 import type { Guard } from "../../kv/front/guard.ts";
 import type { SlowCall } from "../../kv/front/monitor/slow-calls.ts";
 import { KvStatus } from "../../kv/gen/kv.ts";
-import type { KvName, Touched } from "../../kv/protocol/procedures.ts";
+import type { Touched } from "../../kv/protocol/procedure-row.ts";
+import type { KvName } from "../../kv/protocol/procedures.ts";
 import { spanText } from "../../kv/protocol/span-text.ts";
 
 /** The most keys or key ranges that a log line shows for one call. */

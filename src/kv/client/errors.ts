@@ -1,5 +1,5 @@
 import { KvStatus } from "../gen/kv.ts";
-import type { Touched } from "../protocol/procedures.ts";
+import type { Touched } from "../protocol/procedure-row.ts";
 
 /**
  * The base class of the errors that `KvClient` throws, other than errors for invalid arguments.

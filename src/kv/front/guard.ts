@@ -1,7 +1,8 @@
 import { seeResult } from "../../oncrpc/late-result.ts";
 import type { CallContext, CallObserver, RpcService, ServiceProcedure } from "../../oncrpc/procedure.ts";
 import type { KvStatus } from "../gen/kv.ts";
-import { type KvName, nameOf, PROCEDURES, type Touched } from "../protocol/procedures.ts";
+import type { Touched } from "../protocol/procedure-row.ts";
+import { type KvName, nameOf, PROCEDURES } from "../protocol/procedures.ts";
 import { statusOfAnswer } from "../protocol/refusal.ts";
 
 /**

@@ -17,7 +17,8 @@ import { holderOf } from "../platform/certs/certificate.ts";
 import { conditionOf, withoutCondition } from "../protocol/access-condition.ts";
 import type { AnyHandler, KvContext } from "../protocol/handlers.ts";
 import { type Access, type Names, RIGHTS_CHANGED } from "../protocol/model/access.ts";
-import { type KvProcedure, nameOf, PROCEDURES, type Touched } from "../protocol/procedures.ts";
+import type { KvProcedure, Touched } from "../protocol/procedure-row.ts";
+import { nameOf, PROCEDURES } from "../protocol/procedures.ts";
 import { refusal, statusOfAnswer } from "../protocol/refusal.ts";
 import { withHandlers } from "./guard.ts";
 

@@ -4,7 +4,7 @@ import * as assert from "uvu/assert";
 import { type Guard, guarded } from "../../../src/kv/front/guard.ts";
 import { KV_PUT, KvConsistency, KvStatus, KvV1Client } from "../../../src/kv/gen/kv.ts";
 import { kvService } from "../../../src/kv/protocol/handlers.ts";
-import type { Touched } from "../../../src/kv/protocol/procedures.ts";
+import type { Touched } from "../../../src/kv/protocol/procedure-row.ts";
 import { AcceptStat } from "../../../src/oncrpc/gen/rpc.ts";
 import {
   CallRefusal,

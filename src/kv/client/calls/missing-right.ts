@@ -1,6 +1,7 @@
 import type { Procedure } from "../../../oncrpc/procedure.ts";
 import { KV_TXN, type KvTxnArgs } from "../../gen/kv.ts";
-import { nameOf, PROCEDURES, type Touched } from "../../protocol/procedures.ts";
+import type { Touched } from "../../protocol/procedure-row.ts";
+import { nameOf, PROCEDURES } from "../../protocol/procedures.ts";
 import { spanText } from "../../protocol/span-text.ts";
 import { leasesAttachedBy } from "../../protocol/transaction.ts";
 

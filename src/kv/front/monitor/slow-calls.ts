@@ -1,7 +1,8 @@
 import type { CallContext } from "../../../oncrpc/procedure.ts";
 import { decodeXdr } from "../../../xdr/index.ts";
 import type { Clock } from "../../platform/ports.ts";
-import { type KvName, PROCEDURES, type Touched } from "../../protocol/procedures.ts";
+import type { Touched } from "../../protocol/procedure-row.ts";
+import { type KvName, PROCEDURES } from "../../protocol/procedures.ts";
 import type { Outcome } from "./call-counter.ts";
 import type { Reason, TimeSpent } from "./time-spent.ts";
 
