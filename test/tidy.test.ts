@@ -39,7 +39,13 @@ const CLIENT = [
   "client",
   ...["arguments", "calls", "keys", "locks", "watches", "recipes", "admin"].map((job) => `client/${job}`),
 ];
-const STORE = ["native/store", "native/store/format", "native/store/index", "native/store/lmdb"];
+const STORE = [
+  "record-format",
+  "native/store",
+  "native/store/format",
+  "native/store/index",
+  "native/store/lmdb",
+];
 const NODE = [
   "native/node",
   "native/node/peers",
@@ -70,8 +76,10 @@ const FOLDERS: Readonly<Record<string, Readonly<Record<string, readonly string[]
     "platform/liveness": ["platform", "platform/certs"],
     protocol: ["platform"],
     "protocol/model": ["platform", "protocol"],
+    "record-format": [],
+    "snapshot-file": ["record-format"],
     ...each(CLIENT, [...SHARED, ...CLIENT]),
-    "client/admin": [...SHARED, ...CLIENT, "native/snapshot-file", "native/store/format"],
+    "client/admin": [...SHARED, ...CLIENT, "snapshot-file", "record-format"],
     "front/diagnosis": [...SHARED, ...CLIENT],
     "front/monitor": [...SHARED, ...CLIENT, "front/diagnosis"],
     "front/fairness": [...SHARED, "front/monitor"],
@@ -79,31 +87,32 @@ const FOLDERS: Readonly<Record<string, Readonly<Record<string, readonly string[]
     "front/http": [...SHARED, ...CLIENT, "front", "front/monitor", "front/fairness"],
     etcd: ["platform", ...PROTOCOL, "front", "front/monitor"],
     "native/log": ["platform", "protocol"],
-    "native/store/format": ["platform", "protocol"],
-    "native/store/index": ["platform", "protocol", "native/store/format"],
-    "native/store/lmdb": ["platform", ...PROTOCOL, "native/store/format"],
-    "native/store": ["platform", ...PROTOCOL, "native/store/format", "native/store/index"],
-    "native/snapshot-file": [
+    "native/store/format": ["platform", "protocol", "record-format"],
+    "native/store/index": ["platform", "protocol", "record-format", "native/store/format"],
+    "native/store/lmdb": ["platform", ...PROTOCOL, "record-format", "native/store/format"],
+    "native/store": [
       "platform",
-      "protocol",
-      "native/store",
+      ...PROTOCOL,
+      "record-format",
+      "snapshot-file",
       "native/store/format",
       "native/store/index",
     ],
     "native/state": [
       "platform",
       ...PROTOCOL,
+      "record-format",
       "native/store",
       "native/store/format",
       "native/store/index",
       "native/state/stamps",
     ],
-    "native/state/stamps": ["native/state", "native/store", "native/store/format"],
+    "native/state/stamps": ["record-format", "native/state", "native/store", "native/store/format"],
     "native/members": [...SHARED, "native/log"],
     ...each(NODE, [...BELOW_NODE, ...NODE]),
     "native/snapshots": [...BELOW_NODE, ...NODE],
     "native/handlers": BELOW_HANDLERS,
-    "native/process": [...BELOW_HANDLERS, "native/handlers", "native/snapshot-file", "front/monitor"],
+    "native/process": [...BELOW_HANDLERS, "native/handlers", "snapshot-file", "front/monitor"],
   },
 };
 
@@ -163,15 +172,26 @@ test("a folder of a module imports only the folders on its list", () => {
   assert.equal(wrong, []);
 });
 
-test("the gateway to etcd reaches no file of the store, the state, the log or Raft, not even through others", () => {
+/** The files that a folder imports, directly or through others. */
+function reachedFrom(folder: string): string[] {
   const graph = new Map(SOURCES.map((file) => [file.path, importsOf(file)]));
-  const reached = new Set([...graph.keys()].filter((path) => path.startsWith("src/kv/etcd/")));
+  const reached = new Set([...graph.keys()].filter((path) => path.startsWith(folder)));
   for (const path of reached) for (const target of graph.get(path) ?? []) reached.add(target);
-  assert.ok(reached.has("src/kv/front/client-port.ts"));
-  assert.equal(
-    [...reached].filter((path) => /^src\/(raft|kv\/native)\//.test(path)),
-    [],
-  );
+  return [...reached];
+}
+
+const isOfNativeEngine = (path: string): boolean => /^src\/(raft|kv\/native)\//.test(path);
+
+test("the gateway to etcd reaches no file of the store, the state, the log or Raft, not even through others", () => {
+  const reached = reachedFrom("src/kv/etcd/");
+  assert.ok(reached.includes("src/kv/front/client-port.ts"));
+  assert.equal(reached.filter(isOfNativeEngine), []);
+});
+
+test("the client reaches no file of the native engine or Raft, not even through others", () => {
+  const reached = reachedFrom("src/kv/client/");
+  assert.ok(reached.includes("src/kv/record-format/store-hash.ts"));
+  assert.equal(reached.filter(isOfNativeEngine), []);
 });
 
 test("no file imports itself through others, not even for types", () => {

@@ -2,11 +2,11 @@ import { createWriteStream } from "node:fs";
 import { pipeline } from "node:stream/promises";
 import { loadKey } from "../../src/cli/kv-client/bench/load.ts";
 import { StoreRecordKind, storeRecordCodec } from "../../src/kv/gen/store.ts";
-import { SnapshotFileWriter } from "../../src/kv/native/snapshot-file/writer.ts";
 import { BEGINNING_MS } from "../../src/kv/native/state/limits.ts";
-import { NOTHING_MISSING } from "../../src/kv/native/store/format/record-chain.ts";
-import { checksumOf, seal } from "../../src/kv/native/store/format/record-codec.ts";
-import { StoreHash } from "../../src/kv/native/store/format/store-hash.ts";
+import { NOTHING_MISSING } from "../../src/kv/record-format/record-chain.ts";
+import { checksumOf, seal } from "../../src/kv/record-format/record-codec.ts";
+import { StoreHash } from "../../src/kv/record-format/store-hash.ts";
+import { SnapshotFileWriter } from "../../src/kv/snapshot-file/writer.ts";
 
 const PIECE_RECORDS = 5_000;
 

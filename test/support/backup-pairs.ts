@@ -1,7 +1,8 @@
 import type { KvSnapshot } from "../../src/kv/client/admin/kv-snapshot.ts";
-import { SnapshotFileReader } from "../../src/kv/native/snapshot-file/reader.ts";
-import { changeCodec, revisionFor } from "../../src/kv/native/store/change.ts";
-import { unseal } from "../../src/kv/native/store/format/record-codec.ts";
+import { revisionFor } from "../../src/kv/native/store/change.ts";
+import { changeCodec } from "../../src/kv/record-format/change-codec.ts";
+import { unseal } from "../../src/kv/record-format/record-codec.ts";
+import { SnapshotFileReader } from "../../src/kv/snapshot-file/reader.ts";
 import type { SeenPair } from "./histories/event.ts";
 import { shortValue } from "./histories/recorder.ts";
 

@@ -1,8 +1,8 @@
 import { type StoreRecord, storeRecordCodec } from "../../src/kv/gen/store.ts";
 import { metaItemCodec } from "../../src/kv/native/store/format/meta-item.ts";
-import { checksumOf, seal, unseal } from "../../src/kv/native/store/format/record-codec.ts";
-import { StoreHash } from "../../src/kv/native/store/format/store-hash.ts";
 import { LmdbRecordStore } from "../../src/kv/native/store/lmdb/lmdb-record-store.ts";
+import { checksumOf, seal, unseal } from "../../src/kv/record-format/record-codec.ts";
+import { StoreHash } from "../../src/kv/record-format/store-hash.ts";
 
 /**
  * Gives a change in a store another value, with all checksums and the rolling hash to match, as if the value had been wrong

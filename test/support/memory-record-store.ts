@@ -1,4 +1,3 @@
-import { LEAP_MIN } from "../../src/kv/native/store/format/leap.ts";
 import type {
   CheckpointContent,
   CheckpointWrites,
@@ -6,6 +5,7 @@ import type {
   RecordStore,
   StagedRecord,
 } from "../../src/kv/native/store/format/record-store.ts";
+import { LEAP_MIN } from "../../src/kv/record-format/leap.ts";
 
 interface Durable {
   records: Map<number, Uint8Array>;

@@ -1,7 +1,7 @@
-import type { SnapshotAbout } from "../../src/kv/native/snapshot-file/header.ts";
-import type { StoredSnapshotFile } from "../../src/kv/native/snapshot-file/reader.ts";
-import { SnapshotFileWriter } from "../../src/kv/native/snapshot-file/writer.ts";
 import type { MvccStore } from "../../src/kv/native/store/mvcc-store.ts";
+import type { SnapshotAbout } from "../../src/kv/snapshot-file/header.ts";
+import type { StoredSnapshotFile } from "../../src/kv/snapshot-file/reader.ts";
+import { SnapshotFileWriter } from "../../src/kv/snapshot-file/writer.ts";
 
 const ALL = Number.MAX_SAFE_INTEGER;
 

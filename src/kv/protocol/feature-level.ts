@@ -11,7 +11,7 @@ import { KvStatus } from "../gen/kv.ts";
  *     5   leases and locks (`native/state/leases.ts`, `native/state/locks.ts`)
  *     6   release 0.2.0: permissions; a write records which version of them authorized it (`model/access.ts`)
  *     7   an expired lease of 1,000 keys ends with a lock entry of the same id (`native/state/lease-writes.ts`);
- *         the revisions of a restored cluster jump ahead (`native/store/format/leap.ts`)
+ *         the revisions of a restored cluster jump ahead (`record-format/leap.ts`)
  *     8   certificate revocation, stored as denials that do not turn on access control (`model/access.ts`)
  *     9   a put keeps the lease of its key (KV_OP_PUT_KEEP_LEASE)
  *    10   preferred leaders (KV_PREFERRED_LEADER), and RAFT_READ_INDEX_IN_TERM

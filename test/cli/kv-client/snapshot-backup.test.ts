@@ -16,7 +16,7 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { planRotation } from "../../../src/cli/kv-client/backup/rotation.ts";
 import { createFile } from "../../../src/cli/replace-file.ts";
-import { decodeHeader, encodeHeader, HEADER_BYTES } from "../../../src/kv/native/snapshot-file/header.ts";
+import { decodeHeader, encodeHeader, HEADER_BYTES } from "../../../src/kv/snapshot-file/header.ts";
 import { FakeCluster } from "../../support/fake-kv-server.ts";
 import { type LocalServer, withLocalServer } from "../../support/local-server.ts";
 import { runKvClient } from "../../support/run-kv-client.ts";

@@ -4,7 +4,7 @@ import { lstatSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileS
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { decodeHeader, encodeHeader, HEADER_BYTES } from "../../../src/kv/native/snapshot-file/header.ts";
+import { decodeHeader, encodeHeader, HEADER_BYTES } from "../../../src/kv/snapshot-file/header.ts";
 import { KvServiceBench } from "../../kv/native/support/kv-service-bench.ts";
 import { FakeCluster } from "../../support/fake-kv-server.ts";
 import { runKvClient } from "../../support/run-kv-client.ts";

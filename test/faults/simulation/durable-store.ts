@@ -1,5 +1,5 @@
 import { metaItemCodec } from "../../../src/kv/native/store/format/meta-item.ts";
-import { unseal } from "../../../src/kv/native/store/format/record-codec.ts";
+import { unseal } from "../../../src/kv/record-format/record-codec.ts";
 import type { LogIndex } from "../../../src/raft/index.ts";
 import type { MemoryRecordStore } from "../../support/memory-record-store.ts";
 

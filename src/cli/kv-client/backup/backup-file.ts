@@ -5,15 +5,15 @@
 import { describeSystemError, errnoOf } from "../../../base/system-error.ts";
 import type { KvSnapshot } from "../../../kv/client/admin/kv-snapshot.ts";
 import { snapshotFileAt } from "../../../kv/native/process/file-on-disk.ts";
-import { SnapshotFileError } from "../../../kv/native/snapshot-file/errors.ts";
+import { withoutHistory } from "../../../kv/native/store/without-history.ts";
+import { SnapshotFileError } from "../../../kv/snapshot-file/errors.ts";
 import {
   decodeHeader,
   HEADER_BYTES,
   hasMagic,
   type SnapshotAbout,
-} from "../../../kv/native/snapshot-file/header.ts";
-import { SnapshotFileReader } from "../../../kv/native/snapshot-file/reader.ts";
-import { withoutHistory } from "../../../kv/native/snapshot-file/without-history.ts";
+} from "../../../kv/snapshot-file/header.ts";
+import { SnapshotFileReader } from "../../../kv/snapshot-file/reader.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { type Write, withScratchFile } from "../../replace-file.ts";
 import type { Output } from "../command-io.ts";

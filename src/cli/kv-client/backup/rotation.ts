@@ -4,9 +4,9 @@ import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { errnoOf } from "../../../base/system-error.ts";
 import { snapshotFileAt } from "../../../kv/native/process/file-on-disk.ts";
-import { SnapshotPartError } from "../../../kv/native/snapshot-file/errors.ts";
-import type { SnapshotAbout } from "../../../kv/native/snapshot-file/header.ts";
-import { hashAtEndOf } from "../../../kv/native/snapshot-file/reader.ts";
+import { SnapshotPartError } from "../../../kv/snapshot-file/errors.ts";
+import type { SnapshotAbout } from "../../../kv/snapshot-file/header.ts";
+import { hashAtEndOf } from "../../../kv/snapshot-file/reader.ts";
 import { comparePositions, readHeader } from "./backup-file.ts";
 
 const HASH_DIGITS = 12;

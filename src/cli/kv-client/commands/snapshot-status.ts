@@ -1,4 +1,4 @@
-import type { SnapshotFileReader } from "../../../kv/native/snapshot-file/reader.ts";
+import type { SnapshotFileReader } from "../../../kv/snapshot-file/reader.ts";
 import { verified } from "../backup/backup-file.ts";
 import type { CommandContext } from "../command-context.ts";
 import { type OutputFormat, render } from "../output/output-format.ts";

@@ -9,16 +9,12 @@ import {
   type KvSnapshotReadOk,
   KvStatus,
 } from "../../gen/kv.ts";
-import { SnapshotPartError } from "../../native/snapshot-file/errors.ts";
-import type { SnapshotAbout } from "../../native/snapshot-file/header.ts";
-import type { SnapshotTally } from "../../native/snapshot-file/tally.ts";
-import { SnapshotFileWriter } from "../../native/snapshot-file/writer.ts";
-import {
-  knowsDeletions,
-  type MissingHistory,
-  NOTHING_MISSING,
-} from "../../native/store/format/record-chain.ts";
-import { revisionOf } from "../../native/store/format/record-codec.ts";
+import { knowsDeletions, type MissingHistory, NOTHING_MISSING } from "../../record-format/record-chain.ts";
+import { revisionOf } from "../../record-format/record-codec.ts";
+import { SnapshotPartError } from "../../snapshot-file/errors.ts";
+import type { SnapshotAbout } from "../../snapshot-file/header.ts";
+import type { SnapshotTally } from "../../snapshot-file/tally.ts";
+import { SnapshotFileWriter } from "../../snapshot-file/writer.ts";
 import type { Delivery } from "../calls/delivery.ts";
 import { KvRefusedError, KvSnapshotError, KvUnavailableError } from "../errors.ts";
 

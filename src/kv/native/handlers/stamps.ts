@@ -12,10 +12,10 @@ import { STAMP_LEVEL } from "../../protocol/feature-level.ts";
 import type { KvHandlers } from "../../protocol/handlers.ts";
 import { UNKNOWN_STAMP } from "../../protocol/model/stamps.ts";
 import { HISTORY_COMPACTED, refusal } from "../../protocol/refusal.ts";
+import { isLeap, leapTimeMs, mayBeLeap } from "../../record-format/leap.ts";
 import type { Stamper } from "../node/stamper.ts";
 import { type Author, EXPIRY, type Run } from "../state/stamps/stamp-page.ts";
 import type { StateMachine } from "../state/state-machine.ts";
-import { isLeap, leapTimeMs, mayBeLeap } from "../store/format/leap.ts";
 import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
 import { INSTALLING_SNAPSHOT } from "./pairs.ts";
 

@@ -12,8 +12,9 @@ import { RESULT_BYTES_MAX } from "../../protocol/arguments.ts";
 import { PAIR_BYTES, shownPair } from "../../protocol/model/events.ts";
 import { bytesOf, type Pair } from "../../protocol/model/pairs.ts";
 import { HISTORY_COMPACTED, refusal } from "../../protocol/refusal.ts";
+import type { Change } from "../../record-format/change-codec.ts";
 import type { Found } from "../node/change-waiters.ts";
-import { type Change, pairOf, revisionFor } from "../store/change.ts";
+import { pairOf, revisionFor } from "../store/change.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 
 type Result = KvWatchRes["result"];

@@ -3,7 +3,8 @@ import { KV_EVENTS_MAX } from "../../gen/kv.ts";
 import type { Clock } from "../../platform/ports.ts";
 import { SpanIndex } from "../../protocol/model/span-index.ts";
 import type { KeySpan } from "../../protocol/procedures.ts";
-import { type Change, isLast } from "../store/change.ts";
+import type { Change } from "../../record-format/change-codec.ts";
+import { isLast } from "../store/change.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 import type { ServerHealth } from "./health/server-health.ts";
 

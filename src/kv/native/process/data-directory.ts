@@ -5,6 +5,7 @@ import { type OnSync, timedDisk } from "../../front/monitor/timed-disk.ts";
 import { nextTurn, realClock, realRandom } from "../../front/real-ports.ts";
 import type { Disk } from "../../platform/ports.ts";
 import { KvServerError } from "../../platform/server-error.ts";
+import type { StoredSnapshotFile } from "../../snapshot-file/reader.ts";
 import { Log } from "../log/log.ts";
 import type { LogOpening } from "../log/log-options.ts";
 import {
@@ -16,7 +17,6 @@ import {
 } from "../members/identity.ts";
 import { IMAGE_FILES, openImage } from "../node/background/image-keeper.ts";
 import { openingLimitBytes } from "../node/key-memory.ts";
-import type { StoredSnapshotFile } from "../snapshot-file/reader.ts";
 import type { RecordStore } from "../store/format/record-store.ts";
 import type { KeyImage } from "../store/index/key-image.ts";
 import { LmdbRecordStore } from "../store/lmdb/lmdb-record-store.ts";

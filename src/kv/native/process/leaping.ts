@@ -1,7 +1,7 @@
 import type { RaftCluster } from "../../gen/raft.ts";
 import { KvServerError } from "../../platform/server-error.ts";
 import { LEAP_LEVEL } from "../../protocol/feature-level.ts";
-import { LEAP_MIN, LEAP_UNIT } from "../store/format/leap.ts";
+import { LEAP_MIN, LEAP_UNIT } from "../../record-format/leap.ts";
 import type { OpenState } from "./open-state.ts";
 
 /**

@@ -9,10 +9,10 @@ import type { Raft, ServerId } from "../../../raft/index.ts";
 import { decodeXdr, XdrError } from "../../../xdr/index.ts";
 import type { RaftSnapshotOpenOk, RaftSnapshotReadOk } from "../../gen/raft.ts";
 import type { Clock } from "../../platform/ports.ts";
+import type { MissingHistory } from "../../record-format/record-chain.ts";
+import { revisionOf } from "../../record-format/record-codec.ts";
 import { type Item, itemCodec } from "../state/section.ts";
 import { CheckpointError, SnapshotError } from "../store/format/errors.ts";
-import type { MissingHistory } from "../store/format/record-chain.ts";
-import { revisionOf } from "../store/format/record-codec.ts";
 import type { IncomingSnapshot } from "../store/incoming-snapshot.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 

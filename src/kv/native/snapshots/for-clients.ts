@@ -5,10 +5,10 @@ import {
   KvStatus,
 } from "../../gen/kv.ts";
 import type { Clock, Random } from "../../platform/ports.ts";
+import type { MissingHistory } from "../../record-format/record-chain.ts";
+import { revisionOf } from "../../record-format/record-codec.ts";
 import type { Checkpointer } from "../node/background/checkpointer.ts";
 import type { StateMachine } from "../state/state-machine.ts";
-import type { MissingHistory } from "../store/format/record-chain.ts";
-import { revisionOf } from "../store/format/record-codec.ts";
 import { OpenSnapshots, PIECE_ITEMS } from "./open-snapshots.ts";
 
 /**

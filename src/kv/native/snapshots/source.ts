@@ -2,8 +2,8 @@ import { logFor } from "../../../base/debug-log.ts";
 import type { LogIndex, Raft, ServerId } from "../../../raft/index.ts";
 import type { RaftSnapshotOpenOk, RaftSnapshotReadOk } from "../../gen/raft.ts";
 import type { Clock, Random } from "../../platform/ports.ts";
+import type { MissingHistory } from "../../record-format/record-chain.ts";
 import type { Membership } from "../members/membership.ts";
-import type { MissingHistory } from "../store/format/record-chain.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 import { OpenSnapshots, PIECE_ITEMS } from "./open-snapshots.ts";
 

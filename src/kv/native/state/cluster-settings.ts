@@ -1,7 +1,7 @@
 import { decodeXdr, encodeXdr } from "../../../xdr/index.ts";
 import { KV_PREFERRED_LEADER, type KvSetting } from "../../gen/kv.ts";
 import { type StoreMark, storeUpkeepCodec } from "../../gen/store.ts";
-import { mixed } from "../store/format/store-hash.ts";
+import { mixed } from "../../record-format/store-hash.ts";
 
 /** The minimum interval between two marks. A mark records the store's revision at a point in time. */
 const SPACING_MS = 15_000;

@@ -2,7 +2,7 @@ import { ENTRY_FIXED_BYTES, type EntryRun, type LogIndex } from "../../../raft/i
 import { XdrError, XdrReader } from "../../../xdr/index.ts";
 import { KV_USER_MAX } from "../../gen/kv.ts";
 import { type ArgsOf, type KvCall, WRITES_BY_NUMBER, type WriteName } from "../../protocol/procedures.ts";
-import { wordAt } from "../store/format/record-codec.ts";
+import { wordAt } from "../../record-format/record-codec.ts";
 
 /**
  * What a COMMAND entry of the log holds: a write as its client sent it, and when the leader accepted it.

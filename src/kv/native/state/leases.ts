@@ -1,7 +1,7 @@
 import { decodeXdr } from "../../../xdr/index.ts";
 import { StoreLeaseKind, storeLeasesCodec } from "../../gen/store.ts";
 import { toLatin1 } from "../../protocol/model/latin1.ts";
-import { mixed } from "../store/format/store-hash.ts";
+import { mixed } from "../../record-format/store-hash.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 import type { Lease } from "./lease.ts";
 import type { LeaseHistory } from "./lease-history.ts";

@@ -2,7 +2,7 @@
 import { StoreRecordKind } from "../../gen/store.ts";
 import { looksLikePlace } from "../../protocol/lease.ts";
 import type { RecordFilter } from "../../protocol/model/list-query.ts";
-import type { Change } from "../store/change.ts";
+import type { Change } from "../../record-format/change-codec.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 import type { Sections } from "./sections.ts";
 

@@ -1,4 +1,4 @@
-import { mixed } from "../store/format/store-hash.ts";
+import { mixed } from "../../record-format/store-hash.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 import { RecentHashes } from "../store/recent-hashes.ts";
 

@@ -1,7 +1,7 @@
 import { decodeXdr, encodeXdr } from "../../../xdr/index.ts";
 import { storeLeasesCodec, storeSessionCodec } from "../../gen/store.ts";
 import { toLatin1 } from "../../protocol/model/latin1.ts";
-import { seal, unseal } from "../store/format/record-codec.ts";
+import { seal, unseal } from "../../record-format/record-codec.ts";
 import { LEASES_ID } from "./leases.ts";
 import { itemCodec } from "./section.ts";
 

@@ -1,6 +1,6 @@
 /*
  * Converts between revisions and numbers of changes. The two differ in a restored cluster, whose revisions skip a
- * large range (`format/leap.ts`).
+ * large range (`record-format/leap.ts`).
  */
 import type { ChangeReader } from "./change-reader.ts";
 

@@ -2,11 +2,12 @@ import { LruCache } from "../../../base/lru-cache.ts";
 import { XdrError, type XdrWriter } from "../../../xdr/index.ts";
 import { KV_VALUE_MAX, kvPairCodec } from "../../gen/kv.ts";
 import type { Pair } from "../../protocol/model/pairs.ts";
-import { type Change, changeCodec, lastRevisionUpTo, pairOf } from "./change.ts";
-import { copyOf } from "./format/byte-views.ts";
+import { copyOf } from "../../record-format/byte-views.ts";
+import { type Change, changeCodec } from "../../record-format/change-codec.ts";
+import { LEAP_MIN, mayBeLeap } from "../../record-format/leap.ts";
+import { CHECKSUM_BYTES, decodeBody, isWhole, revisionOf } from "../../record-format/record-codec.ts";
+import { lastRevisionUpTo, pairOf } from "./change.ts";
 import { StoreDamagedError } from "./format/errors.ts";
-import { LEAP_MIN, mayBeLeap } from "./format/leap.ts";
-import { CHECKSUM_BYTES, decodeBody, isWhole, revisionOf } from "./format/record-codec.ts";
 import type { RecordStore } from "./format/record-store.ts";
 import { copyPair, writePair } from "./format/wire-pair.ts";
 import type { RecentRecords } from "./recent-records.ts";
@@ -166,7 +167,7 @@ export class ChangeReader {
   }
 
   /**
-   * If a restore skipped `revision`, returns the revision at which the gap ends (see `format/leap.ts`). The store's
+   * If a restore skipped `revision`, returns the revision at which the gap ends (see `record-format/leap.ts`). The store's
    * content is the same on both sides of the gap. Otherwise returns undefined.
    * Compacted history is ignored, because each server removes those records at its own pace, including the record of
    * the oldest revision.

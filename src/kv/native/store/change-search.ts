@@ -1,5 +1,6 @@
 import { KV_EVENTS_MAX } from "../../gen/kv.ts";
-import { type Change, isLast, revisionFor } from "./change.ts";
+import type { Change } from "../../record-format/change-codec.ts";
+import { isLast, revisionFor } from "./change.ts";
 import type { MvccStore } from "./mvcc-store.ts";
 import type { SpanRecords } from "./span-changes.ts";
 

@@ -1,12 +1,12 @@
 import { type StoreHistory, type StoreOrigin, storeSessionCodec } from "../../gen/store.ts";
 import { fromLatin1, toLatin1 } from "../../protocol/model/latin1.ts";
+import type { Gaps } from "../../record-format/record-chain.ts";
+import { checksumOf, revisionOf, seal } from "../../record-format/record-codec.ts";
+import type { StoreHash } from "../../record-format/store-hash.ts";
 import { StoreDamagedError } from "./format/errors.ts";
 import { type MetaItem, metaItemCodec } from "./format/meta-item.ts";
-import type { Gaps } from "./format/record-chain.ts";
-import { checksumOf, revisionOf, seal } from "./format/record-codec.ts";
 import type { CheckpointContent, CheckpointWrites, RecordStore } from "./format/record-store.ts";
 import type { SealedSessions, SessionSum } from "./format/session-sum.ts";
-import type { StoreHash } from "./format/store-hash.ts";
 import type { RecentRecords } from "./recent-records.ts";
 import type { RecoveredStore } from "./recover-store.ts";
 

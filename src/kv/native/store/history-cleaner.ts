@@ -1,9 +1,9 @@
+import { RecordChain } from "../../record-format/record-chain.ts";
+import { checksumOf } from "../../record-format/record-codec.ts";
+import { StoreHash } from "../../record-format/store-hash.ts";
 import type { CheckpointWriter } from "./checkpoint-writer.ts";
 import { StoreDamagedError } from "./format/errors.ts";
-import { RecordChain } from "./format/record-chain.ts";
-import { checksumOf } from "./format/record-codec.ts";
 import type { RecordStore } from "./format/record-store.ts";
-import { StoreHash } from "./format/store-hash.ts";
 import type { KeyIndex } from "./index/key-index.ts";
 import { recordOrDamaged } from "./recover-store.ts";
 

@@ -1,10 +1,15 @@
 import { type StoreOrigin, storeSessionCodec } from "../../gen/store.ts";
 import { toLatin1 } from "../../protocol/model/latin1.ts";
-import { changeCodec } from "./change.ts";
+import { changeCodec } from "../../record-format/change-codec.ts";
+import {
+  knowsDeletions,
+  type MissingHistory,
+  NOTHING_MISSING,
+  RecordChain,
+} from "../../record-format/record-chain.ts";
+import { checksumOf, revisionOf, SealError, unseal } from "../../record-format/record-codec.ts";
 import type { CheckpointPosition, CheckpointWriter } from "./checkpoint-writer.ts";
 import { SnapshotError } from "./format/errors.ts";
-import { knowsDeletions, type MissingHistory, NOTHING_MISSING, RecordChain } from "./format/record-chain.ts";
-import { checksumOf, revisionOf, SealError, unseal } from "./format/record-codec.ts";
 import type { RecordStore } from "./format/record-store.ts";
 import type { SnapshotPosition } from "./outgoing-snapshot.ts";
 import type { RecentRecords } from "./recent-records.ts";

@@ -11,7 +11,12 @@ import type { StoreOrigin } from "../../gen/store.ts";
 import type { DiskFile } from "../../platform/ports.ts";
 import { keysLeft, type ListQuery } from "../../protocol/model/list-query.ts";
 import type { KeyChange, LocatedKey, Pair } from "../../protocol/model/pairs.ts";
-import { type Change, changeTo, isLast, stateAfter } from "./change.ts";
+import type { Change } from "../../record-format/change-codec.ts";
+import { leapTo } from "../../record-format/leap.ts";
+import { type MissingHistory, NOTHING_MISSING, RecordChain } from "../../record-format/record-chain.ts";
+import { checksumOf, recordBytes } from "../../record-format/record-codec.ts";
+import type { StoreHash } from "../../record-format/store-hash.ts";
+import { changeTo, isLast, stateAfter } from "./change.ts";
 import { ChangeReader } from "./change-reader.ts";
 import {
   type CheckpointPosition,
@@ -20,11 +25,7 @@ import {
   type SessionChange,
 } from "./checkpoint-writer.ts";
 import { DeletionsLostError, StoreDamagedError } from "./format/errors.ts";
-import { leapTo } from "./format/leap.ts";
-import { type MissingHistory, NOTHING_MISSING, RecordChain } from "./format/record-chain.ts";
-import { checksumOf, recordBytes } from "./format/record-codec.ts";
 import type { RecordStore } from "./format/record-store.ts";
-import type { StoreHash } from "./format/store-hash.ts";
 import { IncomingSnapshot } from "./incoming-snapshot.ts";
 import { writeKeyImage } from "./index/key-image.ts";
 import type { KeyIndex } from "./index/key-index.ts";
@@ -310,7 +311,7 @@ export class MvccStore {
   }
 
   /**
-   * Jumps to a far higher revision after a restore (see `format/leap.ts`). All changes must already be checkpointed,
+   * Jumps to a far higher revision after a restore (see `record-format/leap.ts`). All changes must already be checkpointed,
    * and another checkpoint must follow immediately.
    */
   leap(revision: number): void {

@@ -1,10 +1,10 @@
 import { crc32 } from "node:zlib";
 import type { StoreMeta } from "../../gen/store.ts";
+import { mayBeLeap } from "../../record-format/leap.ts";
+import type { MissingHistory } from "../../record-format/record-chain.ts";
+import { CHECKSUM_BYTES, checksumOf } from "../../record-format/record-codec.ts";
 import { StoreDamagedError } from "./format/errors.ts";
-import { mayBeLeap } from "./format/leap.ts";
 import { metaItemCodec } from "./format/meta-item.ts";
-import type { MissingHistory } from "./format/record-chain.ts";
-import { CHECKSUM_BYTES, checksumOf } from "./format/record-codec.ts";
 import type { CheckpointContent, RecordStore } from "./format/record-store.ts";
 import { META_ITEM, unsealOrDamaged } from "./recover-store.ts";
 

@@ -1,8 +1,8 @@
 import { crc32 } from "node:zlib";
 import { XdrWriter } from "../../../xdr/index.ts";
-import { type Change, changeCodec } from "./change.ts";
-import { copyOf } from "./format/byte-views.ts";
-import { CHECKSUM_BYTES, decodeBody, recordBytes } from "./format/record-codec.ts";
+import { copyOf } from "../../record-format/byte-views.ts";
+import { type Change, changeCodec } from "../../record-format/change-codec.ts";
+import { CHECKSUM_BYTES, decodeBody, recordBytes } from "../../record-format/record-codec.ts";
 
 const CHUNK_BYTES = 1 << 20;
 /** The maximum number of chunks kept for reuse: twice the amount that is written between two checkpoints. */

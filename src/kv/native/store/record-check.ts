@@ -1,8 +1,8 @@
+import { checksumOf } from "../../record-format/record-codec.ts";
+import { mixed } from "../../record-format/store-hash.ts";
 import type { CheckpointWriter } from "./checkpoint-writer.ts";
 import { StoreDamagedError } from "./format/errors.ts";
-import { checksumOf } from "./format/record-codec.ts";
 import type { RecordStore } from "./format/record-store.ts";
-import { mixed } from "./format/store-hash.ts";
 import type { KeyIndex } from "./index/key-index.ts";
 import { recordOrDamaged } from "./recover-store.ts";
 

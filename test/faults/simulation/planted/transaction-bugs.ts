@@ -4,7 +4,7 @@ import type { PlantedBug } from "./planted-bug.ts";
 export const TRANSACTION_BUGS: readonly PlantedBug[] = [
   {
     name: "transactions: after a crash the changes of one are changes by themselves",
-    file: "src/kv/native/store/change.ts",
+    file: "src/kv/record-format/change-codec.ts",
     find: "keyVersion, key, value, together };\n  },",
     replace: "keyVersion, key, value };\n  },",
   },

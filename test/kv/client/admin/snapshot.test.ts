@@ -8,7 +8,7 @@ import {
   KvStatus,
   KvUnavailableError,
 } from "../../../../src/kv/index.ts";
-import { SnapshotFileReader } from "../../../../src/kv/native/snapshot-file/reader.ts";
+import { SnapshotFileReader } from "../../../../src/kv/snapshot-file/reader.ts";
 import { failureOfClass } from "../../../support/failure.ts";
 import { answering, type FakeCluster } from "../../../support/fake-kv-server.ts";
 import { clusterWithClient } from "../../../support/kv-cluster-client.ts";

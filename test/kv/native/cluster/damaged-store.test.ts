@@ -6,9 +6,9 @@ import { KV_ALARM_DIFFERS, KV_HISTORY_MS, KV_MAY_ADMINISTER } from "../../../../
 import { type RaftSnapshotOpenRes, RaftStatus } from "../../../../src/kv/gen/raft.ts";
 import { toServerError } from "../../../../src/kv/native/process/to-server-error.ts";
 import type { StateMachine } from "../../../../src/kv/native/state/state-machine.ts";
-import { changeCodec } from "../../../../src/kv/native/store/change.ts";
-import { seal, unseal } from "../../../../src/kv/native/store/format/record-codec.ts";
 import { FEATURE_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
+import { changeCodec } from "../../../../src/kv/record-format/change-codec.ts";
+import { seal, unseal } from "../../../../src/kv/record-format/record-codec.ts";
 import { callContext } from "../../../support/call-context.ts";
 import { SimulatedCluster } from "../../../support/simulated/cluster.ts";
 import type { SimulatedServer } from "../../../support/simulated/server.ts";

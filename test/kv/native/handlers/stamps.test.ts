@@ -4,8 +4,8 @@ import * as assert from "uvu/assert";
 import { KvStatus, KvWhen } from "../../../../src/kv/gen/kv.ts";
 import { revisionAt } from "../../../../src/kv/native/handlers/stamps.ts";
 import { proposalOf } from "../../../../src/kv/native/process/leaping.ts";
-import { LEAP_UNIT } from "../../../../src/kv/native/store/format/leap.ts";
 import { STAMP_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
+import { LEAP_UNIT } from "../../../../src/kv/record-format/leap.ts";
 import { LogOfWrites } from "../../../support/log-of-writes.ts";
 
 const BACKUP_MS = Date.UTC(2026, 11, 28);

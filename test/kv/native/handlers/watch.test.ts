@@ -11,11 +11,11 @@ import {
   KvStatus,
   type KvWatchArgs,
 } from "../../../../src/kv/gen/kv.ts";
-import type { Change } from "../../../../src/kv/native/store/change.ts";
 import { ChangeSearch } from "../../../../src/kv/native/store/change-search.ts";
 import { keyOrSpan } from "../../../../src/kv/protocol/key-prefix.ts";
 import { spanMatcher } from "../../../../src/kv/protocol/model/span-index.ts";
 import type { KeySpan } from "../../../../src/kv/protocol/procedures.ts";
+import type { Change } from "../../../../src/kv/record-format/change-codec.ts";
 import { Dice } from "../../../faults/simulation/dice.ts";
 import { callContext } from "../../../support/call-context.ts";
 import { deleteKey } from "../../../support/store-calls.ts";

@@ -11,9 +11,9 @@ import {
 import { type Item, itemCodec } from "../../../../src/kv/native/state/section.ts";
 import { rememberedBytes } from "../../../../src/kv/native/state/writes.ts";
 import { CheckpointError } from "../../../../src/kv/native/store/format/errors.ts";
-import type { MissingHistory } from "../../../../src/kv/native/store/format/record-chain.ts";
 import { MvccStore } from "../../../../src/kv/native/store/mvcc-store.ts";
 import type { OutgoingSnapshot } from "../../../../src/kv/native/store/outgoing-snapshot.ts";
+import type { MissingHistory } from "../../../../src/kv/record-format/record-chain.ts";
 import type { Role } from "../../../../src/raft/index.ts";
 import { encodeXdr } from "../../../../src/xdr/index.ts";
 import { MemoryRecordStore } from "../../../support/memory-record-store.ts";

@@ -1,9 +1,9 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { StoreRecordKind } from "../../../../src/kv/gen/store.ts";
-import { changeCodec } from "../../../../src/kv/native/store/change.ts";
-import { unseal } from "../../../../src/kv/native/store/format/record-codec.ts";
 import { RecentRecords } from "../../../../src/kv/native/store/recent-records.ts";
+import { changeCodec } from "../../../../src/kv/record-format/change-codec.ts";
+import { unseal } from "../../../../src/kv/record-format/record-codec.ts";
 
 const MIB = 1 << 20;
 

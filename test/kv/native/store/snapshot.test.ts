@@ -11,12 +11,12 @@ import {
   SnapshotError,
   StoreDamagedError,
 } from "../../../../src/kv/native/store/format/errors.ts";
-import { seal } from "../../../../src/kv/native/store/format/record-codec.ts";
 import type { RecordStore, StagedRecord } from "../../../../src/kv/native/store/format/record-store.ts";
 import type { IncomingSnapshot } from "../../../../src/kv/native/store/incoming-snapshot.ts";
 import { LmdbRecordStore } from "../../../../src/kv/native/store/lmdb/lmdb-record-store.ts";
 import { MvccStore } from "../../../../src/kv/native/store/mvcc-store.ts";
 import type { OutgoingSnapshot } from "../../../../src/kv/native/store/outgoing-snapshot.ts";
+import { seal } from "../../../../src/kv/record-format/record-codec.ts";
 import { failureOfClass } from "../../../support/failure.ts";
 import { MemoryRecordStore } from "../../../support/memory-record-store.ts";
 import { deleteKey } from "../../../support/store-calls.ts";

@@ -1,6 +1,6 @@
-import { recordBytes } from "../../../../src/kv/native/store/format/record-codec.ts";
 import type { MvccStore } from "../../../../src/kv/native/store/mvcc-store.ts";
 import type { Pair } from "../../../../src/kv/protocol/model/pairs.ts";
+import { recordBytes } from "../../../../src/kv/record-format/record-codec.ts";
 import { deleteKey, type RangeQuery, rangeOf } from "../../../support/store-calls.ts";
 
 /** One change: a value, or null for a removal. */

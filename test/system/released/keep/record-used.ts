@@ -17,9 +17,9 @@ import {
 } from "../../../../src/kv/gen/kv.ts";
 import type { KvClient, KvRight } from "../../../../src/kv/index.ts";
 import { metaItemCodec } from "../../../../src/kv/native/store/format/meta-item.ts";
-import { unseal } from "../../../../src/kv/native/store/format/record-codec.ts";
 import { LmdbRecordStore } from "../../../../src/kv/native/store/lmdb/lmdb-record-store.ts";
 import { SECRET_LEVEL, STAMP_LEVEL } from "../../../../src/kv/protocol/feature-level.ts";
+import { unseal } from "../../../../src/kv/record-format/record-codec.ts";
 import type { RpcClient } from "../../../../src/oncrpc/index.ts";
 import { eventually } from "../../../support/eventually.ts";
 import { type RealCluster, seatsFrom9001, withServers } from "../../../support/real-cluster.ts";

@@ -3,10 +3,10 @@ import { join } from "node:path";
 import * as assert from "uvu/assert";
 import { STORE_SPLIT_FORMAT, storeSessionCodec } from "../../../../src/kv/gen/store.ts";
 import { itemCodec } from "../../../../src/kv/native/state/section.ts";
-import { unseal } from "../../../../src/kv/native/store/format/record-codec.ts";
 import { openEnvironment } from "../../../../src/kv/native/store/lmdb/lmdb-environment.ts";
 import { loadLmdb } from "../../../../src/kv/native/store/lmdb/lmdb-library.ts";
 import { hasPieces } from "../../../../src/kv/native/store/lmdb/split-records.ts";
+import { unseal } from "../../../../src/kv/record-format/record-codec.ts";
 import { decodeXdr } from "../../../../src/xdr/index.ts";
 import type { Release } from "../release.ts";
 

@@ -1,6 +1,6 @@
 import { crc32 } from "node:zlib";
 import { LruCache } from "../../../../base/lru-cache.ts";
-import { mixed } from "../../store/format/store-hash.ts";
+import { mixed } from "../../../record-format/store-hash.ts";
 import { type Item, lastingItem, type Section } from "../section.ts";
 import { decodeRuns, PageBuilder, pageOf, type Run } from "./stamp-page.ts";
 

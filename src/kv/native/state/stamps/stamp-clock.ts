@@ -5,7 +5,7 @@ import {
   type StoreCorrection,
   storeStampClockCodec,
 } from "../../../gen/store.ts";
-import { mixed } from "../../store/format/store-hash.ts";
+import { mixed } from "../../../record-format/store-hash.ts";
 import { type Item, lastingItem, type Section } from "../section.ts";
 
 const ID = "stamp clock";

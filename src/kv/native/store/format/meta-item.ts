@@ -7,7 +7,7 @@ import {
   storeHistoryCodec,
   storeMetaCodec,
 } from "../../../gen/store.ts";
-import { WHOLE_HISTORY } from "./record-chain.ts";
+import { WHOLE_HISTORY } from "../../../record-format/record-chain.ts";
 
 /** A checkpoint's metadata: its log position, revision, hashes and compaction progress. */
 export interface MetaItem extends Omit<StoreMeta, "format"> {

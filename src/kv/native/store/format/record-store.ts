@@ -1,6 +1,6 @@
 /**
- * This folder defines the store's on-disk format: checksummed ("sealed") records, checkpoint metadata, and the hashes
- * that verify them. Start reading at `RecordStore`, the interface to the disk, and then `record-codec.ts`.
+ * This folder defines what the store keeps on disk besides its records, which `src/kv/record-format/` encodes. Start
+ * reading at `RecordStore`, the interface to the disk, and then `meta-item.ts`.
  */
 /** What one checkpoint adds to a `RecordStore`. */
 export interface CheckpointWrites {

@@ -1,4 +1,4 @@
-import { checksumOf } from "./record-codec.ts";
+import { checksumOf } from "../../../record-format/record-codec.ts";
 
 /** Maps session ids to their encoded and checksummed state, or to null for a removed session. */
 export type SealedSessions = ReadonlyMap<string, Uint8Array | null>;

@@ -1,6 +1,6 @@
 import type { XdrWriter } from "../../../../xdr/index.ts";
-import { viewOfPart } from "./byte-views.ts";
-import { hyperAt, REVISION_AT, revisionOf, wordAt } from "./record-codec.ts";
+import { viewOfPart } from "../../../record-format/byte-views.ts";
+import { hyperAt, REVISION_AT, revisionOf, wordAt } from "../../../record-format/record-codec.ts";
 
 /* Where the fields of a sealed store_record begin (`idl/store.x`). */
 const CREATE_REVISION_AT = REVISION_AT + 8;

@@ -9,7 +9,7 @@ import { endianness } from "node:os";
 import { crc32 } from "node:zlib";
 import { STORE_KEYS_FORMAT, type StoreKeys, type StorePiece, storeKeysCodec } from "../../../gen/store.ts";
 import type { DiskFile } from "../../../platform/ports.ts";
-import { SealError, seal, unseal } from "../format/record-codec.ts";
+import { SealError, seal, unseal } from "../../../record-format/record-codec.ts";
 import { Arena } from "./arena.ts";
 import { ChangeChains } from "./change-chains.ts";
 import { KeyEntries } from "./key-entries.ts";

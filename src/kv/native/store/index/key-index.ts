@@ -2,7 +2,7 @@
  * This folder is the in-memory index from each key to the revisions that changed it. It lives in typed arrays outside
  * V8's heap, where items are addressed by 32-bit numbers called refs. Start reading at `KeyIndex`.
  */
-import { mixed } from "../format/store-hash.ts";
+import { mixed } from "../../../record-format/store-hash.ts";
 import { Arena } from "./arena.ts";
 import { ChangeChains } from "./change-chains.ts";
 import { KeyEntries, type KeyState } from "./key-entries.ts";

@@ -7,7 +7,7 @@ import { dirname } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { syncDirectory, syncOpenDirectory } from "../../../../base/os/sync.ts";
 import { fromLatin1, toLatin1 } from "../../../protocol/model/latin1.ts";
-import { viewOfPart } from "../format/byte-views.ts";
+import { viewOfPart } from "../../../record-format/byte-views.ts";
 import { CheckpointError } from "../format/errors.ts";
 import type {
   CheckpointContent,

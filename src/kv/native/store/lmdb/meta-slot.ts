@@ -3,7 +3,7 @@
  * notice only after they have started. So while the file has such records, these releases find a format that they refuse.
  */
 import { STORE_SPLIT_FORMAT, storeMetaCodec } from "../../../gen/store.ts";
-import { seal } from "../format/record-codec.ts";
+import { seal } from "../../../record-format/record-codec.ts";
 import type { LmdbEnvironment } from "./lmdb-environment.ts";
 import { hasPieces } from "./split-records.ts";
 

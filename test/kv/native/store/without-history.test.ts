@@ -1,15 +1,15 @@
 /** A backup without history: the same store as of its revision, and nothing else. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { SnapshotFileReader } from "../../../../src/kv/native/snapshot-file/reader.ts";
-import { withoutHistory } from "../../../../src/kv/native/snapshot-file/without-history.ts";
 import { MvccStore } from "../../../../src/kv/native/store/mvcc-store.ts";
+import { withoutHistory } from "../../../../src/kv/native/store/without-history.ts";
+import { SnapshotFileReader } from "../../../../src/kv/snapshot-file/reader.ts";
 import { firstSeedOfTheDay } from "../../../support/day.ts";
 import { MemoryRecordStore } from "../../../support/memory-record-store.ts";
 import { seededRandom } from "../../../support/seeded-random.ts";
 import { fileOf, snapshotOf } from "../../../support/snapshot-bytes.ts";
 import { deleteKey } from "../../../support/store-calls.ts";
-import { bytes, contentOf } from "../store/store-model.ts";
+import { bytes, contentOf } from "./store-model.ts";
 
 const POSITION = { logId: 3, appliedIndex: 500, appliedTerm: 2, logTimeMs: 5_000 };
 const SESSION = { id: bytes("a client"), state: bytes("what it did last") };

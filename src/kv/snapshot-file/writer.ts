@@ -3,8 +3,8 @@
  * records, and a SHA-256 hash. Start reading at `SnapshotFileWriter`, and then `reader.ts`.
  */
 import { createHash } from "node:crypto";
-import { XdrWriter } from "../../../xdr/index.ts";
-import { snapshotItemCodec } from "../../gen/snapshot.ts";
+import { XdrWriter } from "../../xdr/index.ts";
+import { snapshotItemCodec } from "../gen/snapshot.ts";
 import { encodeHeader, type SnapshotAbout } from "./header.ts";
 import { SnapshotTally } from "./tally.ts";
 

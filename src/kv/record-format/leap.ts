@@ -1,4 +1,4 @@
-import { type StoreRecord, StoreRecordKind } from "../../../gen/store.ts";
+import { type StoreRecord, StoreRecordKind } from "../gen/store.ts";
 
 /**
  * A restored cluster skips the revisions that the old cluster may have used after the backup (ADR 10). This jump is

@@ -1,6 +1,11 @@
-/** Encodes the items of the record store. A "sealed" item is a CRC-32 followed by an XDR value of `idl/store.x`. */
+/**
+ * This folder encodes and verifies the records that both the native store and backup files contain. Start reading at
+ * this file, and then `change-codec.ts` and `record-chain.ts`.
+ *
+ * A "sealed" item is a CRC-32 followed by an XDR value of `idl/store.x`.
+ */
 import { crc32 } from "node:zlib";
-import { type Codec, encodeXdr, XdrError, XdrReader } from "../../../../xdr/index.ts";
+import { type Codec, encodeXdr, XdrError, XdrReader } from "../../xdr/index.ts";
 import { viewOfPart } from "./byte-views.ts";
 
 export const CHECKSUM_BYTES = 4;

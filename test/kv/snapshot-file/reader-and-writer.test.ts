@@ -1,15 +1,15 @@
 /** `idl/snapshot.x`: what is written is read again, and damage is found wherever it is, and told by its place. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { SnapshotFileError } from "../../../../src/kv/native/snapshot-file/errors.ts";
-import { HEADER_BYTES, type SnapshotAbout } from "../../../../src/kv/native/snapshot-file/header.ts";
-import { SnapshotFileReader } from "../../../../src/kv/native/snapshot-file/reader.ts";
-import { SnapshotFileWriter } from "../../../../src/kv/native/snapshot-file/writer.ts";
-import { MvccStore } from "../../../../src/kv/native/store/mvcc-store.ts";
-import { failureOf } from "../../../support/failure.ts";
-import { MemoryRecordStore } from "../../../support/memory-record-store.ts";
-import { fileOf, type SnapshotParts, snapshotOf } from "../../../support/snapshot-bytes.ts";
-import { deleteKey } from "../../../support/store-calls.ts";
+import { MvccStore } from "../../../src/kv/native/store/mvcc-store.ts";
+import { SnapshotFileError } from "../../../src/kv/snapshot-file/errors.ts";
+import { HEADER_BYTES, type SnapshotAbout } from "../../../src/kv/snapshot-file/header.ts";
+import { SnapshotFileReader } from "../../../src/kv/snapshot-file/reader.ts";
+import { SnapshotFileWriter } from "../../../src/kv/snapshot-file/writer.ts";
+import { failureOf } from "../../support/failure.ts";
+import { MemoryRecordStore } from "../../support/memory-record-store.ts";
+import { fileOf, type SnapshotParts, snapshotOf } from "../../support/snapshot-bytes.ts";
+import { deleteKey } from "../../support/store-calls.ts";
 
 const HASH_BYTES = 32;
 const RECORDS = 12;

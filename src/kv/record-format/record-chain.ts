@@ -1,4 +1,4 @@
-import type { StoreHistory } from "../../../gen/store.ts";
+import type { StoreHistory } from "../gen/store.ts";
 import { mayBeLeap } from "./leap.ts";
 import { StoreHash } from "./store-hash.ts";
 

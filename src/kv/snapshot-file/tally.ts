@@ -1,9 +1,9 @@
-import type { Codec } from "../../../xdr/index.ts";
-import { StoreRecordKind, storeSessionCodec } from "../../gen/store.ts";
-import { changeCodec } from "../store/change.ts";
-import { isLeap } from "../store/format/leap.ts";
-import { RecordChain } from "../store/format/record-chain.ts";
-import { checksumOf, SealError, unseal } from "../store/format/record-codec.ts";
+import type { Codec } from "../../xdr/index.ts";
+import { StoreRecordKind, storeSessionCodec } from "../gen/store.ts";
+import { changeCodec } from "../record-format/change-codec.ts";
+import { isLeap } from "../record-format/leap.ts";
+import { RecordChain } from "../record-format/record-chain.ts";
+import { checksumOf, SealError, unseal } from "../record-format/record-codec.ts";
 import { SnapshotPartError } from "./errors.ts";
 import type { SnapshotAbout } from "./header.ts";
 

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { SNAPSHOT_HASH_SIZE, SNAPSHOT_ITEM_MAX } from "../../gen/snapshot.ts";
+import { SNAPSHOT_HASH_SIZE, SNAPSHOT_ITEM_MAX } from "../gen/snapshot.ts";
 import { SnapshotFileError, SnapshotPartError } from "./errors.ts";
 import { decodeHeader, decodeHistory, HEADER_BYTES, HISTORY_BYTES, type SnapshotAbout } from "./header.ts";
 import { SnapshotTally } from "./tally.ts";

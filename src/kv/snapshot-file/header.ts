@@ -1,5 +1,5 @@
 import { crc32 } from "node:zlib";
-import { type Codec, decodeXdr, encodeXdr, XdrError } from "../../../xdr/index.ts";
+import { type Codec, decodeXdr, encodeXdr, XdrError } from "../../xdr/index.ts";
 import {
   SNAPSHOT_COMPACTED_FORMAT,
   SNAPSHOT_FORMAT,
@@ -7,8 +7,8 @@ import {
   type SnapshotHistory,
   snapshotHeaderCodec,
   snapshotHistoryCodec,
-} from "../../gen/snapshot.ts";
-import { type MissingHistory, NOTHING_MISSING } from "../store/format/record-chain.ts";
+} from "../gen/snapshot.ts";
+import { type MissingHistory, NOTHING_MISSING } from "../record-format/record-chain.ts";
 import { SnapshotPartError } from "./errors.ts";
 
 export const HEADER_BYTES = 76;

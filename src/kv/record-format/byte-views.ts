@@ -1,5 +1,5 @@
 import { Buffer } from "node:buffer";
-import { bufferOf, byteOffsetOf, copyInto } from "../../../../xdr/typed-array.ts";
+import { bufferOf, byteOffsetOf, copyInto } from "../../xdr/typed-array.ts";
 
 /** A faster `subarray`, for bounds that are known to be within `bytes`. */
 export function viewOfPart(bytes: Uint8Array, start: number, end: number = bytes.length): Uint8Array {

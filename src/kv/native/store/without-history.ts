@@ -1,9 +1,10 @@
-import { changeCodec, stateAfter } from "../store/change.ts";
-import { RecordChain } from "../store/format/record-chain.ts";
-import { checksumOf, unseal } from "../store/format/record-codec.ts";
-import { KeyIndex } from "../store/index/key-index.ts";
-import { type SnapshotFile, SnapshotFileReader } from "./reader.ts";
-import { SnapshotFileWriter } from "./writer.ts";
+import { changeCodec } from "../../record-format/change-codec.ts";
+import { RecordChain } from "../../record-format/record-chain.ts";
+import { checksumOf, unseal } from "../../record-format/record-codec.ts";
+import { type SnapshotFile, SnapshotFileReader } from "../../snapshot-file/reader.ts";
+import { SnapshotFileWriter } from "../../snapshot-file/writer.ts";
+import { stateAfter } from "./change.ts";
+import { KeyIndex } from "./index/key-index.ts";
 
 /** A snapshot file as if history had been compacted up to its revision. */
 export interface LatestOnly {

@@ -1,0 +1,44 @@
+import type { Codec } from "../../xdr/index.ts";
+import {
+  type StoreRecord,
+  StoreRecordKind,
+  type StoreTogether,
+  storeRecordCodec,
+  storeTogetherCodec,
+} from "../gen/store.ts";
+
+/**
+ * A put or deletion of one key. Each change has its own `revision`, but clients see all changes of a transaction at the
+ * revision of its last change (see `revisionFor` in `native/store/change.ts`).
+ */
+export interface Change extends StoreRecord {
+  readonly kind: typeof StoreRecordKind.STORE_PUT | typeof StoreRecordKind.STORE_DELETE;
+  /** The change's position in a transaction that changed several keys, or undefined for a single change. */
+  readonly together?: StoreTogether | undefined;
+}
+
+const { STORE_PUT, STORE_DELETE, STORE_PUT_TOGETHER, STORE_DELETE_TOGETHER } = StoreRecordKind;
+
+/** A store_record, followed in some cases by a store_together (`idl/store.x`). */
+export const changeCodec: Codec<Change> = {
+  encode(writer, change) {
+    const { kind, together } = change;
+    if (together === undefined) {
+      storeRecordCodec.encode(writer, change);
+      return;
+    }
+    const kindTogether = kind === STORE_PUT ? STORE_PUT_TOGETHER : STORE_DELETE_TOGETHER;
+    // The fields are listed explicitly, because an object spread would take longer than the encoding.
+    const { revision, createRevision, keyVersion, key, value } = change;
+    storeRecordCodec.encode(writer, { kind: kindTogether, revision, createRevision, keyVersion, key, value });
+    storeTogetherCodec.encode(writer, together);
+  },
+  decode(reader) {
+    const record = storeRecordCodec.decode(reader);
+    const { kind, revision, createRevision, keyVersion, key, value } = record;
+    if (kind === STORE_PUT || kind === STORE_DELETE) return record as Change;
+    const together = storeTogetherCodec.decode(reader);
+    const plain = kind === STORE_PUT_TOGETHER ? STORE_PUT : STORE_DELETE;
+    return { kind: plain, revision, createRevision, keyVersion, key, value, together };
+  },
+};
