@@ -6,7 +6,8 @@ import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { ROOT } from "./support/child-programs.ts";
-import { code, filesUnder, importsOf, type SourceFile } from "./support/source-files.ts";
+import { pythonImportGraph } from "./support/python-imports.ts";
+import { code, filesEndingWith, filesUnder, importsOf, type SourceFile } from "./support/source-files.ts";
 
 const LONG_FILE_LINES = 400;
 const FUNCTION_LINES_LIMIT = 70;
@@ -194,8 +195,8 @@ test("the client reaches no file of the native engine or Raft, not even through 
   assert.equal(reached.filter(isOfNativeEngine), []);
 });
 
-test("no file imports itself through others, not even for types", () => {
-  const graph = new Map(SOURCES.map((file) => [file.path, importsOf(file)]));
+/** Returns the import cycles that a search from each file finds. */
+function cyclesIn(graph: ReadonlyMap<string, readonly string[]>): string[] {
   const done = new Set<string>();
   const findCycle = (path: string, trail: readonly string[]): string | undefined => {
     if (trail.includes(path)) return [...trail.slice(trail.indexOf(path)), path].join(" → ");
@@ -207,7 +208,17 @@ test("no file imports itself through others, not even for types", () => {
     done.add(path);
     return undefined;
   };
-  assert.equal(SOURCES.map((file) => findCycle(file.path, [])).filter(Boolean), []);
+  return [...new Set([...graph.keys()].flatMap((path) => findCycle(path, []) ?? []))];
+}
+
+test("no file imports itself through others, not even for types", () => {
+  assert.equal(cyclesIn(new Map(SOURCES.map((file) => [file.path, importsOf(file)]))), []);
+});
+
+test("no file of the Python client imports itself through others, not even under TYPE_CHECKING", () => {
+  const graph = pythonImportGraph("clients/python", filesEndingWith(".py", "clients/python/sundial"));
+  assert.ok(graph.get("clients/python/sundial/_client.py")?.includes("clients/python/sundial/_namespace.py"));
+  assert.equal(cyclesIn(graph), []);
 });
 
 test("relative imports name files that exist", () => {

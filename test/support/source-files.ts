@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { dirname, join, normalize } from "node:path";
 import { ROOT } from "./child-programs.ts";
 
-/** A TypeScript file of the repository. */
+/** A source file of the repository. */
 export interface SourceFile {
   /** From the root. */
   readonly path: string;
@@ -11,8 +11,13 @@ export interface SourceFile {
 
 /** All TypeScript files of a directory, and of those in it. */
 export function filesUnder(directory: string): SourceFile[] {
+  return filesEndingWith(".ts", directory);
+}
+
+/** All files with an extension in a directory, and in those below it. */
+export function filesEndingWith(extension: string, directory: string): SourceFile[] {
   return readdirSync(join(ROOT, directory), { recursive: true, encoding: "utf8" })
-    .filter((name) => name.endsWith(".ts"))
+    .filter((name) => name.endsWith(extension))
     .map((name) => normalize(`${directory}/${name}`))
     .sort()
     .map((path) => ({ path, text: readFileSync(join(ROOT, path), "utf8") }));

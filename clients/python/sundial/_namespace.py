@@ -5,6 +5,7 @@ from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING, Any, Generic, TypeVar, overload
 
 from . import aio
+from ._base_client import BaseClient
 from ._blocking import Cancellation, on_cancel, run
 from ._callbacks import in_thread, require_plain_function
 from ._core.engine import Engine
@@ -24,13 +25,12 @@ from ._recipes.scope import Scope
 from ._recipes.typed import TypedBatch, TypedChange, TypedLogChange, TypedPage, TypedPair, TypedTxnResult
 from ._recipes.update import Updater
 from ._stream import Stream
+from .aio._base_client import BaseClient as AsyncBaseClient
 from .codec import Codec
 from .gen import kv
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
-
-    from ._client import Client
 
 T = TypeVar("T")
 V = TypeVar("V")
@@ -39,7 +39,7 @@ V = TypeVar("V")
 class Namespace(Generic[V]):
     """The keys under a prefix. The methods are those of `Client`, with relative keys and with values of a codec."""
 
-    def __init__(self, client: Client, scope: Scope[V]) -> None:
+    def __init__(self, client: BaseClient, scope: Scope[V]) -> None:
         self._client = client
         self._scope = scope
         self._inner = aio.Namespace(client._client, scope)
@@ -265,7 +265,7 @@ class Namespace(Generic[V]):
                     return result
 
 
-async def _engine_of(client: aio.Client) -> Engine:
+async def _engine_of(client: AsyncBaseClient) -> Engine:
     """Must run on the background loop, because each event loop has its own engine."""
     return client._engine()
 

@@ -79,7 +79,7 @@ class Connection(asyncio.Protocol):
         self._loop = asyncio.get_running_loop()
         self._transport: asyncio.Transport | None = None
         self._tls: Tls | None = None
-        self.loan: Loan | None = None
+        self.loan: Loan[Connection] | None = None
         #: None until the connection is ready for calls.
         self._liveness: Liveness | None = None
         self._records = messages.RecordReader()
@@ -133,7 +133,7 @@ class Connection(asyncio.Protocol):
             self.loan.recall()
         self._send_queued()
 
-    def lend(self) -> Loan | None:
+    def lend(self) -> Loan[Connection] | None:
         """Stops using the socket until the loan ends. Returns None unless the connection is ready and idle."""
         is_ready = self._liveness is not None and self.accepts_calls and self.cluster_id == self._endpoint.cluster.id
         if self._transport is None or not is_ready or self.load or not self._records.is_empty:
@@ -151,7 +151,7 @@ class Connection(asyncio.Protocol):
         self._track(attempt, request.xid, messages.call_length(request.args), time.monotonic() - request.began)
         self._transport.write(request.unsent)
 
-    def take_back(self, loan: Loan) -> None:
+    def take_back(self, loan: Loan[Connection]) -> None:
         self.loan = None
         self._xid = loan.xid
         if self.is_closed or self._transport is None:

@@ -131,7 +131,7 @@ class _Delivery(Generic[Args, Res]):
         self.is_uncertain = False
         self.args_without_wait: Args | None = None
 
-    def take_over(self, loan: Loan) -> Endpoint | None:
+    def take_over(self, loan: Loan[Connection]) -> Endpoint | None:
         """Continues a call that began on the caller's thread. Returns the server that has its request, if any."""
         self._operation.loan = None
         # A stand-in may have removed the operation from the engine.

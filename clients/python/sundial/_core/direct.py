@@ -8,6 +8,7 @@ from collections.abc import Generator
 
 from .._rpc_messages import read_plain_success
 from ..gen.kv import KvStatus
+from .connection import Connection
 from .engine import Operation
 from .loan import PATIENCE, Loan, Request
 from .procedures import Args, Procedure, Res
@@ -15,7 +16,9 @@ from .procedures import Args, Procedure, Res
 _ORDINARY_STATUSES = (KvStatus.KV_OK, KvStatus.KV_NOT_FOUND, KvStatus.KV_CONFLICT)
 
 
-def attempt(operation: Operation, loan: Loan, procedure: Procedure[Args, Res], args: bytearray) -> Res | None:
+def attempt(
+    operation: Operation, loan: Loan[Connection], procedure: Procedure[Args, Res], args: bytearray
+) -> Res | None:
     """Returns an ordinary response, or None if the event loop has to continue with `loan.request`."""
     engine = operation.engine
     now = time.monotonic()

@@ -9,10 +9,11 @@ import os
 import time
 import weakref
 from collections.abc import Awaitable, Callable
-from typing import TYPE_CHECKING, Literal
+from typing import Literal, Protocol
 
 from .._errors import ClosedError, Error
 from .cluster import Cluster
+from .connection import Connection
 from .discovery import Discovery
 from .loan import Loan
 from .nearest import NearestServer
@@ -22,14 +23,19 @@ from .servers import Servers
 from .sessions import SessionPool
 from .tasks import call_later, spawn
 
-if TYPE_CHECKING:
-    from .holds import Hold
-
 #: How long `close` waits for cleanup, such as leaving the queue of a lock.
 CLEANUP_WAIT = 2
 
 #: A "call" may finish during a graceful shutdown, but a "wait" may not. "cleanup" even continues during `close`.
 Kind = Literal["call", "wait", "cleanup"]
+
+
+class HoldInBlock(Protocol):
+    """What the engine and the keeper need from a `Hold` whose `with` block runs."""
+
+    is_lock: bool
+
+    def warn_if_overrun(self) -> None: ...
 
 
 class Engine:
@@ -49,7 +55,7 @@ class Engine:
         #: The running updates, each with its thread or task. Those threads change it too, so iterate over a copy.
         self.updates: dict[object, object] = {}
         #: The holds whose `with` block runs, even after a loss, each with its thread or task. Iterate over a copy.
-        self.blocks: dict[Hold, object] = {}
+        self.blocks: dict[HoldInBlock, object] = {}
         #: The task that completes a graceful shutdown.
         self.shutting_down: asyncio.Task[None] | None = None
         self.stopped_kinds: set[Kind] = set()
@@ -119,7 +125,7 @@ class Operation:
         self.deadline = time.monotonic() + self.timeout
         self.requests_sent = 0
         #: Set while the operation runs on the caller's thread.
-        self.loan: Loan | None = None
+        self.loan: Loan[Connection] | None = None
         #: Added to the deadline when the first request is sent.
         self.extension = 0.0
         #: Whether the operation gets `CLEANUP_WAIT` to finish if the application cancels all tasks.

@@ -56,8 +56,8 @@ class Keeper:
             else:
                 hold.warn_if_dropped()
                 hold.renew_if_due()
-        for hold in self.engine.blocks.copy():
-            hold.warn_if_overrun()
+        for in_block in self.engine.blocks.copy():
+            in_block.warn_if_overrun()
         self._timer = None
         if self._holds or self.engine.blocks:
             self._schedule_tick()

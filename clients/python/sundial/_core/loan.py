@@ -14,7 +14,7 @@ import socket
 import threading
 import time
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import Any, Generic, Protocol, TypeVar
 
 from .._rpc_messages import encode_call, is_partial_record
 from ..gen import kv
@@ -23,13 +23,29 @@ from .procedures import Procedure
 from .sessions import Session
 from .tls import Tls
 
-if TYPE_CHECKING:
-    from .connection import Connection
-    from .engine import Operation
-
 #: How long a borrower waits for a reply. It cannot notice a cancellation or a hung server during this time.
 PATIENCE = 0.05
 _READ_BYTES = 64 << 10
+
+
+class Lender(Protocol):
+    """What a loan needs from its connection."""
+
+    def take_back(self, loan: Loan[Any]) -> None: ...
+
+
+class BorrowersCall(Protocol):
+    """What other code needs from the borrower's `Operation`, in order to end it."""
+
+    timeout: float
+
+    @property
+    def time_left(self) -> float: ...
+
+    def __exit__(self, *_: object) -> None: ...
+
+
+L = TypeVar("L", bound=Lender)
 
 
 @dataclass(slots=True)
@@ -48,19 +64,17 @@ class Request:
     has_copy: bool = False
 
 
-class Loan:
+class Loan(Generic[L]):
     """Belongs to whichever thread has taken it. Nobody waits for it, so a signal handler cannot cause a deadlock."""
 
-    def __init__(
-        self, connection: Connection, endpoint: Endpoint, sock: socket.socket, tls: Tls | None, xid: int
-    ) -> None:
+    def __init__(self, connection: L, endpoint: Endpoint, sock: socket.socket, tls: Tls | None, xid: int) -> None:
         self.connection = connection
         self.endpoint = endpoint
         self.xid = xid
         self.loop_thread = threading.get_ident()
         #: The borrowing thread, its call and its request.
         self.borrower: int | None = None
-        self.operation: Operation | None = None
+        self.operation: BorrowersCall | None = None
         self.request: Request | None = None
         #: The reason why the connection cannot be used any more.
         self.failure: OSError | None = None

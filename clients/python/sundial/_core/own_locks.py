@@ -6,25 +6,47 @@ import asyncio
 import weakref
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from typing import TYPE_CHECKING
+from typing import Protocol
 
 from .._errors import Error, UncertainError
 from ..gen import kv
 from .sparing import Queue
 
-if TYPE_CHECKING:
-    from .locks import LockHold, LockWaiter
+
+class HeldLock(Protocol):
+    """What a deletion needs from a `LockHold`."""
+
+    place: bytes
+    queue: Queue
+    deletions: set[object]
+    is_gone: bool
+
+    @property
+    def is_kept(self) -> bool: ...
+
+    def note_deleted(self, existed: bool) -> None: ...
+
+    def note_gone(self) -> None: ...
+
+    def end_from_any_loop(self, reason: str) -> None: ...
+
+
+class Waiter(Protocol):
+    """What a deletion needs from a `LockWaiter`."""
+
+    @property
+    def queue(self) -> Queue: ...
 
 
 class OwnLocks:
     """All event loops of a client share this object, so its methods copy a collection before they iterate over it."""
 
     def __init__(self) -> None:
-        self._holds: weakref.WeakValueDictionary[bytes, LockHold] = weakref.WeakValueDictionary()
-        self._acquiring: set[LockWaiter] = set()
+        self._holds: weakref.WeakValueDictionary[bytes, HeldLock] = weakref.WeakValueDictionary()
+        self._acquiring: set[Waiter] = set()
         self._range_deletions: dict[object, Sequence[kv.KvOp]] = {}
 
-    def add(self, hold: LockHold) -> None:
+    def add(self, hold: HeldLock) -> None:
         self._holds[hold.place] = hold
 
     def queues(self) -> list[Queue]:
@@ -34,7 +56,7 @@ class OwnLocks:
         return acquiring + [hold.queue for hold in holds if hold is not None and hold.is_kept]
 
     @contextmanager
-    def acquiring(self, waiter: LockWaiter) -> Iterator[list[object]]:
+    def acquiring(self, waiter: Waiter) -> Iterator[list[object]]:
         """Yields the range deletions in flight that could delete a new entry of the waiter."""
         queue = waiter.queue
         self._acquiring.add(waiter)
@@ -58,7 +80,7 @@ class OwnLocks:
             del self._range_deletions[token]
 
     @contextmanager
-    def deleting_keys(self, keys: Sequence[bytes]) -> Iterator[dict[bytes, LockHold]]:
+    def deleting_keys(self, keys: Sequence[bytes]) -> Iterator[dict[bytes, HeldLock]]:
         """Yields the locks whose entries are among the keys. They do not count as held until the block ends."""
         token = object()
         holds = {key: hold for key in keys if (hold := self._holds.get(key)) is not None and hold.is_kept}

@@ -23,7 +23,7 @@ class Servers:
         self._cluster = cluster
         self.is_closed = False
         #: The latest loan. Only one connection is lent at a time.
-        self.loan: Loan | None = None
+        self.loan: Loan[Connection] | None = None
         self.endpoints = [Endpoint(address, cluster) for address in cluster.all_addresses]
         #: The server that new calls start with.
         self.preferred = self.endpoints[0]

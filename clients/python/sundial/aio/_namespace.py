@@ -23,14 +23,13 @@ from .._recipes.typed import TypedBatch, TypedChange, TypedLogChange, TypedPage,
 from .._recipes.update import Updater
 from ..codec import Codec
 from ..gen import kv
+from ._base_client import BaseClient
 from ._jobs import Cache, Registration, Update
 from ._leases import Acquisition, Lock
 from ._stream import Stream
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
-
-    from ._client import Client
 
 T = TypeVar("T")
 V = TypeVar("V")
@@ -39,7 +38,7 @@ V = TypeVar("V")
 class Namespace(Generic[V]):
     """The keys under a prefix. The methods are those of `Client`, with relative keys and with values of a codec."""
 
-    def __init__(self, client: Client, scope: Scope[V]) -> None:
+    def __init__(self, client: BaseClient, scope: Scope[V]) -> None:
         self._client = client
         self._scope = scope
 

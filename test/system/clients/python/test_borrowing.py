@@ -15,10 +15,11 @@ from support import ADDRESS, LONG, eventually
 import sundial
 from sundial import Span
 from sundial._core import delivery, direct, stand_in
+from sundial._core.connection import Connection
 from sundial._core.loan import Loan
 
 
-def loan_of(client: sundial.Client) -> Loan:
+def loan_of(client: sundial.Client) -> Loan[Connection]:
     """Makes calls until the client has lent a connection."""
     while True:
         client.get("k")
