@@ -1,6 +1,19 @@
-import type { BoundProgram, VersionRange } from "../oncrpc/index.ts";
+import {
+  type BoundProgram,
+  parseUniversalAddress,
+  RpcAddressError,
+  type VersionRange,
+} from "../oncrpc/index.ts";
+import { addressMismatch, transportOf } from "../oncrpc/rpcbind/netid.ts";
 import { mayUnregister, type Owner } from "./owner.ts";
-import { isPlausible } from "./plausible.ts";
+
+/** Matches a valid netid: up to 16 printable ASCII characters without spaces. The longest in use have nine. */
+const NETID = /^[\x21-\x7e]{1,16}$/;
+const ADDRESS = /^[\x21-\x7e]+$/;
+/** Matches a valid socket path. It may have spaces and non-ASCII text, but no control characters or line breaks. */
+const PATH = /^\/[^\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}]*$/u;
+/** The maximum length of a registered address, which is that of a Unix-domain socket's path (unix(7)). */
+const ADDRESS_BYTES_MAX = 107;
 
 /** The registration of one program version on one transport. */
 export interface Entry extends BoundProgram {
@@ -84,5 +97,21 @@ export class Registry {
 
   private onTransport({ prog, netid }: Pick<BoundProgram, "prog" | "netid">): Entry[] {
     return this.entries.filter((entry) => entry.prog === prog && entry.netid === netid);
+  }
+}
+
+/**
+ * Whether a registration's address is well formed for its transport. Unknown transports accept any printable address.
+ * This is checked because other clients will print the registered addresses and connect to them.
+ */
+function isPlausible({ netid, address }: BoundProgram & { readonly address: string }): boolean {
+  if (!NETID.test(netid) || Buffer.byteLength(address) > ADDRESS_BYTES_MAX) return false;
+  if (!ADDRESS.test(address) && !PATH.test(address)) return false;
+  if (transportOf(netid) === undefined) return true;
+  try {
+    return addressMismatch(netid, parseUniversalAddress(address)) === undefined;
+  } catch (error) {
+    if (error instanceof RpcAddressError) return false;
+    throw error;
   }
 }

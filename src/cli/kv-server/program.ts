@@ -11,7 +11,6 @@ import { KvServerError } from "../../kv/platform/server-error.ts";
 import { integerParser, parseCommandLine } from "../command-line.ts";
 import { endWithHelpReader } from "../help-output.ts";
 import { usageText, withSuggestion } from "../usage-text.ts";
-import { certsOption } from "./certs-option.ts";
 import { addEtcdFlags, requireFlagsOf } from "./etcd-options.ts";
 import { examine } from "./examine.ts";
 import { exitWith } from "./exit.ts";
@@ -234,4 +233,13 @@ export async function runServer(argv: readonly string[]): Promise<void> {
 /** Converts commander's error to a one-line usage error. */
 function usageError(program: Command, error: CommanderError): KvServerError {
   return new KvServerError("USAGE", usageText({ message: withSuggestion(program, error) }, "kv_server"));
+}
+
+function certsOption(): Option {
+  const option = new Option(
+    "--certs <directory>",
+    "directory of TLS certificates (see kv_client cert); encrypts all connections and requires client certificates",
+  );
+  // An empty variable counts as unset, because Docker Compose passes undefined variables as empty strings.
+  return process.env["SUNDIAL_CERTS"] === "" ? option : option.env("SUNDIAL_CERTS");
 }

@@ -1,8 +1,8 @@
+import { isUtf8 } from "node:buffer";
 import { readFileSync, statSync } from "node:fs";
 import { relative, sep } from "node:path";
 import { describeSystemError } from "../../base/system-error.ts";
 import { Source } from "../../rpcgen/index.ts";
-import { utf8Text } from "../utf8-text.ts";
 
 export const STANDARD_INPUT = "-";
 
@@ -77,4 +77,12 @@ function decoded(bytes: Uint8Array, path: string): string {
   if (!bytes.includes(0)) return new TextDecoder("latin1").decode(bytes);
   const what = path === STANDARD_INPUT ? "standard input" : path;
   throw new UnreadableFile(`cannot read ${what}: it is not UTF-8 text; convert it with iconv`);
+}
+
+/**
+ * Decodes UTF-8, or returns undefined if the bytes are not UTF-8 text. NUL bytes are rejected although they are valid,
+ * because they indicate binary data, or UTF-16 without a byte order mark.
+ */
+function utf8Text(bytes: Uint8Array): string | undefined {
+  return isUtf8(bytes) && !bytes.includes(0) ? Buffer.from(bytes).toString("utf8") : undefined;
 }

@@ -1,10 +1,9 @@
 import type { Socket } from "node:net";
-import type { Duplex } from "node:stream";
+import { type Duplex, finished } from "node:stream";
 import { formatAddress, type HostPort, plainIp } from "../address.ts";
 import type { TransportKind } from "../procedure.ts";
 import type { TlsSession, TlsUpgrade } from "../tls-session.ts";
 import type { ByteStream, ByteStreamReceiver, ClientTransport } from "./byte-stream.ts";
-import { ensureClose } from "./ensure-close.ts";
 
 /** How long to wait for the TLS close_notify alert to be sent before destroying the socket. */
 const CLOSE_NOTIFY_TIMEOUT_MS = 1000;
@@ -220,5 +219,28 @@ export function streamTransport(stream: ByteStream): ClientTransport {
       isTaken = true;
       return stream;
     },
+  };
+}
+
+/**
+ * Ensures that a stream emits "close" when it is over. Streams that are made with `autoDestroy: false` or
+ * `emitClose: false` do not do so by themselves when both sides have ended, or after an error, or when they are
+ * destroyed.
+ */
+function ensureClose(duplex: Duplex): void {
+  let hasClosed = false;
+  duplex.once("close", () => {
+    hasClosed = true;
+  });
+  finished(duplex, () => duplex.destroy());
+  const destroy = duplex._destroy;
+  duplex._destroy = (error, done) => {
+    destroy.call(duplex, error, (failure) => {
+      done(failure);
+      // Wait until the stream has had the chance to emit its own "error" and "close" events.
+      setImmediate(() => {
+        if (!hasClosed) duplex.emit("close");
+      });
+    });
   };
 }

@@ -1,3 +1,4 @@
+import { isUtf8 } from "node:buffer";
 import type { Command } from "commander";
 import { KvRefusedError } from "../../../kv/client/errors.ts";
 import { changeJson } from "../../../kv/client/keys/json-views.ts";
@@ -7,11 +8,13 @@ import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { atDashes, typedWords } from "../arguments/dashes.ts";
 import type { CommandContext, GlobalOptions } from "../command-context.ts";
 import { formatData, parseData, quoteData } from "../data-text.ts";
-import { variablesOf } from "../job/change-variables.ts";
 import { debounced } from "../job/debounce.ts";
 import { type JobOptions, JobRunner } from "../job/job-runner.ts";
 import { resolveFirstRevision } from "../time/resolve.ts";
 import type { RevisionOrTime } from "../time/time-text.ts";
+
+/** The largest value passed in an environment variable. Linux allows 128 KiB with the name; base64 adds a third. */
+const VARIABLE_MAX_BYTES = 1 << 16;
 
 export interface WatchOptions {
   readonly prefix?: string;
@@ -184,4 +187,24 @@ function lineOf(change: KvChange, { hex, output }: GlobalOptions): string {
     ...(kind === "delete" ? [] : [formatData(value, hex)]),
   ];
   return `${cells.join("\t")}\n`;
+}
+
+/** Returns the environment variables that describe a change to the command that `watch` runs. */
+function variablesOf({ kind, key, value, modRevision }: KvChange): Record<string, string | undefined> {
+  return {
+    SUNDIAL_KIND: kind,
+    SUNDIAL_REVISION: String(modRevision),
+    SUNDIAL_KEY: textOf(key),
+    SUNDIAL_KEY_BASE64: key.toString("base64"),
+    SUNDIAL_VALUE: kind === "delete" ? undefined : textOf(value),
+    SUNDIAL_VALUE_BASE64:
+      kind === "delete" || value.length > VARIABLE_MAX_BYTES ? undefined : value.toString("base64"),
+  };
+}
+
+/** Returns the bytes as text, or undefined if an environment variable cannot hold them unchanged. */
+function textOf(bytes: Buffer): string | undefined {
+  return bytes.length <= VARIABLE_MAX_BYTES && isUtf8(bytes) && !bytes.includes(0)
+    ? bytes.toString()
+    : undefined;
 }
