@@ -56,7 +56,7 @@ test("a change of a module concerns the tests that import it, directly or not, a
     "system/e2e/transcript",
   ])
     assert.ok(tests.includes(`test/${name}.test.ts`), name);
-  for (const name of ["rpcgen/lexer", "xdr/writer", "raft/election"])
+  for (const name of ["rpcgen/syntax/lexer", "xdr/writer", "raft/election"])
     assert.not.ok(tests.includes(`test/${name}.test.ts`), name);
 });
 

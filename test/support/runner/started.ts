@@ -119,7 +119,7 @@ export const STARTED: Readonly<Record<string, readonly string[]>> = {
   "test/system/released/replacement.test.ts": [KV_SERVER],
   "test/system/released/secret.test.ts": [KV_SERVER],
   "test/system/released/types.test.ts": ENTRY_POINTS,
-  "test/rpcgen/command-line.test.ts": ["src/cli/rpcgen-ts/program.ts"],
+  "test/cli/rpcgen-ts/program.test.ts": ["src/cli/rpcgen-ts/program.ts"],
   "test/embedded/application.ts": [EMBEDDED_SERVER, "src/embedded/index.ts"],
   "test/embedded/embedded.test.ts": [EMBEDDED_SERVER],
   "test/embedded/lifetime.test.ts": [KV_CLIENT],

@@ -32,7 +32,8 @@ function chosenTests(tests: readonly string[], args: readonly string[]): string[
     return tests.filter((file) => args.length === 0 || args.some((part) => file.includes(part)));
   const released = scratchDirectory();
   extract(RELEASE_COMMIT, FROM_RELEASE, released);
-  const altered = alteredSince(RELEASE_COMMIT, FROM_RELEASE).filter((file) => file !== KERNEL_LAUNCHER);
+  const altered = alteredSince(RELEASE_COMMIT, FROM_RELEASE);
+  altered.delete(KERNEL_LAUNCHER);
   return withoutRepeated(tests, altered, released);
 }
 

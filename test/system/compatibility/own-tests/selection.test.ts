@@ -1,6 +1,10 @@
+import { cpSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { isKept, publicTests } from "./selection.ts";
+import { ROOT } from "../../../support/child-programs.ts";
+import { scratchDirectory } from "../../../support/scratch-directory.ts";
+import { isKept, publicTests, rewrittenFiles } from "./selection.ts";
 
 test("a unit test counts only if its subject is public", () => {
   const internals = new Map([
@@ -39,6 +43,18 @@ test("a file is not kept if a line within a test is changed, removed or added", 
   assert.not(isKept(RELEASED, RELEASED.replace("value, 1", "value, 2")));
   assert.not(isKept(RELEASED, RELEASED.replace("  assert.is(value, 1);\n", "")));
   assert.not(isKept(RELEASED, RELEASED.replace("  assert.is", "  return;\n\n  assert.is")));
+});
+
+test("a moved test counts as repeated, unless it has changed or the runner no longer finds it", () => {
+  const released = scratchDirectory();
+  const rewrittenIfMoved = (original: string, today: string | undefined): string[] => {
+    cpSync(join(ROOT, original), join(released, "test/old.test.ts"));
+    return rewrittenFiles(new Map([["test/old.test.ts", today]]), released);
+  };
+  assert.equal(rewrittenIfMoved("test/tidy.test.ts", "test/tidy.test.ts"), []);
+  assert.equal(rewrittenIfMoved("test/tidy.test.ts", "test/comments.test.ts"), ["test/old.test.ts"]);
+  assert.equal(rewrittenIfMoved("test/tidy.test.ts", undefined), ["test/old.test.ts"]);
+  assert.equal(rewrittenIfMoved("test/run.ts", "test/run.ts"), ["test/old.test.ts"]);
 });
 
 test.run();

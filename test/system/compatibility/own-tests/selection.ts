@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { ROOT } from "../../../support/child-programs.ts";
 import { inTurn } from "../../../support/day.ts";
 import { importsOf } from "../../../support/source-files.ts";
+import type { AlteredFiles } from "./git.ts";
 import type { InternalImports } from "./mixed-tree.ts";
 
 /** Tests of the real programs. Their internal imports only prepare or inspect data. */
@@ -15,6 +16,8 @@ const NOT_COVERED = /\/e2e\/keys-page|\/rpcgen\/golden/;
 /** Generated stubs and constants are data for a test, and not its subject. */
 const DATA = /\/gen\/|#[A-Z][A-Z0-9_]+$/;
 
+/** The files that the test runner finds. */
+const RUN_BY_SUITE = /^test\/.*\.test\.ts$/;
 /** The modules that can hold a test's assertions. The others are shared helpers. */
 const OWN_MODULE = /^(examples|test(?!\/support|\/system\/released))\//;
 const IMPORT = /^import [^;]*;$/gm;
@@ -40,23 +43,26 @@ export function publicTests(internals: InternalImports): string[] {
  * Leaves out the files whose assertions today's suite runs word for word. A few of those remain, in turn, because they
  * depend on shared helpers that may have changed.
  *
- * @param altered  the release's files that have been modified or deleted
+ * @param altered  the release's files that have been modified, moved or deleted
  * @param released  a directory with the release's unchanged files
  */
-export function withoutRepeated(
-  tests: readonly string[],
-  altered: readonly string[],
-  released: string,
-): string[] {
-  const rewritten = altered.filter(
-    (file) => !existsSync(join(ROOT, file)) || !isKept(read(released, file), read(ROOT, file)),
-  );
+export function withoutRepeated(tests: readonly string[], altered: AlteredFiles, released: string): string[] {
+  const rewritten = rewrittenFiles(altered, released);
   const repeated = tests.filter((test) => {
     const inputs = inputsOf(test, released);
     return !rewritten.some((file) => inputs.some((input) => `/${file}/`.includes(`/${input}/`)));
   });
   const inTurnNow = inTurn(repeated, TURNS);
   return tests.filter((file) => !repeated.includes(file) || inTurnNow.includes(file));
+}
+
+/** Returns the release's files that today's suite does not run word for word, at their old path or at a new one. */
+export function rewrittenFiles(altered: AlteredFiles, released: string): string[] {
+  const isRepeated = (file: string, today: string | undefined): boolean =>
+    today !== undefined &&
+    RUN_BY_SUITE.test(file) === RUN_BY_SUITE.test(today) &&
+    isKept(read(released, file), read(ROOT, today));
+  return [...altered].filter(([file, today]) => !isRepeated(file, today)).map(([file]) => file);
 }
 
 /** Returns a test's own modules, and the paths that they name, such as a guide or a folder of Python tests. */

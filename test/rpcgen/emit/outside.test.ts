@@ -3,9 +3,9 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { type CompileOptions, compile, Source } from "../../src/rpcgen/index.ts";
-import { ROOT, readGolden } from "./support.ts";
-import { typeCheck } from "./type-check.ts";
+import { type CompileOptions, compile, Source } from "../../../src/rpcgen/index.ts";
+import { ROOT, readGolden } from "../support.ts";
+import { typeCheck } from "../type-check.ts";
 
 const FILES = ["zoo.x", "order.x", "names.x", "comments.x", "rfc4506.x", "rfc5531.x", "dialect.x"];
 

@@ -1,7 +1,7 @@
 /** What `.x` files say to the C preprocessor, through which rpcgen reads them. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { codeOf, compileFiles, constantsOf, lines, partOf, preprocessed, wordsOf } from "./support.ts";
+import { codeOf, compileFiles, constantsOf, lines, partOf, preprocessed, wordsOf } from "../support.ts";
 
 test("#define: a macro is what it stands for, from its line on and until #undef", () => {
   const text = "A\n#define A B\nA\n#define A C D\nA\n#undef A\nA\n#undef NEVER\n#define NONE\n( NONE )";

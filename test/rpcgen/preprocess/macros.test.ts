@@ -1,7 +1,7 @@
 /** Macros with parameters, as the C preprocessor has them; test/system/interop/cpp.test.ts compares with that. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { codeOf, constantsOf, errorsOf, lines, partOf, wordsOf } from "./support.ts";
+import { codeOf, constantsOf, errorsOf, lines, partOf, wordsOf } from "../support.ts";
 
 test("arguments take the place of parameters, in the text of a file and in #if", () => {
   const text = lines`

@@ -14,9 +14,9 @@ import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { run } from "../../src/cli/rpcgen-ts/program.ts";
-import { lackOfLinux, testThatNeeds } from "../support/needs.ts";
-import { lines, ROOT } from "./support.ts";
+import { run } from "../../../src/cli/rpcgen-ts/program.ts";
+import { lines, ROOT } from "../../rpcgen/support.ts";
+import { lackOfLinux, testThatNeeds } from "../../support/needs.ts";
 
 interface Result {
   readonly status: number;

@@ -1,8 +1,8 @@
 /** Files that are compiled together: where names are looked for that a file does not have. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { type CompileOptions, compileModules, RpcgenError, Source } from "../../src/rpcgen/index.ts";
-import { compileFiles, lines } from "./support.ts";
+import { type CompileOptions, compileModules, RpcgenError, Source } from "../../../src/rpcgen/index.ts";
+import { compileFiles, lines } from "../support.ts";
 
 /** What each file imports from the others, or what is wrong with it. */
 function importsOf(

@@ -1,6 +1,6 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { codeOf, errorsOf, lines } from "./support.ts";
+import { codeOf, errorsOf, lines } from "../support.ts";
 
 test("RFC 4506 §6.3 union-body: switch, a discriminant and at least one case, default last", () => {
   assert.is(

@@ -1,7 +1,7 @@
 /** What generated codecs do beside encoding and decoding: their errors, limits and lists. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { acceptedReplyDataCodec, rejectedReplyCodec } from "../../src/oncrpc/gen/rpc.ts";
+import { acceptedReplyDataCodec, rejectedReplyCodec } from "../../../src/oncrpc/gen/rpc.ts";
 import {
   boolCodec,
   type Codec,
@@ -9,10 +9,10 @@ import {
   encodeXdr,
   XdrError,
   type XdrErrorCode,
-} from "../../src/xdr/index.ts";
-import { SHORTER, wordsCodec } from "./golden/dialect.ts";
-import { type Own, ownCodec } from "./golden/names.ts";
-import { type File, Filekind, fileCodec } from "./golden/rfc4506.ts";
+} from "../../../src/xdr/index.ts";
+import { SHORTER, wordsCodec } from "../golden/dialect.ts";
+import { type Own, ownCodec } from "../golden/names.ts";
+import { type File, Filekind, fileCodec } from "../golden/rfc4506.ts";
 import {
   anyPointsCodec,
   type ByInt,
@@ -41,7 +41,7 @@ import {
   stringlistCodec,
   type Tree,
   treeCodec,
-} from "./golden/zoo.ts";
+} from "../golden/zoo.ts";
 
 const LIST_LENGTH = 100_000;
 

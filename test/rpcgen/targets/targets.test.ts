@@ -3,10 +3,10 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { run } from "../../src/cli/rpcgen-ts/program.ts";
-import { Schema } from "../../src/json/index.ts";
-import { compileModules, RpcgenError, Source } from "../../src/rpcgen/index.ts";
-import { decodeXdr } from "../../src/xdr/index.ts";
+import { run } from "../../../src/cli/rpcgen-ts/program.ts";
+import { Schema } from "../../../src/json/index.ts";
+import { compileModules, RpcgenError, Source } from "../../../src/rpcgen/index.ts";
+import { decodeXdr } from "../../../src/xdr/index.ts";
 import {
   GO_CLIENT,
   goCommand,
@@ -14,10 +14,10 @@ import {
   lackOfPython,
   pythonCommand,
   succeed,
-} from "../support/languages.ts";
-import { testThatNeeds } from "../support/needs.ts";
-import { scratchDirectory } from "../support/scratch-directory.ts";
-import { seededRandom } from "../support/seeded-random.ts";
+} from "../../support/languages.ts";
+import { testThatNeeds } from "../../support/needs.ts";
+import { scratchDirectory } from "../../support/scratch-directory.ts";
+import { seededRandom } from "../../support/seeded-random.ts";
 
 type Files = Readonly<Record<string, string>>;
 

@@ -1,6 +1,6 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { errorsOf, lines } from "./support.ts";
+import { errorsOf, lines } from "../support.ts";
 
 test("RFC 5531 §12.2 program-def and version-def: parts that are missing", () => {
   assert.is(

@@ -1,8 +1,8 @@
 /** What C has from headers, and `.x` files use without a word. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { compile, RpcgenError, Source } from "../../src/rpcgen/index.ts";
-import { codeOf, constantsOf, errorsOf, lines, partOf } from "./support.ts";
+import { compile, RpcgenError, Source } from "../../../src/rpcgen/index.ts";
+import { codeOf, constantsOf, errorsOf, lines, partOf } from "../support.ts";
 
 /** The types of the fields of a struct, in a file that begins with `head`. */
 function fieldTypes(head: string, fields: string): string[] {

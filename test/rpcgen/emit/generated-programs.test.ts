@@ -1,13 +1,13 @@
 /** What comes out of programs: procedures, clients and dispatch tables. The types are checked by `tsc`. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { RpcAcceptedError, RpcClient, RpcServer, tcpTransport } from "../../src/oncrpc/index.ts";
-import type { CallContext, CallOptions, Procedure, RpcCaller } from "../../src/oncrpc/procedure.ts";
-import { decodeXdr, encodeXdr } from "../../src/xdr/index.ts";
-import { failureOfClass } from "../support/failure.ts";
-import { SWAP_BACK } from "./golden/circle-two.ts";
-import { ConvertV1Client, convertV1Service } from "./golden/names.ts";
-import { Kind, ORDER_GET, OrderV1Client } from "./golden/order.ts";
+import { RpcAcceptedError, RpcClient, RpcServer, tcpTransport } from "../../../src/oncrpc/index.ts";
+import type { CallContext, CallOptions, Procedure, RpcCaller } from "../../../src/oncrpc/procedure.ts";
+import { decodeXdr, encodeXdr } from "../../../src/xdr/index.ts";
+import { failureOfClass } from "../../support/failure.ts";
+import { SWAP_BACK } from "../golden/circle-two.ts";
+import { ConvertV1Client, convertV1Service } from "../golden/names.ts";
+import { Kind, ORDER_GET, OrderV1Client } from "../golden/order.ts";
 import {
   Color,
   type MaybePoint,
@@ -24,7 +24,7 @@ import {
   zooSeveralArgsCodec,
   zooV1Service,
   zooV2Service,
-} from "./golden/zoo.ts";
+} from "../golden/zoo.ts";
 
 /** Writes down what is called and answers the result that it is given. */
 class RecordingCaller implements RpcCaller {

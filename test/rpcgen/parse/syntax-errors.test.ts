@@ -1,7 +1,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { compile, RpcgenError, Source } from "../../src/rpcgen/index.ts";
-import { errorsOf, lines } from "./support.ts";
+import { compile, RpcgenError, Source } from "../../../src/rpcgen/index.ts";
+import { errorsOf, lines } from "../support.ts";
 
 test("RFC 4506 §6.3: a semicolon that is missing at the end of a line is missing there", () => {
   assert.is(

@@ -2,13 +2,13 @@
 import fc from "fast-check";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { Names } from "../../src/rpcgen/emit/names.ts";
-import { type NamedType, namedTypes } from "../../src/rpcgen/resolve/model.ts";
-import { type Codec, decodeXdr, encodeXdr, XdrError } from "../../src/xdr/index.ts";
-import * as zoo from "./golden/zoo.ts";
-import * as zooNumber from "./golden/zoo-number.ts";
-import { ReferenceXdr } from "./reference-xdr.ts";
-import { modelOf, readGolden } from "./support.ts";
+import { Names } from "../../../src/rpcgen/emit/names.ts";
+import { type NamedType, namedTypes } from "../../../src/rpcgen/resolve/model.ts";
+import { type Codec, decodeXdr, encodeXdr, XdrError } from "../../../src/xdr/index.ts";
+import * as zoo from "../golden/zoo.ts";
+import * as zooNumber from "../golden/zoo-number.ts";
+import { ReferenceXdr } from "../reference-xdr.ts";
+import { modelOf, readGolden } from "../support.ts";
 
 const model = modelOf(readGolden("zoo.x"));
 const types = namedTypes(model);

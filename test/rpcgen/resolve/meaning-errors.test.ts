@@ -1,6 +1,6 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { errorsOf, lines, modelOf } from "./support.ts";
+import { errorsOf, lines, modelOf } from "../support.ts";
 
 test("RFC 4506 §6.4 (3): constants, types, members of enums and programs share one name space", () => {
   assert.is(

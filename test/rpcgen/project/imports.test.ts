@@ -1,8 +1,8 @@
 /** The option `imports`: definitions that another module has. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { type CompileOptions, compile, compileModule, Source } from "../../src/rpcgen/index.ts";
-import { compileFiles, errorsOf, lines } from "./support.ts";
+import { type CompileOptions, compile, compileModule, Source } from "../../../src/rpcgen/index.ts";
+import { compileFiles, errorsOf, lines } from "../support.ts";
 
 const FILES = {
   "types.x": lines`

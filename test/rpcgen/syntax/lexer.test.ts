@@ -1,6 +1,6 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { errorsOf, lines, preprocessed } from "./support.ts";
+import { errorsOf, lines, preprocessed } from "../support.ts";
 
 /** `kind` for keywords and marks, `kind:text` for the rest. */
 function tokensOf(text: string): string[] {

@@ -1,7 +1,7 @@
 // test-computes
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { compileFiles, errorsOf, lines } from "./support.ts";
+import { compileFiles, errorsOf, lines } from "../support.ts";
 
 test("a directive that there is not", () => {
   assert.is(

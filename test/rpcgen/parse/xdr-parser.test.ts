@@ -1,8 +1,8 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { parse } from "../../src/rpcgen/parse/parser.ts";
-import { Report } from "../../src/rpcgen/report.ts";
-import { preprocessed } from "./support.ts";
+import { parse } from "../../../src/rpcgen/parse/parser.ts";
+import { Report } from "../../../src/rpcgen/report.ts";
+import { preprocessed } from "../support.ts";
 
 /** The tree without places and comments, one that is easily written down. */
 function tree(text: string): unknown {
