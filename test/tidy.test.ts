@@ -1,7 +1,7 @@
 /**
  * The rules of the code that a reviewer would otherwise have to remember (docs/architecture.md).
  */
-import { readdirSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
@@ -10,6 +10,8 @@ import { pythonImportGraph } from "./support/python-imports.ts";
 import { code, filesEndingWith, filesUnder, importsOf, type SourceFile } from "./support/source-files.ts";
 
 const LONG_FILE_LINES = 400;
+/** From this size on, the tests of a file must be easy to find. */
+const FINDABLE_TESTS_LINES = 300;
 const FUNCTION_LINES_LIMIT = 70;
 
 /** Which module may import which, at run time or for types. */
@@ -227,10 +229,36 @@ test("relative imports name files that exist", () => {
   assert.equal(missing, []);
 });
 
+const linesOf = (text: string): number => text.split("\n").length - 1;
+
+/** The test files and folders of tests that the comment at the top of a file names. */
+function testsNamedBy({ text }: SourceFile): string[] {
+  const firstComment = /^\/\*[\s\S]*?\*\//.exec(text)?.[0] ?? "";
+  return firstComment.match(/(?<=`)test\/[^`]+(?:\.test\.ts|\/)(?=`)/g) ?? [];
+}
+
+test(`a file of ${FINDABLE_TESTS_LINES} lines or more has a test at the mirrored path, or names its tests in its first comment`, () => {
+  const hasMirroredTest = ({ path }: SourceFile): boolean =>
+    existsSync(join(ROOT, path.replace(/^src(.*)\.ts$/, "test$1.test.ts")));
+  const wrong = HANDWRITTEN.filter(({ text }) => linesOf(text) >= FINDABLE_TESTS_LINES)
+    .filter((file) => !hasMirroredTest(file) && testsNamedBy(file).length === 0)
+    .map(({ path }) => `${path} must begin with a comment that says: Tested in \`test/….test.ts\`.`);
+  assert.equal(wrong, []);
+});
+
+test("the tests that a file names in its first comment exist", () => {
+  const missing = HANDWRITTEN.flatMap((file) =>
+    testsNamedBy(file)
+      .filter((path) => !existsSync(join(ROOT, path)))
+      .map((path) => `${file.path} names ${path}`),
+  );
+  assert.equal(missing, []);
+});
+
 /** A long file may hold a second concept, but only a reader can tell. So this is a warning and not a test. */
 function warnOfLongFiles(): void {
   for (const { path, text } of HANDWRITTEN) {
-    const lines = text.split("\n").length - 1;
+    const lines = linesOf(text);
     if (lines > LONG_FILE_LINES)
       console.log(`warning: ${path} has ${lines} lines; does it still have one job?`);
   }

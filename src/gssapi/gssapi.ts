@@ -1,3 +1,5 @@
+/** Tested in `test/system/interop/kerberos.test.ts`. */
+
 import { stat } from "node:fs/promises";
 import { warnOfIgnoredOptions } from "../oncrpc/ignored-options.ts";
 import { type GssContext, GssError, type GssStep } from "../oncrpc/index.ts";

@@ -1,3 +1,7 @@
+/**
+ * Tested in `test/raft/commitment.test.ts`, `test/raft/leader-transfer.test.ts` and `test/raft/transcripts.test.ts`.
+ */
+
 import { areAdjacent } from "./configuration.ts";
 import { EntryEncoder } from "./entry-run.ts";
 import { invariant } from "./invariant.ts";

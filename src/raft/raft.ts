@@ -1,3 +1,5 @@
+/** Tested in `test/raft/`. */
+
 import { FollowerLog } from "./append-entries.ts";
 import { checkConfig, type RaftConfig } from "./config.ts";
 import type { ConfigurationEntry, PlacedConfiguration } from "./configuration.ts";

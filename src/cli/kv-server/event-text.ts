@@ -1,3 +1,5 @@
+/** Tested in `test/system/e2e/transcript.test.ts` and `test/system/e2e/snapshot.test.ts`. */
+
 import { inspect } from "node:util";
 import type { Shortage } from "../../base/shortage.ts";
 import type { EtcdEvent } from "../../kv/etcd/health.ts";

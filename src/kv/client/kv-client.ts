@@ -2,6 +2,9 @@
  * The client library. Start reading at `KvClient.put`, which passes through `client-core.ts` to `calls/`, where retries
  * and failover happen. `arguments/` validates input, and `keys/`, `locks/`, `watches/` and `admin/` implement the
  * methods. `recipes/` builds whole jobs from them.
+ *
+ * Tested in `test/kv/client/arguments/options.test.ts`, `test/kv/client/keys/results.test.ts` and
+ * `test/system/clients/typescript.test.ts`.
  */
 
 import {

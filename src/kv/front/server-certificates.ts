@@ -1,3 +1,5 @@
+/** Tested in `test/kv/platform/certs/handshake-advice.test.ts` and `test/system/e2e/certificates.test.ts`. */
+
 import type { X509Certificate } from "node:crypto";
 import { errnoOf } from "../../base/system-error.ts";
 import { type HostPort, parseAddress } from "../../oncrpc/address.ts";

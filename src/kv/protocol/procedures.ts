@@ -4,6 +4,8 @@
  *
  * That table has one row for each procedure of the KV program. Dispatch, forwarding to the leader, permission checks,
  * budgets, priorities and retries are all derived from it. `procedure-row.ts` explains the columns.
+ *
+ * Tested in `test/kv/front/rights-guard.test.ts` and `test/kv/front/fairness/fairness.test.ts`.
  */
 
 import type { CallContext, Procedure } from "../../oncrpc/procedure.ts";

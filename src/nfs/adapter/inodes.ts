@@ -1,3 +1,5 @@
+/** Tested in `test/nfs/identity.test.ts` and `test/nfs/server.test.ts`. */
+
 import { setTimeout as sleep } from "node:timers/promises";
 import { LruCache } from "../../base/lru-cache.ts";
 import { fileError } from "../file-system.ts";

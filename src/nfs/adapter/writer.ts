@@ -1,4 +1,8 @@
-/** The write operations of the adapter. Every change is synced before it is acknowledged (RFC 1813 §4.7). */
+/**
+ * The write operations of the adapter. Every change is synced before it is acknowledged (RFC 1813 §4.7).
+ *
+ * Tested in `test/nfs/durability.test.ts` and `test/nfs/server.test.ts`.
+ */
 import { constants } from "node:fs";
 import { errnoOf } from "../../base/system-error.ts";
 import { SET_GID, SET_UID } from "../checks.ts";

@@ -1,3 +1,5 @@
+/** Tested in `test/oncrpc/client/client-calls.test.ts`. */
+
 import { voidCodec, XdrReader, type XdrReaderOptions, type XdrWriter } from "../../xdr/index.ts";
 import type { CallCredential } from "../call-credential.ts";
 import {

@@ -1,6 +1,8 @@
 /*
  * This folder implements the RPC client for stream transports: reconnection, pending calls, timeouts and batching. The
  * UDP client and server callbacks reuse its `CallTable`. Start reading at `RpcClient.call` in this file.
+ *
+ * Tested in `test/oncrpc/client/client-calls.test.ts` and `test/oncrpc/client/client-connection.test.ts`.
  */
 
 import { type XdrReaderOptions, XdrWriter } from "../../xdr/index.ts";

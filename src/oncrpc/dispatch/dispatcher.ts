@@ -1,6 +1,8 @@
 /*
  * This folder turns a call message into a reply, on any transport. It authenticates the caller, finds the handler and
  * runs it. Start reading at `Dispatcher.dispatch` in this file.
+ *
+ * Tested in `test/oncrpc/server/server-replies.test.ts` and `test/oncrpc/dispatch/`.
  */
 
 import { logFor } from "../../base/debug-log.ts";

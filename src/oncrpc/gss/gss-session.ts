@@ -1,3 +1,5 @@
+/** Tested in `test/oncrpc/gss/gss-caller.test.ts`. */
+
 import { encodeXdr, voidCodec } from "../../xdr/index.ts";
 import type { CallCredential } from "../call-credential.ts";
 import { RpcDeniedError, RpcProtocolError } from "../errors.ts";

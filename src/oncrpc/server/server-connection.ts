@@ -1,3 +1,8 @@
+/**
+ * Tested in `test/oncrpc/server/server-flow.test.ts`, `test/oncrpc/server/both-directions.test.ts` and
+ * `test/oncrpc/server/linger.test.ts`.
+ */
+
 import { logFor } from "../../base/debug-log.ts";
 import type { XdrWriter } from "../../xdr/index.ts";
 import type { ConnectionBudget } from "../connection-budget.ts";

@@ -1,6 +1,8 @@
 /*
  * This folder implements the RPC server: its connections and their resource limits. Calls are executed in ../dispatch.
  * Start reading at `RpcServer.serve` in this file, and then server-connection.ts.
+ *
+ * Tested in `test/oncrpc/server/server-limits.test.ts` and `test/oncrpc/server/server-replies.test.ts`.
  */
 
 import { logFor } from "../../base/debug-log.ts";

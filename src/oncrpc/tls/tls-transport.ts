@@ -1,6 +1,8 @@
 /*
  * This folder implements RPC over TLS (RFC 9289): the AUTH_TLS probe, the handshake and certificate checks.
  * Start reading at `tlsTransport` in this file for the client, and at tls-offer.ts for the server.
+ *
+ * Tested in `test/oncrpc/tls/tls-client.test.ts` and `test/oncrpc/tls/tls-server-certificates.test.ts`.
  */
 
 import { X509Certificate } from "node:crypto";

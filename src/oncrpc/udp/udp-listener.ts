@@ -1,3 +1,5 @@
+/** Tested in `test/oncrpc/udp/udp-server.test.ts` and `test/oncrpc/udp/udp-privileged-ports.test.ts`. */
+
 import type { RemoteInfo, Socket } from "node:dgram";
 import { logFor } from "../../base/debug-log.ts";
 import { timerDelay } from "../../base/timer-delay.ts";

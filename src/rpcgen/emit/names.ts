@@ -1,3 +1,5 @@
+/** Tested in `test/rpcgen/golden.test.ts`. */
+
 import { NameSpace } from "../resolve/distinct-names.ts";
 import {
   type ConstantModel,

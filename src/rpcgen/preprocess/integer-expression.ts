@@ -1,3 +1,5 @@
+/** Tested in `test/rpcgen/preprocess/preprocessor.test.ts` and `test/rpcgen/preprocess/preprocessor-errors.test.ts`. */
+
 import type { Span } from "../source.ts";
 import { characterCode, cNumberValue, isUnsignedInC } from "../syntax/literals.ts";
 import { isWord, type Token } from "../syntax/token.ts";

@@ -1,3 +1,5 @@
+/** Tested in `test/rpcgen/resolve/meaning-errors.test.ts` and `test/rpcgen/project/sets.test.ts`. */
+
 import type { RelatedPlace } from "../errors.ts";
 import type { Report } from "../report.ts";
 import type { Span } from "../source.ts";

@@ -1,3 +1,5 @@
+/** Tested in `test/rpcgen/targets/targets.test.ts` and `test/system/clients/stubs.test.ts`. */
+
 import type { ResolvedOptions } from "../options.ts";
 import { NameSpace } from "../resolve/distinct-names.ts";
 import {

@@ -1,3 +1,5 @@
+/** Tested in `test/system/behaviour/commands.test.ts` and `test/system/behaviour/deployments.test.ts`. */
+
 import { describeSystemError } from "../../../base/system-error.ts";
 import type { KeySpan } from "../../../kv/protocol/arguments.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";

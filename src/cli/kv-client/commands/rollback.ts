@@ -1,3 +1,5 @@
+/** Tested in `test/system/behaviour/commands.test.ts` and `test/system/behaviour/deployments.test.ts`. */
+
 import { isForbidden } from "../../../kv/client/calls/try-failure.ts";
 import { KvError } from "../../../kv/client/errors.ts";
 import { lastChangeUpTo } from "../../../kv/client/keys/changes-between.ts";

@@ -1,5 +1,7 @@
 /**
  * This folder presents the store as a read-only NFS file system, for `kv_client mount`. Start reading at `StoreFiles`.
+ *
+ * Tested in `test/cli/kv-client/mount.test.ts`.
  */
 import { hash } from "node:crypto";
 import { LruCache } from "../../../base/lru-cache.ts";

@@ -1,6 +1,8 @@
 /**
  * This folder takes a client's call to a server: it queues the call, chooses the server, retries and fails over, and
  * uses sessions to apply each write at most once. Start reading at `Delivery.send`. `attempt.ts` has the timeout rule.
+ *
+ * Tested in `test/kv/client/calls/failover.test.ts` and `test/kv/client/calls/exactly-once.test.ts`.
  */
 
 import { backoffDelayMs } from "../../../oncrpc/client/backoff.ts";

@@ -1,6 +1,8 @@
 /**
  * The client's operations on keys: transactions, paged listings, history, and their result types. Start reading at
  * `KvTransaction` for writes, and at `lists.ts` for reads.
+ *
+ * Tested in `test/kv/client/keys/transactions.test.ts`.
  */
 import {
   KV_BRANCHES_MAX,

@@ -1,6 +1,8 @@
 /**
  * The client's watches, which turn KV_WATCH long polls into a resumable stream of changes. Start reading at
  * `Watch.batches`.
+ *
+ * Tested in `test/kv/client/watches/shared-watches.test.ts` and `test/system/clients/typescript.test.ts`.
  */
 import {
   KV_WATCH,

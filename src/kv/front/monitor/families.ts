@@ -1,3 +1,5 @@
+/** Tested in `test/kv/front/monitor/metrics.test.ts`. */
+
 import {
   KV_ALARM_BACKLOG,
   KV_ALARM_BEHIND,

@@ -8,6 +8,8 @@
  *
  * We assume that the disk writes sectors as a whole or not at all, and does not touch bytes beside
  * those that it is told to write: a record begins in the sector in which the one before it ends.
+ *
+ * Tested in `test/kv/native/log/log-recovery.test.ts`.
  */
 
 import { EntryRun } from "../../../raft/entry-run.ts";

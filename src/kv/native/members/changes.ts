@@ -1,3 +1,5 @@
+/** Tested in `test/kv/native/cluster/members.test.ts` and `test/system/e2e/members.test.ts`. */
+
 import {
   type ConfigurationResult,
   EntryKind,

@@ -1,3 +1,5 @@
+/** Tested in `test/kv/native/handlers/watch.test.ts`. */
+
 import type { Raft } from "../../../raft/index.ts";
 import { KV_EVENTS_MAX } from "../../gen/kv.ts";
 import type { Clock } from "../../platform/ports.ts";

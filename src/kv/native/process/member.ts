@@ -1,3 +1,5 @@
+/** Tested in `test/kv/native/cluster/`. */
+
 import type { Raft, RaftStatus, ServerId } from "../../../raft/index.ts";
 import type { Reports } from "../../front/reports.ts";
 import type { KnownRights } from "../../front/rights-guard.ts";

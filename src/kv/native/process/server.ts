@@ -2,6 +2,8 @@
  * This folder manages the life cycle of a server process. It locks and opens the data directory, restores backups,
  * forms or joins a cluster, and assembles the member's components. Start reading at `KvServer.start`, and continue with
  * `data-directory.ts` and `member.ts`.
+ *
+ * Tested in `test/kv/native/process/server-stop.test.ts` and `test/system/e2e/start-refusals.test.ts`.
  */
 
 import type { Shortage } from "../../../base/shortage.ts";

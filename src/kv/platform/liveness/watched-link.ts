@@ -1,6 +1,8 @@
 /**
  * This folder detects hung servers and dead connections, and derives timeouts from the measured round-trip time (ADR
  * 32). Clients and servers both use it. Start reading at `WatchedLink`.
+ *
+ * Tested in `test/kv/native/cluster/distant-servers.test.ts`.
  */
 
 import type { ConnectionTraffic } from "../../../oncrpc/client/client-connection.ts";
