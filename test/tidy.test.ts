@@ -1,14 +1,17 @@
 /**
  * The rules of the code that a reviewer would otherwise have to remember (docs/architecture.md).
  */
-import { readdirSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { ROOT } from "./support/child-programs.ts";
-import { code, filesUnder, importsOf, type SourceFile } from "./support/source-files.ts";
+import { pythonImportGraph } from "./support/python-imports.ts";
+import { code, filesEndingWith, filesUnder, importsOf, type SourceFile } from "./support/source-files.ts";
 
 const LONG_FILE_LINES = 400;
+/** From this size on, the tests of a file must be easy to find. */
+const FINDABLE_TESTS_LINES = 300;
 const FUNCTION_LINES_LIMIT = 70;
 
 /** Which module may import which, at run time or for types. */
@@ -39,7 +42,13 @@ const CLIENT = [
   "client",
   ...["arguments", "calls", "keys", "locks", "watches", "recipes", "admin"].map((job) => `client/${job}`),
 ];
-const STORE = ["native/store", "native/store/format", "native/store/index", "native/store/lmdb"];
+const STORE = [
+  "record-format",
+  "native/store",
+  "native/store/format",
+  "native/store/index",
+  "native/store/lmdb",
+];
 const NODE = [
   "native/node",
   "native/node/peers",
@@ -70,8 +79,10 @@ const FOLDERS: Readonly<Record<string, Readonly<Record<string, readonly string[]
     "platform/liveness": ["platform", "platform/certs"],
     protocol: ["platform"],
     "protocol/model": ["platform", "protocol"],
+    "record-format": [],
+    "snapshot-file": ["record-format"],
     ...each(CLIENT, [...SHARED, ...CLIENT]),
-    "client/admin": [...SHARED, ...CLIENT, "native/snapshot-file", "native/store/format"],
+    "client/admin": [...SHARED, ...CLIENT, "snapshot-file", "record-format"],
     "front/diagnosis": [...SHARED, ...CLIENT],
     "front/monitor": [...SHARED, ...CLIENT, "front/diagnosis"],
     "front/fairness": [...SHARED, "front/monitor"],
@@ -79,31 +90,32 @@ const FOLDERS: Readonly<Record<string, Readonly<Record<string, readonly string[]
     "front/http": [...SHARED, ...CLIENT, "front", "front/monitor", "front/fairness"],
     etcd: ["platform", ...PROTOCOL, "front", "front/monitor"],
     "native/log": ["platform", "protocol"],
-    "native/store/format": ["platform", "protocol"],
-    "native/store/index": ["platform", "protocol", "native/store/format"],
-    "native/store/lmdb": ["platform", ...PROTOCOL, "native/store/format"],
-    "native/store": ["platform", ...PROTOCOL, "native/store/format", "native/store/index"],
-    "native/snapshot-file": [
+    "native/store/format": ["platform", "protocol", "record-format"],
+    "native/store/index": ["platform", "protocol", "record-format", "native/store/format"],
+    "native/store/lmdb": ["platform", ...PROTOCOL, "record-format", "native/store/format"],
+    "native/store": [
       "platform",
-      "protocol",
-      "native/store",
+      ...PROTOCOL,
+      "record-format",
+      "snapshot-file",
       "native/store/format",
       "native/store/index",
     ],
     "native/state": [
       "platform",
       ...PROTOCOL,
+      "record-format",
       "native/store",
       "native/store/format",
       "native/store/index",
       "native/state/stamps",
     ],
-    "native/state/stamps": ["native/state", "native/store", "native/store/format"],
+    "native/state/stamps": ["record-format", "native/state", "native/store", "native/store/format"],
     "native/members": [...SHARED, "native/log"],
     ...each(NODE, [...BELOW_NODE, ...NODE]),
     "native/snapshots": [...BELOW_NODE, ...NODE],
     "native/handlers": BELOW_HANDLERS,
-    "native/process": [...BELOW_HANDLERS, "native/handlers", "native/snapshot-file", "front/monitor"],
+    "native/process": [...BELOW_HANDLERS, "native/handlers", "snapshot-file", "front/monitor"],
   },
 };
 
@@ -163,19 +175,30 @@ test("a folder of a module imports only the folders on its list", () => {
   assert.equal(wrong, []);
 });
 
-test("the gateway to etcd reaches no file of the store, the state, the log or Raft, not even through others", () => {
+/** The files that a folder imports, directly or through others. */
+function reachedFrom(folder: string): string[] {
   const graph = new Map(SOURCES.map((file) => [file.path, importsOf(file)]));
-  const reached = new Set([...graph.keys()].filter((path) => path.startsWith("src/kv/etcd/")));
+  const reached = new Set([...graph.keys()].filter((path) => path.startsWith(folder)));
   for (const path of reached) for (const target of graph.get(path) ?? []) reached.add(target);
-  assert.ok(reached.has("src/kv/front/client-port.ts"));
-  assert.equal(
-    [...reached].filter((path) => /^src\/(raft|kv\/native)\//.test(path)),
-    [],
-  );
+  return [...reached];
+}
+
+const isOfNativeEngine = (path: string): boolean => /^src\/(raft|kv\/native)\//.test(path);
+
+test("the gateway to etcd reaches no file of the store, the state, the log or Raft, not even through others", () => {
+  const reached = reachedFrom("src/kv/etcd/");
+  assert.ok(reached.includes("src/kv/front/client-port.ts"));
+  assert.equal(reached.filter(isOfNativeEngine), []);
 });
 
-test("no file imports itself through others, not even for types", () => {
-  const graph = new Map(SOURCES.map((file) => [file.path, importsOf(file)]));
+test("the client reaches no file of the native engine or Raft, not even through others", () => {
+  const reached = reachedFrom("src/kv/client/");
+  assert.ok(reached.includes("src/kv/record-format/store-hash.ts"));
+  assert.equal(reached.filter(isOfNativeEngine), []);
+});
+
+/** Returns the import cycles that a search from each file finds. */
+function cyclesIn(graph: ReadonlyMap<string, readonly string[]>): string[] {
   const done = new Set<string>();
   const findCycle = (path: string, trail: readonly string[]): string | undefined => {
     if (trail.includes(path)) return [...trail.slice(trail.indexOf(path)), path].join(" → ");
@@ -187,7 +210,17 @@ test("no file imports itself through others, not even for types", () => {
     done.add(path);
     return undefined;
   };
-  assert.equal(SOURCES.map((file) => findCycle(file.path, [])).filter(Boolean), []);
+  return [...new Set([...graph.keys()].flatMap((path) => findCycle(path, []) ?? []))];
+}
+
+test("no file imports itself through others, not even for types", () => {
+  assert.equal(cyclesIn(new Map(SOURCES.map((file) => [file.path, importsOf(file)]))), []);
+});
+
+test("no file of the Python client imports itself through others, not even under TYPE_CHECKING", () => {
+  const graph = pythonImportGraph("clients/python", filesEndingWith(".py", "clients/python/sundial"));
+  assert.ok(graph.get("clients/python/sundial/_client.py")?.includes("clients/python/sundial/_namespace.py"));
+  assert.equal(cyclesIn(graph), []);
 });
 
 test("relative imports name files that exist", () => {
@@ -196,10 +229,36 @@ test("relative imports name files that exist", () => {
   assert.equal(missing, []);
 });
 
+const linesOf = (text: string): number => text.split("\n").length - 1;
+
+/** The test files and folders of tests that the comment at the top of a file names. */
+function testsNamedBy({ text }: SourceFile): string[] {
+  const firstComment = /^\/\*[\s\S]*?\*\//.exec(text)?.[0] ?? "";
+  return firstComment.match(/(?<=`)test\/[^`]+(?:\.test\.ts|\/)(?=`)/g) ?? [];
+}
+
+test(`a file of ${FINDABLE_TESTS_LINES} lines or more has a test at the mirrored path, or names its tests in its first comment`, () => {
+  const hasMirroredTest = ({ path }: SourceFile): boolean =>
+    existsSync(join(ROOT, path.replace(/^src(.*)\.ts$/, "test$1.test.ts")));
+  const wrong = HANDWRITTEN.filter(({ text }) => linesOf(text) >= FINDABLE_TESTS_LINES)
+    .filter((file) => !hasMirroredTest(file) && testsNamedBy(file).length === 0)
+    .map(({ path }) => `${path} must begin with a comment that says: Tested in \`test/….test.ts\`.`);
+  assert.equal(wrong, []);
+});
+
+test("the tests that a file names in its first comment exist", () => {
+  const missing = HANDWRITTEN.flatMap((file) =>
+    testsNamedBy(file)
+      .filter((path) => !existsSync(join(ROOT, path)))
+      .map((path) => `${file.path} names ${path}`),
+  );
+  assert.equal(missing, []);
+});
+
 /** A long file may hold a second concept, but only a reader can tell. So this is a warning and not a test. */
 function warnOfLongFiles(): void {
   for (const { path, text } of HANDWRITTEN) {
-    const lines = text.split("\n").length - 1;
+    const lines = linesOf(text);
     if (lines > LONG_FILE_LINES)
       console.log(`warning: ${path} has ${lines} lines; does it still have one job?`);
   }

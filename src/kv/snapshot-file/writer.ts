@@ -1,0 +1,56 @@
+/**
+ * This folder writes, reads and verifies backup files (`idl/snapshot.x`). A file contains a header, the sessions, the
+ * records, and a SHA-256 hash. Start reading at `SnapshotFileWriter`, and then `reader.ts`.
+ */
+import { createHash } from "node:crypto";
+import { XdrWriter } from "../../xdr/index.ts";
+import { snapshotItemCodec } from "../gen/snapshot.ts";
+import { encodeHeader, type SnapshotAbout } from "./header.ts";
+import { SnapshotTally } from "./tally.ts";
+
+/**
+ * Encodes a snapshot file (`idl/snapshot.x`) piece by piece. It verifies its input, because a damaged backup would
+ * otherwise go unnoticed until it is needed.
+ */
+export class SnapshotFileWriter {
+  readonly tally: SnapshotTally;
+  private readonly about: SnapshotAbout;
+  private readonly hash = createHash("sha256");
+
+  constructor(about: SnapshotAbout) {
+    this.about = about;
+    this.tally = new SnapshotTally(about);
+  }
+
+  /** Returns the header, which must be written first. */
+  header(): Uint8Array {
+    return this.hashed(encodeHeader(this.about));
+  }
+
+  /**
+   * Encodes the next items. All sessions must come before the first record.
+   * @throws SnapshotPartError
+   */
+  items(items: readonly Uint8Array[]): Uint8Array {
+    const writer = new XdrWriter();
+    for (const item of items) {
+      this.tally.add(item);
+      snapshotItemCodec.encode(writer, item);
+    }
+    return this.hashed(writer.view());
+  }
+
+  /**
+   * Returns the hash that ends the file.
+   * @throws SnapshotPartError if the items do not match the header
+   */
+  end(): Uint8Array {
+    this.tally.requireWhole();
+    return this.hash.digest();
+  }
+
+  private hashed(bytes: Uint8Array): Uint8Array {
+    this.hash.update(bytes);
+    return bytes;
+  }
+}
