@@ -126,7 +126,7 @@ const MAY_TOUCH_THE_WORLD: readonly string[] = [
   "src/kv/native/store/lmdb/process-limits.ts",
   "src/kv/client/client-world.ts",
   "src/kv/etcd/dial.ts",
-  "src/kv/platform/liveness/rpc-links.ts",
+  "src/kv/platform/process-clock.ts",
   "src/kv/platform/certs/directory.ts",
   "src/kv/platform/certs/validity.ts",
 ];

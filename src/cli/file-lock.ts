@@ -1,6 +1,7 @@
 import { lstatSync, rmSync, writeFileSync } from "node:fs";
-import { setTimeout as sleep } from "node:timers/promises";
 import { errnoOf } from "../base/system-error.ts";
+import { processClock } from "../kv/platform/process-clock.ts";
+import { sleep } from "../kv/platform/sleep.ts";
 
 const RETRY_MS = 20;
 /** The age at which a lock file is assumed to have been left behind by a killed process. */
@@ -32,6 +33,6 @@ async function acquire(lock: string): Promise<boolean> {
     } catch (error) {
       if (errnoOf(error) !== "EEXIST") return false;
     }
-    await sleep(RETRY_MS);
+    await sleep(processClock, RETRY_MS);
   }
 }

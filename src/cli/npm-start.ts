@@ -9,6 +9,8 @@ import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { HAS_LOCK_SOCKETS } from "../base/os/lock-sockets.ts";
 import { KvV1Client } from "../kv/gen/kv.ts";
+import { processClock } from "../kv/platform/process-clock.ts";
+import { sleep } from "../kv/platform/sleep.ts";
 import { RpcClient, RpcError, tcpTransport } from "../oncrpc/index.ts";
 import { isEtcdInstalled, LOCAL_ETCD_PORTS, LOCAL_ETCD_URL, startLocalEtcd } from "./local-etcd.ts";
 import { sayLine } from "./operator-output.ts";
@@ -97,7 +99,7 @@ async function formed(servers: readonly Server[]): Promise<boolean> {
   while (servers.every((server) => server.process.exitCode === null && server.process.signalCode === null)) {
     const leaders = await Promise.all(servers.map((server) => askForLeader(server.port)));
     if (leaders[0] !== 0 && leaders.every((leader) => leader === leaders[0])) return true;
-    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+    await sleep(processClock, POLL_MS);
   }
   return false;
 }

@@ -2,9 +2,11 @@ import { randomBytes } from "node:crypto";
 import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import type { KvClient } from "../kv/client/kv-client.ts";
 import { KV_ALARM_TLS_OFF } from "../kv/gen/kv.ts";
+import { Deadline } from "../kv/platform/deadline.ts";
+import { processClock } from "../kv/platform/process-clock.ts";
+import { sleep } from "../kv/platform/sleep.ts";
 import { warnOfOption } from "../oncrpc/ignored-options.ts";
 import { Clients, type EmbeddedClientOptions } from "./clients.ts";
 import { EmbeddedServerError } from "./errors.ts";
@@ -114,14 +116,14 @@ export class EmbeddedCluster {
   async leader(options: { readonly timeoutMs?: number | undefined } = {}): Promise<EmbeddedServer> {
     checkOptions(options, LEADER_OPTIONS);
     const { timeoutMs = LEADER_TIMEOUT_MS } = options;
-    const deadlineMs = performance.now() + timeoutMs;
+    const deadline = new Deadline(processClock, timeoutMs);
     do {
       const leader = await this.agreedLeader(Math.min(timeoutMs, STATUS_TIMEOUT_MS)).finally(() =>
         this.requireOpen(),
       );
       if (leader !== undefined) return leader;
-      await sleep(POLL_INTERVAL_MS);
-    } while (performance.now() < deadlineMs);
+      await sleep(processClock, POLL_INTERVAL_MS);
+    } while (!deadline.hasPassed);
     const states = this.servers.map(describeState).join("; ");
     throw new EmbeddedServerError("TIMEOUT", `the cluster has no leader after ${timeoutMs} ms: ${states}`);
   }

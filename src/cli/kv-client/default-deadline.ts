@@ -1,4 +1,4 @@
-import type { FlexibleDeadline } from "../../kv/client/calls/call-policy.ts";
+import type { DeadlineExtension } from "../../kv/client/calls/call-policy.ts";
 import { transferMs, wholeSeconds } from "../../kv/platform/liveness/timeouts.ts";
 
 /**
@@ -13,7 +13,7 @@ const DOWNLOAD_LIMIT_MS = 30_000;
 const LOOKUP_LIMIT_MS = 10_000;
 
 /** Without `--timeout`, a call gets extra time for a distant server, a large response and a slow DNS lookup. */
-export const DEFAULT_DEADLINE: FlexibleDeadline = {
+export const DEFAULT_DEADLINE: DeadlineExtension = {
   lookupLimitMs: LOOKUP_LIMIT_MS,
   extraMs: (roundTripMs, downloadedBytes, lookupMs) =>
     wholeSeconds(SLOW_START_ROUND_TRIPS * roundTripMs) +

@@ -1,10 +1,12 @@
-import { setTimeout as sleep } from "node:timers/promises";
 import type { ClientPort } from "../../kv/front/client-port.ts";
 import type { CallEnd, Guard } from "../../kv/front/guard.ts";
 import type { HttpDenial } from "../../kv/front/http/server.ts";
 import { KV_LEASE_REVOKE, KvEventKind, type KvHeader, KvStatus } from "../../kv/gen/kv.ts";
 import type { ExpiredLeases } from "../../kv/native/node/background/lease-keeper.ts";
 import { holderOf } from "../../kv/platform/certs/certificate.ts";
+import { Deadline } from "../../kv/platform/deadline.ts";
+import { processClock } from "../../kv/platform/process-clock.ts";
+import { sleep } from "../../kv/platform/sleep.ts";
 import { isWrite, type KvName, PROCEDURES, type Touched } from "../../kv/protocol/procedures.ts";
 import { spanText } from "../../kv/protocol/span-text.ts";
 import { CallRefusal } from "../../oncrpc/dispatch/call-refusal.ts";
@@ -103,8 +105,9 @@ export class Audit implements Guard {
 
   /** Resolves when all lines are written, or after a second. */
   async close(): Promise<void> {
-    const endMs = performance.now() + CLOSING_MS;
-    while ((this.unfinished.size > 0 || !this.file.isFlushed) && performance.now() < endMs) await sleep(5);
+    const deadline = new Deadline(processClock, CLOSING_MS);
+    while ((this.unfinished.size > 0 || !this.file.isFlushed) && !deadline.hasPassed)
+      await sleep(processClock, 5);
   }
 
   private write({ unknown, ...line }: EffectFields): void {

@@ -1,6 +1,7 @@
 import type { Procedure } from "../../oncrpc/procedure.ts";
 import { tcpTransport } from "../../oncrpc/stream/tcp-stream.ts";
 import { KV_TXN, type KvBranch, KvStatus, type KvTxnOk } from "../gen/kv.ts";
+import { Deadline } from "../platform/deadline.ts";
 import { type KvCall, nameOf, PROCEDURES } from "../protocol/procedures.ts";
 import { sparesLocks } from "../protocol/transaction.ts";
 import type { KvCallOptions } from "./arguments/call-options.ts";
@@ -87,6 +88,12 @@ export class ClientCore {
 
   timeoutOf({ timeoutMs }: KvCallOptions): number {
     return timeoutMs === undefined ? this.timeoutMs : checkedTimeout(timeoutMs);
+  }
+
+  /** Returns one timeout and signal for an operation that makes several calls. See `limitsWithin`. */
+  deadlineOf(options: KvCallOptions): Deadline {
+    const signal = signalOf(options);
+    return new Deadline(this.world, this.timeoutOf(options), signal);
   }
 
   /** Prepares a call on the connection for reads and writes. */

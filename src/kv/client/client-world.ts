@@ -4,9 +4,10 @@ import { formatAddress, type HostPort } from "../../oncrpc/address.ts";
 import { avoidAddress } from "../../oncrpc/stream/address-race.ts";
 import type { ClientTransport } from "../../oncrpc/stream/byte-stream.ts";
 import { addressesOf, hasSeveralServers, pendingLookup } from "../../oncrpc/stream/look-up.ts";
-import { processClock, RpcLinks } from "../platform/liveness/rpc-links.ts";
+import { RpcLinks } from "../platform/liveness/rpc-links.ts";
 import type { LivenessClock, Silence } from "../platform/liveness/watched-link.ts";
 import type { Clock, Link } from "../platform/ports.ts";
+import { processClock } from "../platform/process-clock.ts";
 
 /** Creates the transport for one server. The default transport is TCP. */
 export type TransportFactory = (server: HostPort) => ClientTransport;

@@ -1,13 +1,14 @@
 import type { Done__Output, Header__Output } from "../gen/etcd.ts";
 import { KvStatus } from "../gen/kv.ts";
-import { orTimeout } from "../platform/or-timeout.ts";
+import { Deadline } from "../platform/deadline.ts";
 import type { Clock } from "../platform/ports.ts";
+import { sleep } from "../platform/sleep.ts";
 import { ClusterPin } from "./cluster-pin.ts";
 import type { Envelope, EtcdConnection } from "./connection.ts";
 import type { EtcdTls } from "./dial.ts";
 import { type EndpointOptions, EtcdEndpoint, type EtcdUser } from "./endpoint.ts";
 import { EtcdError, hasCode, PROXY_CANNOT_RENEW, Refused, timedOut } from "./errors.ts";
-import { EtcdCall, sleep } from "./etcd-call.ts";
+import { EtcdCall } from "./etcd-call.ts";
 import type { Method } from "./protocol.ts";
 import { RequestMeter } from "./request-meter.ts";
 
@@ -232,11 +233,7 @@ export class EtcdClient {
   private async prepare(call: EtcdCall, endpoint: EtcdEndpoint, check: Promise<void>): Promise<void> {
     const timeoutMs = Math.min(call.leftMs, 2 * this.patienceMs(endpoint));
     try {
-      const isDone = await orTimeout(
-        this.clock,
-        timeoutMs,
-        check.then(() => true),
-      );
+      const isDone = await new Deadline(this.clock, timeoutMs).race(check.then(() => true));
       if (!isDone) throw timedOut(endpoint.url);
     } catch (error) {
       throw hasCode(error, "NO_ANSWER") ? notSent(error) : error;

@@ -1,10 +1,11 @@
 import { type KvReplicasOk, KvStanding, KvStatus } from "../gen/kv.ts";
+import { Deadline } from "../platform/deadline.ts";
+import { sleep } from "../platform/sleep.ts";
 import { PROCEDURES } from "../protocol/procedures.ts";
 import { refusal } from "../protocol/refusal.ts";
 import { confirmRights } from "./access.ts";
 import { type EtcdAnswers, okWith } from "./answer.ts";
 import { Refused, unless } from "./errors.ts";
-import { sleep, withTimeoutSignal } from "./etcd-call.ts";
 import type { LockWaiters } from "./lock-waiters.ts";
 import type { EtcdMembers } from "./members.ts";
 import { COMPACT } from "./protocol.ts";
@@ -43,7 +44,7 @@ export function clusterAnswers(parts: ClusterParts): EtcdAnswers<"members" | "re
         countReplicas(parts, args.revision, signal);
       return okWith(
         await waits.run(context, (gone) =>
-          withTimeoutSignal(etcd.clock, PROCEDURES.replicas.waitMs!(args), count, gone),
+          new Deadline(etcd.clock, PROCEDURES.replicas.waitMs!(args), gone).withSignal(count),
         ),
       );
     },

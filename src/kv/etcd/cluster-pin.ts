@@ -1,5 +1,5 @@
 import { KvStatus } from "../gen/kv.ts";
-import { orTimeout } from "../platform/or-timeout.ts";
+import { Deadline } from "../platform/deadline.ts";
 import type { Clock } from "../platform/ports.ts";
 import { belongsTo, type ClusterIdentity, firstCluster, replacementOf } from "./cluster-choice.ts";
 import type { EtcdConnection } from "./connection.ts";
@@ -67,7 +67,7 @@ export class ClusterPin {
       [...this.endpoints, ...unlisted].map(async (endpoint) => {
         try {
           const timeoutMs = SURVEY_MS + 4 * endpoint.roundTripMs;
-          const report = await orTimeout(this.clock, timeoutMs, endpoint.probe(endpoint.control));
+          const report = await new Deadline(this.clock, timeoutMs).race(endpoint.probe(endpoint.control));
           if (report === undefined) failures.push(timedOut(endpoint.url));
           else responses.set(endpoint, report);
         } catch (error) {

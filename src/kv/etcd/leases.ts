@@ -5,7 +5,7 @@ import { confirmRights } from "./access.ts";
 import { type EtcdAnswers, okWith } from "./answer.ts";
 import type { EtcdClient } from "./client.ts";
 import { Refused, timedOut, unless } from "./errors.ts";
-import { type EtcdCall, withTimeoutSignal } from "./etcd-call.ts";
+import type { EtcdCall } from "./etcd-call.ts";
 import { recordGrant } from "./grant-records.ts";
 import { isReserved } from "./keys.ts";
 import { LeasePermissions } from "./lease-permissions.ts";
@@ -43,8 +43,8 @@ export function keepAlive(etcd: EtcdClient, call: EtcdCall, ids: readonly string
   // Track the results by lease id, because etcd's proxy responds in any order and a retry skips the renewed leases.
   const times = new Map<string, number>();
   const left = new Set(ids);
-  return etcd.withFailover(call, "keepAlive", (connection, envelope, timeoutMs) =>
-    withTimeoutSignal(etcd.clock, timeoutMs, async (signal) => {
+  return etcd.withFailover(call, "keepAlive", (connection, envelope) =>
+    call.withSignal(async (signal) => {
       // Return at once if an earlier, abandoned attempt has meanwhile received the responses for all remaining leases.
       if (left.size === 0) return ids.map((one) => times.get(one)!);
       const requests = [...left].map((id) => ({ id }));

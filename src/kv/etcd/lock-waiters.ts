@@ -1,9 +1,9 @@
 import type { KvLockOk } from "../gen/kv.ts";
-import { orTimeout } from "../platform/or-timeout.ts";
+import { Deadline } from "../platform/deadline.ts";
+import { sleep } from "../platform/sleep.ts";
 import { lockOf, queueOf } from "../protocol/lease.ts";
 import { toLatin1 } from "../protocol/model/latin1.ts";
 import { requireRights } from "./access.ts";
-import { sleep } from "./etcd-call.ts";
 import { keepAlive } from "./leases.ts";
 import { pairOf } from "./pair.ts";
 import { WATCH } from "./protocol.ts";
@@ -141,7 +141,7 @@ export class LockWaiters {
    */
   private async pollUntilWatched(queue: WatchedQueue, waiter: LockWaiter): Promise<void> {
     const { etcd } = this.parts;
-    let isWatched = await orTimeout(etcd.clock, POLL_MS, queue.created);
+    let isWatched = await new Deadline(etcd.clock, POLL_MS).race(queue.created);
     void queue.created.then(() => {
       isWatched = true;
     });

@@ -8,6 +8,7 @@ import {
   KvStatus,
   kvLockResultCodec,
 } from "../gen/kv.ts";
+import { Deadline } from "../platform/deadline.ts";
 import {
   insideQueue,
   lockOf,
@@ -24,7 +25,7 @@ import { requireRights } from "./access.ts";
 import { type EtcdAnswers, okWith } from "./answer.ts";
 import { Counters } from "./counters.ts";
 import { unless } from "./errors.ts";
-import { type EtcdCall, withTimeoutSignal } from "./etcd-call.ts";
+import type { EtcdCall } from "./etcd-call.ts";
 import { counterKey, NO_KEY, requireOrdinary } from "./keys.ts";
 import { keepAlive } from "./leases.ts";
 import { type BarrierParts, barrierAt, LOCKS_PAUSED, promised } from "./lock-barriers.ts";
@@ -77,8 +78,8 @@ export function lockWaitAnswers(
       const outdated = waiter.outdated.signal;
       const waitMs = waiters.align(patienceOf(args, validMs));
       const wait = (over: AbortSignal): Promise<void> => firstAbort([over, outdated]);
-      await call.pauseDeadline(() =>
-        waits.run(context, (gone) => withTimeoutSignal(parts.etcd.clock, waitMs, wait, gone)),
+      await call.pauseFor(() =>
+        waits.run(context, (gone) => new Deadline(parts.etcd.clock, waitMs, gone).withSignal(wait)),
       );
       let result = outdated.aborted
         ? undefined

@@ -1,7 +1,7 @@
 import { LruCache } from "../../base/lru-cache.ts";
 import type { RangeRequest, ResponseOp__Output } from "../gen/etcd.ts";
 import { KV_VALUE_MAX, KvConsistency, KvStatus } from "../gen/kv.ts";
-import { orTimeout } from "../platform/or-timeout.ts";
+import { Deadline } from "../platform/deadline.ts";
 import type { Clock } from "../platform/ports.ts";
 import type { KeySpan } from "../protocol/arguments.ts";
 import { keyAfter } from "../protocol/key-prefix.ts";
@@ -237,7 +237,7 @@ export class EtcdReader {
     const { etcd, splitPoints } = this.parts;
     const counter = new EtcdReader(this.parts, etcd.newCall(), this.revision, KvConsistency.KV_SERIALIZABLE);
     const splitting = splitPoints.split({ start: first.key, end }, (parts) => counter.countEach(parts));
-    await orTimeout(etcd.clock, this.call.leftMs / 3, splitting).catch((error: unknown) => {
+    await new Deadline(etcd.clock, this.call.leftMs / 3).race(splitting).catch((error: unknown) => {
       if (!(error instanceof Refused)) throw error;
     });
   }

@@ -1,12 +1,12 @@
 import { encodeXdr } from "../../xdr/index.ts";
 import { gatewayGraceCodec } from "../gen/gateway.ts";
 import { KvStatus } from "../gen/kv.ts";
-import { orTimeout } from "../platform/or-timeout.ts";
+import { sleep } from "../platform/sleep.ts";
 import { clusterOf } from "./answer.ts";
 import { isAt } from "./compares.ts";
 import { type EtcdPosition, epochRecordAt, evidenceOfRestore } from "./epoch-record.ts";
 import { Refused, unless } from "./errors.ts";
-import { type EtcdCall, sleep } from "./etcd-call.ts";
+import type { EtcdCall } from "./etcd-call.ts";
 import { EPOCH_KEY, GRACE_KEY } from "./keys.ts";
 import { stateOf } from "./leases.ts";
 import type { OwnLeases } from "./own-leases.ts";
@@ -117,7 +117,7 @@ export class RestoreGuard {
   }
 
   private async within(call: EtcdCall, check: Promise<Finding>): Promise<Finding> {
-    const finding = await orTimeout(this.parts.etcd.clock, call.leftMs, check);
+    const finding = await call.race(check);
     if (finding === undefined) throw new Refused(KvStatus.KV_UNAVAILABLE, TIMED_OUT);
     return finding;
   }

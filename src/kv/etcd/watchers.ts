@@ -5,13 +5,14 @@ import {
   KvStatus,
   type KvWatchArgs,
 } from "../gen/kv.ts";
+import { Deadline } from "../platform/deadline.ts";
 import type { KvContext } from "../protocol/handlers.ts";
 import { PROCEDURES } from "../protocol/procedures.ts";
 import { refusal } from "../protocol/refusal.ts";
 import { clusterOf, okWith, type ResultOf } from "./answer.ts";
 import { ChangeFeed } from "./change-feed.ts";
 import { hasCode, Refused } from "./errors.ts";
-import { type EtcdCall, withTimeoutSignal } from "./etcd-call.ts";
+import type { EtcdCall } from "./etcd-call.ts";
 import { EtcdHistory } from "./history.ts";
 import { InterruptedWatches } from "./interrupted-watches.ts";
 import { PROGRESS_KEY } from "./keys.ts";
@@ -91,8 +92,8 @@ export class EtcdWatchers {
         const { next: first } = answer;
         const read = (late: AbortSignal): Promise<void> =>
           this.ensureProgress(feed.after, this.history.read(answer, feed, wantsPrevious(args), late));
-        await call.pauseDeadline(() =>
-          withTimeoutSignal(clock, call.leftMs + endMs - clock.nowMs(), read, signal),
+        await call.pauseFor(() =>
+          new Deadline(clock, call.leftMs + endMs - clock.nowMs(), signal).withSignal(read),
         );
         if (answer.next === first && !answer.isFull) throw new Refused(KvStatus.KV_UNAVAILABLE, BEHIND);
         if (answer.next <= feed.after) return;
@@ -179,7 +180,7 @@ export class EtcdWatchers {
     const cleanUps = [feed.listen({ spans: args.spans, onRevision }, wake), clock.after(waitMs, wake)];
     signal.addEventListener("abort", wake);
     try {
-      if (feed.failure === undefined && !signal.aborted) await call.pauseDeadline(() => woken);
+      if (feed.failure === undefined && !signal.aborted) await call.pauseFor(() => woken);
       if (!answer.hasNews && !signal.aborted) await this.confirmSilence(call, feed);
       answer.skipThrough(feed.through);
     } finally {

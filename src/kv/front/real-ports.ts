@@ -1,16 +1,14 @@
 import { randomBytes } from "node:crypto";
 import type { Clock, Random } from "../platform/ports.ts";
+import { processClock } from "../platform/process-clock.ts";
 
 const TWO_32 = 0x1_0000_0000;
 
 /** The monotonic clock and the timers of the process. */
 export const realClock: Clock = {
-  nowMs: () => performance.now(),
+  nowMs: processClock.nowMs,
   timeOfDayMs: () => Date.now(),
-  after(delayMs, callback) {
-    const timer = setTimeout(callback, delayMs);
-    return () => clearTimeout(timer);
-  },
+  after: processClock.after,
   endOfTurn(callback) {
     setImmediate(callback);
   },

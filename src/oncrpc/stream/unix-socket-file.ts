@@ -1,4 +1,5 @@
 import { linkSync, lstatSync, renameSync, unlinkSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
 import { logFor } from "../../base/debug-log.ts";
 import { describeSystemError, errnoOf } from "../../base/system-error.ts";
 import { RpcTransportError } from "../errors.ts";
@@ -38,7 +39,7 @@ export class UnixSocketFile {
       let claim = "";
       const id = lstatSync(made, { bigint: true });
       for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
-        if (attempt > 0) await new Promise((resolve) => setTimeout(resolve, ATTEMPT_GAP_MS));
+        if (attempt > 0) await sleep(ATTEMPT_GAP_MS);
         if (linkUnlessPresent(made, path)) {
           unlinkSync(made);
           return new UnixSocketFile(path, id);

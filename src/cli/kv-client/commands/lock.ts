@@ -1,9 +1,11 @@
-import { setTimeout as sleep } from "node:timers/promises";
 import type { Command } from "commander";
 import { KvTakenError } from "../../../kv/client/errors.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
 import { TIMER_MAX_MS } from "../../../kv/client/locks/lock-waiter.ts";
 import type { KvLock, KvLockOptions } from "../../../kv/client/locks/locks.ts";
+import { Deadline } from "../../../kv/platform/deadline.ts";
+import { processClock } from "../../../kv/platform/process-clock.ts";
+import { sleep } from "../../../kv/platform/sleep.ts";
 import { CommandEnd, CommandFailure, EXIT_INTERRUPTED, ExitCode } from "../../exit-codes.ts";
 import { atDashes, typedWords } from "../arguments/dashes.ts";
 import type { CommandContext } from "../command-context.ts";
@@ -102,7 +104,7 @@ export async function runHeld(
   held: KvLock,
   { minHold = 0, leaveBackground = false }: HoldOptions = {},
 ): Promise<void> {
-  const releaseAtMs = performance.now() + minHold;
+  const hold = new Deadline(processClock, minHold);
   const env = {
     SUNDIAL_TICKET: String(held.ticket),
     SUNDIAL_PLACE: formatData(held.place, context.options.hex),
@@ -114,7 +116,7 @@ export async function runHeld(
     const why = (held.signal.reason as Error | undefined)?.message ?? `the lock ${held.renewalProblem}`;
     if (held.warning.aborted || !held.isHeld)
       throw new CommandFailure(ExitCode.LOCK_LOST, `${why}; ${toRun[0]} was terminated`);
-    const leftMs = releaseAtMs - performance.now();
+    const { leftMs } = hold;
     if (leftMs > 0 && !wasInterrupted && (await isLostWithin(context, held, leftMs)))
       throw new CommandFailure(
         ExitCode.LOCK_LOST,
@@ -143,9 +145,8 @@ export async function removeLingeringEntry(
     `the lock is lost, but its entry ${quoteData(lost.place, options.hex)} still blocks other clients; waiting up to ${Math.round(lost.lingersMs / 1_000)} s for a server to delete it`,
   );
   const stop = new AbortController();
-  const timer = setTimeout(() => stop.abort(), Math.min(lost.lingersMs, TIMER_MAX_MS));
-  await io.orInterrupted(lost.removeEntry(stop.signal).catch(() => {}));
-  clearTimeout(timer);
+  const deadline = new Deadline(processClock, Math.min(lost.lingersMs, TIMER_MAX_MS), stop.signal);
+  await io.orInterrupted(deadline.withSignal((signal) => lost.removeEntry(signal)).catch(() => {}));
   stop.abort();
 }
 
@@ -154,7 +155,7 @@ async function isLostWithin({ io }: CommandContext, held: KvLock, ms: number): P
   const timer = new AbortController();
   const stop = (): void => timer.abort();
   held.signal.addEventListener("abort", stop, { signal: timer.signal });
-  await io.orInterrupted(sleep(ms, undefined, { signal: timer.signal }).catch(() => {}));
+  await io.orInterrupted(sleep(processClock, ms, timer.signal));
   stop();
   return held.signal.aborted;
 }

@@ -1,9 +1,10 @@
-import { setTimeout as sleep } from "node:timers/promises";
 import { FULL_STORE_PAUSE_MS } from "../../../kv/client/calls/outages.ts";
 import { isHopeless } from "../../../kv/client/calls/try-failure.ts";
 import { KvError } from "../../../kv/client/errors.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
 import { LeasedKey } from "../../../kv/client/recipes/leased-key.ts";
+import { processClock } from "../../../kv/platform/process-clock.ts";
+import { sleep } from "../../../kv/platform/sleep.ts";
 import { CommandEnd, CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { runJob } from "../job/job-runner.ts";
@@ -75,7 +76,8 @@ class Registration {
   async detectDeletion(signal: AbortSignal): Promise<void> {
     const { kv, target } = this;
     while (!this.wasDeleted) {
-      await sleep(Math.min(target.ttlMs / 3, CHECK_EVERY_MAX_MS), undefined, { signal });
+      await sleep(processClock, Math.min(target.ttlMs / 3, CHECK_EVERY_MAX_MS), signal);
+      signal.throwIfAborted();
       const id = this.held!;
       try {
         if ((await kv.get(target.key)) === undefined)

@@ -2,6 +2,8 @@ import type { Command } from "commander";
 import type { ServerReport } from "../../../kv/client/admin/server-report.ts";
 import { KvUnavailableError } from "../../../kv/client/errors.ts";
 import { isCertificateFailure } from "../../../kv/front/diagnosis/problems.ts";
+import { processClock } from "../../../kv/platform/process-clock.ts";
+import { sleep } from "../../../kv/platform/sleep.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { ClusterSurvey, type Survey } from "../cluster-survey.ts";
 import type { CommandContext } from "../command-context.ts";
@@ -50,7 +52,7 @@ async function watch(context: CommandContext, survey: ClusterSurvey): Promise<vo
     if (text === undefined) return;
     await io.stdout.write(io.stdout.isTerminal ? `${CLEAR}${text}` : `${text}\n`);
     if (io.stdout.isClosed) return;
-    const pause = new Promise<"over">((resolve) => setTimeout(resolve, WATCH_PAUSE_MS, "over"));
+    const pause = sleep(processClock, WATCH_PAUSE_MS).then(() => "over");
     if ((await io.orInterrupted(pause)) === undefined) return;
   }
 }

@@ -1,6 +1,6 @@
 import type { KvBatch } from "../../../kv/client/watches/watch.ts";
-import { processClock } from "../../../kv/platform/liveness/rpc-links.ts";
-import { orTimeout } from "../../../kv/platform/or-timeout.ts";
+import { Deadline } from "../../../kv/platform/deadline.ts";
+import { processClock } from "../../../kv/platform/process-clock.ts";
 
 /** The longest time that a continuous stream of changes is held back, as a multiple of the `--debounce` period. */
 const MAX_PERIODS = 10;
@@ -27,19 +27,19 @@ export async function* debounced(
     }
     const burst = [first];
     let bytes = sizeOf(first);
-    let quietAtMs = performance.now() + quietMs;
-    const latestMs = performance.now() + MAX_PERIODS * quietMs;
-    while (bytes < MAX_BURST_BYTES && performance.now() < latestMs) {
+    let quiet = new Deadline(processClock, quietMs);
+    const latest = new Deadline(processClock, MAX_PERIODS * quietMs);
+    while (bytes < MAX_BURST_BYTES && !latest.hasPassed) {
       pending = source.next();
-      const waitMs = Math.min(quietAtMs, latestMs) - performance.now();
-      const next = await orTimeout(processClock, waitMs, pending).catch(() => undefined);
+      const earlier = quiet.leftMs < latest.leftMs ? quiet : latest;
+      const next = await earlier.race(pending).catch(() => undefined);
       // End the burst after a timeout, an error or the end of the source. The outer loop then awaits `pending` again.
       if (next?.value === undefined) break;
       pending = undefined;
       if (next.value.kind !== "changes") continue;
       burst.push(next.value);
       bytes += sizeOf(next.value);
-      quietAtMs = performance.now() + quietMs;
+      quiet = new Deadline(processClock, quietMs);
     }
     yield { ...burst.at(-1)!, changes: burst.flatMap(({ changes }) => changes) };
   }

@@ -7,7 +7,6 @@ import { randomBytes } from "node:crypto";
 import { closeSync, existsSync } from "node:fs";
 import type { Socket } from "node:net";
 import { constants } from "node:os";
-import { setTimeout as sleep } from "node:timers/promises";
 import { isatty } from "node:tty";
 import { fileURLToPath } from "node:url";
 import { hasControllingTerminal, isUnderNohup } from "../../../base/nohup.ts";
@@ -20,6 +19,8 @@ import {
 import { IS_WINDOWS } from "../../../base/os/platform.ts";
 import { resolverFlags } from "../../../base/resolver-flags.ts";
 import { describeSystemError } from "../../../base/system-error.ts";
+import { processClock } from "../../../kv/platform/process-clock.ts";
+import { sleep } from "../../../kv/platform/sleep.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { extraStdio, type MarkFile, openMarkFile } from "./descriptors.ts";
@@ -228,7 +229,7 @@ export class JobRunner {
         void this.context.note(
           `waiting for the background processes of ${this.command[0]}: PID ${left.slice(0, 5).join(", ")}`,
         );
-      await sleep(waitedMs < NOTE_MS ? POLL_MS : SLOW_POLL_MS);
+      await sleep(processClock, waitedMs < NOTE_MS ? POLL_MS : SLOW_POLL_MS);
     }
   }
 }

@@ -1,6 +1,7 @@
-import { setTimeout as sleep } from "node:timers/promises";
 import { KvError } from "../../../kv/client/errors.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
+import { backgroundClock } from "../../../kv/platform/process-clock.ts";
+import { sleep } from "../../../kv/platform/sleep.ts";
 import type { MountFailures } from "./failures.ts";
 
 const RETRY_MS = 1_000;
@@ -24,6 +25,6 @@ export async function watchForRestore(
         return failures.onClusterError(error, 0);
     }
     // After any other failure, such as a compaction or a revoked permission, keep the mount and restart the watch.
-    await sleep(RETRY_MS, undefined, { ref: false });
+    await sleep(backgroundClock, RETRY_MS);
   }
 }

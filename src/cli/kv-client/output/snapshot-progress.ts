@@ -1,5 +1,5 @@
 import { KV_METRICS, type KvMembersOk } from "../../../kv/gen/kv.ts";
-import { distantTimeout } from "../../../kv/platform/liveness/distant-timeout.ts";
+import { distantTimeout } from "../../../kv/platform/liveness/timeouts.ts";
 import { RpcError } from "../../../oncrpc/errors.ts";
 import type { CommandContext } from "../command-context.ts";
 

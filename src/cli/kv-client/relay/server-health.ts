@@ -1,7 +1,8 @@
-import { setTimeout as sleep } from "node:timers/promises";
 import { canServe } from "../../../kv/client/calls/can-serve.ts";
 import { KV_STATUS } from "../../../kv/gen/kv.ts";
 import { DeadConnectionError } from "../../../kv/platform/liveness/watched-link.ts";
+import { backgroundClock } from "../../../kv/platform/process-clock.ts";
+import { sleep } from "../../../kv/platform/sleep.ts";
 import { RpcError } from "../../../oncrpc/errors.ts";
 import type { RpcCaller } from "../../../oncrpc/procedure.ts";
 
@@ -46,7 +47,7 @@ export class ServerHealth {
       indexes.map(async (index) => {
         for (let cluster = firstPolls[index]; !signal.aborted; cluster = await this.poll(index)) {
           this.record(this.servers[index]!, cluster);
-          await sleep(POLL_INTERVAL_MS, undefined, { ref: false });
+          await sleep(backgroundClock, POLL_INTERVAL_MS);
         }
       }),
     );

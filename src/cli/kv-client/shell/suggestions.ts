@@ -1,4 +1,6 @@
 import type { Command, Option } from "commander";
+import { Deadline } from "../../../kv/platform/deadline.ts";
+import { backgroundClock } from "../../../kv/platform/process-clock.ts";
 import { longFlagsOf } from "../arguments/dashes.ts";
 import type { RunAgain } from "../command-context.ts";
 import type { Output, ProcessIo } from "../command-io.ts";
@@ -128,6 +130,6 @@ async function runForJson(again: RunAgain, words: readonly string[]): Promise<Re
     orInterrupted: (wait) => wait,
   };
   const running = again([`--timeout=${SUGGESTION_TIMEOUT_MS}ms`, "--output=json", ...words], { io });
-  const late = new Promise((resolve) => setTimeout(resolve, SUGGESTION_TIMEOUT_MS).unref());
-  return (await Promise.race([running, late])) === 0 ? JSON.parse(text) : {};
+  const deadline = new Deadline(backgroundClock, SUGGESTION_TIMEOUT_MS);
+  return (await deadline.race(running)) === 0 ? JSON.parse(text) : {};
 }

@@ -1,7 +1,7 @@
 import { RpcTimeoutError, RpcTransportError } from "../../../oncrpc/errors.ts";
 import { KV_ROUND_TRIPS, KV_STATUS, KV_STORAGE, type KvRoundTrip, type KvStorage } from "../../gen/kv.ts";
-import { distantTimeout } from "../../platform/liveness/distant-timeout.ts";
-import { orTimeout } from "../../platform/or-timeout.ts";
+import { Deadline } from "../../platform/deadline.ts";
+import { distantTimeout } from "../../platform/liveness/timeouts.ts";
 import type { Endpoint } from "../calls/endpoint.ts";
 import type { ServerList } from "../calls/server-list.ts";
 import { failureOfError, LOOKUP_PENDING } from "../calls/try-failure.ts";
@@ -49,20 +49,21 @@ export async function reportOf(
   totalMs: number = timeoutMs,
 ): Promise<KvServerReport> {
   const { address } = endpoint;
-  const { deadline } = servers.policy;
-  const lookupMs = deadline === undefined || reported.has(endpoint) ? 0 : deadline.lookupLimitMs;
+  const extension = servers.policy.deadline;
+  const lookupMs = extension === undefined || reported.has(endpoint) ? 0 : extension.lookupLimitMs;
   reported.add(endpoint);
-  const deadlineMs = servers.world.nowMs() + totalMs + lookupMs;
+  const deadline = new Deadline(servers.world, totalMs + lookupMs, signal);
   if (servers.isClosed) throw new KvCancelledError("CLOSED", false);
   try {
     const res = await callConnectingTwice(servers.world, endpoint, timeoutMs, (localMs) => {
-      const timeout = deadline !== undefined ? distantTimeout(endpoint.rpc, localMs) : { timeoutMs: localMs };
+      const timeout =
+        extension !== undefined ? distantTimeout(endpoint.rpc, localMs) : { timeoutMs: localMs };
       return endpoint.rpc.call(KV_STATUS, undefined, signal === undefined ? timeout : { ...timeout, signal });
     });
     return { up: true, address, ...res };
   } catch (error) {
-    if (await awaitLookup(servers, endpoint, deadlineMs, signal)) {
-      const leftMs = Math.max(1, deadlineMs - servers.world.nowMs());
+    if (await awaitLookup(servers, endpoint, deadline)) {
+      const leftMs = Math.max(1, deadline.leftMs);
       return reportOf(servers, endpoint, Math.min(timeoutMs, leftMs), signal, 0);
     }
     if (servers.isClosed) throw new KvCancelledError("CLOSED", false);
@@ -89,13 +90,13 @@ async function callConnectingTwice<Result>(
   timeoutMs: number,
   call: (timeoutMs: number) => Promise<Result>,
 ): Promise<Result> {
-  const endMs = world.nowMs() + timeoutMs;
+  const deadline = new Deadline(world, timeoutMs);
   try {
     return await call(timeoutMs);
   } catch (error) {
     const isConnectTimeout = error instanceof RpcTransportError && error.code === "CONNECT_TIMEOUT";
     if (!isConnectTimeout || endpoint.pendingLookup !== undefined) throw error;
-    const leftMs = Math.max(1, endMs - world.nowMs());
+    const leftMs = Math.max(1, deadline.leftMs);
     return call(leftMs).catch((later: unknown) => {
       // If the second connection runs out of time too, the first error gives the more exact reason.
       throw later instanceof RpcTimeoutError && !later.sent ? error : later;
@@ -107,15 +108,15 @@ async function callConnectingTwice<Result>(
 async function awaitLookup(
   servers: Pick<ServerList, "isClosed" | "world" | "policy">,
   { pendingLookup }: Endpoint,
-  deadlineMs: number,
-  signal: AbortSignal | undefined,
+  deadline: Deadline,
 ): Promise<boolean> {
   if (pendingLookup === undefined) return false;
   const { world } = servers;
+  const { signal } = deadline;
   const hasFinished = Promise.allSettled([pendingLookup]).then(() => true);
-  while (!servers.isClosed && signal?.aborted !== true && world.nowMs() < deadlineMs) {
-    const waitMs = Math.min(CLOSE_CHECK_MS, deadlineMs - world.nowMs());
-    if (await orTimeout(world, waitMs, hasFinished, signal)) return true;
+  while (!servers.isClosed && signal?.aborted !== true && !deadline.hasPassed) {
+    const waitMs = Math.min(CLOSE_CHECK_MS, deadline.leftMs);
+    if (await new Deadline(world, waitMs, signal).race(hasFinished)) return true;
   }
   return false;
 }

@@ -8,11 +8,11 @@ export interface CallPolicy {
    */
   readonly isInProcess?: boolean;
   /** Moves each call's deadline on a slow network. By default, deadlines are fixed. */
-  readonly deadline?: FlexibleDeadline | undefined;
+  readonly deadline?: DeadlineExtension | undefined;
 }
 
 /** Decides how much time a call gets beyond its timeout. */
-export interface FlexibleDeadline {
+export interface DeadlineExtension {
   /** The most time that DNS lookups can add. */
   readonly lookupLimitMs: number;
   /** Returns the extra time for a call that has so far downloaded `downloadedBytes` and waited `lookupMs` for DNS. */

@@ -1,3 +1,4 @@
+import type { Deadline } from "../../platform/deadline.ts";
 import type { KvCallOptions } from "../arguments/call-options.ts";
 import type { PendingWrites } from "./pending-writes.ts";
 
@@ -36,4 +37,14 @@ export function downloadLimits({
   finishesDownload,
 }: BackgroundReadOptions): Partial<DeliveryLimits> | undefined {
   return finishesDownload === true ? { finishesDownload } : undefined;
+}
+
+/** Returns the options for the next call of an operation that has a deadline. */
+export function limitsWithin({ leftMs, signal }: Deadline): KvCallOptions {
+  return { timeoutMs: Math.max(Math.floor(leftMs), 1), signal };
+}
+
+/** Returns true if the deadline leaves a millisecond, which is the shortest timeout of a call. */
+export function allowsAnotherCall({ leftMs }: Deadline): boolean {
+  return leftMs >= 1;
 }

@@ -9,9 +9,9 @@ import type { TimeoutExtender } from "../../../oncrpc/client/pending-calls.ts";
 import { RpcCancelledError, RpcTimeoutError } from "../../../oncrpc/errors.ts";
 import type { Procedure } from "../../../oncrpc/procedure.ts";
 import { KV_SESSION_MIN_MS, KvStatus } from "../../gen/kv.ts";
+import { Deadline } from "../../platform/deadline.ts";
 import { isDenial } from "../../platform/liveness/failure-reason.ts";
 import { networkMs } from "../../platform/liveness/timeouts.ts";
-import { orTimeout } from "../../platform/or-timeout.ts";
 import { HISTORY_COMPACTED } from "../../protocol/refusal.ts";
 import type { ServerLink } from "../client-world.ts";
 import {
@@ -88,7 +88,7 @@ export class Delivery implements TimeoutExtender {
   private noMajorityMs = 0;
   /** The time that failed attempts spent in long polls. It does not count towards the timeout. */
   private waitedMs = 0;
-  /** The largest download of any attempt, and the time spent waiting for DNS. A `FlexibleDeadline` allows for both. */
+  /** The largest download of any attempt, and the time spent waiting for DNS. A `DeadlineExtension` allows for both. */
   private downloadedBytes = 0;
   private lookupMs = 0;
   private wasMayBeApplied = false;
@@ -213,7 +213,7 @@ export class Delivery implements TimeoutExtender {
    */
   private async waitForSurvey(survey: Promise<void>): Promise<void> {
     const { world } = this.servers;
-    await orTimeout(world, this.remainingMs() / 2, survey, this.limits.signal);
+    await new Deadline(world, this.remainingMs() / 2, this.limits.signal).race(survey);
     this.endpoint = this.servers.preferred;
     this.attemptStartedMs = world.nowMs();
   }
@@ -272,7 +272,7 @@ export class Delivery implements TimeoutExtender {
     // The request for the cluster id gets no abort signal, because other calls may share it.
     const response = endpoint.requestClusterId({ timeoutMs: VERIFY_TIMEOUT_MS });
     const timeoutMs = this.idleLimitMs();
-    const cluster = await orTimeout(this.servers.world, timeoutMs, response, signal);
+    const cluster = await new Deadline(this.servers.world, timeoutMs, signal).race(response);
     if (cluster === undefined) {
       if (signal?.aborted) throw abortedError("KV_STATUS", signal, false);
       throw new RpcTimeoutError(`KV_STATUS: no reply from ${endpoint.address}`, timeoutMs, false);

@@ -1,5 +1,5 @@
 import { onAbort } from "../../../oncrpc/client/abort-watch.ts";
-import { orTimeout } from "../../platform/or-timeout.ts";
+import { Deadline } from "../../platform/deadline.ts";
 import type { ClientWorld } from "../client-world.ts";
 import { KvCancelledError } from "../errors.ts";
 import type { KeepAlive } from "../locks/keep-alive.ts";
@@ -74,7 +74,7 @@ export class Lifecycle {
 
   /** Waits up to `waitMs` for a release, which then continues in the background. Its errors are ignored. */
   async cleanUp(release: Promise<unknown>, waitMs: number = CLEANUP_WAIT_MS): Promise<void> {
-    await orTimeout(this.world, waitMs, this.cleanups.track(release)).catch(() => {});
+    await new Deadline(this.world, waitMs).race(this.cleanups.track(release)).catch(() => {});
   }
 
   close(): void {
@@ -85,7 +85,10 @@ export class Lifecycle {
     for (const alive of this.kept) alive.close();
     connections.data.close();
     if (cleanups.isIdle) connections.closeControl();
-    else void orTimeout(this.world, CLEANUP_WAIT_MS, cleanups.idle()).then(() => connections.closeControl());
+    else
+      void new Deadline(this.world, CLEANUP_WAIT_MS)
+        .race(cleanups.idle())
+        .then(() => connections.closeControl());
   }
 
   /** Resolves at the timeout at the latest. While a callback runs, the client stays open even after that (rule 8.5). */
@@ -93,7 +96,7 @@ export class Lifecycle {
     this.drained ??= this.drain();
     const { drained, criticalSections } = this;
     const waitForDrain = (ms: number, stop?: AbortSignal): Promise<unknown> =>
-      orTimeout(this.world, ms, drained, stop).catch(() => {});
+      new Deadline(this.world, ms, stop).race(drained).catch(() => {});
     const finish = (): void => {
       this.close();
       this.connections.closeControl();

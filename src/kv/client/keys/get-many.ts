@@ -2,7 +2,7 @@ import { KV_GET, KvStatus } from "../../gen/kv.ts";
 import type { KvReadOptions } from "../arguments/call-options.ts";
 import { keyBytes } from "../arguments/key-value-bytes.ts";
 import { consistencyOf, revisionOf } from "../arguments/read-arguments.ts";
-import { Deadline } from "../calls/deadline.ts";
+import { allowsAnotherCall, limitsWithin } from "../calls/delivery-limits.ts";
 import { hasCode } from "../calls/try-failure.ts";
 import type { ClientCore } from "../client-core.ts";
 import { type KvPair, ownPair } from "./results.ts";
@@ -35,16 +35,16 @@ export async function getMany(
 ): Promise<(KvPair | undefined)[]> {
   const [first, ...others] = keys;
   if (first === undefined) return [];
-  for (const deadline = new Deadline(core, options); ; ) {
-    const { pair, revision } = await readPair(core, first, { ...options, ...deadline.limits });
+  for (const deadline = core.deadlineOf(options); ; ) {
+    const { pair, revision } = await readPair(core, first, { ...options, ...limitsWithin(deadline) });
     // At revision 0 the store is empty. It is not read, because 0 in a request means the latest revision.
     if (revision === 0) return keys.map(() => undefined);
-    const pinned = { ...options, ...deadline.limits, revision };
+    const pinned = { ...options, ...limitsWithin(deadline), revision };
     try {
       const reads = await Promise.all(others.map((key) => readPair(core, key, pinned)));
       return [pair, ...reads.map((read) => read.pair)];
     } catch (error) {
-      const canRetry = revisionOf(options) === 0 && deadline.leftMs > 0;
+      const canRetry = revisionOf(options) === 0 && allowsAnotherCall(deadline);
       if (!canRetry || !hasCode(error, "COMPACTED", "FUTURE_REVISION")) throw error;
     }
   }

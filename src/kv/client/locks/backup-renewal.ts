@@ -1,5 +1,5 @@
+import { Deadline } from "../../platform/deadline.ts";
 import { networkMs } from "../../platform/liveness/timeouts.ts";
-import { orTimeout } from "../../platform/or-timeout.ts";
 import type { ClientCore } from "../client-core.ts";
 import { renewalTryMs } from "./keep-alive.ts";
 
@@ -26,11 +26,7 @@ export async function renewWithBackup<Result>(
   const lateMs = Math.max(tryTimeoutMs, networkMs(server.rpc, 0));
   const first = send({ timeoutMs, tryTimeoutMs: timeoutMs, isBackup: false });
   if (lateMs >= timeoutMs) return first;
-  const isPrompt = await orTimeout(
-    core.world,
-    lateMs,
-    first.then(() => true),
-  );
+  const isPrompt = await new Deadline(core.world, lateMs).race(first.then(() => true));
   if (isPrompt === true) return first;
   control.leave(server);
   return Promise.race([first, send({ timeoutMs: timeoutMs - lateMs, tryTimeoutMs, isBackup: true })]);

@@ -1,5 +1,5 @@
 import { KV_LEASE_MAX_MS, KV_LEASE_MIN_MS, type KvPutOk } from "../../gen/kv.ts";
-import { orTimeout } from "../../platform/or-timeout.ts";
+import type { Deadline } from "../../platform/deadline.ts";
 import { copyKey } from "../arguments/argument-copies.ts";
 import { ArgumentError } from "../arguments/argument-error.ts";
 import type { KvAddOptions, KvCallOptions, KvPutOptions, KvWriteOptions } from "../arguments/call-options.ts";
@@ -8,7 +8,7 @@ import { PUT_OPTIONS } from "../arguments/known-options.ts";
 import { limitsOf, millisecondsOf, throwIfAborted } from "../arguments/read-arguments.ts";
 import { mayBeApplied } from "../calls/call-failures.ts";
 import { QUEUE_SHARE } from "../calls/call-queue.ts";
-import { Deadline } from "../calls/deadline.ts";
+import { limitsWithin } from "../calls/delivery-limits.ts";
 import { failuresText } from "../calls/try-failure.ts";
 import type { ClientCore } from "../client-core.ts";
 import {
@@ -72,9 +72,11 @@ export async function putWithOptions(
   if (keepLease) return put({ keepLease });
   if (lease !== undefined) return put({ lease });
   if (ttlMs !== undefined) {
-    const deadline = new Deadline(kv.core, limits);
+    const deadline = kv.core.deadlineOf(limits);
     const bytes = write.value.length;
-    return expiringWrite(kv, { ttlMs, deadline, bytes }, (own) => put({ lease: own }, deadline.limits));
+    return expiringWrite(kv, { ttlMs, deadline, bytes }, (own) =>
+      put({ lease: own }, limitsWithin(deadline)),
+    );
   }
   if (ifExists) return put({});
   return kv.put(key, value, { ...limits, ifRevision });
@@ -145,14 +147,14 @@ async function expiringWrite<Result>(
   try {
     for (;;) {
       const lease = await leases
-        .grant(ttlMs, { ...deadline.limits, keepAlive: false, endsWithKeys: true })
+        .grant(ttlMs, { ...limitsWithin(deadline), keepAlive: false, endsWithKeys: true })
         .catch(throwAsNotApplied);
       try {
         return await write(lease);
       } catch (error) {
         const isExpired = error instanceof KvRefusedError && error.code === "GONE";
         // Revoke the lease only if the write was certainly not applied. Otherwise, revoking could delete the key early.
-        if (!isExpired && !mayBeApplied(error)) await discard(core, lease, deadline);
+        if (!isExpired && !mayBeApplied(error)) await discard(lease, deadline);
         if (!isExpired) throw error;
       }
       requireTime(deadline, ttlMs);
@@ -163,8 +165,8 @@ async function expiringWrite<Result>(
 }
 
 /** Revokes an unused lease. After the deadline, this continues in the background. */
-async function discard({ world }: ClientCore, lease: KvLease, { leftMs, signal }: Deadline): Promise<void> {
-  await orTimeout(world, leftMs, lease.end(), signal).catch(() => {});
+async function discard(lease: KvLease, deadline: Deadline): Promise<void> {
+  await deadline.race(lease.end()).catch(() => {});
 }
 
 /** Rethrows a failed lease grant as a definite failure. Even if the grant is uncertain, the write was never sent. */
@@ -198,14 +200,19 @@ export async function addExpiring(
   )
     throw new ArgumentError(`ttlMs must be between 2 seconds and 30 days; got ${ttlMs}`);
   const key = copyKey(counter);
-  const deadline = new Deadline(kv.core, options);
+  const deadline = kv.core.deadlineOf(options);
   const added = await kv.txn(options).if(key).exists().add(key, number).else().commit();
   if (added.branch === 0) return added;
   if (ttlMs === undefined) throw new KvConflictError(0);
   return expiringWrite(kv, { ttlMs, deadline, bytes: 0 }, async (lease) => {
-    const created = kv.txn(deadline.limits).if(key).isMissing().put(key, "0", { lease }).add(key, number);
+    const created = kv
+      .txn(limitsWithin(deadline))
+      .if(key)
+      .isMissing()
+      .put(key, "0", { lease })
+      .add(key, number);
     const done = await created.else().add(key, number).commit();
-    if (done.branch === 1) await discard(kv.core, lease, deadline);
+    if (done.branch === 1) await discard(lease, deadline);
     return done;
   });
 }

@@ -1,9 +1,10 @@
 import { KV_LEASE_GRANT, KV_LEASE_REVOKE, KV_LEASES, KvConsistency, KvStatus } from "../../gen/kv.ts";
+import type { Deadline } from "../../platform/deadline.ts";
 import type { KvCallOptions } from "../arguments/call-options.ts";
 import { LEASE_OPTIONS } from "../arguments/known-options.ts";
 import { checkedTtl, signalOf, throwIfAborted } from "../arguments/read-arguments.ts";
-import { Deadline } from "../calls/deadline.ts";
 import type { Delivery } from "../calls/delivery.ts";
+import { allowsAnotherCall, limitsWithin } from "../calls/delivery-limits.ts";
 import { CLEANUP_WAIT_MS } from "../calls/lifecycle.ts";
 import type { ClientCore } from "../client-core.ts";
 import type { ClientWorld } from "../client-world.ts";
@@ -74,7 +75,7 @@ export class KvLeases {
       return new KvLease(id, validMs, undefined, () => this.revoke(id));
     }
     return core.lifecycle.run(async () => {
-      for (const deadline = new Deadline(core, options); ; ) {
+      for (const deadline = core.deadlineOf(options); ; ) {
         core.lifecycle.requireOpen();
         const held = { since: now(core.world), validMs };
         // Grant the same id in each iteration, which restarts the lease's TTL or recreates the lease if it has expired.
@@ -82,7 +83,7 @@ export class KvLeases {
           lease,
           validMs,
           endsWithKeys,
-          core.controlDelivery(KV_LEASE_GRANT, deadline.limits),
+          core.controlDelivery(KV_LEASE_GRANT, limitsWithin(deadline)),
         );
         if (isFresh(core.world, held)) return this.startRenewing(id, held, true);
         requireTime(deadline, validMs);
@@ -110,9 +111,9 @@ export class KvLeases {
    */
   async keep(id: string, options: KvCallOptions = {}): Promise<KvLease | undefined> {
     const { world } = this.core;
-    for (const deadline = new Deadline(this.core, options); ; ) {
+    for (const deadline = this.core.deadlineOf(options); ; ) {
       const since = now(world);
-      const validMs = await this.renew(id, deadline.limits);
+      const validMs = await this.renew(id, limitsWithin(deadline));
       if (validMs === undefined) return undefined;
       if (isFresh(world, { since, validMs })) return this.startRenewing(id, { since, validMs }, false);
       requireTime(deadline, validMs);
@@ -234,7 +235,7 @@ export async function revokeLease(delivery: Delivery, id: string): Promise<numbe
 
 /** Throws a `KvUnavailableError` if there is no time to replace a lease that was granted too slowly. */
 export function requireTime(deadline: Deadline, ttlMs: number): void {
-  if (deadline.leftMs <= 0)
+  if (!allowsAnotherCall(deadline))
     throw new KvUnavailableError(
       `the servers responded too slowly for a TTL of ${ttlMs} ms; use a longer TTL`,
       [],

@@ -8,6 +8,7 @@ import {
   type KvLockRes,
   KvStatus,
 } from "../../gen/kv.ts";
+import { Deadline } from "../../platform/deadline.ts";
 import { lockOf } from "../../protocol/lease.ts";
 import type { KvCallOptions } from "../arguments/call-options.ts";
 import { Delivery } from "../calls/delivery.ts";
@@ -96,9 +97,9 @@ export async function leaveQueueEventually(
   ttlMs: number,
 ): Promise<unknown> {
   const { world, lifecycle } = core;
-  const endMs = world.nowMs() + ttlMs;
+  const expiry = new Deadline(world, ttlMs);
   const retryAfter = (error: unknown): void => {
-    if (!isOutage(error) || isHopeless(error) || world.nowMs() >= endMs) return;
+    if (!isOutage(error) || isHopeless(error) || expiry.hasPassed) return;
     // Unlike `after`, `every` lets a program exit that has nothing else to do.
     const stop = world.every(LEAVE_PAUSE_MS, () => {
       stop();

@@ -1,5 +1,6 @@
 import { Buffer } from "node:buffer";
 import { onAbort } from "../../../oncrpc/client/abort-watch.ts";
+import { Deadline } from "../../platform/deadline.ts";
 import type { KeySpan } from "../../protocol/procedures.ts";
 import { ArgumentError } from "../arguments/argument-error.ts";
 import type { KvCallOptions, KvRangeOptions } from "../arguments/call-options.ts";
@@ -139,13 +140,13 @@ export class KvCache<Value = Buffer> {
   async waitFor(revision: number, options: KvCallOptions = {}): Promise<void> {
     const { world } = this.store.core;
     const { signal, timeoutMs = Number.POSITIVE_INFINITY } = limitsOf(CALL_OPTIONS.check(options));
-    const endMs = world.nowMs() + timeoutMs;
+    const deadline = new Deadline(world, timeoutMs);
     checkedInteger("revision", revision);
     for (;;) {
       this.stop.signal.throwIfAborted();
       if (this.revision >= revision) return;
       throwIfAborted({ signal });
-      const leftMs = endMs - world.nowMs();
+      const { leftMs } = deadline;
       if (leftMs <= 0)
         throw new KvUnavailableError(
           `the cache did not reach revision ${revision} within ${timeoutMs} ms`,

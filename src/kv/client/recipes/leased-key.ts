@@ -7,7 +7,7 @@ import {
   KvOpKind,
   KvRelation,
 } from "../../gen/kv.ts";
-import { orTimeout } from "../../platform/or-timeout.ts";
+import { Deadline } from "../../platform/deadline.ts";
 import type { KvCallOptions } from "../arguments/call-options.ts";
 import { checkedTtl, throwIfAborted } from "../arguments/read-arguments.ts";
 import type { Job } from "../calls/job.ts";
@@ -59,7 +59,7 @@ export class LeasedKey {
     // Send the grant without the abort signal. A cancelled grant could still arrive after the lease's revocation.
     const delivery = core.controlDelivery(KV_LEASE_GRANT, { timeoutMs: limits.timeoutMs });
     this.granting = leases.create(id, this.ttlMs, false, delivery);
-    const lease = await orTimeout(core.world, TIMER_MAX_MS, this.granting, limits.signal);
+    const lease = await new Deadline(core.world, TIMER_MAX_MS, limits.signal).race(this.granting);
     throwIfAborted(limits);
     this.renewedMs = sentMs;
     core.prepareFailover();

@@ -1,5 +1,5 @@
 import { onAbort } from "../../../oncrpc/client/abort-watch.ts";
-import { orTimeout } from "../../platform/or-timeout.ts";
+import { Deadline } from "../../platform/deadline.ts";
 import { ArgumentError } from "../arguments/argument-error.ts";
 import type { KvCallOptions } from "../arguments/call-options.ts";
 import { kindOf, valueBytes } from "../arguments/key-value-bytes.ts";
@@ -79,7 +79,7 @@ export class KvRegistration<Value = Buffer> {
     } catch (error) {
       const reason = starting.signal.reason ?? error;
       starting.abort();
-      await orTimeout(store.core.world, store.core.timeoutOf(options), registration.close(), signal);
+      await new Deadline(store.core.world, store.core.timeoutOf(options), signal).race(registration.close());
       throw reason;
     } finally {
       starting.abort();
@@ -167,7 +167,7 @@ export class KvRegistration<Value = Buffer> {
     const waitMs = Math.min(this.leased.ttlMs + EXPIRY_MARGIN_MS, TIMER_MAX_MS);
     let before = await this.readExpiry(limits);
     const freed = this.waitUntilFree(limits).then(() => true);
-    while (!(await orTimeout(core.world, waitMs, freed))) {
+    while (!(await new Deadline(core.world, waitMs).race(freed))) {
       const after = await this.readExpiry(limits);
       if (after !== undefined && before !== undefined && !mayBeExpiring(before, after))
         throw new KvTakenError(`the key ${this.name} still has another owner: ${this.conflictText(after)}`);
@@ -281,7 +281,9 @@ export class KvRegistration<Value = Buffer> {
       const waitMs = Math.max(found.leftMs - takeoverMs, STANDBY_MIN_MS);
       const waiting = core.lifecycle.controller(this.signal);
       const changed = this.nextChange(found.revision, { signal: waiting.signal });
-      await orTimeout(core.world, Math.min(waitMs, TIMER_MAX_MS), changed).finally(() => waiting.abort());
+      await new Deadline(core.world, Math.min(waitMs, TIMER_MAX_MS))
+        .race(changed)
+        .finally(() => waiting.abort());
     }
   }
 

@@ -1,4 +1,4 @@
-import { orTimeout } from "../../platform/or-timeout.ts";
+import { Deadline } from "../../platform/deadline.ts";
 import type { KvCallOptions } from "../arguments/call-options.ts";
 import { throwIfAborted } from "../arguments/read-arguments.ts";
 import { AFTER_UNCERTAIN_ATTEMPT, hasCode } from "../calls/try-failure.ts";
@@ -145,7 +145,7 @@ class Updater {
     this.turn = this.shared.queues.join(name);
     // The wait is limited, so that a callback that hangs does not block other updates.
     const timeoutMs = core.timeoutOf(this.limits());
-    const inherited = await orTimeout(core.world, timeoutMs, this.turn.ready, this.options.signal);
+    const inherited = await new Deadline(core.world, timeoutMs, this.options.signal).race(this.turn.ready);
     // Reuse the keys that the previous update in the queue has read, unless they are older than this update's own
     // reads. Older keys could lack writes that had completed before this update began.
     if (inherited !== undefined && inherited.revision >= (this.snapshot?.revision ?? revision))

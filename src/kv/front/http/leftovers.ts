@@ -1,4 +1,7 @@
 /** Undoes or reports the first step of a request whose later step has failed. */
+
+import { Deadline } from "../../platform/deadline.ts";
+import { sleep } from "../../platform/sleep.ts";
 import { realClock } from "../real-ports.ts";
 import { Problem, problemOf } from "./problem.ts";
 import type { ApiRequest } from "./route.ts";
@@ -62,13 +65,13 @@ async function retry<Result>(
   pauseMs: number,
   limitMs: number,
 ): Promise<Result> {
-  const endMs = realClock.nowMs() + limitMs;
+  const deadline = new Deadline(realClock, limitMs);
   for (;;) {
     try {
       return await call();
     } catch (error) {
-      if (!shouldRetry(error) || realClock.nowMs() >= endMs) throw error;
+      if (!shouldRetry(error) || deadline.hasPassed) throw error;
     }
-    await new Promise<void>((resolve) => realClock.after(pauseMs, resolve));
+    await sleep(realClock, pauseMs);
   }
 }

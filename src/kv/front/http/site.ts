@@ -1,4 +1,5 @@
 import type { X509Certificate } from "node:crypto";
+import { Deadline } from "../../platform/deadline.ts";
 import type { Clock } from "../../platform/ports.ts";
 import { ClusterWatch } from "../monitor/cluster-watch.ts";
 import { expose } from "../monitor/exposition.ts";
@@ -129,11 +130,10 @@ export class Site implements HttpSite {
   }
 
   /** Returns why the server is not ready, or undefined if its disk responds and a linearizable read succeeds. */
-  private problem(): Promise<string | undefined> {
-    return new Promise((resolve, reject) => {
-      const late = `a read did not complete within ${READY_WITHIN_MS} ms; check that a majority of the servers is running, and that this server's disk is not full`;
-      const cancel = this.clock.after(READY_WITHIN_MS, () => resolve(late));
-      this.monitor!.read().then(resolve, reject).finally(cancel);
-    });
+  private async problem(): Promise<string | undefined> {
+    const read = this.monitor!.read().then((problem) => ({ problem }));
+    const outcome = await new Deadline(this.clock, READY_WITHIN_MS).race(read);
+    if (outcome !== undefined) return outcome.problem;
+    return `a read did not complete within ${READY_WITHIN_MS} ms; check that a majority of the servers is running, and that this server's disk is not full`;
   }
 }

@@ -2,7 +2,7 @@ import type { IncomingHttpHeaders } from "node:http";
 import { changeJson } from "../../client/keys/json-views.ts";
 import { type KvBatch, type KvWatchOptions, WAIT_MS } from "../../client/watches/watch.ts";
 import { KV_WAIT_MAX_MS } from "../../gen/kv.ts";
-import { orTimeout } from "../../platform/or-timeout.ts";
+import { Deadline } from "../../platform/deadline.ts";
 import { realClock } from "../real-ports.ts";
 import { Problem, problemOf } from "./problem.ts";
 import { encodedReply, type Reply } from "./reply.ts";
@@ -44,7 +44,7 @@ async function firstPage<Encoded extends object>(
 ): Promise<Encoded> {
   const first = reader.next();
   // Time out only if the watch is not established. An established watch is merely queued for CPU time or memory.
-  if ((await orTimeout(realClock, timeoutMs, first)) === undefined && !reader.isEstablished)
+  if ((await new Deadline(realClock, timeoutMs).race(first)) === undefined && !reader.isEstablished)
     throw new Problem("UNAVAILABLE", "this server cannot serve watches at the moment; try another server");
   return first;
 }
@@ -52,7 +52,7 @@ async function firstPage<Encoded extends object>(
 /** Serves a long poll. It responds with the first page of changes, or with no changes when the wait expires. */
 async function poll(request: ApiRequest): Promise<Reply> {
   const { query } = request;
-  const endMs = realClock.nowMs() + (query.integer("waitMs", 0, KV_WAIT_MAX_MS) ?? DEFAULT_WAIT_MS);
+  const deadline = new Deadline(realClock, query.integer("waitMs", 0, KV_WAIT_MAX_MS) ?? DEFAULT_WAIT_MS);
   const hasValues = query.flag("values", true);
   const reader = new WatchReader(request, await watchOptions(request), (batches) => {
     const changes = batches.flatMap((batch) => changesJson(batch, hasValues));
@@ -64,11 +64,7 @@ async function poll(request: ApiRequest): Promise<Reply> {
   });
   let page = await firstPage(reader, request.timeoutMs);
   while (!page.hasChanges) {
-    const next = await orTimeout(
-      realClock,
-      endMs - realClock.nowMs(),
-      reader.next(() => storeWaitMs(endMs)),
-    );
+    const next = await deadline.race(reader.next(() => storeWaitMs(deadline)));
     if (next === undefined) break;
     page = next;
   }
@@ -80,8 +76,8 @@ async function poll(request: ApiRequest): Promise<Reply> {
  * waits get shorter towards the end of the poll, so that it returns a recent position. They are powers of two, because
  * only polls with equal waits share a call.
  */
-function storeWaitMs(endMs: number): number {
-  const remainingMs = Math.max(endMs - realClock.nowMs() - SHORTEST_WAIT_MS, SHORTEST_WAIT_MS);
+function storeWaitMs({ leftMs }: Deadline): number {
+  const remainingMs = Math.max(leftMs - SHORTEST_WAIT_MS, SHORTEST_WAIT_MS);
   return Math.min(WAIT_MS, 2 ** Math.floor(Math.log2(remainingMs)));
 }
 

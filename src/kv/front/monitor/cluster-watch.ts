@@ -2,7 +2,7 @@ import { logFor } from "../../../base/debug-log.ts";
 import { failureOfError } from "../../client/calls/try-failure.ts";
 import { KvUnavailableError } from "../../client/errors.ts";
 import { type KvLine, type KvMetric, type KvSeat, KvV1Client } from "../../gen/kv.ts";
-import { distantTimeout } from "../../platform/liveness/distant-timeout.ts";
+import { distantTimeout } from "../../platform/liveness/timeouts.ts";
 import type { Clock, Link } from "../../platform/ports.ts";
 import type { MemberView } from "../diagnosis/cluster-view.ts";
 import { type Figures, figuresBetween } from "./figures.ts";

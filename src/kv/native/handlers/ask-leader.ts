@@ -3,6 +3,7 @@ import type { Raft } from "../../../raft/index.ts";
 import { decodeXdr, encodeXdr } from "../../../xdr/index.ts";
 import { KvStatus } from "../../gen/kv.ts";
 import type { Clock } from "../../platform/ports.ts";
+import { sleep } from "../../platform/sleep.ts";
 import { refusal } from "../../protocol/refusal.ts";
 import type { LeaderLine } from "../node/peers/leader-line.ts";
 import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
@@ -48,9 +49,7 @@ export async function askLeader<Args, Res extends { readonly result: { readonly 
         ? await answer(deadlineMs)
         : await forwardToLeader(parts, procedure, args, leftMs + FORWARD_SLACK_MS);
     if (res !== null) return res;
-    await new Promise<void>((resolve) => {
-      clock.after(RETRY_MS, resolve);
-    });
+    await sleep(clock, RETRY_MS);
   } while (clock.nowMs() < deadlineMs);
   const result = refusal(wasAsked ? otherwise : KvStatus.KV_UNAVAILABLE);
   return { header: answerHeader(parts), result } as unknown as Res;

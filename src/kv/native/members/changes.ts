@@ -16,7 +16,9 @@ import {
   RaftStanding,
   RaftStatus,
 } from "../../gen/raft.ts";
+import { Deadline } from "../../platform/deadline.ts";
 import type { Clock } from "../../platform/ports.ts";
+import { sleep } from "../../platform/sleep.ts";
 import { CatchUp } from "./catch-up.ts";
 import { decodeConfiguration, encodeConfiguration, memberOf, withChangedMember } from "./cluster.ts";
 import type { Membership, Refusal } from "./membership.ts";
@@ -128,8 +130,8 @@ export class MemberChanges {
    */
   async readmit(args: RaftReadmitArgs): Promise<RaftReadmitOk | Refusal | null> {
     const { raft, membership, clock } = this.parts;
-    const deadlineMs = clock.nowMs() + READMISSION_WAIT_MS;
-    while (raft.role === "leader" && !this.isStopped && clock.nowMs() < deadlineMs) {
+    const deadline = new Deadline(clock, READMISSION_WAIT_MS);
+    while (raft.role === "leader" && !this.isStopped && !deadline.hasPassed) {
       const placed = raft.configuration;
       const configuration = decodeConfiguration(placed.data);
       const seat = memberOf(configuration, args.server);
@@ -210,13 +212,13 @@ export class MemberChanges {
       );
     }
     const freshIndex = raft.status().lastIndex + 1;
-    const deadlineMs = clock.nowMs() + LAG_WAIT_MS;
+    const deadline = new Deadline(clock, LAG_WAIT_MS);
     for (;;) {
       const danger = dangerOfReadmitting(server, this.situationIn(configuration, freshIndex));
       if (danger === null) return null;
       const dangerIgnoringLag = dangerOfReadmitting(server, this.situationIn(configuration, 0));
       if (dangerIgnoringLag !== null) return notNow(dangerIgnoringLag);
-      if (raft.role !== "leader" || this.isStopped || clock.nowMs() >= deadlineMs) return notNow(danger);
+      if (raft.role !== "leader" || this.isStopped || deadline.hasPassed) return notNow(danger);
       await this.probeDisks(freshIndex);
     }
   }
@@ -309,9 +311,7 @@ export class MemberChanges {
   }
 
   private pause(): Promise<void> {
-    return new Promise((resolve) => {
-      this.parts.clock.after(POLL_MS, resolve);
-    });
+    return sleep(this.parts.clock, POLL_MS);
   }
 }
 

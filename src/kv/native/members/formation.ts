@@ -3,6 +3,7 @@ import type { RaftCluster, RaftHelloArgs, RaftHelloRes } from "../../gen/raft.ts
 import { failureReason } from "../../platform/liveness/failure-reason.ts";
 import type { Clock } from "../../platform/ports.ts";
 import { KvServerError } from "../../platform/server-error.ts";
+import { sleep } from "../../platform/sleep.ts";
 import { type Agreement, agreeOnMembers, introduce, type Newcomer } from "./agreement.ts";
 
 /** Calls RAFT_HELLO at an address. Rejects if no server responds. */
@@ -81,9 +82,10 @@ export class Formation {
         this.options.onExcluded?.(agreement.message);
       await this.askAll();
       const { kind } = this.decide();
-      if (kind === "waiting") await this.pause(round <= QUICK_ROUNDS ? QUICK_RETRY_MS : this.options.retryMs);
+      if (kind === "waiting")
+        await sleep(this.options.clock, round <= QUICK_ROUNDS ? QUICK_RETRY_MS : this.options.retryMs);
       // Retry less often, because each call from a non-member costs the cluster a quorum check.
-      if (kind === "excluded") await this.pause(EXCLUDED_RETRY_MS);
+      if (kind === "excluded") await sleep(this.options.clock, EXCLUDED_RETRY_MS);
     }
     return null;
   }
@@ -126,12 +128,6 @@ export class Formation {
     this.options.onWaiting(
       forAddresses.map((address) => ({ address, reason: problem ?? this.failures.get(address) })),
     );
-  }
-
-  private pause(delayMs: number): Promise<void> {
-    return new Promise((resolve) => {
-      this.options.clock.after(delayMs, resolve);
-    });
   }
 }
 

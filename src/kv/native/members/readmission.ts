@@ -8,6 +8,7 @@ import {
 } from "../../gen/raft.ts";
 import type { Clock, Disk, Link, Network } from "../../platform/ports.ts";
 import { KvServerError } from "../../platform/server-error.ts";
+import { sleep } from "../../platform/sleep.ts";
 import type { Log } from "../log/log.ts";
 import { type Identity, removedError, settleIdentity } from "./identity.ts";
 
@@ -61,9 +62,7 @@ export class Readmission {
       while (!this.isStopped) {
         const ok = await firstOf([...this.links].map(([address, link]) => this.ask(address, link)));
         if (ok !== null) return ok;
-        await new Promise<void>((resolve) => {
-          clock.after(RETRY_MS, resolve);
-        });
+        await sleep(clock, RETRY_MS);
       }
       return null;
     } finally {

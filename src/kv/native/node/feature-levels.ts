@@ -4,6 +4,7 @@ import { encodeXdr, uint32Codec } from "../../../xdr/index.ts";
 import { RaftStanding } from "../../gen/raft.ts";
 import type { Clock } from "../../platform/ports.ts";
 import { KvServerError } from "../../platform/server-error.ts";
+import { sleep } from "../../platform/sleep.ts";
 import type { Membership } from "../members/membership.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 
@@ -118,9 +119,7 @@ export class FeatureLevels {
         if (result.outcome === "accepted") proposedIn = result.term;
         wake();
       }
-      await new Promise<void>((resolve) => {
-        clock.after(POLL_MS, resolve);
-      });
+      await sleep(clock, POLL_MS);
     }
     return undefined;
   }

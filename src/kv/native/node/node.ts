@@ -20,7 +20,9 @@ import {
 } from "../../../raft/index.ts";
 import type { Raft } from "../../../raft/raft.ts";
 import type { Term } from "../../../raft/types.ts";
+import { Deadline } from "../../platform/deadline.ts";
 import type { Clock } from "../../platform/ports.ts";
+import { sleep } from "../../platform/sleep.ts";
 import type { HealthCause } from "../../protocol/health.ts";
 import { EntriesGoneError } from "../log/errors.ts";
 import type { Log } from "../log/log.ts";
@@ -260,12 +262,10 @@ export class Node {
     const { raft, clock, peers } = this.parts;
     if (raft.role !== "leader") return;
     const networkMs = HAND_OVER_ROUND_TRIPS * peers.longestRoundTripMs(raft.configuration.voters);
-    const deadlineMs = clock.nowMs() + timeoutMs + networkMs;
+    const deadline = new Deadline(clock, timeoutMs + networkMs);
     while (raft.role === "leader" || raft.leader === 0) {
-      if (clock.nowMs() >= deadlineMs || !this.tryHandOver()) return;
-      await new Promise<void>((resolve) => {
-        clock.after(TICK_MS, resolve);
-      });
+      if (deadline.hasPassed || !this.tryHandOver()) return;
+      await sleep(clock, TICK_MS);
     }
   }
 

@@ -1,5 +1,6 @@
 import type { DataHoldings } from "../../front/monitor/families.ts";
 import { realClock } from "../../front/real-ports.ts";
+import { Deadline } from "../../platform/deadline.ts";
 import type { Clock } from "../../platform/ports.ts";
 import { type DataDirectory, STORE_FILE } from "./data-directory.ts";
 import type { DiskWatchdog } from "./disk-watchdog.ts";
@@ -33,10 +34,8 @@ export function recent<T>(
     const next = running;
     next.catch(() => {});
     if (clock.nowMs() - last.atMs < RECENT_MS) return last.value;
-    return new Promise((resolve, reject) => {
-      const cancel = clock.after(MEASURE_WAIT_MS, () => resolve(last.value));
-      next.then(resolve, reject).finally(cancel);
-    });
+    await new Deadline(clock, MEASURE_WAIT_MS).race(next);
+    return last.value;
   };
 }
 

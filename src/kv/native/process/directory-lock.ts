@@ -14,7 +14,9 @@ import { connect, type Server } from "node:net";
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { HAS_LOCK_SOCKETS, listenAt, SOCKET_PATH_MAX } from "../../../base/os/lock-sockets.ts";
+import { processClock } from "../../platform/process-clock.ts";
 import { KvServerError } from "../../platform/server-error.ts";
+import { sleep } from "../../platform/sleep.ts";
 
 /** Matches the socket names of the processes that hold the lock or are trying to acquire it. */
 const NAME = /^lock-[0-9a-f]{8}$/;
@@ -95,7 +97,7 @@ export class DirectoryLock {
       await this.release();
       const owner = rivals.find((rival) => rival.isOwner);
       if (owner !== undefined) throw inUse(directory, owner.processId);
-      await new Promise((resolve) => setTimeout(resolve, Math.random() * PAUSE_MS));
+      await sleep(processClock, Math.random() * PAUSE_MS);
     }
     throw new KvServerError("IN_USE", `several servers are being started on ${directory} at once`);
   }

@@ -9,6 +9,7 @@ import type { Raft, ServerId } from "../../../raft/index.ts";
 import { decodeXdr, XdrError } from "../../../xdr/index.ts";
 import type { RaftSnapshotOpenOk, RaftSnapshotReadOk } from "../../gen/raft.ts";
 import type { Clock } from "../../platform/ports.ts";
+import { sleep } from "../../platform/sleep.ts";
 import { type Item, itemCodec } from "../state/section.ts";
 import { CheckpointError, SnapshotError } from "../store/format/errors.ts";
 import type { MissingHistory } from "../store/format/record-chain.ts";
@@ -228,7 +229,7 @@ export class SnapshotFetcher {
       const beganMs = this.parts.clock.nowMs();
       await incoming.addRecords(records);
       const tookMs = this.parts.clock.nowMs() - beganMs;
-      if (tookMs > SLOW_WRITE_MS) await this.rest(Math.min(tookMs, REST_MAX_MS));
+      if (tookMs > SLOW_WRITE_MS) await sleep(this.parts.clock, Math.min(tookMs, REST_MAX_MS));
     }
   }
 
@@ -277,10 +278,6 @@ export class SnapshotFetcher {
       this.abandon = () => reject(new AbandonedError());
       answer.then(resolve, (cause: unknown) => reject(new NoAnswerError("no answer", { cause })));
     });
-  }
-
-  private rest(ms: number): Promise<void> {
-    return new Promise((resolve) => this.parts.clock.after(ms, resolve));
   }
 
   private pause(): Promise<void> {

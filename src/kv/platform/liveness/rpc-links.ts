@@ -1,6 +1,6 @@
 import { RpcClient, type RpcClientOptions } from "../../../oncrpc/client/client.ts";
 import type { ClientTransport } from "../../../oncrpc/stream/byte-stream.ts";
-import type { Clock } from "../ports.ts";
+import { processClock } from "../process-clock.ts";
 import { PeerPath } from "./peer-path.ts";
 import {
   type LivenessClock,
@@ -11,18 +11,6 @@ import {
 
 /** The timeout for each round trip of connecting. It allows for one lost SYN, which TCP repeats after a second. */
 export const CONNECT_STEP_TIMEOUT_MS = 2_000;
-
-export const processClock: LivenessClock & Pick<Clock, "after"> = {
-  nowMs: () => performance.now(),
-  after(delayMs, callback) {
-    const timer = setTimeout(callback, delayMs);
-    return () => clearTimeout(timer);
-  },
-  every(periodMs, check) {
-    const timer = setInterval(check, periodMs).unref();
-    return () => clearInterval(timer);
-  },
-};
 
 /** Creates watched links over real transports. Links to the same server share what they learn about it. */
 export class RpcLinks {

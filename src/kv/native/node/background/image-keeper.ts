@@ -1,5 +1,6 @@
 import { logFor } from "../../../../base/debug-log.ts";
 import type { Clock, Disk, DiskFile } from "../../../platform/ports.ts";
+import { sleep } from "../../../platform/sleep.ts";
 import type { HashKey } from "../../store/index/key-hash.ts";
 import { type KeyImage, readKeyImage } from "../../store/index/key-image.ts";
 import type { MvccStore } from "../../store/mvcc-store.ts";
@@ -155,9 +156,7 @@ export class ImageKeeper {
 
   private pause(): Promise<void> {
     if (this.isStopped) return Promise.reject(new Error("the server is stopping"));
-    return new Promise((resolve) => {
-      this.parts.clock.after(PAUSE_MS, resolve);
-    });
+    return sleep(this.parts.clock, PAUSE_MS);
   }
 }
 

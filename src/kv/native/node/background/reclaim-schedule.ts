@@ -1,6 +1,7 @@
 import { logFor } from "../../../../base/debug-log.ts";
 import { shortageOf } from "../../../../base/shortage.ts";
 import type { Clock } from "../../../platform/ports.ts";
+import { sleep } from "../../../platform/sleep.ts";
 import type { StateMachine } from "../../state/state-machine.ts";
 import { CleaningPace } from "./cleaning-pace.ts";
 import type { ImageKeeper } from "./image-keeper.ts";
@@ -120,11 +121,7 @@ export class ReclaimSchedule {
 
   private async shrink(): Promise<void> {
     const pause = (): Promise<void> =>
-      this.mustStop()
-        ? Promise.reject(new ShrinkingEndedError())
-        : new Promise((resolve) => {
-            this.parts.clock.after(SHRINK_PAUSE_MS, resolve);
-          });
+      this.mustStop() ? Promise.reject(new ShrinkingEndedError()) : sleep(this.parts.clock, SHRINK_PAUSE_MS);
     try {
       if (await this.parts.machine.store.reclaimer.shrink(pause)) debug("the store's file was made smaller");
     } catch (error) {
