@@ -149,6 +149,10 @@ test("arrows between modules point one way: base, xdr ← oncrpc ← kv ← cli,
 /** Of `src/kv/native/store/index/arena.ts` it is `store/index`; of `src/kv/platform/ports.ts` and of generated files nothing. */
 const folderOf = (path: string): string => /^src\/\w+\/(?!gen\/)(.+)\//.exec(path)?.[1] ?? "";
 
+/** A `policy.ts` serves its own folder and all folders below it. */
+const isPolicyFor = (target: string, path: string): boolean =>
+  target.endsWith("/policy.ts") && path.startsWith(target.slice(0, -"policy.ts".length));
+
 test("a folder of a module imports only the folders on its list", () => {
   const wrong = SOURCES.filter(({ path }) => !path.endsWith("/index.ts")).flatMap((file) => {
     const folders = FOLDERS[moduleOf(file.path)];
@@ -157,6 +161,7 @@ test("a folder of a module imports only the folders on its list", () => {
     assert.ok(own === "" || own in folders, `${file.path}: FOLDERS does not have this folder`);
     return importsOf(file)
       .filter((target) => moduleOf(target) === moduleOf(file.path))
+      .filter((target) => !isPolicyFor(target, file.path))
       .filter((target) => !["", own, ...(folders[own] ?? [])].includes(folderOf(target)))
       .map((target) => `${file.path} imports ${target}`);
   });

@@ -3,7 +3,7 @@ import { errnoOf } from "../base/system-error.ts";
 import { processClock } from "../kv/platform/process-clock.ts";
 import { sleep } from "../kv/platform/sleep.ts";
 
-const RETRY_MS = 20;
+const LOCK_RETRY_MS = 20;
 /** The age at which a lock file is assumed to have been left behind by a killed process. */
 const ABANDONED_MS = 30_000;
 
@@ -33,6 +33,6 @@ async function acquire(lock: string): Promise<boolean> {
     } catch (error) {
       if (errnoOf(error) !== "EEXIST") return false;
     }
-    await sleep(processClock, RETRY_MS);
+    await sleep(processClock, LOCK_RETRY_MS);
   }
 }

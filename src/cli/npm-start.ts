@@ -21,7 +21,7 @@ const PORTS = [9001, 9002, 9003] as const;
 const HTTP_PORT_STEP = 100;
 const BIN = join(dirname(fileURLToPath(import.meta.url)), "..", "..", "bin");
 const END_WITH_PARENT = new URL("./end-with-parent.js", import.meta.url).href;
-const POLL_MS = 50;
+const LEADER_POLL_MS = 50;
 const PARENT_POLL_MS = 1_000;
 
 interface Server {
@@ -99,7 +99,7 @@ async function formed(servers: readonly Server[]): Promise<boolean> {
   while (servers.every((server) => server.process.exitCode === null && server.process.signalCode === null)) {
     const leaders = await Promise.all(servers.map((server) => askForLeader(server.port)));
     if (leaders[0] !== 0 && leaders.every((leader) => leader === leaders[0])) return true;
-    await sleep(processClock, POLL_MS);
+    await sleep(processClock, LEADER_POLL_MS);
   }
   return false;
 }

@@ -1,5 +1,6 @@
 /** Checks the names and types of options, and converts options to flags. `kv_server` checks the flags' values. */
 import { inspect } from "node:util";
+import { TIMER_MAX_MS } from "../base/timer-delay.ts";
 import { RAFT_MEMBERS_MAX } from "../kv/gen/raft.ts";
 import { EmbeddedServerError } from "./errors.ts";
 import type { ClusterOptions, CommonOptions, ServerOptions } from "./options.ts";
@@ -60,7 +61,7 @@ export const CLUSTER_OPTIONS: OptionTypes<ClusterOptions> = {
   ...COMMON_OPTIONS,
 };
 
-export const LEADER_OPTIONS: OptionTypes<{ timeoutMs: number }> = { timeoutMs: integerUpTo(2 ** 31 - 1) };
+export const LEADER_OPTIONS: OptionTypes<{ timeoutMs: number }> = { timeoutMs: integerUpTo(TIMER_MAX_MS) };
 
 export const SERVER_OPTIONS: OptionTypes<ServerOptions> = {
   id: {

@@ -1,7 +1,7 @@
 import { contain, warn } from "./contain.ts";
 
 /** The least time between two reports with the same cause, because any peer can trigger them. */
-const INTERVAL_MS = 60_000;
+const REPORT_INTERVAL_MS = 60_000;
 
 /** A call that a server could not read, start or answer. */
 export interface DroppedCall {
@@ -73,7 +73,7 @@ export function droppedCallReporter(hook: OnDroppedCall = warnOfDroppedCall): On
   const reportedAtMs = new Map<DroppedCall["cause"], number>();
   return (call) => {
     const nowMs = performance.now();
-    if (nowMs - (reportedAtMs.get(call.cause) ?? -Infinity) < INTERVAL_MS) return;
+    if (nowMs - (reportedAtMs.get(call.cause) ?? -Infinity) < REPORT_INTERVAL_MS) return;
     reportedAtMs.set(call.cause, nowMs);
     contain(
       () => hook(call),

@@ -9,7 +9,7 @@ const FLAGS =
   constants.O_WRONLY | constants.O_APPEND | constants.O_CREAT | constants.O_NONBLOCK | constants.O_NOCTTY;
 /** How much is buffered for a slow or full disk before lines are dropped. */
 const WAITING_MAX = 16 << 20;
-const RETRY_MS = { pipe: 10, disk: 1_000 };
+const WRITE_RETRY_MS = { pipe: 10, disk: 1_000 };
 const NOTHING = Buffer.alloc(0);
 
 /** The paths that mean a standard stream. Under systemd, those streams are sockets, which cannot be opened by path. */
@@ -122,7 +122,7 @@ export class AuditFile {
   private failed(error: Error): void {
     const isSlow = errnoOf(error) === "EAGAIN";
     if (!isSlow) this.reportProblem(describeSystemError(error));
-    this.retry = setTimeout(() => this.write(), isSlow ? RETRY_MS.pipe : RETRY_MS.disk).unref();
+    this.retry = setTimeout(() => this.write(), isSlow ? WRITE_RETRY_MS.pipe : WRITE_RETRY_MS.disk).unref();
   }
 
   private reopenIfRotated(): void {

@@ -25,6 +25,7 @@ import { AuditFile } from "./audit-file.ts";
 
 /** How long a stopping server waits for pending audit log lines to be written. */
 const CLOSING_MS = 1_000;
+const CLOSING_POLL_MS = 5;
 const STATUS_NAMES = new Map(
   Object.entries(KvStatus).map(([name, status]) => [status, name.slice("KV_".length)]),
 );
@@ -107,7 +108,7 @@ export class Audit implements Guard {
   async close(): Promise<void> {
     const deadline = new Deadline(processClock, CLOSING_MS);
     while ((this.unfinished.size > 0 || !this.file.isFlushed) && !deadline.hasPassed)
-      await sleep(processClock, 5);
+      await sleep(processClock, CLOSING_POLL_MS);
   }
 
   private write({ unknown, ...line }: EffectFields): void {

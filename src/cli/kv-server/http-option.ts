@@ -5,11 +5,13 @@ import type { HttpApi } from "../../kv/front/http/api.ts";
 import type { HttpDenial } from "../../kv/front/http/server.ts";
 import type { Site } from "../../kv/front/http/site.ts";
 import { openFilesLimit } from "../../kv/front/open-files.ts";
+import { SITE_CONNECTIONS_LIMIT } from "../../kv/front/policy.ts";
 import { realClock } from "../../kv/front/real-ports.ts";
 import type { ServerEvent } from "../../kv/native/process/events.ts";
 import { CertificateDirectory } from "../../kv/platform/certs/directory.ts";
 import { KvServerError } from "../../kv/platform/server-error.ts";
 import { formatAddress, type HostPort, parseAddress, RpcAddressError } from "../../oncrpc/index.ts";
+import { HTTP_FILES_SHARE } from "../policy.ts";
 import type { ServerFlags } from "./server-options.ts";
 
 /** The values of `--http` and its related flags. */
@@ -108,16 +110,14 @@ export async function openSite(
   return site;
 }
 
-/** The lowest limit on HTTP connections. It equals the limit of a server that has only the status page. */
-const CONNECTIONS_MIN = 64;
-/** HTTP's share of the open file limit. The rest is for RPC connections and the server's data. */
-const FILES_SHARE = 1 / 3;
-
 /** Creates the HTTP API, with `wanted` (`--max-connections`) connections if the open file limit allows it. */
 export async function newApi(wanted: number, onEvent: (event: ServerEvent) => void): Promise<HttpApi> {
   const { HttpApi } = await import("../../kv/front/http/api.ts");
   const openFiles = openFilesLimit();
-  const connections = Math.max(CONNECTIONS_MIN, Math.min(wanted, Math.floor(openFiles * FILES_SHARE)));
+  const connections = Math.max(
+    SITE_CONNECTIONS_LIMIT,
+    Math.min(wanted, Math.floor(openFiles * HTTP_FILES_SHARE)),
+  );
   if (connections < wanted) onEvent({ kind: "fewerConnections", connections, openFiles, isHttp: true });
   return new HttpApi(connections);
 }

@@ -10,6 +10,7 @@ import { ARENA_LIMIT_BYTES } from "../../kv/native/store/index/ref.ts";
 import { KvServerError } from "../../kv/platform/server-error.ts";
 import { integerParser, parseCommandLine } from "../command-line.ts";
 import { endWithHelpReader } from "../help-output.ts";
+import { DEFAULT_HEARTBEAT_MS, DEFAULT_LOG_RETAIN_MIB, DEFAULT_REQUEST_TIMEOUT_MS } from "../policy.ts";
 import { usageText, withSuggestion } from "../usage-text.ts";
 import { certsOption } from "./certs-option.ts";
 import { addEtcdFlags, requireFlagsOf } from "./etcd-options.ts";
@@ -22,8 +23,6 @@ import { gatewayOptions, type ServerFlags, serverOptions } from "./server-option
 
 const CONNECTIONS_MAX = 65_535;
 const KEY_MEMORY_MIB_MAX = ARENA_LIMIT_BYTES / 2 ** 20;
-/** The default of `--log-retain-mib`. It covers minutes of writes, so a restarted server needs no snapshot. */
-const LOG_RETAIN_MIB = 256;
 const LOG_RETAIN_MIB_MAX = 1 << 20;
 const DISK_RESERVE_MIB_MAX = 1 << 20;
 
@@ -145,7 +144,7 @@ function addLimits(program: Command): Command {
       "--heartbeat-ms <number>",
       "interval between an idle leader's heartbeats",
       integerParser(10, 60_000),
-      100,
+      DEFAULT_HEARTBEAT_MS,
     )
     .option(
       "--election-timeout-ms <number>",
@@ -156,7 +155,7 @@ function addLimits(program: Command): Command {
       "--request-timeout-ms <number>",
       "maximum time to respond to a request",
       integerParser(10, 600_000),
-      3_000,
+      DEFAULT_REQUEST_TIMEOUT_MS,
     )
     .option(
       "--max-connections <number>",
@@ -174,7 +173,7 @@ function addLimits(program: Command): Command {
       "--log-retain-mib <number>",
       "MiB of log to keep for a server that is down; a server that falls further behind receives a snapshot",
       integerParser(1, LOG_RETAIN_MIB_MAX),
-      LOG_RETAIN_MIB,
+      DEFAULT_LOG_RETAIN_MIB,
     )
     .option(
       "--key-memory-mib <number>",

@@ -12,15 +12,11 @@ import type { KvServerOptions } from "../../kv/native/process/server.ts";
 import type { StoredSnapshotFile } from "../../kv/native/snapshot-file/reader.ts";
 import { KvServerError } from "../../kv/platform/server-error.ts";
 import { formatAddress, parseAddress, RpcAddressError } from "../../oncrpc/index.ts";
+import { DEFAULT_ELECTION_TIMEOUT_MS, RANGE_BYTES } from "../policy.ts";
 import { usageText } from "../usage-text.ts";
 import { type EtcdFlags, etcdOptions } from "./etcd-options.ts";
 import { parseJoinList, parsePeerList } from "./peer-list.ts";
 import type { LogFormat } from "./server-log.ts";
-
-/** The most key and value bytes in one KV_RANGE response. This is well below the size limit of an RPC record. */
-const RANGE_BYTES = 1 << 20;
-/** The election timeout without `--election-timeout-ms`. The failure detector usually acts sooner. */
-const ELECTION_TIMEOUT_MS = 1_000;
 
 /** The parsed flags of `kv_server`. `program.ts` describes each flag. */
 export interface ServerFlags extends EtcdFlags {
@@ -61,7 +57,7 @@ export interface ServerFlags extends EtcdFlags {
  * @throws KvServerError `USAGE`
  */
 export function serverOptions(flags: ServerFlags): Omit<KvServerOptions, "onEvent"> {
-  const { host, heartbeatMs, electionTimeoutMs = ELECTION_TIMEOUT_MS } = flags;
+  const { host, heartbeatMs, electionTimeoutMs = DEFAULT_ELECTION_TIMEOUT_MS } = flags;
   const given = required("--id <number>", flags.id);
   const port = required("--port <number>", flags.port);
   if (electionTimeoutMs < 2 * heartbeatMs)

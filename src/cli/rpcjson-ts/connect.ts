@@ -18,6 +18,7 @@ import {
   tlsTransport,
   unixTransport,
 } from "../../oncrpc/index.ts";
+import { UDP_MESSAGE_MAX } from "../../oncrpc/udp/udp-socket.ts";
 import type { XdrReaderOptions } from "../../xdr/index.ts";
 import { Exit, Failure } from "./failure.ts";
 
@@ -52,7 +53,6 @@ export interface Connection {
 const UNIX = "unix:";
 /** The placeholder for an omitted port, which is then looked up with rpcbind. */
 const BY_RPCBIND = -1;
-const UDP_MESSAGE_MAX = 65_507;
 
 /** Creates a client for `server`, which is `HOST:PORT`, `unix:PATH`, or `HOST` to look up the port with rpcbind. */
 export async function connect(

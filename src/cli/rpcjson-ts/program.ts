@@ -5,6 +5,7 @@
 import { writeSync } from "node:fs";
 import { Command, CommanderError, Option } from "commander";
 import { describeSystemError, isReaderGone } from "../../base/system-error.ts";
+import { TIMER_MAX_MS } from "../../base/timer-delay.ts";
 import { SOFTWARE } from "../../base/version.ts";
 import { DEPTH_MAX } from "../../json/containers.ts";
 import { SchemaError } from "../../json/index.ts";
@@ -145,7 +146,7 @@ function calling(command: Command): Command {
     .option(
       "--timeout-ms <number>",
       "timeout of each call, in milliseconds",
-      integerParser(1, 2 ** 31 - 1),
+      integerParser(1, TIMER_MAX_MS),
       30_000,
     );
 }

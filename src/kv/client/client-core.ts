@@ -30,9 +30,7 @@ import { withUpgradeHint } from "./keys/old-servers.ts";
 import { onlyReads } from "./keys/transaction.ts";
 import type { KeepAlive } from "./locks/keep-alive.ts";
 import { hasDeletions, OwnLocks } from "./locks/own-locks.ts";
-
-const DEFAULT_TIMEOUT_MS = 10_000;
-const DEFAULT_TRY_TIMEOUT_MS = 3_500;
+import { DEFAULT_TIMEOUT_MS, DEFAULT_TRY_TIMEOUT_MS } from "./policy.ts";
 
 /** The state that all features of one `KvClient` share, and the methods through which they make calls. */
 export class ClientCore {

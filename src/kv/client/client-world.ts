@@ -8,17 +8,15 @@ import { RpcLinks } from "../platform/liveness/rpc-links.ts";
 import type { LivenessClock, Silence } from "../platform/liveness/watched-link.ts";
 import type { Clock, Link } from "../platform/ports.ts";
 import { processClock } from "../platform/process-clock.ts";
+import { RECONNECT_BACKOFF } from "./policy.ts";
 
 /** Creates the transport for one server. The default transport is TCP. */
 export type TransportFactory = (server: HostPort) => ClientTransport;
 
-/** The delay before reconnecting. It can be short, because calls already pause between rounds through the servers. */
-const RECONNECT_BACKOFF = { minMs: 10, maxMs: 100 };
-
 /** A clock that never runs liveness checks. It is for connections within the process, which cannot die. */
 export const WITHOUT_CHECKS: LivenessClock = { ...processClock, every: () => () => {} };
 
-const JUMP_MS = 50;
+const WALL_CLOCK_JUMP_MS = 50;
 
 /** A client's link to one server. */
 export interface ServerLink extends Link {
@@ -113,7 +111,7 @@ function bootClock(): () => number {
   let sleptMs = 0;
   return () => {
     const nowMs = performance.now();
-    if (Math.abs(Date.now() - nowMs - dayLeadMs) > JUMP_MS) {
+    if (Math.abs(Date.now() - nowMs - dayLeadMs) > WALL_CLOCK_JUMP_MS) {
       dayLeadMs = Date.now() - nowMs;
       first ??= lead();
       sleptMs = Math.max(sleptMs, lead() - first);

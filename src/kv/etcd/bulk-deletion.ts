@@ -8,14 +8,13 @@ import { noneCreatedSince } from "./compares.ts";
 import { rangesOf, spanName } from "./keys.ts";
 import { dataPage } from "./lock-entries.ts";
 import type { EtcdPair } from "./pair.ts";
+import { DELETED_RANGES_MAX } from "./policy.ts";
 import type { EtcdReader } from "./reader.ts";
 import type { WritePlan } from "./write-plan.ts";
 
 /** How long after a batch the next request for the same span counts as its continuation. */
 const CONTINUATION_MS = 5_000;
 const POSITIONS_MAX = 100;
-/** The most separate ranges that one batch deletes. By default, etcd accepts 128 operations in a transaction. */
-const RUNS_MAX = 100;
 
 export interface SpanToEmpty extends KeySpan {
   readonly sparesLocks: boolean;
@@ -77,7 +76,8 @@ export class BulkDeletions {
     });
     // Group the keys into ranges that contain no lock entries. A retry is unconditional, so a lock entry could appear
     // between any two keys, and each key gets its own range.
-    const runs = data && runsOf(pairs, (pair) => !isFirst || data.afterLocks.has(pair)).slice(0, RUNS_MAX);
+    const runs =
+      data && runsOf(pairs, (pair) => !isFirst || data.afterLocks.has(pair)).slice(0, DELETED_RANGES_MAX);
     const reached = runs?.at(-1)?.end ?? keyAfter(pairs.at(-1)!.key);
     const more = page.more || Buffer.compare(reached, page.pairs.at(-1)!.key) <= 0;
     const batch = { start, end: more ? reached : span.end };

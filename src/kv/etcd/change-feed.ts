@@ -2,14 +2,11 @@ import type { KeySpan } from "../protocol/arguments.ts";
 import { bytesOf } from "../protocol/model/pairs.ts";
 import { SpanIndex } from "../protocol/model/span-index.ts";
 import { EtcdError } from "./errors.ts";
+import { FEED_KEPT_BYTES, FEED_STALLED_MS } from "./policy.ts";
 import { type EtcdRevision, revisionsFrom, type WatchParts } from "./revisions.ts";
 
-/** The size of the cache of recent changes, which serves watchers between two calls. Older changes come from etcd. */
-const KEPT_BYTES = 32 << 20;
 /** The memory overhead of an event, excluding its key and value. */
 const EVENT_BYTES = 400;
-/** A watch counts as stalled if etcd has newer revisions but has sent none for this long. */
-const STALLED_MS = 2_000;
 
 /** A subscriber that receives each revision that changes a key in its ranges. */
 export interface FeedListener {
@@ -85,7 +82,7 @@ export class ChangeFeed {
     const nowMs = this.parts.etcd.clock.nowMs();
     if (through >= present) this.lag = undefined;
     else if (lag?.through !== through)
-      this.lag = { through, sinceMs: nowMs, patienceMs: STALLED_MS + 8 * this.parts.etcd.roundTripMs };
+      this.lag = { through, sinceMs: nowMs, patienceMs: FEED_STALLED_MS + 8 * this.parts.etcd.roundTripMs };
     else if (nowMs - lag.sinceMs >= lag.patienceMs) {
       // Restart the stalled watch with twice the timeout, because a very large message may just need more time to
       // arrive.
@@ -133,13 +130,13 @@ export class ChangeFeed {
       this.kept.push(revision);
       this.keptBytes += memoryOf(revision);
     }
-    if (this.keptBytes > KEPT_BYTES) this.dropOlderHalf();
+    if (this.keptBytes > FEED_KEPT_BYTES) this.dropOlderHalf();
     for (const [wake, revision] of this.waiting) if (revision <= this.through) wake();
   }
 
   private dropOlderHalf(): void {
     let count = 0;
-    while (this.keptBytes > KEPT_BYTES / 2) this.keptBytes -= memoryOf(this.kept[count++]!);
+    while (this.keptBytes > FEED_KEPT_BYTES / 2) this.keptBytes -= memoryOf(this.kept[count++]!);
     this.after = this.kept.splice(0, count).at(-1)!.revision;
   }
 }

@@ -9,6 +9,7 @@ import type { EtcdTls } from "./dial.ts";
 import { type EndpointOptions, EtcdEndpoint, type EtcdUser } from "./endpoint.ts";
 import { EtcdError, hasCode, PROXY_CANNOT_RENEW, Refused, timedOut } from "./errors.ts";
 import { EtcdCall } from "./etcd-call.ts";
+import { PING_AFTER_SHARE, PROXY_PERIOD_MS, ROUND_PAUSE_MS } from "./policy.ts";
 import type { Method } from "./protocol.ts";
 import { RequestMeter } from "./request-meter.ts";
 
@@ -42,15 +43,6 @@ export type RequestKind =
   | "once";
 
 export type Attempt<T> = (connection: EtcdConnection, envelope: Envelope, timeoutMs: number) => Promise<T>;
-
-const ROUND_PAUSE_MS = 100;
-/**
- * Behind a proxy, the interval after which the gateway assumes that etcd may have been restored (see `period`). It
- * takes longer than this to stop, restore and restart etcd.
- */
-const PROXY_PERIOD_MS = 250;
-/** A member is pinged whenever a request has taken this share of the request timeout, and gets as long to respond. */
-const PATIENCE_SHARE = 1 / 6;
 
 /** A client for the whole etcd cluster. It fails over between members, and logs in when etcd requires it. */
 export class EtcdClient {
@@ -219,7 +211,7 @@ export class EtcdClient {
   }
 
   private patienceMs({ roundTripMs }: EtcdEndpoint): number {
-    return this.timeoutMs * PATIENCE_SHARE + 4 * roundTripMs;
+    return this.timeoutMs * PING_AFTER_SHARE + 4 * roundTripMs;
   }
 
   private examine(endpoint: EtcdEndpoint, connection: EtcdConnection): Promise<void> {

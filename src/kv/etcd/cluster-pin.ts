@@ -5,6 +5,7 @@ import { belongsTo, type ClusterIdentity, firstCluster, replacementOf } from "./
 import type { EtcdConnection } from "./connection.ts";
 import type { EtcdEndpoint, MemberReport } from "./endpoint.ts";
 import { EtcdError, strayText, timedOut } from "./errors.ts";
+import { SURVEY_MS } from "./policy.ts";
 import { EtcdTimeline } from "./timeline.ts";
 
 /** The result of probing all endpoints. */
@@ -15,9 +16,6 @@ export interface Survey {
   readonly strays: readonly EtcdEndpoint[];
   readonly failures: readonly EtcdError[];
 }
-
-/** How long a survey waits for a member, in addition to a few round trips. */
-const SURVEY_MS = 500;
 
 /** Ties the gateway to one etcd cluster. A connection carries requests only after its member has been verified. */
 export class ClusterPin {

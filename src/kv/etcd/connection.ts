@@ -5,6 +5,7 @@ import { dial, type EtcdTls } from "./dial.ts";
 import { EtcdError, etcdErrorOf, isFromLearner, strayText, unreachable } from "./errors.ts";
 import { GrpcFailure } from "./grpc-messages.ts";
 import { DEADLINE_EXCEEDED, type GrpcCall, GrpcSession } from "./grpc-session.ts";
+import { CONNECT_BACKOFF_MS, DEAD_AFTER_MS, SEEK_INTERVAL_MS } from "./policy.ts";
 import { type Method, WATCH } from "./protocol.ts";
 import type { RequestMeter } from "./request-meter.ts";
 import { traitsOf, type VersionTraits } from "./versions.ts";
@@ -18,15 +19,6 @@ export interface Envelope {
   /** The id of the cluster that must respond. Only probes leave it out. */
   readonly cluster?: string | undefined;
 }
-
-/**
- * A connection is replaced if a request times out after at least this long, and no other response arrived meanwhile.
- */
-const DEAD_AFTER_MS = 2_000;
-/** The shortest time between two attempts to reach another member at the same address. */
-const SEEK_INTERVAL_MS = 2_000;
-/** The pause after a failed attempt to connect. It doubles with each further failure. */
-const BACKOFF_MS = { least: 100, most: 1_000 };
 
 /** A connection to one member of etcd, which reconnects on demand. All methods fail with an `EtcdError`. */
 export class EtcdConnection {
@@ -160,8 +152,8 @@ export class EtcdConnection {
       this.distrust();
       if (session.hasConnected) this.generation += 1;
       const pauseMs = Math.min(
-        backoff === undefined ? BACKOFF_MS.least : 2 * backoff.pauseMs,
-        BACKOFF_MS.most,
+        backoff === undefined ? CONNECT_BACKOFF_MS.least : 2 * backoff.pauseMs,
+        CONNECT_BACKOFF_MS.most,
       );
       this.backoff = session.hasConnected
         ? undefined

@@ -1,6 +1,7 @@
 import dns from "node:dns";
 import { connect, isIP, type LookupFunction, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
+import { ADDRESS_TIMEOUT_MS } from "./policy.ts";
 
 /** The certificates and private key for connections to etcd, in PEM format. */
 export interface EtcdTls {
@@ -11,9 +12,6 @@ export interface EtcdTls {
   /** Reads the files again. Returns undefined if they are unchanged or unusable. */
   readonly renewed?: () => EtcdTls | undefined;
 }
-
-/** How long one address of a name may take to accept the connection before the next is tried. */
-const ADDRESS_TIMEOUT_MS = 1_000;
 
 /**
  * Opens a socket for HTTP/2 to `http://host:port` or `https://host:port`.

@@ -5,6 +5,7 @@ import { type Envelope, EtcdConnection } from "./connection.ts";
 import type { EtcdTls } from "./dial.ts";
 import { hasCode, isFromLearner, unless } from "./errors.ts";
 import { ACCESS_KEY } from "./keys.ts";
+import { PROBE_TIMEOUT_MS } from "./policy.ts";
 import { AUTHENTICATE, LEASE_LEASES, MEMBER_LIST, MEMBER_STATUS, RANGE } from "./protocol.ts";
 import type { RequestMeter } from "./request-meter.ts";
 
@@ -35,11 +36,6 @@ export interface MemberReport {
 /** Stands for the id of a leader that the member does not reveal. */
 export const UNKNOWN_LEADER = "unknown";
 
-/**
- * The timeout of a probe or login. Callers stop waiting earlier, but a late response still completes the login and
- * measures the round trip.
- */
-const PROBE_TIMEOUT_MS = 10_000;
 /** The interval between calls of `leasesNeedToken`. etcd can be upgraded while the connection to its proxy lasts. */
 const LEASE_PROBE_MS = 60_000;
 export const SMALLEST_READ: RangeRequest = { key: ACCESS_KEY, countOnly: true };

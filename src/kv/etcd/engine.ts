@@ -31,6 +31,7 @@ import { lockAnswers, lockWaitAnswers } from "./locks.ts";
 import { EtcdMembers } from "./members.ts";
 import { OwnLeases } from "./own-leases.ts";
 import { pairWriteAnswers } from "./pair-writes.ts";
+import { IN_FLIGHT_MAX } from "./policy.ts";
 import { partsFor } from "./reader.ts";
 import { readAnswers } from "./reads.ts";
 import { RestoreGuard } from "./restore-guard.ts";
@@ -52,9 +53,6 @@ export interface EtcdEngineOptions {
   readonly certificateAlarms: () => number;
   readonly onEvent: (event: EtcdEvent) => void;
 }
-
-/** The limits on calls in flight, excluding calls that wait for changes. Further calls get KV_BUSY. */
-const IN_FLIGHT_MAX = { calls: 2_048, bytes: 64 << 20 };
 
 /** The KV program, served from an etcd cluster. It keeps nothing that another gateway would need. */
 export class EtcdEngine implements KnownRights {

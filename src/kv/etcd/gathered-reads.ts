@@ -2,17 +2,12 @@ import type { RangeRequest, ResponseOp__Output } from "../gen/etcd.ts";
 import type { EtcdClient, RequestKind } from "./client.ts";
 import { EtcdError } from "./errors.ts";
 import type { EtcdCall } from "./etcd-call.ts";
+import { READ_GATHER_MS, READS_AT_ONCE, SEPARATE_RETRY_MIN_MS } from "./policy.ts";
 import { readingOf } from "./range-requests.ts";
 import type { StoredRights } from "./stored-rights.ts";
 
-/** The maximum number of reads in a batch. It is below etcd's default limit of 128 operations per transaction. */
-export const READS_AT_ONCE = 100;
 /** A read that returns a value counts as this many reads, so that a batch of the largest values fits in a response. */
 const VALUE_WEIGHT = 3;
-/** The longest time that a batch of reads waits for the previous batch to finish. */
-const GATHER_MS = 2;
-/** After a transient failure of its batch, a call is retried separately only if it has this much time left. */
-const LAST_MS = 500;
 
 export interface ReadAnswer {
   readonly responses: ResponseOp__Output[];
@@ -55,7 +50,7 @@ export class GatheredReads {
     return new Promise((resolve) => {
       if (this.waiting.push({ call, ranges, resolve }) > 1) return;
       if (this.inFlight === 0) this.etcd.clock.endOfTurn(() => this.send());
-      else this.cancel = this.etcd.clock.after(GATHER_MS, () => this.send());
+      else this.cancel = this.etcd.clock.after(READ_GATHER_MS, () => this.send());
     });
   }
 
@@ -86,7 +81,7 @@ export class GatheredReads {
       // Retry the reads of a failed batch separately, so that one denied key or expired call does not fail the others.
       const isTransient = error instanceof EtcdError && error.isTransient;
       for (const { call, ranges, resolve } of waiting) {
-        const isOwn = waiting.length === 1 || (isTransient && call.leftMs < LAST_MS);
+        const isOwn = waiting.length === 1 || (isTransient && call.leftMs < SEPARATE_RETRY_MIN_MS);
         resolve(isOwn ? asked : this.ask(call, ranges, false));
       }
     }

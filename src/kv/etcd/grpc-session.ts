@@ -10,6 +10,7 @@ import { unescape as percentDecoded } from "node:querystring";
 import type { Duplex } from "node:stream";
 import type { Clock } from "../platform/ports.ts";
 import { GrpcFailure, MessageSplitter } from "./grpc-messages.ts";
+import { PING_INTERVAL_MS, SILENCE_MAX_MS } from "./policy.ts";
 
 /** The method and options of a gRPC call. */
 export interface GrpcCall {
@@ -22,10 +23,6 @@ export interface GrpcCall {
 export const DEADLINE_EXCEEDED = "deadline exceeded";
 
 const WINDOW_BYTES = 4 << 20;
-/** etcd disconnects a client that pings more often than every 5 seconds, or while it has no call. */
-const PING_INTERVAL_MS = 10_000;
-/** The timeout of the handshake and of a ping. On a slow link, a ping can queue behind a whole flow control window. */
-const SILENCE_MAX_MS = 20_000;
 /** A connection is replaced when it reaches this stream id, long before the ids of HTTP/2 run out. */
 const STREAM_ID_MAX = 2 ** 30;
 

@@ -1,15 +1,10 @@
 import { KvStatus } from "../gen/kv.ts";
 import type { ChangeFeed } from "./change-feed.ts";
 import { hasCode, Refused } from "./errors.ts";
+import { PASS_IDLE_MS, PASSES_MAX, RUNNING_PASSES_MAX } from "./policy.ts";
 import { type EtcdRevision, revisionsFrom, type WatchParts } from "./revisions.ts";
 import type { WatchAnswer } from "./watch-answer.ts";
 
-/** The limit on concurrent catch-up watches. For each of them, etcd loads all later revisions into memory. */
-const RUNNING_PASSES_MAX = 3;
-/** The limit on catch-up watches, including paused watches, each of which keeps a message in memory. */
-const PASSES_MAX = 6;
-/** A paused catch-up watch ends if no call has used it for this long. */
-const IDLE_MS = 30_000;
 const TOO_MANY = "too many watchers are catching up with etcd's history; retry later";
 
 interface Subscriber {
@@ -78,7 +73,7 @@ export class EtcdHistory {
   sweep(): void {
     const nowMs = this.parts.etcd.clock.nowMs();
     for (const pass of this.passes)
-      if (pass.subscribers.size === 0 && nowMs - pass.usedMs > IDLE_MS) this.drop(pass);
+      if (pass.subscribers.size === 0 && nowMs - pass.usedMs > PASS_IDLE_MS) this.drop(pass);
   }
 
   /** Ends all catch-up watches. Their calls fail with `failure`, or start over if it is undefined. */

@@ -2,9 +2,9 @@ import { KV_EVENTS_MAX, type KvEvent, KvEventKind, type KvHistoryArgs, type KvHi
 import { bytesOf } from "../protocol/model/pairs.ts";
 import { EtcdError, unless } from "./errors.ts";
 import type { EtcdCall } from "./etcd-call.ts";
-import { READS_AT_ONCE } from "./gathered-reads.ts";
 import { isReserved, NO_KEY } from "./keys.ts";
 import { requireCarriable } from "./pair.ts";
+import { READS_AT_ONCE } from "./policy.ts";
 import type { EtcdReader } from "./reader.ts";
 
 /** etcd has no index of a key's deletions. The gateway searches this many revisions for each deletion. */

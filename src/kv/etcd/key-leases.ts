@@ -9,18 +9,17 @@ import { ENDS_WITH_KEYS, endingKey, endsWithKeysKey, isReserved } from "./keys.t
 import { mapInBatches, stateOf } from "./leases.ts";
 import { isOwnLease } from "./own-leases.ts";
 import { pairsIn } from "./pair.ts";
+import { LEASES_CLOSED_AT_ONCE } from "./policy.ts";
 import { LEASE_REVOKE, TXN } from "./protocol.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";
 import type { WritePlan } from "./write-plan.ts";
 
 /** Writes are collected for this long, and then examined together. */
-const COLLECT_MS = 250;
+const COLLECT_WRITES_MS = 250;
 /** The most changes that wait to be examined. Further changes are ignored, and their leases last until they expire. */
 const BACKLOG_MAX = 100_000;
 /** The most changes that one round examines, so that it finishes within the request timeout. */
 const ROUND_MAX = 1_000;
-/** The most leases that one transaction closes. Each needs two comparisons. */
-const CLOSED_AT_ONCE = 50;
 
 /**
  * Implements `ends_with_keys`, which etcd lacks: it revokes such a lease soon after a write has removed its last key.
@@ -63,7 +62,7 @@ export class KeyLeases {
 
   private schedule(): void {
     if (this.backlog.length > 0 && !this.isStopped)
-      this.cancel ??= this.parts.etcd.clock.after(COLLECT_MS, () => void this.examineBacklog());
+      this.cancel ??= this.parts.etcd.clock.after(COLLECT_WRITES_MS, () => void this.examineBacklog());
   }
 
   private async examineBacklog(): Promise<void> {
@@ -96,7 +95,9 @@ export class KeyLeases {
     const areEmpty = await mapInBatches(candidates, (id) => this.isEmpty(id));
     const empty = candidates.filter((_, at) => areEmpty[at]);
     while (empty.length > 0)
-      await mapInBatches(await this.close(empty.splice(0, CLOSED_AT_ONCE)), (id) => this.revokeIfEmpty(id));
+      await mapInBatches(await this.close(empty.splice(0, LEASES_CLOSED_AT_ONCE)), (id) =>
+        this.revokeIfEmpty(id),
+      );
   }
 
   private async isEmpty(id: string): Promise<boolean> {

@@ -9,9 +9,9 @@ import { keyAfter } from "../protocol/key-prefix.ts";
 import type { Names } from "../protocol/model/access.ts";
 import { confirmRights, requireRights } from "./access.ts";
 import type { EtcdCall } from "./etcd-call.ts";
-import { READS_AT_ONCE } from "./gathered-reads.ts";
 import { areRecorded } from "./grant-records.ts";
 import { grantKey, isReserved, NO_KEY } from "./keys.ts";
+import { READS_AT_ONCE, RENEWAL_CACHE_MS } from "./policy.ts";
 import { LEASE_TIME_TO_LIVE } from "./protocol.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";
 
@@ -19,8 +19,6 @@ import { type EtcdParts, EtcdReader } from "./reader.ts";
 export type LeaseUse = "renew" | "change";
 
 const ALL_KEYS: KeySpan = { start: NO_KEY, end: NO_KEY };
-/** How long a caller may renew a lease without another check. It is limited because an id can be granted again. */
-const RENEWAL_CACHE_MS = 60_000;
 const RENEWAL_CACHE_SIZE = 50_000;
 
 /**

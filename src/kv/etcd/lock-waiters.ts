@@ -6,6 +6,7 @@ import { toLatin1 } from "../protocol/model/latin1.ts";
 import { requireRights } from "./access.ts";
 import { keepAlive } from "./leases.ts";
 import { pairOf } from "./pair.ts";
+import { ALIGNMENT_MS, FRESH_LEASE_MS, FRESH_LEASE_SHARE, MANY_WAITERS, RENEWAL_BATCH_MS } from "./policy.ts";
 import { WATCH } from "./protocol.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";
 
@@ -31,18 +32,8 @@ interface WatchedQueue {
   revision: number;
 }
 
-/** Renewals are collected for this long, and then share one stream. */
-const RENEWAL_BATCH_MS = 20;
-/**
- * From this many lock waiters on, waits end at multiples of `ALIGNMENT_MS`, so that their etcd requests can be batched.
- */
-const MANY_WAITERS = 32;
-const ALIGNMENT_MS = 250;
 /** The interval between reads while etcd has no stream left for a watch. */
-const POLL_MS = 250;
-/** A new lease is not renewed until it has reached this age, or this share of its TTL. */
-const FRESH_MS = 100;
-const FRESH_SHARE = 1 / 50;
+const UNWATCHED_POLL_MS = 250;
 
 /**
  * Keeps waiting for a lock cheap. All waiters for a lock share one watch, and their leases are renewed in batches.
@@ -98,7 +89,7 @@ export class LockWaiters {
     const ageMs = Math.ceil(nowMs - (waiter.grantedMs ?? Number.NEGATIVE_INFINITY));
     waiter.grantedMs = undefined;
     waiter.expiresMs = nowMs + validMs;
-    if (ageMs < Math.min(FRESH_MS, validMs * FRESH_SHARE)) return validMs - ageMs;
+    if (ageMs < Math.min(FRESH_LEASE_MS, validMs * FRESH_LEASE_SHARE)) return validMs - ageMs;
     if (this.batch === undefined) {
       const leases: string[] = [];
       this.batch = { leases, times: this.renewSoon(leases) };
@@ -141,7 +132,7 @@ export class LockWaiters {
    */
   private async pollUntilWatched(queue: WatchedQueue, waiter: LockWaiter): Promise<void> {
     const { etcd } = this.parts;
-    let isWatched = await new Deadline(etcd.clock, POLL_MS).race(queue.created);
+    let isWatched = await new Deadline(etcd.clock, UNWATCHED_POLL_MS).race(queue.created);
     void queue.created.then(() => {
       isWatched = true;
     });
@@ -151,7 +142,7 @@ export class LockWaiters {
       const predecessor = await reader.head(waiter.standing.behind).catch(() => undefined);
       if (predecessor === undefined) return this.remove(queue, waiter);
       if (isLastRead) return;
-      await sleep(etcd.clock, POLL_MS);
+      await sleep(etcd.clock, UNWATCHED_POLL_MS);
     }
   }
 

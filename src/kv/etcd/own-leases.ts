@@ -4,6 +4,7 @@ import type { EtcdClient } from "./client.ts";
 import { unless } from "./errors.ts";
 import type { EtcdCall } from "./etcd-call.ts";
 import { recordGrant } from "./grant-records.ts";
+import { SESSION_LEASE_USE_MS, SESSIONS_PER_LEASE_MAX } from "./policy.ts";
 import { LEASE_GRANT, LEASE_REVOKE, LEASE_TIME_TO_LIVE } from "./protocol.ts";
 
 /**
@@ -25,13 +26,6 @@ export function isOwnLease(id: string, kind?: OwnLeaseKind): boolean {
 export function ttlSeconds(ttlMs: number): number {
   return Math.ceil(ttlMs / 1_000);
 }
-
-/** How long session records are attached to the same leases before new leases are granted. */
-const USE_MS = 60_000;
-/**
- * The limit on sessions per lease. For each put, etcd checks a non-root user's permission on every key of the lease.
- */
-const SESSIONS_MAX = 8;
 
 /** A lease that holds the records of a few sessions. */
 interface SharedLease {
@@ -81,7 +75,7 @@ export class OwnLeases {
     const name = recordKey.toString("latin1");
     const own = this.bySession.get(name);
     if (isUsable(own)) return own.id;
-    if (!isUsable(this.newest) || this.newest.sessions === SESSIONS_MAX) {
+    if (!isUsable(this.newest) || this.newest.sessions === SESSIONS_PER_LEASE_MAX) {
       const id = this.grantForSessions(isRecorded);
       id.catch(() => this.lost.add(id));
       this.newest = { id, isRecorded, sessions: 0 };
@@ -110,7 +104,7 @@ export class OwnLeases {
     const nowMs = clock.nowMs();
     const dayMs = clock.timeOfDayMs();
     // Check both clocks: the monotonic clock stops while the machine sleeps, and the wall clock can be set back.
-    if (Math.max(nowMs - this.sinceMs, dayMs - this.sinceDayMs) <= USE_MS) return;
+    if (Math.max(nowMs - this.sinceMs, dayMs - this.sinceDayMs) <= SESSION_LEASE_USE_MS) return;
     this.bySession.clear();
     this.newest = undefined;
     this.sinceMs = nowMs;

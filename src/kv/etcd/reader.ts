@@ -10,9 +10,10 @@ import { bytesOf } from "../protocol/model/pairs.ts";
 import type { EtcdClient } from "./client.ts";
 import { hasCode, Refused, unless } from "./errors.ts";
 import type { EtcdCall } from "./etcd-call.ts";
-import { GatheredReads, READS_AT_ONCE, type ReadAnswer } from "./gathered-reads.ts";
+import { GatheredReads, type ReadAnswer } from "./gathered-reads.ts";
 import { ACCESS_KEY, rangesOf } from "./keys.ts";
 import { type EtcdPair, pairsIn } from "./pair.ts";
+import { READS_AT_ONCE } from "./policy.ts";
 import { SplitPoints, WINDOW_KEYS_MAX } from "./split-points.ts";
 import { StoredRights } from "./stored-rights.ts";
 

@@ -10,7 +10,7 @@ const POINTS_MAX = 10_000;
 /**
  * The cached split points of key ranges are dropped this long after the last split, because the keys may have changed.
  */
-const LIFETIME_MS = 60_000;
+const POINTS_LIFETIME_MS = 60_000;
 
 /**
  * The parameters of `candidatesIn`. They give at most 96 candidate split points, so that one request can count them.
@@ -69,7 +69,7 @@ export class SplitPoints {
 
   private add(candidates: readonly Uint8Array[], counts: readonly number[]): void {
     if (this.points.length > POINTS_MAX) this.points = [];
-    this.expiresMs = this.clock.nowMs() + LIFETIME_MS;
+    this.expiresMs = this.clock.nowMs() + POINTS_LIFETIME_MS;
     let keys = 0;
     for (const [at, count] of counts.entries()) {
       keys += count;

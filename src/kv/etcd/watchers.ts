@@ -1,10 +1,4 @@
-import {
-  KV_WAIT_MAX_MS,
-  KV_WATCH_NO_LOCKS,
-  KV_WATCH_PREVIOUS,
-  KvStatus,
-  type KvWatchArgs,
-} from "../gen/kv.ts";
+import { KV_WATCH_NO_LOCKS, KV_WATCH_PREVIOUS, KvStatus, type KvWatchArgs } from "../gen/kv.ts";
 import { Deadline } from "../platform/deadline.ts";
 import type { KvContext } from "../protocol/handlers.ts";
 import { PROCEDURES } from "../protocol/procedures.ts";
@@ -16,19 +10,13 @@ import type { EtcdCall } from "./etcd-call.ts";
 import { EtcdHistory } from "./history.ts";
 import { InterruptedWatches } from "./interrupted-watches.ts";
 import { PROGRESS_KEY } from "./keys.ts";
+import { FEED_IDLE_MS, HIDDEN_AFTER_MS } from "./policy.ts";
 import { TXN } from "./protocol.ts";
 import { EtcdReader } from "./reader.ts";
 import type { EtcdRevision, WatchParts } from "./revisions.ts";
 import type { Waits } from "./waits.ts";
 import { WatchAnswer } from "./watch-answer.ts";
 
-/** A change feed ends after being unused for this long. No call waits that long. */
-const IDLE_MS = 2 * KV_WAIT_MAX_MS;
-/**
- * How long a watch waits for a revision that etcd has reached, before it suspects that a namespacing gRPC proxy has
- * filtered it out.
- */
-const HIDDEN_AFTER_MS = 500;
 const RESTORED = "etcd was restored or replaced; read the keys again";
 const BEHIND = "timed out waiting for changes from etcd; retry, or try another gateway";
 
@@ -116,7 +104,7 @@ export class EtcdWatchers {
     this.history.sweep();
     for (const [withPrevious, { feed, usedMs }] of this.feeds) {
       feed.check(present);
-      if (this.parts.etcd.clock.nowMs() - usedMs < IDLE_MS) continue;
+      if (this.parts.etcd.clock.nowMs() - usedMs < FEED_IDLE_MS) continue;
       feed.end(new Refused(KvStatus.KV_UNAVAILABLE, BEHIND));
       this.feeds.delete(withPrevious);
     }

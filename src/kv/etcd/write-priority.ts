@@ -6,21 +6,8 @@ import { unless } from "./errors.ts";
 import type { EtcdCall } from "./etcd-call.ts";
 import { priorityKey } from "./keys.ts";
 import type { OwnLeases } from "./own-leases.ts";
+import { CLAIM_COMPARES_MAX, CLAIM_TTL_MS, PRIORITY_AFTER_SHARE, PRIORITY_CONFLICTS } from "./policy.ts";
 import { TXN } from "./protocol.ts";
-
-/**
- * The number of conflicts after which a write makes competing writes yield. After as many more, it
- * gives that priority up.
- */
-const CONFLICTS = 2;
-/** A write claims priority only after this share of its timeout, because a quick retry is cheaper than a claim. */
-const PATIENCE_SHARE = 0.05;
-/** The TTL of a write's priority marker in etcd. It bounds how long a crashed gateway delays other writes. */
-const CLAIM_TTL_MS = 2_000;
-/**
- * The limit on comparisons for claims. It is far below --max-txn-ops, so priority never makes a transaction too large.
- */
-const COMPARES_MAX = 16;
 
 /**
  * Keeps one write from being starved by writers that are closer to etcd. After repeated conflicts, it claims the keys
@@ -39,7 +26,7 @@ export class WritePriority {
     this.etcd = etcd;
     this.leases = leases;
     this.call = call;
-    this.claimBelowMs = call.leftMs * (1 - PATIENCE_SHARE);
+    this.claimBelowMs = call.leftMs * (1 - PRIORITY_AFTER_SHARE);
   }
 
   /** Returns further comparisons, which fail while another write has claimed a key that `ops` change. */
@@ -48,13 +35,13 @@ export class WritePriority {
     return ops
       .map(({ put, deleteRange }) => (put ?? deleteRange)?.key)
       .filter((key) => key !== undefined)
-      .slice(0, Math.max(0, COMPARES_MAX - compares.length))
+      .slice(0, Math.max(0, CLAIM_COMPARES_MAX - compares.length))
       .map((key) => isAt(priorityKey(key), 0));
   }
 
   async noteConflict(compares: readonly Compare[]): Promise<void> {
     this.conflicts += 1;
-    if (this.conflicts < CONFLICTS) return;
+    if (this.conflicts < PRIORITY_CONFLICTS) return;
     // Give up this write's priority if it still has conflicts. The competing writer ignores the priority markers, so
     // they only delay other writers.
     if (this.isHeld) this.release();
@@ -71,7 +58,7 @@ export class WritePriority {
   private async claim(compares: readonly Compare[]): Promise<void> {
     const wanted = compares
       .filter(({ rangeEnd }) => rangeEnd === undefined)
-      .slice(0, COMPARES_MAX)
+      .slice(0, CLAIM_COMPARES_MAX)
       .map(({ key }) => priorityKey(key!));
     const keys = [...new Map(wanted.map((key) => [toLatin1(key), key])).values()];
     if (keys.length === 0) return;

@@ -17,6 +17,7 @@ import type { KeyedMutex } from "./keyed-mutex.ts";
 import { ACCESS_KEY, NO_KEY, sessionKey, shownKey } from "./keys.ts";
 import type { OwnLeases } from "./own-leases.ts";
 import { type EtcdPair, pairsIn } from "./pair.ts";
+import { CONFLICT_PAUSE_MAX_MS, WRITE_LAST_SHARE } from "./policy.ts";
 import { TXN } from "./protocol.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";
 import type { WriteNotes, WritePlan } from "./write-plan.ts";
@@ -51,9 +52,6 @@ interface InSession {
 }
 
 const NO_NOTES: WriteNotes = { branch: 0, number: 0, readRevision: 0 };
-const PAUSE_MAX_MS = 32;
-/** A write is not sent with less than this share of its timeout left, because it would probably end as KV_UNCERTAIN. */
-const LAST_SHARE = 0.1;
 const CONTENDED =
   "too many concurrent writes depend on the same keys in etcd; nothing was written; try again";
 
@@ -90,7 +88,7 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
     this.checksum = crc32(argBytes, write.proc);
     this.checkedRights = parts.rights.access.all;
     this.rightsVersion = parts.rights.access.version;
-    this.lastMs = call.leftMs * LAST_SHARE;
+    this.lastMs = call.leftMs * WRITE_LAST_SHARE;
     this.priority = new WritePriority(parts.etcd, parts.leases, call);
   }
 
@@ -130,7 +128,8 @@ export class WriteOnce<Result extends { readonly status: KvStatus }> {
       const result = planned && (await ("ops" in planned ? this.commit(planned) : this.refuse(planned)));
       if (result !== undefined) return result;
       if (planned !== undefined && "ops" in planned) await this.priority.noteConflict(planned.compares);
-      if (tries > 0) await sleep(etcd.clock, random.identifier() % Math.min(2 ** tries, PAUSE_MAX_MS));
+      if (tries > 0)
+        await sleep(etcd.clock, random.identifier() % Math.min(2 ** tries, CONFLICT_PAUSE_MAX_MS));
     }
     throw new Refused(KvStatus.KV_BUSY, CONTENDED);
   }

@@ -26,14 +26,12 @@ import { Monitor, type MonitoredEngine } from "./monitor/monitor.ts";
 import { type SlowCall, SlowCalls } from "./monitor/slow-calls.ts";
 import { TimeSpent } from "./monitor/time-spent.ts";
 import { connectionsWithin, openFilesLimit } from "./open-files.ts";
+import { IDLE_TIMEOUT_MS, LONG_POLL_SHARE } from "./policy.ts";
 import { busyMs, realClock } from "./real-ports.ts";
 import { type KnownRights, withRights } from "./rights-guard.ts";
 import type { SecretOutcome, SecretSource } from "./secret-source.ts";
 import { type CertificateOptions, ServerCertificates } from "./server-certificates.ts";
 import { tcpNetwork } from "./tcp-network.ts";
-
-/** Idle connections are closed after this time. The clients of the store reconnect automatically. */
-const IDLE_TIMEOUT_MS = 600_000;
 
 /** Serves the KV program: a member of Sundial's own cluster, or a gateway to etcd. */
 export interface KvEngine extends MonitoredEngine {
@@ -87,8 +85,6 @@ export interface EngineNeeds {
   readonly forServers: readonly RpcService[];
 }
 
-/** The share of connections that long polls may occupy. Unlike idle connections, they cannot be evicted. */
-const WATCHERS_SHARE = 7 / 8;
 /** The header of a server that is in no cluster yet. */
 const NO_HEADER: KvHeader = { cluster: 0, server: 0, term: 0, revision: 0 };
 
@@ -137,7 +133,7 @@ export class ClientPort {
     );
     const connections = limits.connectionsLimit;
     if (connections < options.connectionsLimit) onEvent({ kind: "fewerConnections", connections, openFiles });
-    this.watchersLimit = Math.max(1, Math.floor(connections * WATCHERS_SHARE));
+    this.watchersLimit = Math.max(1, Math.floor(connections * LONG_POLL_SHARE));
     const current = following(() => this.service);
     const checked = withRights(current, () => this.rightsInForce(), this.certificates);
     this.fairness = new Fairness({

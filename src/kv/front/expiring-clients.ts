@@ -5,6 +5,7 @@ import { daysLeft, endMs, isPast, lastDay, warningPeriodMs } from "../platform/c
 import type { Clock } from "../platform/ports.ts";
 import type { CertificateEvent } from "./events.ts";
 import type { ExpiringClient } from "./monitor/families.ts";
+import { CERTIFICATE_IN_USE_MS } from "./policy.ts";
 
 /** The most users that are remembered. Beyond this, those whose certificates expire last are forgotten. */
 const USERS_MAX = 1_000;
@@ -12,8 +13,6 @@ const USERS_MAX = 1_000;
 const LISTED_MAX = 20;
 const NAME_MAX = 128;
 const LOG_REPEAT_MS = 86_400_000;
-/** A certificate counts as in use for this long after it was seen. Open connections are seen every second. */
-const IN_USE_MS = 3_000;
 
 /** The facts about a client's certificate, including the CAs above it. */
 interface Credential {
@@ -89,7 +88,7 @@ export class ExpiringClients {
 
   /** A renewal does not hide the old certificate while another program of the same user still has it in use. */
   private isListed({ isRenewed, seenAtMs }: Entry): boolean {
-    return !isRenewed || this.clock.nowMs() - seenAtMs < IN_USE_MS;
+    return !isRenewed || this.clock.nowMs() - seenAtMs < CERTIFICATE_IN_USE_MS;
   }
 
   /** Forgets a less urgent user if the table is full. Returns false if there is none. */

@@ -23,6 +23,7 @@ import type { Clock } from "../platform/ports.ts";
 import type { PortEvent } from "./events.ts";
 import { ExpiringClients } from "./expiring-clients.ts";
 import type { ExpiringClient } from "./monitor/families.ts";
+import { CERTIFICATE_CHECK_MS, CERTIFICATE_RETRY_MS } from "./policy.ts";
 import type { CertificateChecks, CertificateInUse } from "./rights-guard.ts";
 
 /** The values of `--certs` and `--insecure`. */
@@ -39,12 +40,8 @@ const DAY_MS = 86_400_000;
 /** The same message is logged at most once in this time. */
 const LOG_REPEAT_MS = 600_000;
 const LOGGED_MESSAGES_MAX = 1_000;
-/** Unusable files are read again after this long: time or a `chown` can make them usable. */
-const RETRY_MS = 10_000;
-/** How often the certificate files and the certificates of open connections are checked. */
-const CHECK_INTERVAL_MS = 1_000;
 /** The timeout for each round trip of fetching another server's certificate. */
-const ASK_MS = 1_000;
+const FETCH_STEP_TIMEOUT_MS = 1_000;
 
 /** Manages the certificate that a server presents and the CAs that it trusts, including renewal and revocation. */
 export class ServerCertificates implements CertificateChecks {
@@ -148,7 +145,8 @@ export class ServerCertificates implements CertificateChecks {
    */
   async inUse(addresses: readonly string[]): Promise<CertificateInUse[]> {
     const others = addresses.map(async (address) => {
-      const connect = async () => connectInSteps(this.transport(parseAddress(address)), this.clock, ASK_MS);
+      const connect = async () =>
+        connectInSteps(this.transport(parseAddress(address)), this.clock, FETCH_STEP_TIMEOUT_MS);
       const stream = await connect().catch(() => undefined);
       const shown = stream?.tls?.peerCertificate;
       stream?.destroy();
@@ -229,7 +227,7 @@ export class ServerCertificates implements CertificateChecks {
    * Periodically closes connections that are no longer trusted, and warns daily if this server's chain expires soon.
    */
   watch(server: Pick<RpcServer, "closeConnections">): void {
-    this.cancel = this.clock.after(CHECK_INTERVAL_MS, () => this.watch(server));
+    this.cancel = this.clock.after(CERTIFICATE_CHECK_MS, () => this.watch(server));
     const ending = this.current().chain.find(({ certificate }) => endsSoon(certificate));
     if (ending !== undefined && this.clock.nowMs() >= this.warnAtMs) {
       const { file, certificate } = ending;
@@ -292,7 +290,7 @@ export class ServerCertificates implements CertificateChecks {
     } catch (error) {
       if (!(error instanceof CertificateError)) throw error;
       // Keep the previous certificates and retry later, because the files may be only partly replaced.
-      this.retryAtMs = this.clock.nowMs() + RETRY_MS;
+      this.retryAtMs = this.clock.nowMs() + CERTIFICATE_RETRY_MS;
       this.rejectFiles(error.message);
       return this.identity;
     }

@@ -28,7 +28,7 @@ export class ProcessStartError extends Error {}
 
 /** Each slow read, write or sync occupies a thread. Other files are delayed only if all threads are occupied. */
 const THREADS = 32;
-const RETRY_MS = 1_000;
+const RESTART_RETRY_MS = 1_000;
 /**
  * V8 counts the buffers of reads and writes towards the size of its heap. With the small limit that it would choose, a
  * transfer spends more than half of its CPU time in full garbage collections.
@@ -133,7 +133,7 @@ class ServerProcess {
   private keepStarting(address: HostPort, lastFailure?: string): void {
     this.start(address).catch((error) => {
       if (this.isClosing) return;
-      this.retryTimer = setTimeout(() => this.keepStarting(address, error.message), RETRY_MS);
+      this.retryTimer = setTimeout(() => this.keepStarting(address, error.message), RESTART_RETRY_MS);
       if (error.message !== lastFailure) this.settings.onError(error);
     });
   }

@@ -1,3 +1,5 @@
+import { RECONNECT_MAX_MS, RECONNECT_MIN_MS } from "../policy.ts";
+
 /** How long to wait before the next attempt to connect. */
 export interface BackoffOptions {
   /** The delay after the first failure, in milliseconds. Default: 20. */
@@ -9,9 +11,6 @@ export interface BackoffOptions {
   readonly maxMs?: number | undefined;
 }
 
-const DEFAULT_MIN_MS = 20;
-const DEFAULT_MAX_MS = 1000;
-
 /**
  * Returns the delay after `failures` consecutive failures. It grows exponentially, and is randomly reduced by up to
  * half, so that clients that lost the same server do not all reconnect at once.
@@ -20,8 +19,8 @@ const DEFAULT_MAX_MS = 1000;
  */
 export function backoffDelayMs(failures: number, random: number, options: BackoffOptions = {}): number {
   if (failures === 0) return 0;
-  const minMs = options.minMs ?? DEFAULT_MIN_MS;
-  const maxMs = options.maxMs ?? Math.max(minMs, DEFAULT_MAX_MS);
+  const minMs = options.minMs ?? RECONNECT_MIN_MS;
+  const maxMs = options.maxMs ?? Math.max(minMs, RECONNECT_MAX_MS);
   const fullMs = Math.min(maxMs, minMs * 2 ** (failures - 1));
   return fullMs * (0.5 + random / 2);
 }

@@ -2,19 +2,12 @@ import { timerDelay } from "../../base/timer-delay.ts";
 import type { HostPort } from "../address.ts";
 import { RpcProtocolError } from "../errors.ts";
 import { RecordReader, type RecordReaderOptions } from "../message/record-reader.ts";
+import { CLIENT_LINGER_MS, CLIENT_LINGER_MS_PER_BYTE } from "../policy.ts";
 import type { ByteStream, ByteStreamReceiver } from "../stream/byte-stream.ts";
 import { ContainedStream } from "../stream/contained-stream.ts";
 import { CorkedOutput } from "../stream/corked-output.ts";
 import type { TlsSession } from "../tls-session.ts";
 import { Backpressure } from "./backpressure.ts";
-
-/**
- * How long a closing client waits for the server to close its side. Once all output is in the kernel, the server's
- * progress is invisible until it closes its side. The wait for that grows with the data sent, so that a hung server
- * does not hold up a process for long because of a few calls.
- */
-const LINGER_MS = 30_000;
-const LINGER_MS_PER_BYTE = 1;
 
 export interface ClientConnectionOptions extends RecordReaderOptions {
   readonly unsentLimitBytes: number;
@@ -124,7 +117,9 @@ export class ClientConnection implements ByteStreamReceiver, ConnectionTraffic {
     this.output.flush();
     this.output.whenSent((isSent) => {
       if (!isSent) return;
-      this.closeAfter(Math.min(this.writeTimeoutMs, LINGER_MS + this.output.sentBytes * LINGER_MS_PER_BYTE));
+      this.closeAfter(
+        Math.min(this.writeTimeoutMs, CLIENT_LINGER_MS + this.output.sentBytes * CLIENT_LINGER_MS_PER_BYTE),
+      );
       this.stream.end();
     });
   }

@@ -9,7 +9,14 @@ import type { CallCredential } from "../call-credential.ts";
 import { contain, type OnConnectionError, reporter } from "../contain.ts";
 import { RpcCancelledError, RpcTransportError } from "../errors.ts";
 import { appliedOptionsOf, warnOfIgnoredOptions } from "../ignored-options.ts";
-import { DEFAULT_RECORD_LIMIT_BYTES, type RecordReaderOptions } from "../message/record-reader.ts";
+import type { RecordReaderOptions } from "../message/record-reader.ts";
+import {
+  CLIENT_UNSENT_LIMIT_BYTES,
+  CLIENT_WRITE_TIMEOUT_MS,
+  DEFAULT_CALL_TIMEOUT_MS,
+  DEFAULT_CONNECT_TIMEOUT_MS,
+  DEFAULT_RECORD_LIMIT_BYTES,
+} from "../policy.ts";
 import type { CallOptions, Credential, Procedure, RpcCaller, RpcSender, SendOptions } from "../procedure.ts";
 import type { ClientTransport } from "../stream/byte-stream.ts";
 import type { TlsSession } from "../tls-session.ts";
@@ -62,11 +69,6 @@ export interface RpcClientOptions extends RecordReaderOptions {
    */
   readonly onConnectionError?: OnConnectionError | undefined;
 }
-
-const DEFAULT_TIMEOUT_MS = 30_000;
-const DEFAULT_CONNECT_TIMEOUT_MS = 5_000;
-const DEFAULT_WRITE_TIMEOUT_MS = 600_000;
-const DEFAULT_UNSENT_LIMIT_BYTES = 64 << 20;
 
 /** Counters for events that are otherwise invisible. */
 export interface RpcClientStats {
@@ -134,8 +136,8 @@ export class RpcClient implements RpcCaller, RpcSender {
     this.target = transport.target;
     this.options = options;
     this.silenceTimeoutMs = options.silenceTimeoutMs ?? Number.POSITIVE_INFINITY;
-    this.unsentLimitBytes = options.unsentLimitBytes ?? DEFAULT_UNSENT_LIMIT_BYTES;
-    const timeoutMs = options.timeoutMs ?? DEFAULT_TIMEOUT_MS;
+    this.unsentLimitBytes = options.unsentLimitBytes ?? CLIENT_UNSENT_LIMIT_BYTES;
+    const timeoutMs = options.timeoutMs ?? DEFAULT_CALL_TIMEOUT_MS;
     this.timeoutMs = timeoutMs;
     const messageLimitBytes = options.recordLimitBytes ?? DEFAULT_RECORD_LIMIT_BYTES;
     const credential = new ClientCredential(options.credential ?? { flavor: "none" });
@@ -159,7 +161,7 @@ export class RpcClient implements RpcCaller, RpcSender {
       transport,
       {
         ...options,
-        writeTimeoutMs: options.writeTimeoutMs ?? DEFAULT_WRITE_TIMEOUT_MS,
+        writeTimeoutMs: options.writeTimeoutMs ?? CLIENT_WRITE_TIMEOUT_MS,
         unsentLimitBytes: this.unsentLimitBytes,
         connectTimeoutMs,
         backoff: options.backoff ?? {},

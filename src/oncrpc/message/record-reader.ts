@@ -4,6 +4,7 @@
  */
 
 import { RpcProtocolError } from "../errors.ts";
+import { DEFAULT_FRAGMENTS_LIMIT, DEFAULT_RECORD_LIMIT_BYTES } from "../policy.ts";
 import type { ByteBudget } from "./byte-budget.ts";
 
 export interface RecordReaderOptions {
@@ -19,9 +20,6 @@ export interface RecordReaderOptions {
   /** The memory budget for partly received records. Default: no limit. */
   readonly budget?: ByteBudget | undefined;
 }
-
-export const DEFAULT_RECORD_LIMIT_BYTES: number = 4 * 1024 * 1024;
-export const DEFAULT_FRAGMENTS_LIMIT: number = 1024;
 
 const HEADER_BYTES = 4;
 const LENGTH_MASK = 0x7fff_ffff;

@@ -4,6 +4,7 @@ import type { HostPort } from "../address.ts";
 import { RpcBindingError } from "../errors.ts";
 import { RPCB_PORT } from "../gen/rpcbind.ts";
 import { warnOfIgnoredOptions } from "../ignored-options.ts";
+import { UDP_LOOKUP_TIMEOUT_MS } from "../policy.ts";
 import { RpcUdpClient } from "../udp/udp-client.ts";
 import { hostAddresses, type UdpOrigin, type UdpTarget } from "../udp/udp-target.ts";
 import { AS_DEVICES_ANSWER, findAddress } from "./find-port.ts";
@@ -19,7 +20,6 @@ export interface BoundUdpTarget {
   readonly rpcbindPort?: number;
 }
 
-const LOOKUP_TIMEOUT_MS = 10_000;
 /** The least time to wait for the remaining lookups after one has succeeded, like the Resolution Delay of RFC 8305 §3. */
 const OTHER_LOOKUPS_MIN_MS = 50;
 
@@ -73,7 +73,7 @@ async function ask(target: BoundUdpTarget & UdpOrigin, host: string, signal: Abo
   const { prog, vers, rpcbindPort = RPCB_PORT, localAddress, anyAddress } = target;
   const rpc = new RpcUdpClient(
     { host, port: rpcbindPort },
-    { timeoutMs: LOOKUP_TIMEOUT_MS, xdr: AS_DEVICES_ANSWER, localAddress, anyAddress },
+    { timeoutMs: UDP_LOOKUP_TIMEOUT_MS, xdr: AS_DEVICES_ANSWER, localAddress, anyAddress },
   );
   try {
     const netid = isIPv6(host) ? "udp6" : "udp";

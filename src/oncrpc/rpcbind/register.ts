@@ -1,4 +1,5 @@
 import { RpcAddressError, RpcBindingError } from "../errors.ts";
+import { REGISTRATION_TIMEOUT_MS } from "../policy.ts";
 import { connectRpcbind, type RpcbindAddress } from "./connect-rpcbind.ts";
 import { addressFor, addressMismatch } from "./netid.ts";
 import { probeServer } from "./probe-server.ts";
@@ -25,8 +26,6 @@ export interface RpcbindRegistration {
    */
   unregister(): Promise<void>;
 }
-
-const RPCBIND_TIMEOUT_MS = 5_000;
 
 /**
  * This process's newest registration of each rpcbind entry. It keeps an old server from unregistering a successor that
@@ -140,7 +139,7 @@ async function withRpcbind<T>(
   address: RpcbindAddress,
   run: (client: RpcbindClient) => Promise<T>,
 ): Promise<T> {
-  const client = await connectRpcbind(address, { timeoutMs: RPCBIND_TIMEOUT_MS });
+  const client = await connectRpcbind(address, { timeoutMs: REGISTRATION_TIMEOUT_MS });
   try {
     return await run(client);
   } finally {

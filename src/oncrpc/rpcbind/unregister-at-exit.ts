@@ -4,11 +4,10 @@ import { RPCBPROC_DUMP_3, RPCBPROC_UNSET_3 } from "../gen/rpcbind.ts";
 import { encodeCallHeader } from "../message/call-header.ts";
 import { encodeCredential } from "../message/credential.ts";
 import { beginRecord, endRecord } from "../message/record-writer.ts";
+import { REGISTRATION_TIMEOUT_MS } from "../policy.ts";
 import type { Procedure } from "../procedure.ts";
 import { type RpcbindAddress, rpcbindEndpoints } from "./connect-rpcbind.ts";
 import { checkedAddress, type ServedProgram } from "./register.ts";
-
-const TIMEOUT_MS = 5_000;
 
 /**
  * The worker's program. It lists the registrations, and removes each entry that a newer server has not taken over. It
@@ -74,7 +73,7 @@ export function unregisterAtExit(programs: readonly ServedProgram[], rpcbind: Rp
       // The process may not start threads. Its exit code matters more than an entry that the next server replaces.
       return;
     }
-    Atomics.wait(done, 0, 0, TIMEOUT_MS);
+    Atomics.wait(done, 0, 0, REGISTRATION_TIMEOUT_MS);
   };
   process.on("exit", unregister);
   return () => process.off("exit", unregister);

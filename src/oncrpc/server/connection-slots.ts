@@ -1,8 +1,6 @@
+import { GUEST_MS } from "../policy.ts";
 import type { ServerConnection } from "./server-connection.ts";
 import type { ServerLimits } from "./server-limits.ts";
-
-/** How long a guest, a connection admitted above the limit, stays open unless a handler calls `keepConnection`. */
-const GUEST_MS = 1_000;
 
 /** The connections of a server, whose number is limited. */
 export class ConnectionSlots implements Iterable<ServerConnection> {

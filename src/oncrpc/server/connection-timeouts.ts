@@ -1,11 +1,9 @@
+import { SERVER_LINGER_MS } from "../policy.ts";
 import type { CallInput } from "./call-input.ts";
 import type { ConnectionTls } from "./connection-tls.ts";
 import type { ReplyOutput } from "./reply-output.ts";
 import { isOverdue, type ServerLimits } from "./server-limits.ts";
 import type { Stall } from "./stalls.ts";
-
-/** How long the server waits for a silent peer to close, after closing its own sending side. */
-const LINGER_MS = 2000;
 
 /** The reasons for closing a connection whose timeout has expired. */
 export const Expiry = {
@@ -67,8 +65,8 @@ export class ConnectionTimeouts {
   private isLingerOver(nowMs: number, hasUnconfirmedSends: boolean): boolean {
     const { writeTimeoutMs, closeTimeoutMs } = this.limits;
     if (hasUnconfirmedSends) return isOverdue(this.endingSinceMs, writeTimeoutMs, nowMs);
-    if (!isOverdue(this.endingSinceMs, LINGER_MS, nowMs)) return false;
-    const isPeerSilent = isOverdue(this.activeMs, LINGER_MS, nowMs);
+    if (!isOverdue(this.endingSinceMs, SERVER_LINGER_MS, nowMs)) return false;
+    const isPeerSilent = isOverdue(this.activeMs, SERVER_LINGER_MS, nowMs);
     return isPeerSilent || isOverdue(this.endingSinceMs, closeTimeoutMs, nowMs);
   }
 }

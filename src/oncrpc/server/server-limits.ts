@@ -1,5 +1,18 @@
 import { warnOfOption } from "../ignored-options.ts";
-import { DEFAULT_FRAGMENTS_LIMIT, DEFAULT_RECORD_LIMIT_BYTES } from "../message/record-reader.ts";
+import {
+  DEFAULT_CALL_TIMEOUT_MS,
+  DEFAULT_FRAGMENTS_LIMIT,
+  DEFAULT_RECORD_LIMIT_BYTES,
+  HANDSHAKE_TIMEOUT_MS,
+  SERVER_CALLS_IN_FLIGHT_LIMIT,
+  SERVER_CLOSE_TIMEOUT_MS,
+  SERVER_CONNECTIONS_LIMIT,
+  SERVER_IN_FLIGHT_LIMIT_BYTES,
+  SERVER_RECORD_TIMEOUT_MS,
+  SERVER_UNFINISHED_LIMIT_BYTES,
+  SERVER_UNSENT_LIMIT_BYTES,
+  SERVER_WRITE_TIMEOUT_MS,
+} from "../policy.ts";
 import { DEFAULT_UDP_LIMITS } from "../udp/udp-limits.ts";
 import { DEFAULT_ALL_UNSENT_LIMIT_BYTES } from "./unread-replies.ts";
 
@@ -77,24 +90,22 @@ export interface ServerLimits {
   readonly closeTimeoutMs: number;
 }
 
-const SECOND_MS = 1000;
-
 export const DEFAULT_SERVER_LIMITS: Required<ServerLimits> = {
   recordLimitBytes: DEFAULT_RECORD_LIMIT_BYTES,
   fragmentsLimit: DEFAULT_FRAGMENTS_LIMIT,
-  unfinishedLimitBytes: 256 * 1024 * 1024,
-  connectionsLimit: 4096,
+  unfinishedLimitBytes: SERVER_UNFINISHED_LIMIT_BYTES,
+  connectionsLimit: SERVER_CONNECTIONS_LIMIT,
   guestsLimit: 0,
-  callsInFlightLimit: 1024,
-  allInFlightLimitBytes: 256 * 1024 * 1024,
-  unsentLimitBytes: 1024 * 1024,
+  callsInFlightLimit: SERVER_CALLS_IN_FLIGHT_LIMIT,
+  allInFlightLimitBytes: SERVER_IN_FLIGHT_LIMIT_BYTES,
+  unsentLimitBytes: SERVER_UNSENT_LIMIT_BYTES,
   allUnsentLimitBytes: DEFAULT_ALL_UNSENT_LIMIT_BYTES,
   idleTimeoutMs: Number.POSITIVE_INFINITY,
-  recordTimeoutMs: 60 * SECOND_MS,
-  writeTimeoutMs: 60 * SECOND_MS,
-  handshakeTimeoutMs: 10 * SECOND_MS,
-  callTimeoutMs: 30 * SECOND_MS,
-  closeTimeoutMs: 5 * SECOND_MS,
+  recordTimeoutMs: SERVER_RECORD_TIMEOUT_MS,
+  writeTimeoutMs: SERVER_WRITE_TIMEOUT_MS,
+  handshakeTimeoutMs: HANDSHAKE_TIMEOUT_MS,
+  callTimeoutMs: DEFAULT_CALL_TIMEOUT_MS,
+  closeTimeoutMs: SERVER_CLOSE_TIMEOUT_MS,
 };
 
 /** Warns about each limit at the top level of a server's options, unless `limits` sets it too. */
@@ -113,12 +124,13 @@ export function warnOfMisplacedLimits(options: {
 }
 
 const SWEEP_MIN_MS = 5;
+const SWEEP_MAX_MS = 1000;
 
 /** How often to check connections to enforce the timeouts in `limits`. */
 export function sweepIntervalMs(limits: ServerLimits): number {
   const { idleTimeoutMs, recordTimeoutMs, writeTimeoutMs, handshakeTimeoutMs } = limits;
   const shortestMs = Math.min(idleTimeoutMs, recordTimeoutMs, writeTimeoutMs, handshakeTimeoutMs);
-  return Math.min(Math.max(Math.floor(shortestMs / 4), SWEEP_MIN_MS), SECOND_MS);
+  return Math.min(Math.max(Math.floor(shortestMs / 4), SWEEP_MIN_MS), SWEEP_MAX_MS);
 }
 
 /** Whether more than `limitMs` has passed since `sinceMs`. Returns false if `sinceMs` is undefined. */

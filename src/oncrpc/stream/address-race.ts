@@ -1,8 +1,7 @@
 import type { Socket } from "node:net";
 import { formatAddress } from "../address.ts";
+import { ADDRESS_HEAD_START_MS } from "../policy.ts";
 
-/** How long one address is tried before the next is started too (RFC 8305 §5). */
-const HEAD_START_MS = 250;
 const AVOIDED_MAX = 1_000;
 
 /** The servers that accepted a connection and then failed, as `ip:port`, with the latest failure last. */
@@ -58,7 +57,7 @@ export function raceAddresses(
       const attempt = new AbortController();
       attempts.push(attempt);
       clearTimeout(timer);
-      timer = setTimeout(startNext, Math.min(HEAD_START_MS, timeoutMs / 2 / ips.length), ips);
+      timer = setTimeout(startNext, Math.min(ADDRESS_HEAD_START_MS, timeoutMs / 2 / ips.length), ips);
       connect(ip, attempt.signal).then(succeed, (error: unknown) => {
         errors.push(error);
         if (errors.length === ips.length) fail(errors[0]);

@@ -1,15 +1,8 @@
 import type { LookupAddress, LookupOptions } from "node:dns";
 import type { LookupFunction } from "node:net";
 import { errnoOf } from "../../base/system-error.ts";
+import { DNS_PATIENCE_MS, DNS_REUSE_MS, DNS_SLOW_MS } from "../policy.ts";
 
-/** How long to wait for a lookup before using the name's previous addresses. A cached DNS answer arrives sooner. */
-const PATIENCE_MS = 250;
-/**
- * A DNS lookup that takes this long counts as slow, and its result is reused for `REUSE_MS`. Repeating it could leave a
- * lookup pending, which would delay the program's exit.
- */
-const SLOW_MS = 1_000;
-const REUSE_MS = 5_000;
 /** The maximum number of cached host names, more than a program normally uses. The least recently used is evicted. */
 const NAMES_MAX = 1_000;
 
@@ -42,7 +35,7 @@ export interface SharedLookUp extends LookupFunction {
  */
 export function sharedLookUp(
   resolve: Resolve,
-  patienceMs: number = PATIENCE_MS,
+  patienceMs: number = DNS_PATIENCE_MS,
   nowMs: () => number = () => performance.now(),
 ): SharedLookUp {
   const names = new Map<string, Name>();
@@ -51,8 +44,8 @@ export function sharedLookUp(
     new Promise((settle, fail) => {
       const startMs = nowMs();
       resolve(host, { ...options, all: true }, (error, addresses) => {
-        if (nowMs() - startMs >= SLOW_MS && errnoOf(error) !== "EAI_AGAIN")
-          name.reusable = { result: name.asking!, untilMs: nowMs() + REUSE_MS };
+        if (nowMs() - startMs >= DNS_SLOW_MS && errnoOf(error) !== "EAI_AGAIN")
+          name.reusable = { result: name.asking!, untilMs: nowMs() + DNS_REUSE_MS };
         name.asking = undefined;
         if (error === null) {
           name.known = addresses;

@@ -1,6 +1,7 @@
 import { isIP, type Socket } from "node:net";
 import { formatAddress, type HostPort, plainIp } from "../address.ts";
 import { warnOfIgnoredOptions } from "../ignored-options.ts";
+import { DEFAULT_CONNECT_TIMEOUT_MS } from "../policy.ts";
 import { inPreferredOrder, raceAddresses } from "./address-race.ts";
 import type { ByteStream, ClientTransport } from "./byte-stream.ts";
 import { connectSocket } from "./connect-socket.ts";
@@ -9,8 +10,6 @@ import { fromLocalPort, type LocalEnd } from "./local-end.ts";
 import { LOCALHOST } from "./localhost.ts";
 import { addressesOf } from "./look-up.ts";
 import { startKeepAlive, type TcpKeepAlive } from "./tcp-keepalive.ts";
-
-const TIMEOUT_MS = 5_000;
 
 export interface TcpOptions {
   /**
@@ -54,7 +53,7 @@ export function tcpTransport(server: HostPort, options: LocalEnd & TcpOptions = 
 export async function connectTcp(
   { host, port }: HostPort,
   signal: AbortSignal,
-  timeoutMs: number = TIMEOUT_MS,
+  timeoutMs: number = DEFAULT_CONNECT_TIMEOUT_MS,
   sharesBuffer: boolean = false,
   local: LocalEnd = {},
 ): Promise<Socket> {

@@ -5,6 +5,7 @@ import { createServer, type Server, TLSSocket } from "node:tls";
 import { errnoOf, isError } from "../../base/system-error.ts";
 import { contain } from "../contain.ts";
 import { RpcTlsOptionsError } from "../errors.ts";
+import { HANDSHAKE_TURN_MS } from "../policy.ts";
 import {
   ALPN_SUNRPC,
   type AlpnRule,
@@ -24,11 +25,6 @@ export interface TlsAcceptorOptions extends TlsCommonOptions {
 
 /** An effectively infinite handshake timeout. The connection enforces the real timeout, but Node needs a number. */
 const NEVER_MS = 0x7fff_ffff;
-/**
- * A handshake releases its semaphore permit after this time, because it is then only waiting for its client. Otherwise
- * stalled clients would block all others.
- */
-const TURN_MS = 250;
 
 /**
  * The server's side of TLS handshakes, on connections that have been used in plaintext before.
@@ -130,7 +126,7 @@ export class TlsAcceptor {
       if (hasTurn) this.semaphore.give();
       hasTurn = false;
     };
-    const timer = setTimeout(endTurn, TURN_MS);
+    const timer = setTimeout(endTurn, HANDSHAKE_TURN_MS);
     const serverView = withEventSink(this.server, (event, ...args) => {
       const [first, second] = args;
       const isSecured = event === "secureConnection" && first instanceof TLSSocket;

@@ -5,6 +5,7 @@ import { contain, type OnConnectionError } from "../contain.ts";
 import { RpcTlsOptionsError } from "../errors.ts";
 import { warnOfIgnoredOptions, warnOfOption } from "../ignored-options.ts";
 import { isPromise } from "../late-result.ts";
+import { DEFAULT_HANDSHAKES_LIMIT, HANDSHAKE_STARTS_PER_PASS } from "../policy.ts";
 import {
   type AlpnRule,
   TLS_HANDSHAKE_BYTE,
@@ -65,12 +66,6 @@ const OPTION_NAMES: readonly (keyof TlsServerOptions)[] = [
 
 const CA_MISSING =
   "tls: client certificates are required, so the ca option must contain the CA that signs them";
-const DEFAULT_HANDSHAKES_LIMIT = 256;
-/**
- * Starting a handshake blocks the thread for milliseconds. Hundreds in one pass of the event loop would stall all
- * established connections, so only this many start in each.
- */
-const STARTS_PER_PASS = 4;
 
 /** A server's TLS support. It holds the policy and certificates, starts handshakes, and reports their outcomes. */
 export class TlsOffer {
@@ -100,7 +95,7 @@ export class TlsOffer {
       throw new RpcTlsOptionsError(
         `tls: handshakesLimit is ${handshakesLimit}; it must be an integer, and at least 1`,
       );
-    this.semaphore = new Semaphore(handshakesLimit, STARTS_PER_PASS);
+    this.semaphore = new Semaphore(handshakesLimit, HANDSHAKE_STARTS_PER_PASS);
     checkAccessOptions(options);
     warnOfIgnoredOptions("tls", options, { reads: OPTION_NAMES, unsupported: UNSUPPORTED_OPTION_NAMES });
     this.policy = clientPolicyOf(options);

@@ -9,6 +9,7 @@ import { encodeCallHeader } from "../message/call-header.ts";
 import { encodeCredential } from "../message/credential.ts";
 import { withRpcDefaults } from "../message/leniency.ts";
 import { decodeReply, replyXid } from "../message/reply.ts";
+import { BROADCAST_TIMEOUT_MS } from "../policy.ts";
 import type { Credential, Procedure } from "../procedure.ts";
 import { broadcastAddresses } from "./broadcast-addresses.ts";
 import { type RetransmissionOptions, retransmissionDelayMs } from "./retransmission.ts";
@@ -36,7 +37,6 @@ export interface BroadcastReply<Result> {
   readonly result: Result;
 }
 
-const DEFAULT_TIMEOUT_MS = 5_000;
 /** The maximum number of servers whose replies are accepted. It bounds memory, since any host can send replies. */
 const SERVERS_LIMIT = 4096;
 
@@ -55,7 +55,7 @@ export async function* broadcastCall<Args, Result>(
   options: BroadcastOptions = {},
 ): AsyncGenerator<BroadcastReply<Result>, void, undefined> {
   warnOfIgnoredOptions("a broadcast", options, { reads: ["credential"] });
-  const { timeoutMs = DEFAULT_TIMEOUT_MS, retransmission = {}, xdr } = options;
+  const { timeoutMs = BROADCAST_TIMEOUT_MS, retransmission = {}, xdr } = options;
   const addresses = options.addresses ?? broadcastAddresses();
   const xid = Math.floor(Math.random() * 0x1_0000_0000);
   const message = encodeBroadcast(xid, procedure, args, options.credential);

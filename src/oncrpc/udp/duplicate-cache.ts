@@ -1,3 +1,4 @@
+import { DUPLICATE_LIFETIME_MS } from "../policy.ts";
 import { ByteRing } from "./byte-ring.ts";
 import { callChecksum, wordAt } from "./call-checksum.ts";
 
@@ -21,7 +22,7 @@ export interface DuplicateCacheLimits {
 export const DEFAULT_DUPLICATE_CACHE_LIMITS: DuplicateCacheLimits = {
   entriesLimit: 65_536,
   bytesLimit: 8 * 1024 * 1024,
-  lifetimeMs: 120_000,
+  lifetimeMs: DUPLICATE_LIFETIME_MS,
 };
 
 /** The fields that identify a call in the duplicate request cache. */

@@ -3,7 +3,7 @@ import { createServer } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { errnoOf } from "../../base/system-error.ts";
 
-const RETRY_MS = 5;
+const LOCK_RETRY_MS = 5;
 
 /**
  * Takes a lock between the processes of this machine, which the kernel releases when its holder dies. It is an abstract
@@ -27,7 +27,7 @@ export async function takePublicLock(
     } catch (error) {
       if (errnoOf(error) !== "EADDRINUSE" || performance.now() >= deadlineMs) break;
     }
-    await sleep(RETRY_MS);
+    await sleep(LOCK_RETRY_MS);
   }
   return () => {};
 }

@@ -1,3 +1,5 @@
+import { RETRANSMIT_MAX_MS, RETRANSMIT_MIN_MS } from "../policy.ts";
+
 /** The intervals at which an unanswered UDP call is retransmitted. */
 export interface RetransmissionOptions {
   /**
@@ -13,9 +15,6 @@ export interface RetransmissionOptions {
   readonly maxMs?: number | undefined;
 }
 
-const DEFAULT_MIN_MS = 1000;
-const DEFAULT_MAX_MS = 16_000;
-
 /**
  * How long to wait for a reply to a call that was sent `sends` times. The delay doubles each time, and is randomly
  * extended by up to half, so that clients that lost their replies at the same moment do not send again all at once.
@@ -23,6 +22,6 @@ const DEFAULT_MAX_MS = 16_000;
  * @param random  a number from 0 to 1
  */
 export function retransmissionDelayMs(sends: number, random: number, options: RetransmissionOptions): number {
-  const { minMs = DEFAULT_MIN_MS, maxMs = Math.max(minMs, DEFAULT_MAX_MS) } = options;
+  const { minMs = RETRANSMIT_MIN_MS, maxMs = Math.max(minMs, RETRANSMIT_MAX_MS) } = options;
   return Math.min(maxMs, minMs * 2 ** (sends - 1)) * (1 + random / 2);
 }

@@ -14,6 +14,7 @@ import { ClientCredential } from "../client/client-credential.ts";
 import type { PendingCall } from "../client/pending-calls.ts";
 import { RpcCancelledError, RpcProtocolError, RpcTransportError } from "../errors.ts";
 import { warnOfIgnoredOptions } from "../ignored-options.ts";
+import { DEFAULT_CALL_TIMEOUT_MS } from "../policy.ts";
 import type { CallOptions, Credential, Procedure, RpcCaller, RpcSender, SendOptions } from "../procedure.ts";
 import { RefusedSends } from "./refused-sends.ts";
 import { type RetransmissionOptions, retransmissionDelayMs } from "./retransmission.ts";
@@ -38,7 +39,6 @@ export interface RpcUdpClientOptions extends UdpOrigin {
 }
 
 const ANY_ADDRESS_HINT = "; if the server replies from another of its addresses, remove anyAddress: false";
-const DEFAULT_TIMEOUT_MS = 30_000;
 /** The minimum interval between retransmission checks, so that calls due at about the same time are sent together. */
 const GRAIN_MS = 10;
 /** The size of a buffer that consecutive calls are encoded into. A new buffer is started when it is nearly full. */
@@ -102,7 +102,7 @@ export class RpcUdpClient implements RpcCaller, RpcSender {
     };
     this.link = new UdpLink("locate" in server ? server : portTarget(server), owner, options);
     this.target = this.link.target;
-    const timeoutMs = options.timeoutMs ?? DEFAULT_TIMEOUT_MS;
+    const timeoutMs = options.timeoutMs ?? DEFAULT_CALL_TIMEOUT_MS;
     const credential = new ClientCredential(options.credential ?? { flavor: "none" });
     this.calls = new CallTable(
       {

@@ -4,16 +4,12 @@ import { describeSystemError, errnoOf } from "../../base/system-error.ts";
 import type { HostPort } from "../address.ts";
 import type { DatagramSocket } from "../client/call-datagram.ts";
 import { RpcTransportError } from "../errors.ts";
+import { CLOSED_PORT_GRACE_MS } from "../policy.ts";
 import { ClientSocket } from "./client-socket.ts";
 import type { UdpOrigin, UdpTarget } from "./udp-target.ts";
 
 const log = logFor("oncrpc:client");
 
-/**
- * How long to tolerate "port unreachable" from a server that has replied before, so that another cluster worker can
- * take over its port.
- */
-const CLOSED_PORT_GRACE_MS = 500;
 const CLOSED_PORT_RETRY_MIN_MS = 10;
 
 /** Receives the events of a {@link UdpLink}. */

@@ -6,7 +6,7 @@ import { errnoOf } from "../../base/system-error.ts";
 
 /** How long to wait for the lock's holder to respond. It is long, because that worker's event loop may be blocked. */
 const ANSWER_TIMEOUT_MS = 30_000;
-const RETRY_MS = 10;
+const HOLDER_RETRY_MS = 10;
 /**
  * The maximum number of connections to the lock's socket, which any local process can reach. It is far above the number
  * of workers.
@@ -58,7 +58,7 @@ export class WorkerLock {
     while (performance.now() < deadlineMs) {
       const lock = (await this.acquire()) ?? (await this.askHolder(deadlineMs, signal));
       if (lock !== undefined) return lock;
-      await sleep(RETRY_MS, undefined, { signal });
+      await sleep(HOLDER_RETRY_MS, undefined, { signal });
     }
     return undefined;
   }

@@ -13,8 +13,8 @@ import { reportListening, type WorkerGroup, workerGroup } from "./worker-group.t
 import { type AwaitedLock, type HeldLock, WorkerLock } from "./worker-lock.ts";
 
 /** The first delay before retrying to take over another worker's port. It doubles, with a warning at the maximum. */
-const RETRY_MIN_MS = 2;
-const RETRY_MAX_MS = 512;
+const TAKEOVER_RETRY_MIN_MS = 2;
+const TAKEOVER_RETRY_MAX_MS = 512;
 /** How much longer than its timeouts a disconnecting worker may take to close its port. */
 const LEAVING_MARGIN_MS = 5_000;
 
@@ -188,15 +188,15 @@ class WorkerPort implements UdpPort {
    */
   private async takeOver(): Promise<AwaitedLock | undefined> {
     const { signal } = this.closing;
-    for (let pauseMs = RETRY_MIN_MS; !signal.aborted; pauseMs *= 2) {
+    for (let pauseMs = TAKEOVER_RETRY_MIN_MS; !signal.aborted; pauseMs *= 2) {
       try {
         return await this.serveOrStandBy();
       } catch (error) {
-        if (pauseMs === RETRY_MAX_MS && !signal.aborted)
+        if (pauseMs === TAKEOVER_RETRY_MAX_MS && !signal.aborted)
           process.emitWarning(
             `this worker keeps trying to take over a UDP port: ${describeSystemError(error)}`,
           );
-        await sleep(Math.min(pauseMs, RETRY_MAX_MS), undefined, { signal }).catch(() => {});
+        await sleep(Math.min(pauseMs, TAKEOVER_RETRY_MAX_MS), undefined, { signal }).catch(() => {});
       }
     }
     return undefined;

@@ -3,7 +3,9 @@
  * reading at `addGlobalOptions`.
  */
 import { type Command, Option } from "commander";
+import { TIMEOUT_MAX_MS } from "../../../kv/client/policy.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
+import { DEFAULT_COMMAND_TIMEOUT_MS } from "../../policy.ts";
 import type { GlobalOptions } from "../command-context.ts";
 import { OUTPUT_FORMATS } from "../output/output-format.ts";
 import type { NamedContext } from "./contexts.ts";
@@ -11,8 +13,6 @@ import { durationParser, parseServersOrRelay } from "./option-values.ts";
 
 /** The servers to use if none are configured. These are the addresses on which `npm start` listens. */
 const DEFAULT_SERVERS = ["localhost:9001", "localhost:9002", "localhost:9003"];
-const DEFAULT_TIMEOUT_MS = 5_000;
-const TIMEOUT_MAX_MS = 240_000;
 
 /** The options that together select a cluster. They are never combined from two contexts. */
 const CLUSTER_OPTIONS = ["server", "certs", "context", "contextOutput"];
@@ -37,7 +37,7 @@ export function addGlobalOptions(program: Command): void {
     .addOption(
       new Option("--timeout <time>", "time limit for a request, including retries, such as 500ms or 10s")
         .argParser(durationParser(1, TIMEOUT_MAX_MS))
-        .default(DEFAULT_TIMEOUT_MS, "5s"),
+        .default(DEFAULT_COMMAND_TIMEOUT_MS, "5s"),
     )
     .addOption(new Option("-o, --output <format>", "output format").choices(OUTPUT_FORMATS).default("simple"))
     // Accept etcdctl's `--write-out` as a hidden alias of `--output`.

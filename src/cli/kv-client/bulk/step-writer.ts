@@ -1,7 +1,8 @@
 import { isForbidden } from "../../../kv/client/calls/try-failure.ts";
 import { KvConditionsError, KvUncertainError } from "../../../kv/client/errors.ts";
 import type { KvSpanOptions } from "../../../kv/client/keys/transaction.ts";
-import { KV_LEASE_MIN_MS, KV_OPS_MAX } from "../../../kv/gen/kv.ts";
+import { KV_LEASE_MIN_MS } from "../../../kv/gen/kv.ts";
+import { BATCH_BYTES, BATCH_STEPS, CONCURRENT_BATCHES, FAST_BATCH_MS } from "../../policy.ts";
 import type { AnyTransaction } from "../txn/statements.ts";
 import type { Plan, PlannedWrite, Step } from "./plan.ts";
 import type { SkipReason } from "./skipped-keys.ts";
@@ -17,12 +18,6 @@ export interface WriteCounts {
 
 /** Adds the conditions of a transaction. */
 export type Guard = (txn: AnyTransaction) => void;
-
-const BATCH_STEPS = KV_OPS_MAX / 2;
-const BATCH_BYTES = 512 << 10;
-const CONCURRENT_BATCHES = 4;
-/** If a batch takes longer than this, batches are sent one at a time, so that they do not time out on a slow link. */
-const FAST_BATCH_MS = 750;
 
 export function bytesOf({ writes }: Step): number {
   return writes.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0);

@@ -1,7 +1,7 @@
 import type { Command } from "commander";
+import { TIMER_MAX_MS } from "../../../base/timer-delay.ts";
 import { KvTakenError } from "../../../kv/client/errors.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
-import { TIMER_MAX_MS } from "../../../kv/client/locks/lock-waiter.ts";
 import type { KvLock, KvLockOptions } from "../../../kv/client/locks/locks.ts";
 import { Deadline } from "../../../kv/platform/deadline.ts";
 import { processClock } from "../../../kv/platform/process-clock.ts";

@@ -1,7 +1,7 @@
-import { FULL_STORE_PAUSE_MS } from "../../../kv/client/calls/outages.ts";
 import { isHopeless } from "../../../kv/client/calls/try-failure.ts";
 import { KvError } from "../../../kv/client/errors.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
+import { FULL_STORE_PAUSE_MS } from "../../../kv/client/policy.ts";
 import { LeasedKey } from "../../../kv/client/recipes/leased-key.ts";
 import { processClock } from "../../../kv/platform/process-clock.ts";
 import { sleep } from "../../../kv/platform/sleep.ts";

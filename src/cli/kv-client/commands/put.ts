@@ -9,6 +9,7 @@ import { KvError } from "../../../kv/client/errors.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
 import { KV_VALUE_MAX, type KvPutOk, type KvReplicasOk } from "../../../kv/gen/kv.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
+import { REPLICAS_DISTANCE_MAX_MS, REPLICAS_TIMEOUT_MS } from "../../policy.ts";
 import { commandAfterDashes } from "../arguments/dashes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { formatData, parseData } from "../data-text.ts";
@@ -30,10 +31,6 @@ export interface PutOptions {
   readonly wait: number | false;
 }
 
-/** The timeout of the request that counts a write's replicas, in addition to `--wait`. */
-const REPLICAS_TIMEOUT_MS = 1_000;
-/** The cap on the time that is added to `REPLICAS_TIMEOUT_MS` to allow for network latency. */
-const DISTANCE_MAX_MS = 5_000;
 const CANNOT_CREATE = "the lease has expired, and --if-exists prevents creating the key again";
 
 export async function put(
@@ -77,7 +74,8 @@ export async function put(
     ...(keepLease && { keepLease }),
   });
   // Add the write's duration to the timeout for counting its replicas, because both requests use the same network.
-  const timeoutMs = REPLICAS_TIMEOUT_MS + Math.min(Math.round(performance.now() - startMs), DISTANCE_MAX_MS);
+  const timeoutMs =
+    REPLICAS_TIMEOUT_MS + Math.min(Math.round(performance.now() - startMs), REPLICAS_DISTANCE_MAX_MS);
   if (keepLease && ok.prevRevision === 0)
     await context.note(
       "the key did not exist, so it was created and never expires; --if-exists prevents this",

@@ -3,12 +3,11 @@
  * reading at `addPut` below, which is a typical definition.
  */
 import { KV_WAIT_MAX_MS } from "../../../kv/gen/kv.ts";
+import { DEFAULT_REPLICAS_WAIT_MS } from "../../policy.ts";
 import { durationParser, parseLease } from "../arguments/option-values.ts";
 import { type Command, Option } from "../arguments/typed-commander.ts";
 import type { Runner } from "../command-context.ts";
 import { ifRevisionOption, parseTtl } from "./shared-options.ts";
-
-const DEFAULT_WAIT_MS = 500;
 
 export function addPut(program: Command, run: Runner): void {
   program
@@ -30,7 +29,7 @@ export function addPut(program: Command, run: Runner): void {
         "how long to wait for the write to reach all servers before printing the replica count",
       )
         .argParser(durationParser(0, KV_WAIT_MAX_MS))
-        .default(DEFAULT_WAIT_MS, "500ms"),
+        .default(DEFAULT_REPLICAS_WAIT_MS, "500ms"),
     )
     .option("--no-wait", "do not count the replicas; a quorum still has the write")
     .addOption(

@@ -1,4 +1,5 @@
 import { InvalidArgumentError } from "commander";
+import { DEFAULT_TTL_MS } from "../../../kv/client/policy.ts";
 import { KV_LEASE_MAX_MS, KV_LEASE_MIN_MS } from "../../../kv/gen/kv.ts";
 import { durationParser } from "../arguments/option-values.ts";
 import { Option } from "../arguments/typed-commander.ts";
@@ -65,5 +66,5 @@ export function ifRevisionOption(): Option<"--if-revision <revision>", RevisionO
 export const parseTtl: (text: string) => number = durationParser(KV_LEASE_MIN_MS, KV_LEASE_MAX_MS);
 
 export function ttlOption(text: string): Option<"--ttl <time>", number, number> {
-  return new Option("--ttl <time>", text).argParser(parseTtl).default(10_000, "10s");
+  return new Option("--ttl <time>", text).argParser(parseTtl).default(DEFAULT_TTL_MS, "10s");
 }

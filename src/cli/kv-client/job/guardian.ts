@@ -4,6 +4,7 @@
  */
 import { createInterface } from "node:readline";
 import { type JobIdentity, JobProcesses } from "../../../base/os/job-processes.ts";
+import { TIMER_MAX_MS } from "../../../base/timer-delay.ts";
 
 export interface GuardedJob {
   /** The job to guard, or undefined while no job is running. */
@@ -36,7 +37,7 @@ for await (const line of createInterface({ input: process.stdin })) {
   if (guarded.deadlineMs !== undefined)
     timer = setTimeout(
       kill,
-      Math.min(2 ** 31 - 1, Math.max(POLL_MS, guarded.deadlineMs - Number(process.hrtime.bigint()) / 1e6)),
+      Math.min(TIMER_MAX_MS, Math.max(POLL_MS, guarded.deadlineMs - Number(process.hrtime.bigint()) / 1e6)),
     );
 }
 clearTimeout(timer);

@@ -60,10 +60,10 @@ export interface JobEnd {
 }
 
 const TRACK_MS = 100;
-const POLL_MS = 50;
-const NOTE_MS = 1_000;
+const BACKGROUND_POLL_MS = 50;
+const BACKGROUND_NOTE_MS = 1_000;
 /**
- * The interval of polls for background processes after `NOTE_MS`. It is longer because each poll reads all processes of
+ * The interval of polls for background processes after `BACKGROUND_NOTE_MS`. It is longer because each poll reads all processes of
  * the machine, and the wait may last for days.
  */
 const SLOW_POLL_MS = 500;
@@ -222,14 +222,14 @@ export class JobRunner {
 
   /** Waits until the command's background processes have exited. */
   private async waitForRest(job: JobProcesses): Promise<void> {
-    for (let waitedMs = 0; ; waitedMs += POLL_MS) {
+    for (let waitedMs = 0; ; waitedMs += BACKGROUND_POLL_MS) {
       const left = job.list();
       if (left.length === 0) return;
-      if (waitedMs === NOTE_MS)
+      if (waitedMs === BACKGROUND_NOTE_MS)
         void this.context.note(
           `waiting for the background processes of ${this.command[0]}: PID ${left.slice(0, 5).join(", ")}`,
         );
-      await sleep(processClock, waitedMs < NOTE_MS ? POLL_MS : SLOW_POLL_MS);
+      await sleep(processClock, waitedMs < BACKGROUND_NOTE_MS ? BACKGROUND_POLL_MS : SLOW_POLL_MS);
     }
   }
 }

@@ -4,7 +4,7 @@ import { backgroundClock } from "../../../kv/platform/process-clock.ts";
 import { sleep } from "../../../kv/platform/sleep.ts";
 import type { MountFailures } from "./failures.ts";
 
-const RETRY_MS = 1_000;
+const WATCH_RESTART_MS = 1_000;
 
 /**
  * Reports a restore of etcd to `failures`, until `signal` aborts. A restored etcd can keep its cluster id, and then
@@ -25,6 +25,6 @@ export async function watchForRestore(
         return failures.onClusterError(error, 0);
     }
     // After any other failure, such as a compaction or a revoked permission, keep the mount and restart the watch.
-    await sleep(backgroundClock, RETRY_MS);
+    await sleep(backgroundClock, WATCH_RESTART_MS);
   }
 }

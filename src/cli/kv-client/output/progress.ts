@@ -1,7 +1,7 @@
 import type { Output } from "../command-io.ts";
 
 const QUIET_MS = 1_000;
-const EVERY_MS = 250;
+const REDRAW_MS = 250;
 const CLEAR_LINE = "\r\x1b[K";
 
 /** Shows a progress line with a count and a rate on a terminal, once work has taken more than a second. */
@@ -47,7 +47,7 @@ export class Progress {
     this.done += count;
     const nowMs = performance.now();
     if (nowMs < this.dueMs || !this.output.isTerminal) return;
-    this.dueMs = nowMs + EVERY_MS;
+    this.dueMs = nowMs + REDRAW_MS;
     this.isShown = true;
     const rate = Math.round((1_000 * this.done) / (nowMs - this.startedMs));
     const percent = share === undefined ? "" : `${Math.floor(100 * share)} %, `;

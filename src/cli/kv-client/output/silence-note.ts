@@ -1,14 +1,12 @@
 import { failureOfError } from "../../../kv/client/calls/try-failure.ts";
 import type { ClientWorld, ServerLink } from "../../../kv/client/client-world.ts";
 import { KV_NULL, KV_STATUS, KV_WATCH, KvStatus } from "../../../kv/gen/kv.ts";
-import { FIRST_CALL_ROUND_TRIPS } from "../../../kv/platform/liveness/timeouts.ts";
+import { FIRST_CALL_ROUND_TRIPS } from "../../../kv/platform/liveness/policy.ts";
 import { NOT_FORMED } from "../../../kv/protocol/refusal.ts";
 import { formatAddress, type HostPort } from "../../../oncrpc/address.ts";
 import { RpcError } from "../../../oncrpc/errors.ts";
 import type { Procedure } from "../../../oncrpc/procedure.ts";
-
-/** How long a command waits for its first response before it prints a note about the delay. */
-const SILENCE_MS = 1_000;
+import { SILENCE_NOTE_MS } from "../../policy.ts";
 
 /** The statuses that do not count as a response, because a retry may succeed. */
 const NO_ANSWER: readonly unknown[] = [KvStatus.KV_UNAVAILABLE, KvStatus.KV_BUSY, KvStatus.KV_UNCERTAIN];
@@ -127,7 +125,7 @@ export class SilenceNote {
       if (proc !== KV_WATCH.proc || this.failure !== undefined) this.report();
       this.isOver = true;
     };
-    this.endWait ??= world.after(SILENCE_MS, () => {
+    this.endWait ??= world.after(SILENCE_NOTE_MS, () => {
       this.endWait = world.after(FIRST_CALL_ROUND_TRIPS * link.roundTripMs, waited);
     });
     answer.then(

@@ -5,7 +5,7 @@
 import { setMaxListeners } from "node:events";
 import { realClock } from "../../../kv/front/real-ports.ts";
 import { connectInSteps } from "../../../kv/platform/liveness/connect-in-steps.ts";
-import { CONNECT_STEP_TIMEOUT_MS } from "../../../kv/platform/liveness/rpc-links.ts";
+import { CONNECT_STEP_TIMEOUT_MS } from "../../../kv/platform/liveness/policy.ts";
 import { type HostPort, parseAddress } from "../../../oncrpc/address.ts";
 import type { ByteStream, ClientTransport } from "../../../oncrpc/stream/byte-stream.ts";
 import { RelayedSide } from "./relayed-side.ts";

@@ -5,10 +5,7 @@ import { backgroundClock } from "../../../kv/platform/process-clock.ts";
 import { sleep } from "../../../kv/platform/sleep.ts";
 import { RpcError } from "../../../oncrpc/errors.ts";
 import type { RpcCaller } from "../../../oncrpc/procedure.ts";
-
-const POLL_INTERVAL_MS = 1_000;
-/** The number of consecutive failed polls after which a server is avoided. An election can cause a single failure. */
-const BAD_POLLS = 2;
+import { RELAY_BAD_POLLS, RELAY_POLL_MS } from "../../policy.ts";
 
 /** Receives the results of the relay's health checks. Servers are identified by their index in `--server`. */
 export interface HealthListener {
@@ -47,7 +44,7 @@ export class ServerHealth {
       indexes.map(async (index) => {
         for (let cluster = firstPolls[index]; !signal.aborted; cluster = await this.poll(index)) {
           this.record(this.servers[index]!, cluster);
-          await sleep(backgroundClock, POLL_INTERVAL_MS);
+          await sleep(backgroundClock, RELAY_POLL_MS);
         }
       }),
     );
@@ -71,9 +68,9 @@ export class ServerHealth {
     // Switch to another cluster id once all servers report it, as they do after a restore.
     if (this.cluster === undefined || servers.every((other) => other.cluster === cluster))
       this.cluster = cluster ?? this.cluster;
-    server.badPolls = this.isGood(server) ? 0 : (server.badPolls ?? BAD_POLLS) + 1;
+    server.badPolls = this.isGood(server) ? 0 : (server.badPolls ?? RELAY_BAD_POLLS) + 1;
     const bad = servers.flatMap((other, index) =>
-      !this.isGood(other) && (other.badPolls ?? 0) >= BAD_POLLS ? [index] : [],
+      !this.isGood(other) && (other.badPolls ?? 0) >= RELAY_BAD_POLLS ? [index] : [],
     );
     this.listener.avoid(new Set(servers.some((other) => this.isGood(other)) ? bad : []));
   }

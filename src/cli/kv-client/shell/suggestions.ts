@@ -1,6 +1,7 @@
 import type { Command, Option } from "commander";
 import { Deadline } from "../../../kv/platform/deadline.ts";
 import { backgroundClock } from "../../../kv/platform/process-clock.ts";
+import { SUGGESTION_TIMEOUT_MS } from "../../policy.ts";
 import { longFlagsOf } from "../arguments/dashes.ts";
 import type { RunAgain } from "../command-context.ts";
 import type { Output, ProcessIo } from "../command-io.ts";
@@ -8,8 +9,6 @@ import type { Output, ProcessIo } from "../command-io.ts";
 /** The completions of the last word, or "files" if the shell should complete file names itself. */
 export type Suggestions = readonly string[] | "files";
 
-/** The timeout for fetching suggestions. Including the program's start-up, completion stays within a second. */
-const SUGGESTION_TIMEOUT_MS = 500;
 const KEYS_MAX = 500;
 /** The number of revisions whose authors are offered for `log --user`. */
 const RECENT_REVISIONS = 200;

@@ -1,5 +1,6 @@
 import { KV_RANGE_MAX, KvConsistency } from "../../gen/kv.ts";
 import { KvCancelledError } from "../errors.ts";
+import { TIMEOUT_MAX_MS } from "../policy.ts";
 import { ArgumentError } from "./argument-error.ts";
 import type { KvCallOptions, KvRangeOptions, KvReadOptions } from "./call-options.ts";
 import { boundBytes, endOfPrefix, kindOf } from "./key-value-bytes.ts";
@@ -59,12 +60,6 @@ export function checkedInteger(name: string, value: number): number {
   if (Number.isSafeInteger(value) && value >= 0) return value;
   throw new ArgumentError(`${name} must be an integer from 0 to 2^53 - 1; got ${value}`);
 }
-
-/**
- * The longest allowed timeout. It is below `KV_SESSION_MIN_MS`, the time for which servers remember a write, so that
- * they always recognize a retry.
- */
-const TIMEOUT_MAX_MS = 240_000;
 
 export function checkedTimeout(value: number, name: string = "timeoutMs"): number {
   const timeoutMs = millisecondsOf(name, value);

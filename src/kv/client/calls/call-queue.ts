@@ -1,20 +1,8 @@
 import { onAbort } from "../../../oncrpc/client/abort-watch.ts";
 import { isLongPoll, renewsLease } from "../../protocol/procedures.ts";
 import type { ClientWorld } from "../client-world.ts";
+import { BYTES_IN_FLIGHT_MAX, CALLS_IN_FLIGHT_MAX } from "../policy.ts";
 import { Tasks } from "./tasks.ts";
-
-/**
- * The most calls that the queue admits at a time. A server reads 1,024 per connection, which leaves room for calls that
- * bypass the queue.
- */
-export const CALLS_IN_FLIGHT_MAX = 1_000;
-/**
- * The limit on the payload bytes of the calls in flight. The last admitted call may exceed this limit, so that a call
- * of any size can be sent.
- */
-export const BYTES_IN_FLIGHT_MAX: number = 8 << 20;
-/** The share of its timeout that a call may spend queued. A write sent any later would probably end as uncertain. */
-export const QUEUE_SHARE = 0.9;
 
 /**
  * Whether a procedure's calls skip the client's call queue. Renewals must not be late, and long polls would occupy

@@ -21,10 +21,10 @@ import {
   KvUnavailableError,
   type KvUncertainError,
 } from "../errors.ts";
+import { CLUSTER_ID_TIMEOUT_MS, FIRST_TRY_SHARE, QUEUE_SHARE, ROUND_BACKOFF } from "../policy.ts";
 import { Attempt } from "./attempt.ts";
 import { CallFailures } from "./call-failures.ts";
 import { payloadBytes } from "./call-payload.ts";
-import { QUEUE_SHARE } from "./call-queue.ts";
 import type { DeliveryLimits } from "./delivery-limits.ts";
 import type { Endpoint } from "./endpoint.ts";
 import { missingRight } from "./missing-right.ts";
@@ -50,17 +50,6 @@ export interface StatusResult {
   readonly header: { readonly cluster: number; readonly server: number };
   readonly result: { readonly status: KvStatus };
 }
-
-/**
- * The backoff after a call has failed on every server. It is sized for an election, which takes a
- * few tenths of a second.
- */
-const ROUND_BACKOFF = { minMs: 25, maxMs: 400 };
-
-/** The share of the timeout that the first attempt may wait, so that even a short call can try a second server. */
-const FIRST_TRY_SHARE = 0.7;
-/** The timeout for the request that checks the cluster id. Calls with different deadlines share it. */
-const VERIFY_TIMEOUT_MS = 60_000;
 
 /**
  * One call, including its retries.
@@ -270,7 +259,7 @@ export class Delivery implements TimeoutExtender {
     const { signal } = this.limits;
     if (signal?.aborted) throw abortedError("KV_STATUS", signal, false);
     // The request for the cluster id gets no abort signal, because other calls may share it.
-    const response = endpoint.requestClusterId({ timeoutMs: VERIFY_TIMEOUT_MS });
+    const response = endpoint.requestClusterId({ timeoutMs: CLUSTER_ID_TIMEOUT_MS });
     const timeoutMs = this.idleLimitMs();
     const cluster = await new Deadline(this.servers.world, timeoutMs, signal).race(response);
     if (cluster === undefined) {

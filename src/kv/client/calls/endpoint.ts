@@ -1,19 +1,15 @@
 import { formatAddress, type HostPort, parseAddress } from "../../../oncrpc/address.ts";
 import type { CallOptions } from "../../../oncrpc/procedure.ts";
 import { KV_STATUS } from "../../gen/kv.ts";
-import { FIRST_CALL_ROUND_TRIPS } from "../../platform/liveness/timeouts.ts";
+import { FIRST_CALL_ROUND_TRIPS } from "../../platform/liveness/policy.ts";
 import type { Silence } from "../../platform/liveness/watched-link.ts";
 import { isForwarded } from "../../protocol/procedures.ts";
 import { ArgumentError } from "../arguments/argument-error.ts";
 import { kindOf } from "../arguments/key-value-bytes.ts";
 import type { ClientWorld, ServerLink } from "../client-world.ts";
+import { CLUSTER_ID_TIMEOUT_MS, SERVER_STALLED_MS } from "../policy.ts";
 
-/**
- * New calls avoid a server that has completed no call for this long, while callers were cancelling their calls to it.
- */
-const STALLED_MS = 500;
 const DRAIN_CHECK_MS = 250;
-const SERVER_ID_TIMEOUT_MS = 60_000;
 
 /** One server of the cluster, and the connection to it. */
 export class Endpoint {
@@ -72,7 +68,7 @@ export class Endpoint {
     const { answeredMs } = this.lastCompleted;
     if (answeredMs >= this.stalledSinceMs) this.stalledSinceMs = sentMs;
     const stalledMs = this.world.nowMs() - Math.max(this.stalledSinceMs, answeredMs);
-    if (stalledMs < STALLED_MS + FIRST_CALL_ROUND_TRIPS * this.rpc.roundTripMs) return false;
+    if (stalledMs < SERVER_STALLED_MS + FIRST_CALL_ROUND_TRIPS * this.rpc.roundTripMs) return false;
     this.stalledSinceMs = Number.NEGATIVE_INFINITY;
     return true;
   }
@@ -92,7 +88,7 @@ export class Endpoint {
     if (link !== this.client) return;
     this.serverId = serverId;
     if (serverId !== 0 && isForwarded(proc))
-      this.requestClusterId({ timeoutMs: SERVER_ID_TIMEOUT_MS }).catch(() => {});
+      this.requestClusterId({ timeoutMs: CLUSTER_ID_TIMEOUT_MS }).catch(() => {});
   }
 
   /** Requests the server's cluster id, which is 0 if no cluster has formed yet. Rejects with RpcError. */

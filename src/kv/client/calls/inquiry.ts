@@ -1,12 +1,9 @@
 import { KV_STATUS, type KvServerStatus } from "../../gen/kv.ts";
 import type { Silence } from "../../platform/liveness/watched-link.ts";
+import { sleep } from "../../platform/sleep.ts";
 import type { ClientWorld } from "../client-world.ts";
+import { INQUIRY_DELAY_MS, INQUIRY_INTERVAL_MS, INQUIRY_TIMEOUT_MS } from "../policy.ts";
 import type { Endpoint } from "./endpoint.ts";
-
-/** How long a ping may take on a fast network before the other servers are asked. */
-const DELAY_MS = 75;
-const INTERVAL_MS = 50;
-const STATUS_TIMEOUT_MS = 2_000;
 
 interface InquiredServers {
   readonly endpoints: readonly Endpoint[];
@@ -25,17 +22,19 @@ export async function inquire(servers: InquiredServers, silent: Endpoint, silenc
   if (serverId === 0 || endpoints.length === 1) return;
   const poll = async (other: Endpoint): Promise<void> => {
     while (silence.lasts()) {
-      const { header, status } = await other.rpc.call(KV_STATUS, undefined, { timeoutMs: STATUS_TIMEOUT_MS });
+      const { header, status } = await other.rpc.call(KV_STATUS, undefined, {
+        timeoutMs: INQUIRY_TIMEOUT_MS,
+      });
       if (header.cluster !== servers.cluster || !silence.lasts()) return;
       if (continuesWithout(status, serverId)) {
         servers.leave(silent);
         silence.abandon();
         return;
       }
-      await pause(world, INTERVAL_MS);
+      await pause(world, INQUIRY_INTERVAL_MS);
     }
   };
-  await pause(world, DELAY_MS + 2 * silent.roundTripMs);
+  await pause(world, INQUIRY_DELAY_MS + 2 * silent.roundTripMs);
   // Poll all other servers concurrently. An error ends the polling of that server only.
   await Promise.allSettled(endpoints.filter((other) => other !== silent).map(poll));
 }
@@ -47,10 +46,6 @@ function continuesWithout({ leader, members }: KvServerStatus, serverId: number)
 
 /** Waits without keeping the process alive. */
 function pause(world: ClientWorld, durationMs: number): Promise<void> {
-  return new Promise((resolve) => {
-    const stop = world.every(durationMs, () => {
-      stop();
-      resolve();
-    });
-  });
+  // `sleep` stops the periodic timer when it first fires.
+  return sleep({ after: (delayMs, wake) => world.every(delayMs, wake) }, durationMs);
 }

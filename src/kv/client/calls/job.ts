@@ -1,9 +1,6 @@
 import { KvError } from "../errors.ts";
 import { hasCode, isOutage, isRejection } from "./try-failure.ts";
 
-/** The longest pause between the attempts of a job that the servers reject. */
-export const REJECTED_PAUSE_MAX_MS = 2_000;
-
 /** A cache, registration or candidacy, as the retry loop `Outages.outlast` sees it (section 19). */
 export class Job {
   /** True once the cache has been loaded, the key has been put, or the candidate has joined the queue. */

@@ -3,11 +3,9 @@ import { Deadline } from "../../platform/deadline.ts";
 import type { ClientWorld } from "../client-world.ts";
 import { KvCancelledError } from "../errors.ts";
 import type { KeepAlive } from "../locks/keep-alive.ts";
+import { CLEANUP_WAIT_MS } from "../policy.ts";
 import type { Connections } from "./connections.ts";
 import { Tasks } from "./tasks.ts";
-
-/** How long to wait for the removal of a lease or queue entry that is not needed. Otherwise, it expires. */
-export const CLEANUP_WAIT_MS = 2_000;
 
 /** Tracks a client's work in progress, and ends it when the client is closed or shut down. */
 export class Lifecycle {

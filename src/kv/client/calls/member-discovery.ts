@@ -1,12 +1,12 @@
 import { parseAddress } from "../../../oncrpc/address.ts";
 import { onAbort } from "../../../oncrpc/client/abort-watch.ts";
 import { KV_MEMBERS, KvConsistency, KvStatus } from "../../gen/kv.ts";
+import { DEFAULT_TIMEOUT_MS, DEFAULT_TRY_TIMEOUT_MS, DISCOVERY_INTERVAL_MS } from "../policy.ts";
 import { Delivery } from "./delivery.ts";
 import { Endpoint } from "./endpoint.ts";
 import type { ServerList } from "./server-list.ts";
 
-const INTERVAL_MS = 2_000;
-const LIMITS = { timeoutMs: 10_000, tryTimeoutMs: 3_500, isWrite: false };
+const LIMITS = { timeoutMs: DEFAULT_TIMEOUT_MS, tryTimeoutMs: DEFAULT_TRY_TIMEOUT_MS, isWrite: false };
 
 /** Keeps a client's servers equal to the configured addresses plus the cluster's members, until `signal` is aborted. */
 export function discoverMembers(servers: ServerList, signal: AbortSignal): void {
@@ -38,5 +38,5 @@ export function discoverMembers(servers: ServerList, signal: AbortSignal): void 
     }
   };
   servers.shared.onContact = refresh;
-  onAbort(signal, world.every(INTERVAL_MS, refresh));
+  onAbort(signal, world.every(DISCOVERY_INTERVAL_MS, refresh));
 }

@@ -1,18 +1,11 @@
 import { KV_STATUS } from "../../gen/kv.ts";
 import type { ClientWorld } from "../client-world.ts";
+import { NEARER_FACTOR, NEARER_MARGIN_MS, SURVEY_INTERVAL_MS, SURVEY_TIMEOUT_MS } from "../policy.ts";
 import { canServe } from "./can-serve.ts";
 import type { Endpoint } from "./endpoint.ts";
 
-/** The minimum time from a survey (a measurement of all servers' latencies) or a failover until the next survey. */
-const SURVEY_INTERVAL_MS = 5_000;
-const SURVEY_TIMEOUT_MS = 5_000;
 /** The number of round trips measured per server. The shortest counts, because handshakes and queues only add time. */
 const SAMPLES = 3;
-/**
- * A client switches from a healthy server only if another's latency is below this fraction of it, to avoid flapping.
- */
-const NEARER_FACTOR = 0.8;
-const NEARER_MARGIN_MS = 2;
 const UNHEALTHY = Number.POSITIVE_INFINITY;
 
 /** The result of a survey: each server's response time in milliseconds, or infinity if it is not healthy. */

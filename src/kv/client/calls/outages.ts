@@ -1,19 +1,13 @@
 import type { KvCallOptions } from "../arguments/call-options.ts";
 import { type KvError, KvUnavailableError, type KvUncertainError } from "../errors.ts";
+import { FULL_STORE_PAUSE_MS, OUTAGE_PAUSE_MS, OUTAGE_WARNING_MS, REJECTED_PAUSE_MAX_MS } from "../policy.ts";
 import { notify } from "./callbacks.ts";
-import { type Job, REJECTED_PAUSE_MAX_MS } from "./job.ts";
+import type { Job } from "./job.ts";
 import type { ServerList } from "./server-list.ts";
 import { hasCode, isHopeless, isOutage, isRejection } from "./try-failure.ts";
 
 /** Called once with the error when no server responds, and with undefined when a server responds again. */
 export type OnOutage = (error: KvUnavailableError | KvUncertainError | undefined) => void;
-
-/** The pause before a failed call is repeated. It can be short, because each call also pauses between its rounds. */
-const PAUSE_MS = 200;
-/** The pause before a call that a full store has refused is repeated. */
-export const FULL_STORE_PAUSE_MS = 1_000;
-/** How long an operation may be cut off before a client without `onOutage` logs a warning. */
-const WARNING_MS = 10_000;
 
 export interface RetryOptions extends KvCallOptions {
   /** Retries an outage even if the client has never reached a server. */
@@ -72,7 +66,7 @@ export class Outages {
           // Record an outage only if no outage has ended since this call began. Otherwise, this failure is outdated.
           if (recoveries === this.recoveries) this.note(asOutage(error));
           onFailure(error.message);
-          await this.pause(Math.min(PAUSE_MS * 2 ** rejections, REJECTED_PAUSE_MAX_MS), signal);
+          await this.pause(Math.min(OUTAGE_PAUSE_MS * 2 ** rejections, REJECTED_PAUSE_MAX_MS), signal);
         }
       }
     } finally {
@@ -115,14 +109,14 @@ export class Outages {
     return (reason) => {
       const nowMs = this.servers.world.nowMs();
       if (cutOff?.recoveries !== this.recoveries) cutOff = { sinceMs: nowMs, recoveries: this.recoveries };
-      if (nowMs - cutOff.sinceMs >= WARNING_MS) this.warn(reason);
+      if (nowMs - cutOff.sinceMs >= OUTAGE_WARNING_MS) this.warn(reason);
     };
   }
 
   private warn(reason: string): void {
     if (this.tell !== undefined || this.hasWarned) return;
     this.hasWarned = true;
-    const message = `no Sundial server has been available for ${WARNING_MS / 1_000} s (${reason})`;
+    const message = `no Sundial server has been available for ${OUTAGE_WARNING_MS / 1_000} s (${reason})`;
     const suspects =
       this.rejectedRequests > 0
         ? "the client's certificate and permissions"

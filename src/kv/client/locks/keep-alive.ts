@@ -1,21 +1,15 @@
 import type { ClientWorld } from "../client-world.ts";
 import { KvDeniedError, KvLostError } from "../errors.ts";
-
-/** Renew after this fraction of the time to live, so that one lost answer does no harm. */
-const RENEW_PART = 1 / 3;
-/** The fraction of the TTL by which the client considers a lease or lock lost early, to allow for clock drift. */
-const MARGIN_PART = 1 / 20;
-/** The `warning` signal is aborted when this fraction of the TTL is left. Several renewals have failed by then. */
-const WARNING_PART = 1 / 5;
-/** The longest interval between expiry checks. It is short because timers stop while the machine sleeps. */
-const TICK_MAX_MS = 500;
-/** The longest timeout of one renewal. After it, another renewal is started. */
-const RENEWAL_MAX_MS = 10_000;
-/** A renewal also goes to the next server after this time, or after the following fraction of the TTL if that is less. */
-const TRY_MAX_MS = 5_000;
-const TRY_PART = 1 / 5;
-/** A new lease or lock is used only if less than this fraction of its TTL has passed. See `isFresh`. */
-const FRESH_PART = 1 / 2;
+import {
+  EXPIRY_CHECK_MAX_MS,
+  FRESH_PART,
+  MARGIN_PART,
+  RENEW_PART,
+  RENEWAL_MAX_MS,
+  RENEWAL_TRY_MAX_MS,
+  RENEWAL_TRY_PART,
+  WARNING_PART,
+} from "../policy.ts";
 
 /** Sends a renewal. Resolves with the TTL, counted from before the call, or undefined if the lease or lock is gone. */
 export type Renew = (timeoutMs: number, signal: AbortSignal) => Promise<number | undefined>;
@@ -154,7 +148,7 @@ export class KeepAlive {
     const toRenewalMs = this.validMs * RENEW_PART - passedSince(this.world, this.since);
     if (toRenewalMs <= 0 && !this.isRenewing) void this.renewOnce(Math.min(leftMs, RENEWAL_MAX_MS));
     const nextMs = this.isRenewing ? leftMs : Math.min(leftMs, toRenewalMs);
-    const delayMs = Math.min(nextMs, TICK_MAX_MS);
+    const delayMs = Math.min(nextMs, EXPIRY_CHECK_MAX_MS);
     this.tickDueMs = this.world.bootMs() + delayMs;
     this.cancelTick = this.world.after(delayMs, () => this.tick());
   }
@@ -224,7 +218,7 @@ export function isFresh(world: ClientWorld, { since, validMs }: Held): boolean {
 
 /** The timeout for one attempt to renew. It leaves time to try the other servers. */
 export function renewalTryMs(ttlMs: number): number {
-  return Math.min(TRY_MAX_MS, ttlMs * TRY_PART);
+  return Math.min(RENEWAL_TRY_MAX_MS, ttlMs * RENEWAL_TRY_PART);
 }
 
 export function now(world: ClientWorld): Moment {

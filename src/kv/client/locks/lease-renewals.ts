@@ -2,7 +2,7 @@ import { KV_LEASE_RENEW, KV_LEASES_MAX, KvStatus } from "../../gen/kv.ts";
 import type { ClientCore } from "../client-core.ts";
 
 /** How long a renewal waits for others, so that they can be sent in one call. */
-const GATHER_MS = 10;
+const RENEWAL_GATHER_MS = 10;
 
 interface Renewal {
   readonly lease: Uint8Array;
@@ -22,7 +22,7 @@ export class LeaseRenewals {
   /** Returns the lease's TTL, or undefined if it does not exist. The batch has the longest timeout of its renewals. */
   add(renewal: Renewal): Promise<number | undefined> {
     return new Promise((resolve) => {
-      if (this.waiting.length === 0) this.core.world.after(GATHER_MS, () => this.flush());
+      if (this.waiting.length === 0) this.core.world.after(RENEWAL_GATHER_MS, () => this.flush());
       this.waiting.push({ ...renewal, resolve });
       if (this.waiting.length === KV_LEASES_MAX) this.flush();
     });

@@ -7,7 +7,6 @@ import { type KvBytes, keyBytes, valueBytes } from "../arguments/key-value-bytes
 import { PUT_OPTIONS } from "../arguments/known-options.ts";
 import { limitsOf, millisecondsOf, throwIfAborted } from "../arguments/read-arguments.ts";
 import { mayBeApplied } from "../calls/call-failures.ts";
-import { QUEUE_SHARE } from "../calls/call-queue.ts";
 import { limitsWithin } from "../calls/delivery-limits.ts";
 import { failuresText } from "../calls/try-failure.ts";
 import type { ClientCore } from "../client-core.ts";
@@ -21,6 +20,7 @@ import {
   KvUncertainError,
 } from "../errors.ts";
 import type { Binding, KvTransaction } from "../keys/transaction.ts";
+import { QUEUE_SHARE } from "../policy.ts";
 import { KvLease, type KvLeases, requireTime } from "./leases.ts";
 
 /** The part of `KvClient` that these writes use. */
@@ -74,9 +74,8 @@ export async function putWithOptions(
   if (ttlMs !== undefined) {
     const deadline = kv.core.deadlineOf(limits);
     const bytes = write.value.length;
-    return expiringWrite(kv, { ttlMs, deadline, bytes }, (own) =>
-      put({ lease: own }, limitsWithin(deadline)),
-    );
+    const putWith = (own: KvLease): Promise<KvPutOk> => put({ lease: own }, limitsWithin(deadline));
+    return expiringWrite(kv, { ttlMs, deadline, bytes }, putWith);
   }
   if (ifExists) return put({});
   return kv.put(key, value, { ...limits, ifRevision });

@@ -5,10 +5,10 @@ import { LEASE_OPTIONS } from "../arguments/known-options.ts";
 import { checkedTtl, signalOf, throwIfAborted } from "../arguments/read-arguments.ts";
 import type { Delivery } from "../calls/delivery.ts";
 import { allowsAnotherCall, limitsWithin } from "../calls/delivery-limits.ts";
-import { CLEANUP_WAIT_MS } from "../calls/lifecycle.ts";
 import type { ClientCore } from "../client-core.ts";
 import type { ClientWorld } from "../client-world.ts";
 import { KvUnavailableError } from "../errors.ts";
+import { CLEANUP_WAIT_MS, RENEW_EVERY_MAX_MS } from "../policy.ts";
 import { renewWithBackup } from "./backup-renewal.ts";
 import { type Held, isFresh, KeepAlive, now } from "./keep-alive.ts";
 import { leaseBytes } from "./lease-id.ts";
@@ -36,8 +36,6 @@ export interface KvLeaseOptions extends KvCallOptions {
 
 const ID_BYTES = 8;
 const NONE = new Uint8Array(ID_BYTES);
-/** The longest pause between renewals. It is limited because timers stop while the machine sleeps. */
-export const RENEW_EVERY_MAX_MS = 60_000;
 
 /**
  * Manages leases. A key that is attached to a lease is deleted when the owner stops renewing the lease. A

@@ -19,6 +19,7 @@ import { conditionOf, deleteOutcome, NO_SESSION, REFUSED, writeInSession } from 
 import { isHopeless, isOutage } from "../calls/try-failure.ts";
 import type { ClientCore } from "../client-core.ts";
 import { KvTakenError, KvUnavailableError } from "../errors.ts";
+import { LOCK_WAIT_MS, LOCK_WAIT_PART } from "../policy.ts";
 import { noteCancelled } from "../watches/watch-lines.ts";
 import { type Held, isFresh, now, renewalTryMs } from "./keep-alive.ts";
 
@@ -43,12 +44,8 @@ interface PlaceRenewal {
   readonly tryTimeoutMs: number;
 }
 
-/** The longest duration of one long poll for a lock. `WAIT_PART` may shorten it. */
-const WAIT_MS = 20_000;
-/** The fraction of the TTL that one long poll may last. It is small enough for the response to pass `isFresh`. */
-const WAIT_PART = 2 / 5;
 /** The pause between calls when a server does not wait, for example because it has too many waiters. */
-const PAUSE_MS = 200;
+const REPOLL_PAUSE_MS = 200;
 /** The pause before a failed deletion of a queue entry is repeated. */
 const LEAVE_PAUSE_MS = 1_000;
 /** The largest lock value that is sent on the control connection. A larger value would delay renewals. */
@@ -145,7 +142,9 @@ export async function waitForTurn(
   const poll = async (): Promise<KvLockOk | undefined> => {
     for (;;) {
       since = now(world);
-      const waitMs = Math.ceil(Math.max(0, Math.min(WAIT_MS, ttlMs * WAIT_PART, endMs - world.nowMs())));
+      const waitMs = Math.ceil(
+        Math.max(0, Math.min(LOCK_WAIT_MS, ttlMs * LOCK_WAIT_PART, endMs - world.nowMs())),
+      );
       try {
         return await renewPlace(
           core,
@@ -157,7 +156,7 @@ export async function waitForTurn(
         // Retry through an outage, regardless of the call's timeout, until the queue entry's TTL has passed.
         if (!(error instanceof KvUnavailableError) || world.nowMs() - renewedMs > ttlMs) throw error;
         if (world.nowMs() >= endMs) throw taken(lockOf(place));
-        await line.servers.pauses.wait(PAUSE_MS, signal);
+        await line.servers.pauses.wait(REPOLL_PAUSE_MS, signal);
       }
     }
   };
@@ -171,10 +170,10 @@ export async function waitForTurn(
       isFirst = ok.held;
       const tookMs = world.bootMs() - since.ms;
       renewedMs = world.nowMs() - tookMs;
-      if (tookMs < PAUSE_MS) await line.servers.pauses.wait(PAUSE_MS, signal);
+      if (tookMs < REPOLL_PAUSE_MS) await line.servers.pauses.wait(REPOLL_PAUSE_MS, signal);
     }
   } finally {
-    if (signal?.aborted) noteCancelled(line, WAIT_MS);
+    if (signal?.aborted) noteCancelled(line, LOCK_WAIT_MS);
     connections.lockWaits.giveBack(line);
   }
 }

@@ -1,3 +1,4 @@
+import { TIMER_MAX_MS } from "../../../base/timer-delay.ts";
 import { onAbort } from "../../../oncrpc/client/abort-watch.ts";
 import type { KvLockOk } from "../../gen/kv.ts";
 import { ArgumentError } from "../arguments/argument-error.ts";
@@ -8,6 +9,7 @@ import { ReservedSession } from "../calls/session-pool.ts";
 import type { ClientCore } from "../client-core.ts";
 import { KvCancelledError, type KvError, KvUnavailableError } from "../errors.ts";
 import type { KeyScope } from "../keys/scope.ts";
+import { CANCEL_GRACE_MS, DEFAULT_TTL_MS, RESPONSE_GRACE_MS } from "../policy.ts";
 import { type Held, isFresh, now } from "./keep-alive.ts";
 import {
   joinQueue,
@@ -20,14 +22,6 @@ import {
 } from "./lock-queue.ts";
 import { KvLock, type KvLockOptions } from "./locks.ts";
 import type { LockClaim } from "./own-locks.ts";
-
-export const DEFAULT_TTL_MS = 10_000;
-/** How long a cancelled caller waits until it has left the queue. After that, it leaves in the background. */
-const CANCEL_GRACE_MS = 500;
-/** How long a caller waits for a response after `waitMs`. This leaves time to get past a hung server. */
-const RESPONSE_GRACE_MS = 2_500;
-/** The longest delay that may be passed to a timer. Node.js runs a timer with a longer delay immediately. */
-export const TIMER_MAX_MS: number = 2 ** 31 - 1;
 
 /** One call of `KvClient.lock`. However it ends, it either returns the lock or leaves the queue. */
 export class LockWaiter {

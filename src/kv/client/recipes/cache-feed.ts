@@ -3,7 +3,8 @@ import type { BackgroundReadOptions } from "../calls/delivery-limits.ts";
 import type { Job } from "../calls/job.ts";
 import { hasCode } from "../calls/try-failure.ts";
 import type { KvDeleteRangeOptions } from "../keys/transaction.ts";
-import { WAIT_MS, type Watch } from "../watches/watch.ts";
+import { WATCH_WAIT_MS } from "../policy.ts";
+import type { Watch } from "../watches/watch.ts";
 import { noteCancelled, type WatchLine } from "../watches/watch-lines.ts";
 import { CacheLag } from "./cache-lag.ts";
 import { type CachedChange, CachedPairs } from "./cached-pairs.ts";
@@ -68,12 +69,12 @@ export class CacheFeed {
     try {
       for (;;) {
         // The rest of a backlog may change only other keys, for which a long poll would not return.
-        await this.poll(this.lag.isBehind ? 0 : WAIT_MS);
+        await this.poll(this.lag.isBehind ? 0 : WATCH_WAIT_MS);
         // Let the process's other caches apply their responses first. Sending a request takes longer than that.
         await new Promise<void>((resolve) => world.endOfTurn(resolve));
       }
     } finally {
-      noteCancelled(this.line, WAIT_MS);
+      noteCancelled(this.line, WATCH_WAIT_MS);
       watches.giveBack(this.line);
     }
   }

@@ -13,8 +13,8 @@ import { hasCode } from "../calls/try-failure.ts";
 import { KvCancelledError, KvUnavailableError } from "../errors.ts";
 import type { KvPair } from "../keys/results.ts";
 import type { KvTypedChange, Scope } from "../keys/scope.ts";
+import { WATCH_WAIT_MS } from "../policy.ts";
 import { leavable } from "../watches/leavable.ts";
-import { WAIT_MS } from "../watches/watch.ts";
 import { CacheFeed } from "./cache-feed.ts";
 import { type CachedChange, fromCached } from "./cached-pairs.ts";
 import { ChangeBacklog } from "./change-backlog.ts";
@@ -153,7 +153,7 @@ export class KvCache<Value = Buffer> {
           [],
         );
       if (!this.isHurrying) this.hurry().catch((error: unknown) => this.end(error));
-      await this.waits.wait(Math.min(leftMs, WAIT_MS), signal);
+      await this.waits.wait(Math.min(leftMs, WATCH_WAIT_MS), signal);
     }
   }
 
@@ -215,7 +215,7 @@ export class KvCache<Value = Buffer> {
       throwIfAborted({ signal });
       const batch = backlog.take();
       if (batch === undefined) {
-        await this.waits.wait(WAIT_MS, signal);
+        await this.waits.wait(WATCH_WAIT_MS, signal);
         continue;
       }
       const changes = [...batch.changes.values()].map(({ kind, pair }) =>

@@ -2,10 +2,11 @@ import { loadBuiltin } from "../../../base/load-builtin.ts";
 import { onAbort } from "../../../oncrpc/client/abort-watch.ts";
 import { LEAD_OPTIONS } from "../arguments/known-options.ts";
 import { signalOf } from "../arguments/read-arguments.ts";
-import { Job, REJECTED_PAUSE_MAX_MS } from "../calls/job.ts";
+import { Job } from "../calls/job.ts";
 import { hasCode } from "../calls/try-failure.ts";
 import type { ClientCore } from "../client-core.ts";
 import type { KvLock, KvLockOptions } from "../locks/locks.ts";
+import { REJECTED_PAUSE_MAX_MS } from "../policy.ts";
 import { isCancellation, isDisruption, onlyReflects, wasRejected } from "./lead-errors.ts";
 
 export interface KvLeadOptions extends Pick<KvLockOptions, "ttlMs" | "value"> {
@@ -14,7 +15,7 @@ export interface KvLeadOptions extends Pick<KvLockOptions, "ttlMs" | "value"> {
 }
 
 /** The pause before another campaign, so that a callback that keeps failing does not cause a busy loop. */
-const PAUSE_MS = 200;
+const CAMPAIGN_PAUSE_MS = 200;
 
 /** Implements `KvClient.lead`. */
 export async function lead<Result>(
@@ -41,7 +42,7 @@ export async function lead<Result>(
       const lock = await campaign(core, join, signal);
       const outcome = await lifecycle.criticalSections.track(serveTerm(core, lock, work, signal));
       if (outcome?.status === "fulfilled") return outcome.value;
-      await outages.pause(wasRejected(outcome?.reason) ? REJECTED_PAUSE_MAX_MS : PAUSE_MS, signal);
+      await outages.pause(wasRejected(outcome?.reason) ? REJECTED_PAUSE_MAX_MS : CAMPAIGN_PAUSE_MS, signal);
     }
   } catch (error) {
     if (!signal.aborted || !isCancellation(error, signal)) throw error;
@@ -64,7 +65,7 @@ async function campaign(
       if (!hasCode(error, "NO_SPACE")) throw error;
       const message = `a candidate cannot join the lock's queue, and keeps retrying: ${(error as Error).message}`;
       if (!hasWarned) world.warn?.(message, "SUNDIAL_NO_SPACE");
-      await outages.pause(PAUSE_MS, signal);
+      await outages.pause(CAMPAIGN_PAUSE_MS, signal);
     }
   }
 }

@@ -1,3 +1,4 @@
+import { TIMER_MAX_MS } from "../../../base/timer-delay.ts";
 import {
   KV_LEASE_GRANT,
   KV_LEASE_MIN_MS,
@@ -11,11 +12,10 @@ import { Deadline } from "../../platform/deadline.ts";
 import type { KvCallOptions } from "../arguments/call-options.ts";
 import { checkedTtl, throwIfAborted } from "../arguments/read-arguments.ts";
 import type { Job } from "../calls/job.ts";
-import { CLEANUP_WAIT_MS } from "../calls/lifecycle.ts";
 import { NO_SESSION, transactionOutcome, writeInSession } from "../calls/session-writes.ts";
 import { leaseBytes } from "../locks/lease-id.ts";
-import { newLeaseId, RENEW_EVERY_MAX_MS, revokeLease } from "../locks/leases.ts";
-import { TIMER_MAX_MS } from "../locks/lock-waiter.ts";
+import { newLeaseId, revokeLease } from "../locks/leases.ts";
+import { CLEANUP_WAIT_MS, RENEW_EVERY_MAX_MS } from "../policy.ts";
 import type { Store } from "./store.ts";
 
 export interface Pair {

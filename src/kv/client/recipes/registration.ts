@@ -1,3 +1,4 @@
+import { TIMER_MAX_MS } from "../../../base/timer-delay.ts";
 import { onAbort } from "../../../oncrpc/client/abort-watch.ts";
 import { Deadline } from "../../platform/deadline.ts";
 import { ArgumentError } from "../arguments/argument-error.ts";
@@ -12,7 +13,7 @@ import { KvCancelledError, type KvError, KvLostError, KvTakenError } from "../er
 import type { KvInput } from "../keys/codecs.ts";
 import { readPair } from "../keys/get-many.ts";
 import type { Scope } from "../keys/scope.ts";
-import { DEFAULT_TTL_MS, TIMER_MAX_MS } from "../locks/lock-waiter.ts";
+import { DEFAULT_TTL_MS, EXPIRY_MARGIN_MS, TAKEOVER_PART } from "../policy.ts";
 import { type KeyExpiry, mayBeExpiring, mostLeftMs, readExpiry } from "./key-expiry.ts";
 import { LatestValue } from "./latest-value.ts";
 import { LeasedKey, type Pair } from "./leased-key.ts";
@@ -39,12 +40,8 @@ export interface KvRegisterOptions extends KvCallOptions {
   readonly waitForCluster?: boolean | undefined;
 }
 
-/** A process takes over a shared key when this fraction of the TTL is left. A live owner renews it before that. */
-const TAKEOVER_PART = 1 / 2;
 /** The shortest wait between two reads of a shared key that has not changed. */
 const STANDBY_MIN_MS = 200;
-/** How long to wait for an earlier owner's key beyond the TTL, because leases can expire late. */
-const EXPIRY_MARGIN_MS = 3_000;
 
 /** A key that exists while the program runs. After a loss, it is put again as soon as no other owner has it. */
 export class KvRegistration<Value = Buffer> {

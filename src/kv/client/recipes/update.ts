@@ -5,6 +5,12 @@ import { AFTER_UNCERTAIN_ATTEMPT, hasCode } from "../calls/try-failure.ts";
 import type { ClientCore } from "../client-core.ts";
 import { KvUnavailableError } from "../errors.ts";
 import type { Scope } from "../keys/scope.ts";
+import {
+  CONFLICT_PAUSE_MAX_FACTOR,
+  CONFLICT_PAUSE_MAX_MS,
+  CONTENDED_STREAK_COMMITS,
+  STREAK_COMMITS,
+} from "../policy.ts";
 import { LatestCommits } from "./latest-commits.ts";
 import type { Store } from "./store.ts";
 import { type KvUpdate, UpdateAttempt } from "./update-attempt.ts";
@@ -12,18 +18,9 @@ import { type Footprint, isInRange, type Snapshot } from "./update-commit.ts";
 import { type Turn, UpdateQueues } from "./update-queues.ts";
 import { commitWithRechecks } from "./update-recheck.ts";
 
-/** The longest pause after a conflict, as a multiple of the attempt's duration and in milliseconds. */
-const BACKOFF_MAX_ATTEMPTS = 64;
-const BACKOFF_MAX_MS = 2_000;
-/**
- * How many commits may each build on the previous commit's result. Other clients always lose against such a streak, so
- * it ends with a pause. It ends sooner if a conflict has shown that other clients want the keys.
- */
-const STREAK_COMMITS = 32;
-const CONTENDED_STREAK_COMMITS = 4;
 /** An update logs a warning when it has had this many conflicts and has taken this long. */
 const WARNING_CONFLICTS = 10;
-const WARNING_MS = 10_000;
+const CONFLICT_WARNING_MS = 10_000;
 
 /** The state that the updates of one client share. */
 interface SharedState {
@@ -154,22 +151,26 @@ class Updater {
 
   private async backOff(): Promise<void> {
     const { world } = this.core;
-    const factor = Math.min(2 ** this.attempts, BACKOFF_MAX_ATTEMPTS);
-    const longestMs = Math.min((world.nowMs() - this.attemptStartMs) * factor, BACKOFF_MAX_MS);
+    const factor = Math.min(2 ** this.attempts, CONFLICT_PAUSE_MAX_FACTOR);
+    const longestMs = Math.min((world.nowMs() - this.attemptStartMs) * factor, CONFLICT_PAUSE_MAX_MS);
     await this.pause(world.random() * longestMs);
     this.snapshot = undefined;
   }
 
   /** Waits for `durationMs`, but not beyond the update's deadline. */
   private pause(durationMs: number): Promise<void> {
-    const limitMs = Math.max(Math.min(this.leftMs, BACKOFF_MAX_MS), 0);
+    const limitMs = Math.max(Math.min(this.leftMs, CONFLICT_PAUSE_MAX_MS), 0);
     return this.core.outages.pause(Math.min(durationMs, limitMs), this.options.signal);
   }
 
   private noteConflict(): void {
     const { world } = this.core;
     this.conflicts += 1;
-    if (this.hasWarned || this.conflicts < WARNING_CONFLICTS || world.nowMs() - this.startMs < WARNING_MS)
+    if (
+      this.hasWarned ||
+      this.conflicts < WARNING_CONFLICTS ||
+      world.nowMs() - this.startMs < CONFLICT_WARNING_MS
+    )
       return;
     this.hasWarned = true;
     world.warn?.(

@@ -1,11 +1,7 @@
 import type { KvWatchOk } from "../../gen/kv.ts";
 import type { ServerList } from "../calls/server-list.ts";
 import { SharedCalls } from "../calls/shared-calls.ts";
-
-/** The most watches on one connection. A server accepts at most 1,024 concurrent calls per connection. */
-const WATCHES_MAX = 500;
-/** The most cancelled calls on one connection. They count towards the server's limit until their long polls end. */
-const CANCELLED_MAX = 500;
+import { CANCELLED_POLLS_MAX, WATCHES_MAX } from "../policy.ts";
 
 export interface KvWatched {
   readonly cluster: number;
@@ -26,13 +22,13 @@ export interface WatchLine {
 /** Records that a call was cancelled, and that the server may keep it for another `waitMs`. */
 export function noteCancelled({ servers, cancelledUntilMs }: WatchLine, waitMs: number): void {
   cancelledUntilMs.push(servers.world.nowMs() + waitMs);
-  if (cancelledUntilMs.length > CANCELLED_MAX) cancelledUntilMs.shift();
+  if (cancelledUntilMs.length > CANCELLED_POLLS_MAX) cancelledUntilMs.shift();
 }
 
 function hasRoom({ servers, watches, cancelledUntilMs }: WatchLine): boolean {
   if (watches === 0) return true;
   if (watches >= WATCHES_MAX) return false;
-  return cancelledUntilMs.length < CANCELLED_MAX || cancelledUntilMs[0]! <= servers.world.nowMs();
+  return cancelledUntilMs.length < CANCELLED_POLLS_MAX || cancelledUntilMs[0]! <= servers.world.nowMs();
 }
 
 /**

@@ -21,6 +21,7 @@ import type { Job } from "../calls/job.ts";
 import type { Outages, RetryOptions } from "../calls/outages.ts";
 import { withUpgradeHint } from "../keys/old-servers.ts";
 import { type KvPair, type KvRange, ownBytes } from "../keys/results.ts";
+import { WATCH_ANSWER_MS, WATCH_WAIT_MS } from "../policy.ts";
 import { leavable } from "./leavable.ts";
 import { type KvWatched, noteCancelled, type WatchLine, type WatchLines } from "./watch-lines.ts";
 import { parsePosition, positionText, type WatchPosition } from "./watch-position.ts";
@@ -77,11 +78,6 @@ export interface KvBatch {
   /** The position after this batch. Save it once the batch is processed, and pass it as `after` to resume. */
   readonly position: string;
 }
-
-/** How long a server is asked to wait for a change. */
-export const WAIT_MS = 20_000;
-/** How long a response may take beyond the long poll's wait, before the watch fails over to another server. */
-const ANSWER_MS = 5_000;
 
 export interface WatchParts {
   readonly range: (range: KvRangeOptions & BackgroundReadOptions) => Promise<KvRange>;
@@ -155,7 +151,7 @@ export class Watch {
         for (const batch of this.advance(await this.read(line))) yield batch;
       }
     } catch (error) {
-      if (this.limits.signal?.aborted) noteCancelled(line, WAIT_MS);
+      if (this.limits.signal?.aborted) noteCancelled(line, WATCH_WAIT_MS);
       throw error;
     } finally {
       this.parts.lines.giveBack(line);
@@ -167,7 +163,7 @@ export class Watch {
   }
 
   /** Reads the next page. The watch does not move until `advance`, so a page may be dropped and read again. */
-  read(line: WatchLine, waitMs: number = WAIT_MS): Promise<WatchPage> {
+  read(line: WatchLine, waitMs: number = WATCH_WAIT_MS): Promise<WatchPage> {
     const { parts, span, limits, state, withoutLocks } = this;
     // The first call does not wait. It fetches the cluster id and current revision, and validates the position.
     if (state === undefined)
@@ -279,7 +275,7 @@ export class Watch {
     ): Promise<KvWatched> => {
       const delivery = new Delivery(servers, {
         timeoutMs,
-        tryTimeoutMs: ANSWER_MS,
+        tryTimeoutMs: WATCH_ANSWER_MS,
         // After a failure, ask for an immediate response, so that the end of an outage is reported without delay.
         waitMs: hasFailed ? 0 : waitMs,
         waitsOnce: true,

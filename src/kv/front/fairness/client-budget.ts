@@ -4,16 +4,13 @@ import { KV_PROGRAM } from "../../gen/kv.ts";
 import { holderOf } from "../../platform/certs/certificate.ts";
 import { isLongPoll, renewsLease } from "../../protocol/procedures.ts";
 import type { ThrottleReason } from "../monitor/meters.ts";
+import { FIRST_RESULT_BYTES, URGENT_BYTES_MAX, WINDOW_BYTES } from "../policy.ts";
 import type { TurnBudget, TurnShare } from "./turn-budget.ts";
-import { WINDOW_BYTES, type WindowUser } from "./work-window.ts";
+import type { WindowUser } from "./work-window.ts";
 
 /** The offsets of two fields in a call message (RFC 5531 §9). */
 const PROGRAM_AT = 12;
 const PROCEDURE_AT = 20;
-/** The size limit for a call that may bypass the CPU budget, so that such calls stay cheap. */
-const URGENT_BYTES_MAX = 1024;
-/** The result size assumed for a new connection, until real results are seen. It is deliberately high. */
-const FIRST_RESULT_BYTES = 128 << 10;
 /**
  * The factor by which a connection's estimated result size shrinks after each smaller result. A larger result raises it
  * at once.

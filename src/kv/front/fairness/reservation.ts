@@ -1,10 +1,8 @@
 import type { CallReservation } from "../../../oncrpc/connection-budget.ts";
+import { OVERTAKING_CALLS_MAX } from "../policy.ts";
 import type { ClientBudget, MemoryAccount } from "./client-budget.ts";
 import type { MemoryPool } from "./memory-pool.ts";
 import type { WorkWindow } from "./work-window.ts";
-
-/** How many of a connection's calls in the engine may have skipped the queue. */
-const OVERTAKING_CALLS_MAX = 64;
 
 export interface Claim {
   readonly pool: MemoryPool;

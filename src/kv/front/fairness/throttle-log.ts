@@ -1,7 +1,7 @@
 import type { Clock } from "../../platform/ports.ts";
 import type { ThrottleReason } from "../monitor/meters.ts";
 
-const INTERVAL_MS = 60_000;
+const LOG_INTERVAL_MS = 60_000;
 /** A client is logged after this many delays within an interval, because a short burst is normal. */
 const DELAYS_BEFORE_LOGGING = 200;
 /** The most throttled clients that are logged per interval. */
@@ -24,7 +24,7 @@ export class ThrottleLog {
   note(client: string, reason: ThrottleReason): void {
     const nowMs = this.clock.nowMs();
     if (nowMs >= this.intervalEndMs) {
-      this.intervalEndMs = nowMs + INTERVAL_MS;
+      this.intervalEndMs = nowMs + LOG_INTERVAL_MS;
       this.delays.clear();
       this.named.clear();
     }

@@ -1,20 +1,5 @@
 import type { Clock } from "../../platform/ports.ts";
-
-/** The time that all clients together may use in one turn of the event loop. A step that has begun always finishes. */
-export const TURN_MS = 10;
-/** The time that one client may use in one turn of the event loop. */
-export const SLICE_MS = 2;
-/**
- * Throttled clients resume only until this much of an event loop turn is used. The rest is kept for newly arriving
- * work.
- */
-const RESUME_MS = TURN_MS / 2;
-/** How long clients' work may pause while new connections keep arriving. An ordinary turn follows each pause. */
-export const ACCEPT_MS = 10;
-/** How many small, urgent units of work may bypass the CPU budget in one turn of the event loop. */
-const URGENT_STEPS = 128;
-/** The half-life of a client's recorded CPU usage, in turns of the event loop. */
-const HALF_LIFE_TURNS = 64;
+import { ACCEPT_MS, HALF_LIFE_TURNS, RESUME_MS, SLICE_MS, TURN_MS, URGENT_STEPS } from "../policy.ts";
 
 /**
  * Divides the time of each turn of the event loop between clients. Work that is not a client's, such as Raft's, takes

@@ -1,14 +1,7 @@
 import type { Clock } from "../../platform/ports.ts";
 import { RoundRobinQueue } from "../../protocol/model/round-robin-queue.ts";
+import { ALONE_AFTER_MS, WINDOW_BYTES, WINDOW_GUARANTEED_BYTES, WINDOW_SHARE_BYTES } from "../policy.ts";
 
-/** The total cost of the calls that the engine works on at a time. */
-export const WINDOW_BYTES: number = 8 << 20;
-/** The cost limit for one connection's calls in the engine while others are active. One call may exceed it. */
-const SHARE_BYTES = 512 << 10;
-/** The total cost of calls that one connection may have in the engine even when the window is full. */
-const GUARANTEED_BYTES = 128 << 10;
-/** A connection may use the whole window when no other connection has called for this long. */
-const ALONE_AFTER_MS = 250;
 const EXPIRY_CHECK_MS = 100;
 
 export interface WindowUser {
@@ -86,7 +79,7 @@ export class WorkWindow {
 
   private hasRoomFor({ engineBytes }: WindowUser): boolean {
     if (Math.max(this.usedBytes, engineBytes) >= WINDOW_BYTES) return false;
-    return engineBytes < SHARE_BYTES || this.clock.nowMs() >= this.sharedUntilMs;
+    return engineBytes < WINDOW_SHARE_BYTES || this.clock.nowMs() >= this.sharedUntilMs;
   }
 
   private scheduleExpiry(): void {
@@ -102,5 +95,5 @@ export class WorkWindow {
 }
 
 function isGuaranteed({ engineBytes }: WindowUser, bytes: number): boolean {
-  return engineBytes + bytes <= GUARANTEED_BYTES;
+  return engineBytes + bytes <= WINDOW_GUARANTEED_BYTES;
 }

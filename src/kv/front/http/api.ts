@@ -1,11 +1,12 @@
 import type { ClientPort } from "../client-port.ts";
+import { API_REQUESTS_MAX, LONG_POLL_SHARE, RESERVED_SHARE } from "../policy.ts";
 import { realClock } from "../real-ports.ts";
 import { type Caller, Callers } from "./callers.ts";
 import type { HttpConnection } from "./connection.ts";
 import { answerOnce, type Idempotency, idempotencyKeyOf } from "./idempotency.ts";
 import { exceededJsonLimitAtStart } from "./json-limits.ts";
 import { MemoryBudget } from "./memory-budget.ts";
-import { RESERVED_SHARE, TOO_MANY_CONNECTIONS } from "./newest-connections.ts";
+import { TOO_MANY_CONNECTIONS } from "./newest-connections.ts";
 import { rejectPreconditions } from "./preconditions.ts";
 import { DISCONNECTED, Problem } from "./problem.ts";
 import { Query } from "./query.ts";
@@ -18,10 +19,6 @@ import type { HttpService } from "./server.ts";
 import { SharedSlots } from "./shared-slots.ts";
 import { reconnectReply } from "./watches.ts";
 
-/** The share of connections that long polls and streams may occupy. Unlike idle connections, they cannot be evicted. */
-const WAITING_SHARE = 7 / 8;
-/** The limit on requests in progress, excluding long polls. With pipelining, requests can outnumber connections. */
-const REQUESTS_MAX = 4_096;
 const LAST_ANSWERS_MS = 1_000;
 
 /** The store over HTTP, as `idl/openapi.yaml` describes it. It is a client of the server that it runs in. */
@@ -34,14 +31,14 @@ export class HttpApi implements HttpService {
   private callers: Callers | undefined;
   private obstacle: string | undefined = "the server is starting and is still loading its data";
   private requests = 0;
-  private readonly answering = new SharedSlots(REQUESTS_MAX, REQUESTS_MAX * RESERVED_SHARE);
+  private readonly answering = new SharedSlots(API_REQUESTS_MAX, API_REQUESTS_MAX * RESERVED_SHARE);
   private readonly waiting: SharedSlots;
   private onIdle: (() => void) | undefined;
 
   constructor(connectionsLimit: number) {
     this.connectionsLimit = connectionsLimit;
     this.waiting = new SharedSlots(
-      this.connectionsLimit * WAITING_SHARE,
+      this.connectionsLimit * LONG_POLL_SHARE,
       this.connectionsLimit * RESERVED_SHARE,
     );
   }

@@ -2,9 +2,11 @@ import { formatAddress } from "../../../oncrpc/address.ts";
 import { CallQueue } from "../../client/calls/call-queue.ts";
 import { realWorld, WITHOUT_CHECKS } from "../../client/client-world.ts";
 import { FrontEndClient } from "../../client/front-end-client.ts";
+import { TIMEOUT_MAX_MS } from "../../client/policy.ts";
 import { holderOf } from "../../platform/certs/certificate.ts";
 import type { ClientPort } from "../client-port.ts";
 import { clientName } from "../fairness/client-budget.ts";
+import { REFUSAL_GRACE_MS } from "../policy.ts";
 import { type HttpConnection, requireTrusted } from "./connection.ts";
 import { Problem } from "./problem.ts";
 import type { Store } from "./store.ts";
@@ -37,10 +39,6 @@ export interface Caller {
   retain(): () => void;
 }
 
-/** Extra time beyond the server's request timeout, so that its definite refusal arrives before the client times out. */
-const GRACE_MS = 500;
-const TIMEOUT_MAX_MS = 240_000;
-
 function logNameOf({ address, tls }: HttpConnection): string {
   return clientName(formatAddress(address, 0), tls?.peerCertificate && holderOf(tls.peerCertificate)?.user);
 }
@@ -53,7 +51,7 @@ export class Callers {
 
   constructor(port: ClientPort) {
     this.port = port;
-    this.timeoutMs = Math.min(TIMEOUT_MAX_MS, port.options.requestTimeoutMs + GRACE_MS);
+    this.timeoutMs = Math.min(TIMEOUT_MAX_MS, port.options.requestTimeoutMs + REFUSAL_GRACE_MS);
   }
 
   /** Returns the caller for an open connection. It stays open for the connection's later requests. */

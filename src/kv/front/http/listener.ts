@@ -4,23 +4,29 @@ import { createServer as createSecureServer, type Server as SecureServer } from 
 import type { SecureContextOptions } from "node:tls";
 import type { Identity } from "../../platform/certs/directory.ts";
 import { CertificateError } from "../../platform/certs/errors.ts";
+import {
+  API_RECEIVE_TIMEOUT_MS,
+  HTTP_IDLE_TIMEOUT_MS,
+  HTTP_RECEIVE_TIMEOUT_MS,
+  HTTP_STALLED_MS,
+} from "../policy.ts";
 import type { Socket } from "./connection.ts";
 import { invalid, Problem } from "./problem.ts";
 
-const REQUEST_TIMEOUT_MS = 5_000;
 const SITE_OPTIONS: ServerOptions = {
-  requestTimeout: REQUEST_TIMEOUT_MS,
-  headersTimeout: REQUEST_TIMEOUT_MS,
-  connectionsCheckingInterval: REQUEST_TIMEOUT_MS,
-  // The idle timeout exceeds those of nginx (60 s) and Go (90 s), so they never reuse a connection that is closing.
-  keepAliveTimeout: 120_000,
+  requestTimeout: HTTP_RECEIVE_TIMEOUT_MS,
+  headersTimeout: HTTP_RECEIVE_TIMEOUT_MS,
+  connectionsCheckingInterval: HTTP_RECEIVE_TIMEOUT_MS,
+  keepAliveTimeout: HTTP_IDLE_TIMEOUT_MS,
   // Disable Node's check for a missing Host header, which rejects the request without an explanation.
   requireHostHeader: false,
 };
 /** The API needs higher limits, because its requests have bodies and its URLs contain keys. */
-const API_OPTIONS: ServerOptions = { ...SITE_OPTIONS, requestTimeout: 30_000, maxHeaderSize: 32 << 10 };
-/** A client that reads nothing for this long is disconnected. This exceeds the longest wait of any request. */
-const STALLED_MS = 90_000;
+const API_OPTIONS: ServerOptions = {
+  ...SITE_OPTIONS,
+  requestTimeout: API_RECEIVE_TIMEOUT_MS,
+  maxHeaderSize: 32 << 10,
+};
 
 /** Supplies the server's certificates. `read` returns the same object until they change. */
 export interface IdentitySource {
@@ -40,7 +46,7 @@ export function createListener(
     certificates === undefined ? createServer(options) : secureServer(options, certificates, report);
   // Set `httpAllowHalfOpen`, so that a client that closes its sending side still gets its responses. Node.js has no
   // constructor option for that.
-  return Object.assign(server, { timeout: STALLED_MS, httpAllowHalfOpen: true });
+  return Object.assign(server, { timeout: HTTP_STALLED_MS, httpAllowHalfOpen: true });
 }
 
 /** Explains why Node.js rejected a request. Returns undefined for a failure of the connection itself. */
@@ -60,7 +66,7 @@ export function parserProblem({ code, message }: NodeJS.ErrnoException): Problem
 /** Creates the HTTPS server. Clients without a certificate may connect too, since liveness probes rarely have one. */
 function secureServer(limits: ServerOptions, certificates: IdentitySource, report: Report): SecureServer {
   let served = certificates.read();
-  const asking = { requestCert: true, rejectUnauthorized: false, handshakeTimeout: REQUEST_TIMEOUT_MS };
+  const asking = { requestCert: true, rejectUnauthorized: false, handshakeTimeout: HTTP_RECEIVE_TIMEOUT_MS };
   const server = createSecureServer({ ...limits, ...asking, ...contextOf(served) });
   // Allow half-open sockets only after the handshake, so that an abandoned handshake closes at once.
   server.on("secureConnection", (socket) => {

@@ -3,10 +3,12 @@ import { keyAfter, keyBytes, valueBytes } from "../../client/arguments/key-value
 import { KvTakenError } from "../../client/errors.ts";
 import type { QueueEntry } from "../../client/front-end-client.ts";
 import type { LockWait } from "../../client/locks/lock-queue.ts";
+import { DEFAULT_TTL_MS } from "../../client/policy.ts";
 import { KV_WAIT_MAX_MS } from "../../gen/kv.ts";
 import { endOfPrefix } from "../../protocol/key-prefix.ts";
 import { lockOf, looksLikePlace, queueOf, startOfPlaces } from "../../protocol/lease.ts";
 import { toLatin1 } from "../../protocol/model/latin1.ts";
+import { JSON_BYTES } from "../policy.ts";
 import { realClock } from "../real-ports.ts";
 import { JsonFields } from "./json-fields.ts";
 import { cursorOf, cursorText, deleteKey } from "./keys.ts";
@@ -15,7 +17,7 @@ import { retryWhileBusy, uncertainWith, undo } from "./leftovers.ts";
 import { invalid, Problem, problemOf } from "./problem.ts";
 import { percentEncoded } from "./query.ts";
 import type { Reply } from "./reply.ts";
-import { type ApiRequest, JSON_BYTES, type Route } from "./route.ts";
+import type { ApiRequest, Route } from "./route.ts";
 import type { Store } from "./store.ts";
 
 /** The routes for locks. The HTTP client must renew its lock itself, so that the lock expires if the client dies. */
@@ -41,7 +43,6 @@ export const LOCK_ROUTES: readonly Route[] = [
   { method: "DELETE", path: "places/{place}", parameters: [], lane: "renewals", answer: release },
 ];
 
-const DEFAULT_TTL_MS = 10_000;
 const TIMED_OUT = "wait timed out";
 /** The most keys that one request scans, and the most locks that it returns. The store has no index of locks. */
 const SEARCH = { keys: 50_000, locks: 100 };

@@ -1,11 +1,9 @@
 import type { IncomingMessage } from "node:http";
 import { MemoryPool } from "../fairness/memory-pool.ts";
+import { HTTP_FREE_BYTES, HTTP_POOL_BYTES } from "../policy.ts";
 import { realClock } from "../real-ports.ts";
 import { Problem } from "./problem.ts";
 
-const POOL_BYTES = 128 << 20;
-/** Requests and responses up to this size are always admitted, as part of a connection's overhead. */
-const FREE_BYTES = 16 << 10;
 /** The read limit per request and turn of the event loop. Node.js would otherwise read up to 2 MiB per connection. */
 const BYTES_PER_TURN = 32 << 10;
 /** The pause between reads of a rejected request body. It limits this useless work to about 10 MB per second. */
@@ -21,7 +19,7 @@ export interface BodyHooks {
 
 /** The memory for bodies that are being received, and for replies that their clients have not read. */
 export class MemoryBudget {
-  private readonly pool = new MemoryPool(POOL_BYTES);
+  private readonly pool = new MemoryPool(HTTP_POOL_BYTES);
   private readonly heldBytes = new Map<string, number>();
 
   /**
@@ -29,7 +27,8 @@ export class MemoryBudget {
    * @param messageBytes  the size so far of the message that these bytes belong to
    */
   take(caller: string, bytes: number, messageBytes: number = bytes): boolean {
-    if (messageBytes > FREE_BYTES && !this.pool.admits(this.heldBytes.get(caller) ?? 0, bytes)) return false;
+    if (messageBytes > HTTP_FREE_BYTES && !this.pool.admits(this.heldBytes.get(caller) ?? 0, bytes))
+      return false;
     this.add(caller, bytes);
     return true;
   }

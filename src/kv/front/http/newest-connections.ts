@@ -1,4 +1,5 @@
 import type { EventEmitter } from "node:events";
+import { ACTIVE_CONNECTIONS_SHARE, RESERVED_SHARE } from "../policy.ts";
 import { peerOf, type Socket } from "./connection.ts";
 import { Problem } from "./problem.ts";
 import { closingResponse } from "./reply.ts";
@@ -7,10 +8,6 @@ import { SharedSlots } from "./shared-slots.ts";
 export const TOO_MANY_CONNECTIONS =
   "this server has too many HTTP connections; retry later, or try another server";
 
-/** The share of connections that may have a request in progress. The rest can still serve probes and rejections. */
-const KEPT_SHARE = 15 / 16;
-/** The share of connections beyond a limit that is reserved for callers that have few. */
-export const RESERVED_SHARE: number = 1 / 32;
 const REFUSAL = closingResponse(new Problem("BUSY", TOO_MANY_CONNECTIONS));
 
 /**
@@ -30,7 +27,7 @@ export class NewestConnections {
 
   /** @param sendsRefusal  a connection that is closed before its first request gets a 503; not possible with TLS */
   constructor(server: EventEmitter, limit: number, sendsRefusal: boolean) {
-    this.slots = new SharedSlots(limit * KEPT_SHARE, limit * RESERVED_SHARE);
+    this.slots = new SharedSlots(limit * ACTIVE_CONNECTIONS_SHARE, limit * RESERVED_SHARE);
     server.on("connection", (socket: Socket) => {
       const peer = peerOf(socket);
       this.byPeer.set(peer, socket);

@@ -1,3 +1,4 @@
+import { STREAM_KEEP_ALIVE_MS } from "../policy.ts";
 import { realClock } from "../real-ports.ts";
 import type { HttpConnection } from "./connection.ts";
 import { budgetExceeded, type MemoryBudget } from "./memory-budget.ts";
@@ -12,9 +13,6 @@ const SAFETY = Object.entries({
   "cross-origin-resource-policy": "same-origin",
   "x-content-type-options": "nosniff",
 }).flat();
-
-/** The keep-alive interval of event streams. Proxies close silent streams, and only a write detects a dead client. */
-const KEEP_ALIVE_MS = 15_000;
 
 const RESPONSE_DROPPED = new Problem(
   "UNCERTAIN",
@@ -56,9 +54,9 @@ export class ReplySender {
     response.writeHead(200, [...SAFETY, "content-type", "text/event-stream", "x-accel-buffering", "no"]);
     const keepAlive = (): void => {
       if (response.writableLength === 0) response.write(":\n\n");
-      cancel = realClock.after(KEEP_ALIVE_MS, keepAlive);
+      cancel = realClock.after(STREAM_KEEP_ALIVE_MS, keepAlive);
     };
-    let cancel = realClock.after(KEEP_ALIVE_MS, keepAlive);
+    let cancel = realClock.after(STREAM_KEEP_ALIVE_MS, keepAlive);
     // Sends the next events. It is a function of its own so that they can be garbage-collected while the stream is
     // idle.
     const sendNext = async (): Promise<boolean> => {

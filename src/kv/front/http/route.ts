@@ -52,6 +52,3 @@ export interface Route {
   readonly lane?: Lane;
   readonly answer: (request: ApiRequest) => Promise<Reply>;
 }
-
-/** The maximum size of a JSON body, which is enough for the largest transaction in hexadecimal. */
-export const JSON_BYTES: number = 5 << 20;

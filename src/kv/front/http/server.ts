@@ -11,6 +11,7 @@ import type { OnConnectionError } from "../../../oncrpc/contain.ts";
 import type { TlsSession } from "../../../oncrpc/tls-session.ts";
 import { KvServerError, listenAdvice } from "../../platform/server-error.ts";
 import type { Monitor } from "../monitor/monitor.ts";
+import { PIPELINE_MAX, SITE_CONNECTIONS_LIMIT } from "../policy.ts";
 import { BrowserPolicy, preflightReply } from "./browser-policy.ts";
 import { HttpConnection, peerOf, requireTrusted, type Socket } from "./connection.ts";
 import { createListener, type IdentitySource, parserProblem } from "./listener.ts";
@@ -56,10 +57,6 @@ export interface HttpOptions {
   readonly onConnection?: () => void;
 }
 
-/** The connection limit without the API. Viewers are few, and must never get in the way of clients. */
-const CONNECTIONS_LIMIT = 64;
-/** The limit on the requests of one connection whose responses have not been sent. */
-const PIPELINE_MAX = 64;
 /** The paths that need no client certificate, because health probes rarely have one. */
 const PROBE_PATHS = ["/livez", "/readyz"];
 
@@ -94,7 +91,7 @@ export class HttpServer {
     this.server = createListener(hasApi, certificates, (error, socket) => onError(error, peerOf(socket)));
     this.newest = new NewestConnections(
       this.server,
-      api?.connectionsLimit ?? CONNECTIONS_LIMIT,
+      api?.connectionsLimit ?? SITE_CONNECTIONS_LIMIT,
       hasApi && !hasTls,
     );
     this.server.on("connection", () => options.onConnection?.());

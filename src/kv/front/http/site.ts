@@ -5,14 +5,13 @@ import { ClusterWatch } from "../monitor/cluster-watch.ts";
 import { expose } from "../monitor/exposition.ts";
 import type { Monitor } from "../monitor/monitor.ts";
 import { pageData } from "../monitor/page-data.ts";
+import { READY_WITHIN_MS } from "../policy.ts";
 import { assetAt } from "./assets.ts";
 import { Problem } from "./problem.ts";
 import { plain, type Reply, writeReply } from "./reply.ts";
 import type { HttpRequest } from "./request.ts";
 import { type HttpOptions, HttpServer, type HttpSite } from "./server.ts";
 
-/** The readiness probe fails if a read takes longer than this. */
-const READY_WITHIN_MS = 1_000;
 const OPEN_METRICS = "application/openmetrics-text";
 const NO_API = "the HTTP API is disabled; start the server with --http-data";
 

@@ -8,10 +8,11 @@ import {
   onlyReads,
 } from "../../client/keys/transaction.ts";
 import type { KvBranch } from "../../gen/kv.ts";
+import { JSON_BYTES } from "../policy.ts";
 import { JsonFields } from "./json-fields.ts";
 import { invalid } from "./problem.ts";
 import type { Reply } from "./reply.ts";
-import { type ApiRequest, JSON_BYTES, type Route } from "./route.ts";
+import type { ApiRequest, Route } from "./route.ts";
 import type { Store } from "./store.ts";
 import { parseTimestamp, TIMESTAMP_FORM } from "./times.ts";
 

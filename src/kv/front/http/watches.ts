@@ -1,8 +1,10 @@
 import type { IncomingHttpHeaders } from "node:http";
 import { changeJson } from "../../client/keys/json-views.ts";
-import { type KvBatch, type KvWatchOptions, WAIT_MS } from "../../client/watches/watch.ts";
+import { WATCH_WAIT_MS } from "../../client/policy.ts";
+import type { KvBatch, KvWatchOptions } from "../../client/watches/watch.ts";
 import { KV_WAIT_MAX_MS } from "../../gen/kv.ts";
 import { Deadline } from "../../platform/deadline.ts";
+import { DEFAULT_POLL_WAIT_MS } from "../policy.ts";
 import { realClock } from "../real-ports.ts";
 import { Problem, problemOf } from "./problem.ts";
 import { encodedReply, type Reply } from "./reply.ts";
@@ -17,7 +19,6 @@ export const WATCH_ROUTES: readonly Route[] = [
   { method: "GET", path: "events", parameters: [...WATCHED, "state"], lane: "watches", answer: stream },
 ];
 
-const DEFAULT_WAIT_MS = 30_000;
 const SHORTEST_WAIT_MS = 64;
 const RETRY = "retry: 1000\n";
 
@@ -52,7 +53,10 @@ async function firstPage<Encoded extends object>(
 /** Serves a long poll. It responds with the first page of changes, or with no changes when the wait expires. */
 async function poll(request: ApiRequest): Promise<Reply> {
   const { query } = request;
-  const deadline = new Deadline(realClock, query.integer("waitMs", 0, KV_WAIT_MAX_MS) ?? DEFAULT_WAIT_MS);
+  const deadline = new Deadline(
+    realClock,
+    query.integer("waitMs", 0, KV_WAIT_MAX_MS) ?? DEFAULT_POLL_WAIT_MS,
+  );
   const hasValues = query.flag("values", true);
   const reader = new WatchReader(request, await watchOptions(request), (batches) => {
     const changes = batches.flatMap((batch) => changesJson(batch, hasValues));
@@ -78,7 +82,7 @@ async function poll(request: ApiRequest): Promise<Reply> {
  */
 function storeWaitMs({ leftMs }: Deadline): number {
   const remainingMs = Math.max(leftMs - SHORTEST_WAIT_MS, SHORTEST_WAIT_MS);
-  return Math.min(WAIT_MS, 2 ** Math.floor(Math.log2(remainingMs)));
+  return Math.min(WATCH_WAIT_MS, 2 ** Math.floor(Math.log2(remainingMs)));
 }
 
 /** Server-sent events: one for each revision, whose id is the position after it. */

@@ -2,6 +2,7 @@ import { type CallContext, type CallObserver, Unanswered } from "../../../oncrpc
 import { KvStatus } from "../../gen/kv.ts";
 import { type KvName, PROCEDURES } from "../../protocol/procedures.ts";
 import { statusOfAnswer } from "../../protocol/refusal.ts";
+import { SLOW_CALL_MS } from "../policy.ts";
 import { MONITORING_PROCEDURES } from "./figures.ts";
 import { Histogram } from "./histogram.ts";
 import type { TurnClock, TurnEnder } from "./turn-clock.ts";
@@ -15,9 +16,6 @@ const OUTCOMES: readonly (readonly [Outcome, string])[] = [
 ];
 /** The indexes in `counts` of outcomes that have no status. */
 const PLACES: Readonly<Record<Unanswered, number>> = { refused: 61, failed: 62, gone: 63 };
-
-/** A call that takes longer than this is worth a line in the log. */
-const SLOW_MS = 100;
 
 /** Called for each slow call, except for procedures that are meant to wait. */
 export type SlowListener = (name: KvName, ms: number, outcome: Outcome, context: CallContext) => void;
@@ -54,7 +52,7 @@ export class CallCounter implements CallObserver, TurnEnder {
     this.counts[placeOf(outcome)]! += 1;
     if (!this.isTimed) return;
     const ms = this.turns.endingMs - beganMs;
-    if (ms > SLOW_MS) this.onSlow(this.name, ms, outcome, context);
+    if (ms > SLOW_CALL_MS) this.onSlow(this.name, ms, outcome, context);
     if (this.ending === 0) this.turns.atEnd(this);
     else if (beganMs !== this.beganMs) {
       this.earlier.push({ beganMs: this.beganMs, count: this.ending });

@@ -5,15 +5,11 @@ import { type KvLine, type KvMetric, type KvSeat, KvV1Client } from "../../gen/k
 import { distantTimeout } from "../../platform/liveness/timeouts.ts";
 import type { Clock, Link } from "../../platform/ports.ts";
 import type { MemberView } from "../diagnosis/cluster-view.ts";
+import { CLUSTER_POLL_MS, CLUSTER_POLL_TIMEOUT_MS, CLUSTER_POLLS_KEPT } from "../policy.ts";
 import { type Figures, figuresBetween } from "./figures.ts";
 import type { Monitor } from "./monitor.ts";
 
 const debug = logFor("kv:monitor");
-
-const POLL_MS = 5_000;
-const ANSWER_MS = 1_000;
-/** The number of polls to keep, which covers an hour. */
-const POLLS_KEPT = 720;
 
 /** A member as of the last poll. */
 export interface ObservedMember extends MemberView {
@@ -74,7 +70,7 @@ export class ClusterWatch {
   private async pollRepeatedly(): Promise<void> {
     await this.poll().catch((error: unknown) => debug("%O", error));
     if (this.isClosed) return;
-    this.cancel = this.parts.clock.after(POLL_MS, () => void this.pollRepeatedly());
+    this.cancel = this.parts.clock.after(CLUSTER_POLL_MS, () => void this.pollRepeatedly());
   }
 
   private async poll(): Promise<void> {
@@ -94,7 +90,7 @@ export class ClusterWatch {
     }
     this.polledMs = nowMs;
     this.seen = members;
-    this.past = [...this.past, { timeMs: clock.timeOfDayMs(), figures }].slice(-POLLS_KEPT);
+    this.past = [...this.past, { timeMs: clock.timeOfDayMs(), figures }].slice(-CLUSTER_POLLS_KEPT);
     this.forget(seats);
   }
 
@@ -113,7 +109,7 @@ export class ClusterWatch {
     const { address } = seat;
     const link = this.linkTo(address);
     const client = new KvV1Client(link);
-    const limits = () => distantTimeout(link, ANSWER_MS);
+    const limits = () => distantTimeout(link, CLUSTER_POLL_TIMEOUT_MS);
     try {
       const status = await client.status(limits());
       // Tolerate failures of the next three calls, because servers of earlier releases lack some of these procedures.

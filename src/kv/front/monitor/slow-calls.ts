@@ -19,8 +19,8 @@ export interface SlowCall {
 }
 
 /** The minimum time between reports. Under overload all calls are slow, and reporting each would slow them further. */
-const PAUSE_MIN_MS = 1_000;
-const PAUSE_MAX_MS = 300_000;
+const REPORT_PAUSE_MIN_MS = 1_000;
+const REPORT_PAUSE_MAX_MS = 300_000;
 
 /** Reports slow calls: one a second at first, then less and less often while the slowness lasts. */
 export class SlowCalls {
@@ -29,7 +29,7 @@ export class SlowCalls {
   private readonly report: (call: SlowCall) => void;
   private reportedMs = Number.NEGATIVE_INFINITY;
   private seenMs = Number.NEGATIVE_INFINITY;
-  private pauseMs = PAUSE_MIN_MS;
+  private pauseMs = REPORT_PAUSE_MIN_MS;
   private others = 0;
 
   constructor(clock: Clock, timeSpent: TimeSpent, report: (call: SlowCall) => void) {
@@ -40,13 +40,14 @@ export class SlowCalls {
 
   readonly noted = (name: KvName, ms: number, outcome: Outcome, context: CallContext): void => {
     const nowMs = this.clock.nowMs();
-    if (nowMs - this.seenMs > PAUSE_MAX_MS) this.pauseMs = PAUSE_MIN_MS;
+    if (nowMs - this.seenMs > REPORT_PAUSE_MAX_MS) this.pauseMs = REPORT_PAUSE_MIN_MS;
     this.seenMs = nowMs;
     if (nowMs - this.reportedMs < this.pauseMs) {
       this.others += 1;
       return;
     }
-    if (nowMs - this.reportedMs < PAUSE_MAX_MS) this.pauseMs = Math.min(PAUSE_MAX_MS, 2 * this.pauseMs);
+    if (nowMs - this.reportedMs < REPORT_PAUSE_MAX_MS)
+      this.pauseMs = Math.min(REPORT_PAUSE_MAX_MS, 2 * this.pauseMs);
     const { others, timeSpent } = this;
     this.reportedMs = nowMs;
     this.others = 0;

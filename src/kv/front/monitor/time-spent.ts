@@ -1,3 +1,5 @@
+import { NOTED_WAIT_MS } from "../policy.ts";
+
 /** What can keep a call waiting at the server that was called. */
 export type Reason = "disk" | "busy" | "leaderless";
 
@@ -7,8 +9,6 @@ interface Interval {
 }
 
 const KEPT = 256;
-/** The shortest wait that is recorded. Shorter waits cannot make a call slow. */
-const NOTED_MS = 5;
 
 /**
  * Records when and why the server recently waited. A slow call is explained by looking up its time span here,
@@ -35,7 +35,7 @@ export class TimeSpent {
   }
 
   note(reason: Reason, fromMs: number, toMs: number): void {
-    if (toMs - fromMs < NOTED_MS) return;
+    if (toMs - fromMs < NOTED_WAIT_MS) return;
     const intervals = this.intervals[reason];
     intervals.push({ fromMs, toMs });
     if (intervals.length > 2 * KEPT) intervals.splice(0, KEPT);

@@ -1,5 +1,5 @@
-/** The cap on a round-trip sample. A longer time comes from a pause or a queue, not from distance. */
-const MAX_ROUND_TRIP_MS = 1_000;
+import { MAX_ROUND_TRIP_MS } from "./policy.ts";
+
 /** The weight of a sample that is above the estimate. */
 const RISE_WEIGHT = 0.25;
 

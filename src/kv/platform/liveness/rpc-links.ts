@@ -2,15 +2,13 @@ import { RpcClient, type RpcClientOptions } from "../../../oncrpc/client/client.
 import type { ClientTransport } from "../../../oncrpc/stream/byte-stream.ts";
 import { processClock } from "../process-clock.ts";
 import { PeerPath } from "./peer-path.ts";
+import { CONNECT_STEP_TIMEOUT_MS } from "./policy.ts";
 import {
   type LivenessClock,
   type RawLinkEvents,
   WatchedLink,
   type WatchedLinkEvents,
 } from "./watched-link.ts";
-
-/** The timeout for each round trip of connecting. It allows for one lost SYN, which TCP repeats after a second. */
-export const CONNECT_STEP_TIMEOUT_MS = 2_000;
 
 /** Creates watched links over real transports. Links to the same server share what they learn about it. */
 export class RpcLinks {

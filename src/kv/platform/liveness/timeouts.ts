@@ -1,12 +1,7 @@
 import type { ExtendableCallOptions } from "../../../oncrpc/client/pending-calls.ts";
 import type { CallOptions } from "../../../oncrpc/procedure.ts";
 import type { Link } from "../ports.ts";
-
-/** The slowest link that timeouts allow for: 64 KiB/s, or about 0.5 Mbit/s. */
-const SLOWEST_BYTES_PER_MS = 64;
-
-/** The round trips of a call that first has to open a TLS connection, with a margin. */
-export const FIRST_CALL_ROUND_TRIPS = 8;
+import { FIRST_CALL_ROUND_TRIPS, SLOWEST_BYTES_PER_MS } from "./policy.ts";
 
 /** A connection with this many unconfirmed bytes carries bulk data, which delays the calls behind it. */
 export const BULK_BYTES = 65_536;

@@ -9,33 +9,23 @@ import type { CallOptions, Procedure, RpcCaller } from "../../../oncrpc/procedur
 import { KV_NULL } from "../../gen/kv.ts";
 import type { Link, LinkEvents } from "../ports.ts";
 import type { PeerPath } from "./peer-path.ts";
-import { BULK_BYTES, FIRST_CALL_ROUND_TRIPS, transferMs } from "./timeouts.ts";
+import {
+  BACKLOG_CALLS,
+  BACKLOG_MS,
+  DEAD_CONNECTION_MS,
+  FIRST_CALL_ROUND_TRIPS,
+  LIVENESS_CHECK_MS,
+  PING_AFTER_MS,
+  PROBE_MS,
+  REPORTING_CHECK_MS,
+} from "./policy.ts";
+import { BULK_BYTES, transferMs } from "./timeouts.ts";
 
-/**
- * The interval between checks. Silence is counted in checks, so a pause of this process is not blamed on the server.
- */
-const CHECK_MS = 250;
-/**
- * The shorter interval between liveness checks for a link with an `onSilence` listener, so that failovers start early.
- */
-const REPORTING_CHECK_MS = 125;
-/** How long a connection on a fast network may be silent before a ping. */
-const PING_AFTER_MS = 250;
-/** How long a probe may take on a fast network. */
-const PROBE_MS = 1_000;
-/** How long a connection to a live server may be silent on a fast network. */
-const DEAD_CONNECTION_MS = 2_000;
 /**
  * The size of the largest request. It caps the upload time to allow for, because a server can respond once one request
  * has arrived.
  */
 const LARGEST_CALL_BYTES = 2 << 20;
-/**
- * With this many calls in flight, a connection may be silent for longer. A server can stop reading a connection with
- * this many calls until its request timeout ends some of them.
- */
-const BACKLOG_CALLS = 64;
-const BACKLOG_MS = 3_000;
 /** The lowest receive rate that counts as a download. Anything less is just responses to pings or other small calls. */
 const DATA_MIN_BYTES_PER_MS = 4;
 
@@ -121,7 +111,7 @@ export class WatchedLink implements Link {
     this.path = path;
     this.clock = clock;
     this.onSilence = events.onSilence;
-    this.checkMs = events.onSilence === undefined ? CHECK_MS : REPORTING_CHECK_MS;
+    this.checkMs = events.onSilence === undefined ? LIVENESS_CHECK_MS : REPORTING_CHECK_MS;
     this.raw = this.openWith({
       onConnect: () => {
         this.earlierReceivedBytes = this.receivedBytes;

@@ -1,7 +1,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { BYTES_IN_FLIGHT_MAX, CALLS_IN_FLIGHT_MAX } from "../../../../src/kv/client/calls/call-queue.ts";
 import { realWorld } from "../../../../src/kv/client/client-world.ts";
+import { BYTES_IN_FLIGHT_MAX, CALLS_IN_FLIGHT_MAX } from "../../../../src/kv/client/policy.ts";
 import { problemOf } from "../../../../src/kv/front/http/problem.ts";
 import { KV_VALUE_MAX } from "../../../../src/kv/gen/kv.ts";
 import {

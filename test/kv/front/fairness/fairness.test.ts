@@ -2,8 +2,8 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { Fairness } from "../../../../src/kv/front/fairness/fairness.ts";
-import { SLICE_MS, TURN_MS } from "../../../../src/kv/front/fairness/turn-budget.ts";
 import { withHandlers } from "../../../../src/kv/front/guard.ts";
+import { SLICE_MS, TURN_MS } from "../../../../src/kv/front/policy.ts";
 import { KV_NULL, KV_VALUE_MAX, KvStatus, KvV1Client, KvWhen } from "../../../../src/kv/gen/kv.ts";
 import { handlersFrom, kvService } from "../../../../src/kv/protocol/handlers.ts";
 import { type KvName, NAMES, nameOf, PROCEDURES } from "../../../../src/kv/protocol/procedures.ts";

@@ -1,7 +1,8 @@
 /** New connections beside a client that always has work, on a simulated event loop. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { ACCEPT_MS, TurnBudget } from "../../../../src/kv/front/fairness/turn-budget.ts";
+import { TurnBudget } from "../../../../src/kv/front/fairness/turn-budget.ts";
+import { ACCEPT_MS } from "../../../../src/kv/front/policy.ts";
 
 const STEP_MS = 25;
 const CONNECTION_MS = 0.125;

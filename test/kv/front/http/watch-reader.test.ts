@@ -1,7 +1,8 @@
 // test-computes
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { BYTES_IN_FLIGHT_MAX, CallQueue } from "../../../../src/kv/client/calls/call-queue.ts";
+import { CallQueue } from "../../../../src/kv/client/calls/call-queue.ts";
+import { BYTES_IN_FLIGHT_MAX } from "../../../../src/kv/client/policy.ts";
 import { Query } from "../../../../src/kv/front/http/query.ts";
 import type { ApiRequest } from "../../../../src/kv/front/http/route.ts";
 import { WatchReader } from "../../../../src/kv/front/http/watch-reader.ts";

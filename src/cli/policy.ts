@@ -1,0 +1,98 @@
+/**
+ * The default timeouts of `kv_client` and `kv_server`, and the budgets of their commands. Every `kv_client` command
+ * loads this file, so it must import nothing of the server. Help texts repeat some of the values.
+ */
+import { assertPolicy } from "../base/assert-policy.ts";
+import { DEFAULT_TRY_TIMEOUT_MS, TIMEOUT_MAX_MS } from "../kv/client/policy.ts";
+import { KV_OPS_MAX } from "../kv/gen/kv.ts";
+import { BACKLOG_MS } from "../kv/platform/liveness/policy.ts";
+
+// The defaults of kv_server
+
+/** The default of `--heartbeat-ms`, the interval between an idle leader's heartbeats. */
+export const DEFAULT_HEARTBEAT_MS = 100;
+/** The election timeout without `--election-timeout-ms`. The failure detector usually acts sooner. */
+export const DEFAULT_ELECTION_TIMEOUT_MS = 1_000;
+/** The default of `--request-timeout-ms`, the time after which a server without a quorum responds. */
+export const DEFAULT_REQUEST_TIMEOUT_MS = 3_000;
+/** The default of `--log-retain-mib`. It covers minutes of writes, so a restarted server needs no snapshot. */
+export const DEFAULT_LOG_RETAIN_MIB = 256;
+/** The most key and value bytes in one KV_RANGE response. This is well below the size limit of an RPC record. */
+export const RANGE_BYTES: number = 1 << 20;
+/** HTTP's share of the open file limit. The rest is for RPC connections and the server's data. */
+export const HTTP_FILES_SHARE: number = 1 / 3;
+
+assertPolicy(
+  2 * DEFAULT_HEARTBEAT_MS <= DEFAULT_ELECTION_TIMEOUT_MS,
+  "the default flags are accepted together",
+);
+assertPolicy(
+  DEFAULT_REQUEST_TIMEOUT_MS < DEFAULT_TRY_TIMEOUT_MS,
+  "a server's refusal arrives before a client's attempt times out",
+);
+assertPolicy(
+  DEFAULT_REQUEST_TIMEOUT_MS <= BACKLOG_MS,
+  "a connection that a busy server has stopped reading does not count as dead",
+);
+
+// The time of a kv_client request
+
+/** The default of `--timeout`, the time limit for a request including its retries. */
+export const DEFAULT_COMMAND_TIMEOUT_MS = 5_000;
+/**
+ * The number of round trips that the default timeout allows for TCP slow start. Sending 1 MB after a pause takes about
+ * eight, and a value crosses up to three connections.
+ */
+export const SLOW_START_ROUND_TRIPS = 24;
+/** The most extra time that a call gets for a large response. */
+export const DOWNLOAD_LIMIT_MS = 30_000;
+/**
+ * The most extra time that a call gets for a DNS lookup. Resolvers usually wait 5 s for each name server that is down.
+ */
+export const LOOKUP_LIMIT_MS = 10_000;
+/** How long a command waits for its first response before it prints a note about the delay. */
+export const SILENCE_NOTE_MS = 1_000;
+/** The timeout for fetching suggestions. Including the program's start-up, completion stays within a second. */
+export const SUGGESTION_TIMEOUT_MS = 500;
+
+assertPolicy(
+  DEFAULT_REQUEST_TIMEOUT_MS < DEFAULT_COMMAND_TIMEOUT_MS,
+  "a command outlasts a server's refusal",
+);
+assertPolicy(SILENCE_NOTE_MS < DEFAULT_COMMAND_TIMEOUT_MS, "the note about a delay comes before the timeout");
+assertPolicy(
+  DEFAULT_COMMAND_TIMEOUT_MS + DOWNLOAD_LIMIT_MS + LOOKUP_LIMIT_MS <= TIMEOUT_MAX_MS,
+  "servers remember a write during its extra time",
+);
+
+// Counting the replicas of a write
+
+/** The default of `--wait`: how long a command waits for the remaining servers to store its write. */
+export const DEFAULT_REPLICAS_WAIT_MS = 500;
+/** The timeout of the request that counts a write's replicas, in addition to `--wait`. */
+export const REPLICAS_TIMEOUT_MS = 1_000;
+/** The cap on the time that is added to `REPLICAS_TIMEOUT_MS` to allow for network latency. */
+export const REPLICAS_DISTANCE_MAX_MS = 5_000;
+
+// Bulk writes
+
+/** The most steps in one transaction. */
+export const BATCH_STEPS: number = KV_OPS_MAX / 2;
+/** A batch is sent when it has reached this size. */
+export const BATCH_BYTES: number = 512 << 10;
+/** The number of batches in flight while they are fast. */
+export const CONCURRENT_BATCHES = 4;
+/** If a batch takes longer than this, batches are sent one at a time, so that they do not time out on a slow link. */
+export const FAST_BATCH_MS = 750;
+
+assertPolicy(
+  CONCURRENT_BATCHES * FAST_BATCH_MS < DEFAULT_COMMAND_TIMEOUT_MS,
+  "concurrent batches that share a link finish within the timeout",
+);
+
+// The relay
+
+/** The pause between two status requests to a server. */
+export const RELAY_POLL_MS = 1_000;
+/** The number of consecutive failed polls after which a server is avoided. An election can cause a single failure. */
+export const RELAY_BAD_POLLS = 2;

@@ -1,0 +1,145 @@
+/** The gateway's timeouts, budgets and thresholds. */
+import { assertPolicy } from "../../base/assert-policy.ts";
+import { KV_LEASE_MIN_MS, KV_WAIT_MAX_MS } from "../gen/kv.ts";
+
+// Connections to etcd
+
+/** How long one address of a name may take to accept the connection before the next is tried. */
+export const ADDRESS_TIMEOUT_MS = 1_000;
+/** The pause after a failed attempt to connect. It doubles with each further failure. */
+export const CONNECT_BACKOFF_MS = { least: 100, most: 1_000 };
+/**
+ * A connection is replaced if a request times out after at least this long, and no other response arrived meanwhile.
+ */
+export const DEAD_AFTER_MS = 2_000;
+/** The shortest time between two attempts to reach another member at the same address. */
+export const SEEK_INTERVAL_MS = 2_000;
+/**
+ * The interval between HTTP/2 pings. etcd disconnects a client that pings more often than every 5 seconds, or while it
+ * has no call.
+ */
+export const PING_INTERVAL_MS = 10_000;
+/** The timeout of the handshake and of a ping. On a slow link, a ping can queue behind a whole flow control window. */
+export const SILENCE_MAX_MS = 20_000;
+/**
+ * The timeout of a probe or login. Callers stop waiting earlier, but a late response still completes the login and
+ * measures the round trip.
+ */
+export const PROBE_TIMEOUT_MS = 10_000;
+/** How long a survey waits for a member, in addition to a few round trips. */
+export const SURVEY_MS = 500;
+/**
+ * Behind a proxy, the interval after which the gateway assumes that etcd may have been restored (see
+ * `EtcdClient.period`). It takes longer than this to stop, restore and restart etcd.
+ */
+export const PROXY_PERIOD_MS = 250;
+
+assertPolicy(PING_INTERVAL_MS > 5_000, "etcd tolerates the pings");
+assertPolicy(SURVEY_MS < PROBE_TIMEOUT_MS, "a probe outlasts the survey that waits for it");
+
+// The time of a call
+
+/** The limits on calls in flight, excluding calls that wait for changes. Further calls get KV_BUSY. */
+export const IN_FLIGHT_MAX = { calls: 2_048, bytes: 64 << 20 };
+/** The pause after a request has failed at every endpoint. */
+export const ROUND_PAUSE_MS = 100;
+/** A member is pinged whenever a request has taken this share of the request timeout, and gets as long to respond. */
+export const PING_AFTER_SHARE: number = 1 / 6;
+/** The longest time that a batch of reads waits for the previous batch to finish. */
+export const READ_GATHER_MS = 2;
+/** After a transient failure of its batch, a call is retried separately only if it has this much time left. */
+export const SEPARATE_RETRY_MIN_MS = 500;
+/** A write is not sent with less than this share of its timeout left, because it would probably end as KV_UNCERTAIN. */
+export const WRITE_LAST_SHARE = 0.1;
+
+assertPolicy(
+  2 * PING_AFTER_SHARE < 1 - WRITE_LAST_SHARE,
+  "a write can still be sent after a hung member is abandoned",
+);
+
+// Conflicts between writes
+
+/** The longest pause before a write is repeated after a conflict. */
+export const CONFLICT_PAUSE_MAX_MS = 32;
+/**
+ * The number of conflicts after which a write makes competing writes yield. After as many more, it gives that priority
+ * up.
+ */
+export const PRIORITY_CONFLICTS = 2;
+/** A write claims priority only after this share of its timeout, because a quick retry is cheaper than a claim. */
+export const PRIORITY_AFTER_SHARE = 0.05;
+/** The TTL of a write's priority marker in etcd. It bounds how long a crashed gateway delays other writes. */
+export const CLAIM_TTL_MS = 2_000;
+
+assertPolicy(PRIORITY_AFTER_SHARE < 1 - WRITE_LAST_SHARE, "a write claims priority before it gives up");
+
+// The size of a transaction
+
+/** The number of operations that etcd accepts in a transaction by default (--max-txn-ops). */
+const ETCD_TXN_OPS = 128;
+/** The maximum number of reads in a batch. */
+export const READS_AT_ONCE = 100;
+/** The most separate ranges that one batch deletes. */
+export const DELETED_RANGES_MAX = 100;
+/** The most leases that one transaction closes. Each needs two comparisons. */
+export const LEASES_CLOSED_AT_ONCE = 50;
+/**
+ * The limit on comparisons for claims. It is far below --max-txn-ops, so priority never makes a transaction too large.
+ */
+export const CLAIM_COMPARES_MAX = 16;
+
+assertPolicy(
+  Math.max(READS_AT_ONCE, DELETED_RANGES_MAX, 2 * LEASES_CLOSED_AT_ONCE, CLAIM_COMPARES_MAX) < ETCD_TXN_OPS,
+  "a batch fits into a transaction of etcd",
+);
+
+// Watches
+
+/** The size of the cache of recent changes, which serves watchers between two calls. Older changes come from etcd. */
+export const FEED_KEPT_BYTES: number = 32 << 20;
+/** A watch counts as stalled if etcd has newer revisions but has sent none for this long. */
+export const FEED_STALLED_MS = 2_000;
+/** A change feed ends after being unused for this long. No call waits that long. */
+export const FEED_IDLE_MS: number = 2 * KV_WAIT_MAX_MS;
+/**
+ * How long a watch waits for a revision that etcd has reached, before it suspects that a namespacing gRPC proxy has
+ * filtered it out.
+ */
+export const HIDDEN_AFTER_MS = 500;
+/** The limit on concurrent catch-up watches. For each of them, etcd loads all later revisions into memory. */
+export const RUNNING_PASSES_MAX = 3;
+/** The limit on catch-up watches, including paused watches, each of which keeps a message in memory. */
+export const PASSES_MAX = 6;
+/** A paused catch-up watch ends if no call has used it for this long. */
+export const PASS_IDLE_MS = 30_000;
+
+assertPolicy(KV_WAIT_MAX_MS < FEED_IDLE_MS, "a change feed outlasts the calls that wait on it");
+assertPolicy(RUNNING_PASSES_MAX <= PASSES_MAX, "the limit on catch-up watches includes the running watches");
+
+// Leases and locks
+
+/** Renewals are collected for this long, and then share one stream. */
+export const RENEWAL_BATCH_MS = 20;
+/** A new lease is not renewed until it has reached this age, or `FRESH_LEASE_SHARE` of its TTL. */
+export const FRESH_LEASE_MS = 100;
+/** The share of its TTL after which a new lease is renewed, if that comes before `FRESH_LEASE_MS`. */
+export const FRESH_LEASE_SHARE: number = 1 / 50;
+/**
+ * From this many lock waiters on, waits end at multiples of `ALIGNMENT_MS`, so that their etcd requests can be batched.
+ */
+export const MANY_WAITERS = 32;
+/** The interval to which the waits of `MANY_WAITERS` lock waiters are aligned. */
+export const ALIGNMENT_MS = 250;
+/** How long a caller may renew a lease without another check. It is limited because an id can be granted again. */
+export const RENEWAL_CACHE_MS = 60_000;
+/** How long session records are attached to the same leases before new leases are granted. */
+export const SESSION_LEASE_USE_MS = 60_000;
+/**
+ * The limit on sessions per lease. For each put, etcd checks a non-root user's permission on every key of the lease.
+ */
+export const SESSIONS_PER_LEASE_MAX = 8;
+
+assertPolicy(
+  ALIGNMENT_MS + RENEWAL_BATCH_MS < KV_LEASE_MIN_MS / 2,
+  "batching leaves time to renew the shortest lease",
+);

@@ -1,0 +1,152 @@
+/**
+ * The timeouts, budgets and thresholds between clients and an engine. docs/reference/limits.md states many of them, and
+ * ADR 31 explains the budgets.
+ */
+import { assertPolicy } from "../../base/assert-policy.ts";
+import { KV_VALUE_MAX, KV_WAIT_MAX_MS } from "../gen/kv.ts";
+
+// Connections
+
+/** Idle connections are closed after this time. The clients of the store reconnect automatically. */
+export const IDLE_TIMEOUT_MS = 600_000;
+/**
+ * The share of RPC or HTTP connections that long polls and streams may occupy. Unlike idle connections, they cannot be
+ * evicted.
+ */
+export const LONG_POLL_SHARE: number = 7 / 8;
+
+// CPU time
+
+/** The time that all clients together may use in one turn of the event loop. A step that has begun always finishes. */
+export const TURN_MS = 10;
+/** The time that one client may use in one turn of the event loop. */
+export const SLICE_MS = 2;
+/**
+ * Throttled clients resume only until this much of an event loop turn is used. The rest is kept for newly arriving
+ * work.
+ */
+export const RESUME_MS: number = TURN_MS / 2;
+/** How long clients' work may pause while new connections keep arriving. An ordinary turn follows each pause. */
+export const ACCEPT_MS = 10;
+/** How many small, urgent units of work may bypass the CPU budget in one turn of the event loop. */
+export const URGENT_STEPS = 128;
+/** The size limit for a call that may bypass the CPU budget, so that such calls stay cheap. */
+export const URGENT_BYTES_MAX = 1024;
+/** The half-life of a client's recorded CPU usage, in turns of the event loop. */
+export const HALF_LIFE_TURNS = 64;
+
+assertPolicy(SLICE_MS < RESUME_MS, "several throttled clients can resume in one turn");
+
+// The calls in the engine
+
+/** The total cost of the calls that the engine works on at a time. */
+export const WINDOW_BYTES: number = 8 << 20;
+/** The cost limit for one connection's calls in the engine while others are active. One call may exceed it. */
+export const WINDOW_SHARE_BYTES: number = 512 << 10;
+/** The total cost of calls that one connection may have in the engine even when the window is full. */
+export const WINDOW_GUARANTEED_BYTES: number = 128 << 10;
+/** A connection may use the whole window when no other connection has called for this long. */
+export const ALONE_AFTER_MS = 250;
+/** How many of a connection's calls in the engine may have skipped the queue. */
+export const OVERTAKING_CALLS_MAX = 64;
+/** The result size assumed for a new connection, until real results are seen. It is deliberately high. */
+export const FIRST_RESULT_BYTES: number = 128 << 10;
+/** The memory that a connection may use even when the pool is full. It is enough for one small call of any kind. */
+export const POOL_GUARANTEED_BYTES: number = 40 * 1024;
+/** The pool has an extra reserve of half its size. A connection may hold this share of the remaining reserve. */
+export const POOL_RESERVE_SHARE: number = 1 / 32;
+
+assertPolicy(
+  WINDOW_GUARANTEED_BYTES <= WINDOW_SHARE_BYTES && WINDOW_SHARE_BYTES < WINDOW_BYTES,
+  "a connection's share lies between its guarantee and the whole window",
+);
+
+// HTTP connections
+
+/**
+ * The connection limit without the API, and the lowest limit with it. Viewers are few, and must never get in the way of
+ * clients.
+ */
+export const SITE_CONNECTIONS_LIMIT = 64;
+/** The share of connections that may have a request in progress. The rest can still serve probes and rejections. */
+export const ACTIVE_CONNECTIONS_SHARE: number = 15 / 16;
+/** The share of connections beyond a limit that is reserved for callers that have few. */
+export const RESERVED_SHARE: number = 1 / 32;
+/** The limit on requests in progress, excluding long polls. With pipelining, requests can outnumber connections. */
+export const API_REQUESTS_MAX = 4_096;
+/** The limit on the requests of one connection whose responses have not been sent. */
+export const PIPELINE_MAX = 64;
+
+assertPolicy(
+  LONG_POLL_SHARE + RESERVED_SHARE < ACTIVE_CONNECTIONS_SHARE,
+  "long polls leave connections for other requests",
+);
+
+// HTTP timeouts
+
+/** The time for a TLS handshake, for a request's headers, and for a whole request without the API. */
+export const HTTP_RECEIVE_TIMEOUT_MS = 5_000;
+/** The time for a whole request with the API. It is longer, because these requests have bodies. */
+export const API_RECEIVE_TIMEOUT_MS = 30_000;
+/** The idle timeout exceeds those of nginx (60 s) and Go (90 s), so they never reuse a connection that is closing. */
+export const HTTP_IDLE_TIMEOUT_MS = 120_000;
+/** A client that reads nothing for this long is disconnected. This exceeds the longest wait of any request. */
+export const HTTP_STALLED_MS = 90_000;
+/** How long a long poll for changes waits without the parameter `waitMs`. */
+export const DEFAULT_POLL_WAIT_MS = 30_000;
+/** The keep-alive interval of event streams. Proxies close silent streams, and only a write detects a dead client. */
+export const STREAM_KEEP_ALIVE_MS = 15_000;
+/** Extra time beyond the server's request timeout, so that its definite refusal arrives before the client times out. */
+export const REFUSAL_GRACE_MS = 500;
+/** The readiness probe fails if a read takes longer than this. */
+export const READY_WITHIN_MS = 1_000;
+
+assertPolicy(
+  HTTP_RECEIVE_TIMEOUT_MS <= API_RECEIVE_TIMEOUT_MS,
+  "the time for a request includes its headers",
+);
+assertPolicy(DEFAULT_POLL_WAIT_MS <= KV_WAIT_MAX_MS, "the default wait is a valid wait");
+assertPolicy(KV_WAIT_MAX_MS < HTTP_STALLED_MS, "a long poll ends before its client counts as stalled");
+assertPolicy(
+  STREAM_KEEP_ALIVE_MS < HTTP_STALLED_MS,
+  "the client of a quiet stream does not count as stalled",
+);
+
+// HTTP memory
+
+/** The memory that all requests and responses of the API share. */
+export const HTTP_POOL_BYTES: number = 128 << 20;
+/** Requests and responses up to this size are always admitted, as part of a connection's overhead. */
+export const HTTP_FREE_BYTES: number = 16 << 10;
+/** The maximum size of a JSON body, which is enough for the largest transaction in hexadecimal. */
+export const JSON_BYTES: number = 5 << 20;
+
+assertPolicy(2 * KV_VALUE_MAX < JSON_BYTES, "a JSON body can hold the largest value in hexadecimal");
+assertPolicy(JSON_BYTES < HTTP_POOL_BYTES, "the pool can hold the largest body");
+
+// Certificates
+
+/** How often the certificate files and the certificates of open connections are checked. */
+export const CERTIFICATE_CHECK_MS = 1_000;
+/** Unusable files are read again after this long: time or a `chown` can make them usable. */
+export const CERTIFICATE_RETRY_MS = 10_000;
+/** A certificate counts as in use for this long after it was seen. Open connections are seen at each check. */
+export const CERTIFICATE_IN_USE_MS = 3_000;
+
+assertPolicy(CERTIFICATE_CHECK_MS < CERTIFICATE_IN_USE_MS, "an open connection's certificate stays in use");
+
+// Monitoring
+
+/** A call that takes longer than this is worth a line in the log. */
+export const SLOW_CALL_MS = 100;
+/** The shortest wait that is recorded. Shorter waits cannot make a call slow. */
+export const NOTED_WAIT_MS = 5;
+/** The pause between two polls of all members for the status page. */
+export const CLUSTER_POLL_MS = 5_000;
+/** The timeout of such a poll on a fast network. */
+export const CLUSTER_POLL_TIMEOUT_MS = 1_000;
+/** The number of polls to keep, which covers an hour. */
+export const CLUSTER_POLLS_KEPT = 720;
+
+assertPolicy(NOTED_WAIT_MS < SLOW_CALL_MS, "every wait that makes a call slow is recorded");
+assertPolicy(CLUSTER_POLLS_KEPT * CLUSTER_POLL_MS >= 3_600_000, "the kept polls cover an hour");
