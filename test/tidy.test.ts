@@ -78,6 +78,7 @@ const FOLDERS: Readonly<Record<string, Readonly<Record<string, readonly string[]
     front: [...SHARED, "front/monitor", "front/fairness"],
     "front/http": [...SHARED, ...CLIENT, "front", "front/monitor", "front/fairness"],
     etcd: ["platform", ...PROTOCOL, "front", "front/monitor"],
+    native: ["platform/liveness"],
     "native/log": ["platform", "protocol"],
     "native/store/format": ["platform", "protocol"],
     "native/store/index": ["platform", "protocol", "native/store/format"],

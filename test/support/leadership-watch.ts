@@ -1,5 +1,5 @@
 import { RAFT_HELLO, RAFT_VERSION } from "../../src/kv/gen/raft.ts";
-import { TICK_MS } from "../../src/kv/native/node/ticker.ts";
+import { TICK_MS } from "../../src/kv/native/policy.ts";
 import type { MemberNode } from "../../src/kv/native/process/member.ts";
 import { SYNC_WAIT_TIMEOUTS } from "../../src/raft/config.ts";
 import { majorityOf } from "../../src/raft/quorum.ts";

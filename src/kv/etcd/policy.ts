@@ -40,7 +40,10 @@ assertPolicy(SURVEY_MS < PROBE_TIMEOUT_MS, "a probe outlasts the survey that wai
 // The time of a call
 
 /** The limits on calls in flight, excluding calls that wait for changes. Further calls get KV_BUSY. */
-export const IN_FLIGHT_MAX = { calls: 2_048, bytes: 64 << 20 };
+export const IN_FLIGHT_MAX: { readonly calls: number; readonly bytes: number } = {
+  calls: 2_048,
+  bytes: 64 << 20,
+};
 /** The pause after a request has failed at every endpoint. */
 export const ROUND_PAUSE_MS = 100;
 /** A member is pinged whenever a request has taken this share of the request timeout, and gets as long to respond. */

@@ -6,6 +6,7 @@ import type { Clock } from "../../platform/ports.ts";
 import { sleep } from "../../platform/sleep.ts";
 import { refusal } from "../../protocol/refusal.ts";
 import type { LeaderLine } from "../node/peers/leader-line.ts";
+import { FORWARD_SLACK_MS, LEADER_RETRY_MS } from "../policy.ts";
 import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
 
 export interface ForwardingParts {
@@ -19,11 +20,6 @@ export interface LeaderQuestionParts extends ForwardingParts, AnswerHeaderParts 
   /** The longest time that a client waits for a response. */
   readonly requestTimeoutMs: number;
 }
-
-/** The pause between two attempts to reach the leader. */
-const RETRY_MS = 20;
-/** Added to the timeout of a forwarded call, so that the leader reports a timeout before this server gives up. */
-const FORWARD_SLACK_MS = 200;
 
 /**
  * Runs a request that only the leader can answer: locally if this server leads, and otherwise by forwarding it. Retries
@@ -49,7 +45,7 @@ export async function askLeader<Args, Res extends { readonly result: { readonly 
         ? await answer(deadlineMs)
         : await forwardToLeader(parts, procedure, args, leftMs + FORWARD_SLACK_MS);
     if (res !== null) return res;
-    await sleep(clock, RETRY_MS);
+    await sleep(clock, LEADER_RETRY_MS);
   } while (clock.nowMs() < deadlineMs);
   const result = refusal(wasAsked ? otherwise : KvStatus.KV_UNAVAILABLE);
   return { header: answerHeader(parts), result } as unknown as Res;

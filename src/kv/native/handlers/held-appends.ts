@@ -1,8 +1,6 @@
 import type { EntryRun } from "../../../raft/index.ts";
 import type { Log } from "../log/log.ts";
-
-/** The limit on delayed entries: twice what a leader has in flight. Only its retries to a hung disk exceed this. */
-const HELD_BYTES_MAX = 16 << 20;
+import { HELD_BYTES_MAX } from "../policy.ts";
 
 /** Delays a leader's entries, in order, until the log knows whether it has room for them. */
 export class HeldAppends {

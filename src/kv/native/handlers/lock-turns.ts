@@ -9,12 +9,10 @@ import type { Clock } from "../../platform/ports.ts";
 import { callHandler, type KvContext, type KvHandlers } from "../../protocol/handlers.ts";
 import { patienceOf } from "../../protocol/model/locks.ts";
 import { refusal } from "../../protocol/refusal.ts";
+import { TIMED_OUT_FRACTION } from "../policy.ts";
 import { isFirst } from "../state/locks.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import { type RouteParts, whyBehind } from "./routes.ts";
-
-/** A wait that lasted this fraction of its time has timed out, because KV_WATCH may end up to a sixteenth early. */
-const TIMED_OUT_FRACTION = 15 / 16;
 
 interface LockTurnParts extends Pick<RouteParts, "health"> {
   readonly clock: Clock;

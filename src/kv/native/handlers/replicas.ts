@@ -6,6 +6,7 @@ import { PROCEDURES } from "../../protocol/procedures.ts";
 import { refusal } from "../../protocol/refusal.ts";
 import type { ReadBarriers } from "../node/read-barriers.ts";
 import type { ReplicaCounter } from "../node/replica-counter.ts";
+import { FORWARDED_WAIT_MS, FORWARDED_WAIT_SLACK_MS } from "../policy.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
 import { type ForwardingParts, forwardToLeader } from "./ask-leader.ts";
@@ -17,11 +18,6 @@ export interface ReplicaAnswerParts extends AnswerHeaderParts, ForwardingParts {
   readonly replicas: Pick<ReplicaCounter, "count">;
   readonly clock: Clock;
 }
-
-/** The longest wait in one call to the leader. A connection that is silent for much longer would be considered dead. */
-const FORWARDED_WAIT_MS = 500;
-/** How much longer than the wait itself a call to the leader may take. */
-const ANSWER_SLACK_MS = 1_000;
 
 /** Returns the handler that reports how many servers have a revision on disk. The leader does the counting. */
 export function replicaAnswers(parts: ReplicaAnswerParts): Pick<KvHandlers, "replicas"> {
@@ -74,7 +70,7 @@ async function askForReplicas(
     const leftMs = Math.max(0, deadlineMs - clock.nowMs());
     const stepMs = Math.min(Math.ceil(leftMs), FORWARDED_WAIT_MS);
     const asked = { revision, waitMs: stepMs };
-    const res = await forwardToLeader(parts, KV_REPLICAS, asked, stepMs + ANSWER_SLACK_MS);
+    const res = await forwardToLeader(parts, KV_REPLICAS, asked, stepMs + FORWARDED_WAIT_SLACK_MS);
     if (res === null) return { header: answerHeader(parts), result: refusal(KvStatus.KV_UNAVAILABLE) };
     const { result } = res;
     const mayGrow = result.status === KvStatus.KV_OK && result.ok.replicas < result.ok.members;

@@ -1,16 +1,13 @@
 import type { Clock } from "../../platform/ports.ts";
 import { THIS_SERVER } from "../../protocol/handlers.ts";
 import { RoundRobinQueue } from "../../protocol/model/round-robin-queue.ts";
+import { WATCH_BURST_MS, WATCH_TIME_SHARE } from "../policy.ts";
 
 /** The maximum number of small watch responses in one turn of the event loop. */
 const ANSWERS_PER_TURN = 100;
 /** A response whose changes exceed this size, or whose size is unknown, counts as several small responses. */
 const SMALL_BYTES = 4_096;
 const LARGE_ANSWER_WEIGHT = 10;
-/** The share of the server's time that watch responses may take in the long run. */
-const TIME_SHARE = 0.1;
-/** How much unused time watchers can save up, so that an occasional change reaches all of them without a pause. */
-const BURST_MS = 100;
 /** The most time that one turn is charged. A longer turn includes a pause of the process, which no watcher caused. */
 const CHARGED_MS_MAX = 100;
 
@@ -26,7 +23,7 @@ export class WatchPace {
   private answers = 0;
   private isResting = false;
   /** The time that responses may still take without a pause, as of `creditedAtMs`. */
-  private creditMs = BURST_MS;
+  private creditMs = WATCH_BURST_MS;
   private creditedAtMs: number;
 
   constructor(clock: Clock) {
@@ -61,13 +58,16 @@ export class WatchPace {
   private measure(): void {
     const { clock } = this;
     const beganMs = clock.nowMs();
-    this.creditMs = Math.min(BURST_MS, this.creditMs + TIME_SHARE * (beganMs - this.creditedAtMs));
+    this.creditMs = Math.min(
+      WATCH_BURST_MS,
+      this.creditMs + WATCH_TIME_SHARE * (beganMs - this.creditedAtMs),
+    );
     this.creditedAtMs = beganMs;
     clock.endOfTurn(() => {
       const tookMs = Math.min(clock.nowMs() - beganMs, CHARGED_MS_MAX);
       this.answers = 0;
       this.creditMs -= tookMs;
-      const restMs = -this.creditMs / TIME_SHARE - tookMs;
+      const restMs = -this.creditMs / WATCH_TIME_SHARE - tookMs;
       if (restMs > 0) this.rest(restMs);
       else this.resume();
     });

@@ -21,6 +21,7 @@ import { type KvLimits, PROCEDURES } from "../../protocol/procedures.ts";
 import { refusal } from "../../protocol/refusal.ts";
 import type { ChangeWaiters, Found, Interest, Waited } from "../node/change-waiters.ts";
 import type { ReadBarriers } from "../node/read-barriers.ts";
+import { WAIT_JITTER } from "../policy.ts";
 import { changesLockEntry } from "../state/lock-entries.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import type { Change } from "../store/change.ts";
@@ -55,11 +56,6 @@ const FIRST_SCAN_CHANGES = 200;
 const INDEXED_CHANGES_MIN = 32;
 /** How many keys and changes one watch may visit in the key index. */
 const INDEX_LOOKS_MAX = 1_000;
-/**
- * Waits are shortened at random by up to this part, so that waits that began together do not end together for
- * ever.
- */
-const WAIT_JITTER = 1 / 16;
 const RANDOM_RANGE = 2 ** 53;
 
 const TOO_MANY = "too many clients are watching at this server; try another server";

@@ -10,6 +10,7 @@ import { ENTRY_FIXED_BYTES, type EntryRun } from "../../../raft/entry-run.ts";
 import type { LogIndex, LogPosition, ServerId, Term } from "../../../raft/types.ts";
 import { LOG_ENTRY_MAX } from "../../gen/log.ts";
 import type { Disk } from "../../platform/ports.ts";
+import { DEFAULT_SEGMENT_BYTES, DEFAULT_TAIL_LIMIT_BYTES } from "../policy.ts";
 import { changesTermOrVote, type LogBatch, requireForward, requirePlace, requireRun } from "./batch.ts";
 import type { EntryTable } from "./entry-table.ts";
 import type { EntryTail } from "./entry-tail.ts";
@@ -25,12 +26,6 @@ import { SegmentWriter } from "./segment-writer.ts";
 import { SPARE_NAME, SpareSegment } from "./spare-segment.ts";
 import type { TermRuns } from "./term-runs.ts";
 
-const DEFAULT_SEGMENT_BYTES = 16 << 20;
-/**
- * The default size of the entry cache: twice what may be in flight to a follower. More would only burden the garbage
- * collector.
- */
-const DEFAULT_TAIL_LIMIT_BYTES = 16 << 20;
 /** On a full disk, `hasRoomFor` reserves 1/64 of a segment for votes and other small records. */
 const RESERVE_PART = 64;
 const RECORD_PART = 16;

@@ -19,6 +19,7 @@ import {
 import { Deadline } from "../../platform/deadline.ts";
 import type { Clock } from "../../platform/ports.ts";
 import { sleep } from "../../platform/sleep.ts";
+import { LAG_WAIT_MS, PROMOTION_WAIT_MS, READMISSION_WAIT_MS } from "../policy.ts";
 import { CatchUp } from "./catch-up.ts";
 import { decodeConfiguration, encodeConfiguration, memberOf, withChangedMember } from "./cluster.ts";
 import type { Membership, Refusal } from "./membership.ts";
@@ -59,14 +60,8 @@ export interface MemberChangesParts {
   readonly electionTimeoutMs: number;
 }
 
-/** How long a promotion waits for the learner to catch up. After that the learner becomes a voter later. */
-const PROMOTION_WAIT_MS = 1_000;
-/** How long a change waits for the voters that it depends on to store an entry that is newer than the request. */
-const LAG_WAIT_MS = 2_000;
-/** How long the leader works on a readmission request before the caller has to retry. */
-const READMISSION_WAIT_MS = 2_000;
 /** How often the result of a step is checked. */
-const POLL_MS = 10;
+const STEP_POLL_MS = 10;
 
 /**
  * Carries out membership changes on the leader, one at a time, each as a log entry. Joining servers are promoted to
@@ -311,7 +306,7 @@ export class MemberChanges {
   }
 
   private pause(): Promise<void> {
-    return sleep(this.parts.clock, POLL_MS);
+    return sleep(this.parts.clock, STEP_POLL_MS);
   }
 }
 

@@ -1,5 +1,6 @@
 import { type RaftCluster, type RaftMember, RaftV1Client } from "../../gen/raft.ts";
 import type { Clock, Link, Network } from "../../platform/ports.ts";
+import { HELLO_RETRY_MS, HELLO_TIMEOUT_MS } from "../policy.ts";
 import { admitToCluster } from "./admission.ts";
 import { agreeOnMembers } from "./agreement.ts";
 import { Formation, type FormationOptions, type OnWaiting } from "./formation.ts";
@@ -38,9 +39,6 @@ export interface ClusterSearchOptions {
   readonly onExcluded?: FormationOptions["onExcluded"];
 }
 
-/** The pause between two rounds of calls to servers that have not responded yet. */
-const RETRY_MS = 100;
-const HELLO_TIMEOUT_MS = 2_000;
 const FALLBACK_AFTER_MS = 5_000;
 
 /** Finds out to which cluster a server belongs, by asking others where that is needed. */
@@ -75,7 +73,7 @@ export class ClusterSearch {
         clock,
         ask: (address, args) =>
           new RaftV1Client(links.get(address)!).hello(args, { timeoutMs: HELLO_TIMEOUT_MS }),
-        retryMs: RETRY_MS,
+        retryMs: HELLO_RETRY_MS,
         onWaiting,
         onExcluded,
         decide(newcomer, answers) {

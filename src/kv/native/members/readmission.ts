@@ -10,13 +10,10 @@ import type { Clock, Disk, Link, Network } from "../../platform/ports.ts";
 import { KvServerError } from "../../platform/server-error.ts";
 import { sleep } from "../../platform/sleep.ts";
 import type { Log } from "../log/log.ts";
+import { READMISSION_RETRY_MS, READMISSION_TIMEOUT_MS } from "../policy.ts";
 import { type Identity, removedError, settleIdentity } from "./identity.ts";
 
 const debug = logFor("kv:readmission");
-
-/** The pause between two rounds of readmission requests. */
-const RETRY_MS = 100;
-const CALL_TIMEOUT_MS = 5_000;
 
 export interface ReadmissionOptions {
   readonly identity: Identity & { readonly cluster: RaftCluster; readonly former: number };
@@ -62,7 +59,7 @@ export class Readmission {
       while (!this.isStopped) {
         const ok = await firstOf([...this.links].map(([address, link]) => this.ask(address, link)));
         if (ok !== null) return ok;
-        await sleep(clock, RETRY_MS);
+        await sleep(clock, READMISSION_RETRY_MS);
       }
       return null;
     } finally {
@@ -82,7 +79,7 @@ export class Readmission {
     const client = new RaftV1Client(link);
     let res: RaftReadmitRes;
     try {
-      res = await client.readmit(args, { timeoutMs: CALL_TIMEOUT_MS });
+      res = await client.readmit(args, { timeoutMs: READMISSION_TIMEOUT_MS });
       if (res.status === RaftStatus.RAFT_NOT_LEADING) await this.askForMembers(address, client);
     } catch (error) {
       debug("not readmitted: %s", error);
@@ -109,7 +106,7 @@ export class Readmission {
   /** Fetches a member's list of servers, because the leader may have been added while this server was down. */
   private async askForMembers(called: string, client: RaftV1Client): Promise<void> {
     const { cluster, ...self } = this.options.identity;
-    const answer = await client.hello({ self, cluster, called }, { timeoutMs: CALL_TIMEOUT_MS });
+    const answer = await client.hello({ self, cluster, called }, { timeoutMs: READMISSION_TIMEOUT_MS });
     if (answer.cluster.id !== cluster.id) return;
     for (const { address } of answer.cluster.members) this.learnOf(address);
   }

@@ -20,7 +20,7 @@ export interface FeatureLevelsParts {
 }
 
 /** The polling interval while waiting for a new feature level to be applied. */
-const POLL_MS = 10;
+const LEVEL_POLL_MS = 10;
 
 /**
  * Enables new features only when every member supports them, see `kv/protocol/feature-level.ts`.
@@ -119,7 +119,7 @@ export class FeatureLevels {
         if (result.outcome === "accepted") proposedIn = result.term;
         wake();
       }
-      await sleep(clock, POLL_MS);
+      await sleep(clock, LEVEL_POLL_MS);
     }
     return undefined;
   }

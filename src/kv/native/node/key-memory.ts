@@ -1,12 +1,6 @@
+import { KEY_MEMORY_DELETING_SHARE, KEY_MEMORY_LOGGING_SHARE, KEY_MEMORY_OPENING_SHARE } from "../policy.ts";
 import { ARENA_LIMIT_BYTES } from "../store/index/ref.ts";
 import type { CapacityLimit, SpaceEffect } from "./quota.ts";
-
-/** Deletes are accepted up to this multiple of the memory limit. A deletion costs memory until it is compacted. */
-const DELETING_SHARE = 4 / 3;
-/** The log accepts entries up to this higher multiple, so that a compaction that frees memory can still commit. */
-const LOGGING_SHARE = 1.45;
-/** Start-up allows the highest multiple of the limit, because everything that was written must load again. */
-const OPENING_SHARE = 3 / 2;
 
 /**
  * Absolute caps on the multiples of the memory limit above, which could otherwise exceed what the key index can
@@ -17,7 +11,7 @@ const LOGGING_BYTES_MAX = 1.3 * ARENA_LIMIT_BYTES;
 
 /** The memory limit for the index while a store is being opened. */
 export function openingLimitBytes(limitBytes: number): number {
-  return OPENING_SHARE * limitBytes;
+  return KEY_MEMORY_OPENING_SHARE * limitBytes;
 }
 
 export interface KeyMemoryParts {
@@ -45,13 +39,14 @@ export class KeyMemory implements CapacityLimit {
 
   /** No write of any kind can be accepted. */
   get isExhausted(): boolean {
-    return this.taken > LOGGING_SHARE || this.parts.store.indexBytes > LOGGING_BYTES_MAX;
+    return this.taken > KEY_MEMORY_LOGGING_SHARE || this.parts.store.indexBytes > LOGGING_BYTES_MAX;
   }
 
   /** Returns the error message if there is too little memory for a write, or undefined if it may proceed. */
   obstacleTo({ adds, frees }: SpaceEffect): string | undefined {
     if (frees === true && !this.isExhausted) return undefined;
-    const mayDelete = this.taken <= DELETING_SHARE && this.parts.store.indexBytes <= DELETING_BYTES_MAX;
+    const mayDelete =
+      this.taken <= KEY_MEMORY_DELETING_SHARE && this.parts.store.indexBytes <= DELETING_BYTES_MAX;
     if (adds ? !this.isFull : mayDelete) return undefined;
     const taken = `keys and their history use ${megabytes(this.parts.store.indexBytes)} MB`;
     const goesOn = mayDelete ? "but reads and deletes still work" : "but reads still work";

@@ -1,13 +1,8 @@
 import type { Term } from "../../../raft/index.ts";
 import type { Clock } from "../../platform/ports.ts";
+import { LEADER_PAUSE_MS } from "../policy.ts";
 import { BEGINNING_MS } from "../state/limits.ts";
 import type { StateMachine } from "../state/state-machine.ts";
-
-/**
- * A longer gap between two calls of `beat` means that the leader's process or machine was paused. The excess does not
- * count as log time, because the leader could not read its clients' requests during the pause.
- */
-const PAUSE_MS = 500;
 
 /**
  * Tracks log time: the number of milliseconds for which the cluster has had a leader. A leader continues from the last
@@ -21,7 +16,7 @@ export class LogTime {
   private since = 0;
 
   /** @param pauseMs  the most that log time advances between two calls of `beat` */
-  constructor(clock: Clock, pauseMs: number = PAUSE_MS) {
+  constructor(clock: Clock, pauseMs: number = LEADER_PAUSE_MS) {
     this.clock = clock;
     this.pauseMs = pauseMs;
   }

@@ -28,6 +28,7 @@ import { EntriesGoneError } from "../log/errors.ts";
 import type { Log } from "../log/log.ts";
 import type { MemberChanges } from "../members/changes.ts";
 import type { Membership } from "../members/membership.ts";
+import { APPLY_SLICE_BYTES, APPLY_SLICE_MS, COMMIT_SAVE_IDLE_MS, SWEEP_TICKS, TICK_MS } from "../policy.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import type { Checkpointer } from "./background/checkpointer.ts";
 import type { Housekeeper } from "./background/housekeeper.ts";
@@ -48,7 +49,7 @@ import { CompactionPause } from "./space/compaction-pause.ts";
 import type { DiskReserve } from "./space/disk-reserve.ts";
 import type { DiskRoom } from "./space/disk-room.ts";
 import type { Stamper } from "./stamper.ts";
-import { SWEEP_TICKS, TICK_MS, Ticker } from "./ticker.ts";
+import { Ticker } from "./ticker.ts";
 import type { WriteQueue } from "./write-queue.ts";
 
 /** Events to report to the operator. */
@@ -99,15 +100,6 @@ export interface NodeParts {
   readonly events: NodeEvents;
 }
 
-/** How many bytes of log are applied before yielding to other work. A few thousand small writes take 10 ms. */
-const APPLY_SLICE_BYTES = 1 << 19;
-/**
- * The time limit for applying entries in one turn of the event loop. A size limit is not enough, because a small entry
- * can take a thousand times as long as a put.
- */
-const APPLY_SLICE_MS = 20;
-/** After this long without a commit, the commit index is saved by itself instead of with the next log record. */
-const IDLE_MS = 100;
 /** A leader's sweep waits up to this many ticks for the next heartbeat, so that both share one wake-up. */
 const SWEEP_SLACK_TICKS = SWEEP_TICKS - 1;
 /** The round trips in a leadership transfer: the last entries, the TimeoutNow request, and the vote. */
@@ -316,7 +308,7 @@ export class Node {
     const { commitIndex } = raft;
     if (this.isAwaitingIdle || commitIndex === this.savedCommitIndex) return;
     this.isAwaitingIdle = true;
-    clock.after(IDLE_MS, () => {
+    clock.after(COMMIT_SAVE_IDLE_MS, () => {
       this.isAwaitingIdle = false;
       if (this.isStopped) return;
       const isWriting =

@@ -1,12 +1,6 @@
 import type { LogIndex } from "../../../raft/index.ts";
 import type { Clock } from "../../platform/ports.ts";
-
-const MIN_WINDOW_BYTES = 512 << 10;
-/**
- * The period for measuring throughput. The limit on unapplied bytes is what was applied in this period and the previous
- * one.
- */
-const PERIOD_MS = 500;
+import { PROPOSAL_PERIOD_MS, PROPOSAL_WINDOW_MIN_BYTES } from "../policy.ts";
 
 /**
  * Limits the leader's unapplied entries to what the cluster replicates in about a second. Entries commit in order,
@@ -31,7 +25,7 @@ export class ProposalWindow {
   fits(bytes: number, batchBytes: number, limitBytes: number): boolean {
     const aheadBytes = this.unappliedBytes + batchBytes;
     if (aheadBytes >= limitBytes) return false;
-    if (aheadBytes < MIN_WINDOW_BYTES) return true;
+    if (aheadBytes < PROPOSAL_WINDOW_MIN_BYTES) return true;
     this.advancePeriod();
     return aheadBytes + bytes <= this.periodBytes + this.previousPeriodBytes;
   }
@@ -58,7 +52,7 @@ export class ProposalWindow {
   }
 
   private advancePeriod(): void {
-    const period = Math.floor(this.clock.nowMs() / PERIOD_MS);
+    const period = Math.floor(this.clock.nowMs() / PROPOSAL_PERIOD_MS);
     if (period === this.period) return;
     this.previousPeriodBytes = period === this.period + 1 ? this.periodBytes : 0;
     this.periodBytes = 0;

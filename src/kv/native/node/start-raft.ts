@@ -3,8 +3,8 @@ import type { Clock, Random } from "../../platform/ports.ts";
 import type { Log } from "../log/log.ts";
 import { encodeConfiguration, readConfiguration } from "../members/cluster.ts";
 import type { Membership } from "../members/membership.ts";
+import { TICK_MS } from "../policy.ts";
 import type { StateMachine } from "../state/state-machine.ts";
-import { TICK_MS } from "./ticker.ts";
 
 export interface RaftParts {
   readonly membership: Membership;

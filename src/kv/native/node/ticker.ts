@@ -1,9 +1,5 @@
 import type { Clock } from "../../platform/ports.ts";
-
-/** Time between two ticks of the consensus core. */
-export const TICK_MS = 10;
-/** The number of ticks between two sweeps, which time out requests and run periodic work. */
-export const SWEEP_TICKS = 10;
+import { TICK_MS } from "../policy.ts";
 
 /** A tolerance for floating-point error, so that a timer that fires exactly on time counts its tick. */
 const ROUNDING = 1e-6;

@@ -16,6 +16,7 @@ import {
 } from "../members/identity.ts";
 import { IMAGE_FILES, openImage } from "../node/background/image-keeper.ts";
 import { openingLimitBytes } from "../node/key-memory.ts";
+import { FIRST_SEGMENT_BYTES } from "../policy.ts";
 import type { StoredSnapshotFile } from "../snapshot-file/reader.ts";
 import type { RecordStore } from "../store/format/record-store.ts";
 import type { KeyImage } from "../store/index/key-image.ts";
@@ -36,9 +37,6 @@ import { toServerError } from "./to-server-error.ts";
 const MEMORY_BYTES = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
 
 export const MEMORY_LIMITS: MemoryLimits = memoryLimits(MEMORY_BYTES);
-
-/** The size of the first log segment. It is small, because a new server must wait until it is filled with zeros. */
-const FIRST_SEGMENT_BYTES = 1 << 20;
 
 export { STORE_FILE };
 

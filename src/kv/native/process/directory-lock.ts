@@ -23,10 +23,10 @@ const NAME = /^lock-[0-9a-f]{8}$/;
 /** The file that identifies the process that most recently took over the directory. */
 const OWNER_FILE = "owner";
 const ATTEMPTS = 20;
-const PAUSE_MS = 50;
+const RIVAL_PAUSE_MAX_MS = 50;
 /** How long to wait for a response on a lock socket. A stopped process (SIGSTOP) accepts but never responds. */
 const ANSWER_MS = 1_000;
-const WATCH_MS = 1_000;
+const LOCK_CHECK_MS = 1_000;
 
 /** Another process that listens on a lock socket in the directory. */
 interface Rival {
@@ -97,7 +97,7 @@ export class DirectoryLock {
       await this.release();
       const owner = rivals.find((rival) => rival.isOwner);
       if (owner !== undefined) throw inUse(directory, owner.processId);
-      await sleep(processClock, Math.random() * PAUSE_MS);
+      await sleep(processClock, Math.random() * RIVAL_PAUSE_MAX_MS);
     }
     throw new KvServerError("IN_USE", `several servers are being started on ${directory} at once`);
   }
@@ -115,7 +115,7 @@ export class DirectoryLock {
       // Ignore a failed write, as on a full disk. The owner file's content is only informational.
     }
     renameSync(made, join(this.directory, OWNER_FILE));
-    this.watching = setInterval(() => this.look(onLost), WATCH_MS);
+    this.watching = setInterval(() => this.look(onLost), LOCK_CHECK_MS);
     this.watching.unref();
   }
 

@@ -1,8 +1,5 @@
 import type { Clock, Disk, DiskFile } from "../../platform/ports.ts";
-
-/** A disk counts as hung when one operation has been pending for this long. */
-export const HUNG_AFTER_MS = 4_000;
-const CHECK_INTERVAL_MS = 250;
+import { DISK_CHECK_MS, HUNG_AFTER_MS } from "../policy.ts";
 
 interface PendingOperation {
   /**
@@ -75,12 +72,12 @@ export class DiskWatchdog {
   }
 
   private scheduleCheck(): void {
-    this.cancelCheck ??= this.clock.after(CHECK_INTERVAL_MS, () => this.check());
+    this.cancelCheck ??= this.clock.after(DISK_CHECK_MS, () => this.check());
   }
 
   private check(): void {
     this.cancelCheck = undefined;
-    for (const operation of this.pending) operation.ageMs += CHECK_INTERVAL_MS;
+    for (const operation of this.pending) operation.ageMs += DISK_CHECK_MS;
     if (this.pending.size > 0) this.scheduleCheck();
     const isHung = this.pendingMs >= HUNG_AFTER_MS;
     if (isHung === this.hung) return;

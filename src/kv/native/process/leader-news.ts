@@ -1,9 +1,7 @@
 import type { Role, ServerId, Term } from "../../../raft/index.ts";
 import type { Clock } from "../../platform/ports.ts";
+import { LEADERLESS_MS } from "../policy.ts";
 import type { ServerEvent } from "./events.ts";
-
-/** The time without a leader after which the operator is warned. An election normally takes a second or two. */
-const LEADERLESS_MS = 5_000;
 
 /** Emits an event when the leader changes, and when there has been no leader for several seconds. */
 export class LeaderNews {

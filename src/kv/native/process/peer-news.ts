@@ -1,13 +1,12 @@
 import { logFor } from "../../../base/debug-log.ts";
 import type { Monitor } from "../../front/monitor/monitor.ts";
 import type { Clock } from "../../platform/ports.ts";
+import { PEER_AWAY_MS } from "../policy.ts";
 import type { ServerEvent } from "./events.ts";
 
 const debug = logFor("kv:server");
 
-const LOOK_MS = 1_000;
-/** How long a peer must be unreachable before that is reported. A quick restart should not cause a warning. */
-const AWAY_MS = 3_000;
+const PEER_CHECK_MS = 1_000;
 
 interface Absence {
   readonly sinceMs: number;
@@ -34,7 +33,7 @@ export class PeerNews {
   }
 
   private plan(): void {
-    this.cancel = this.clock.after(LOOK_MS, () => {
+    this.cancel = this.clock.after(PEER_CHECK_MS, () => {
       this.plan();
       this.look().catch((error: unknown) => debug("%O", error));
     });
@@ -52,7 +51,7 @@ export class PeerNews {
           this.onEvent({ kind: "peerBack", server, address, awayMs: nowMs - absence.sinceMs });
       } else if (absence === undefined) {
         this.absences.set(server, { sinceMs: nowMs, isReported: false });
-      } else if (!absence.isReported && nowMs - absence.sinceMs >= AWAY_MS) {
+      } else if (!absence.isReported && nowMs - absence.sinceMs >= PEER_AWAY_MS) {
         absence.isReported = true;
         this.onEvent({ kind: "peerLost", server, address });
       }

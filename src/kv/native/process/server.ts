@@ -25,6 +25,7 @@ import { Membership } from "../members/membership.ts";
 import { seatAt } from "../members/own-seat.ts";
 import { Readmission, settleReadmission } from "../members/readmission.ts";
 import { raftService } from "../node/peers/append-call.ts";
+import { DEFAULT_SEGMENT_BYTES, HUNG_AFTER_MS, LOG_GROWTH } from "../policy.ts";
 import { type ApproachOptions, approachOf, requireNotAlone } from "./approach.ts";
 import { endingOnDamage } from "./connection-errors.ts";
 import {
@@ -35,7 +36,7 @@ import {
   openDataDirectory,
 } from "./data-directory.ts";
 import { dataHoldings } from "./data-holdings.ts";
-import { DiskWatchdog, HUNG_AFTER_MS } from "./disk-watchdog.ts";
+import { DiskWatchdog } from "./disk-watchdog.ts";
 import type { ServerEvent } from "./events.ts";
 import { watchForLackOfFiles } from "./lack-of-files.ts";
 import { LeaderNews } from "./leader-news.ts";
@@ -58,11 +59,6 @@ export interface KvServerOptions extends DataDirectoryOptions, ApproachOptions, 
   readonly diskReserveBytes?: number;
   readonly onEvent: (event: ServerEvent) => void;
 }
-
-/** The size of a log segment, for estimating the file descriptors needed. Every segment is kept open. */
-const SEGMENT_BYTES = 16 << 20;
-/** While a server fetches a snapshot, the log may grow to this many times `logRetainBytes`. */
-const LOG_GROWTH = 4;
 
 /** A server: its data directory, its port, and its part in a cluster once there is one. */
 export class KvServer {
@@ -112,7 +108,7 @@ export class KvServer {
     this.port = new ClientPort(
       { ...options, onEvent: endingOnDamage(options.onEvent) },
       {
-        dataFiles: Math.ceil(options.logRetainBytes / SEGMENT_BYTES) * LOG_GROWTH,
+        dataFiles: Math.ceil(options.logRetainBytes / DEFAULT_SEGMENT_BYTES) * LOG_GROWTH,
         forServers: [
           forServers(
             raft,

@@ -10,6 +10,13 @@ import { decodeXdr, XdrError } from "../../../xdr/index.ts";
 import type { RaftSnapshotOpenOk, RaftSnapshotReadOk } from "../../gen/raft.ts";
 import type { Clock } from "../../platform/ports.ts";
 import { sleep } from "../../platform/sleep.ts";
+import {
+  FETCH_FULL_RETRY_MS,
+  FETCH_REFUSED_RETRY_MS,
+  FETCH_REST_MAX_MS,
+  FETCH_RETRY_MS,
+  FETCH_SLOW_WRITE_MS,
+} from "../policy.ts";
 import { type Item, itemCodec } from "../state/section.ts";
 import { CheckpointError, SnapshotError } from "../store/format/errors.ts";
 import type { MissingHistory } from "../store/format/record-chain.ts";
@@ -19,22 +26,8 @@ import type { MvccStore } from "../store/mvcc-store.ts";
 
 const debug = logFor("kv:snapshot-fetcher");
 
-/** The retry delay after a call has failed, or the sender has closed the snapshot. */
-const RETRY_MS = 200;
-/** The retry delay after the disk was full. */
-const FULL_RETRY_MS = 1_000;
-/** The retry delay after a snapshot failed verification, which needs an operator's attention. */
-const REFUSED_RETRY_MS = 30_000;
 /** The interval between two progress messages. */
 const REPORT_MS = 5_000;
-
-/**
- * If a piece takes longer than this to write, the transfer pauses for as long as the write took. That leaves disk and
- * CPU time for clients' writes.
- */
-const SLOW_WRITE_MS = 10;
-/** The longest pause between two pieces, so that a transfer to a slow disk still finishes. */
-const REST_MAX_MS = 100;
 
 /** The snapshot calls to another server. Each rejects if the server does not respond. */
 export interface SnapshotPeer {
@@ -147,7 +140,7 @@ export class SnapshotFetcher {
   }
 
   private async run(from: ServerId): Promise<void> {
-    let retryMs = RETRY_MS;
+    let retryMs = FETCH_RETRY_MS;
     try {
       await this.fetch(from);
       this.lack = null;
@@ -161,16 +154,16 @@ export class SnapshotFetcher {
   private failed(from: ServerId, error: unknown): number {
     const { onFailure, events } = this.parts;
     this.lack = error instanceof CheckpointError && error.code === "ENOSPC" ? "space" : null;
-    if (this.lack !== null) return FULL_RETRY_MS;
+    if (this.lack !== null) return FETCH_FULL_RETRY_MS;
     if (error instanceof SnapshotError) {
       this.incoming = null;
       events.onSnapshotRefused(from, error.message);
-      return REFUSED_RETRY_MS;
+      return FETCH_REFUSED_RETRY_MS;
     }
     if (error instanceof AbandonedError) return 0;
     if (error instanceof NoAnswerError) debug("server %d: %s", from, error.cause);
     else onFailure(error);
-    return RETRY_MS;
+    return FETCH_RETRY_MS;
   }
 
   private async fetch(from: ServerId): Promise<void> {
@@ -229,7 +222,7 @@ export class SnapshotFetcher {
       const beganMs = this.parts.clock.nowMs();
       await incoming.addRecords(records);
       const tookMs = this.parts.clock.nowMs() - beganMs;
-      if (tookMs > SLOW_WRITE_MS) await sleep(this.parts.clock, Math.min(tookMs, REST_MAX_MS));
+      if (tookMs > FETCH_SLOW_WRITE_MS) await sleep(this.parts.clock, Math.min(tookMs, FETCH_REST_MAX_MS));
     }
   }
 

@@ -6,16 +6,11 @@ import {
 } from "../../gen/kv.ts";
 import type { Clock, Random } from "../../platform/ports.ts";
 import type { Checkpointer } from "../node/background/checkpointer.ts";
+import { OPEN_SNAPSHOTS_MAX } from "../policy.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import type { MissingHistory } from "../store/format/record-chain.ts";
 import { revisionOf } from "../store/format/record-codec.ts";
 import { OpenSnapshots, PIECE_ITEMS } from "./open-snapshots.ts";
-
-/**
- * The maximum number of open snapshots. Each keeps its sessions in memory: up to 10 MB, or 24 bytes for each of the
- * millions that may be archived.
- */
-const OPEN_LIMIT = 4;
 
 export interface ClientSnapshotsParts {
   readonly machine: Pick<StateMachine, "appliedIndex" | "store">;
@@ -36,7 +31,7 @@ export interface NoSnapshot {
 
 const TOO_MANY: NoSnapshot = {
   status: KvStatus.KV_BUSY,
-  message: `${OPEN_LIMIT} snapshots are being read from this server already`,
+  message: `${OPEN_SNAPSHOTS_MAX} snapshots are being read from this server already`,
 };
 const LATE: NoSnapshot = { status: KvStatus.KV_BUSY, message: "a checkpoint is still being written" };
 const FULL: NoSnapshot = {
@@ -78,7 +73,7 @@ export class ClientSnapshots {
   async openNow(isLastGoodEnough: boolean): Promise<KvSnapshotOpenOk | NoSnapshot> {
     this.open.dropIdle();
     for (const id of this.explained) if (!this.open.has(id)) this.explained.delete(id);
-    if (this.open.size + this.opening >= OPEN_LIMIT) return TOO_MANY;
+    if (this.open.size + this.opening >= OPEN_SNAPSHOTS_MAX) return TOO_MANY;
     this.opening += 1;
     try {
       const { machine, checkpointer, random, requestTimeoutMs } = this.parts;

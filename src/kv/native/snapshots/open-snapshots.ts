@@ -1,10 +1,9 @@
 import type { Clock } from "../../platform/ports.ts";
+import { SNAPSHOT_IDLE_MS } from "../policy.ts";
 import type { OutgoingSnapshot } from "../store/outgoing-snapshot.ts";
 
 /** The maximum number of records or sessions in one response. Reading and checking them takes a few milliseconds. */
 export const PIECE_ITEMS = 1_000;
-/** A snapshot is closed after this long without a request. Its reader has exited or moved to another server. */
-const IDLE_LIMIT_MS = 30_000;
 
 interface Open {
   readonly id: number;
@@ -53,6 +52,6 @@ export class OpenSnapshots<Reader> {
   dropIdle(): void {
     const nowMs = this.clock.nowMs();
     for (const [reader, { usedMs }] of this.open)
-      if (nowMs - usedMs >= IDLE_LIMIT_MS) this.open.delete(reader);
+      if (nowMs - usedMs >= SNAPSHOT_IDLE_MS) this.open.delete(reader);
   }
 }

@@ -3,14 +3,12 @@ import type { LogIndex, Raft, ServerId } from "../../../raft/index.ts";
 import type { RaftSnapshotOpenOk, RaftSnapshotReadOk } from "../../gen/raft.ts";
 import type { Clock, Random } from "../../platform/ports.ts";
 import type { Membership } from "../members/membership.ts";
+import { SNAPSHOT_STUCK_MS } from "../policy.ts";
 import type { MissingHistory } from "../store/format/record-chain.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 import { OpenSnapshots, PIECE_ITEMS } from "./open-snapshots.ts";
 
 const debug = logFor("kv:snapshot-source");
-
-/** A receiver that requests no new piece for this long is considered stuck. Its disk may be full. */
-const STUCK_MS = 60_000;
 
 export interface SnapshotSourceParts {
   readonly raft: Pick<Raft, "term" | "status">;
@@ -77,7 +75,7 @@ export class SnapshotSource {
   makeWay(): boolean {
     this.open.dropIdle();
     if (this.opening > 0) return false;
-    const stuckSinceMs = this.parts.clock.nowMs() - STUCK_MS;
+    const stuckSinceMs = this.parts.clock.nowMs() - SNAPSHOT_STUCK_MS;
     for (const [server] of [...this.open.snapshots()]) {
       if ((this.progress.get(server)?.atMs ?? 0) > stuckSinceMs) continue;
       this.open.delete(server);

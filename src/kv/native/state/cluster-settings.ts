@@ -2,13 +2,9 @@ import { decodeXdr, encodeXdr } from "../../../xdr/index.ts";
 import { KV_PREFERRED_LEADER, type KvSetting } from "../../gen/kv.ts";
 import { type StoreMark, storeUpkeepCodec } from "../../gen/store.ts";
 import { mixed } from "../store/format/store-hash.ts";
+import { MARK_SPACING_MS, MARK_SPACING_SHARE } from "./limits.ts";
 
-/** The minimum interval between two marks. A mark records the store's revision at a point in time. */
-const SPACING_MS = 15_000;
-/** Old marks are thinned out to an interval of this fraction of their age, so a year needs only a few hundred. */
-const SPACING_SHARE = 0.05;
-
-const NEVER: StoreMark = { logTimeMs: -SPACING_MS, revision: 0 };
+const NEVER: StoreMark = { logTimeMs: -MARK_SPACING_MS, revision: 0 };
 
 /**
  * What the cluster needs to manage its own size: limits, and marks that record the age of revisions. Like
@@ -45,7 +41,7 @@ export class ClusterSettings {
    */
   mark(timeMs: number, revision: number, nowMs: number): void {
     const last = this.marks[this.marks.length - 1] ?? NEVER;
-    if (nowMs < last.logTimeMs + SPACING_MS || revision === last.revision) return;
+    if (nowMs < last.logTimeMs + MARK_SPACING_MS || revision === last.revision) return;
     this.marks.push({ logTimeMs: timeMs, revision });
     this.thinOut(nowMs);
     this.isChanged = true;
@@ -110,7 +106,7 @@ export class ClusterSettings {
       const before = kept[kept.length - 1];
       const after = this.marks[at + 1];
       const isBetween = before !== undefined && after !== undefined;
-      if (isBetween && after.logTimeMs - before.logTimeMs <= SPACING_SHARE * (nowMs - after.logTimeMs))
+      if (isBetween && after.logTimeMs - before.logTimeMs <= MARK_SPACING_SHARE * (nowMs - after.logTimeMs))
         return;
       kept.push(mark);
     });

@@ -15,7 +15,8 @@ import { toLatin1 } from "../../protocol/model/latin1.ts";
 import type { KeyChange } from "../../protocol/model/pairs.ts";
 import { refusal } from "../../protocol/refusal.ts";
 import type { Lease } from "./lease.ts";
-import { LEASES_LIMIT, type LeasedState } from "./leases.ts";
+import type { LeasedState } from "./leases.ts";
+import { LEASES_LIMIT } from "./limits.ts";
 
 const { STORE_LEASE, STORE_LEASE_OF_KEYS } = StoreLeaseKind;
 

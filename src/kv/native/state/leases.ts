@@ -13,11 +13,6 @@ export const LEASES_ID = "leases, page ";
 
 const { STORE_LEASE, STORE_PLACE } = StoreLeaseKind;
 
-/** The maximum number of leases, which take about 200 MB. */
-export const LEASES_LIMIT = 1_000_000;
-/** The maximum number of keys bound to one lease, since they are deleted in one revision. */
-export const LEASE_KEYS_MAX = 1000;
-
 /** The state that leases act on, and their clock. */
 export interface LeasedState {
   readonly store: MvccStore;

@@ -1,6 +1,54 @@
-import { KV_HISTORY_BYTES, KV_HISTORY_CHANGES, KV_HISTORY_MS } from "../../gen/kv.ts";
+/**
+ * The values that affect replicated state. Unlike those in `../policy.ts`, they cannot be tuned: servers that apply the
+ * same log with different values reach different states.
+ */
+import { KV_HISTORY_BYTES, KV_HISTORY_CHANGES, KV_HISTORY_MS, KV_SESSION_MIN_MS } from "../../gen/kv.ts";
 import { DEFAULT_LIMITS } from "../../protocol/model/default-limits.ts";
-import type { StateMachine } from "./state-machine.ts";
+
+// Sessions
+
+/** The idle time after which a session expires. It is twice the guaranteed lifetime, to allow for clock drift. */
+export const SESSION_IDLE_LIMIT_MS: number = 2 * KV_SESSION_MIN_MS;
+/**
+ * The limits on sessions. A full archive takes 256 MiB, plus 90 MiB for its index. It holds 11 million sessions, or
+ * 38,000 new sessions a second for KV_SESSION_MIN_MS, which exceeds the log's throughput.
+ */
+export const SESSION_LIMITS = {
+  sessions: 131_072,
+  many: 65_536,
+  active: 8_192,
+  archive: { pages: 4_096, pageBytes: 65_000 },
+};
+/**
+ * The maximum number of sessions archived per write. It exceeds 1 to clear the backlog that exists when the cluster
+ * reaches `ARCHIVE_LEVEL`.
+ */
+export const ARCHIVED_PER_WRITE_MAX = 4;
+
+// Leases
+
+/** The maximum number of leases, which take about 200 MB. */
+export const LEASES_LIMIT = 1_000_000;
+/** The maximum number of keys bound to one lease, since they are deleted in one revision. */
+export const LEASE_KEYS_MAX = 1000;
+
+// The times of changes
+
+/**
+ * A clock has jumped, ahead or back, if it has moved by more than this. Downtime looks like a jump ahead, so a lower
+ * limit would let an ordinary step back, such as a wrong time zone, rewrite correct times.
+ */
+export const CLOCK_JUMP_MS: number = 24 * 3_600_000;
+/** How far before the start of a jump a returning clock may be. */
+export const CLOCK_RETURN_TOLERANCE_MS = 60_000;
+/** A jump ahead is final once a write has confirmed it after this much log time. */
+export const CLOCK_PROBATION_MS: number = 24 * 3_600_000;
+/** The minimum interval between two marks. A mark records the store's revision at a point in time. */
+export const MARK_SPACING_MS = 15_000;
+/** Old marks are thinned out to an interval of this fraction of their age, so a year needs only a few hundred. */
+export const MARK_SPACING_SHARE = 0.05;
+
+// Cluster settings
 
 /**
  * The log time at which a new cluster starts, in milliseconds. Release 0.1.0 started at 0. For three centuries, the log
@@ -12,7 +60,12 @@ export const BEGINNING_MS = 10_000_000_000_000;
 /** The settings that determine how much history is kept. */
 const HISTORY_SETTINGS = [KV_HISTORY_BYTES, KV_HISTORY_MS, KV_HISTORY_CHANGES];
 
-type Limited = Pick<StateMachine, "settings" | "hasTime" | "logTimeMs">;
+/** The part of the state machine on which the settings' effective values depend. */
+interface Limited {
+  readonly settings: { limitOf(name: number): number | undefined };
+  readonly hasTime: boolean;
+  readonly logTimeMs: number;
+}
 
 /** Returns the effective value of a setting after applying defaults, or Infinity if there is no limit. */
 export function limitOf(machine: Limited, name: number): number {

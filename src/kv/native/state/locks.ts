@@ -26,7 +26,8 @@ import { OTHER_CALL, refusal } from "../../protocol/refusal.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 import type { Lease } from "./lease.ts";
 import { TOO_MANY_LEASES } from "./lease-writes.ts";
-import { LEASES_LIMIT, type LeasedState } from "./leases.ts";
+import type { LeasedState } from "./leases.ts";
+import { LEASES_LIMIT } from "./limits.ts";
 import { checksumOf, isSameCall } from "./transactions.ts";
 
 type Result = KvLockRes["result"];

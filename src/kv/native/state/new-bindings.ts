@@ -4,7 +4,8 @@ import { toLatin1 } from "../../protocol/model/latin1.ts";
 import type { LocatedKey } from "../../protocol/model/pairs.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 import type { Lease } from "./lease.ts";
-import { LEASE_KEYS_MAX, type LeaseTable } from "./leases.ts";
+import type { LeaseTable } from "./leases.ts";
+import { LEASE_KEYS_MAX } from "./limits.ts";
 
 /** The keys that a transaction binds to leases. */
 export class NewBindings {

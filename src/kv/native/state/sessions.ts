@@ -2,12 +2,10 @@ import { KV_SESSION_MIN_MS, KV_SESSION_SIZE, KvStatus } from "../../gen/kv.ts";
 import { ARCHIVE_LEVEL } from "../../protocol/feature-level.ts";
 import { toLatin1 } from "../../protocol/model/latin1.ts";
 import type { ClusterLevel } from "./cluster-level.ts";
+import { ARCHIVED_PER_WRITE_MAX, SESSION_IDLE_LIMIT_MS, SESSION_LIMITS } from "./limits.ts";
 import type { Item, Section } from "./section.ts";
 import { type ArchiveLimits, SessionArchive } from "./session-archive.ts";
 import { type DoneWrite, rememberedBytes } from "./writes.ts";
-
-/** The idle time after which a session expires. It is twice the guaranteed lifetime, to allow for clock drift. */
-const SESSION_IDLE_LIMIT_MS = 2 * KV_SESSION_MIN_MS;
 
 /**
  * The capacity of the session table. All servers of a cluster must use the same limits, so only tests and simulations
@@ -25,23 +23,6 @@ export interface SessionLimits {
   readonly active: number;
   readonly archive: ArchiveLimits;
 }
-
-/**
- * The standard limits. A full archive takes 256 MiB, plus 90 MiB for its index. It holds 11 million sessions, or 38,000
- * new sessions a second for KV_SESSION_MIN_MS, which exceeds the log's throughput.
- */
-const LIMITS: SessionLimits = {
-  sessions: 131_072,
-  many: 65_536,
-  active: 8_192,
-  archive: { pages: 4_096, pageBytes: 65_000 },
-};
-
-/**
- * The maximum number of sessions archived per write. It exceeds 1 to clear the backlog that exists when the cluster
- * reaches `ARCHIVE_LEVEL`.
- */
-const MOVES_MAX = 4;
 
 /** The last write of a session, and its result. */
 export interface Session {
@@ -135,7 +116,7 @@ export class SessionTable implements Section {
   /** A lower bound for the log time at which the next session expires. */
   private earliestExpiryMs = 0;
 
-  constructor(level: Pick<ClusterLevel, "value">, limits: SessionLimits = LIMITS) {
+  constructor(level: Pick<ClusterLevel, "value">, limits: SessionLimits = SESSION_LIMITS) {
     this.level = level;
     this.limits = limits;
     this.archive = new SessionArchive(limits.archive);
@@ -289,7 +270,7 @@ export class SessionTable implements Section {
   /** Moves the least recently used sessions to the archive, where they need less memory. */
   private archiveIdle(nowMs: number): void {
     const { archive, sessions, limits } = this;
-    for (let moves = 0; moves < MOVES_MAX && sessions.size > limits.active; moves++) {
+    for (let moves = 0; moves < ARCHIVED_PER_WRITE_MAX && sessions.size > limits.active; moves++) {
       const idle = this.end.newer;
       const { sequence, last } = idle.session;
       if (archive.isFull && nowMs - archive.oldestMs >= KV_SESSION_MIN_MS) archive.dropOldest();

@@ -1,6 +1,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { TICK_MS, Ticker } from "../../../../src/kv/native/node/ticker.ts";
+import { Ticker } from "../../../../src/kv/native/node/ticker.ts";
+import { TICK_MS } from "../../../../src/kv/native/policy.ts";
 import { ProcessClock, SimulatedClock } from "../../../support/simulated/clock.ts";
 
 /** Counts ticks, each of which matters that comes when `quiet` is 0. */

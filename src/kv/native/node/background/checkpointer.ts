@@ -7,37 +7,22 @@ import { type Shortage, shortageOf } from "../../../../base/shortage.ts";
 import type { LogIndex, Raft } from "../../../../raft/index.ts";
 import type { Log } from "../../log/log.ts";
 import type { Membership } from "../../members/membership.ts";
+import {
+  CHECKPOINT_BACKLOG_SHARE,
+  CHECKPOINT_DUE_BYTES,
+  CHECKPOINT_DUE_MS,
+  CHECKPOINT_RETRY_MS,
+  CHECKPOINT_STEADY_BYTES,
+  CHECKPOINT_STEADY_MS,
+  CUT_STEP_ENTRIES,
+  LOG_GROWTH,
+} from "../../policy.ts";
 import type { DiskRoom } from "../space/disk-room.ts";
 import type { ImageKeeper } from "./image-keeper.ts";
 import { LogWait, WaitEndedError } from "./log-wait.ts";
 import { ReclaimSchedule, type ReclaimScheduleParts } from "./reclaim-schedule.ts";
 
 const debug = logFor("kv:checkpointer");
-
-/** A checkpoint is due after this many bytes of changes. It is also due if an oversized log cannot be trimmed. */
-const DUE_BYTES = 16 << 20;
-/**
- * A checkpoint is always due at this share of the backlog's limit. While compacted history awaits removal, it replaces
- * `DUE_BYTES`. Back-to-back checkpoints would leave no time for the removal, and the disk would fill up.
- */
-const DUE_BACKLOG_SHARE = 1 / 2;
-/** A checkpoint is due this long after the last one, if anything has been written. */
-const DUE_MS = 10_000;
-/**
- * The bytes of changes that trigger a checkpoint once `STEADY_MS` has passed. Checkpoints are kept small, because one
- * with thousands of records would delay calls by tens of milliseconds.
- */
-const STEADY_BYTES = 64 << 10;
-const STEADY_MS = 1_000;
-/** How long to wait before retrying a checkpoint that failed on a full disk. */
-const RETRY_MS = 1_000;
-/** The log is trimmed only when at least this many entries can be dropped, or disk space is short. */
-const CUT_STEP_ENTRIES = 4_096;
-/**
- * How many times longer the log may be for a server that fetches a snapshot. Otherwise that server might need
- * another one at once.
- */
-const HELD_TIMES = 4;
 
 export interface CheckpointerParts extends ReclaimScheduleParts {
   readonly raft: Pick<Raft, "discardThrough">;
@@ -184,12 +169,12 @@ export class Checkpointer {
     // snapshot's position.
     if (this.isFromSnapshot && this.lack === null) return true;
     const elapsedMs = clock.nowMs() - this.lastMs;
-    if (this.lack !== null) return elapsedMs >= RETRY_MS;
+    if (this.lack !== null) return elapsedMs >= CHECKPOINT_RETRY_MS;
     if (this.awaited.length > 0) return true;
-    const usualBytes = elapsedMs >= STEADY_MS ? STEADY_BYTES : DUE_BYTES;
-    const mostBytes = DUE_BACKLOG_SHARE * this.parts.backlogLimitBytes;
+    const usualBytes = elapsedMs >= CHECKPOINT_STEADY_MS ? CHECKPOINT_STEADY_BYTES : CHECKPOINT_DUE_BYTES;
+    const mostBytes = CHECKPOINT_BACKLOG_SHARE * this.parts.backlogLimitBytes;
     const dueBytes = machine.store.reclaimer.isToBeCleaned ? mostBytes : Math.min(usualBytes, mostBytes);
-    if (machine.store.uncheckpointedBytes >= dueBytes || elapsedMs >= DUE_MS) return true;
+    if (machine.store.uncheckpointedBytes >= dueBytes || elapsedMs >= CHECKPOINT_DUE_MS) return true;
     return this.excessIndex() > this.checkpointIndex;
   }
 
@@ -249,6 +234,6 @@ export class Checkpointer {
     const { log, logRetainBytes, source } = this.parts;
     if (log.sizeBytes <= logRetainBytes) return 0;
     const unheld = Math.min(log.lastIndexBeyond(logRetainBytes), source.heldIndex());
-    return Math.max(unheld, log.lastIndexBeyond(HELD_TIMES * logRetainBytes));
+    return Math.max(unheld, log.lastIndexBeyond(LOG_GROWTH * logRetainBytes));
   }
 }

@@ -1,8 +1,7 @@
 import type { Clock } from "../../../platform/ports.ts";
+import { CLEANING_OWED_BYTES_MAX, CLEANING_PACE } from "../../policy.ts";
 import type { MvccStore } from "../../store/mvcc-store.ts";
 
-/** How many old records are removed for each new change. It is more than one, so that history shrinks. */
-const PACE = 1.25;
 /** Extra records to remove per millisecond, which make up for the time when checkpoints block the removal. */
 const FOR_EACH_MS = 2;
 /** The smallest number of records whose removal is worth a database transaction. */
@@ -10,8 +9,6 @@ const RECORDS_MIN = 150;
 /** The removal of compacted history is throttled only while the store gets this many changes within `BUSY_MS`. */
 const BUSY_CHANGES = 500;
 const BUSY_MS = 500;
-/** How many bytes the removal may fall behind before it runs at full speed. New values can be larger than old ones. */
-const OWED_BYTES_MAX = 16 << 20;
 
 type Store = Pick<MvccStore, "revision" | "historyBytes" | "historyBytesEver"> & {
   readonly reclaimer: { readonly isToBeCleaned: boolean };
@@ -44,7 +41,7 @@ export class CleaningPace {
   look(): void {
     const { store } = this;
     const removedBytes = store.historyBytesEver - store.historyBytes;
-    const balance = PACE * store.historyBytesEver - removedBytes;
+    const balance = CLEANING_PACE * store.historyBytesEver - removedBytes;
     const { isToBeCleaned } = store.reclaimer;
     this.owedBytes = isToBeCleaned ? Math.max(0, this.owedBytes + balance - (this.balance ?? balance)) : 0;
     this.balance = balance;
@@ -58,9 +55,10 @@ export class CleaningPace {
   /** How many records may be removed now, or 0 if the removal has to wait. */
   get allowed(): number {
     const nowMs = this.clock.nowMs();
-    if (this.owedBytes > OWED_BYTES_MAX || nowMs >= this.busyUntilMs || this.isUrgent())
+    if (this.owedBytes > CLEANING_OWED_BYTES_MAX || nowMs >= this.busyUntilMs || this.isUrgent())
       return Number.POSITIVE_INFINITY;
-    const earned = PACE * (this.store.revision - this.slicedRevision) + (nowMs - this.slicedMs) * FOR_EACH_MS;
+    const earned =
+      CLEANING_PACE * (this.store.revision - this.slicedRevision) + (nowMs - this.slicedMs) * FOR_EACH_MS;
     return earned < RECORDS_MIN ? 0 : earned;
   }
 

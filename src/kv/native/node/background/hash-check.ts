@@ -4,16 +4,11 @@ import type { Clock } from "../../../platform/ports.ts";
 import { KvServerError } from "../../../platform/server-error.ts";
 import { votersOf } from "../../members/cluster.ts";
 import type { Membership } from "../../members/membership.ts";
+import { HASH_CHECK_FIRST_MS, HASH_CHECK_MAX_MS } from "../../policy.ts";
 import { differenceOf } from "../../state/recent-states.ts";
 import type { StateMachine } from "../../state/state-machine.ts";
 import type { HashedSpan, RecordSpan } from "../../store/record-check.ts";
 import type { Peer } from "../peers/peer.ts";
-
-/**
- * The delay before the first comparison. It is short, so that a damaged server cannot serve for long after a restart.
- */
-const FIRST_MS = 100;
-const LONGEST_MS = 10_000;
 
 type AskedPeer = Pick<Peer, "storeHash" | "stateHash" | "recordsHash" | "reachable">;
 
@@ -60,7 +55,7 @@ type Answers = ReadonlyMap<number, RaftHashesOk>;
  */
 export class HashCheck {
   private readonly parts: HashCheckParts;
-  private pauseMs = FIRST_MS;
+  private pauseMs = HASH_CHECK_FIRST_MS;
   private cancel: () => void = () => {};
   private isStopped = false;
   /** The revision of each other server's last checkpoint. */
@@ -90,12 +85,12 @@ export class HashCheck {
   }
 
   /** Schedules comparisons: the first after `pauseMs`, and the rest at growing intervals. */
-  start(pauseMs: number = FIRST_MS): void {
+  start(pauseMs: number = HASH_CHECK_FIRST_MS): void {
     this.cancel();
     if (this.isStopped) return;
     this.pauseMs = pauseMs;
     this.cancel = this.parts.clock.after(pauseMs, () => {
-      void this.confirm().then(() => this.start(Math.min(2 * this.pauseMs, LONGEST_MS)));
+      void this.confirm().then(() => this.start(Math.min(2 * this.pauseMs, HASH_CHECK_MAX_MS)));
     });
   }
 

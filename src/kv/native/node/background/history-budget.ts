@@ -1,15 +1,9 @@
 import { KV_HISTORY_BYTES, KV_HISTORY_CHANGES, KV_HISTORY_MS, KV_SESSION_MIN_MS } from "../../../gen/kv.ts";
+import { HISTORY_KEPT_SHARE, HISTORY_SPARED_SHARE, HISTORY_SURPLUS_SHARE } from "../../policy.ts";
 import { limitOf } from "../../state/limits.ts";
 import type { StateMachine } from "../../state/state-machine.ts";
 import { revisionFor } from "../../store/change.ts";
 import { advanceByChanges, countChangesAfter } from "../../store/change-counts.ts";
-
-/** When a budget of bytes was exceeded, history is compacted until this share of it is used. */
-const KEPT_SHARE = 3 / 4;
-/** The share of the history size limit that old values may use even if tombstones alone exceed that limit. */
-const SPARED_SHARE = 1 / 4;
-/** The fraction by which the number of changes may exceed its limit, so that history is compacted in few steps. */
-const SURPLUS_SHARE = 1 / 16;
 
 /** The share of the history that each compaction removes while memory is full. */
 const MEMORY_STEP_SHARE = 3 / 4;
@@ -34,7 +28,9 @@ export class HistoryBudget {
   get isExceeded(): boolean {
     const { historyBytes, deletedBytes, revision } = this.machine.store;
     const limit = limitOf(this.machine, KV_HISTORY_BYTES);
-    return revision > this.floor && historyBytes > Math.max(limit, deletedBytes + SPARED_SHARE * limit);
+    return (
+      revision > this.floor && historyBytes > Math.max(limit, deletedBytes + HISTORY_SPARED_SHARE * limit)
+    );
   }
 
   /**
@@ -74,7 +70,7 @@ export class HistoryBudget {
     const { historyBytes, deletedBytes, isClean, changes } = store;
     if (!isClean || !this.isExceeded) return 0;
     const limit = limitOf(this.machine, KV_HISTORY_BYTES);
-    const keptBytes = Math.max(KEPT_SHARE * limit, deletedBytes + (SPARED_SHARE / 2) * limit);
+    const keptBytes = Math.max(HISTORY_KEPT_SHARE * limit, deletedBytes + (HISTORY_SPARED_SHARE / 2) * limit);
     const share = (historyBytes - keptBytes) / (historyBytes - deletedBytes);
     const goal = advanceByChanges(store, this.floor, Math.ceil(countChangesAfter(store, this.floor) * share));
     // Round up to the end of a transaction. Compaction would round down, and might then make no progress.
@@ -97,7 +93,7 @@ export class HistoryBudget {
     const limit = limitOf(this.machine, KV_HISTORY_CHANGES);
     if (limit === Number.POSITIVE_INFINITY) return 0;
     const surplus = countChangesAfter(store, oldestRevision) - limit;
-    if (surplus <= limit * SURPLUS_SHARE) return 0;
+    if (surplus <= limit * HISTORY_SURPLUS_SHARE) return 0;
     return changes.lastUpTo(advanceByChanges(store, oldestRevision, surplus));
   }
 }

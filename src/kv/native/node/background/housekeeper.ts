@@ -10,6 +10,7 @@ import {
 } from "../../../gen/kv.ts";
 import type { Clock } from "../../../platform/ports.ts";
 import { ARCHIVE_LEVEL, COMPACTION_LEVEL } from "../../../protocol/feature-level.ts";
+import { HOUSEKEEPING_MS, IDLE_TIME_STEP_MS } from "../../policy.ts";
 import { limitOf } from "../../state/limits.ts";
 import type { StateMachine } from "../../state/state-machine.ts";
 import type { FeatureLevels } from "../feature-levels.ts";
@@ -20,12 +21,6 @@ import type { WriteQueue } from "../write-queue.ts";
 import { HistoryBudget } from "./history-budget.ts";
 import { LeaseKeeper, type LeaseKeeperParts } from "./lease-keeper.ts";
 
-/**
- * How often the leader checks whether compaction is due. While leases exist, it also records the log time this often.
- */
-const CHECK_MS = 1_000;
-/** How often an idle leader records the log time, if only the age of history depends on it. */
-const TIME_STEP_MS = 60_000;
 /** The initial interval at which a new leader records the log time. */
 const FIRST_STEP_MS = 100;
 
@@ -101,7 +96,7 @@ export class Housekeeper {
   private compactIfDue(logTimeMs: number): void {
     const { memory, clock } = this.parts;
     if (clock.nowMs() < this.nextCheckMs) return;
-    this.nextCheckMs = clock.nowMs() + CHECK_MS;
+    this.nextCheckMs = clock.nowMs() + HOUSEKEEPING_MS;
     this.isAging = this.budget.isAging;
     const revision = this.budget.goal(logTimeMs, memory.isFull);
     if (revision > 0) void this.write(KV_COMPACT, encodeXdr(kvCompactArgsCodec, { revision }));
@@ -124,8 +119,8 @@ export class Housekeeper {
 
   /** Without writes, log time advances in steps of this size. A new leader continues from the last step. */
   private get timeStepMs(): number {
-    if (this.parts.machine.leases.size > 0 || this.parts.stamper.isCorrectionDue) return CHECK_MS;
-    return this.isAging ? TIME_STEP_MS : Number.POSITIVE_INFINITY;
+    if (this.parts.machine.leases.size > 0 || this.parts.stamper.isCorrectionDue) return HOUSEKEEPING_MS;
+    return this.isAging ? IDLE_TIME_STEP_MS : Number.POSITIVE_INFINITY;
   }
 
   /** Submits an internal write. Its result is ignored, because the next check sees the effect. */

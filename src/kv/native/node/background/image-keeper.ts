@@ -1,6 +1,7 @@
 import { logFor } from "../../../../base/debug-log.ts";
 import type { Clock, Disk, DiskFile } from "../../../platform/ports.ts";
 import { sleep } from "../../../platform/sleep.ts";
+import { IMAGE_CHANGES_MIN, IMAGE_CHANGES_SHARE, IMAGE_RETRY_MS } from "../../policy.ts";
 import type { HashKey } from "../../store/index/key-hash.ts";
 import { type KeyImage, readKeyImage } from "../../store/index/key-image.ts";
 import type { MvccStore } from "../../store/mvcc-store.ts";
@@ -13,16 +14,10 @@ const FILE = "store.keys";
 const UNFINISHED = "store.keys.new";
 export const IMAGE_FILES: readonly string[] = [FILE, UNFINISHED];
 
-/** The minimum number of changes between two saves of the key index. Start-up replays fewer in under two seconds. */
-const CHANGES_MIN = 300_000;
-/** A large image is costly, so it is rewritten only when the changes reach this fraction of the key count. */
-const CHANGES_SHARE = 1 / 8;
 /** The pause between two steps of saving the key index, which leaves most of the time to other work. */
-const PAUSE_MS = 5;
+const SAVE_STEP_PAUSE_MS = 5;
 /** The key index is saved to disk only if this much space would remain free. */
 const SPARE_BYTES = 1 << 30;
-/** How long to wait after a failure to save the key index. */
-const RETRY_MS = 600_000;
 
 export interface ImageKeeperParts {
   /** The data directory. */
@@ -100,11 +95,11 @@ export class ImageKeeper {
   }
 
   private get isDue(): boolean {
-    const { store, memory, changesMin = CHANGES_MIN } = this.parts;
+    const { store, memory, changesMin = IMAGE_CHANGES_MIN } = this.parts;
     // Tombstones are purged only up to the image's revision. With full memory no further changes would trigger a new
     // image, so write it now.
     if (store.oldestRevision > this.savedRevision && store.reclaimer.hasDeleted && memory.isFull) return true;
-    return store.revision - this.lastRevision >= Math.max(changesMin, CHANGES_SHARE * store.keysEver);
+    return store.revision - this.lastRevision >= Math.max(changesMin, IMAGE_CHANGES_SHARE * store.keysEver);
   }
 
   private run(work: () => Promise<void>): void {
@@ -112,7 +107,7 @@ export class ImageKeeper {
       .catch(async (error: Error) => {
         debug("no image of the index: %s", error.message);
         this.waitsFor = 0;
-        this.notBeforeMs = this.parts.clock.nowMs() + RETRY_MS;
+        this.notBeforeMs = this.parts.clock.nowMs() + IMAGE_RETRY_MS;
         // Remove the outdated saved key index, which would prevent deleted keys from being purged.
         if (!this.isStopped) await this.drop().catch(() => {});
       })
@@ -156,7 +151,7 @@ export class ImageKeeper {
 
   private pause(): Promise<void> {
     if (this.isStopped) return Promise.reject(new Error("the server is stopping"));
-    return sleep(this.parts.clock, PAUSE_MS);
+    return sleep(this.parts.clock, SAVE_STEP_PAUSE_MS);
   }
 }
 

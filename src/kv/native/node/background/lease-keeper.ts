@@ -8,8 +8,9 @@ import {
   kvLeaseRevokeArgsCodec,
 } from "../../../gen/kv.ts";
 import { LATE_TWINS_LEVEL, LEASE_LEVEL } from "../../../protocol/feature-level.ts";
+import { LEASES_CHECKED_MIN, LEASES_CHECKED_SHARE } from "../../policy.ts";
 import type { Lease } from "../../state/lease.ts";
-import { LEASE_KEYS_MAX } from "../../state/leases.ts";
+import { LEASE_KEYS_MAX } from "../../state/limits.ts";
 import type { StateMachine } from "../../state/state-machine.ts";
 import type { LogTime } from "../log-time.ts";
 import type { WriteAnswer } from "../pending-write.ts";
@@ -38,11 +39,6 @@ interface Batch {
   keys: number;
 }
 
-/** The minimum number of leases that each check examines. */
-const CHECKED_MIN = 2_000;
-/** The fraction of all leases that each check examines, so that every lease is examined within a second. */
-const CHECKED_FRACTION = 1 / 8;
-
 /**
  * On the leader, finds leases that were not renewed in time and proposes to revoke them. Whether they end is
  * decided when that entry is applied.
@@ -70,7 +66,7 @@ export class LeaseKeeper {
   private findLate(nowMs: number): Batch {
     const { leases } = this.parts.machine;
     const batch: Batch = { ids: new Set(), keys: 0 };
-    for (let looks = Math.max(CHECKED_MIN, leases.size * CHECKED_FRACTION); looks > 0; looks--) {
+    for (let looks = Math.max(LEASES_CHECKED_MIN, leases.size * LEASES_CHECKED_SHARE); looks > 0; looks--) {
       const lease = this.next();
       if (lease === undefined) break;
       if (nowMs < lease.deadlineMs || batch.ids.has(lease.id)) continue;

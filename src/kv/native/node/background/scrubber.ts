@@ -1,20 +1,19 @@
 import type { Clock } from "../../../platform/ports.ts";
+import {
+  SCRUB_BUSY_PAUSE_MS,
+  SCRUB_IDLE_PAUSE_MS,
+  SCRUB_REST_MS,
+  SCRUB_SHORT_REST_MS,
+} from "../../policy.ts";
 import type { MvccStore } from "../../store/mvcc-store.ts";
 import type { HashCheck } from "./hash-check.ts";
 
-/** The pauses between verifying two batches of records, on an idle and on a busy store. A batch takes 1 to 2 ms. */
-const IDLE_PAUSE_MS = 50;
-const BUSY_PAUSE_MS = 1_000;
-/** Above this many changes per millisecond, the verification of records slows down to `BUSY_PAUSE_MS`. */
+/** Above this many changes per millisecond, the verification of records slows down to `SCRUB_BUSY_PAUSE_MS`. */
 const BUSY_CHANGES = 1;
 /** How long to wait before retrying a slice for which too few servers returned a hash. */
-const RETRY_MS = 1_000;
+const HASH_RETRY_MS = 1_000;
 const NARROWING = 4;
 const WIDENING = 1.25;
-/** The pause between two passes over all records. */
-const REST_MS = 86_400_000;
-/** The pause between two passes while some server is too old to compare records. */
-const SHORT_REST_MS = 600_000;
 
 export interface ScrubberParts {
   readonly store: Pick<
@@ -38,7 +37,7 @@ export class Scrubber {
    * The most revisions in one slice. A range that is sparse here may have too many records for other servers to hash.
    */
   private width = Number.POSITIVE_INFINITY;
-  private restMs = REST_MS;
+  private restMs = SCRUB_REST_MS;
   private revision = 0;
   private slicedMs = 0;
   /** The number of the current pass. Incrementing it cancels the pass in progress. */
@@ -61,11 +60,11 @@ export class Scrubber {
     this.pass += 1;
     this.cancel();
     this.first = 1;
-    this.restMs = REST_MS;
+    this.restMs = SCRUB_REST_MS;
     // Check only revisions that are both on disk and indexed. While a snapshot is being installed, the disk is ahead of
     // the key index.
     this.last = Math.min(this.parts.store.savedRevision, this.parts.store.revision);
-    this.continueAfter(IDLE_PAUSE_MS);
+    this.continueAfter(SCRUB_IDLE_PAUSE_MS);
   }
 
   stop(): void {
@@ -86,7 +85,7 @@ export class Scrubber {
     const { store, hashCheck, clock } = this.parts;
     const { first, pass } = this;
     const last = Math.min(this.last, first + this.width - 1);
-    if (store.isBetweenHistories) return this.continueAfter(RETRY_MS);
+    if (store.isBetweenHistories) return this.continueAfter(HASH_RETRY_MS);
     const span = store.reclaimer.check.beginningOf({ first, last, oldest: store.oldestRevision });
     const isBusy = store.revision - this.revision > BUSY_CHANGES * (clock.nowMs() - this.slicedMs);
     this.revision = store.revision;
@@ -95,11 +94,11 @@ export class Scrubber {
     if (pass !== this.pass) return;
     if (comparison === "unanswered") {
       this.width = Math.ceil((span.last - first + 1) / NARROWING);
-      return this.continueAfter(RETRY_MS);
+      return this.continueAfter(HASH_RETRY_MS);
     }
-    if (comparison === "partly") this.restMs = Math.min(REST_MS, SHORT_REST_MS);
+    if (comparison === "partly") this.restMs = Math.min(SCRUB_REST_MS, SCRUB_SHORT_REST_MS);
     this.width = Math.ceil(this.width * WIDENING);
     this.first = span.last + 1;
-    this.continueAfter(isBusy ? BUSY_PAUSE_MS : IDLE_PAUSE_MS);
+    this.continueAfter(isBusy ? SCRUB_BUSY_PAUSE_MS : SCRUB_IDLE_PAUSE_MS);
   }
 }

@@ -1,5 +1,6 @@
 import type { Raft } from "../../../../raft/index.ts";
 import { KV_ALARM_DIFFERS, KV_ALARM_FAULT, KV_ALARM_STALLED } from "../../../gen/kv.ts";
+import { FAULT_ALARM_MS, LONG_STALL_MS, SELF_CHECK_MS, STALL_MS } from "../../policy.ts";
 import type { Lease } from "../../state/lease.ts";
 import type { StateMachine } from "../../state/state-machine.ts";
 import type { LogTime } from "../log-time.ts";
@@ -9,14 +10,8 @@ import type { Housekeeper } from "./housekeeper.ts";
 import { Scrubber } from "./scrubber.ts";
 import { type Job, StallWatch } from "./stall-watch.ts";
 
-const CHECK_MS = 5_000;
-const PATIENCE_MS = 60_000;
-/** The stall timeout for work that has to wait while a backup is read or the store's file is copied. */
-const LONG_PATIENCE_MS = 1_800_000;
 /** How many leases each check examines in search of an overdue lease. */
 const CHECKED_LEASES = 10_000;
-/** How long the alarm stays raised after an internal error. */
-const FAULT_MS = 3_600_000;
 
 /** Results of the self-checks to report to the operator. */
 export interface CheckEvents {
@@ -66,7 +61,7 @@ export class SelfChecks {
     return (
       (this.stalls.isAnyStalled ? KV_ALARM_STALLED : 0) |
       (this.hashCheck.isInDoubt ? KV_ALARM_DIFFERS : 0) |
-      (this.parts.clock.nowMs() < this.faultMs + FAULT_MS ? KV_ALARM_FAULT : 0)
+      (this.parts.clock.nowMs() < this.faultMs + FAULT_ALARM_MS ? KV_ALARM_FAULT : 0)
     );
   }
 
@@ -83,10 +78,10 @@ export class SelfChecks {
   }
 
   private scheduleCheck(): void {
-    this.cancel = this.parts.clock.after(CHECK_MS, () => {
+    this.cancel = this.parts.clock.after(SELF_CHECK_MS, () => {
       this.scheduleCheck();
       try {
-        this.stalls.look(CHECK_MS);
+        this.stalls.look(SELF_CHECK_MS);
         this.reportStrays();
       } catch (error) {
         this.parts.onFailure(error);
@@ -104,18 +99,18 @@ export class SelfChecks {
     });
     const when = (isDue: boolean, position: unknown): unknown => (isDue ? position : undefined);
     return [
-      job("applying the log", PATIENCE_MS, () =>
+      job("applying the log", STALL_MS, () =>
         when(machine.appliedIndex < raft.commitIndex, machine.appliedIndex),
       ),
-      job("writing checkpoints", PATIENCE_MS, () =>
+      job("writing checkpoints", STALL_MS, () =>
         when(checkpointer.savedIndex < machine.appliedIndex, checkpointer.savedIndex),
       ),
-      job("compacting history", PATIENCE_MS, () => when(housekeeper.hasToCompact, store.oldestRevision)),
-      job("ending leases", PATIENCE_MS, () => this.overdueLease()),
-      job("removing compacted history", LONG_PATIENCE_MS, () =>
+      job("compacting history", STALL_MS, () => when(housekeeper.hasToCompact, store.oldestRevision)),
+      job("ending leases", STALL_MS, () => this.overdueLease()),
+      job("removing compacted history", LONG_STALL_MS, () =>
         when(!store.isClean || checkpointer.reclaiming.hasWork, store.reclaimer.steps),
       ),
-      job("checking the disk", LONG_PATIENCE_MS, () => when(raft.leader !== 0, this.scrubber.position)),
+      job("checking the disk", LONG_STALL_MS, () => when(raft.leader !== 0, this.scrubber.position)),
     ];
   }
 
@@ -156,9 +151,9 @@ export class SelfChecks {
   private faulted(error: unknown, procedure: string): void {
     const { machine, checkpointer, clock, events } = this.parts;
     this.faultMs = clock.nowMs();
-    void checkpointer.reach(machine.appliedIndex, CHECK_MS);
+    void checkpointer.reach(machine.appliedIndex, SELF_CHECK_MS);
     // Limit the rate of reports, because the client keeps retrying the write.
-    if (this.faultMs < this.reportedFaultMs + CHECK_MS) return;
+    if (this.faultMs < this.reportedFaultMs + SELF_CHECK_MS) return;
     this.reportedFaultMs = this.faultMs;
     events.onFault(error, procedure, machine.appliedIndex);
     this.hashCheck.start();

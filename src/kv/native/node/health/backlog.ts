@@ -1,9 +1,5 @@
+import { BACKLOG_RELEASED_SHARE, BACKLOG_UNPACED_SHARE } from "../../policy.ts";
 import type { MvccStore } from "../../store/mvcc-store.ts";
-
-/** Writers run at full speed until the backlog has reached this share of its limit. */
-const UNPACED_SHARE = 3 / 4;
-/** The share of the remaining room that each sweep releases to writers, which is about a tenth per second. */
-const RELEASED_SHARE = 1 / 100;
 
 /**
  * Limits the changes that are held in memory until a checkpoint has written them.
@@ -19,11 +15,11 @@ export class Backlog {
   constructor(store: Pick<MvccStore, "uncheckpointedBytes">, limitBytes: number) {
     this.store = store;
     this.limitBytes = limitBytes;
-    this.releasedBytes = UNPACED_SHARE * limitBytes;
+    this.releasedBytes = BACKLOG_UNPACED_SHARE * limitBytes;
   }
 
   get isHigh(): boolean {
-    return this.store.uncheckpointedBytes >= UNPACED_SHARE * this.limitBytes;
+    return this.store.uncheckpointedBytes >= BACKLOG_UNPACED_SHARE * this.limitBytes;
   }
 
   get isFull(): boolean {
@@ -36,7 +32,7 @@ export class Backlog {
   }
 
   sweep(): void {
-    if (this.isHigh) this.releasedBytes += RELEASED_SHARE * (this.limitBytes - this.releasedBytes);
-    else this.releasedBytes = UNPACED_SHARE * this.limitBytes;
+    if (this.isHigh) this.releasedBytes += BACKLOG_RELEASED_SHARE * (this.limitBytes - this.releasedBytes);
+    else this.releasedBytes = BACKLOG_UNPACED_SHARE * this.limitBytes;
   }
 }

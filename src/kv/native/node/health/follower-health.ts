@@ -5,7 +5,7 @@ import { type Health, healthOf } from "../../../protocol/health.ts";
 import type { Peer } from "../peers/peer.ts";
 import { Lag } from "./lag.ts";
 
-const CHECK_MS = 1_000;
+const FOLLOWER_CHECK_MS = 1_000;
 const ALARM_AFTER_CHECKS = 10;
 
 /** The health of a voter that keeps up with the log, but whose release does not report its health. */
@@ -89,7 +89,7 @@ export class FollowerHealth {
     }
     if (raft.role !== "leader" || clock.nowMs() < this.nextCheckMs) return;
     this.checkedTerm = raft.term;
-    this.nextCheckMs = clock.nowMs() + CHECK_MS;
+    this.nextCheckMs = clock.nowMs() + FOLLOWER_CHECK_MS;
     this.check();
   }
 

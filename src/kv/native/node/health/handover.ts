@@ -2,6 +2,12 @@ import type { Raft, ServerId } from "../../../../raft/index.ts";
 import { majorityOf } from "../../../../raft/quorum.ts";
 import type { Clock } from "../../../platform/ports.ts";
 import type { Health, HealthCause } from "../../../protocol/health.ts";
+import {
+  HANDOVER_FORGET_MS,
+  HANDOVER_RETRY_TIMEOUTS,
+  HANDOVER_WAIT_MAX_MS,
+  HANDOVER_WAIT_MIN_MS,
+} from "../../policy.ts";
 import type { Peers } from "../peers/peers.ts";
 import type { FollowerHealth, VoterHealth } from "./follower-health.ts";
 import type { ServerHealth } from "./server-health.ts";
@@ -19,17 +25,6 @@ const RANKS: Readonly<Record<VoterHealth["state"], number>> = {
  * The health problems that keep a server from leading, and perhaps from voting. They make a leadership transfer urgent.
  */
 const DISABLING: ReadonlySet<HealthCause> = new Set(["disk_hung", "disk_slow", "unreachable"]);
-
-/** How long a voter must be the better leader before a handover that is not urgent. Each such handover doubles it. */
-const FIRST_WAIT_MS = 10_000;
-const LONGEST_WAIT_MS = 600_000;
-/** After this time without a leadership transfer, the wait before a non-urgent transfer resets to `FIRST_WAIT_MS`. */
-const FORGET_AFTER_MS = 1_800_000;
-/**
- * The longest backoff between attempts to transfer the leadership to a server, in election timeouts. Each failed
- * attempt can hold up writes for one timeout.
- */
-const LONGEST_RETRY_TIMEOUTS = 16;
 
 export interface HandoverParts {
   readonly self: ServerId;
@@ -56,7 +51,7 @@ export class Handover {
   private betterSinceMs = new Map<ServerId, number>();
   /** The urgent attempts since this server became the leader, by target. */
   private readonly attempts = new Map<ServerId, { readonly count: number; readonly retryAtMs: number }>();
-  private lastPatient = { atMs: 0, preference: "", nextWaitMs: FIRST_WAIT_MS };
+  private lastPatient = { atMs: 0, preference: "", nextWaitMs: HANDOVER_WAIT_MIN_MS };
 
   constructor(parts: HandoverParts) {
     this.parts = parts;
@@ -125,7 +120,7 @@ export class Handover {
     const target = candidates.find((server) => nowMs >= (this.attempts.get(server)?.retryAtMs ?? nowMs));
     if (target === undefined) return undefined;
     const count = (this.attempts.get(target)?.count ?? 0) + 1;
-    const pauseMs = Math.min(2 ** count, LONGEST_RETRY_TIMEOUTS) * this.parts.electionTimeoutMs;
+    const pauseMs = Math.min(2 ** count, HANDOVER_RETRY_TIMEOUTS) * this.parts.electionTimeoutMs;
     this.attempts.set(target, { count, retryAtMs: nowMs + pauseMs });
     return target;
   }
@@ -134,13 +129,13 @@ export class Handover {
   private takePatientTarget(nowMs: number): ServerId | undefined {
     const last = this.lastPatient;
     const preference = this.parts.preferredLeaders().join();
-    const isRepeated = preference === last.preference && nowMs - last.atMs < FORGET_AFTER_MS;
-    const waitMs = isRepeated ? last.nextWaitMs : FIRST_WAIT_MS;
+    const isRepeated = preference === last.preference && nowMs - last.atMs < HANDOVER_FORGET_MS;
+    const waitMs = isRepeated ? last.nextWaitMs : HANDOVER_WAIT_MIN_MS;
     const [target] = [...this.betterSinceMs].find(([, sinceMs]) => nowMs - sinceMs >= waitMs) ?? [];
     if (target === undefined) return undefined;
     // Restart the target's waiting period, so that another candidate is tried first if this leadership transfer fails.
     this.betterSinceMs.delete(target);
-    this.lastPatient = { atMs: nowMs, preference, nextWaitMs: Math.min(2 * waitMs, LONGEST_WAIT_MS) };
+    this.lastPatient = { atMs: nowMs, preference, nextWaitMs: Math.min(2 * waitMs, HANDOVER_WAIT_MAX_MS) };
     return target;
   }
 

@@ -22,11 +22,11 @@ import {
 } from "../../../gen/kv.ts";
 import { FIT, type Health, healthOf } from "../../../protocol/health.ts";
 import type { Log } from "../../log/log.ts";
+import { SWEEP_TICKS, TICK_MS } from "../../policy.ts";
 import type { StateMachine } from "../../state/state-machine.ts";
 import type { KeyMemory } from "../key-memory.ts";
 import type { Peers } from "../peers/peers.ts";
 import type { DiskRoom } from "../space/disk-room.ts";
-import { SWEEP_TICKS, TICK_MS } from "../ticker.ts";
 import { Backlog } from "./backlog.ts";
 import { Lag } from "./lag.ts";
 import { SyncDelays } from "./sync-delays.ts";

@@ -1,11 +1,6 @@
 import type { LogIndex } from "../../../../raft/index.ts";
+import { SLOW_DISK_TIMEOUTS } from "../../policy.ts";
 import { Lag } from "./lag.ts";
-
-/**
- * For how many election timeouts a disk counts as slow after a late sync. A slow disk catches up whenever the writers
- * pause, and would otherwise seem to have recovered.
- */
-const MEMORY_TIMEOUTS = 10;
 
 /** The positions in the log that show whether the disk keeps up. */
 export interface SyncProgress {
@@ -46,6 +41,6 @@ export class SyncDelays {
     this.durableIndex = durableIndex;
     this.quorumLag.sample(commitIndex);
     const isLate = this.stalledSweeps > this.timeoutSweeps || this.trailsQuorum;
-    this.slowSweeps = isLate ? MEMORY_TIMEOUTS * this.timeoutSweeps : Math.max(0, this.slowSweeps - 1);
+    this.slowSweeps = isLate ? SLOW_DISK_TIMEOUTS * this.timeoutSweeps : Math.max(0, this.slowSweeps - 1);
   }
 }

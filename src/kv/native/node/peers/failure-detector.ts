@@ -1,17 +1,11 @@
 import { logFor } from "../../../../base/debug-log.ts";
 import type { Raft, ServerId, Term } from "../../../../raft/index.ts";
 import type { Clock } from "../../../platform/ports.ts";
-import { TICK_MS } from "../ticker.ts";
+import { SETTLING_TIMEOUTS, TICK_MS } from "../../policy.ts";
 import type { Peers } from "./peers.ts";
 import { type HeartbeatTimes, SilenceLimit } from "./silence-limit.ts";
 
 const debug = logFor("kv:peer");
-
-/**
- * For this many election timeouts after a start, an election or an outage, a member's messages are delayed by handshakes,
- * compilation and TCP's backoff. Those gaps predict nothing.
- */
-const SETTLING_TIMEOUTS = 3;
 
 export interface FailureDetectorParts extends HeartbeatTimes {
   readonly raft: Pick<Raft, "role" | "term" | "leader" | "suspectLeader">;

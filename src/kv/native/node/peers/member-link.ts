@@ -3,9 +3,7 @@ import { type RaftHelloRes, type RaftMember, RaftStatus, RaftV1Client } from "..
 import { timeoutOn } from "../../../platform/liveness/timeouts.ts";
 import type { Link, Network } from "../../../platform/ports.ts";
 import type { Membership } from "../../members/membership.ts";
-
-/** How long a server may work on a call of another server. */
-export const PEER_TIMEOUT_MS = 5_000;
+import { PEER_TIMEOUT_MS } from "../../policy.ts";
 
 /** A placeholder for fields that hold a connection's number, such as `verifiedOn`. It matches no real connection. */
 export const NEVER = -1;

@@ -1,5 +1,4 @@
-/** A round-trip time counts for between one and two of these periods. Members are pinged every two seconds. */
-const PERIOD_MS = 5_000;
+import { ROUND_TRIP_PERIOD_MS } from "../../policy.ts";
 
 /**
  * The shortest recent round-trip time to the most distant voter. A pause, an outage or a queue lengthens single round
@@ -12,7 +11,7 @@ export class NetworkDistance {
 
   /** Adds the current estimate of the round-trip time, and returns the distance in milliseconds. */
   update(roundTripMs: number, nowMs: number): number {
-    const period = Math.floor(nowMs / PERIOD_MS);
+    const period = Math.floor(nowMs / ROUND_TRIP_PERIOD_MS);
     if (period !== this.period) {
       this.period = period;
       this.previousShortestMs = this.shortestMs;

@@ -30,10 +30,11 @@ import type { Link, Network } from "../../../platform/ports.ts";
 import { SITES_LEVEL, STAMP_LEVEL } from "../../../protocol/feature-level.ts";
 import { renewsLease } from "../../../protocol/procedures.ts";
 import type { Membership } from "../../members/membership.ts";
+import { PEER_TIMEOUT_MS } from "../../policy.ts";
 import { NOTHING_MISSING } from "../../store/format/record-chain.ts";
 import type { RecordSpan } from "../../store/record-check.ts";
 import { APPEND } from "./append-call.ts";
-import { MemberLink, NEVER, PEER_TIMEOUT_MS } from "./member-link.ts";
+import { MemberLink, NEVER } from "./member-link.ts";
 import { fromAppendOk, fromVoteOk, toAppendArgs } from "./raft-wire.ts";
 
 const debug = logFor("kv:peer");

@@ -6,11 +6,8 @@ import type { AppendRequest, Message, ServerId, VoteRequest } from "../../../../
 import type { KvRoundTrip } from "../../../gen/kv.ts";
 import type { Clock, Network } from "../../../platform/ports.ts";
 import type { Membership } from "../../members/membership.ts";
+import { KEEP_CONNECTED_MS, MEMBER_PING_MS } from "../../policy.ts";
 import { Peer, type PeerEvents } from "./peer.ts";
-
-/** How often missing connections to other servers are reopened. */
-const KEEP_CONNECTED_MS = 500;
-const PING_MS = 2_000;
 
 /** Maintains a `Peer` for each other member of the cluster, following membership changes. */
 export class Peers {
@@ -105,7 +102,7 @@ export class Peers {
    */
   keepConnected(isLeaderless: () => boolean): void {
     const isPingDue = this.clock.nowMs() >= this.nextPingMs;
-    if (isPingDue) this.nextPingMs = this.clock.nowMs() + PING_MS;
+    if (isPingDue) this.nextPingMs = this.clock.nowMs() + MEMBER_PING_MS;
     for (const peer of this.peers.values()) {
       peer.keepConnected();
       if (isPingDue) peer.ping();

@@ -1,18 +1,5 @@
-import { TICK_MS } from "../ticker.ts";
+import { LATENESS_FACTOR, LATENESS_SHARE, SILENCE_ROUND_TRIPS, TICK_MS } from "../../policy.ts";
 import { NetworkDistance } from "./network-distance.ts";
-
-/**
- * The share of the election timeout by which a heartbeat may always be late. By default that is 250 ms, which covers
- * one TCP retransmission or a long garbage collection.
- */
-const LATENESS_SHARE = 1 / 4;
-/** A heartbeat may be late by this multiple of the greatest recent lateness. */
-const LATENESS_FACTOR = 2.5;
-/**
- * The round trips that are added to the time for which a member may be silent. A distant network has longer queues, and
- * repairs a loss more slowly.
- */
-const ROUND_TRIPS = 8;
 
 /** For how many election timeouts members may stay silent for longer after each kind of event. */
 const MEMORY = { firstContact: 5, gap: 60, falseSuspicion: 600 } as const;
@@ -42,7 +29,7 @@ export class SilenceLimit {
 
   /** The ticks of silence after which a member is suspected, or infinity if only the election timeout applies. */
   get ticks(): number {
-    const limitMs = this.baseMs + ROUND_TRIPS * this.roundTripMs;
+    const limitMs = this.baseMs + SILENCE_ROUND_TRIPS * this.roundTripMs;
     const isUseful = this.hasContact && limitMs < this.electionTimeoutMs;
     return isUseful ? Math.round(limitMs / TICK_MS) : Number.POSITIVE_INFINITY;
   }

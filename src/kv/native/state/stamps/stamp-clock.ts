@@ -6,19 +6,10 @@ import {
   storeStampClockCodec,
 } from "../../../gen/store.ts";
 import { mixed } from "../../store/format/store-hash.ts";
+import { CLOCK_JUMP_MS, CLOCK_PROBATION_MS, CLOCK_RETURN_TOLERANCE_MS } from "../limits.ts";
 import { type Item, lastingItem, type Section } from "../section.ts";
 
 const ID = "stamp clock";
-
-/**
- * A clock has jumped, ahead or back, if it has moved by more than this. Downtime looks like a jump ahead, so a lower
- * limit would let an ordinary step back, such as a wrong time zone, rewrite correct times.
- */
-const JUMP_MS = 24 * 3_600_000;
-/** How far before the start of a jump a returning clock may be. */
-const RETURN_TOLERANCE_MS = 60_000;
-/** A jump ahead is final once a write has confirmed it after this much log time. */
-const PROBATION_MS = 24 * 3_600_000;
 
 /** The moment from which changes have stamps. */
 export interface StampsStart {
@@ -71,8 +62,9 @@ export class StampClock implements Section {
     if (this.began === undefined) this.began = { revision, timeMs: clockMs };
     else if (this.isReturn(clockMs)) this.correct({ revision, timeMs: Math.max(clockMs, this.jump!.fromMs) });
     else {
-      if (this.jump !== null && logTimeMs > this.jump.logTimeMs + PROBATION_MS) this.jump = null;
-      if (clockMs > expectedMs + JUMP_MS) this.jump = { fromMs: this.jump?.fromMs ?? expectedMs, logTimeMs };
+      if (this.jump !== null && logTimeMs > this.jump.logTimeMs + CLOCK_PROBATION_MS) this.jump = null;
+      if (clockMs > expectedMs + CLOCK_JUMP_MS)
+        this.jump = { fromMs: this.jump?.fromMs ?? expectedMs, logTimeMs };
     }
     this.timeMs = Math.max(this.timeMs, clockMs);
     this.logTimeMs = logTimeMs;
@@ -83,7 +75,7 @@ export class StampClock implements Section {
   isReturn(clockMs: number): boolean {
     const { jump, timeMs, corrections } = this;
     if (jump === null || corrections.length === STORE_CORRECTIONS_MAX) return false;
-    return clockMs < timeMs - JUMP_MS && clockMs >= jump.fromMs - RETURN_TOLERANCE_MS;
+    return clockMs < timeMs - CLOCK_JUMP_MS && clockMs >= jump.fromMs - CLOCK_RETURN_TOLERANCE_MS;
   }
 
   /** Returns the time of a record, given the time that it received when it was written. */

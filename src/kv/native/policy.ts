@@ -1,0 +1,344 @@
+/**
+ * This folder holds Sundial's own storage engine. Start reading at `process/member.ts`, which connects its parts.
+ *
+ * This file has the engine's timeouts, budgets and thresholds. They belong to one server, and can differ between the
+ * members of a cluster. Values that affect replicated state are in `state/limits.ts`.
+ */
+import { assertPolicy } from "../../base/assert-policy.ts";
+import { DEFAULT_LIMITS as RAFT_LIMITS } from "../../raft/config.ts";
+import { KV_LEASE_MIN_MS } from "../gen/kv.ts";
+import { DEAD_CONNECTION_MS } from "../platform/liveness/policy.ts";
+
+// The main loop
+
+/** Time between two ticks of the consensus core. */
+export const TICK_MS = 10;
+/** The number of ticks between two sweeps, which time out requests and run periodic work. */
+export const SWEEP_TICKS = 10;
+/** How many bytes of log are applied before yielding to other work. A few thousand small writes take 10 ms. */
+export const APPLY_SLICE_BYTES: number = 1 << 19;
+/**
+ * The time limit for applying entries in one turn of the event loop. A size limit is not enough, because a small entry
+ * can take a thousand times as long as a put.
+ */
+export const APPLY_SLICE_MS = 20;
+/** After this long without a commit, the commit index is saved by itself instead of with the next log record. */
+export const COMMIT_SAVE_IDLE_MS = 100;
+/**
+ * A longer gap between two readings of the log time means that the leader's process or machine was paused. The excess
+ * does not count as log time, because the leader could not read its clients' requests during the pause.
+ */
+export const LEADER_PAUSE_MS = 500;
+/** The leader may always have this many bytes of entries that are not applied yet. */
+export const PROPOSAL_WINDOW_MIN_BYTES: number = 512 << 10;
+/**
+ * The period for measuring throughput. The limit on unapplied bytes is what was applied in this period and the previous
+ * one.
+ */
+export const PROPOSAL_PERIOD_MS = 500;
+
+assertPolicy(
+  2 * SWEEP_TICKS * TICK_MS < LEADER_PAUSE_MS,
+  "the gap between two sweeps does not count as a pause",
+);
+
+// Other servers
+
+/** How long a server may work on a call of another server. */
+export const PEER_TIMEOUT_MS = 5_000;
+/** How often missing connections to other servers are reopened. */
+export const KEEP_CONNECTED_MS = 500;
+/** How often servers call each other, which reveals a firewall that blocks connections in one direction (ADR 32). */
+export const MEMBER_PING_MS = 2_000;
+/** A round-trip time counts for between one and two of these periods. */
+export const ROUND_TRIP_PERIOD_MS = 5_000;
+/**
+ * The share of the election timeout by which a heartbeat may always be late. By default that is 250 ms, which covers
+ * one TCP retransmission or a long garbage collection.
+ */
+export const LATENESS_SHARE: number = 1 / 4;
+/** A heartbeat may be late by this multiple of the greatest recent lateness. */
+export const LATENESS_FACTOR = 2.5;
+/**
+ * The round trips that are added to the time for which a member may be silent. A distant network has longer queues, and
+ * repairs a loss more slowly.
+ */
+export const SILENCE_ROUND_TRIPS = 8;
+/**
+ * For this many election timeouts after a start, an election or an outage, a member's messages are delayed by
+ * handshakes, compilation and TCP's backoff. Those gaps predict nothing.
+ */
+export const SETTLING_TIMEOUTS = 3;
+/** How long a peer must be unreachable before that is reported. A quick restart should not cause a warning. */
+export const PEER_AWAY_MS = 3_000;
+/** The time without a leader after which the operator is warned. An election normally takes a second or two. */
+export const LEADERLESS_MS = 5_000;
+
+assertPolicy(KEEP_CONNECTED_MS <= MEMBER_PING_MS, "the timer that sends pings runs often enough");
+assertPolicy(MEMBER_PING_MS < ROUND_TRIP_PERIOD_MS, "each period has a measured round trip");
+assertPolicy(KEEP_CONNECTED_MS < PEER_AWAY_MS, "a restarted peer is reconnected before it is reported");
+
+// Requests that go to the leader
+
+/** The pause between two attempts to reach the leader. */
+export const LEADER_RETRY_MS = 20;
+/** Added to the timeout of a forwarded call, so that the leader reports a timeout before this server gives up. */
+export const FORWARD_SLACK_MS = 200;
+/** The longest wait in one call to the leader. A connection that is silent for much longer would be considered dead. */
+export const FORWARDED_WAIT_MS = 500;
+/** How much longer than the wait itself a call to the leader may take. */
+export const FORWARDED_WAIT_SLACK_MS = 1_000;
+
+assertPolicy(
+  FORWARDED_WAIT_MS < DEAD_CONNECTION_MS,
+  "a forwarded wait does not make its connection count as dead",
+);
+
+// Membership
+
+/** The timeout of RAFT_HELLO, with which a starting server asks another about the cluster. */
+export const HELLO_TIMEOUT_MS = 2_000;
+/** The pause between two rounds of calls to servers that have not responded yet. */
+export const HELLO_RETRY_MS = 100;
+/** How long a promotion waits for the learner to catch up. After that the learner becomes a voter later. */
+export const PROMOTION_WAIT_MS = 1_000;
+/** How long a change waits for the voters that it depends on to store an entry that is newer than the request. */
+export const LAG_WAIT_MS = 2_000;
+/** How long the leader works on a readmission request before the caller has to retry. */
+export const READMISSION_WAIT_MS = 2_000;
+/** The timeout of a readmission request at the server that sends it. */
+export const READMISSION_TIMEOUT_MS = 5_000;
+/** The pause between two rounds of readmission requests. */
+export const READMISSION_RETRY_MS = 100;
+
+assertPolicy(
+  READMISSION_WAIT_MS + LAG_WAIT_MS < READMISSION_TIMEOUT_MS,
+  "the leader responds to a readmission request before it times out",
+);
+
+// Health, and the transfer of the leadership
+
+/** A disk counts as hung when one operation has been pending for this long. */
+export const HUNG_AFTER_MS = 4_000;
+/** How often the pending disk operations are checked. Their age is counted in these checks. */
+export const DISK_CHECK_MS = 250;
+/**
+ * For how many election timeouts a disk counts as slow after a late sync. A slow disk catches up whenever the writers
+ * pause, and would otherwise seem to have recovered.
+ */
+export const SLOW_DISK_TIMEOUTS = 10;
+/** Writers run at full speed until the backlog has reached this share of its limit. */
+export const BACKLOG_UNPACED_SHARE: number = 3 / 4;
+/** The share of the remaining room that each sweep releases to writers, which is about a tenth per second. */
+export const BACKLOG_RELEASED_SHARE: number = 1 / 100;
+/** How long a voter must be the better leader before a handover that is not urgent. Each such handover doubles it. */
+export const HANDOVER_WAIT_MIN_MS = 10_000;
+/** The longest wait before a handover that is not urgent. */
+export const HANDOVER_WAIT_MAX_MS = 600_000;
+/**
+ * After this time without a leadership transfer, the wait before a non-urgent transfer resets to
+ * `HANDOVER_WAIT_MIN_MS`.
+ */
+export const HANDOVER_FORGET_MS = 1_800_000;
+/**
+ * The longest backoff between attempts to transfer the leadership to a server, in election timeouts. Each failed
+ * attempt can hold up writes for one timeout.
+ */
+export const HANDOVER_RETRY_TIMEOUTS = 16;
+
+assertPolicy(DISK_CHECK_MS < HUNG_AFTER_MS, "a disk counts as hung only after several checks");
+assertPolicy(
+  HANDOVER_WAIT_MIN_MS <= HANDOVER_WAIT_MAX_MS && HANDOVER_WAIT_MAX_MS < HANDOVER_FORGET_MS,
+  "the wait before a handover can grow to its maximum before it is reset",
+);
+
+// The memory for keys
+
+/** Deletes are accepted up to this multiple of the memory limit. A deletion costs memory until it is compacted. */
+export const KEY_MEMORY_DELETING_SHARE: number = 4 / 3;
+/** The log accepts entries up to this higher multiple, so that a compaction that frees memory can still commit. */
+export const KEY_MEMORY_LOGGING_SHARE = 1.45;
+/** Start-up allows the highest multiple of the limit, because everything that was written must load again. */
+export const KEY_MEMORY_OPENING_SHARE: number = 3 / 2;
+
+assertPolicy(1 < KEY_MEMORY_DELETING_SHARE, "deletes are accepted after puts are refused");
+assertPolicy(
+  KEY_MEMORY_DELETING_SHARE < KEY_MEMORY_LOGGING_SHARE,
+  "a compaction can commit after deletes are refused",
+);
+assertPolicy(
+  KEY_MEMORY_LOGGING_SHARE < KEY_MEMORY_OPENING_SHARE,
+  "everything that was written can be loaded",
+);
+
+// The log
+
+/** The default size of a log segment. Every segment is kept open, so it also determines the number of open files. */
+export const DEFAULT_SEGMENT_BYTES: number = 16 << 20;
+/** The size of the first log segment. It is small, because a new server must wait until it is filled with zeros. */
+export const FIRST_SEGMENT_BYTES: number = 1 << 20;
+/**
+ * The default size of the entry cache: twice what may be in flight to a follower. More would only burden the garbage
+ * collector.
+ */
+export const DEFAULT_TAIL_LIMIT_BYTES: number = 16 << 20;
+/** The limit on delayed entries: twice what a leader has in flight. Only its retries to a hung disk exceed this. */
+export const HELD_BYTES_MAX: number = 16 << 20;
+/** The log is trimmed only when at least this many entries can be dropped, or disk space is short. */
+export const CUT_STEP_ENTRIES = 4_096;
+/**
+ * While a server fetches a snapshot, the log may grow to this many times `logRetainBytes`. Otherwise that server might
+ * need another snapshot at once.
+ */
+export const LOG_GROWTH = 4;
+
+assertPolicy(FIRST_SEGMENT_BYTES <= DEFAULT_SEGMENT_BYTES, "the first segment is the smallest");
+assertPolicy(
+  2 * RAFT_LIMITS.inflightBytesLimit <= Math.min(DEFAULT_TAIL_LIMIT_BYTES, HELD_BYTES_MAX),
+  "a leader caches, and a follower can hold back, twice the entries that are in flight",
+);
+
+// Checkpoints
+
+/** A checkpoint is due after this many bytes of changes. It is also due if an oversized log cannot be trimmed. */
+export const CHECKPOINT_DUE_BYTES: number = 16 << 20;
+/**
+ * A checkpoint is always due at this share of the backlog's limit. While compacted history awaits removal, it replaces
+ * `CHECKPOINT_DUE_BYTES`. Back-to-back checkpoints would leave no time for the removal, and the disk would fill up.
+ */
+export const CHECKPOINT_BACKLOG_SHARE: number = 1 / 2;
+/** A checkpoint is due this long after the last one, if anything has been written. */
+export const CHECKPOINT_DUE_MS = 10_000;
+/**
+ * The bytes of changes that trigger a checkpoint once `CHECKPOINT_STEADY_MS` has passed. Checkpoints are kept small,
+ * because one with thousands of records would delay calls by tens of milliseconds.
+ */
+export const CHECKPOINT_STEADY_BYTES: number = 64 << 10;
+/** The time after the last checkpoint from which `CHECKPOINT_STEADY_BYTES` of changes trigger the next. */
+export const CHECKPOINT_STEADY_MS = 1_000;
+/** How long to wait before retrying a checkpoint that failed on a full disk. */
+export const CHECKPOINT_RETRY_MS = 1_000;
+/** The minimum number of changes between two saves of the key index. Start-up replays fewer in under two seconds. */
+export const IMAGE_CHANGES_MIN = 300_000;
+/** A large image is costly, so it is rewritten only when the changes reach this fraction of the key count. */
+export const IMAGE_CHANGES_SHARE: number = 1 / 8;
+/** How long to wait after a failure to save the key index. */
+export const IMAGE_RETRY_MS = 600_000;
+
+assertPolicy(
+  CHECKPOINT_STEADY_BYTES < CHECKPOINT_DUE_BYTES && CHECKPOINT_STEADY_MS < CHECKPOINT_DUE_MS,
+  "steady writes get small checkpoints before a large checkpoint is due",
+);
+assertPolicy(
+  CHECKPOINT_BACKLOG_SHARE < BACKLOG_UNPACED_SHARE,
+  "a checkpoint begins before writers are slowed down",
+);
+
+// History and leases
+
+/**
+ * How often the leader checks whether compaction is due. While leases exist, it also records the log time this often.
+ */
+export const HOUSEKEEPING_MS = 1_000;
+/** How often an idle leader records the log time, if only the age of history depends on it. */
+export const IDLE_TIME_STEP_MS = 60_000;
+/** When a budget of bytes was exceeded, history is compacted until this share of it is used. */
+export const HISTORY_KEPT_SHARE: number = 3 / 4;
+/** The share of the history size limit that old values may use even if tombstones alone exceed that limit. */
+export const HISTORY_SPARED_SHARE: number = 1 / 4;
+/** The fraction by which the number of changes may exceed its limit, so that history is compacted in few steps. */
+export const HISTORY_SURPLUS_SHARE: number = 1 / 16;
+/** How many old records are removed for each new change. It is more than one, so that history shrinks. */
+export const CLEANING_PACE = 1.25;
+/** How many bytes the removal may fall behind before it runs at full speed. New values can be larger than old ones. */
+export const CLEANING_OWED_BYTES_MAX: number = 16 << 20;
+/** The minimum number of leases that each sweep examines. */
+export const LEASES_CHECKED_MIN = 2_000;
+/** The fraction of all leases that each sweep examines, so that every lease is examined within a second. */
+export const LEASES_CHECKED_SHARE: number = 1 / 8;
+
+assertPolicy(
+  HISTORY_SPARED_SHARE < HISTORY_KEPT_SHARE && HISTORY_KEPT_SHARE < 1,
+  "a compaction makes room below the limit",
+);
+assertPolicy(CLEANING_PACE > 1, "compacted history is removed faster than it grows");
+assertPolicy(HOUSEKEEPING_MS < KV_LEASE_MIN_MS, "the log time is recorded within the shortest TTL");
+assertPolicy(
+  (SWEEP_TICKS * TICK_MS) / LEASES_CHECKED_SHARE <= 1_000,
+  "every lease is examined within a second",
+);
+
+// Snapshots
+
+/** The retry delay after a call has failed, or the sender has closed the snapshot. */
+export const FETCH_RETRY_MS = 200;
+/** The retry delay after the disk was full. */
+export const FETCH_FULL_RETRY_MS = 1_000;
+/** The retry delay after a snapshot failed verification, which needs an operator's attention. */
+export const FETCH_REFUSED_RETRY_MS = 30_000;
+/**
+ * If a piece takes longer than this to write, the transfer pauses for as long as the write took. That leaves disk and
+ * CPU time for clients' writes.
+ */
+export const FETCH_SLOW_WRITE_MS = 10;
+/** The longest pause between two pieces, so that a transfer to a slow disk still finishes. */
+export const FETCH_REST_MAX_MS = 100;
+/** A snapshot is closed after this long without a request. Its reader has exited or moved to another server. */
+export const SNAPSHOT_IDLE_MS = 30_000;
+/** A receiver that requests no new piece for this long is considered stuck. Its disk may be full. */
+export const SNAPSHOT_STUCK_MS = 60_000;
+/**
+ * The maximum number of open snapshots. Each keeps its sessions in memory: up to 10 MB, or 24 bytes for each of the
+ * millions that may be archived.
+ */
+export const OPEN_SNAPSHOTS_MAX = 4;
+
+assertPolicy(
+  Math.max(FETCH_RETRY_MS, FETCH_FULL_RETRY_MS, FETCH_REST_MAX_MS) < SNAPSHOT_IDLE_MS,
+  "a snapshot stays open while its receiver pauses",
+);
+
+// Watches
+
+/** The share of the server's time that watch responses may take in the long run. */
+export const WATCH_TIME_SHARE = 0.1;
+/** How much unused time watchers can save up, so that an occasional change reaches all of them without a pause. */
+export const WATCH_BURST_MS = 100;
+/** Waits are shortened at random by up to this part, so that waits that began together do not end together for ever. */
+export const WAIT_JITTER: number = 1 / 16;
+/** A wait for a lock that lasted this fraction of its time has timed out, because KV_WATCH may end early. */
+export const TIMED_OUT_FRACTION: number = 15 / 16;
+
+assertPolicy(TIMED_OUT_FRACTION <= 1 - WAIT_JITTER, "a shortened wait counts as timed out");
+
+// Self-checks
+
+/** How often a server checks that its background work makes progress. */
+export const SELF_CHECK_MS = 5_000;
+/** Background work that makes no progress for this long raises an alarm. */
+export const STALL_MS = 60_000;
+/** The stall timeout for work that has to wait while a backup is read or the store's file is copied. */
+export const LONG_STALL_MS = 1_800_000;
+/** How long the alarm stays raised after an internal error. */
+export const FAULT_ALARM_MS = 3_600_000;
+/**
+ * The delay before the first comparison of hashes. It is short, so that a damaged server cannot serve for long after a
+ * restart.
+ */
+export const HASH_CHECK_FIRST_MS = 100;
+/** The longest pause between two comparisons of hashes. The pause doubles until it reaches this. */
+export const HASH_CHECK_MAX_MS = 10_000;
+/** The pause between verifying two batches of records on an idle store. A batch takes 1 to 2 ms. */
+export const SCRUB_IDLE_PAUSE_MS = 50;
+/** The pause between verifying two batches of records on a busy store. */
+export const SCRUB_BUSY_PAUSE_MS = 1_000;
+/** The pause between two passes over all records. */
+export const SCRUB_REST_MS = 86_400_000;
+/** The pause between two passes while some server is too old to compare records. */
+export const SCRUB_SHORT_REST_MS = 600_000;
+
+assertPolicy(
+  Math.max(SELF_CHECK_MS, CHECKPOINT_DUE_MS, HOUSEKEEPING_MS) < STALL_MS,
+  "work that runs on schedule raises no alarm",
+);
+assertPolicy(STALL_MS < LONG_STALL_MS, "work that has to wait gets more time");
