@@ -11,6 +11,7 @@ import type { ServerEvent } from "../../kv/native/process/events.ts";
 import { PeerNews } from "../../kv/native/process/peer-news.ts";
 import { KvServer, type KvServerOptions } from "../../kv/native/process/server.ts";
 import { toServerError } from "../../kv/native/process/to-server-error.ts";
+import { stopOnViolation } from "../../kv/platform/invariant.ts";
 import { KvServerError } from "../../kv/platform/server-error.ts";
 import { sayLine } from "../operator-output.ts";
 import { RpcbindListing } from "../rpcbind-ts/listing.ts";
@@ -50,6 +51,7 @@ export async function serve(options: EngineOptions, run: ServerRun): Promise<voi
     log.say({ text: failure.message, severity: KvSeverity.KV_ERROR, event: "failed" });
     process.exit(SERVER_EXIT_CODES[failure.code]);
   };
+  stopOnViolation(fail);
   const onEvent = (event: ServerEvent | EtcdEvent): void => {
     if (event.kind === "failed") fail(event.error);
     else if (event.kind === "removed") void leave();

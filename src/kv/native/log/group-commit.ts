@@ -1,6 +1,7 @@
 import type { EntryRun } from "../../../raft/entry-run.ts";
 import type { HardState, LogIndex, Term } from "../../../raft/types.ts";
 import { XdrWriter } from "../../../xdr/index.ts";
+import { violated } from "../../platform/invariant.ts";
 import { RecordBuilder } from "./record-builder.ts";
 import type { SegmentWriter } from "./segment-writer.ts";
 
@@ -169,6 +170,11 @@ export class GroupCommit {
   }
 
   private async write(record: RecordBuilder): Promise<void> {
+    if (record.sequence !== this.savedSequence + 1)
+      violated("log records are written one at a time, in order", {
+        sequence: record.sequence,
+        durableSequence: this.savedSequence,
+      });
     this.inFlight = record;
     const { currentTerm, votedFor } = this.newestHardState;
     const hardState = { currentTerm, votedFor, commitIndex: record.commitIndex };

@@ -5,10 +5,12 @@
  * Group commit needs no timer: one write and its sync are in flight at a time, and everything appended meanwhile forms
  * the next write. Records are written in the order of the appends, so an entry is never on disk before its term.
  */
+
 import { type Shortage, shortageOf } from "../../../base/shortage.ts";
 import { ENTRY_FIXED_BYTES, type EntryRun } from "../../../raft/entry-run.ts";
 import type { LogIndex, LogPosition, ServerId, Term } from "../../../raft/types.ts";
 import { LOG_ENTRY_MAX } from "../../gen/log.ts";
+import { violated } from "../../platform/invariant.ts";
 import type { Disk } from "../../platform/ports.ts";
 import { changesTermOrVote, type LogBatch, requireForward, requirePlace, requireRun } from "./batch.ts";
 import type { EntryTable } from "./entry-table.ts";
@@ -245,6 +247,7 @@ export class Log {
     const before = this.commit.hardState;
     if (hardState !== null) requireForward(before, hardState);
     if (entries.length > 0) this.requireContiguous(entries, restart);
+    this.assertKeepsCommitted(batch);
     const mustWrite = hardState !== null && changesTermOrVote(before, hardState);
     if (hardState !== null) this.commit.setHardState(hardState);
     if (restart !== null) this.beginAnew(restart);
@@ -318,6 +321,9 @@ export class Log {
   saveCommitIndex(commitIndex: LogIndex): void {
     const { hardState } = this.commit;
     if (this.failure !== null || this.full || this.closing || commitIndex < hardState.commitIndex) return;
+    const { firstIndex, lastIndex } = this;
+    if (commitIndex < firstIndex - 1 || commitIndex > lastIndex)
+      violated("the log contains the commit index that it saves", { commitIndex, firstIndex, lastIndex });
     this.commit.setHardState({ ...hardState, commitIndex });
     void this.commit.flush(this.lastIndex + 1, this.terms.lastTerm);
   }
@@ -365,6 +371,11 @@ export class Log {
     else if (record.isWithoutEntries) return;
     this.table.place(record.firstIndex, record.endIndex - 1, offset);
     this.durable = this.commit.stillValid(record.endIndex - 1);
+    if (this.durable > this.lastIndex)
+      violated("the log contains every entry that it reports as durable", {
+        durableIndex: this.durable,
+        lastIndex: this.lastIndex,
+      });
     this.tail.evict(this.durable);
   }
 
@@ -433,6 +444,14 @@ export class Log {
     const prevIndex = requirePlace(entries.firstIndex, firstIndex, end.index) - 1;
     const prevTerm = restart === null ? this.terms.termAt(prevIndex) : restart.term;
     requireRun(entries, prevTerm, this.entryLimitBytes);
+  }
+
+  private assertKeepsCommitted({ restart = null, entries }: LogBatch): void {
+    const { commitIndex } = this.commit.hardState;
+    if (entries.length > 0 && entries.firstIndex <= commitIndex)
+      violated("a committed entry is never replaced", { index: entries.firstIndex, commitIndex });
+    if (restart !== null && restart.index < commitIndex)
+      violated("the log never restarts before its commit index", { index: restart.index, commitIndex });
   }
 
   private requireIndex(index: LogIndex, least: LogIndex): void {

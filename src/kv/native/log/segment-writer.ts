@@ -1,4 +1,5 @@
 import type { HardState } from "../../../raft/types.ts";
+import { violated } from "../../platform/invariant.ts";
 import type { Disk } from "../../platform/ports.ts";
 import { encodeHeader, HEADER_BYTES, type SegmentHeader, segmentName } from "./format.ts";
 import type { RecordBuilder } from "./record-builder.ts";
@@ -68,6 +69,9 @@ export class SegmentWriter {
     record: RecordBuilder,
     hardState: HardState,
   ): Promise<number> {
+    const { capacityBytes } = this.spare;
+    if (HEADER_BYTES + bytes.length > capacityBytes)
+      violated("a log record fits into one segment", { recordBytes: bytes.length, capacityBytes });
     const file = this.spare.take();
     const number = this.segments.current.number + 1;
     const header: SegmentHeader = {
@@ -78,7 +82,7 @@ export class SegmentWriter {
       prevTerm: record.prevTerm,
       hardState,
       beginsAnew: record.beginsAnew,
-      fileBytes: this.spare.capacityBytes,
+      fileBytes: capacityBytes,
       isFollowed: false,
     };
     await this.spare.writeWhenPossible(() => file.write(0, encodeHeader(header)));

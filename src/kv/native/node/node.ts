@@ -20,6 +20,7 @@ import {
 } from "../../../raft/index.ts";
 import type { Raft } from "../../../raft/raft.ts";
 import type { Term } from "../../../raft/types.ts";
+import { violated } from "../../platform/invariant.ts";
 import type { Clock } from "../../platform/ports.ts";
 import type { HealthCause } from "../../protocol/health.ts";
 import { EntriesGoneError } from "../log/errors.ts";
@@ -320,7 +321,7 @@ export class Node {
       this.isAwaitingIdle = false;
       if (this.isStopped) return;
       const isWriting =
-        log.durableIndex < log.lastIndex || (raft.leader !== 0 && commitIndex < log.lastIndex);
+        log.durableIndex < raft.lastIndex || (raft.leader !== 0 && commitIndex < log.lastIndex);
       if (raft.commitIndex !== commitIndex || isWriting) return this.saveCommitWhenIdle();
       this.savedCommitIndex = commitIndex;
       log.saveCommitIndex(commitIndex);
@@ -386,6 +387,11 @@ export class Node {
     const endMs = clock.nowMs() + APPLY_SLICE_MS;
     let hasTime = true;
     for (const run of runs) {
+      if (run.lastIndex > raft.commitIndex)
+        violated("only committed entries are applied", {
+          index: run.lastIndex,
+          commitIndex: raft.commitIndex,
+        });
       for (let index = run.firstIndex; index <= run.lastIndex && hasTime; index++) {
         const outcome = machine.apply(run, index);
         if (run.kindAt(index) === EntryKind.LEVEL) levels.requireKnown();
@@ -412,6 +418,7 @@ export class Node {
     switch (message.kind) {
       case "voteResponse":
       case "appendResponse":
+        if (message.kind === "appendResponse") this.assertDurable(message);
         this.responders.get(message.replyTo)?.resolve(message);
         this.responders.delete(message.replyTo);
         break;
@@ -421,6 +428,13 @@ export class Node {
       default:
         this.parts.peers.send(message);
     }
+  }
+
+  /** A response of an earlier term is exempt, because a later leader may have replaced its entries (`AppendResponse`). */
+  private assertDurable({ success, term, matchIndex }: AppendResponse): void {
+    const { raft, log } = this.parts;
+    if (success && term === raft.term && matchIndex > log.durableIndex)
+      violated("only durable entries are acknowledged", { matchIndex, durableIndex: log.durableIndex });
   }
 
   private noticeRole(): void {

@@ -1,4 +1,5 @@
 import type { HeldMessage, OutgoingMessage } from "../../../raft/index.ts";
+import { violated } from "../../platform/invariant.ts";
 
 /**
  * Holds each outgoing Raft message until the log batch that it depends on is on disk. A held message does not delay
@@ -22,6 +23,8 @@ export class Outbox {
 
   /** Sends the messages that were waiting for batches up to `batchId`, which are now on disk. */
   persisted(batchId: number): void {
+    if (batchId < this.persistedId)
+      violated("the ids of durable batches never decrease", { batchId, previous: this.persistedId });
     this.persistedId = batchId;
     if (this.held.length === 0) return;
     const waiting = this.held;

@@ -1,4 +1,5 @@
 import type { Raft } from "../../../raft/index.ts";
+import { violated } from "../../platform/invariant.ts";
 import type { Clock } from "../../platform/ports.ts";
 import type { Log } from "../log/log.ts";
 import { encodeConfiguration } from "../members/cluster.ts";
@@ -85,6 +86,16 @@ export class SnapshotInstaller {
     const { raft, log, machine, membership, checkpointer, node, pieceBytes } = this.parts;
     const { appliedIndex, appliedTerm, logTimeMs, term } = offer;
     if (appliedIndex <= raft.commitIndex) return false;
+    if (!incoming.matches(offer))
+      violated("only a complete and verified snapshot is installed", {
+        appliedIndex,
+        revision: offer.revision,
+      });
+    if (appliedIndex <= machine.appliedIndex)
+      violated("a snapshot is ahead of the state that it replaces", {
+        snapshotIndex: appliedIndex,
+        appliedIndex: machine.appliedIndex,
+      });
     membership.hear(offer.cluster);
     if (!(await membership.secure()))
       throw new CheckpointError("ENOSPC", "the member list could not be saved");

@@ -9,6 +9,7 @@ import {
   KvStatus,
 } from "../../gen/kv.ts";
 import { StoreLeaseKind } from "../../gen/store.ts";
+import { violated } from "../../platform/invariant.ts";
 import { LATE_TWINS_LEVEL } from "../../protocol/feature-level.ts";
 import { type Decision, Effect } from "../../protocol/model/decision.ts";
 import { toLatin1 } from "../../protocol/model/latin1.ts";
@@ -72,6 +73,8 @@ export function revokeLeases(
   const deletions = [...ending].map((lease) => [lease, deletionsOf(store, lease)] as const);
   return new Effect({ status: KvStatus.KV_OK, ok: { ended: ending.size, deleted: keys } }, () => {
     for (const [lease, changes] of deletions) {
+      if (onlyLate && logTimeMs < lease.deadlineMs)
+        violated("a lease never expires before its deadline", { logTimeMs, deadlineMs: lease.deadlineMs });
       leases.end(lease);
       store.changeTogether(changes);
     }

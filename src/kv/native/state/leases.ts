@@ -1,5 +1,6 @@
 import { decodeXdr } from "../../../xdr/index.ts";
 import { StoreLeaseKind, storeLeasesCodec } from "../../gen/store.ts";
+import { violated } from "../../platform/invariant.ts";
 import { toLatin1 } from "../../protocol/model/latin1.ts";
 import { mixed } from "../store/format/store-hash.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
@@ -98,12 +99,14 @@ export class LeaseTable implements Section {
   /** Creates a lease, which must not exist yet. */
   begin(id: string, kind: StoreLeaseKind, ttlMs: number, nowMs: number): Lease {
     const lease: Lease = { id, kind, ttlMs, deadlineMs: nowMs + ttlMs, keys: [], page: undefined };
+    if (this.tableFor(lease).has(id)) violated("a new lease has an unused id", { kind });
     this.enter(lease);
     this.pages.add(lease);
     return lease;
   }
 
   renew(lease: Lease, nowMs: number, ttlMs: number = lease.ttlMs): void {
+    assertExists(lease);
     this.count(-hashOfTimes(lease));
     lease.ttlMs = ttlMs;
     lease.deadlineMs = nowMs + ttlMs;
@@ -113,6 +116,7 @@ export class LeaseTable implements Section {
 
   /** Removes the lease. The caller must delete its keys. */
   end(lease: Lease): void {
+    assertExists(lease);
     for (const record of lease.keys) this.disown(lease, record);
     this.count(-hashOfTimes(lease));
     this.tableFor(lease).delete(lease.id);
@@ -121,6 +125,8 @@ export class LeaseTable implements Section {
 
   /** Binds the key that `record` changed to the lease. */
   bind(lease: Lease, record: number): void {
+    assertExists(lease);
+    if (this.owners.has(record)) violated("a key has at most one lease", { record });
     lease.keys.push(record);
     this.own(lease, record);
     this.pages.changed(lease, 1);
@@ -138,8 +144,10 @@ export class LeaseTable implements Section {
     if (this.owners.size === 0) return;
     const lease = this.owners.get(record);
     if (lease === undefined) return;
+    const position = lease.keys.indexOf(record);
+    if (position === -1) violated("a lease lists every key that is attached to it", { record });
     this.disown(lease, record);
-    lease.keys.splice(lease.keys.indexOf(record), 1);
+    lease.keys.splice(position, 1);
     this.pages.changed(lease, -1);
     if (lease.kind === STORE_PLACE && next !== 0) this.bind(lease, next);
     else if (lease.kind !== STORE_LEASE && lease.keys.length === 0 && !this.kept?.has(lease)) this.end(lease);
@@ -192,6 +200,10 @@ export class LeaseTable implements Section {
   private tableFor({ kind }: Lease): Map<string, Lease> {
     return kind === STORE_PLACE ? this.places : this.leases;
   }
+}
+
+function assertExists({ page, deadlineMs }: Lease): void {
+  if (page === undefined) violated("a lease that has ended is never changed", { deadlineMs });
 }
 
 function hashOfId({ id, kind }: Lease): number {

@@ -8,6 +8,7 @@ import {
   KvStatus,
 } from "../../gen/kv.ts";
 import { StoreLeaseKind, storeTxnCodec } from "../../gen/store.ts";
+import { violated } from "../../platform/invariant.ts";
 import type { KeySpan, Problem } from "../../protocol/arguments.ts";
 import {
   amongPlaces,
@@ -45,7 +46,9 @@ export function takePlace(state: LeasedState, args: KvLockArgs): Decision<Result
   const place = placeOf(args.name, ticket);
   const ok = { ...standing(store, place), ticket, validMs: args.ttlMs, revision: ticket };
   return new Effect({ status: KvStatus.KV_OK, ok }, () => {
-    store.put(place, args.value);
+    const { revision } = store.put(place, args.value);
+    if (revision !== ticket)
+      violated("a fencing token is the revision of its lock entry", { ticket, revision });
     leases.bind(leases.begin(idOfPlace(ticket), StoreLeaseKind.STORE_PLACE, args.ttlMs, logTimeMs), ticket);
   });
 }

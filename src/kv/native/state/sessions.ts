@@ -1,4 +1,5 @@
 import { KV_SESSION_MIN_MS, KV_SESSION_SIZE, KvStatus } from "../../gen/kv.ts";
+import { violated } from "../../platform/invariant.ts";
 import { ARCHIVE_LEVEL } from "../../protocol/feature-level.ts";
 import { toLatin1 } from "../../protocol/model/latin1.ts";
 import type { ClusterLevel } from "./cluster-level.ts";
@@ -203,7 +204,13 @@ export class SessionTable implements Section {
   /** Remembers the result of an admitted write. */
   record(id: string, session: Session): void {
     const { latest } = this;
-    const node = latest?.id === id ? latest : (this.sessions.get(id) ?? this.add(id, session));
+    const known = latest?.id === id ? latest : this.sessions.get(id);
+    if (known !== undefined && session.sequence <= known.session.sequence)
+      violated("the sequence of a session increases", {
+        sequence: session.sequence,
+        lastSequence: known.session.sequence,
+      });
+    const node = known ?? this.add(id, session);
     node.session = session;
     node.leave();
     node.insertBefore(this.end);

@@ -7,6 +7,7 @@
 import { EntryKind, type EntryRun, type LogIndex, type Term } from "../../../raft/index.ts";
 import { decodeXdr, uint32Codec } from "../../../xdr/index.ts";
 import { KvStatus } from "../../gen/kv.ts";
+import { InvariantError, violated } from "../../platform/invariant.ts";
 import { hasSession } from "../../protocol/arguments.ts";
 import { COMPACTION_LEVEL } from "../../protocol/feature-level.ts";
 import { type Access, RIGHTS_CHANGED } from "../../protocol/model/access.ts";
@@ -140,9 +141,10 @@ export class StateMachine {
   /**
    * Applies the entry that follows the last one. Returns the result of its write; null for an entry without a
    * write.
-   * @throws only when the disk or the memory fails; the server cannot continue then
+   * @throws only when the disk, the memory or an assertion fails; the server cannot continue then
    */
   apply(entries: EntryRun, index: LogIndex): WriteResult | null {
+    this.assertIsNext(entries, index);
     const kind = entries.kindAt(index);
     const command = kind === EntryKind.COMMAND ? this.decoder.decode(entries, index) : null;
     this.index = index;
@@ -154,6 +156,18 @@ export class StateMachine {
     return result;
   }
 
+  private assertIsNext(entries: EntryRun, index: LogIndex): void {
+    if (this.isInstalling) violated("no entry is applied while a snapshot is being installed", { index });
+    if (index !== this.index + 1)
+      violated("entries are applied in order, without gaps", { index, appliedIndex: this.index });
+    if (entries.termAt(index) < this.term)
+      violated("the term of applied entries never decreases", {
+        index,
+        term: entries.termAt(index),
+        appliedTerm: this.term,
+      });
+  }
+
   private execute(command: Command, entries: EntryRun): WriteResult {
     // Log time must not go backwards. A new leader continues its predecessor's clock, but may lag behind it.
     const timeMs = Math.max(this.timeMs, command.logTimeMs);
@@ -161,7 +175,10 @@ export class StateMachine {
     this.timeMs = timeMs;
     const { stamps, revision } = this;
     if (command.clockMs !== undefined) stamps.clock.advance(command.clockMs, timeMs, revision);
-    const result = carryOut(this.decideOrRefuse(command, entries));
+    const decision = this.decideOrRefuse(command, entries);
+    if (this.revision !== revision)
+      violated("evaluating a write changes no key", { before: revision, after: this.revision });
+    const result = carryOut(decision);
     if (this.revision > revision) stamps.record(revision + 1, authorOf(command));
     return result;
   }
@@ -171,7 +188,7 @@ export class StateMachine {
     try {
       return this.decide(command, entries);
     } catch (error) {
-      if (isLocalFailure(error)) throw error;
+      if (error instanceof InvariantError || isLocalFailure(error)) throw error;
       this.onFault(error, command.name);
       return refusal(KvStatus.KV_UNCERTAIN, FAULT);
     }

@@ -1,6 +1,8 @@
 import { type StoreHistory, type StoreOrigin, storeSessionCodec } from "../../gen/store.ts";
+import { violated } from "../../platform/invariant.ts";
 import { fromLatin1, toLatin1 } from "../../protocol/model/latin1.ts";
 import { StoreDamagedError } from "./format/errors.ts";
+import { mayBeLeap } from "./format/leap.ts";
 import { type MetaItem, metaItemCodec } from "./format/meta-item.ts";
 import type { Gaps } from "./format/record-chain.ts";
 import { checksumOf, revisionOf, seal } from "./format/record-codec.ts";
@@ -86,6 +88,11 @@ export class CheckpointWriter {
     return this.savedPoint;
   }
 
+  /** The last log entry that the last durable checkpoint contains. */
+  get savedIndex(): number {
+    return this.savedMeta.appliedIndex;
+  }
+
   /** Whether the last checkpoint was installed from another server's snapshot. */
   get isForeign(): boolean {
     return this.savedMeta.origin !== null;
@@ -117,6 +124,7 @@ export class CheckpointWriter {
       if (logged !== undefined) await logged;
       await this.exclusively(async () => {
         const { revision: lastRevision, compacted, recordBytes, recentXor } = point;
+        this.assertContinues(position.appliedIndex, firstRevision);
         const count = this.counted(lastRevision - firstRevision + 1, recentXor);
         const history = { ...this.history, compacted, recordBytes, ...count };
         const meta = this.metaItem(position, point, history, this.savedSessions.after(sessions), null);
@@ -128,6 +136,16 @@ export class CheckpointWriter {
     } finally {
       this.isSaving = false;
     }
+  }
+
+  private assertContinues(appliedIndex: number, firstRevision: number): void {
+    const { savedIndex } = this;
+    const savedRevision = this.savedPoint.revision;
+    if (appliedIndex < savedIndex)
+      violated("a checkpoint is never older than the previous one", { appliedIndex, savedIndex });
+    const followsLeap = firstRevision > savedRevision && mayBeLeap(firstRevision);
+    if (firstRevision !== savedRevision + 1 && !followsLeap)
+      violated("the records of a checkpoint continue the previous one", { firstRevision, savedRevision });
   }
 
   /** Reads the metadata and sessions of the last durable checkpoint, while no write is in progress. */

@@ -1,3 +1,4 @@
+import { violated } from "../../platform/invariant.ts";
 import type { CheckpointWriter } from "./checkpoint-writer.ts";
 import type { KeyIndex } from "./index/key-index.ts";
 
@@ -56,7 +57,9 @@ export class DeletionPurger {
       this.next = FIRST_KEY;
     }
     const { deletions, next } = this.nextSlice(this.next);
-    const { purgedUntil } = checkpoints.history;
+    const { purgedUntil, cleaned } = checkpoints.history;
+    if (this.end > cleaned)
+      violated("a deletion is purged only after the values before it", { end: this.end, cleaned });
     const removedBytes = await checkpoints.clean(deletions.values(), purgedUntil, { purgedUntil: this.end });
     for (const [ref, revision] of deletions) index.remove(ref, revision);
     this.next = next;

@@ -1,3 +1,4 @@
+import { violated } from "../../platform/invariant.ts";
 import type { CheckpointWriter } from "./checkpoint-writer.ts";
 import { StoreDamagedError } from "./format/errors.ts";
 import { RecordChain } from "./format/record-chain.ts";
@@ -50,9 +51,11 @@ export class HistoryCleaner {
     const { successors, cleaned, chain } = this.nextSlice(Math.min(records, SLICE_RECORDS));
     const gaps = { gapsUntil: chain.revision, ...chain.hash.state };
     const { history } = this.checkpoints;
-    const replaced = [...successors].flatMap(([ref, revision]) =>
-      this.index.replacedIn(ref, history.cleaned, revision),
-    );
+    const replaced = [...successors].flatMap(([ref, revision]) => {
+      const older = this.index.replacedIn(ref, history.cleaned, revision);
+      assertUnreadable(older, revision, history.compacted);
+      return older;
+    });
     const removedBytes = await this.checkpoints.clean(replaced, history.gapsUntil, { cleaned, ...gaps });
     for (const [ref, revision] of successors) this.index.forgetBefore(ref, revision);
     return removedBytes;
@@ -85,4 +88,11 @@ export class HistoryCleaner {
     });
     return { successors, cleaned: isFull ? cleaned : end, chain };
   }
+}
+
+/** Asserts that the records `older` of one key were replaced by the record `successor`, within compacted history. */
+function assertUnreadable(older: readonly number[], successor: number, compacted: number): void {
+  for (const record of older)
+    if (record >= successor || successor > compacted)
+      violated("compaction removes no record that can still be read", { record, successor, compacted });
 }

@@ -152,8 +152,8 @@ export class IncomingSnapshot {
    *   fetched again.
    * @throws SnapshotError for any other mismatch
    */
-  verifyRecords({ revision, storeHash }: SnapshotPosition): boolean {
-    if (this.chain.revision === revision && this.chain.hash.value === storeHash) return true;
+  verifyRecords(position: SnapshotPosition): boolean {
+    if (this.hasRecordsOf(position)) return true;
     if (!this.hasLeftovers)
       throw new SnapshotError(
         "its records, combined with this server's records, do not match its hash: one of the two servers is damaged",
@@ -168,9 +168,13 @@ export class IncomingSnapshot {
    * Checks the received sessions against the sender's count and checksum. Call it after the last session.
    * @throws SnapshotError
    */
-  verifySessions({ sessions, sessionsSum }: SnapshotPosition): void {
-    if (this.sessions.size !== sessions || this.sessionsSum !== sessionsSum)
-      throw new SnapshotError("its sessions do not match its checkpoint");
+  verifySessions(position: SnapshotPosition): void {
+    if (!this.hasSessionsOf(position)) throw new SnapshotError("its sessions do not match its checkpoint");
+  }
+
+  /** Whether everything has been received, and matches the sender's hash and checksum. */
+  matches(position: SnapshotPosition): boolean {
+    return this.hasRecordsOf(position) && this.hasSessionsOf(position);
   }
 
   /**
@@ -205,6 +209,14 @@ export class IncomingSnapshot {
       this.sessions,
       pause,
     );
+  }
+
+  private hasRecordsOf({ revision, storeHash }: SnapshotPosition): boolean {
+    return this.chain.revision === revision && this.chain.hash.value === storeHash;
+  }
+
+  private hasSessionsOf({ sessions, sessionsSum }: SnapshotPosition): boolean {
+    return this.sessions.size === sessions && this.sessionsSum === sessionsSum;
   }
 
   private fromCheckpoint(): RecordChain {

@@ -8,6 +8,7 @@
 
 import { allAtOnce, type Steps } from "../../../base/steps.ts";
 import type { StoreOrigin } from "../../gen/store.ts";
+import { violated } from "../../platform/invariant.ts";
 import type { DiskFile } from "../../platform/ports.ts";
 import { keysLeft, type ListQuery } from "../../protocol/model/list-query.ts";
 import type { KeyChange, LocatedKey, Pair } from "../../protocol/model/pairs.ts";
@@ -20,7 +21,7 @@ import {
   type SessionChange,
 } from "./checkpoint-writer.ts";
 import { DeletionsLostError, StoreDamagedError } from "./format/errors.ts";
-import { leapTo } from "./format/leap.ts";
+import { isLeap, leapTo } from "./format/leap.ts";
 import { type MissingHistory, NOTHING_MISSING, RecordChain } from "./format/record-chain.ts";
 import { checksumOf, recordBytes } from "./format/record-codec.ts";
 import type { RecordStore } from "./format/record-store.ts";
@@ -254,10 +255,21 @@ export class MvccStore {
     // Clients do not see this.
     if (changes.length > 1) this.compacted = Math.max(1, this.compacted);
     const last = changes.length - 1;
+    const baseRevision = this.currentRevision;
     changes.forEach(({ at, value }, before) => {
+      this.assertMayChange(at.key, value === null, baseRevision);
       const together = last > 0 ? { before, behind: last - before } : undefined;
       this.add(changeTo(at, value, this.index.entries, this.currentRevision + 1, together), at.ref);
     });
+  }
+
+  /** @param baseRevision the store's revision before the first change of the transaction */
+  private assertMayChange(key: Uint8Array, isDeletion: boolean, baseRevision: number): void {
+    const { index, currentRevision: revision } = this;
+    const ref = index.find(key);
+    if (ref !== 0 && index.entries.modRevision(ref) > baseRevision)
+      violated("the keys of a transaction are distinct", { baseRevision, revision });
+    if (isDeletion && !index.exists(ref)) violated("only an existing key is deleted", { revision });
   }
 
   /**
@@ -314,6 +326,9 @@ export class MvccStore {
    * and another checkpoint must follow immediately.
    */
   leap(revision: number): void {
+    const { currentRevision, savedRevision } = this;
+    if (savedRevision !== currentRevision)
+      violated("every change is in a checkpoint before a leap", { currentRevision, savedRevision });
     const change = leapTo(revision);
     this.recent = new RecentRecords(revision);
     this.hashes.forget();
@@ -334,6 +349,8 @@ export class MvccStore {
    */
   async checkpoint(position: DuePosition, sessions: Iterable<SessionChange>): Promise<void> {
     const { currentRevision: revision, recent, compacted, recordsBytes } = this;
+    if (this.snapshotChain !== null)
+      violated("no checkpoint is taken while a snapshot is being loaded", { revision });
     const hash = this.rollingHash.copy();
     const recentXor = recent.checksumsXor;
     const point = { revision, hash, compacted, recordBytes: recordsBytes, recentXor };
@@ -358,6 +375,11 @@ export class MvccStore {
   /** The revision of the last durable checkpoint. */
   get savedRevision(): number {
     return this.checkpoints.saved.revision;
+  }
+
+  /** The last log entry that the last durable checkpoint contains. */
+  get savedIndex(): number {
+    return this.checkpoints.savedIndex;
   }
 
   /**
@@ -452,6 +474,8 @@ export class MvccStore {
   /** Appends a change to the store. `ref` is the key's address in the index, or 0 for a new key. */
   private add(change: Change, ref: number): void {
     const { revision, key, value } = change;
+    if (isLeap(change) ? revision <= this.currentRevision : revision !== this.currentRevision + 1)
+      violated("the revision rises by one, except for a leap", { revision, previous: this.currentRevision });
     const size = recordBytes(key.length, value.length, change.together !== undefined);
     this.rollingHash.add(this.recent.add(change));
     this.index.change(key, ref, stateAfter(change, size));

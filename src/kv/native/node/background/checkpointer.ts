@@ -2,9 +2,11 @@
  * A server's background work: checkpoints, compaction, lease expiry, reclaiming disk space, and integrity checks. Start
  * reading at `Checkpointer` below, then `housekeeper.ts` and `self-checks.ts`.
  */
+
 import { logFor } from "../../../../base/debug-log.ts";
 import { type Shortage, shortageOf } from "../../../../base/shortage.ts";
 import type { LogIndex, Raft } from "../../../../raft/index.ts";
+import { violated } from "../../../platform/invariant.ts";
 import type { Log } from "../../log/log.ts";
 import type { Membership } from "../../members/membership.ts";
 import type { DiskRoom } from "../space/disk-room.ts";
@@ -214,8 +216,10 @@ export class Checkpointer {
     let beganMs = clock.nowMs();
     const logged = this.logWait.until(appliedIndex)?.then(() => {
       beganMs = clock.nowMs();
+      this.assertLogged(appliedIndex);
     });
     try {
+      if (logged === undefined) this.assertLogged(appliedIndex);
       const position = { logId: log.id, appliedIndex, appliedTerm, logTimeMs, logged };
       await machine.store.checkpoint(position, machine.sections.takeChanges());
       debug("checkpoint at entry %d", appliedIndex);
@@ -230,14 +234,26 @@ export class Checkpointer {
     }
   }
 
+  private assertLogged(appliedIndex: LogIndex): void {
+    const { durableIndex } = this.parts.log;
+    if (appliedIndex > durableIndex)
+      violated("a checkpoint contains only entries that are durable in the log", {
+        appliedIndex,
+        durableIndex,
+      });
+  }
+
   private cut(discardIndex: LogIndex): void {
-    const { log, raft, membership, room } = this.parts;
+    const { log, raft, machine, membership, room } = this.parts;
     const limit = Math.min(this.checkpointIndex, membership.heldIndex);
     const unneeded = Math.min(discardIndex, limit);
     const excess = Math.min(this.excessIndex(), limit);
     const stepEntries = log.full || this.lack !== null || room?.isTight ? 1 : CUT_STEP_ENTRIES;
     if (unneeded < this.cutIndex + stepEntries && excess <= this.cutIndex) return;
     this.cutIndex = Math.max(unneeded, excess);
+    const { savedIndex } = machine.store;
+    if (this.cutIndex > savedIndex)
+      violated("a checkpoint covers every discarded entry", { discardIndex: this.cutIndex, savedIndex });
     raft.discardThrough(this.cutIndex);
     void log.discardThrough(this.cutIndex);
   }
