@@ -415,10 +415,10 @@ export class Node {
 
   /** Sends a request, or answers one. */
   private dispatch(message: OutgoingMessage): void {
+    if (message.kind === "appendResponse") this.assertDurable(message);
     switch (message.kind) {
       case "voteResponse":
       case "appendResponse":
-        if (message.kind === "appendResponse") this.assertDurable(message);
         this.responders.get(message.replyTo)?.resolve(message);
         this.responders.delete(message.replyTo);
         break;

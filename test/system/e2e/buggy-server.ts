@@ -1,0 +1,34 @@
+/** A `kv_server` with the bug that the variable BUG names, for `assertions.test.ts`. Without it, the server is correct. */
+import { runServer } from "../../../src/cli/kv-server/program.ts";
+import { Log } from "../../../src/kv/native/log/log.ts";
+import { APPLY, SessionTable } from "../../../src/kv/native/state/sessions.ts";
+import { MvccStore } from "../../../src/kv/native/store/mvcc-store.ts";
+import { violated } from "../../../src/kv/platform/invariant.ts";
+
+/** Makes an assertion fail in a method, once the store has the key "trigger". */
+function failIn(prototype: object, method: string): void {
+  let isTriggered = false;
+  const { putAt } = MvccStore.prototype;
+  MvccStore.prototype.putAt = function (at, value) {
+    isTriggered ||= Buffer.from(at.key).toString() === "trigger";
+    return putAt.call(this, at, value);
+  };
+  const real = Reflect.get(prototype, method);
+  Reflect.set(prototype, method, function (this: object, ...args: unknown[]): unknown {
+    if (isTriggered) violated(`a rule of ${method}`, { number: 7 });
+    return real.apply(this, args);
+  });
+}
+
+const BUGS: Readonly<Record<string, () => void>> = {
+  retry() {
+    SessionTable.prototype.admit = () => APPLY;
+  },
+  evaluation: () => failIn(MvccStore.prototype, "ageAt"),
+  read: () => failIn(MvccStore.prototype, "peek"),
+  measurement: () => failIn(Log.prototype, "capacityWith"),
+  shutdown: () => failIn(Log.prototype, "close"),
+};
+
+BUGS[process.env["BUG"] ?? ""]?.();
+await runServer(process.argv);
