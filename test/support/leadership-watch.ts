@@ -248,9 +248,9 @@ function lacksSpace({ log, node }: SimulatedServer): boolean {
   return log.full || node["memory"].isExhausted;
 }
 
-function isWell({ isLeaving, diskDelayMs, logDisk, log }: SimulatedServer): boolean {
+function isWell({ isLeaving, diskDelayMs, logDisk, volumeBytes, log }: SimulatedServer): boolean {
   const isQuick = diskDelayMs <= QUICK_MS && log.lastIndex - log.durableIndex <= BACKLOG_MAX;
-  return !isLeaving && isQuick && logDisk.capacityBytes === Number.POSITIVE_INFINITY;
+  return !isLeaving && isQuick && Math.min(logDisk.capacityBytes, volumeBytes) === Number.POSITIVE_INFINITY;
 }
 
 function isSame<T>(some: readonly T[], others: readonly T[]): boolean {

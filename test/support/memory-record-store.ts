@@ -1,3 +1,4 @@
+import { CheckpointError } from "../../src/kv/native/store/format/errors.ts";
 import { LEAP_MIN } from "../../src/kv/native/store/format/leap.ts";
 import type {
   CheckpointContent,
@@ -21,6 +22,8 @@ export class MemoryRecordStore implements RecordStore {
   readonly path = "memory";
   /** Called when a write has taken effect, and nobody has heard of it yet: a moment to crash. */
   onWritten: () => void = () => {};
+  /** The free space of the volume. A write of more bytes of records fails. */
+  freeBytes: () => number = () => Number.POSITIVE_INFINITY;
   private readonly durable: Durable = { records: new Map(), sessions: new Map(), meta: undefined };
   private readonly later: (callback: () => void) => void;
   /** Grows with each crash, so that commits that were under way are known. */
@@ -73,13 +76,18 @@ export class MemoryRecordStore implements RecordStore {
   }
 
   commit(writes: CheckpointWrites): Promise<void> {
-    return this.whenDurable(() => this.apply(writes));
+    const { firstRevision, lastRevision } = writes;
+    let bytes = 0;
+    for (let revision = firstRevision; revision <= lastRevision; revision++)
+      bytes += writes.recordAt(revision).length;
+    return this.whenDurable(() => this.apply(writes), bytes);
   }
 
   stage(records: readonly StagedRecord[]): Promise<void> {
+    const bytes = records.reduce((sum, { item }) => sum + item.length, 0);
     return this.whenDurable(() => {
       for (const { revision, item } of records) this.set(revision, item);
-    });
+    }, bytes);
   }
 
   unstage(revision: number): Promise<void> {
@@ -180,7 +188,7 @@ export class MemoryRecordStore implements RecordStore {
     this.highest = Math.max(this.highest, revision);
   }
 
-  private whenDurable(write: () => void): Promise<void> {
+  private whenDurable(write: () => void, recordBytes: number = 0): Promise<void> {
     const life = this.life;
     return new Promise((resolve, reject) => {
       this.later(() => {
@@ -189,6 +197,8 @@ export class MemoryRecordStore implements RecordStore {
         const error = this.nextError;
         this.nextError = undefined;
         if (error !== undefined) return reject(error);
+        if (recordBytes > this.freeBytes())
+          return reject(new CheckpointError("ENOSPC", "no space left on device"));
         write();
         this.onWritten();
         if (life === this.life) resolve();

@@ -32,6 +32,8 @@ export interface Scenario {
   readonly diskMs: number;
   /** What is written to the store is durable after so long. */
   readonly checkpointMs: number;
+  /** Whether the run ends by filling the disks with puts (`ReserveCheck`). */
+  readonly fillsDisks: boolean;
 }
 
 /** How often each kind of operation is drawn, compared with the others. */
@@ -55,6 +57,9 @@ export interface Limits {
   readonly strikes?: number | undefined;
   readonly faults?: readonly FaultName[] | undefined;
 }
+
+/** The size of the disk reserve, in log segments. As on a real server, it holds two segments and a checkpoint. */
+const RESERVE_SEGMENTS = 4;
 
 const DISTURBANCES = FAULT_NAMES.filter(
   (name) => name !== "longAbsence" && !MEMBER_FAULTS.some((other) => other === name),
@@ -87,10 +92,23 @@ export function drawScenario(seed: number, limits: Limits = {}): Scenario {
     betweenMs: dice.between(500, 3_000),
     diskMs: dice.pick([0.1, 1, 8]),
     checkpointMs: dice.pick([0.1, 5, 100]),
+    fillsDisks: false,
   };
   const given = Object.fromEntries(Object.entries(limits).filter(([, limit]) => limit !== undefined));
   const isExtreme = limits.isExtreme ?? new Dice(seed, "extreme").oneIn(16);
-  return { ...(isExtreme ? withExtremeClients(scenario) : scenario), ...given };
+  return { ...withReserve(isExtreme ? withExtremeClients(scenario) : scenario), ...given };
+}
+
+/** Most clusters keep a disk reserve. The others run as with `--disk-reserve-mib=0`. */
+function withReserve(scenario: Scenario): Scenario {
+  const { seed, cluster, isExtreme } = scenario;
+  const dice = new Dice(seed, "reserve");
+  if (dice.oneIn(4)) return scenario;
+  return {
+    ...scenario,
+    cluster: { ...cluster, reserveBytes: RESERVE_SEGMENTS * cluster.log!.segmentBytes! },
+    fillsDisks: !isExtreme && dice.oneIn(4),
+  };
 }
 
 /** Megabytes must get through, and times are measured by one clock. What they need most is servers that come back. */

@@ -51,6 +51,8 @@ export const RARE = [
   "a retry is answered from the session table",
   "a write is refused, since the disk is full",
   "a write is refused, since memory is full of keys",
+  "a write is refused, since only the disk reserve is left",
+  "deletes succeed after the reserve has refused puts",
   "a session comes back from the archive",
   "a write is uncertain",
   "a session has expired",

@@ -2,6 +2,7 @@ import type { MemberNode } from "../../../src/kv/native/process/member.ts";
 import type { OpenState } from "../../../src/kv/native/process/open-state.ts";
 import { openStateMachine } from "../../../src/kv/native/state/open-state-machine.ts";
 import type { StateMachine } from "../../../src/kv/native/state/state-machine.ts";
+import { stopOnViolation } from "../../../src/kv/platform/invariant.ts";
 import { endOfPrefix } from "../../../src/kv/protocol/key-prefix.ts";
 import { checkLinearizability } from "../../support/histories/check-linearizability.ts";
 import { checkRevisions } from "../../support/histories/check-revisions.ts";
@@ -12,12 +13,14 @@ import { CALM } from "../../support/simulated/network.ts";
 import type { SimulatedServer } from "../../support/simulated/server.ts";
 import { halfSeen, inNumbers } from "../../support/transaction-history.ts";
 import { ConsensusWitness } from "./consensus-witness.ts";
+import { addCostlyAssertions } from "./costly-assertions.ts";
 import { Dice } from "./dice.ts";
 import type { DiskPace } from "./disk-pace.ts";
 import { ExtremeWorkload } from "./extremes/extreme-workload.ts";
 import { ModelWitness } from "./extremes/model-witness.ts";
 import { Operator } from "./operator.ts";
 import { RareWatch } from "./rare-watch.ts";
+import { ReserveCheck } from "./reserve-check.ts";
 import { RuleWitness } from "./rule-witness.ts";
 import type { SeedReport } from "./run-seed.ts";
 import type { Scenario } from "./scenario.ts";
@@ -68,6 +71,7 @@ export class Simulation {
       this.watch(server, node, state);
     this.cluster = new SimulatedCluster({ ...scenario.cluster, onJoin });
     const { cluster, violations, sightings } = this;
+    stopOnViolation(({ message }) => violations.add(message));
     trace.nowMs = () => cluster.clock.nowMs;
     this.consensus = new ConsensusWitness(cluster.servers, violations, sightings);
     const { consensus } = this;
@@ -110,6 +114,16 @@ export class Simulation {
     cluster.witness.requireHarmony();
     if (workload instanceof Workload) this.judgeHistories(workload);
     this.judgeServers();
+    if (scenario.fillsDisks) await this.checkReserve();
+  }
+
+  /** The reserve promises nothing while the log is kept for a member that is lost. */
+  private async checkReserve(): Promise<void> {
+    const { cluster, operator, scenario, sightings, violations } = this;
+    if (!operator.hasMajority || !operator.isComplete || !operator.isUndamaged) return;
+    await new ReserveCheck(cluster, operator.inService, scenario, sightings).run();
+    violations.requireNone();
+    cluster.witness.requireHarmony();
   }
 
   figures(): Pick<SeedReport, "steps" | "operations" | "answered" | "rare"> {
@@ -135,6 +149,7 @@ export class Simulation {
     new RuleWitness(server.id, raft, this.consensus, this.violations);
     new RareWatch(server, node, state, this.sightings);
     const { machine } = state;
+    addCostlyAssertions(machine);
     this.watchCheckpoints(server, machine);
     this.model.watch(server.id, machine, () => this.operator.isWhole(server));
     server.onFinding = (message) => {

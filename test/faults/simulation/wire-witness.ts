@@ -35,7 +35,7 @@ import { decodeXdr } from "../../../src/xdr/index.ts";
 import type { AnyProcedure, NetworkObserver, SeenCall } from "../../support/simulated/network.ts";
 import type { SimulatedServer } from "../../support/simulated/server.ts";
 import type { ConsensusWitness } from "./consensus-witness.ts";
-import type { Sightings } from "./sightings.ts";
+import type { RareName, Sightings } from "./sightings.ts";
 import type { Trace } from "./trace.ts";
 
 /**
@@ -142,12 +142,7 @@ export class WireWitness implements NetworkObserver {
     if (proc === KV_PUT.proc || proc === KV_DELETE.proc) {
       const { result: end } = result as KvPutRes;
       const { status } = end;
-      if (end.status === KvStatus.KV_NO_SPACE)
-        this.sightings.saw(
-          end.message.startsWith("the servers' memory is full")
-            ? "a write is refused, since memory is full of keys"
-            : "a write is refused, since the disk is full",
-        );
+      if (end.status === KvStatus.KV_NO_SPACE) this.sightings.saw(lackIn(end.message));
       if (status === KvStatus.KV_UNCERTAIN) this.sightings.saw("a write is uncertain");
       if (status === KvStatus.KV_SESSION_EXPIRED) this.sightings.saw("a session has expired");
       if (status === KvStatus.KV_CONFLICT) this.sightings.saw("a condition does not hold");
@@ -186,4 +181,12 @@ function textOf(value: unknown): string {
     const original = this[key];
     return original instanceof Uint8Array ? `${original.length} bytes` : part;
   });
+}
+
+/** Names the cause of a KV_NO_SPACE response. */
+function lackIn(message: string): RareName {
+  if (message.startsWith("the servers' memory is full"))
+    return "a write is refused, since memory is full of keys";
+  if (message.includes("is almost full")) return "a write is refused, since only the disk reserve is left";
+  return "a write is refused, since the disk is full";
 }

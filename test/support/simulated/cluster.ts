@@ -21,6 +21,8 @@ export interface SimulatedClusterOptions {
   /** Default: as much as there is. */
   readonly logRetainBytes?: number;
   readonly snapshotPieceBytes?: number;
+  /** The disk space that each server keeps for deletes. Default: none. */
+  readonly reserveBytes?: number;
   /** Between the starts of the servers. Default: all at once. */
   readonly startEveryMs?: number;
   /** How fast the clock of each server goes; 1 is right, and the default. */
@@ -82,6 +84,7 @@ export class SimulatedCluster {
         log: { segmentBytes: 1 << 16, ...options.log },
         logRetainBytes: options.logRetainBytes ?? Number.POSITIVE_INFINITY,
         snapshotPieceBytes: options.snapshotPieceBytes ?? 1 << 11,
+        reserveBytes: options.reserveBytes ?? 0,
         ...(options.sessionLimits === undefined ? {} : { sessionLimits: options.sessionLimits }),
         ...(options.searchedKeys === undefined
           ? {}

@@ -9,6 +9,8 @@ export interface SimulatedDiskOptions {
   /** How the process hears of it, which may be stopped then. Default: at once. */
   readonly enter?: (callback: () => void) => void;
   readonly path?: string;
+  /** The free space of a volume that the directory shares with other files. Default: unlimited. */
+  readonly volumeFreeBytes?: () => number;
 }
 
 /** A change of the directory that is not on the disk before `syncDirectory`. */
@@ -59,6 +61,7 @@ export class SimulatedDisk {
   private readonly random: () => number;
   private readonly later: (callback: () => void) => void;
   private readonly enter: (callback: () => void) => void;
+  private readonly volumeFreeBytes: () => number;
   /** Counts the processes that used it. */
   private life = 0;
   private faults: Fault[] = [];
@@ -68,6 +71,7 @@ export class SimulatedDisk {
     this.later = options.later ?? queueMicrotask;
     this.enter = options.enter ?? ((callback) => callback());
     this.path = options.path ?? "/simulated";
+    this.volumeFreeBytes = options.volumeFreeBytes ?? (() => Number.POSITIVE_INFINITY);
   }
 
   /** The disk as the process that begins now sees it. */
@@ -105,6 +109,11 @@ export class SimulatedDisk {
     let bytes = 0;
     for (const file of this.entries.values()) bytes += file.sizeBytes;
     return bytes;
+  }
+
+  /** Bytes by which the files can grow. */
+  get freeBytes(): number {
+    return Math.max(0, Math.min(this.capacityBytes - this.usedBytes, this.volumeFreeBytes()));
   }
 
   /** The files that would be there if the power failed now, and nothing had arrived that was not synced. */
@@ -176,8 +185,7 @@ export class SimulatedDisk {
 
   /** @throws DiskError `ENOSPC` */
   requireRoom(name: string, moreBytes: number): void {
-    if (moreBytes > 0 && this.usedBytes + moreBytes > this.capacityBytes)
-      throw new DiskError("ENOSPC", "write", name);
+    if (moreBytes > 0 && moreBytes > this.freeBytes) throw new DiskError("ENOSPC", "write", name);
   }
 
   /** Part of what was not synced has arrived all the same. */

@@ -51,6 +51,8 @@ export interface SimulatedServerOptions {
   readonly log: Omit<LogOptions, "random">;
   readonly logRetainBytes: number;
   readonly snapshotPieceBytes: number;
+  /** The disk space that is kept for deletes, or 0 for none. */
+  readonly reserveBytes: number;
   readonly sessionLimits?: SessionLimits;
   readonly searchPace?: SearchPace;
   /** Told of each state that is opened, before anything is applied to it. */
@@ -121,6 +123,8 @@ export class SimulatedServer {
   level = 1;
   /** What its keys may take is a part of this. */
   keyMemoryBytes: number = Number.POSITIVE_INFINITY;
+  /** The size of the volume that holds the log and the store's records. */
+  volumeBytes: number = Number.POSITIVE_INFINITY;
   /** Stands in for the disk watchdog of a real server. */
   reportsHungDisk = false;
   /** The limit for changes that no checkpoint has written, from its next start on. */
@@ -337,6 +341,7 @@ export class SimulatedServer {
       level: this.level,
       backlogLimitBytes: this.backlogLimitBytes,
       images: { disk: directory, freeBytes: async () => Number.POSITIVE_INFINITY, changesMin: IMAGE_CHANGES },
+      space: { freeBytes: () => this.measureFreeBytes(clock), reserveBytes: this.options.reserveBytes },
       disk: { isHung: () => this.reportsHungDisk, isLow: () => false, lacksFiles: () => false },
       keyMemoryBytes: () => this.keyMemoryBytes,
       onTimesCorrected: ({ revision }) => this.correctedRevisions.push(revision),
@@ -358,6 +363,14 @@ export class SimulatedServer {
           if (hasLeft(changed, this.id)) void this.leave();
         },
       },
+    });
+  }
+
+  /** Stands in for `statfs`. The size of an unlimited disk is unknown. */
+  private measureFreeBytes(clock: Clock): Promise<number | undefined> {
+    const { freeBytes } = this.logDisk;
+    return new Promise((resolve) => {
+      clock.after(QUICK_DISK_MS, () => resolve(Number.isFinite(freeBytes) ? freeBytes : undefined));
     });
   }
 
@@ -391,8 +404,10 @@ export class SimulatedServer {
       path: `/data/${id}/log`,
       enter,
       later: (callback) => this.afterDiskDelay(callback),
+      volumeFreeBytes: () => this.volumeFreeBytes,
     });
     this.records = new MemoryRecordStore((callback) => clock.after(this.checkpointDelayMs, callback));
+    this.records.freeBytes = () => this.volumeFreeBytes;
   }
 
   /** Stops as on SIGTERM. Resolves also when it ends before it has done so. */
@@ -423,6 +438,22 @@ export class SimulatedServer {
   /** Leaves `bytes` of room on the log's disk. */
   fillDisk(bytes: number): void {
     this.logDisk.capacityBytes = this.logDisk.usedBytes + bytes;
+  }
+
+  /** Shrinks the volume, so that the disk reserve and `bytes` more are free. */
+  leaveRoom(bytes: number): void {
+    this.volumeBytes = this.usedBytes + this.options.reserveBytes + bytes;
+  }
+
+  private get usedBytes(): number {
+    return this.logDisk.usedBytes + this.records.recordBytes;
+  }
+
+  private get volumeFreeBytes(): number {
+    // Counting the records takes time, which an unlimited volume does not need.
+    return Number.isFinite(this.volumeBytes)
+      ? Math.max(0, this.volumeBytes - this.usedBytes)
+      : this.volumeBytes;
   }
 
   private get running(): Running {

@@ -23,6 +23,17 @@ export const DISK_STRIKES: Readonly<Record<DiskFault, Strike>> = {
       victim.logDisk.capacityBytes = Number.POSITIVE_INFINITY;
     };
   },
+  /** The volumes of all servers have little more than their reserve left. */
+  littleSpace(_, { cluster, operator, dice }) {
+    const servers = [...cluster.servers];
+    for (const server of servers) {
+      operator.expectDiskFailure(server);
+      server.leaveRoom(dice.between(0, 20_000));
+    }
+    return () => {
+      for (const server of servers) server.volumeBytes = Number.POSITIVE_INFINITY;
+    };
+  },
   fullStore(victim) {
     victim.records.failNextCommit(new CheckpointError("ENOSPC", "no space left on device"));
     return undefined;

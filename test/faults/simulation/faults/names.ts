@@ -60,6 +60,7 @@ export const DISK_FAULTS = [
   "lostSegment",
   "lostDisk",
   "fullMemory",
+  "littleSpace",
 ] as const;
 export type DiskFault = (typeof DISK_FAULTS)[number];
 

@@ -26,15 +26,21 @@ interface Failure {
  *
  * @param seeds  so many at most, from seed 1 on
  * @param faults  names of the only faults; undefined: each run draws its own
+ * @param disabled  further changes of the source, which turn checks off
  * @throws Error when the bug cannot be planted, the simulator ends without a result, or the seed fails without the bug, too
  */
-export async function hunt(bug: PlantedBug, seeds: number, faults?: string): Promise<Find> {
+export async function hunt(
+  bug: PlantedBug,
+  seeds: number,
+  faults?: string,
+  disabled: readonly Mutation[] = [],
+): Promise<Find> {
   const options = [
     ...(faults === undefined ? [] : ["--faults", faults]),
     ...(bug.isExtreme ? ["--extreme"] : []),
   ];
   const scaled = bug.isExtreme ? SCALED_DOWN : [];
-  const failure = await firstFailure([...scaled, bug], 1, seeds, options);
+  const failure = await firstFailure([...scaled, ...disabled, bug], 1, seeds, options);
   if (failure === undefined) return { bug, seed: undefined, violation: "" };
   if (/\bis not defined\b/.test(failure.violation))
     throw new Error(`the planted text names what the source does not have: ${failure.violation}`);
@@ -42,6 +48,16 @@ export async function hunt(bug: PlantedBug, seeds: number, faults?: string): Pro
   const otherwise = await firstFailure(scaled, failure.seed, 1, options);
   if (otherwise === undefined) return { bug, ...failure };
   throw new Error(`seed ${failure.seed} fails without any bug planted: ${otherwise.violation}`);
+}
+
+/** Returns the change of the source that turns off the assertion with this rule. */
+export function withoutAssertion(rule: string): Mutation {
+  const find = "  const error = new InvariantError(rule, facts);";
+  return {
+    file: "src/kv/platform/invariant.ts",
+    find,
+    replace: `  if (rule === ${JSON.stringify(rule)}) return;\n${find}`,
+  };
 }
 
 async function firstFailure(

@@ -1,19 +1,20 @@
 /**
  * `npm run planted [-- PART-OF-A-NAME …] [--seeds N] [--faults A,B]`: plants bugs in copies of the sources, one in each, and prints in
- * which seed the simulator notices it, as the table of docs/internals/reliability.md. Exit code 0: all were found; 1:
- * some were not; 2: a mistake on the command line.
+ * which seed the simulator notices it, as a table. A bug that tests an assertion gets a second row, for a search
+ * without that assertion. Exit code 0: all were found; 1: some were not; 2: a mistake on the command line.
  */
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
-import { type Find, hunt } from "./hunt.ts";
+import { type Find, hunt, withoutAssertion } from "./hunt.ts";
 import { PLANTED_BUGS } from "./planted-bugs.ts";
 
 const SEEDS = "5000";
 const VIOLATION_CHARACTERS = 110;
 
-function row({ bug, seed, violation }: Find): string {
+/** @param missed  what the row shows if no seed has failed */
+function row(name: string, { seed, violation }: Find, missed: string): string {
   const said = violation.slice(0, VIOLATION_CHARACTERS).replaceAll("|", "\\|");
-  return `| ${bug.name} | ${seed ?? "**not found**"} | ${said} |`;
+  return `| ${name} | ${seed ?? missed} | ${said} |`;
 }
 
 function summary(finds: readonly Find[]): string {
@@ -38,12 +39,20 @@ async function main(): Promise<void> {
     throw new Error(`no planted bug is called anything like "${positionals.join('", "')}"`);
   console.log("| planted | seeds | what the simulator says |\n|---|---|---|");
   const finds: Find[] = [];
+  const rows: string[] = [];
   const open = bugs.entries();
   let told = 0;
   const hunter = async (): Promise<void> => {
     for (const [place, bug] of open) {
-      finds[place] = await hunt(bug, seeds, values.faults);
-      for (let find = finds[told]; find !== undefined; find = finds[++told]) console.log(row(find));
+      const find = await hunt(bug, seeds, values.faults);
+      const lines = [row(bug.name, find, "**not found**")];
+      if (bug.rule !== undefined) {
+        const unaided = await hunt(bug, seeds, values.faults, [withoutAssertion(bug.rule)]);
+        lines.push(row("… without its assertion", unaided, `more than ${seeds}`));
+      }
+      finds[place] = find;
+      rows[place] = lines.join("\n");
+      for (let next = rows[told]; next !== undefined; next = rows[++told]) console.log(next);
     }
   };
   await Promise.all(Array.from({ length: availableParallelism() }, hunter));

@@ -4,6 +4,8 @@ import type { Mutation } from "../../../support/mutation.ts";
 export interface PlantedBug extends Mutation {
   /** The line of checklist.md or of the Raft paper that it breaks, if there is one, and what a server then does. */
   readonly name: string;
+  /** The rule of the assertion that finds it, if the bug is there to test an assertion. */
+  readonly rule?: string;
   /** It is looked for as `npm run extremes` does. */
   readonly isExtreme?: true;
 }

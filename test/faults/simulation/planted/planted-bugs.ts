@@ -1,3 +1,4 @@
+import { ASSERTION_BUGS } from "./assertion-bugs.ts";
 import { CLIENT_BUGS } from "./client-bugs.ts";
 import { CORE_BUGS } from "./core-bugs.ts";
 import { DETECTOR_BUGS } from "./detector-bugs.ts";
@@ -6,6 +7,7 @@ import { LOCK_BUGS } from "./lock-bugs.ts";
 import { LOG_BUGS } from "./log-bugs.ts";
 import { MEMBER_BUGS } from "./member-bugs.ts";
 import type { PlantedBug } from "./planted-bug.ts";
+import { RESERVE_BUGS } from "./reserve-bugs.ts";
 import { STORE_BUGS } from "./store-bugs.ts";
 import { TRANSACTION_BUGS } from "./transaction-bugs.ts";
 import { WATCH_BUGS } from "./watch-bugs.ts";
@@ -22,4 +24,6 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...TRANSACTION_BUGS,
   ...LOCK_BUGS,
   ...EXTREME_BUGS,
+  ...RESERVE_BUGS,
+  ...ASSERTION_BUGS,
 ];

@@ -9,7 +9,9 @@ import * as assert from "uvu/assert";
 import { PLANTED_BUGS as CORE_PLANTED_BUGS } from "../../../raft/support/planted-bugs.ts";
 import { inTurn } from "../../../support/day.ts";
 import { mutated } from "../../../support/mutation.ts";
-import { hunt } from "./hunt.ts";
+import { filesUnder } from "../../../support/source-files.ts";
+import { ASSERTION_BUGS } from "./assertion-bugs.ts";
+import { hunt, withoutAssertion } from "./hunt.ts";
 import { PLANTED_BUGS } from "./planted-bugs.ts";
 
 const SEEDS = 30;
@@ -73,6 +75,24 @@ test("a lack of space exposes a leader that does not hand over", async () => {
   const bug = PLANTED_BUGS.find(({ name }) => name.startsWith("a leader without space"))!;
   const { violation } = await hunt(bug, SEEDS, "fullDisk,fullMemory");
   assert.match(violation, "does not hand over");
+});
+
+for (const bug of inTurn(ASSERTION_BUGS.filter(({ isExtreme }) => !isExtreme))) {
+  test(`its assertion finds it first: ${bug.name}`, async () => {
+    const { violation } = await hunt(bug, SEEDS);
+    assert.match(violation, `invariant violated: ${bug.rule}`);
+  });
+}
+
+test("each bug that tests an assertion names a rule that the engine has, and can turn off", () => {
+  const sources = filesUnder("src/kv/native");
+  for (const { rule } of ASSERTION_BUGS) {
+    assert.ok(
+      sources.some(({ text }) => text.includes(`"${rule}"`)),
+      rule,
+    );
+    mutated(withoutAssertion(rule!));
+  }
 });
 
 test.run();
