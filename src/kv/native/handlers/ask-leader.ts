@@ -4,12 +4,12 @@ import { decodeXdr, encodeXdr } from "../../../xdr/index.ts";
 import { KvStatus } from "../../gen/kv.ts";
 import type { Clock } from "../../platform/ports.ts";
 import { refusal } from "../../protocol/refusal.ts";
-import type { LeaderLine } from "../node/peers/leader-line.ts";
+import type { Peers } from "../node/peers/peers.ts";
 import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
 
 export interface ForwardingParts {
   readonly raft: Pick<Raft, "role" | "leader">;
-  readonly line: Pick<LeaderLine, "forward">;
+  readonly peers: Pick<Peers, "forward">;
 }
 
 export interface LeaderQuestionParts extends ForwardingParts, AnswerHeaderParts {
@@ -58,12 +58,12 @@ export async function askLeader<Args, Res extends { readonly result: { readonly 
 
 /** Forwards a call to the leader. Returns null if that server is no longer the leader or does not respond. */
 export async function forwardToLeader<Args, Res>(
-  { raft, line }: ForwardingParts,
+  { raft, peers }: ForwardingParts,
   { proc, args: argsCodec, result }: Procedure<Args, Res>,
   args: Args,
   timeoutMs: number,
 ): Promise<Res | null> {
-  const bytes = await line
+  const bytes = await peers
     .forward(raft.leader, proc, encodeXdr(argsCodec, args), timeoutMs)
     .catch(() => null);
   return bytes === null ? null : decodeXdr(result, bytes);

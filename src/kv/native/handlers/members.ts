@@ -29,7 +29,7 @@ export interface MemberAnswerParts extends AnswerHeaderParts, LeaderQuestionPart
   readonly reads: Pick<ReadBarriers, "pass">;
   readonly detector: Pick<FailureDetector, "suspects">;
   readonly followers: Pick<FollowerHealth, "isAnyLagging" | "of">;
-  readonly peers: Pick<Peers, "isReachable" | "roundTrips">;
+  readonly peers: Pick<Peers, "forward" | "isReachable" | "roundTrips">;
 }
 
 /** Returns the membership handlers. The leader answers all of these calls, except a serializable listing. */

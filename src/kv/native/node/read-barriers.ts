@@ -2,11 +2,11 @@ import type { ConfirmedRead, LogIndex, Raft, ServerId, Term } from "../../../raf
 import type { ReadRequester } from "../../../raft/read-index.ts";
 import type { Clock } from "../../platform/ports.ts";
 import type { StateMachine } from "../state/state-machine.ts";
-import type { LeaderLine } from "./peers/leader-line.ts";
+import type { Peers } from "./peers/peers.ts";
 
 export interface ReadBarriersOptions {
   readonly raft: Pick<Raft, "role" | "leader" | "term" | "readIndex" | "learnCommit">;
-  readonly line: Pick<LeaderLine, "readIndex">;
+  readonly peers: Pick<Peers, "readIndex">;
   readonly clock: Clock;
   /** Schedules `flush` for the end of this turn of the event loop. */
   readonly wake: () => void;
@@ -149,12 +149,12 @@ export class ReadBarriers {
   }
 
   private async ask(request: LeaderRequest): Promise<void> {
-    const { line, clock, raft, wake } = this.options;
+    const { peers, clock, raft, wake } = this.options;
     this.request = request;
     const lastDeadlineMs = request.readers[request.readers.length - 1]!.deadlineMs;
     let answer: { index: LogIndex; term: Term } | null = null;
     try {
-      answer = await line.readIndex(request.leader, Math.max(1, lastDeadlineMs - clock.nowMs()), raft.term);
+      answer = await peers.readIndex(request.leader, Math.max(1, lastDeadlineMs - clock.nowMs()), raft.term);
     } catch {
       // Ignore a failed call to the leader. The reads are queued again below, until a leader responds.
     }

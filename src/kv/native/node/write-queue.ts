@@ -16,7 +16,7 @@ import { leaderLacks, quorumLacks } from "./health/refusal-text.ts";
 import type { ServerHealth } from "./health/server-health.ts";
 import { IndexQueue } from "./index-queue.ts";
 import type { LogTime } from "./log-time.ts";
-import type { LeaderLine } from "./peers/leader-line.ts";
+import type { Peers } from "./peers/peers.ts";
 import {
   answer,
   giveUp,
@@ -47,7 +47,7 @@ interface Forward {
 
 export interface WriteQueueOptions {
   readonly raft: Pick<Raft, "role" | "leader" | "propose">;
-  readonly line: Pick<LeaderLine, "forward">;
+  readonly peers: Pick<Peers, "forward">;
   readonly clock: Clock;
   /** Schedules `flush` for the end of this turn of the event loop. */
   readonly wake: () => void;
@@ -460,7 +460,7 @@ export class WriteQueue {
     // Give the forwarded call extra time, and let the leader enforce the deadline. Only the leader knows whether bulk
     // replication is delaying the write.
     const timeoutMs = Math.max(1, write.deadlineMs - nowMs) + TRANSFER_WAIT_MS;
-    this.options.line
+    this.options.peers
       .forward(leader, procedure.proc, commandArgs(command), timeoutMs, rightsVersion, user)
       .then(
         (result) => {

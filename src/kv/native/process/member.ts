@@ -32,7 +32,6 @@ import { MajorityClock } from "../node/majority-clock.ts";
 import { Node, type NodeEvents } from "../node/node.ts";
 import type { RaftHandlers } from "../node/peers/append-call.ts";
 import { FailureDetector } from "../node/peers/failure-detector.ts";
-import { LeaderLine } from "../node/peers/leader-line.ts";
 import type { PeerEvents } from "../node/peers/peer.ts";
 import { Peers } from "../node/peers/peers.ts";
 import { Quota } from "../node/quota.ts";
@@ -120,7 +119,6 @@ export class MemberNode implements KnownRights {
   private readonly detector: FailureDetector;
   private readonly followers: FollowerHealth;
   private readonly handover: Handover;
-  private readonly line: LeaderLine;
   private readonly logTime: LogTime;
   private readonly stamper: Stamper;
   private readonly writes: WriteQueue;
@@ -153,7 +151,6 @@ export class MemberNode implements KnownRights {
     const { wake, failed: onFailure, pieceBytes } = this;
     const raft = startRaft(options);
     const peers = new Peers(membership, network, clock, this.peerEvents());
-    const line = new LeaderLine(peers.byServer);
     const { keyMemoryBytes: limitBytes = () => Number.POSITIVE_INFINITY } = options;
     this.memory = new KeyMemory({ store, limitBytes });
     this.quota = new Quota(machine);
@@ -161,7 +158,6 @@ export class MemberNode implements KnownRights {
     this.core = raft;
     this.peers = peers;
     this.detector = new FailureDetector({ ...options, raft, peers });
-    this.line = line;
     this.logTime = new LogTime(clock);
     const { level = FEATURE_LEVEL } = options;
     this.levels = new FeatureLevels({ raft, machine, membership, clock, wake, level });
@@ -175,7 +171,7 @@ export class MemberNode implements KnownRights {
     const self = membership.self.server;
     this.reserve = new DiskReserve({ self, raft, room, peers: peers.byServer, writes, clock });
     this.housekeeper = this.makeHousekeeper();
-    this.reads = new ReadBarriers({ raft, line, clock, wake, machine, requestTimeoutMs });
+    this.reads = new ReadBarriers({ raft, peers, clock, wake, machine, requestTimeoutMs });
     this.replicas = new ReplicaCounter(() => raft.status(), clock);
     const { rangeBytes: answerBytes } = options.limits;
     this.waiters = new ChangeWaiters({ store, raft, health, clock, electionTimeoutMs, answerBytes });
@@ -322,7 +318,7 @@ export class MemberNode implements KnownRights {
   }
 
   private makeWriteQueue(): WriteQueue {
-    const { core: raft, line, wake, logTime, levels } = this;
+    const { core: raft, peers, wake, logTime, levels } = this;
     const { clock, requestTimeoutMs, machine, log } = this.options;
     // Replays of newly applied transactions need no timeout: their cost is bounded, and they arrive one at a time.
     const firsts = new Searches(clock, Number.POSITIVE_INFINITY, this.options.searchPace);
@@ -336,7 +332,7 @@ export class MemberNode implements KnownRights {
       );
     return new WriteQueue({
       raft,
-      line,
+      peers,
       clock,
       wake,
       logTime,
@@ -474,7 +470,6 @@ export class MemberNode implements KnownRights {
       random: this.options.random,
       watchersLimit: this.options.watchersLimit ?? Number.POSITIVE_INFINITY,
       changes: this.changes,
-      line: this.line,
       peers: this.peers,
       detector: this.detector,
       levels: this.levels,

@@ -24,7 +24,7 @@ class Bench {
   constructor() {
     this.reads = new ReadBarriers({
       raft: this.raft,
-      line: this.line,
+      peers: this.line,
       clock: new ProcessClock(this.clock, START_MS),
       wake: () => {
         this.wakes += 1;

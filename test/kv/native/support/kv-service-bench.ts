@@ -123,7 +123,6 @@ export class KvServiceBench {
           return Promise.resolve(this.count);
         },
       },
-      line: this.line,
       clock: new ProcessClock(this.clock, 0),
       changes: { change: notAsked, moveLeader: notAsked },
       levels: { isWaiting: false },
@@ -149,7 +148,11 @@ export class KvServiceBench {
         requestTimeoutMs: 100,
       }),
       detector: { suspects: () => false },
-      peers: { roundTrips: [], isReachable: (server) => server === 2 },
+      peers: {
+        roundTrips: [],
+        isReachable: (server) => server === 2,
+        forward: this.line.forward.bind(this.line),
+      },
       health,
     });
   }

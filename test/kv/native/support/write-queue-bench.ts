@@ -57,7 +57,7 @@ export class WriteQueueBench {
   constructor() {
     this.queue = new WriteQueue({
       raft: this.raft,
-      line: this.line,
+      peers: this.line,
       clock: this.processClock,
       wake: () => {
         this.wakes += 1;

@@ -2,7 +2,15 @@
  * The connections and calls to the other members. Start reading at `Peers` below, then `peer.ts`, which makes the
  * calls to one member.
  */
-import type { AppendRequest, Message, ServerId, VoteRequest } from "../../../../raft/index.ts";
+import { RpcError } from "../../../../oncrpc/errors.ts";
+import type {
+  AppendRequest,
+  LogIndex,
+  Message,
+  ServerId,
+  Term,
+  VoteRequest,
+} from "../../../../raft/index.ts";
 import type { KvRoundTrip } from "../../../gen/kv.ts";
 import type { Clock, Network } from "../../../platform/ports.ts";
 import type { Membership } from "../../members/membership.ts";
@@ -99,6 +107,39 @@ export class Peers {
   }
 
   /**
+   * Requests the read index from `leader`, with the term in which it is valid. Resolves with null if that server cannot
+   * confirm that it leads. Rejects if it does not respond.
+   */
+  async readIndex(
+    leader: ServerId,
+    timeoutMs: number,
+    ownTerm: Term,
+  ): Promise<{ index: LogIndex; term: Term } | null> {
+    return (await this.peers.get(leader)?.readIndex(timeoutMs, ownTerm)) ?? null;
+  }
+
+  /**
+   * Hands a client's call to `leader`. Resolves with the XDR form of the result, or with null when it does
+   * not lead or was never reached, and so did nothing. Rejects when there is no answer: it may have been
+   * carried out.
+   * @param rightsVersion  see `Command`
+   * @param user  see `Command`
+   */
+  forward(
+    leader: ServerId,
+    proc: number,
+    args: Uint8Array,
+    timeoutMs: number,
+    rightsVersion: number = 0,
+    user: string = "",
+  ): Promise<Uint8Array | null> {
+    const peer = this.peers.get(leader);
+    return (
+      peer?.forward(proc, args, timeoutMs, rightsVersion, user).catch(unlessSent) ?? Promise.resolve(null)
+    );
+  }
+
+  /**
    * Starts keeping connections open to all peers, so that a broken connection reveals when a server goes down.
    * @param isLeaderless  whether no leader is known. The member list is then polled, because the cluster may have
    *   removed this server or changed its address.
@@ -119,4 +160,9 @@ export class Peers {
     this.cancelKeepConnected();
     for (const peer of this.peers.values()) peer.close();
   }
+}
+
+function unlessSent(error: unknown): null {
+  if (error instanceof RpcError && "sent" in error && error.sent === false) return null;
+  throw error;
 }

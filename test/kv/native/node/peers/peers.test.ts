@@ -1,12 +1,15 @@
 /** The way of reads and writes to the leader, when it is another server. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { LeaderLine } from "../../../../../src/kv/native/node/peers/leader-line.ts";
+import { Peers } from "../../../../../src/kv/native/node/peers/peers.ts";
 import { RpcCancelledError, RpcTimeoutError, RpcTransportError } from "../../../../../src/oncrpc/errors.ts";
 
-function lineTo(forward: () => Promise<Uint8Array | null>): LeaderLine {
+function lineTo(forward: () => Promise<Uint8Array | null>): Peers {
   const readIndex = (): Promise<{ index: number; term: number }> => Promise.resolve({ index: 5, term: 2 });
-  return new LeaderLine(new Map([[2, { forward, readIndex }]]));
+  const unused = undefined as never;
+  const peers = new Peers({ peers: [] } as never, unused, unused, unused);
+  peers["peers"].set(2, { forward, readIndex } as never);
+  return peers;
 }
 
 const ARGS = new Uint8Array(4);
