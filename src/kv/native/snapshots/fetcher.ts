@@ -57,7 +57,7 @@ export interface FetchedSnapshot {
 export interface SnapshotFetcherParts {
   readonly raft: Pick<Raft, "commitIndex" | "role">;
   readonly store: Pick<MvccStore, "receiveSnapshot">;
-  readonly peers: { readonly byServer: ReadonlyMap<ServerId, SnapshotPeer> };
+  readonly peers: { snapshotsOf(server: ServerId): SnapshotPeer | undefined };
   readonly clock: Clock;
   /** Replaces this server's state with the snapshot. Resolves with false if the snapshot is no longer needed. */
   readonly install: (snapshot: FetchedSnapshot) => Promise<boolean>;
@@ -173,7 +173,7 @@ export class SnapshotFetcher {
   }
 
   private async fetch(from: ServerId): Promise<void> {
-    const peer = this.parts.peers.byServer.get(from);
+    const peer = this.parts.peers.snapshotsOf(from);
     if (peer === undefined) return;
     const offer = await this.unlessAbandoned(peer.openSnapshot());
     if (offer === null || !this.isUseful(offer)) return;

@@ -129,7 +129,7 @@ class Bench {
         },
       },
       store: this.store,
-      peers: { byServer: this.peers },
+      peers: { snapshotsOf: (server) => this.peers.get(server) },
       clock: new ProcessClock(this.clock, 9),
       install: async (snapshot) => {
         if (this.installs) this.installed.push(snapshot);

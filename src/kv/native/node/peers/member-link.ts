@@ -1,3 +1,5 @@
+import { RpcAcceptedError } from "../../../../oncrpc/errors.ts";
+import { AcceptStat } from "../../../../oncrpc/gen/rpc.ts";
 import type { CallOptions } from "../../../../oncrpc/procedure.ts";
 import { type RaftHelloRes, type RaftMember, RaftStatus, RaftV1Client } from "../../../gen/raft.ts";
 import { timeoutOn } from "../../../platform/liveness/timeouts.ts";
@@ -112,4 +114,18 @@ export class MemberLink {
     this.membership.hear(answer.cluster);
     return answer;
   }
+}
+
+/** What a class needs that calls a member on a link of its own. */
+export interface OwnLinkParts {
+  readonly member: Pick<RaftMember, "server" | "address">;
+  readonly membership: Membership;
+  readonly network: Network;
+  /** The member's link for heartbeats and votes. */
+  readonly control: MemberLink;
+}
+
+/** Whether a call failed because the member runs an older release, which lacks the procedure. */
+export function isWithoutProcedure(error: unknown): boolean {
+  return error instanceof RpcAcceptedError && error.acceptStat === AcceptStat.PROC_UNAVAIL;
 }

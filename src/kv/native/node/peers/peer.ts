@@ -1,23 +1,16 @@
 import { logFor } from "../../../../base/debug-log.ts";
-import { RpcAcceptedError, RpcError } from "../../../../oncrpc/errors.ts";
-import { AcceptStat } from "../../../../oncrpc/gen/rpc.ts";
-import type { CallOptions } from "../../../../oncrpc/procedure.ts";
+import { RpcError } from "../../../../oncrpc/errors.ts";
 import type { AppendRequest, Message, VoteRequest } from "../../../../raft/index.ts";
 import { KV_ALARM_BLOCKED, KV_ALARM_DISK_HUNG } from "../../../gen/kv.ts";
 import {
   type RaftAppendRes,
-  type RaftForwardRes,
   type RaftHashesOk,
   type RaftHashesRes,
   type RaftHeader,
   type RaftMember,
   type RaftRefusal,
-  type RaftSnapshotHistoryOk,
-  type RaftSnapshotOpenOk,
-  type RaftSnapshotReadOk,
   RaftStatus,
   type RaftStoreHashOk,
-  RaftV1Client,
   type RaftVersionOk,
 } from "../../../gen/raft.ts";
 import { BULK_BYTES, timeoutOn } from "../../../platform/liveness/timeouts.ts";
@@ -26,27 +19,20 @@ import {
   pingBeforeUpload,
   ServerHangsError,
 } from "../../../platform/liveness/watched-link.ts";
-import type { Link, Network } from "../../../platform/ports.ts";
-import { SITES_LEVEL, STAMP_LEVEL } from "../../../protocol/feature-level.ts";
-import { renewsLease } from "../../../protocol/procedures.ts";
+import type { Network } from "../../../platform/ports.ts";
+import { SITES_LEVEL } from "../../../protocol/feature-level.ts";
 import type { Membership } from "../../members/membership.ts";
-import { NOTHING_MISSING } from "../../store/format/record-chain.ts";
 import type { RecordSpan } from "../../store/record-check.ts";
 import { APPEND } from "./append-call.ts";
-import { MemberLink, NEVER, PEER_TIMEOUT_MS } from "./member-link.ts";
+import { CallForwarder } from "./call-forwarder.ts";
+import { isWithoutProcedure, MemberLink, NEVER, PEER_TIMEOUT_MS } from "./member-link.ts";
 import { fromAppendOk, fromVoteOk, toAppendArgs } from "./raft-wire.ts";
+import { SnapshotCalls } from "./snapshot-calls.ts";
 
 const debug = logFor("kv:peer");
 
 /** The timeout for identity and hash queries. It is short, because other work waits for them. */
 const QUERY_TIMEOUT_MS = 1_000;
-/** The timeout for snapshot calls. It allows for writing a checkpoint first, and for 1 MiB on the slowest link. */
-const SNAPSHOT_OPTIONS: CallOptions = { timeoutMs: 20_000 };
-/**
- * The most forwarded lease renewals in flight on the connection that carries votes. It is far below a server's limit on
- * calls per connection, so that renewals cannot block votes.
- */
-const CONTROL_RENEWALS_MAX = 256;
 
 /**
  * After this many runs of `keepConnected` without a call from a member (two missed pings), its link counts as one-way.
@@ -73,11 +59,13 @@ export interface PeerEvents {
 /**
  * Another server of the cluster, and the calls that are made to it.
  *
- * Heartbeats, votes and other small calls use the control link. Entries, forwarded calls and snapshots each have
- * their own link, so control traffic never waits behind bulk data.
+ * Heartbeats, votes and other small calls use the control link. Entries, forwarded calls (`CallForwarder`) and
+ * snapshots (`SnapshotCalls`) each have their own link, so control traffic never waits behind bulk data.
  */
 export class Peer {
   readonly member: Pick<RaftMember, "server" | "address">;
+  readonly forwarder: CallForwarder;
+  readonly snapshots: SnapshotCalls;
   private readonly membership: Membership;
   private readonly events: PeerEvents;
   private readonly control: MemberLink;
@@ -89,19 +77,6 @@ export class Peer {
    * queue behind the entries, so that a leader that cannot replicate does not appear healthy.
    */
   private stalledInTerm = 0;
-  /** The forwarded renewals in flight on the control link. */
-  private controlRenewals = 0;
-  /**
-   * The link for forwarded client calls. They can exceed a server's limit on calls per connection, and may be waiting
-   * for an election, so votes must not queue behind them.
-   */
-  private readonly forwardLink: Link;
-  private readonly forwardClient: RaftV1Client;
-  /** The number of forwarded calls in flight. */
-  private forwarded = 0;
-  /** A separate link for snapshots, so that their pieces delay nothing else. */
-  private readonly snapshotLink: Link;
-  private readonly snapshotClient: RaftV1Client;
   private reportedVersion: RaftVersionOk | undefined;
   /** The number of the control connection on which the member last reported its version. */
   private reportedOn = NEVER;
@@ -116,14 +91,6 @@ export class Peer {
    */
   private checksWithoutCall = 0;
   private closed = false;
-  private readonly forwardAnswered = (res: RaftForwardRes): Uint8Array | null => {
-    this.endForward();
-    return res.status === RaftStatus.RAFT_OK && res.ok.leads ? res.ok.result : null;
-  };
-  private readonly forwardFailed = (error: unknown): never => {
-    this.endForward();
-    throw error;
-  };
 
   constructor(member: Peer["member"], membership: Membership, network: Network, events: PeerEvents) {
     this.member = member;
@@ -140,10 +107,10 @@ export class Peer {
       onDisconnect: () => {},
       onRefused,
     });
-    this.forwardLink = network.link(member.address, { onConnect: () => {}, onDisconnect: () => {} });
-    this.forwardClient = new RaftV1Client(this.forwardLink);
-    this.snapshotLink = network.link(member.address, { onConnect: () => {}, onDisconnect: () => {} });
-    this.snapshotClient = new RaftV1Client(this.snapshotLink);
+    const { control } = this;
+    const parts = { member, membership, network, control };
+    this.forwarder = new CallForwarder(parts, () => this.version?.level);
+    this.snapshots = new SnapshotCalls(parts);
   }
 
   get isConnected(): boolean {
@@ -215,7 +182,7 @@ export class Peer {
     void Promise.allSettled([
       this.control.client.null(),
       this.replication.client.version({ header }),
-      this.forwardClient.version({ header }),
+      this.forwarder.ping(),
     ]);
   }
 
@@ -311,76 +278,6 @@ export class Peer {
       : null;
   }
 
-  /** Forwards a client's call. Resolves with the encoded result, or null if the peer does not lead and did nothing. */
-  forward(
-    proc: number,
-    args: Uint8Array,
-    timeoutMs: number,
-    rightsVersion: number = 0,
-    user: string = "",
-  ): Promise<Uint8Array | null> {
-    const header = this.membership.headerFor(this.member.server);
-    const overtakes =
-      renewsLease(proc) &&
-      this.forwardLink.unconfirmedBytes >= BULK_BYTES &&
-      this.controlRenewals < CONTROL_RENEWALS_MAX;
-    const client = overtakes ? this.control.client : this.forwardClient;
-    pingBeforeUpload(this.forwardLink, args.length);
-    const options = timeoutOn(this.forwardLink, timeoutMs);
-    const withoutUser = (): Promise<RaftForwardRes> =>
-      rightsVersion === 0
-        ? client.forward({ header, proc, args }, options)
-        : client.forwardChecked({ header, proc, args, rightsVersion }, options);
-    // Send the user even if the peer has not reported its version yet, because the author would otherwise be lost.
-    const call =
-      user === "" || (this.version?.level ?? STAMP_LEVEL) < STAMP_LEVEL
-        ? withoutUser()
-        : client
-            .forwardAuthored({ header, proc, args, rightsVersion, user }, options)
-            .catch((error: unknown) => (isWithoutProcedure(error) ? withoutUser() : Promise.reject(error)));
-    if (overtakes) void this.countControlRenewal(call);
-    this.forwarded += 1;
-    return call.then(this.forwardAnswered, this.forwardFailed);
-  }
-
-  /** Opens the peer's last checkpoint as a snapshot, or returns null if it offers none. Rejects if the call fails. */
-  async openSnapshot(): Promise<RaftSnapshotOpenOk | null> {
-    const header = this.membership.headerFor(this.member.server);
-    const res = await this.control.whenVerified(() =>
-      this.snapshotClient.snapshotOpen({ header }, SNAPSHOT_OPTIONS),
-    );
-    return res.status === RaftStatus.RAFT_OK ? res.ok : null;
-  }
-
-  /** Returns which history a snapshot lacks, or null if it is no longer open. Rejects if the call fails. */
-  async snapshotHistory(id: number): Promise<RaftSnapshotHistoryOk | null> {
-    const header = this.membership.headerFor(this.member.server);
-    try {
-      const res = await this.control.whenVerified(() =>
-        this.snapshotClient.snapshotHistory({ header, id }, SNAPSHOT_OPTIONS),
-      );
-      return res.status === RaftStatus.RAFT_OK ? res.ok : null;
-    } catch (error) {
-      // Report no missing history if the peer lacks this procedure. It then runs release 0.1.0, which never compacts.
-      if (isWithoutProcedure(error)) return NOTHING_MISSING;
-      throw error;
-    }
-  }
-
-  /** Returns the next piece of a snapshot, or null if it is no longer open. Rejects if the call fails. */
-  async readSnapshot(
-    id: number,
-    fromRevision: number,
-    fromSession: number,
-  ): Promise<RaftSnapshotReadOk | null> {
-    const header = this.membership.headerFor(this.member.server);
-    const args = { header, id, fromRevision, fromSession };
-    const res = await this.control.whenVerified(() =>
-      this.snapshotClient.snapshotRead(args, SNAPSHOT_OPTIONS),
-    );
-    return res.status === RaftStatus.RAFT_OK ? res.ok : null;
-  }
-
   /** Returns the alarms that encode the peer's health, "unreported" for an older release, or null if the call fails. */
   async healthAlarms(): Promise<number | "unreported" | null> {
     const header = this.membership.headerFor(this.member.server);
@@ -461,7 +358,7 @@ export class Peer {
   /** Closes all links. Calls in flight fail, and the peer is not reported as down. */
   close(): void {
     this.leave();
-    this.forwardLink.close();
+    this.forwarder.close();
   }
 
   /** Like `close`, but lets forwarded calls finish. One of them may be the request that changed this peer's address. */
@@ -469,19 +366,8 @@ export class Peer {
     this.closed = true;
     this.control.link.close();
     this.replication.link.close();
-    this.snapshotLink.close();
-    if (this.forwarded === 0) this.forwardLink.close();
-  }
-
-  private async countControlRenewal(call: Promise<unknown>): Promise<void> {
-    this.controlRenewals += 1;
-    await Promise.allSettled([call]);
-    this.controlRenewals -= 1;
-  }
-
-  private endForward(): void {
-    this.forwarded -= 1;
-    if (this.closed && this.forwarded === 0) this.forwardLink.close();
+    this.snapshots.close();
+    this.forwarder.closeWhenIdle();
   }
 
   private async askForVersion(): Promise<void> {
@@ -554,10 +440,6 @@ export class Peer {
     this.lastRefusal = message;
     this.events.onRefused(this.member.server, message);
   }
-}
-
-function isWithoutProcedure(error: unknown): boolean {
-  return error instanceof RpcAcceptedError && error.acceptStat === AcceptStat.PROC_UNAVAIL;
 }
 
 function isTimeout(error: unknown): boolean {

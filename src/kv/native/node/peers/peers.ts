@@ -15,6 +15,7 @@ import type { KvRoundTrip } from "../../../gen/kv.ts";
 import type { Clock, Network } from "../../../platform/ports.ts";
 import type { Membership } from "../../members/membership.ts";
 import { Peer, type PeerEvents } from "./peer.ts";
+import type { SnapshotCalls } from "./snapshot-calls.ts";
 
 /** How often missing connections to other servers are reopened. */
 const KEEP_CONNECTED_MS = 500;
@@ -99,6 +100,11 @@ export class Peers {
     return this.peers.get(server)?.incarnationNow() ?? Promise.resolve(0);
   }
 
+  /** Returns the snapshot calls to `server`, or undefined if it is not a member. */
+  snapshotsOf(server: ServerId): SnapshotCalls | undefined {
+    return this.peers.get(server)?.snapshots;
+  }
+
   send(request: VoteRequest | AppendRequest | Extract<Message, { kind: "timeoutNow" }>): void {
     const peer = this.peers.get(request.to);
     if (request.kind === "appendRequest") peer?.appendEntries(request);
@@ -135,7 +141,8 @@ export class Peers {
   ): Promise<Uint8Array | null> {
     const peer = this.peers.get(leader);
     return (
-      peer?.forward(proc, args, timeoutMs, rightsVersion, user).catch(unlessSent) ?? Promise.resolve(null)
+      peer?.forwarder.forward(proc, args, timeoutMs, rightsVersion, user).catch(unlessSent) ??
+      Promise.resolve(null)
     );
   }
 

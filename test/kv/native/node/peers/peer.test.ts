@@ -336,16 +336,16 @@ test("the read index comes with its term; null when the peer cannot confirm or r
 test("a snapshot is opened and read; null when the peer has it not, or refuses", async () => {
   const bench = new Bench();
   const { peer } = bench;
-  assert.is(await bench.complete(peer.openSnapshot()), null);
-  assert.is(await bench.complete(peer.readSnapshot(1, 1, 0)), null);
+  assert.is(await bench.complete(peer.snapshots.openSnapshot()), null);
+  assert.is(await bench.complete(peer.snapshots.readSnapshot(1, 1, 0)), null);
   const offer = { id: 7, term: 2, appliedIndex: 9, appliedTerm: 2, logTimeMs: 3, revision: 8, storeHash: 5 };
   bench.snapshot = { ...offer, sessions: 1, sessionsSum: 4, cluster: CLUSTER };
-  assert.equal(await bench.complete(peer.openSnapshot()), bench.snapshot);
-  const piece = await bench.complete(peer.readSnapshot(7, 3, 1));
+  assert.equal(await bench.complete(peer.snapshots.openSnapshot()), bench.snapshot);
+  const piece = await bench.complete(peer.snapshots.readSnapshot(7, 3, 1));
   assert.equal(piece, { records: [Uint8Array.of(7, 3, 1)], sessions: [] });
   bench.stop();
   await bench.complete(
-    peer.openSnapshot().then(
+    peer.snapshots.openSnapshot().then(
       () => assert.unreachable("nobody is there"),
       () => {},
     ),
@@ -355,18 +355,18 @@ test("a snapshot is opened and read; null when the peer has it not, or refuses",
 test("a forwarded call comes back with its result; null when the peer does not lead or refuses", async () => {
   const bench = new Bench();
   const args = new Uint8Array(8);
-  assert.equal(await bench.complete(bench.peer.forward(1, args, 100)), Uint8Array.of(1, 2, 3, 4));
+  assert.equal(await bench.complete(bench.peer.forwarder.forward(1, args, 100)), Uint8Array.of(1, 2, 3, 4));
   bench.forward = { status: RaftStatus.RAFT_OK, ok: { leads: false, result: new Uint8Array(0) } };
-  assert.is(await bench.complete(bench.peer.forward(1, args, 100)), null);
+  assert.is(await bench.complete(bench.peer.forwarder.forward(1, args, 100)), null);
   bench.forward = { status: RaftStatus.RAFT_WRONG_CLUSTER, refusal: { message: "" } };
-  assert.is(await bench.complete(bench.peer.forward(1, args, 100)), null);
+  assert.is(await bench.complete(bench.peer.forwarder.forward(1, args, 100)), null);
 });
 
 test("clients' calls that the leader takes long to answer do not hold up elections and replication", async () => {
   const bench = new Bench();
   bench.network.callsInFlightLimit = 1;
   bench.forward = new Promise(() => {});
-  for (let i = 0; i < 3; i++) bench.peer.forward(1, new Uint8Array(8), 5_000).catch(() => {});
+  for (let i = 0; i < 3; i++) bench.peer.forwarder.forward(1, new Uint8Array(8), 5_000).catch(() => {});
   await bench.clock.advance(10);
   await bench.heartbeat();
   assert.is(bench.responses.length, 1);

@@ -8,7 +8,7 @@ function lineTo(forward: () => Promise<Uint8Array | null>): Peers {
   const readIndex = (): Promise<{ index: number; term: number }> => Promise.resolve({ index: 5, term: 2 });
   const unused = undefined as never;
   const peers = new Peers({ peers: [] } as never, unused, unused, unused);
-  peers["peers"].set(2, { forward, readIndex } as never);
+  peers["peers"].set(2, { forwarder: { forward }, readIndex } as never);
   return peers;
 }
 

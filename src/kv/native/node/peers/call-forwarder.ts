@@ -1,0 +1,108 @@
+import { type RaftForwardRes, type RaftHeader, RaftStatus, RaftV1Client } from "../../../gen/raft.ts";
+import { BULK_BYTES, timeoutOn } from "../../../platform/liveness/timeouts.ts";
+import { pingBeforeUpload } from "../../../platform/liveness/watched-link.ts";
+import type { Link } from "../../../platform/ports.ts";
+import { STAMP_LEVEL } from "../../../protocol/feature-level.ts";
+import { renewsLease } from "../../../protocol/procedures.ts";
+import { isWithoutProcedure, type OwnLinkParts } from "./member-link.ts";
+
+/**
+ * The most forwarded lease renewals in flight on the connection that carries votes. It is far below a server's limit on
+ * calls per connection, so that renewals cannot block votes.
+ */
+const CONTROL_RENEWALS_MAX = 256;
+
+/**
+ * Forwards clients' calls to one member, on a link of their own. They can exceed a server's limit on calls per
+ * connection, and may be waiting for an election, so votes must not queue behind them.
+ */
+export class CallForwarder {
+  private readonly parts: OwnLinkParts;
+  private readonly level: () => number | undefined;
+  private readonly link: Link;
+  private readonly client: RaftV1Client;
+  /** The number of forwarded calls in flight. */
+  private forwarded = 0;
+  /** The forwarded renewals in flight on the control link. */
+  private controlRenewals = 0;
+  private isClosing = false;
+  private readonly forwardAnswered = (res: RaftForwardRes): Uint8Array | null => {
+    this.endForward();
+    return res.status === RaftStatus.RAFT_OK && res.ok.leads ? res.ok.result : null;
+  };
+  private readonly forwardFailed = (error: unknown): never => {
+    this.endForward();
+    throw error;
+  };
+
+  /** @param level  returns the member's feature level, or undefined if it has not reported one yet */
+  constructor(parts: OwnLinkParts, level: () => number | undefined) {
+    this.parts = parts;
+    this.link = parts.network.link(parts.member.address, { onConnect: () => {}, onDisconnect: () => {} });
+    this.client = new RaftV1Client(this.link);
+    this.level = level;
+  }
+
+  /** Forwards a client's call. Resolves with the encoded result, or null if the peer does not lead and did nothing. */
+  forward(
+    proc: number,
+    args: Uint8Array,
+    timeoutMs: number,
+    rightsVersion: number = 0,
+    user: string = "",
+  ): Promise<Uint8Array | null> {
+    const header = this.header();
+    const overtakes =
+      renewsLease(proc) &&
+      this.link.unconfirmedBytes >= BULK_BYTES &&
+      this.controlRenewals < CONTROL_RENEWALS_MAX;
+    const client = overtakes ? this.parts.control.client : this.client;
+    pingBeforeUpload(this.link, args.length);
+    const options = timeoutOn(this.link, timeoutMs);
+    const withoutUser = (): Promise<RaftForwardRes> =>
+      rightsVersion === 0
+        ? client.forward({ header, proc, args }, options)
+        : client.forwardChecked({ header, proc, args, rightsVersion }, options);
+    // Send the user even if the peer has not reported its version yet, because the author would otherwise be lost.
+    const call =
+      user === "" || (this.level() ?? STAMP_LEVEL) < STAMP_LEVEL
+        ? withoutUser()
+        : client
+            .forwardAuthored({ header, proc, args, rightsVersion, user }, options)
+            .catch((error: unknown) => (isWithoutProcedure(error) ? withoutUser() : Promise.reject(error)));
+    if (overtakes) void this.countControlRenewal(call);
+    this.forwarded += 1;
+    return call.then(this.forwardAnswered, this.forwardFailed);
+  }
+
+  /** See `Peer.ping`. */
+  ping(): Promise<unknown> {
+    return this.client.version({ header: this.header() });
+  }
+
+  /** Closes the link. Calls in flight fail. */
+  close(): void {
+    this.link.close();
+  }
+
+  /** Closes the link as soon as no call is in flight. */
+  closeWhenIdle(): void {
+    this.isClosing = true;
+    if (this.forwarded === 0) this.link.close();
+  }
+
+  private async countControlRenewal(call: Promise<unknown>): Promise<void> {
+    this.controlRenewals += 1;
+    await Promise.allSettled([call]);
+    this.controlRenewals -= 1;
+  }
+
+  private endForward(): void {
+    this.forwarded -= 1;
+    if (this.isClosing && this.forwarded === 0) this.link.close();
+  }
+
+  private header(): RaftHeader {
+    return this.parts.membership.headerFor(this.parts.member.server);
+  }
+}
