@@ -5,16 +5,16 @@ import { LOG_ENTRY_MAX } from "../../gen/log.ts";
 import type { Clock } from "../../platform/ports.ts";
 import { STAMP_LEVEL, statusBelowLevel } from "../../protocol/feature-level.ts";
 import { type KvCall, renewsLease } from "../../protocol/procedures.ts";
-import { refusal, statusOfReply } from "../../protocol/refusal.ts";
+import { refusal } from "../../protocol/refusal.ts";
 import type { Log } from "../log/log.ts";
 import { commandArgs, encodeCommand, isStamped, stampCommand } from "../state/command.ts";
 import type { UnreadResult } from "../state/transactions.ts";
 import type { WriteResult } from "../state/writes.ts";
 import type { FeatureLevels } from "./feature-levels.ts";
+import { ForwardedWrites } from "./forwarded-writes.ts";
 import type { FollowerHealth } from "./health/follower-health.ts";
 import { leaderLacks, quorumLacks } from "./health/refusal-text.ts";
 import type { ServerHealth } from "./health/server-health.ts";
-import { IndexQueue } from "./index-queue.ts";
 import type { LogTime } from "./log-time.ts";
 import type { Peers } from "./peers/peers.ts";
 import {
@@ -36,13 +36,6 @@ export type { WriteAnswer };
 interface ProposedWrite {
   readonly index: LogIndex;
   readonly write: PendingWrite;
-}
-
-/** A write that has been forwarded to the current or a former leader. */
-interface Forward {
-  readonly number: number;
-  readonly write: PendingWrite;
-  readonly leader: ServerId;
 }
 
 export interface WriteQueueOptions {
@@ -86,15 +79,10 @@ export class WriteQueue {
   private readonly proposed = new ProposedWrites();
   /** Writes proposed in earlier terms that are unsafe to retry. Their outcome is known once their index is applied. */
   private undecided: ProposedWrite[] = [];
-  /** Calls to the leader whose answers are awaited. */
-  private readonly forwards = new IndexQueue<Forward>();
-  private nextForward = 1;
-  private forwardedBytes = 0;
+  private readonly forwarded: ForwardedWrites;
   /** Writes that are waiting for the cluster to reach the feature level that they need. */
   private readonly held = new Set<PendingWrite>();
   private heldBytes = 0;
-  /** The last known leader, which is kept to detect a leader change. */
-  private askedLeader: ServerId = 0;
   /**
    * The last entry whose write timed out, until it is applied, or 0 if there is none. Nothing is proposed meanwhile.
    * Retries could otherwise fill the log faster than slow disks take it, and no write would ever be in time again.
@@ -115,11 +103,16 @@ export class WriteQueue {
   constructor(options: WriteQueueOptions) {
     this.options = options;
     this.window = new ProposalWindow(options.clock);
+    this.forwarded = new ForwardedWrites({
+      peers: options.peers,
+      tryAgain: (write) => this.tryAgain(write),
+      tryAgainUncertain: (write) => this.tryAgainUncertain(write),
+    });
   }
 
   /** The number of writes that have not been answered yet. */
   get size(): number {
-    const inHand = this.waiting.length + this.held.size + this.forwards.size;
+    const inHand = this.waiting.length + this.held.size + this.forwarded.size;
     return inHand + this.proposed.size + this.undecided.length;
   }
 
@@ -152,7 +145,7 @@ export class WriteQueue {
   ): PromiseLike<Reply> {
     const { clock, requestTimeoutMs, waitingBytesLimit = WAITING_BYTES, wake } = this.options;
     if (this.stopped) return Promise.resolve(reply(refusal(KvStatus.KV_UNAVAILABLE)));
-    if (this.waitingBytes + this.forwardedBytes + this.heldBytes > waitingBytesLimit)
+    if (this.waitingBytes + this.forwarded.bytes + this.heldBytes > waitingBytesLimit)
       return Promise.resolve(reply(refusal(KvStatus.KV_BUSY)));
     const command = encodeCommand(procedure, argBytes, rightsVersion, this.hasStamps ? user : undefined);
     if (command.length > LOG_ENTRY_MAX)
@@ -183,7 +176,7 @@ export class WriteQueue {
   flush(): void {
     this.turn = null;
     const { raft } = this.options;
-    if (raft.leader !== 0 && raft.leader !== this.askedLeader) this.retryAtNewLeader(raft.leader);
+    if (raft.leader !== 0) this.forwarded.noteLeader(raft.leader);
     this.holdForFeatureLevel();
     if (this.waiting.length === 0) return;
     if (raft.role === "leader") this.proposeWaiting();
@@ -232,10 +225,7 @@ export class WriteQueue {
     this.expireOwn(nowMs < this.transferEndsMs ? nowMs - TRANSFER_WAIT_MS : nowMs);
     const expiredIndex = this.proposed.expire(nowMs, mayWait ? TRANSFER_WAIT_MS : 0);
     this.overdueIndex = Math.max(this.overdueIndex, expiredIndex);
-    for (const [, forward] of this.forwards) {
-      if (forward.leader === this.options.raft.leader && !this.stopped) continue;
-      if (forward.write.deadlineMs <= nowMs && this.endForward(forward)) giveUpUncertain(forward.write);
-    }
+    this.forwarded.expire(nowMs, this.stopped ? 0 : this.options.raft.leader);
   }
 
   private expireOwn(nowMs: number): void {
@@ -449,58 +439,10 @@ export class WriteQueue {
 
   private forwardWaiting(leader: ServerId): void {
     const nowMs = this.options.clock.nowMs();
-    for (const write of this.takeWaiting()) this.forward(write, leader, nowMs);
-  }
-
-  private forward(write: PendingWrite, leader: ServerId, nowMs: number): void {
-    const forward: Forward = { number: this.nextForward++, write, leader };
-    const { procedure, command, rightsVersion, user } = write;
-    this.forwards.set(forward.number, forward);
-    this.forwardedBytes += command.length;
-    // Give the forwarded call extra time, and let the leader enforce the deadline. Only the leader knows whether bulk
-    // replication is delaying the write.
-    const timeoutMs = Math.max(1, write.deadlineMs - nowMs) + TRANSFER_WAIT_MS;
-    this.options.peers
-      .forward(leader, procedure.proc, commandArgs(command), timeoutMs, rightsVersion, user)
-      .then(
-        (result) => {
-          if (this.endForward(forward)) this.forwarded(write, result);
-        },
-        () => {
-          if (this.endForward(forward)) this.unanswered(write);
-        },
-      );
-  }
-
-  private unanswered(write: PendingWrite): void {
-    if (!write.exactlyOnce) giveUpUncertain(write);
-    else this.tryAgainUncertain(write);
-  }
-
-  /** Handles the response to a forwarded write. `result` is null if the receiver did not lead, and so did nothing. */
-  private forwarded(write: PendingWrite, result: Uint8Array | null): void {
-    if (result === null) this.tryAgain(write);
-    else if (!write.uncertain || isDefiniteOutcome(write, statusOfReply(result))) answer(write, result);
-    else giveUp(write);
-  }
-
-  /** Stops tracking a forwarded write. Returns false if it has already timed out or been retried. */
-  private endForward(forward: Forward): boolean {
-    if (this.forwards.delete(forward.number) === undefined) return false;
-    this.forwardedBytes -= forward.write.command.length;
-    return true;
-  }
-
-  /**
-   * After a leader change, requeues the forwarded writes that are safe to retry, because the former leader may never
-   * respond.
-   */
-  private retryAtNewLeader(leader: ServerId): void {
-    this.askedLeader = leader;
-    for (const [, forward] of this.forwards) {
-      if (forward.leader === leader || !forward.write.exactlyOnce) continue;
-      this.endForward(forward);
-      this.tryAgainUncertain(forward.write);
+    for (const write of this.takeWaiting()) {
+      // Give the forwarded call extra time, and let the leader enforce the deadline. Only the leader knows whether bulk
+      // replication is delaying the write.
+      this.forwarded.send(write, leader, Math.max(1, write.deadlineMs - nowMs) + TRANSFER_WAIT_MS);
     }
   }
 

@@ -34,9 +34,9 @@ export const CLIENT_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "checklist 26: a write without session is sent to the next leader, too",
-    file: "src/kv/native/node/write-queue.ts",
-    find: "if (!write.exactlyOnce) giveUpUncertain(write);\n    else this.tryAgainUncertain(write);",
-    replace: "this.tryAgainUncertain(write);",
+    file: "src/kv/native/node/forwarded-writes.ts",
+    find: "if (!write.exactlyOnce) giveUpUncertain(write);\n    else this.parts.tryAgainUncertain(write);",
+    replace: "this.parts.tryAgainUncertain(write);",
   },
   {
     name: "checklist 26: a deposed leader proposes a write without session again",
