@@ -31,6 +31,7 @@ import type { StateMachine } from "../state/state-machine.ts";
 import type { Checkpointer } from "./background/checkpointer.ts";
 import type { Housekeeper } from "./background/housekeeper.ts";
 import type { ChangeWaiters } from "./change-waiters.ts";
+import { CommitSaver } from "./commit-saver.ts";
 import type { FeatureLevels } from "./feature-levels.ts";
 import type { FollowerHealth } from "./health/follower-health.ts";
 import type { Handover } from "./health/handover.ts";
@@ -105,8 +106,6 @@ const APPLY_SLICE_BYTES = 1 << 19;
  * can take a thousand times as long as a put.
  */
 const APPLY_SLICE_MS = 20;
-/** After this long without a commit, the commit index is saved by itself instead of with the next log record. */
-const IDLE_MS = 100;
 /** A leader's sweep waits up to this many ticks for the next heartbeat, so that both share one wake-up. */
 const SWEEP_SLACK_TICKS = SWEEP_TICKS - 1;
 /** The round trips in a leadership transfer: the last entries, the TimeoutNow request, and the vote. */
@@ -132,6 +131,7 @@ export class Node {
   private readonly outbox: Outbox;
   private readonly sender: EntrySender;
   private readonly pause: CompactionPause;
+  private readonly commitSaver: CommitSaver;
   private readonly responders = new Map<number, Responder>();
   private nextReplyTo = 1;
   private pumpIsDue = false;
@@ -142,8 +142,6 @@ export class Node {
   private ticks = 0;
   private appliedAtTick = 0;
   private isDeferring = false;
-  private isAwaitingIdle = false;
-  private savedCommitIndex = 0;
   private readonly ticker: Ticker;
   private seenRole: Role = "follower";
   private seenLeader: ServerId = 0;
@@ -159,6 +157,7 @@ export class Node {
       onFailure: (error) => this.fail(error),
     });
     this.pause = new CompactionPause({ ...parts, wake: () => this.wake() });
+    this.commitSaver = new CommitSaver({ ...parts, isStopped: () => this.isStopped });
     this.ticker = new Ticker(parts.clock, {
       tick: (isLate) => this.attempt(() => this.tick(isLate)),
       quietTicks: () => this.quietTicks(),
@@ -299,33 +298,13 @@ export class Node {
     this.isDeferring = this.mayDeferApplying();
     if (!this.isDeferring) this.apply();
     log.release(Math.min(ready.discardIndex, this.parts.machine.appliedIndex));
-    this.saveCommitWhenIdle();
+    this.commitSaver.saveWhenIdle();
     replicas.check();
     changes.check();
     checkpointer.consider(ready.discardIndex);
     snapshots.need(ready.snapshotFrom);
     this.noticeRole();
     this.ticker.plan();
-  }
-
-  /**
-   * Saves the commit index once writes have stopped. Otherwise a server that restarts without a quorum would not know
-   * that the last writes are committed.
-   */
-  private saveCommitWhenIdle(): void {
-    const { raft, log, clock } = this.parts;
-    const { commitIndex } = raft;
-    if (this.isAwaitingIdle || commitIndex === this.savedCommitIndex) return;
-    this.isAwaitingIdle = true;
-    clock.after(IDLE_MS, () => {
-      this.isAwaitingIdle = false;
-      if (this.isStopped) return;
-      const isWriting =
-        log.durableIndex < raft.lastIndex || (raft.leader !== 0 && commitIndex < log.lastIndex);
-      if (raft.commitIndex !== commitIndex || isWriting) return this.saveCommitWhenIdle();
-      this.savedCommitIndex = commitIndex;
-      log.saveCommitIndex(commitIndex);
-    });
   }
 
   private persisted(batchId: number): void {

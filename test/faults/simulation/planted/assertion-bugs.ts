@@ -34,7 +34,7 @@ const BUGS: readonly PlantedBug[] = [
   {
     name: "an idle server saves a commit index that is one too high",
     rule: "the log contains the commit index that it saves",
-    file: "src/kv/native/node/node.ts",
+    file: "src/kv/native/node/commit-saver.ts",
     find: "log.saveCommitIndex(commitIndex);",
     replace: "log.saveCommitIndex(commitIndex + 1);",
   },
