@@ -168,6 +168,8 @@ export class LeadershipWatch {
     if (this.reign !== undefined || leader === undefined || !this.isUnhindered(leader)) return;
     const { term } = leader.node.status;
     if (term <= this.handedOverTerm) return;
+    // A paused candidate may have pre-votes waiting, with which it enters a later term when it resumes.
+    if (running.some(({ isPaused, raft }) => isPaused && raft.role === "candidate")) return;
     if (nodes.every(({ status }) => status.term <= term))
       this.reign = { sinceMs: clock.nowMs, leader, term, nodes };
   }
