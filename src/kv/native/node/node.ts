@@ -21,6 +21,7 @@ import {
 import type { Raft } from "../../../raft/raft.ts";
 import type { Term } from "../../../raft/types.ts";
 import { Deadline } from "../../platform/deadline.ts";
+import { violated } from "../../platform/invariant.ts";
 import type { Clock } from "../../platform/ports.ts";
 import { sleep } from "../../platform/sleep.ts";
 import type { HealthCause } from "../../protocol/health.ts";
@@ -28,11 +29,12 @@ import { EntriesGoneError } from "../log/errors.ts";
 import type { Log } from "../log/log.ts";
 import type { MemberChanges } from "../members/changes.ts";
 import type { Membership } from "../members/membership.ts";
-import { APPLY_SLICE_BYTES, APPLY_SLICE_MS, COMMIT_SAVE_IDLE_MS, SWEEP_TICKS, TICK_MS } from "../policy.ts";
+import { APPLY_SLICE_BYTES, APPLY_SLICE_MS, SWEEP_TICKS, TICK_MS } from "../policy.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import type { Checkpointer } from "./background/checkpointer.ts";
 import type { Housekeeper } from "./background/housekeeper.ts";
 import type { ChangeWaiters } from "./change-waiters.ts";
+import { CommitSaver } from "./commit-saver.ts";
 import type { FeatureLevels } from "./feature-levels.ts";
 import type { FollowerHealth } from "./health/follower-health.ts";
 import type { Handover } from "./health/handover.ts";
@@ -125,6 +127,7 @@ export class Node {
   private readonly outbox: Outbox;
   private readonly sender: EntrySender;
   private readonly pause: CompactionPause;
+  private readonly commitSaver: CommitSaver;
   private readonly responders = new Map<number, Responder>();
   private nextReplyTo = 1;
   private pumpIsDue = false;
@@ -135,8 +138,6 @@ export class Node {
   private ticks = 0;
   private appliedAtTick = 0;
   private isDeferring = false;
-  private isAwaitingIdle = false;
-  private savedCommitIndex = 0;
   private readonly ticker: Ticker;
   private seenRole: Role = "follower";
   private seenLeader: ServerId = 0;
@@ -152,6 +153,7 @@ export class Node {
       onFailure: (error) => this.fail(error),
     });
     this.pause = new CompactionPause({ ...parts, wake: () => this.wake() });
+    this.commitSaver = new CommitSaver({ ...parts, isStopped: () => this.isStopped });
     this.ticker = new Ticker(parts.clock, {
       tick: (isLate) => this.attempt(() => this.tick(isLate)),
       quietTicks: () => this.quietTicks(),
@@ -290,33 +292,13 @@ export class Node {
     this.isDeferring = this.mayDeferApplying();
     if (!this.isDeferring) this.apply();
     log.release(Math.min(ready.discardIndex, this.parts.machine.appliedIndex));
-    this.saveCommitWhenIdle();
+    this.commitSaver.saveWhenIdle();
     replicas.check();
     changes.check();
     checkpointer.consider(ready.discardIndex);
     snapshots.need(ready.snapshotFrom);
     this.noticeRole();
     this.ticker.plan();
-  }
-
-  /**
-   * Saves the commit index once writes have stopped. Otherwise a server that restarts without a quorum would not know
-   * that the last writes are committed.
-   */
-  private saveCommitWhenIdle(): void {
-    const { raft, log, clock } = this.parts;
-    const { commitIndex } = raft;
-    if (this.isAwaitingIdle || commitIndex === this.savedCommitIndex) return;
-    this.isAwaitingIdle = true;
-    clock.after(COMMIT_SAVE_IDLE_MS, () => {
-      this.isAwaitingIdle = false;
-      if (this.isStopped) return;
-      const isWriting =
-        log.durableIndex < log.lastIndex || (raft.leader !== 0 && commitIndex < log.lastIndex);
-      if (raft.commitIndex !== commitIndex || isWriting) return this.saveCommitWhenIdle();
-      this.savedCommitIndex = commitIndex;
-      log.saveCommitIndex(commitIndex);
-    });
   }
 
   private persisted(batchId: number): void {
@@ -378,6 +360,11 @@ export class Node {
     const endMs = clock.nowMs() + APPLY_SLICE_MS;
     let hasTime = true;
     for (const run of runs) {
+      if (run.lastIndex > raft.commitIndex)
+        violated("only committed entries are applied", {
+          index: run.lastIndex,
+          commitIndex: raft.commitIndex,
+        });
       for (let index = run.firstIndex; index <= run.lastIndex && hasTime; index++) {
         const outcome = machine.apply(run, index);
         if (run.kindAt(index) === EntryKind.LEVEL) levels.requireKnown();
@@ -401,6 +388,7 @@ export class Node {
 
   /** Sends a request, or answers one. */
   private dispatch(message: OutgoingMessage): void {
+    if (message.kind === "appendResponse") this.assertDurable(message);
     switch (message.kind) {
       case "voteResponse":
       case "appendResponse":
@@ -413,6 +401,13 @@ export class Node {
       default:
         this.parts.peers.send(message);
     }
+  }
+
+  /** A response of an earlier term is exempt, because a later leader may have replaced its entries (`AppendResponse`). */
+  private assertDurable({ success, term, matchIndex }: AppendResponse): void {
+    const { raft, log } = this.parts;
+    if (success && term === raft.term && matchIndex > log.durableIndex)
+      violated("only durable entries are acknowledged", { matchIndex, durableIndex: log.durableIndex });
   }
 
   private noticeRole(): void {
