@@ -4,7 +4,7 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { type KvPutRes, KvStatus, KvV1Client, KvWhen } from "../../../src/kv/gen/kv.ts";
 import { RpcError } from "../../../src/oncrpc/errors.ts";
-import { failureOfClass } from "../../support/failure.ts";
+import { failureOf } from "../../support/failure.ts";
 import { loaderFlags } from "../../support/loader-flags.ts";
 import { type RealCluster, withServers } from "../../support/real-cluster.ts";
 import type { RealServer } from "../../support/real-server.ts";
@@ -53,7 +53,7 @@ test("a retry that is applied again gets no response, and leaves nothing wrong o
   withServers({ size: 1 }, async (cluster) => {
     await withBug(cluster, "retry", async ({ server, put }) => {
       assert.is((await put("key", 1)).result.status, KvStatus.KV_OK);
-      await failureOfClass(RpcError, put("key", 1));
+      assert.instance(await failureOf(put("key", 1)), RpcError);
       await requireExit(server, "the sequence of a session increases (sequence=1, lastSequence=1)");
     });
     await withBug(cluster, "none", async ({ put }) => {
@@ -66,7 +66,7 @@ test("an assertion that fails while a write is evaluated does not become KV_UNCE
   withServers({ size: 1 }, (cluster) =>
     withBug(cluster, "evaluation", async ({ server, put }) => {
       await put("trigger", 1);
-      await failureOfClass(RpcError, put("key", 2));
+      assert.instance(await failureOf(put("key", 2)), RpcError);
       await requireExit(server, "a rule of ageAt (number=7)");
     }),
   ));
