@@ -89,6 +89,7 @@ const FOLDERS: Readonly<Record<string, Readonly<Record<string, readonly string[]
     front: [...SHARED, "front/monitor", "front/fairness"],
     "front/http": [...SHARED, ...CLIENT, "front", "front/monitor", "front/fairness"],
     etcd: ["platform", ...PROTOCOL, "front", "front/monitor"],
+    native: ["platform/liveness"],
     "native/log": ["platform", "protocol"],
     "native/store/format": ["platform", "protocol", "record-format"],
     "native/store/index": ["platform", "protocol", "record-format", "native/store/format"],
@@ -138,7 +139,7 @@ const MAY_TOUCH_THE_WORLD: readonly string[] = [
   "src/kv/native/store/lmdb/process-limits.ts",
   "src/kv/client/client-world.ts",
   "src/kv/etcd/dial.ts",
-  "src/kv/platform/liveness/rpc-links.ts",
+  "src/kv/platform/process-clock.ts",
   "src/kv/platform/certs/directory.ts",
   "src/kv/platform/certs/validity.ts",
 ];
@@ -161,6 +162,10 @@ test("arrows between modules point one way: base, xdr ← oncrpc ← kv ← cli,
 /** Of `src/kv/native/store/index/arena.ts` it is `store/index`; of `src/kv/platform/ports.ts` and of generated files nothing. */
 const folderOf = (path: string): string => /^src\/\w+\/(?!gen\/)(.+)\//.exec(path)?.[1] ?? "";
 
+/** A `policy.ts` serves its own folder and all folders below it. */
+const isPolicyFor = (target: string, path: string): boolean =>
+  target.endsWith("/policy.ts") && path.startsWith(target.slice(0, -"policy.ts".length));
+
 test("a folder of a module imports only the folders on its list", () => {
   const wrong = SOURCES.filter(({ path }) => !path.endsWith("/index.ts")).flatMap((file) => {
     const folders = FOLDERS[moduleOf(file.path)];
@@ -169,6 +174,7 @@ test("a folder of a module imports only the folders on its list", () => {
     assert.ok(own === "" || own in folders, `${file.path}: FOLDERS does not have this folder`);
     return importsOf(file)
       .filter((target) => moduleOf(target) === moduleOf(file.path))
+      .filter((target) => !isPolicyFor(target, file.path))
       .filter((target) => !["", own, ...(folders[own] ?? [])].includes(folderOf(target)))
       .map((target) => `${file.path} imports ${target}`);
   });

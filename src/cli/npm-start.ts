@@ -9,6 +9,8 @@ import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { HAS_LOCK_SOCKETS } from "../base/os/lock-sockets.ts";
 import { KvV1Client } from "../kv/gen/kv.ts";
+import { processClock } from "../kv/platform/process-clock.ts";
+import { sleep } from "../kv/platform/sleep.ts";
 import { RpcClient, RpcError, tcpTransport } from "../oncrpc/index.ts";
 import { isEtcdInstalled, LOCAL_ETCD_PORTS, LOCAL_ETCD_URL, startLocalEtcd } from "./local-etcd.ts";
 import { sayLine } from "./operator-output.ts";
@@ -19,7 +21,7 @@ const PORTS = [9001, 9002, 9003] as const;
 const HTTP_PORT_STEP = 100;
 const BIN = join(dirname(fileURLToPath(import.meta.url)), "..", "..", "bin");
 const END_WITH_PARENT = new URL("./end-with-parent.js", import.meta.url).href;
-const POLL_MS = 50;
+const LEADER_POLL_MS = 50;
 const PARENT_POLL_MS = 1_000;
 
 interface Server {
@@ -97,7 +99,7 @@ async function formed(servers: readonly Server[]): Promise<boolean> {
   while (servers.every((server) => server.process.exitCode === null && server.process.signalCode === null)) {
     const leaders = await Promise.all(servers.map((server) => askForLeader(server.port)));
     if (leaders[0] !== 0 && leaders.every((leader) => leader === leaders[0])) return true;
-    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+    await sleep(processClock, LEADER_POLL_MS);
   }
   return false;
 }

@@ -1,5 +1,5 @@
 import { RAFT_HELLO, RAFT_VERSION } from "../../src/kv/gen/raft.ts";
-import { TICK_MS } from "../../src/kv/native/node/ticker.ts";
+import { TICK_MS } from "../../src/kv/native/policy.ts";
 import type { MemberNode } from "../../src/kv/native/process/member.ts";
 import { SYNC_WAIT_TIMEOUTS } from "../../src/raft/config.ts";
 import { majorityOf } from "../../src/raft/quorum.ts";
@@ -168,6 +168,8 @@ export class LeadershipWatch {
     if (this.reign !== undefined || leader === undefined || !this.isUnhindered(leader)) return;
     const { term } = leader.node.status;
     if (term <= this.handedOverTerm) return;
+    // A paused candidate may have pre-votes waiting, with which it enters a later term when it resumes.
+    if (running.some(({ isPaused, raft }) => isPaused && raft.role === "candidate")) return;
     if (nodes.every(({ status }) => status.term <= term))
       this.reign = { sinceMs: clock.nowMs, leader, term, nodes };
   }
@@ -248,9 +250,9 @@ function lacksSpace({ log, node }: SimulatedServer): boolean {
   return log.full || node["memory"].isExhausted;
 }
 
-function isWell({ isLeaving, diskDelayMs, logDisk, log }: SimulatedServer): boolean {
+function isWell({ isLeaving, diskDelayMs, logDisk, volumeBytes, log }: SimulatedServer): boolean {
   const isQuick = diskDelayMs <= QUICK_MS && log.lastIndex - log.durableIndex <= BACKLOG_MAX;
-  return !isLeaving && isQuick && logDisk.capacityBytes === Number.POSITIVE_INFINITY;
+  return !isLeaving && isQuick && Math.min(logDisk.capacityBytes, volumeBytes) === Number.POSITIVE_INFINITY;
 }
 
 function isSame<T>(some: readonly T[], others: readonly T[]): boolean {

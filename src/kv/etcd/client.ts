@@ -1,13 +1,15 @@
 import type { Done__Output, Header__Output } from "../gen/etcd.ts";
 import { KvStatus } from "../gen/kv.ts";
-import { orTimeout } from "../platform/or-timeout.ts";
+import { Deadline } from "../platform/deadline.ts";
 import type { Clock } from "../platform/ports.ts";
+import { sleep } from "../platform/sleep.ts";
 import { ClusterPin } from "./cluster-pin.ts";
 import type { Envelope, EtcdConnection } from "./connection.ts";
 import type { EtcdTls } from "./dial.ts";
 import { type EndpointOptions, EtcdEndpoint, type EtcdUser } from "./endpoint.ts";
 import { EtcdError, hasCode, PROXY_CANNOT_RENEW, Refused, timedOut } from "./errors.ts";
-import { EtcdCall, sleep } from "./etcd-call.ts";
+import { EtcdCall } from "./etcd-call.ts";
+import { PING_AFTER_SHARE, PROXY_PERIOD_MS, ROUND_PAUSE_MS } from "./policy.ts";
 import type { Method } from "./protocol.ts";
 import { RequestMeter } from "./request-meter.ts";
 
@@ -41,15 +43,6 @@ export type RequestKind =
   | "once";
 
 export type Attempt<T> = (connection: EtcdConnection, envelope: Envelope, timeoutMs: number) => Promise<T>;
-
-const ROUND_PAUSE_MS = 100;
-/**
- * Behind a proxy, the interval after which the gateway assumes that etcd may have been restored (see `period`). It
- * takes longer than this to stop, restore and restart etcd.
- */
-const PROXY_PERIOD_MS = 250;
-/** A member is pinged whenever a request has taken this share of the request timeout, and gets as long to respond. */
-const PATIENCE_SHARE = 1 / 6;
 
 /** A client for the whole etcd cluster. It fails over between members, and logs in when etcd requires it. */
 export class EtcdClient {
@@ -218,7 +211,7 @@ export class EtcdClient {
   }
 
   private patienceMs({ roundTripMs }: EtcdEndpoint): number {
-    return this.timeoutMs * PATIENCE_SHARE + 4 * roundTripMs;
+    return this.timeoutMs * PING_AFTER_SHARE + 4 * roundTripMs;
   }
 
   private examine(endpoint: EtcdEndpoint, connection: EtcdConnection): Promise<void> {
@@ -232,11 +225,7 @@ export class EtcdClient {
   private async prepare(call: EtcdCall, endpoint: EtcdEndpoint, check: Promise<void>): Promise<void> {
     const timeoutMs = Math.min(call.leftMs, 2 * this.patienceMs(endpoint));
     try {
-      const isDone = await orTimeout(
-        this.clock,
-        timeoutMs,
-        check.then(() => true),
-      );
+      const isDone = await new Deadline(this.clock, timeoutMs).race(check.then(() => true));
       if (!isDone) throw timedOut(endpoint.url);
     } catch (error) {
       throw hasCode(error, "NO_ANSWER") ? notSent(error) : error;

@@ -1,10 +1,11 @@
 import { KvStatus } from "../gen/kv.ts";
-import { orTimeout } from "../platform/or-timeout.ts";
+import { Deadline } from "../platform/deadline.ts";
 import type { Clock } from "../platform/ports.ts";
 import { belongsTo, type ClusterIdentity, firstCluster, replacementOf } from "./cluster-choice.ts";
 import type { EtcdConnection } from "./connection.ts";
 import type { EtcdEndpoint, MemberReport } from "./endpoint.ts";
 import { EtcdError, strayText, timedOut } from "./errors.ts";
+import { SURVEY_MS } from "./policy.ts";
 import { EtcdTimeline } from "./timeline.ts";
 
 /** The result of probing all endpoints. */
@@ -15,9 +16,6 @@ export interface Survey {
   readonly strays: readonly EtcdEndpoint[];
   readonly failures: readonly EtcdError[];
 }
-
-/** How long a survey waits for a member, in addition to a few round trips. */
-const SURVEY_MS = 500;
 
 /** Ties the gateway to one etcd cluster. A connection carries requests only after its member has been verified. */
 export class ClusterPin {
@@ -67,7 +65,7 @@ export class ClusterPin {
       [...this.endpoints, ...unlisted].map(async (endpoint) => {
         try {
           const timeoutMs = SURVEY_MS + 4 * endpoint.roundTripMs;
-          const report = await orTimeout(this.clock, timeoutMs, endpoint.probe(endpoint.control));
+          const report = await new Deadline(this.clock, timeoutMs).race(endpoint.probe(endpoint.control));
           if (report === undefined) failures.push(timedOut(endpoint.url));
           else responses.set(endpoint, report);
         } catch (error) {

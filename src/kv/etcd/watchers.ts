@@ -1,33 +1,22 @@
-import {
-  KV_WAIT_MAX_MS,
-  KV_WATCH_NO_LOCKS,
-  KV_WATCH_PREVIOUS,
-  KvStatus,
-  type KvWatchArgs,
-} from "../gen/kv.ts";
+import { KV_WATCH_NO_LOCKS, KV_WATCH_PREVIOUS, KvStatus, type KvWatchArgs } from "../gen/kv.ts";
+import { Deadline } from "../platform/deadline.ts";
 import type { KvContext } from "../protocol/handlers.ts";
 import { PROCEDURES } from "../protocol/procedures.ts";
 import { refusal } from "../protocol/refusal.ts";
 import { clusterOf, okWith, type ResultOf } from "./answer.ts";
 import { ChangeFeed } from "./change-feed.ts";
 import { hasCode, Refused } from "./errors.ts";
-import { type EtcdCall, withTimeoutSignal } from "./etcd-call.ts";
+import type { EtcdCall } from "./etcd-call.ts";
 import { EtcdHistory } from "./history.ts";
 import { InterruptedWatches } from "./interrupted-watches.ts";
 import { PROGRESS_KEY } from "./keys.ts";
+import { FEED_IDLE_MS, HIDDEN_AFTER_MS } from "./policy.ts";
 import { TXN } from "./protocol.ts";
 import { EtcdReader } from "./reader.ts";
 import type { EtcdRevision, WatchParts } from "./revisions.ts";
 import type { Waits } from "./waits.ts";
 import { WatchAnswer } from "./watch-answer.ts";
 
-/** A change feed ends after being unused for this long. No call waits that long. */
-const IDLE_MS = 2 * KV_WAIT_MAX_MS;
-/**
- * How long a watch waits for a revision that etcd has reached, before it suspects that a namespacing gRPC proxy has
- * filtered it out.
- */
-const HIDDEN_AFTER_MS = 500;
 const RESTORED = "etcd was restored or replaced; read the keys again";
 const BEHIND = "timed out waiting for changes from etcd; retry, or try another gateway";
 
@@ -91,8 +80,8 @@ export class EtcdWatchers {
         const { next: first } = answer;
         const read = (late: AbortSignal): Promise<void> =>
           this.ensureProgress(feed.after, this.history.read(answer, feed, wantsPrevious(args), late));
-        await call.pauseDeadline(() =>
-          withTimeoutSignal(clock, call.leftMs + endMs - clock.nowMs(), read, signal),
+        await call.pauseFor(() =>
+          new Deadline(clock, call.leftMs + endMs - clock.nowMs(), signal).withSignal(read),
         );
         if (answer.next === first && !answer.isFull) throw new Refused(KvStatus.KV_UNAVAILABLE, BEHIND);
         if (answer.next <= feed.after) return;
@@ -115,7 +104,7 @@ export class EtcdWatchers {
     this.history.sweep();
     for (const [withPrevious, { feed, usedMs }] of this.feeds) {
       feed.check(present);
-      if (this.parts.etcd.clock.nowMs() - usedMs < IDLE_MS) continue;
+      if (this.parts.etcd.clock.nowMs() - usedMs < FEED_IDLE_MS) continue;
       feed.end(new Refused(KvStatus.KV_UNAVAILABLE, BEHIND));
       this.feeds.delete(withPrevious);
     }
@@ -179,7 +168,7 @@ export class EtcdWatchers {
     const cleanUps = [feed.listen({ spans: args.spans, onRevision }, wake), clock.after(waitMs, wake)];
     signal.addEventListener("abort", wake);
     try {
-      if (feed.failure === undefined && !signal.aborted) await call.pauseDeadline(() => woken);
+      if (feed.failure === undefined && !signal.aborted) await call.pauseFor(() => woken);
       if (!answer.hasNews && !signal.aborted) await this.confirmSilence(call, feed);
       answer.skipThrough(feed.through);
     } finally {

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename, join, relative } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import { decodeHeader, encodeHeader, HEADER_BYTES } from "../../../src/kv/native/snapshot-file/header.ts";
+import { decodeHeader, encodeHeader, HEADER_BYTES } from "../../../src/kv/snapshot-file/header.ts";
 import { type LocalServer, withLocalServer } from "../../support/local-server.ts";
 import { runKvClient } from "../../support/run-kv-client.ts";
 import { scratchDirectory } from "../../support/scratch-directory.ts";

@@ -11,9 +11,9 @@ import type { TimeoutExtender } from "../../../oncrpc/client/pending-calls.ts";
 import { RpcCancelledError, RpcTimeoutError } from "../../../oncrpc/errors.ts";
 import type { Procedure } from "../../../oncrpc/procedure.ts";
 import { KV_SESSION_MIN_MS, KvStatus } from "../../gen/kv.ts";
+import { Deadline } from "../../platform/deadline.ts";
 import { isDenial } from "../../platform/liveness/failure-reason.ts";
 import { networkMs } from "../../platform/liveness/timeouts.ts";
-import { orTimeout } from "../../platform/or-timeout.ts";
 import { HISTORY_COMPACTED } from "../../protocol/refusal.ts";
 import type { ServerLink } from "../client-world.ts";
 import {
@@ -23,10 +23,10 @@ import {
   KvUnavailableError,
   type KvUncertainError,
 } from "../errors.ts";
+import { CLUSTER_ID_TIMEOUT_MS, FIRST_TRY_SHARE, QUEUE_SHARE, ROUND_BACKOFF } from "../policy.ts";
 import { Attempt } from "./attempt.ts";
 import { CallFailures } from "./call-failures.ts";
 import { payloadBytes } from "./call-payload.ts";
-import { QUEUE_SHARE } from "./call-queue.ts";
 import type { DeliveryLimits } from "./delivery-limits.ts";
 import type { Endpoint } from "./endpoint.ts";
 import { missingRight } from "./missing-right.ts";
@@ -54,17 +54,6 @@ export interface StatusResult {
 }
 
 /**
- * The backoff after a call has failed on every server. It is sized for an election, which takes a
- * few tenths of a second.
- */
-const ROUND_BACKOFF = { minMs: 25, maxMs: 400 };
-
-/** The share of the timeout that the first attempt may wait, so that even a short call can try a second server. */
-const FIRST_TRY_SHARE = 0.7;
-/** The timeout for the request that checks the cluster id. Calls with different deadlines share it. */
-const VERIFY_TIMEOUT_MS = 60_000;
-
-/**
  * One call, including its retries.
  *
  * The call goes to the preferred server. If that server is unreachable, makes no progress or is unavailable, the call
@@ -90,7 +79,7 @@ export class Delivery implements TimeoutExtender {
   private noMajorityMs = 0;
   /** The time that failed attempts spent in long polls. It does not count towards the timeout. */
   private waitedMs = 0;
-  /** The largest download of any attempt, and the time spent waiting for DNS. A `FlexibleDeadline` allows for both. */
+  /** The largest download of any attempt, and the time spent waiting for DNS. A `DeadlineExtension` allows for both. */
   private downloadedBytes = 0;
   private lookupMs = 0;
   private wasMayBeApplied = false;
@@ -215,7 +204,7 @@ export class Delivery implements TimeoutExtender {
    */
   private async waitForSurvey(survey: Promise<void>): Promise<void> {
     const { world } = this.servers;
-    await orTimeout(world, this.remainingMs() / 2, survey, this.limits.signal);
+    await new Deadline(world, this.remainingMs() / 2, this.limits.signal).race(survey);
     this.endpoint = this.servers.preferred;
     this.attemptStartedMs = world.nowMs();
   }
@@ -272,9 +261,9 @@ export class Delivery implements TimeoutExtender {
     const { signal } = this.limits;
     if (signal?.aborted) throw abortedError("KV_STATUS", signal, false);
     // The request for the cluster id gets no abort signal, because other calls may share it.
-    const response = endpoint.requestClusterId({ timeoutMs: VERIFY_TIMEOUT_MS });
+    const response = endpoint.requestClusterId({ timeoutMs: CLUSTER_ID_TIMEOUT_MS });
     const timeoutMs = this.idleLimitMs();
-    const cluster = await orTimeout(this.servers.world, timeoutMs, response, signal);
+    const cluster = await new Deadline(this.servers.world, timeoutMs, signal).race(response);
     if (cluster === undefined) {
       if (signal?.aborted) throw abortedError("KV_STATUS", signal, false);
       throw new RpcTimeoutError(`KV_STATUS: no reply from ${endpoint.address}`, timeoutMs, false);

@@ -1,5 +1,6 @@
 import { Buffer } from "node:buffer";
 import { onAbort } from "../../../oncrpc/client/abort-watch.ts";
+import { Deadline } from "../../platform/deadline.ts";
 import type { KeySpan } from "../../protocol/procedures.ts";
 import { ArgumentError } from "../arguments/argument-error.ts";
 import type { KvCallOptions, KvRangeOptions } from "../arguments/call-options.ts";
@@ -12,8 +13,8 @@ import { hasCode } from "../calls/try-failure.ts";
 import { KvCancelledError, KvUnavailableError } from "../errors.ts";
 import type { KvPair } from "../keys/results.ts";
 import type { KvTypedChange, Scope } from "../keys/scope.ts";
+import { WATCH_WAIT_MS } from "../policy.ts";
 import { leavable } from "../watches/leavable.ts";
-import { WAIT_MS } from "../watches/watch.ts";
 import { CacheFeed } from "./cache-feed.ts";
 import { type CachedChange, fromCached } from "./cached-pairs.ts";
 import { ChangeBacklog } from "./change-backlog.ts";
@@ -139,20 +140,20 @@ export class KvCache<Value = Buffer> {
   async waitFor(revision: number, options: KvCallOptions = {}): Promise<void> {
     const { world } = this.store.core;
     const { signal, timeoutMs = Number.POSITIVE_INFINITY } = limitsOf(CALL_OPTIONS.check(options));
-    const endMs = world.nowMs() + timeoutMs;
+    const deadline = new Deadline(world, timeoutMs);
     checkedInteger("revision", revision);
     for (;;) {
       this.stop.signal.throwIfAborted();
       if (this.revision >= revision) return;
       throwIfAborted({ signal });
-      const leftMs = endMs - world.nowMs();
+      const { leftMs } = deadline;
       if (leftMs <= 0)
         throw new KvUnavailableError(
           `the cache did not reach revision ${revision} within ${timeoutMs} ms`,
           [],
         );
       if (!this.isHurrying) this.hurry().catch((error: unknown) => this.end(error));
-      await this.waits.wait(Math.min(leftMs, WAIT_MS), signal);
+      await this.waits.wait(Math.min(leftMs, WATCH_WAIT_MS), signal);
     }
   }
 
@@ -214,7 +215,7 @@ export class KvCache<Value = Buffer> {
       throwIfAborted({ signal });
       const batch = backlog.take();
       if (batch === undefined) {
-        await this.waits.wait(WAIT_MS, signal);
+        await this.waits.wait(WATCH_WAIT_MS, signal);
         continue;
       }
       const changes = [...batch.changes.values()].map(({ kind, pair }) =>

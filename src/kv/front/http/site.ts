@@ -1,17 +1,17 @@
 import type { X509Certificate } from "node:crypto";
+import { Deadline } from "../../platform/deadline.ts";
 import type { Clock } from "../../platform/ports.ts";
 import { ClusterWatch } from "../monitor/cluster-watch.ts";
 import { expose } from "../monitor/exposition.ts";
 import type { Monitor } from "../monitor/monitor.ts";
 import { pageData } from "../monitor/page-data.ts";
+import { READY_WITHIN_MS } from "../policy.ts";
 import { assetAt } from "./assets.ts";
 import { Problem } from "./problem.ts";
 import { plain, type Reply, writeReply } from "./reply.ts";
 import type { HttpRequest } from "./request.ts";
 import { type HttpOptions, HttpServer, type HttpSite } from "./server.ts";
 
-/** The readiness probe fails if a read takes longer than this. */
-const READY_WITHIN_MS = 1_000;
 const OPEN_METRICS = "application/openmetrics-text";
 const NO_API = "the HTTP API is disabled; start the server with --http-data";
 
@@ -129,11 +129,10 @@ export class Site implements HttpSite {
   }
 
   /** Returns why the server is not ready, or undefined if its disk responds and a linearizable read succeeds. */
-  private problem(): Promise<string | undefined> {
-    return new Promise((resolve, reject) => {
-      const late = `a read did not complete within ${READY_WITHIN_MS} ms; check that a majority of the servers is running, and that this server's disk is not full`;
-      const cancel = this.clock.after(READY_WITHIN_MS, () => resolve(late));
-      this.monitor!.read().then(resolve, reject).finally(cancel);
-    });
+  private async problem(): Promise<string | undefined> {
+    const read = this.monitor!.read().then((problem) => ({ problem }));
+    const outcome = await new Deadline(this.clock, READY_WITHIN_MS).race(read);
+    if (outcome !== undefined) return outcome.problem;
+    return `a read did not complete within ${READY_WITHIN_MS} ms; check that a majority of the servers is running, and that this server's disk is not full`;
   }
 }

@@ -1,8 +1,10 @@
 import type { IncomingHttpHeaders } from "node:http";
 import { changeJson } from "../../client/keys/json-views.ts";
-import { type KvBatch, type KvWatchOptions, WAIT_MS } from "../../client/watches/watch.ts";
+import { WATCH_WAIT_MS } from "../../client/policy.ts";
+import type { KvBatch, KvWatchOptions } from "../../client/watches/watch.ts";
 import { KV_WAIT_MAX_MS } from "../../gen/kv.ts";
-import { orTimeout } from "../../platform/or-timeout.ts";
+import { Deadline } from "../../platform/deadline.ts";
+import { DEFAULT_POLL_WAIT_MS } from "../policy.ts";
 import { realClock } from "../real-ports.ts";
 import { Problem, problemOf } from "./problem.ts";
 import { encodedReply, type Reply } from "./reply.ts";
@@ -17,7 +19,6 @@ export const WATCH_ROUTES: readonly Route[] = [
   { method: "GET", path: "events", parameters: [...WATCHED, "state"], lane: "watches", answer: stream },
 ];
 
-const DEFAULT_WAIT_MS = 30_000;
 const SHORTEST_WAIT_MS = 64;
 const RETRY = "retry: 1000\n";
 
@@ -44,7 +45,7 @@ async function firstPage<Encoded extends object>(
 ): Promise<Encoded> {
   const first = reader.next();
   // Time out only if the watch is not established. An established watch is merely queued for CPU time or memory.
-  if ((await orTimeout(realClock, timeoutMs, first)) === undefined && !reader.isEstablished)
+  if ((await new Deadline(realClock, timeoutMs).race(first)) === undefined && !reader.isEstablished)
     throw new Problem("UNAVAILABLE", "this server cannot serve watches at the moment; try another server");
   return first;
 }
@@ -52,7 +53,10 @@ async function firstPage<Encoded extends object>(
 /** Serves a long poll. It responds with the first page of changes, or with no changes when the wait expires. */
 async function poll(request: ApiRequest): Promise<Reply> {
   const { query } = request;
-  const endMs = realClock.nowMs() + (query.integer("waitMs", 0, KV_WAIT_MAX_MS) ?? DEFAULT_WAIT_MS);
+  const deadline = new Deadline(
+    realClock,
+    query.integer("waitMs", 0, KV_WAIT_MAX_MS) ?? DEFAULT_POLL_WAIT_MS,
+  );
   const hasValues = query.flag("values", true);
   const reader = new WatchReader(request, await watchOptions(request), (batches) => {
     const changes = batches.flatMap((batch) => changesJson(batch, hasValues));
@@ -64,11 +68,7 @@ async function poll(request: ApiRequest): Promise<Reply> {
   });
   let page = await firstPage(reader, request.timeoutMs);
   while (!page.hasChanges) {
-    const next = await orTimeout(
-      realClock,
-      endMs - realClock.nowMs(),
-      reader.next(() => storeWaitMs(endMs)),
-    );
+    const next = await deadline.race(reader.next(() => storeWaitMs(deadline)));
     if (next === undefined) break;
     page = next;
   }
@@ -80,9 +80,9 @@ async function poll(request: ApiRequest): Promise<Reply> {
  * waits get shorter towards the end of the poll, so that it returns a recent position. They are powers of two, because
  * only polls with equal waits share a call.
  */
-function storeWaitMs(endMs: number): number {
-  const remainingMs = Math.max(endMs - realClock.nowMs() - SHORTEST_WAIT_MS, SHORTEST_WAIT_MS);
-  return Math.min(WAIT_MS, 2 ** Math.floor(Math.log2(remainingMs)));
+function storeWaitMs({ leftMs }: Deadline): number {
+  const remainingMs = Math.max(leftMs - SHORTEST_WAIT_MS, SHORTEST_WAIT_MS);
+  return Math.min(WATCH_WAIT_MS, 2 ** Math.floor(Math.log2(remainingMs)));
 }
 
 /** Server-sent events: one for each revision, whose id is the position after it. */

@@ -3,13 +3,15 @@ import type { Raft } from "../../../raft/index.ts";
 import { decodeXdr, encodeXdr } from "../../../xdr/index.ts";
 import { KvStatus } from "../../gen/kv.ts";
 import type { Clock } from "../../platform/ports.ts";
+import { sleep } from "../../platform/sleep.ts";
 import { refusal } from "../../protocol/refusal.ts";
-import type { LeaderLine } from "../node/peers/leader-line.ts";
+import type { Peers } from "../node/peers/peers.ts";
+import { FORWARD_SLACK_MS, LEADER_RETRY_MS } from "../policy.ts";
 import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
 
 export interface ForwardingParts {
   readonly raft: Pick<Raft, "role" | "leader">;
-  readonly line: Pick<LeaderLine, "forward">;
+  readonly peers: Pick<Peers, "forward">;
 }
 
 export interface LeaderQuestionParts extends ForwardingParts, AnswerHeaderParts {
@@ -18,11 +20,6 @@ export interface LeaderQuestionParts extends ForwardingParts, AnswerHeaderParts 
   /** The longest time that a client waits for a response. */
   readonly requestTimeoutMs: number;
 }
-
-/** The pause between two attempts to reach the leader. */
-const RETRY_MS = 20;
-/** Added to the timeout of a forwarded call, so that the leader reports a timeout before this server gives up. */
-const FORWARD_SLACK_MS = 200;
 
 /**
  * Runs a request that only the leader can answer: locally if this server leads, and otherwise by forwarding it. Retries
@@ -48,9 +45,7 @@ export async function askLeader<Args, Res extends { readonly result: { readonly 
         ? await answer(deadlineMs)
         : await forwardToLeader(parts, procedure, args, leftMs + FORWARD_SLACK_MS);
     if (res !== null) return res;
-    await new Promise<void>((resolve) => {
-      clock.after(RETRY_MS, resolve);
-    });
+    await sleep(clock, LEADER_RETRY_MS);
   } while (clock.nowMs() < deadlineMs);
   const result = refusal(wasAsked ? otherwise : KvStatus.KV_UNAVAILABLE);
   return { header: answerHeader(parts), result } as unknown as Res;
@@ -58,12 +53,12 @@ export async function askLeader<Args, Res extends { readonly result: { readonly 
 
 /** Forwards a call to the leader. Returns null if that server is no longer the leader or does not respond. */
 export async function forwardToLeader<Args, Res>(
-  { raft, line }: ForwardingParts,
+  { raft, peers }: ForwardingParts,
   { proc, args: argsCodec, result }: Procedure<Args, Res>,
   args: Args,
   timeoutMs: number,
 ): Promise<Res | null> {
-  const bytes = await line
+  const bytes = await peers
     .forward(raft.leader, proc, encodeXdr(argsCodec, args), timeoutMs)
     .catch(() => null);
   return bytes === null ? null : decodeXdr(result, bytes);

@@ -18,7 +18,10 @@ import {
   RaftStanding,
   RaftStatus,
 } from "../../gen/raft.ts";
+import { Deadline } from "../../platform/deadline.ts";
 import type { Clock } from "../../platform/ports.ts";
+import { sleep } from "../../platform/sleep.ts";
+import { LAG_WAIT_MS, PROMOTION_WAIT_MS, READMISSION_WAIT_MS } from "../policy.ts";
 import { CatchUp } from "./catch-up.ts";
 import { decodeConfiguration, encodeConfiguration, memberOf, withChangedMember } from "./cluster.ts";
 import type { Membership, Refusal } from "./membership.ts";
@@ -59,14 +62,8 @@ export interface MemberChangesParts {
   readonly electionTimeoutMs: number;
 }
 
-/** How long a promotion waits for the learner to catch up. After that the learner becomes a voter later. */
-const PROMOTION_WAIT_MS = 1_000;
-/** How long a change waits for the voters that it depends on to store an entry that is newer than the request. */
-const LAG_WAIT_MS = 2_000;
-/** How long the leader works on a readmission request before the caller has to retry. */
-const READMISSION_WAIT_MS = 2_000;
 /** How often the result of a step is checked. */
-const POLL_MS = 10;
+const STEP_POLL_MS = 10;
 
 /**
  * Carries out membership changes on the leader, one at a time, each as a log entry. Joining servers are promoted to
@@ -130,8 +127,8 @@ export class MemberChanges {
    */
   async readmit(args: RaftReadmitArgs): Promise<RaftReadmitOk | Refusal | null> {
     const { raft, membership, clock } = this.parts;
-    const deadlineMs = clock.nowMs() + READMISSION_WAIT_MS;
-    while (raft.role === "leader" && !this.isStopped && clock.nowMs() < deadlineMs) {
+    const deadline = new Deadline(clock, READMISSION_WAIT_MS);
+    while (raft.role === "leader" && !this.isStopped && !deadline.hasPassed) {
       const placed = raft.configuration;
       const configuration = decodeConfiguration(placed.data);
       const seat = memberOf(configuration, args.server);
@@ -212,13 +209,13 @@ export class MemberChanges {
       );
     }
     const freshIndex = raft.status().lastIndex + 1;
-    const deadlineMs = clock.nowMs() + LAG_WAIT_MS;
+    const deadline = new Deadline(clock, LAG_WAIT_MS);
     for (;;) {
       const danger = dangerOfReadmitting(server, this.situationIn(configuration, freshIndex));
       if (danger === null) return null;
       const dangerIgnoringLag = dangerOfReadmitting(server, this.situationIn(configuration, 0));
       if (dangerIgnoringLag !== null) return notNow(dangerIgnoringLag);
-      if (raft.role !== "leader" || this.isStopped || clock.nowMs() >= deadlineMs) return notNow(danger);
+      if (raft.role !== "leader" || this.isStopped || deadline.hasPassed) return notNow(danger);
       await this.probeDisks(freshIndex);
     }
   }
@@ -311,9 +308,7 @@ export class MemberChanges {
   }
 
   private pause(): Promise<void> {
-    return new Promise((resolve) => {
-      this.parts.clock.after(POLL_MS, resolve);
-    });
+    return sleep(this.parts.clock, STEP_POLL_MS);
   }
 }
 

@@ -20,16 +20,21 @@ import {
 } from "../../../raft/index.ts";
 import type { Raft } from "../../../raft/raft.ts";
 import type { Term } from "../../../raft/types.ts";
+import { Deadline } from "../../platform/deadline.ts";
+import { violated } from "../../platform/invariant.ts";
 import type { Clock } from "../../platform/ports.ts";
+import { sleep } from "../../platform/sleep.ts";
 import type { HealthCause } from "../../protocol/health.ts";
 import { EntriesGoneError } from "../log/errors.ts";
 import type { Log } from "../log/log.ts";
 import type { MemberChanges } from "../members/changes.ts";
 import type { Membership } from "../members/membership.ts";
+import { APPLY_SLICE_BYTES, APPLY_SLICE_MS, SWEEP_TICKS, TICK_MS } from "../policy.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import type { Checkpointer } from "./background/checkpointer.ts";
 import type { Housekeeper } from "./background/housekeeper.ts";
 import type { ChangeWaiters } from "./change-waiters.ts";
+import { CommitSaver } from "./commit-saver.ts";
 import type { FeatureLevels } from "./feature-levels.ts";
 import type { FollowerHealth } from "./health/follower-health.ts";
 import type { Handover } from "./health/handover.ts";
@@ -46,7 +51,7 @@ import { CompactionPause } from "./space/compaction-pause.ts";
 import type { DiskReserve } from "./space/disk-reserve.ts";
 import type { DiskRoom } from "./space/disk-room.ts";
 import type { Stamper } from "./stamper.ts";
-import { SWEEP_TICKS, TICK_MS, Ticker } from "./ticker.ts";
+import { Ticker } from "./ticker.ts";
 import type { WriteQueue } from "./write-queue.ts";
 
 /** Events to report to the operator. */
@@ -97,15 +102,6 @@ export interface NodeParts {
   readonly events: NodeEvents;
 }
 
-/** How many bytes of log are applied before yielding to other work. A few thousand small writes take 10 ms. */
-const APPLY_SLICE_BYTES = 1 << 19;
-/**
- * The time limit for applying entries in one turn of the event loop. A size limit is not enough, because a small entry
- * can take a thousand times as long as a put.
- */
-const APPLY_SLICE_MS = 20;
-/** After this long without a commit, the commit index is saved by itself instead of with the next log record. */
-const IDLE_MS = 100;
 /** A leader's sweep waits up to this many ticks for the next heartbeat, so that both share one wake-up. */
 const SWEEP_SLACK_TICKS = SWEEP_TICKS - 1;
 /** The round trips in a leadership transfer: the last entries, the TimeoutNow request, and the vote. */
@@ -131,6 +127,7 @@ export class Node {
   private readonly outbox: Outbox;
   private readonly sender: EntrySender;
   private readonly pause: CompactionPause;
+  private readonly commitSaver: CommitSaver;
   private readonly responders = new Map<number, Responder>();
   private nextReplyTo = 1;
   private pumpIsDue = false;
@@ -141,8 +138,6 @@ export class Node {
   private ticks = 0;
   private appliedAtTick = 0;
   private isDeferring = false;
-  private isAwaitingIdle = false;
-  private savedCommitIndex = 0;
   private readonly ticker: Ticker;
   private seenRole: Role = "follower";
   private seenLeader: ServerId = 0;
@@ -158,6 +153,7 @@ export class Node {
       onFailure: (error) => this.fail(error),
     });
     this.pause = new CompactionPause({ ...parts, wake: () => this.wake() });
+    this.commitSaver = new CommitSaver({ ...parts, isStopped: () => this.isStopped });
     this.ticker = new Ticker(parts.clock, {
       tick: (isLate) => this.attempt(() => this.tick(isLate)),
       quietTicks: () => this.quietTicks(),
@@ -260,12 +256,10 @@ export class Node {
     const { raft, clock, peers } = this.parts;
     if (raft.role !== "leader") return;
     const networkMs = HAND_OVER_ROUND_TRIPS * peers.longestRoundTripMs(raft.configuration.voters);
-    const deadlineMs = clock.nowMs() + timeoutMs + networkMs;
+    const deadline = new Deadline(clock, timeoutMs + networkMs);
     while (raft.role === "leader" || raft.leader === 0) {
-      if (clock.nowMs() >= deadlineMs || !this.tryHandOver()) return;
-      await new Promise<void>((resolve) => {
-        clock.after(TICK_MS, resolve);
-      });
+      if (deadline.hasPassed || !this.tryHandOver()) return;
+      await sleep(clock, TICK_MS);
     }
   }
 
@@ -298,33 +292,13 @@ export class Node {
     this.isDeferring = this.mayDeferApplying();
     if (!this.isDeferring) this.apply();
     log.release(Math.min(ready.discardIndex, this.parts.machine.appliedIndex));
-    this.saveCommitWhenIdle();
+    this.commitSaver.saveWhenIdle();
     replicas.check();
     changes.check();
     checkpointer.consider(ready.discardIndex);
     snapshots.need(ready.snapshotFrom);
     this.noticeRole();
     this.ticker.plan();
-  }
-
-  /**
-   * Saves the commit index once writes have stopped. Otherwise a server that restarts without a quorum would not know
-   * that the last writes are committed.
-   */
-  private saveCommitWhenIdle(): void {
-    const { raft, log, clock } = this.parts;
-    const { commitIndex } = raft;
-    if (this.isAwaitingIdle || commitIndex === this.savedCommitIndex) return;
-    this.isAwaitingIdle = true;
-    clock.after(IDLE_MS, () => {
-      this.isAwaitingIdle = false;
-      if (this.isStopped) return;
-      const isWriting =
-        log.durableIndex < log.lastIndex || (raft.leader !== 0 && commitIndex < log.lastIndex);
-      if (raft.commitIndex !== commitIndex || isWriting) return this.saveCommitWhenIdle();
-      this.savedCommitIndex = commitIndex;
-      log.saveCommitIndex(commitIndex);
-    });
   }
 
   private persisted(batchId: number): void {
@@ -386,6 +360,11 @@ export class Node {
     const endMs = clock.nowMs() + APPLY_SLICE_MS;
     let hasTime = true;
     for (const run of runs) {
+      if (run.lastIndex > raft.commitIndex)
+        violated("only committed entries are applied", {
+          index: run.lastIndex,
+          commitIndex: raft.commitIndex,
+        });
       for (let index = run.firstIndex; index <= run.lastIndex && hasTime; index++) {
         const outcome = machine.apply(run, index);
         if (run.kindAt(index) === EntryKind.LEVEL) levels.requireKnown();
@@ -409,6 +388,7 @@ export class Node {
 
   /** Sends a request, or answers one. */
   private dispatch(message: OutgoingMessage): void {
+    if (message.kind === "appendResponse") this.assertDurable(message);
     switch (message.kind) {
       case "voteResponse":
       case "appendResponse":
@@ -421,6 +401,13 @@ export class Node {
       default:
         this.parts.peers.send(message);
     }
+  }
+
+  /** A response of an earlier term is exempt, because a later leader may have replaced its entries (`AppendResponse`). */
+  private assertDurable({ success, term, matchIndex }: AppendResponse): void {
+    const { raft, log } = this.parts;
+    if (success && term === raft.term && matchIndex > log.durableIndex)
+      violated("only durable entries are acknowledged", { matchIndex, durableIndex: log.durableIndex });
   }
 
   private noticeRole(): void {

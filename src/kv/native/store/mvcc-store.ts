@@ -8,11 +8,12 @@
 
 import { allAtOnce, type Steps } from "../../../base/steps.ts";
 import type { StoreOrigin } from "../../gen/store.ts";
+import { violated } from "../../platform/invariant.ts";
 import type { DiskFile } from "../../platform/ports.ts";
 import { keysLeft, type ListQuery } from "../../protocol/model/list-query.ts";
 import type { KeyChange, LocatedKey, Pair } from "../../protocol/model/pairs.ts";
 import type { Change } from "../../record-format/change-codec.ts";
-import { leapTo } from "../../record-format/leap.ts";
+import { isLeap, leapTo } from "../../record-format/leap.ts";
 import { type MissingHistory, NOTHING_MISSING, RecordChain } from "../../record-format/record-chain.ts";
 import { checksumOf, recordBytes } from "../../record-format/record-codec.ts";
 import type { StoreHash } from "../../record-format/store-hash.ts";
@@ -255,10 +256,21 @@ export class MvccStore {
     // Clients do not see this.
     if (changes.length > 1) this.compacted = Math.max(1, this.compacted);
     const last = changes.length - 1;
+    const baseRevision = this.currentRevision;
     changes.forEach(({ at, value }, before) => {
+      this.assertMayChange(at.key, value === null, baseRevision);
       const together = last > 0 ? { before, behind: last - before } : undefined;
       this.add(changeTo(at, value, this.index.entries, this.currentRevision + 1, together), at.ref);
     });
+  }
+
+  /** @param baseRevision the store's revision before the first change of the transaction */
+  private assertMayChange(key: Uint8Array, isDeletion: boolean, baseRevision: number): void {
+    const { index, currentRevision: revision } = this;
+    const ref = index.find(key);
+    if (ref !== 0 && index.entries.modRevision(ref) > baseRevision)
+      violated("the keys of a transaction are distinct", { baseRevision, revision });
+    if (isDeletion && !index.exists(ref)) violated("only an existing key is deleted", { revision });
   }
 
   /**
@@ -315,6 +327,9 @@ export class MvccStore {
    * and another checkpoint must follow immediately.
    */
   leap(revision: number): void {
+    const { currentRevision, savedRevision } = this;
+    if (savedRevision !== currentRevision)
+      violated("every change is in a checkpoint before a leap", { currentRevision, savedRevision });
     const change = leapTo(revision);
     this.recent = new RecentRecords(revision);
     this.hashes.forget();
@@ -335,6 +350,8 @@ export class MvccStore {
    */
   async checkpoint(position: DuePosition, sessions: Iterable<SessionChange>): Promise<void> {
     const { currentRevision: revision, recent, compacted, recordsBytes } = this;
+    if (this.snapshotChain !== null)
+      violated("no checkpoint is taken while a snapshot is being loaded", { revision });
     const hash = this.rollingHash.copy();
     const recentXor = recent.checksumsXor;
     const point = { revision, hash, compacted, recordBytes: recordsBytes, recentXor };
@@ -359,6 +376,11 @@ export class MvccStore {
   /** The revision of the last durable checkpoint. */
   get savedRevision(): number {
     return this.checkpoints.saved.revision;
+  }
+
+  /** The last log entry that the last durable checkpoint contains. */
+  get savedIndex(): number {
+    return this.checkpoints.savedIndex;
   }
 
   /**
@@ -453,6 +475,8 @@ export class MvccStore {
   /** Appends a change to the store. `ref` is the key's address in the index, or 0 for a new key. */
   private add(change: Change, ref: number): void {
     const { revision, key, value } = change;
+    if (isLeap(change) ? revision <= this.currentRevision : revision !== this.currentRevision + 1)
+      violated("the revision rises by one, except for a leap", { revision, previous: this.currentRevision });
     const size = recordBytes(key.length, value.length, change.together !== undefined);
     this.rollingHash.add(this.recent.add(change));
     this.index.change(key, ref, stateAfter(change, size));

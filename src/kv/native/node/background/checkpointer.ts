@@ -2,42 +2,29 @@
  * A server's background work: checkpoints, compaction, lease expiry, reclaiming disk space, and integrity checks. Start
  * reading at `Checkpointer` below, then `housekeeper.ts` and `self-checks.ts`.
  */
+
 import { logFor } from "../../../../base/debug-log.ts";
 import { type Shortage, shortageOf } from "../../../../base/shortage.ts";
 import type { LogIndex, Raft } from "../../../../raft/index.ts";
+import { violated } from "../../../platform/invariant.ts";
 import type { Log } from "../../log/log.ts";
 import type { Membership } from "../../members/membership.ts";
+import {
+  CHECKPOINT_BACKLOG_SHARE,
+  CHECKPOINT_DUE_BYTES,
+  CHECKPOINT_DUE_MS,
+  CHECKPOINT_RETRY_MS,
+  CHECKPOINT_STEADY_BYTES,
+  CHECKPOINT_STEADY_MS,
+  CUT_STEP_ENTRIES,
+  LOG_GROWTH,
+} from "../../policy.ts";
 import type { DiskRoom } from "../space/disk-room.ts";
 import type { ImageKeeper } from "./image-keeper.ts";
 import { LogWait, WaitEndedError } from "./log-wait.ts";
 import { ReclaimSchedule, type ReclaimScheduleParts } from "./reclaim-schedule.ts";
 
 const debug = logFor("kv:checkpointer");
-
-/** A checkpoint is due after this many bytes of changes. It is also due if an oversized log cannot be trimmed. */
-const DUE_BYTES = 16 << 20;
-/**
- * A checkpoint is always due at this share of the backlog's limit. While compacted history awaits removal, it replaces
- * `DUE_BYTES`. Back-to-back checkpoints would leave no time for the removal, and the disk would fill up.
- */
-const DUE_BACKLOG_SHARE = 1 / 2;
-/** A checkpoint is due this long after the last one, if anything has been written. */
-const DUE_MS = 10_000;
-/**
- * The bytes of changes that trigger a checkpoint once `STEADY_MS` has passed. Checkpoints are kept small, because one
- * with thousands of records would delay calls by tens of milliseconds.
- */
-const STEADY_BYTES = 64 << 10;
-const STEADY_MS = 1_000;
-/** How long to wait before retrying a checkpoint that failed on a full disk. */
-const RETRY_MS = 1_000;
-/** The log is trimmed only when at least this many entries can be dropped, or disk space is short. */
-const CUT_STEP_ENTRIES = 4_096;
-/**
- * How many times longer the log may be for a server that fetches a snapshot. Otherwise that server might need
- * another one at once.
- */
-const HELD_TIMES = 4;
 
 export interface CheckpointerParts extends ReclaimScheduleParts {
   readonly raft: Pick<Raft, "discardThrough">;
@@ -184,12 +171,12 @@ export class Checkpointer {
     // snapshot's position.
     if (this.isFromSnapshot && this.lack === null) return true;
     const elapsedMs = clock.nowMs() - this.lastMs;
-    if (this.lack !== null) return elapsedMs >= RETRY_MS;
+    if (this.lack !== null) return elapsedMs >= CHECKPOINT_RETRY_MS;
     if (this.awaited.length > 0) return true;
-    const usualBytes = elapsedMs >= STEADY_MS ? STEADY_BYTES : DUE_BYTES;
-    const mostBytes = DUE_BACKLOG_SHARE * this.parts.backlogLimitBytes;
+    const usualBytes = elapsedMs >= CHECKPOINT_STEADY_MS ? CHECKPOINT_STEADY_BYTES : CHECKPOINT_DUE_BYTES;
+    const mostBytes = CHECKPOINT_BACKLOG_SHARE * this.parts.backlogLimitBytes;
     const dueBytes = machine.store.reclaimer.isToBeCleaned ? mostBytes : Math.min(usualBytes, mostBytes);
-    if (machine.store.uncheckpointedBytes >= dueBytes || elapsedMs >= DUE_MS) return true;
+    if (machine.store.uncheckpointedBytes >= dueBytes || elapsedMs >= CHECKPOINT_DUE_MS) return true;
     return this.excessIndex() > this.checkpointIndex;
   }
 
@@ -214,8 +201,10 @@ export class Checkpointer {
     let beganMs = clock.nowMs();
     const logged = this.logWait.until(appliedIndex)?.then(() => {
       beganMs = clock.nowMs();
+      this.assertLogged(appliedIndex);
     });
     try {
+      if (logged === undefined) this.assertLogged(appliedIndex);
       const position = { logId: log.id, appliedIndex, appliedTerm, logTimeMs, logged };
       await machine.store.checkpoint(position, machine.sections.takeChanges());
       debug("checkpoint at entry %d", appliedIndex);
@@ -230,14 +219,26 @@ export class Checkpointer {
     }
   }
 
+  private assertLogged(appliedIndex: LogIndex): void {
+    const { durableIndex } = this.parts.log;
+    if (appliedIndex > durableIndex)
+      violated("a checkpoint contains only entries that are durable in the log", {
+        appliedIndex,
+        durableIndex,
+      });
+  }
+
   private cut(discardIndex: LogIndex): void {
-    const { log, raft, membership, room } = this.parts;
+    const { log, raft, machine, membership, room } = this.parts;
     const limit = Math.min(this.checkpointIndex, membership.heldIndex);
     const unneeded = Math.min(discardIndex, limit);
     const excess = Math.min(this.excessIndex(), limit);
     const stepEntries = log.full || this.lack !== null || room?.isTight ? 1 : CUT_STEP_ENTRIES;
     if (unneeded < this.cutIndex + stepEntries && excess <= this.cutIndex) return;
     this.cutIndex = Math.max(unneeded, excess);
+    const { savedIndex } = machine.store;
+    if (this.cutIndex > savedIndex)
+      violated("a checkpoint covers every discarded entry", { discardIndex: this.cutIndex, savedIndex });
     raft.discardThrough(this.cutIndex);
     void log.discardThrough(this.cutIndex);
   }
@@ -249,6 +250,6 @@ export class Checkpointer {
     const { log, logRetainBytes, source } = this.parts;
     if (log.sizeBytes <= logRetainBytes) return 0;
     const unheld = Math.min(log.lastIndexBeyond(logRetainBytes), source.heldIndex());
-    return Math.max(unheld, log.lastIndexBeyond(HELD_TIMES * logRetainBytes));
+    return Math.max(unheld, log.lastIndexBeyond(LOG_GROWTH * logRetainBytes));
   }
 }

@@ -2,15 +2,21 @@
  * The connections and calls to the other members. Start reading at `Peers` below, then `peer.ts`, which makes the
  * calls to one member.
  */
-import type { AppendRequest, Message, ServerId, VoteRequest } from "../../../../raft/index.ts";
+import { RpcError } from "../../../../oncrpc/errors.ts";
+import type {
+  AppendRequest,
+  LogIndex,
+  Message,
+  ServerId,
+  Term,
+  VoteRequest,
+} from "../../../../raft/index.ts";
 import type { KvRoundTrip } from "../../../gen/kv.ts";
 import type { Clock, Network } from "../../../platform/ports.ts";
 import type { Membership } from "../../members/membership.ts";
+import { KEEP_CONNECTED_MS, MEMBER_PING_MS } from "../../policy.ts";
 import { Peer, type PeerEvents } from "./peer.ts";
-
-/** How often missing connections to other servers are reopened. */
-const KEEP_CONNECTED_MS = 500;
-const PING_MS = 2_000;
+import type { SnapshotCalls } from "./snapshot-calls.ts";
 
 /** Maintains a `Peer` for each other member of the cluster, following membership changes. */
 export class Peers {
@@ -91,11 +97,50 @@ export class Peers {
     return this.peers.get(server)?.incarnationNow() ?? Promise.resolve(0);
   }
 
+  /** Returns the snapshot calls to `server`, or undefined if it is not a member. */
+  snapshotsOf(server: ServerId): SnapshotCalls | undefined {
+    return this.peers.get(server)?.snapshots;
+  }
+
   send(request: VoteRequest | AppendRequest | Extract<Message, { kind: "timeoutNow" }>): void {
     const peer = this.peers.get(request.to);
     if (request.kind === "appendRequest") peer?.appendEntries(request);
     else if (request.kind === "voteRequest") peer?.requestVote(request);
     else peer?.timeoutNow(request.term);
+  }
+
+  /**
+   * Requests the read index from `leader`, with the term in which it is valid. Resolves with null if that server cannot
+   * confirm that it leads. Rejects if it does not respond.
+   */
+  async readIndex(
+    leader: ServerId,
+    timeoutMs: number,
+    ownTerm: Term,
+  ): Promise<{ index: LogIndex; term: Term } | null> {
+    return (await this.peers.get(leader)?.readIndex(timeoutMs, ownTerm)) ?? null;
+  }
+
+  /**
+   * Hands a client's call to `leader`. Resolves with the XDR form of the result, or with null when it does
+   * not lead or was never reached, and so did nothing. Rejects when there is no answer: it may have been
+   * carried out.
+   * @param rightsVersion  see `Command`
+   * @param user  see `Command`
+   */
+  forward(
+    leader: ServerId,
+    proc: number,
+    args: Uint8Array,
+    timeoutMs: number,
+    rightsVersion: number = 0,
+    user: string = "",
+  ): Promise<Uint8Array | null> {
+    const peer = this.peers.get(leader);
+    return (
+      peer?.forwarder.forward(proc, args, timeoutMs, rightsVersion, user).catch(unlessSent) ??
+      Promise.resolve(null)
+    );
   }
 
   /**
@@ -105,7 +150,7 @@ export class Peers {
    */
   keepConnected(isLeaderless: () => boolean): void {
     const isPingDue = this.clock.nowMs() >= this.nextPingMs;
-    if (isPingDue) this.nextPingMs = this.clock.nowMs() + PING_MS;
+    if (isPingDue) this.nextPingMs = this.clock.nowMs() + MEMBER_PING_MS;
     for (const peer of this.peers.values()) {
       peer.keepConnected();
       if (isPingDue) peer.ping();
@@ -119,4 +164,9 @@ export class Peers {
     this.cancelKeepConnected();
     for (const peer of this.peers.values()) peer.close();
   }
+}
+
+function unlessSent(error: unknown): null {
+  if (error instanceof RpcError && "sent" in error && error.sent === false) return null;
+  throw error;
 }
