@@ -704,9 +704,17 @@ struct kv_revision_at_res {
  * A call examines a limited number of changes, so a response can be short, or even empty, although there is more. The
  * filters since_ms, until_ms and user match no change with an unknown stamp. They cause KV_NO_STAMPS if the server
  * records none.
+ *
+ * The native engine uses its key index, so the changes of other keys do not shorten a response.
+ *
+ * With KV_LOG_COMPLETE, the call fails instead of leaving out changes. It is denied unless the caller may
+ * read all of the spans, and returns KV_COMPACTED if the revision `after` was compacted, or lost in a
+ * restore. A gateway and release 0.5.0 have no indexed search, and return KV_INVALID for this flag. Use
+ * KV_WATCH there.
  */
 const KV_LOG_VALUES = 1;            /* return values and previous pairs; by default, values are empty */
 const KV_LOG_LOCKS = 2;             /* include the changes of lock entries */
+const KV_LOG_COMPLETE = 4;          /* fail instead of leaving out forbidden keys or compacted changes */
 
 struct kv_log_args {
     kv_span spans<KV_SPANS_MAX>;    /* as in KV_WATCH */

@@ -1,4 +1,4 @@
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { availableParallelism, cpus, release, totalmem } from "node:os";
 
 /** What the figures were taken on, a line each. */
@@ -43,4 +43,11 @@ export function cpuSeconds(pid: number | "self"): { readonly own: number; readon
 /** The total CPU time that these processes have used. */
 export function cpuMicroseconds(pids: readonly number[]): number {
   return pids.reduce((sum, pid) => sum + cpuSeconds(pid).own * 1e6, 0);
+}
+
+/** The CPU time of a process's running threads, from the scheduler's counters. They are not rounded to ticks. */
+export function exactCpuMs(pid: number): number {
+  const nanosecondsOf = (thread: string): number =>
+    Number.parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, "utf8"), 10);
+  return readdirSync(`/proc/${pid}/task`).reduce((sum, thread) => sum + nanosecondsOf(thread), 0) / 1e6;
 }

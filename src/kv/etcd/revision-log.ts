@@ -1,4 +1,5 @@
 import {
+  KV_LOG_COMPLETE,
   KV_LOG_LOCKS,
   KV_LOG_VALUES,
   KV_WATCH_NO_LOCKS,
@@ -21,6 +22,8 @@ import { EtcdReader } from "./reader.ts";
 
 const NO_STAMPS =
   "this server is a gateway to etcd, which stores neither the time nor the author of a change; use a revision instead";
+const NO_INDEX =
+  "this server is a gateway to etcd, which does not support KV_LOG_COMPLETE; use a watch instead";
 /** The first revision that can contain a change. An empty etcd starts at revision 1. */
 const FIRST_REVISION = 2;
 /** The number of revisions that one call examines. It grows with their age, because etcd loads all later revisions. */
@@ -43,6 +46,7 @@ export function logAnswers(
     },
     revisionAt: async () => refusal(KvStatus.KV_NO_STAMPS, NO_STAMPS),
     async log(args, call, context) {
+      if (args.flags & KV_LOG_COMPLETE) return refusal(KvStatus.KV_INVALID, NO_INDEX);
       if (needsStamps(args)) return refusal(KvStatus.KV_NO_STAMPS, NO_STAMPS);
       const reader = new EtcdReader(parts, call, args.revision, args.consistency);
       await reader.read();

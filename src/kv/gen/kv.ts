@@ -2125,11 +2125,20 @@ export const kvRevisionAtResCodec: Codec<KvRevisionAtRes> = {
  * server
  * records none.
  *
+ * The native engine uses its key index, so the changes of other keys do not shorten a response.
+ *
+ * With KV_LOG_COMPLETE, the call fails instead of leaving out changes. It is denied unless the caller may
+ * read all of the spans, and returns KV_COMPACTED if the revision `after` was compacted, or lost in a
+ * restore. A gateway and release 0.5.0 have no indexed search, and return KV_INVALID for this flag. Use
+ * KV_WATCH there.
+ *
  * return values and previous pairs; by default, values are empty
  */
 export const KV_LOG_VALUES = 1;
 /** include the changes of lock entries */
 export const KV_LOG_LOCKS = 2;
+/** fail instead of leaving out forbidden keys or compacted changes */
+export const KV_LOG_COMPLETE = 4;
 
 /** struct kv_log_args */
 export interface KvLogArgs {

@@ -2,6 +2,7 @@ import {
   KV_HISTORY_BYTES,
   KV_HISTORY_CHANGES,
   KV_HISTORY_MS,
+  KV_LOG_COMPLETE,
   KV_LOG_LOCKS,
   KV_LOG_VALUES,
   KV_MAY_ADMINISTER,
@@ -90,7 +91,7 @@ export function unfitWatch({ spans, flags }: KvWatchArgs): Problem | undefined {
 
 export function unfitLog({ spans, flags }: KvLogArgs): Problem | undefined {
   if (spans.length === 0) return refusal(KvStatus.KV_INVALID, "a log needs at least one key range");
-  return unknownFlags(flags & ~(KV_LOG_VALUES | KV_LOG_LOCKS));
+  return unknownFlags(flags & ~(KV_LOG_VALUES | KV_LOG_LOCKS | KV_LOG_COMPLETE));
 }
 
 export function unknownFlags(flags: number): Problem | undefined {

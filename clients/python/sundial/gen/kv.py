@@ -1783,10 +1783,19 @@ def write_kv_revision_at_res(w: xdr.Writer, v: KvRevisionAtRes) -> None:
 # filters since_ms, until_ms and user match no change with an unknown stamp. They cause KV_NO_STAMPS if the server
 # records none.
 #
+# The native engine uses its key index, so the changes of other keys do not shorten a response.
+#
+# With KV_LOG_COMPLETE, the call fails instead of leaving out changes. It is denied unless the caller may
+# read all of the spans, and returns KV_COMPACTED if the revision `after` was compacted, or lost in a
+# restore. A gateway and release 0.5.0 have no indexed search, and return KV_INVALID for this flag. Use
+# KV_WATCH there.
+#
 # return values and previous pairs; by default, values are empty
 KV_LOG_VALUES: Final = 1
 # include the changes of lock entries
 KV_LOG_LOCKS: Final = 2
+# fail instead of leaving out forbidden keys or compacted changes
+KV_LOG_COMPLETE: Final = 4
 
 
 @dataclass(slots=True)

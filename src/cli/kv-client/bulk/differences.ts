@@ -1,5 +1,5 @@
 import { isDeniedByEtcd } from "../../../kv/client/calls/try-failure.ts";
-import { changesAround, changesBetween } from "../../../kv/client/keys/changes-between.ts";
+import { changesAround, changesAt, changesBetween } from "../../../kv/client/keys/changes-between.ts";
 import type { KvEntry } from "../../../kv/client/keys/entries.ts";
 import type { KvSpanOptions } from "../../../kv/client/keys/transaction.ts";
 import { type EntryPage, hasCode, type StoreReader } from "./store-reader.ts";
@@ -85,7 +85,7 @@ export async function keysChangedAt(
 ): Promise<Buffer[]> {
   const keys: Buffer[] = [];
   try {
-    for await (const { key } of changesBetween(reader.kv, span, revision, revision)) keys.push(key);
+    for await (const { key } of changesAt(reader.kv, span, revision)) keys.push(key);
   } catch (error) {
     if (!hasCode(error, "TOO_LARGE") && !isDeniedByEtcd(error)) throw error;
     // The gateway cannot watch this revision, so compare the keys before and after it instead. etcd's revision 1 never

@@ -1,7 +1,18 @@
 /** Searches the history for changes of keys. An undo uses it to find its revision, and later changes. */
-import { KV_WATCH, KV_WATCH_NO_VALUES, KvStatus } from "../../gen/kv.ts";
+import {
+  KV_LOG,
+  KV_LOG_COMPLETE,
+  KV_LOG_LOCKS,
+  KV_SPANS_MAX,
+  KV_WATCH,
+  KV_WATCH_NO_VALUES,
+  KvConsistency,
+  type KvSpan,
+  KvStatus,
+} from "../../gen/kv.ts";
 import { keyAfter } from "../arguments/key-value-bytes.ts";
 import { boundsOf } from "../arguments/read-arguments.ts";
+import { areTooOld, hasCode } from "../calls/try-failure.ts";
 import { KvError } from "../errors.ts";
 import type { KvClient } from "../kv-client.ts";
 import type { KvPair } from "./results.ts";
@@ -9,6 +20,15 @@ import type { KvLogEntry } from "./revision-log.ts";
 import type { KvSpanOptions } from "./transaction.ts";
 
 type ChangedKey = Pick<KvPair, "key" | "modRevision">;
+
+const COMPLETE_LOG = {
+  flags: KV_LOG_COMPLETE | KV_LOG_LOCKS,
+  limit: 0,
+  sinceMs: null,
+  untilMs: null,
+  user: "",
+  consistency: KvConsistency.KV_LINEARIZABLE,
+};
 
 /**
  * Returns the last change in `span` up to a revision, ignoring locks, or the reason why the log has none.
@@ -29,8 +49,68 @@ export async function lastChangeUpTo(
   return "none";
 }
 
-/** Yields each change of the sorted keys at least once. It may also yield changes of the keys between them. */
+/** Yields each change that one revision made in `span`. The revision must exist. */
+export async function* changesAt(
+  kv: Pick<KvClient, "delivery">,
+  span: KvSpanOptions,
+  revision: number,
+): AsyncGenerator<ChangedKey, void> {
+  try {
+    yield* indexedChanges(kv, [boundsOf(span)], revision, revision);
+  } catch (error) {
+    if (!lacksIndexedSearch(error)) throw error;
+    yield* changesBetween(kv, span, revision, revision);
+  }
+}
+
+/**
+ * Yields each change of the sorted keys at least once, in no particular order. If the server has no indexed search, it
+ * may also yield changes of the keys between them.
+ */
 export async function* changesAround(
+  kv: Pick<KvClient, "delivery">,
+  keys: readonly Buffer[],
+  first: number,
+  last: number,
+): AsyncGenerator<ChangedKey, void> {
+  const spans = keys.map((key) => ({ start: key, end: key }));
+  try {
+    yield* indexedChanges(kv, spans, first, last);
+  } catch (error) {
+    if (!lacksIndexedSearch(error)) throw error;
+    yield* watchedChangesAround(kv, keys, first, last);
+  }
+}
+
+/** Yields the changes in the spans from revision `first` through `last`, which the server finds in its key index. */
+async function* indexedChanges(
+  kv: Pick<KvClient, "delivery">,
+  spans: readonly KvSpan[],
+  first: number,
+  last: number,
+): AsyncGenerator<ChangedKey, void> {
+  // Revision 0 is the empty store, and has no changes.
+  const after = Math.max(0, first - 1);
+  for (let at = 0; at < spans.length; at += KV_SPANS_MAX) {
+    const args = { ...COMPLETE_LOG, spans: spans.slice(at, at + KV_SPANS_MAX), after };
+    for (let revision = last; revision > after; ) {
+      const delivery = kv.delivery(KV_LOG, {});
+      const { result } = await delivery.carryOut(KV_LOG, { ...args, revision });
+      if (result.status !== KvStatus.KV_OK) throw delivery.refusal(result);
+      for (const { events } of result.ok.entries)
+        for (const { pair } of events) yield { key: Buffer.from(pair.key), modRevision: pair.modRevision };
+      revision = result.ok.next;
+    }
+  }
+}
+
+/** Whether a server has rejected KV_LOG_COMPLETE, as a gateway and release 0.5.0 do, or does not know KV_LOG. */
+function lacksIndexedSearch(error: unknown): boolean {
+  return hasCode(error, "INVALID") || areTooOld(error);
+}
+
+/** Like `changesAround`, but reads the changes of all keys from the first to the last. */
+async function* watchedChangesAround(
   kv: Pick<KvClient, "delivery">,
   keys: readonly Buffer[],
   first: number,
@@ -43,8 +123,8 @@ export async function* changesAround(
     const maySplit = error instanceof KvError && (error.code === "TOO_LARGE" || error.code === "DENIED");
     if (!maySplit || keys.length === 1) throw error;
     const half = Math.floor(keys.length / 2);
-    yield* changesAround(kv, keys.slice(0, half), first, last);
-    yield* changesAround(kv, keys.slice(half), first, last);
+    yield* watchedChangesAround(kv, keys.slice(0, half), first, last);
+    yield* watchedChangesAround(kv, keys.slice(half), first, last);
   }
 }
 

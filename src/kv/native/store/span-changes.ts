@@ -3,6 +3,7 @@ import type { KeySpan } from "../../protocol/procedures.ts";
 import { lastRevisionUpTo } from "./change.ts";
 import type { ChangeReader } from "./change-reader.ts";
 import type { KeyIndex } from "./index/key-index.ts";
+import { type HistoryRange, SpanHistory } from "./span-history.ts";
 
 /** The parts of the store that `SpanChanges` reads. */
 export interface SpanChangesParts {
@@ -82,6 +83,11 @@ export class SpanChanges {
       if (looks > looksMax) return undefined;
     }
     return { records: records.sort((a, b) => a - b), lastRevision };
+  }
+
+  /** Starts a walk backwards through the changes of some key ranges. */
+  history(range: HistoryRange): SpanHistory {
+    return new SpanHistory(this.parts.index, this.parts.changes, range);
   }
 
   /** Counts the changes after a revision. If the revision is inside a transaction, the whole transaction counts. */

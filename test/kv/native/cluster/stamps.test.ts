@@ -214,7 +214,7 @@ test("a time is rejected if it is in the future, before the first change or in c
   assert.is((await bench.run(pagesOf(kv.log({ since: times[3] })))).at(-1)!.isCutOff, false);
 });
 
-test("a page of the log examines a limited number of changes, unless it names a key", async () => {
+test("a page of the log examines a limited number of changes, all of them of the selected keys", async () => {
   const bench = await Bench.start({ servers: 1, log: { segmentBytes: 1 << 20 } });
   await bench.put("rare/a");
   for (let round = 0; round < 5; round++) {
@@ -224,7 +224,8 @@ test("a page of the log examines a limited number of changes, unless it names a 
   }
   const sizesOf = async (options: object): Promise<number[]> =>
     (await bench.run(pagesOf(bench.kv.log(options)))).map(({ entries }) => entries.length);
-  assert.equal(await sizesOf({ prefix: "rare/" }), [0, 0, 1]);
+  assert.equal(await sizesOf({ prefix: "rare/" }), [1]);
+  assert.equal(await sizesOf({ prefix: "busy/" }), [2, 2, 1]);
   assert.equal(await sizesOf({ key: "rare/a" }), [1]);
 });
 

@@ -47,6 +47,19 @@ export class ChangeChains {
     return 0;
   }
 
+  /** Visits the chain's revisions up to `newest`, without their signs, latest first, until `visit` returns false. */
+  walkBack(chain: number, newest: number, visit: (revision: number) => boolean): void {
+    for (let block = chain; block !== 0; block = this.before(block)) {
+      const numbers = this.arena.numbers[chunkOf(block)]!;
+      const first = unitOf(block) + 1;
+      if (Math.abs(numbers[first]!) > newest) continue;
+      for (let at = first + this.countOf(block) - 1; at >= first; at--) {
+        const revision = Math.abs(numbers[at]!);
+        if (revision <= newest && !visit(revision)) return;
+      }
+    }
+  }
+
   /** The revisions before `end` that were superseded after `start`, without their signs, latest first. */
   replacedIn(chain: number, start: number, end: number): number[] {
     const replaced: number[] = [];

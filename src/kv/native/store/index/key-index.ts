@@ -157,6 +157,12 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
     return this.chains.latestAt(entries.chain(ref), revision);
   }
 
+  /** Visits the revisions of the key's changes up to `newest`, latest first, until `visit` returns false. */
+  walkChangesBack(ref: number, newest: number, visit: (revision: number) => boolean): void {
+    const latest = this.entries.modRevision(ref);
+    if (latest > newest || visit(latest)) this.chains.walkBack(this.entries.chain(ref), newest, visit);
+  }
+
   /** The key's changes before `end` that were superseded after `start`. */
   replacedIn(ref: number, start: number, end: number): readonly number[] {
     return this.chains.replacedIn(this.entries.chain(ref), start, end);
@@ -221,11 +227,12 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
 
   /** How many keys there are now from `start` on, up to but not including `end`, without visiting them. */
   countLiving(start: Uint8Array, end: Uint8Array | undefined): number {
-    const { living } = this;
-    return Math.max(
-      0,
-      (end === undefined ? living.size : living.countBefore(end)) - living.countBefore(start),
-    );
+    return this.living.countBetween(start, end);
+  }
+
+  /** Like `countLiving`, but includes the deleted keys that have not been purged. */
+  countAll(start: Uint8Array, end: Uint8Array | undefined): number {
+    return this.living.countBetween(start, end) + this.deleted.countBetween(start, end);
   }
 
   /** Whether a key of the span was deleted after `revision`, and does not exist now. */

@@ -200,8 +200,13 @@ export class KeyOrder {
     return new BackwardCursor(this.blocks, this.positionOf(start), this.positionOf(end), since);
   }
 
+  /** Returns the number of keys with `start` <= key < `end`. */
+  countBetween(start: Uint8Array, end: Uint8Array | undefined): number {
+    return Math.max(0, (end === undefined ? this.size : this.countBefore(end)) - this.countBefore(start));
+  }
+
   /** How many keys come before `key`. After a change it looks at each block once: a millisecond for millions of keys. */
-  countBefore(key: Uint8Array): number {
+  private countBefore(key: Uint8Array): number {
     if (this.ranks === undefined) {
       this.ranks = [0];
       for (const { count } of this.blocks) this.ranks.push(this.ranks.at(-1)! + count);
