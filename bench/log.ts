@@ -11,7 +11,7 @@ import { ROOT } from "./harness/workers.ts";
 import type { Running, Workspace } from "./harness/workspace.ts";
 import { prepareSundial } from "./sundial/sundial.ts";
 
-/** The number of unrelated writes, and of the keys under the broad prefix. */
+/** The number of heartbeats, and of the keys under the broad prefix. */
 const MANY = 1_000_000;
 const MANY_IF_QUICK = 5_000;
 const CONFIG_KEYS = 100;
@@ -33,23 +33,23 @@ export const log: Part = {
     const compare = (tasks: readonly Task[], target?: Target): Promise<Comparison[]> =>
       compareTasks(context, tasks, { busy, quiet }, target);
     try {
-      progress("log: a narrow prefix");
+      progress("log: writing the keys");
       await quiet.deploy();
       await busy.deploy();
-      await busy.writeHeartbeats(many);
-      const narrow = await compare(NARROW_TASKS, AT_MOST_THREE_TIMES);
-      progress("log: a broad prefix");
       await quiet.putKeys(CONFIG_KEYS, broadKey);
       await busy.putKeys(many, broadKey);
       const active = await compare([shortLog("of the whole store"), shortLog("of a broad prefix", "broad/")]);
+      progress("log: writing the heartbeats");
       await busy.writeHeartbeats(many);
-      const inactive = await compare([shortLog("of a broad prefix, after other writes", "broad/")]);
+      progress("log: measuring");
+      const narrow = await compare(NARROW_TASKS, AT_MOST_THREE_TIMES);
+      const inactive = await compare([shortLog("of a broad prefix, after the heartbeats", "broad/")]);
       const count = many.toLocaleString("en-US");
       return {
         comparisons: [...narrow, ...active, ...inactive],
         measured: [
-          `one server's CPU time per command, with ${count} unrelated writes and ${count} keys in the broad prefix`,
-          `the quiet server has no unrelated writes, and ${CONFIG_KEYS} keys in that prefix`,
+          `one server's CPU time per command, with ${count} keys in the broad prefix and then ${count} heartbeats`,
+          `the quiet server has no heartbeats, and ${CONFIG_KEYS} keys in that prefix`,
         ],
         missing: [],
       };
@@ -79,7 +79,7 @@ const NARROW_TASKS: readonly Task[] = [
       server.get(`undo?prefix=cfg/&revision=${server.configRevision}`, "restored", CONFIG_KEYS),
   },
   {
-    name: "rollback --undo, 2 keys around the writes",
+    name: "rollback --undo, 2 keys around the heartbeats",
     run: (server) => server.command(`rollback --undo ${server.appRevision} --dry-run`, 3),
   },
 ];

@@ -47,7 +47,9 @@ export class LogSearch implements Search {
     this.args = args;
     this.limitBytes = limitBytes;
     this.after = after < newest ? Math.min(after, changes.lastUpTo(after)) : after;
-    this.history = spans.history({ spans: args.spans, after: this.after, newest });
+    // One revision beyond the limit shows whether the log continues.
+    const expected = logLimitOf(args) + 1;
+    this.history = spans.history({ spans: args.spans, after: this.after, newest, expected });
   }
 
   get isDone(): boolean {

@@ -1,13 +1,19 @@
-import type { KeySpan } from "../../protocol/procedures.ts";
 import type { KeyIndex } from "./index/key-index.ts";
 
-/** The costs of visiting a key and of keeping a record, in the units of `Searches`. */
-export const KEY_COST: number = 1 / 16;
+/** The costs of checking a block, visiting a key and keeping a record, in the units of `Searches`. */
+const BLOCK_COST = 1 / 8;
+const KEY_COST = 1 / 4;
 const RECORD_COST = 1 / 4;
 
+/** The keys from `start` up to but not including `end`, which is undefined if there is no upper bound. */
+export interface KeyRange {
+  readonly start: Uint8Array;
+  readonly end: Uint8Array | undefined;
+}
+
 export interface SoughtRecords {
-  /** Ordinary key ranges. They may overlap. */
-  readonly spans: readonly KeySpan[];
+  /** At least one key range. They must not overlap. */
+  readonly ranges: readonly KeyRange[];
   /** Only the records after `after`, up to `newest`, are sought. */
   readonly after: number;
   readonly newest: number;
@@ -16,29 +22,45 @@ export interface SoughtRecords {
 }
 
 /**
- * Finds the newest records of some key ranges in the key index, without reading the disk. It visits each key of the
- * ranges once, including deleted keys. It runs in steps, and the store may change between them.
+ * Finds the newest records of some key ranges in the key index, without reading the disk. It runs in steps, and the
+ * store may change between them.
+ *
+ * Each block of keys knows its last record. If `count` blocks have their last record after some revision, no older
+ * record is needed, so the search visits only the keys of these blocks and of the blocks that have changed after
+ * `newest`.
  */
 export class NewestRecords {
   /** All sought records after this revision are in `records`. It rises as newer records displace older ones. */
   floor: number;
   /** The records' revisions. When the search is done, they are in ascending order. */
-  records: number[] = [];
+  readonly records: number[] = [];
+  readonly sought: SoughtRecords;
+  /** The work that the constructor has done, and the work that visiting the keys will take at most. */
+  readonly planningCost: number;
+  readonly expectedCost: number;
   private readonly index: KeyIndex;
-  private readonly sought: SoughtRecords;
   /** The keys that have not been visited. */
-  private readonly spans: KeySpan[];
+  private readonly ranges: KeyRange[];
   private spent = 0;
 
   constructor(index: KeyIndex, sought: SoughtRecords) {
+    const { ranges, after, newest, count } = sought;
     this.index = index;
     this.sought = sought;
-    this.floor = sought.after;
-    this.spans = [...sought.spans];
+    this.ranges = [...ranges];
+    const blocks = ranges.flatMap(({ start, end }) => index.blocksWithin(start, end));
+    const lastRecords = blocks.map(({ lastRecord }) => lastRecord).filter((record) => record <= newest);
+    const oldestNeeded = new Float64Array(lastRecords).sort().at(-count) ?? 0;
+    this.floor = Math.max(after, oldestNeeded - 1);
+    let keys = 0;
+    for (const { start, end } of ranges) keys += index.countAll(start, end);
+    for (const block of blocks) if (block.lastRecord <= this.floor) keys -= block.count;
+    this.planningCost = ranges.length + blocks.length * BLOCK_COST;
+    this.expectedCost = keys * KEY_COST;
   }
 
   get isDone(): boolean {
-    return this.spans.length === 0;
+    return this.ranges.length === 0;
   }
 
   /**
@@ -47,18 +69,15 @@ export class NewestRecords {
    * @returns the amount of work done
    */
   advance(cost: number): number {
-    const { index, spans } = this;
-    const { start, end } = spans.pop()!;
+    const { index, ranges, sought } = this;
+    const { start, end } = ranges.pop()!;
     this.spent = 1;
-    // Walk at revision 0, so that deleted keys are included. Walk backwards, because keys are often written in
-    // ascending order, and the floor then rises at once.
-    index.walkBack(start, end.length === 0 ? undefined : end, 0, (ref) => {
+    // Walk backwards, because keys are often written in ascending order, and the floor then rises at once.
+    index.walkChangedBack(start, end, this.floor, (ref) => {
       this.spent += KEY_COST;
-      if (index.entries.modRevision(ref) > this.floor)
-        index.walkChangesBack(ref, this.sought.newest, this.keep);
+      if (index.entries.modRevision(ref) > this.floor) index.walkRecordsBack(ref, sought.newest, this.keep);
       if (this.spent < cost) return true;
-      const key = index.entries.key(ref);
-      if (Buffer.compare(key, start) > 0) spans.push({ start, end: key.slice() });
+      ranges.push({ start, end: index.entries.key(ref).slice() });
       return false;
     });
     if (this.isDone) this.dropOldest();

@@ -6,7 +6,7 @@ import type { ChangeReader } from "./change-reader.ts";
 import { StoreDamagedError } from "./format/errors.ts";
 import { isLeap } from "./format/leap.ts";
 import type { KeyIndex } from "./index/key-index.ts";
-import { KEY_COST, NewestRecords } from "./newest-records.ts";
+import { type KeyRange, NewestRecords } from "./newest-records.ts";
 
 /** Reading a record costs `READ_COST`, plus 1 for every `COST_BYTES` of data, in the units of `Searches`. */
 const READ_COST = 4;
@@ -17,6 +17,8 @@ const WASTE_SHARE = 1 / 4;
 /** One walk covers this many changes of the selected keys, or this many bytes of them. */
 const EXAMINED_MAX = 2_000;
 const READ_BYTES_MAX = 4 << 20;
+/** Each lookup seeks this many times more records than the previous one, up to `EXAMINED_MAX`. */
+const LOOKUP_GROWTH = 8;
 
 export interface HistoryRange {
   /** The selected keys, as in KV_LOG. */
@@ -24,6 +26,8 @@ export interface HistoryRange {
   /** The walk covers the records after `after`, up to `newest`. */
   readonly after: number;
   readonly newest: number;
+  /** The number of changes that the caller expects to need. It may take more. */
+  readonly expected: number;
 }
 
 /**
@@ -31,7 +35,7 @@ export interface HistoryRange {
  *
  * Reading consecutive records is cheapest if most of them are selected, and a lookup in the key index is cheapest
  * otherwise. So the walk reads consecutive records until those of other keys have cost a share of a lookup. It then does
- * the lookup, and reads only the records that were found. For a few keys, the lookup comes first.
+ * the lookup, reads only the records that were found, and starts again. For a few keys, the lookup comes first.
  *
  * The store may change between steps, but the caller must stop before the walk reaches compacted history.
  */
@@ -43,47 +47,53 @@ export class SpanHistory {
   private readonly index: KeyIndex;
   private readonly changes: ChangeReader;
   private readonly after: number;
-  private readonly spans: readonly KeySpan[];
+  private readonly ranges: readonly KeyRange[];
   private readonly isInSpans: (key: Uint8Array) => boolean;
   private readonly selectsAllKeys: boolean;
-  /** The work that may still go into the records of other keys before the lookup. */
-  private wasteLeft: number;
+  /** The work that may go into the records of other keys before the next lookup, once its cost is known. */
+  private wasteLeft: number | undefined;
+  /** The lookup that is running, or whose records are being read. */
   private lookup: NewestRecords | undefined;
+  /** The number of records that the next lookup seeks. */
+  private lookupCount: number;
+  private hasPassedLargestLookup = false;
   private examined = 0;
   private readBytes = 0;
 
-  constructor(index: KeyIndex, changes: ChangeReader, { spans, after, newest }: HistoryRange) {
+  constructor(index: KeyIndex, changes: ChangeReader, { spans, after, newest, expected }: HistoryRange) {
     this.index = index;
     this.changes = changes;
     this.after = after;
-    this.at = newest;
-    this.spans = spans.map(keyOrSpan);
+    this.ranges = disjointRanges(spans);
+    this.at = this.ranges.length === 0 ? 0 : newest;
     this.isInSpans = spanMatcher(spans);
-    this.selectsAllKeys = spans.some(({ start, end }) => start.length === 0 && end.length === 0);
-    const keys = this.spans.reduce(
-      (sum, { start, end }) => sum + index.countAll(start, end.length === 0 ? undefined : end),
-      0,
-    );
-    this.wasteLeft = keys * KEY_COST * WASTE_SHARE;
+    this.selectsAllKeys = this.ranges.some(({ start, end }) => start.length === 0 && end === undefined);
+    this.lookupCount = Math.min(expected, EXAMINED_MAX);
   }
 
   /** Whether the walk has covered as much as one call should. */
   get hasDoneEnough(): boolean {
-    const isPastLookup = this.lookup?.isDone === true && this.at <= this.lookup.floor;
-    return isPastLookup || this.examined >= EXAMINED_MAX || this.readBytes >= READ_BYTES_MAX;
+    return this.hasPassedLargestLookup || this.examined >= EXAMINED_MAX || this.readBytes >= READ_BYTES_MAX;
   }
 
   /** Whether the next step must be `lookUp`. */
   get needsLookup(): boolean {
-    return !this.selectsAllKeys && this.wasteLeft < READ_COST && this.lookup?.isDone !== true;
+    if (this.lookup !== undefined) return !this.lookup.isDone;
+    return !this.selectsAllKeys && (this.wasteLeft ?? 0) < READ_COST;
   }
 
-  /** Continues the lookup in the key index, for about this amount of work. */
+  /** Plans, starts or continues a lookup in the key index, for about this amount of work. */
   lookUp(cost: number): void {
-    const { index, spans, after, at: newest } = this;
-    this.lookup ??= new NewestRecords(index, { spans, after, newest, count: EXAMINED_MAX });
-    this.spent += this.lookup.advance(cost);
-    if (this.lookup.isDone) this.moveTo(newest);
+    if (this.lookup !== undefined) {
+      this.spent += this.lookup.advance(cost);
+      if (this.lookup.isDone) this.moveTo(this.at);
+      return;
+    }
+    const { index, ranges, after, at: newest, lookupCount: count } = this;
+    const lookup = new NewestRecords(index, { ranges, after, newest, count });
+    this.spent += lookup.planningCost;
+    this.wasteLeft ??= lookup.expectedCost * WASTE_SHARE;
+    if (this.wasteLeft < READ_COST) this.lookup = lookup;
   }
 
   /**
@@ -114,15 +124,38 @@ export class SpanHistory {
   private charge(cost: number, isSelected: boolean): void {
     this.spent += cost;
     if (isSelected) this.examined += 1;
-    else this.wasteLeft -= cost;
+    else if (this.wasteLeft !== undefined) this.wasteLeft -= cost;
   }
 
   /** Moves to the newest record up to `record` that may be selected. */
   private moveTo(record: number): void {
     this.at = record;
-    if (this.lookup === undefined || record <= this.lookup.floor) return;
-    const { records, floor } = this.lookup;
+    if (this.lookup === undefined) return;
+    const { records, floor, sought } = this.lookup;
     while ((records.at(-1) ?? 0) > record) records.pop();
-    this.at = records.at(-1) ?? floor;
+    this.at = records.at(-1) ?? Math.min(record, floor);
+    if (records.length > 0) return;
+    this.lookup = undefined;
+    this.wasteLeft = undefined;
+    this.hasPassedLargestLookup = sought.count === EXAMINED_MAX;
+    this.lookupCount = Math.min(sought.count * LOOKUP_GROWTH, EXAMINED_MAX);
   }
+}
+
+/** Converts the spans of a call to sorted key ranges that are not empty and do not overlap. */
+function disjointRanges(spans: readonly KeySpan[]): KeyRange[] {
+  const ranges: { start: Uint8Array; end: Uint8Array | undefined }[] = [];
+  for (const span of spans.map(keyOrSpan).sort((a, b) => Buffer.compare(a.start, b.start))) {
+    const { start } = span;
+    const end = span.end.length === 0 ? undefined : span.end;
+    if (!isBefore(start, end)) continue;
+    const last = ranges.at(-1);
+    if (last === undefined || !isBefore(start, last.end)) ranges.push({ start, end });
+    else if (last.end !== undefined && isBefore(last.end, end)) last.end = end;
+  }
+  return ranges;
+}
+
+function isBefore(key: Uint8Array, end: Uint8Array | undefined): boolean {
+  return end === undefined || Buffer.compare(key, end) < 0;
 }

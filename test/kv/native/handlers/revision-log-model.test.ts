@@ -116,7 +116,7 @@ class Trial {
     return {
       spans: Array.from({ length: this.pick([1, 1, 1, 3]) }, () => this.span()),
       flags: this.pick([0, KV_LOG_VALUES]),
-      limit: this.pick([0, 0, 3, 20]),
+      limit: this.pick([0, 0, 1, 3, 20]),
       revision: sometimes(this.revision(), 0),
       after: sometimes(this.revision(), 0),
       sinceMs: sometimes<number | null>(this.pick(this.revisions).timeMs, null),
@@ -190,6 +190,7 @@ for (const seed of SEEDS)
     };
     for (let round = 0; round < ROUNDS; round++) {
       for (let count = 0; count < 20; count++) trial.write(trial.pick([1, 1, 1, 2, 10, 200, 1_000]));
+      for (let count = 0; count < 10; count++) trial.write(1);
       if (round % 3 === 2) await trial.compact();
       if (round % 2 === 1) await bench.restart();
       if (round === 5) {

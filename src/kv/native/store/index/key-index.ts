@@ -7,7 +7,7 @@ import { Arena } from "./arena.ts";
 import { ChangeChains } from "./change-chains.ts";
 import { KeyEntries, type KeyState } from "./key-entries.ts";
 import { type HashKey, keyHash } from "./key-hash.ts";
-import { KeyOrder, type OrderCursor } from "./key-order.ts";
+import { type BlockSummary, KeyOrder, type OrderCursor } from "./key-order.ts";
 import { type IdsByRef, RefTable } from "./ref-table.ts";
 
 /**
@@ -116,8 +116,9 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
     entries.setChain(known, chains.push(entries.chain(known), lived ? before : -before));
     entries.change(known, state);
     if (lived !== lives) (lives ? this.living : this.deleted).add(known, key);
+    else (lives ? this.living : this.deleted).noteRecord(key, state.modRevision);
     // Record the newer revision if a deleted key is deleted again. A compacted snapshot may lack the put in between.
-    else if (!lives) this.deleted.updateNewest(key);
+    if (!lived && !lives) this.deleted.updateNewest(key);
     this.count(known);
     if (lived) this.onReplaced(before, lives ? state.modRevision : 0);
   }
@@ -158,7 +159,7 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
   }
 
   /** Visits the revisions of the key's changes up to `newest`, latest first, until `visit` returns false. */
-  walkChangesBack(ref: number, newest: number, visit: (revision: number) => boolean): void {
+  walkRecordsBack(ref: number, newest: number, visit: (revision: number) => boolean): void {
     const latest = this.entries.modRevision(ref);
     if (latest > newest || visit(latest)) this.chains.walkBack(this.entries.chain(ref), newest, visit);
   }
@@ -217,12 +218,23 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
   ): void {
     const living = this.living.backwards(start, end);
     const deleted = revision < this.latest ? this.deleted.backwards(start, end, revision) : undefined;
-    for (;;) {
-      const cursor = this.nextOf(living, deleted, true);
-      const { ref } = cursor;
-      if (ref === 0 || !visit(ref)) return;
-      cursor.next();
-    }
+    this.mergeBackwards(living, deleted, visit);
+  }
+
+  /** Like `walkBack`, but visits every key that has a record after `record`, deleted or not, and some of its neighbours. */
+  walkChangedBack(
+    start: Uint8Array,
+    end: Uint8Array | undefined,
+    record: number,
+    visit: (ref: number) => boolean,
+  ): void {
+    const living = this.living.changedBlocksBackwards(start, end, record);
+    this.mergeBackwards(living, this.deleted.changedBlocksBackwards(start, end, record), visit);
+  }
+
+  /** Returns the blocks of existing and of deleted keys that lie entirely within a key range. */
+  blocksWithin(start: Uint8Array, end: Uint8Array | undefined): readonly BlockSummary[] {
+    return this.living.blocksWithin(start, end).concat(this.deleted.blocksWithin(start, end));
   }
 
   /** How many keys there are now from `start` on, up to but not including `end`, without visiting them. */
@@ -303,6 +315,19 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
       this.latestBytes += bytes;
       this.sum = (this.sum + sign * mixed(0, revision)) | 0;
     } else this.deletionBytes += bytes;
+  }
+
+  private mergeBackwards(
+    living: OrderCursor,
+    deleted: OrderCursor | undefined,
+    visit: (ref: number) => boolean,
+  ): void {
+    for (;;) {
+      const cursor = this.nextOf(living, deleted, true);
+      const { ref } = cursor;
+      if (ref === 0 || !visit(ref)) return;
+      cursor.next();
+    }
   }
 
   private nextOf(living: OrderCursor, deleted: OrderCursor | undefined, isBackwards: boolean): OrderCursor {

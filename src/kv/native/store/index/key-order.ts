@@ -12,6 +12,9 @@ interface Position {
   readonly at: number;
 }
 
+/** The number of keys in a block, and the newest record that any of them can have. */
+export type BlockSummary = Readonly<Pick<SortedRefs, "count" | "lastRecord">>;
+
 /** A position in the key order, moving in one direction. Valid until the next change. */
 export interface OrderCursor {
   /** The ref of the current key, or 0 at the end. */
@@ -74,10 +77,13 @@ class BackwardCursor implements OrderCursor {
   private readonly blocks: readonly SortedRefs[];
   private readonly start: Position;
   private readonly since: number;
+  private readonly record: number;
   private block: number;
   private at: number;
 
-  constructor(blocks: readonly SortedRefs[], start: Position, end: Position, since: number) {
+  /** @param record the cursor skips blocks that have no record after this one */
+  constructor(blocks: readonly SortedRefs[], start: Position, end: Position, since: number, record = 0) {
+    this.record = record;
     this.blocks = blocks;
     this.start = start;
     this.since = since;
@@ -87,10 +93,11 @@ class BackwardCursor implements OrderCursor {
   }
 
   next(): void {
-    const { blocks, start, since } = this;
+    const { blocks, start, since, record } = this;
     let { block } = this;
     let at = this.at - 1;
     while (block >= start.block) {
+      if (at >= 0 && blocks[block]!.lastRecord <= record) at = -1;
       if (at >= 0 && since > 0) at = blocks[block]!.newest > since ? blocks[block]!.lastNewer(at, since) : -1;
       if (at >= 0) break;
       block -= 1;
@@ -182,6 +189,11 @@ export class KeyOrder {
     }
   }
 
+  /** Records a change of a key that stays in the set. */
+  noteRecord(key: Uint8Array, record: number): void {
+    this.blocks[this.blockFor(key)]!.noteRecord(record);
+  }
+
   /** Recomputes the newest revision of the block that contains `key`, after that key has changed. */
   updateNewest(key: Uint8Array): void {
     this.blocks[this.blockFor(key)]!.updateNewest();
@@ -198,6 +210,17 @@ export class KeyOrder {
   /** Like `between`, but in descending order. */
   backwards(start: Uint8Array, end?: Uint8Array, since: number = 0): OrderCursor {
     return new BackwardCursor(this.blocks, this.positionOf(start), this.positionOf(end), since);
+  }
+
+  /** Like `backwards`, but skips only whole blocks: those that have no record after `record`. */
+  changedBlocksBackwards(start: Uint8Array, end: Uint8Array | undefined, record: number): OrderCursor {
+    return new BackwardCursor(this.blocks, this.positionOf(start), this.positionOf(end), 0, record);
+  }
+
+  /** Returns the blocks that lie entirely within a key range. They are valid until the next change. */
+  blocksWithin(start: Uint8Array, end: Uint8Array | undefined): readonly BlockSummary[] {
+    const { block, at } = this.positionOf(start);
+    return this.blocks.slice(at === 0 ? block : block + 1, this.positionOf(end).block);
   }
 
   /** Returns the number of keys with `start` <= key < `end`. */

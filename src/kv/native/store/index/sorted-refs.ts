@@ -11,6 +11,8 @@ export class SortedRefs {
   count = 0;
   /** The highest client-visible mod_revision of these keys. It stays 0 unless `tracksNewest` is set. */
   newest = 0;
+  /** No record of these keys is newer than this one. Removing a key does not lower it. */
+  lastRecord = 0;
   private readonly tracksNewest: boolean;
   private readonly entries: KeyEntries;
   private refs: Uint32Array;
@@ -61,10 +63,16 @@ export class SortedRefs {
     }
     refs[index] = ref;
     this.count = count + 1;
+    this.noteRecord(entries.modRevision(ref));
     if (this.tracksNewest) this.newest = Math.max(this.newest, entries.shownRevision(ref));
     const shared = count === 0 ? entries.length(ref) : entries.common(ref, refs[index === 0 ? 1 : 0]!);
     if (count === 0 || shared < this.shared) this.share(shared);
     else heads[index] = entries.head(ref, this.shared);
+  }
+
+  /** Raises `lastRecord` for a change of one of these keys. */
+  noteRecord(record: number): void {
+    if (record > this.lastRecord) this.lastRecord = record;
   }
 
   /**
@@ -132,9 +140,11 @@ export class SortedRefs {
     this.review();
   }
 
-  /** Recomputes the newest revision and the common prefix after a split or an append. */
+  /** Recomputes the newest revision, the last record and the common prefix after a split or an append. */
   private review(): void {
     this.updateNewest();
+    this.lastRecord = 0;
+    for (let at = 0; at < this.count; at++) this.noteRecord(this.entries.modRevision(this.refs[at]!));
     if (this.count > 0) this.share(this.entries.common(this.refs[0]!, this.refs[this.count - 1]!));
   }
 
