@@ -4,6 +4,7 @@
  */
 import { mixed } from "../format/store-hash.ts";
 import { Arena } from "./arena.ts";
+import { BlockLocator, LOCATOR_SHARE } from "./block-locator.ts";
 import { ChangeChains } from "./change-chains.ts";
 import { KeyEntries, type KeyState } from "./key-entries.ts";
 import { type HashKey, keyHash } from "./key-hash.ts";
@@ -44,7 +45,7 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
     const arena = new Arena();
     this.entries = new KeyEntries(arena);
     this.chains = new ChangeChains(arena);
-    this.living = new KeyOrder(this.entries);
+    this.living = new KeyOrder(this.entries, { locator: new BlockLocator() });
     this.deleted = new KeyOrder(this.entries, { tracksNewest: true });
     this.hashKey = hashKey;
   }
@@ -87,7 +88,8 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
   /** The size in memory, without the space that is free for new keys. */
   get bytes(): number {
     const { entries, living, deleted, refs } = this;
-    return entries.arena.takenBytes + living.sizeBytes + deleted.sizeBytes + refs.sizeBytes;
+    const arenaBytes = Math.ceil(entries.arena.takenBytes * (1 + LOCATOR_SHARE));
+    return arenaBytes + living.sizeBytes + deleted.sizeBytes + refs.sizeBytes;
   }
 
   find(key: Uint8Array): number {
@@ -116,7 +118,7 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
     entries.setChain(known, chains.push(entries.chain(known), lived ? before : -before));
     entries.change(known, state);
     if (lived !== lives) (lives ? this.living : this.deleted).add(known, key);
-    else (lives ? this.living : this.deleted).noteRecord(key, state.modRevision);
+    else (lives ? this.living : this.deleted).noteRecord(known, key, state.modRevision);
     // Record the newer revision if a deleted key is deleted again. A compacted snapshot may lack the put in between.
     if (!lived && !lives) this.deleted.updateNewest(key);
     this.count(known);

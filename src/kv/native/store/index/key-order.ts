@@ -1,3 +1,4 @@
+import type { BlockLocator } from "./block-locator.ts";
 import type { KeyEntries } from "./key-entries.ts";
 import { SortedRefs } from "./sorted-refs.ts";
 
@@ -109,12 +110,20 @@ class BackwardCursor implements OrderCursor {
   }
 }
 
+export interface KeyOrderOptions {
+  /** Whether each block tracks its newest revision. If so, call `updateNewest` on changes. */
+  readonly tracksNewest?: boolean;
+  /** Makes `noteRecord` fast. It must be empty. */
+  readonly locator?: BlockLocator;
+}
+
 /** A set of keys in byte order, stored in non-empty blocks, with an index of each block's first key. */
 export class KeyOrder {
   private readonly entries: KeyEntries;
   private readonly blocks: SortedRefs[] = [];
   private readonly firsts: SortedRefs;
   private readonly tracksNewest: boolean;
+  private readonly locator: BlockLocator | undefined;
   private count = 0;
   /** Caches the number of keys before each block. Adding or removing a key resets it to undefined. */
   private ranks: number[] | undefined;
@@ -122,8 +131,8 @@ export class KeyOrder {
   private expectedBlock = 0;
   private expectedAt = 1;
 
-  /** @param tracksNewest whether each block tracks its newest revision. If so, call `updateNewest` on changes. */
-  constructor(entries: KeyEntries, { tracksNewest = false }: { readonly tracksNewest?: boolean } = {}) {
+  constructor(entries: KeyEntries, { tracksNewest = false, locator }: KeyOrderOptions = {}) {
+    this.locator = locator;
     this.entries = entries;
     this.tracksNewest = tracksNewest;
     this.firsts = new SortedRefs(entries, 16);
@@ -154,6 +163,7 @@ export class KeyOrder {
     else {
       const half = block.count >>> 1;
       const upper = block.split(half);
+      this.locator?.add(upper);
       this.blocks.splice(number + 1, 0, upper);
       this.firsts.insert(number + 1, upper.at(0));
       if (at <= half) this.insert(number, at, ref);
@@ -170,6 +180,7 @@ export class KeyOrder {
       else {
         const fitting = refs.slice(at, at + BLOCK_REFS - last.count);
         last.append(fitting);
+        this.locator?.assign(last, last.count - fitting.length, last.count);
         at += fitting.length;
       }
     }
@@ -190,8 +201,9 @@ export class KeyOrder {
   }
 
   /** Records a change of a key that stays in the set. */
-  noteRecord(key: Uint8Array, record: number): void {
-    this.blocks[this.blockFor(key)]!.noteRecord(record);
+  noteRecord(ref: number, key: Uint8Array, record: number): void {
+    const block = this.locator?.blockOf(ref) ?? this.blocks[this.blockFor(key)]!;
+    block.noteRecord(record);
   }
 
   /** Recomputes the newest revision of the block that contains `key`, after that key has changed. */
@@ -269,13 +281,16 @@ export class KeyOrder {
   }
 
   private insert(number: number, at: number, ref: number): void {
-    this.blocks[number]!.insert(at, ref);
+    const block = this.blocks[number]!;
+    block.insert(at, ref);
+    this.locator?.assign(block, at, at + 1);
     if (at === 0) this.firsts.replace(number, ref);
   }
 
   private addBlock(ref: number): void {
     const block = new SortedRefs(this.entries, BLOCK_REFS, this.tracksNewest);
     block.insert(0, ref);
+    this.locator?.add(block);
     this.firsts.insert(this.blocks.length, ref);
     this.blocks.push(block);
   }
@@ -287,11 +302,13 @@ export class KeyOrder {
     if (block === undefined || next === undefined) return false;
     if (block.count + next.count > BLOCK_REFS / 2) return false;
     block.join(next);
+    this.locator?.assign(block, block.count - next.count, block.count);
     this.dropBlock(number + 1);
     return true;
   }
 
   private dropBlock(number: number): void {
+    this.locator?.remove(this.blocks[number]!);
     this.blocks.splice(number, 1);
     this.firsts.remove(number);
   }

@@ -13,6 +13,8 @@ export class SortedRefs {
   newest = 0;
   /** No record of these keys is newer than this one. Removing a key does not lower it. */
   lastRecord = 0;
+  /** The id that a `BlockLocator` has given to this block, or 0. */
+  id = 0;
   private readonly tracksNewest: boolean;
   private readonly entries: KeyEntries;
   private refs: Uint32Array;
