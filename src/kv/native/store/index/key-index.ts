@@ -4,10 +4,11 @@
  */
 import { mixed } from "../../../record-format/store-hash.ts";
 import { Arena } from "./arena.ts";
+import { BlockLocator, LOCATOR_SHARE } from "./block-locator.ts";
 import { ChangeChains } from "./change-chains.ts";
 import { KeyEntries, type KeyState } from "./key-entries.ts";
 import { type HashKey, keyHash } from "./key-hash.ts";
-import { KeyOrder, type OrderCursor } from "./key-order.ts";
+import { type BlockSummary, KeyOrder, type OrderCursor } from "./key-order.ts";
 import { type IdsByRef, RefTable } from "./ref-table.ts";
 
 /**
@@ -44,7 +45,7 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
     const arena = new Arena();
     this.entries = new KeyEntries(arena);
     this.chains = new ChangeChains(arena);
-    this.living = new KeyOrder(this.entries);
+    this.living = new KeyOrder(this.entries, { locator: new BlockLocator() });
     this.deleted = new KeyOrder(this.entries, { tracksNewest: true });
     this.hashKey = hashKey;
   }
@@ -87,7 +88,8 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
   /** The size in memory, without the space that is free for new keys. */
   get bytes(): number {
     const { entries, living, deleted, refs } = this;
-    return entries.arena.takenBytes + living.sizeBytes + deleted.sizeBytes + refs.sizeBytes;
+    const arenaBytes = Math.ceil(entries.arena.takenBytes * (1 + LOCATOR_SHARE));
+    return arenaBytes + living.sizeBytes + deleted.sizeBytes + refs.sizeBytes;
   }
 
   find(key: Uint8Array): number {
@@ -116,8 +118,9 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
     entries.setChain(known, chains.push(entries.chain(known), lived ? before : -before));
     entries.change(known, state);
     if (lived !== lives) (lives ? this.living : this.deleted).add(known, key);
+    else (lives ? this.living : this.deleted).noteRecord(known, key, state.modRevision);
     // Record the newer revision if a deleted key is deleted again. A compacted snapshot may lack the put in between.
-    else if (!lives) this.deleted.updateNewest(key);
+    if (!lived && !lives) this.deleted.updateNewest(key);
     this.count(known);
     if (lived) this.onReplaced(before, lives ? state.modRevision : 0);
   }
@@ -155,6 +158,12 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
     const latest = entries.modRevision(ref);
     if (revision >= latest) return this.exists(ref) ? latest : -latest;
     return this.chains.latestAt(entries.chain(ref), revision);
+  }
+
+  /** Visits the revisions of the key's changes up to `newest`, latest first, until `visit` returns false. */
+  walkRecordsBack(ref: number, newest: number, visit: (revision: number) => boolean): void {
+    const latest = this.entries.modRevision(ref);
+    if (latest > newest || visit(latest)) this.chains.walkBack(this.entries.chain(ref), newest, visit);
   }
 
   /** The key's changes before `end` that were superseded after `start`. */
@@ -211,21 +220,33 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
   ): void {
     const living = this.living.backwards(start, end);
     const deleted = revision < this.latest ? this.deleted.backwards(start, end, revision) : undefined;
-    for (;;) {
-      const cursor = this.nextOf(living, deleted, true);
-      const { ref } = cursor;
-      if (ref === 0 || !visit(ref)) return;
-      cursor.next();
-    }
+    this.mergeBackwards(living, deleted, visit);
+  }
+
+  /** Like `walkBack`, but visits every key that has a record after `record`, deleted or not, and some of its neighbours. */
+  walkChangedBack(
+    start: Uint8Array,
+    end: Uint8Array | undefined,
+    record: number,
+    visit: (ref: number) => boolean,
+  ): void {
+    const living = this.living.changedBlocksBackwards(start, end, record);
+    this.mergeBackwards(living, this.deleted.changedBlocksBackwards(start, end, record), visit);
+  }
+
+  /** Returns the blocks of existing and of deleted keys that lie entirely within a key range. */
+  blocksWithin(start: Uint8Array, end: Uint8Array | undefined): readonly BlockSummary[] {
+    return this.living.blocksWithin(start, end).concat(this.deleted.blocksWithin(start, end));
   }
 
   /** How many keys there are now from `start` on, up to but not including `end`, without visiting them. */
   countLiving(start: Uint8Array, end: Uint8Array | undefined): number {
-    const { living } = this;
-    return Math.max(
-      0,
-      (end === undefined ? living.size : living.countBefore(end)) - living.countBefore(start),
-    );
+    return this.living.countBetween(start, end);
+  }
+
+  /** Like `countLiving`, but includes the deleted keys that have not been purged. */
+  countAll(start: Uint8Array, end: Uint8Array | undefined): number {
+    return this.living.countBetween(start, end) + this.deleted.countBetween(start, end);
   }
 
   /** Whether a key of the span was deleted after `revision`, and does not exist now. */
@@ -296,6 +317,19 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
       this.latestBytes += bytes;
       this.sum = (this.sum + sign * mixed(0, revision)) | 0;
     } else this.deletionBytes += bytes;
+  }
+
+  private mergeBackwards(
+    living: OrderCursor,
+    deleted: OrderCursor | undefined,
+    visit: (ref: number) => boolean,
+  ): void {
+    for (;;) {
+      const cursor = this.nextOf(living, deleted, true);
+      const { ref } = cursor;
+      if (ref === 0 || !visit(ref)) return;
+      cursor.next();
+    }
   }
 
   private nextOf(living: OrderCursor, deleted: OrderCursor | undefined, isBackwards: boolean): OrderCursor {

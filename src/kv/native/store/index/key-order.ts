@@ -1,3 +1,4 @@
+import type { BlockLocator } from "./block-locator.ts";
 import type { KeyEntries } from "./key-entries.ts";
 import { SortedRefs } from "./sorted-refs.ts";
 
@@ -11,6 +12,9 @@ interface Position {
   readonly block: number;
   readonly at: number;
 }
+
+/** The number of keys in a block, and the newest record that any of them can have. */
+export type BlockSummary = Readonly<Pick<SortedRefs, "count" | "lastRecord">>;
 
 /** A position in the key order, moving in one direction. Valid until the next change. */
 export interface OrderCursor {
@@ -74,10 +78,13 @@ class BackwardCursor implements OrderCursor {
   private readonly blocks: readonly SortedRefs[];
   private readonly start: Position;
   private readonly since: number;
+  private readonly record: number;
   private block: number;
   private at: number;
 
-  constructor(blocks: readonly SortedRefs[], start: Position, end: Position, since: number) {
+  /** @param record the cursor skips blocks that have no record after this one */
+  constructor(blocks: readonly SortedRefs[], start: Position, end: Position, since: number, record = 0) {
+    this.record = record;
     this.blocks = blocks;
     this.start = start;
     this.since = since;
@@ -87,10 +94,11 @@ class BackwardCursor implements OrderCursor {
   }
 
   next(): void {
-    const { blocks, start, since } = this;
+    const { blocks, start, since, record } = this;
     let { block } = this;
     let at = this.at - 1;
     while (block >= start.block) {
+      if (at >= 0 && blocks[block]!.lastRecord <= record) at = -1;
       if (at >= 0 && since > 0) at = blocks[block]!.newest > since ? blocks[block]!.lastNewer(at, since) : -1;
       if (at >= 0) break;
       block -= 1;
@@ -102,12 +110,20 @@ class BackwardCursor implements OrderCursor {
   }
 }
 
+export interface KeyOrderOptions {
+  /** Whether each block tracks its newest revision. If so, call `updateNewest` on changes. */
+  readonly tracksNewest?: boolean;
+  /** Makes `noteRecord` fast. It must be empty. */
+  readonly locator?: BlockLocator;
+}
+
 /** A set of keys in byte order, stored in non-empty blocks, with an index of each block's first key. */
 export class KeyOrder {
   private readonly entries: KeyEntries;
   private readonly blocks: SortedRefs[] = [];
   private readonly firsts: SortedRefs;
   private readonly tracksNewest: boolean;
+  private readonly locator: BlockLocator | undefined;
   private count = 0;
   /** Caches the number of keys before each block. Adding or removing a key resets it to undefined. */
   private ranks: number[] | undefined;
@@ -115,8 +131,8 @@ export class KeyOrder {
   private expectedBlock = 0;
   private expectedAt = 1;
 
-  /** @param tracksNewest whether each block tracks its newest revision. If so, call `updateNewest` on changes. */
-  constructor(entries: KeyEntries, { tracksNewest = false }: { readonly tracksNewest?: boolean } = {}) {
+  constructor(entries: KeyEntries, { tracksNewest = false, locator }: KeyOrderOptions = {}) {
+    this.locator = locator;
     this.entries = entries;
     this.tracksNewest = tracksNewest;
     this.firsts = new SortedRefs(entries, 16);
@@ -147,6 +163,7 @@ export class KeyOrder {
     else {
       const half = block.count >>> 1;
       const upper = block.split(half);
+      this.locator?.add(upper);
       this.blocks.splice(number + 1, 0, upper);
       this.firsts.insert(number + 1, upper.at(0));
       if (at <= half) this.insert(number, at, ref);
@@ -163,6 +180,7 @@ export class KeyOrder {
       else {
         const fitting = refs.slice(at, at + BLOCK_REFS - last.count);
         last.append(fitting);
+        this.locator?.assign(last, last.count - fitting.length, last.count);
         at += fitting.length;
       }
     }
@@ -180,6 +198,12 @@ export class KeyOrder {
       if (at === 0) this.firsts.replace(number, block.at(0));
       if (!this.joinNext(number)) this.joinNext(number - 1);
     }
+  }
+
+  /** Records a change of a key that stays in the set. */
+  noteRecord(ref: number, key: Uint8Array, record: number): void {
+    const block = this.locator?.blockOf(ref) ?? this.blocks[this.blockFor(key)]!;
+    block.noteRecord(record);
   }
 
   /** Recomputes the newest revision of the block that contains `key`, after that key has changed. */
@@ -200,8 +224,24 @@ export class KeyOrder {
     return new BackwardCursor(this.blocks, this.positionOf(start), this.positionOf(end), since);
   }
 
+  /** Like `backwards`, but skips only whole blocks: those that have no record after `record`. */
+  changedBlocksBackwards(start: Uint8Array, end: Uint8Array | undefined, record: number): OrderCursor {
+    return new BackwardCursor(this.blocks, this.positionOf(start), this.positionOf(end), 0, record);
+  }
+
+  /** Returns the blocks that lie entirely within a key range. They are valid until the next change. */
+  blocksWithin(start: Uint8Array, end: Uint8Array | undefined): readonly BlockSummary[] {
+    const { block, at } = this.positionOf(start);
+    return this.blocks.slice(at === 0 ? block : block + 1, this.positionOf(end).block);
+  }
+
+  /** Returns the number of keys with `start` <= key < `end`. */
+  countBetween(start: Uint8Array, end: Uint8Array | undefined): number {
+    return Math.max(0, (end === undefined ? this.size : this.countBefore(end)) - this.countBefore(start));
+  }
+
   /** How many keys come before `key`. After a change it looks at each block once: a millisecond for millions of keys. */
-  countBefore(key: Uint8Array): number {
+  private countBefore(key: Uint8Array): number {
     if (this.ranks === undefined) {
       this.ranks = [0];
       for (const { count } of this.blocks) this.ranks.push(this.ranks.at(-1)! + count);
@@ -241,13 +281,16 @@ export class KeyOrder {
   }
 
   private insert(number: number, at: number, ref: number): void {
-    this.blocks[number]!.insert(at, ref);
+    const block = this.blocks[number]!;
+    block.insert(at, ref);
+    this.locator?.assign(block, at, at + 1);
     if (at === 0) this.firsts.replace(number, ref);
   }
 
   private addBlock(ref: number): void {
     const block = new SortedRefs(this.entries, BLOCK_REFS, this.tracksNewest);
     block.insert(0, ref);
+    this.locator?.add(block);
     this.firsts.insert(this.blocks.length, ref);
     this.blocks.push(block);
   }
@@ -259,11 +302,13 @@ export class KeyOrder {
     if (block === undefined || next === undefined) return false;
     if (block.count + next.count > BLOCK_REFS / 2) return false;
     block.join(next);
+    this.locator?.assign(block, block.count - next.count, block.count);
     this.dropBlock(number + 1);
     return true;
   }
 
   private dropBlock(number: number): void {
+    this.locator?.remove(this.blocks[number]!);
     this.blocks.splice(number, 1);
     this.firsts.remove(number);
   }
