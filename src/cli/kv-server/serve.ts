@@ -45,12 +45,7 @@ export async function serve(options: EngineOptions, run: ServerRun): Promise<voi
   sendLogTo(sayLine);
   // Ignore write errors, so that the server keeps running if the reader of standard error exits.
   process.stderr.on("error", () => {});
-  const fail = (error: unknown): never => {
-    const failure = toServerError(error, "dataDir" in options ? options.dataDir : "kv_server");
-    if (failure.code === "USAGE") exitWith(failure);
-    log.say({ text: failure.message, severity: KvSeverity.KV_ERROR, event: "failed" });
-    process.exit(SERVER_EXIT_CODES[failure.code]);
-  };
+  const fail = (error: unknown): never => exitAfter(error, options, log);
   stopOnViolation(fail);
   const onEvent = (event: ServerEvent | EtcdEvent): void => {
     if (event.kind === "failed") fail(event.error);
@@ -107,6 +102,14 @@ export async function serve(options: EngineOptions, run: ServerRun): Promise<voi
     await server.stop().catch(fail);
     fail(error);
   });
+}
+
+/** Logs a fatal error, and exits at once with its code. */
+function exitAfter(error: unknown, options: EngineOptions, log: ServerLog): never {
+  const failure = toServerError(error, "dataDir" in options ? options.dataDir : "kv_server");
+  if (failure.code === "USAGE") exitWith(failure);
+  log.say({ text: failure.message, severity: KvSeverity.KV_ERROR, event: "failed" });
+  process.exit(SERVER_EXIT_CODES[failure.code]);
 }
 
 /** Logs an event. Throttling events name a client, so they stay out of the recent events that every user can query. */
