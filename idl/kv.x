@@ -1348,7 +1348,7 @@ struct kv_snapshot_read_args {
     kv_revision from_revision;      /* the first record to return */
 };
 
-/* The CRC-32 of the rest, and then a store_session or a store_record (store.x). */
+/* The CRC-32 of the rest, and then a store_state_item or a store_record (store.x). */
 typedef opaque kv_snapshot_item<KV_ITEM_MAX>;
 
 struct kv_snapshot_read_ok {

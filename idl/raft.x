@@ -241,9 +241,9 @@ default:
 /*
  * A server that needs entries which the leader has discarded (needs_snapshot in RAFT_APPEND) fetches a snapshot: the
  * leader's last checkpoint, item by item as store.x describes it. The records that the server lacks come first, in
- * order, then all sessions.
+ * order, then all state items.
  *
- * RAFT_SNAPSHOT_OPEN pins one checkpoint for the sender: its position, its sessions, and the log after it. The
+ * RAFT_SNAPSHOT_OPEN pins one checkpoint for the sender: its position, its state items, and the log after it. The
  * checkpoint stays pinned while RAFT_SNAPSHOT_READ calls keep arriving, each continuing from the previous answer. After
  * RAFT_NO_SNAPSHOT the sender opens another snapshot, on any server, and continues with the next record, since all
  * servers have the same records.
@@ -260,8 +260,8 @@ struct raft_snapshot_open_ok {
     unsigned hyper log_time_ms;
     unsigned hyper revision;            /* of the last record */
     unsigned hyper store_hash;          /* over the records 1 to revision */
-    unsigned int sessions;              /* how many there are */
-    unsigned hyper sessions_sum;        /* of their CRC-32s */
+    unsigned int state_items;           /* how many there are */
+    unsigned hyper state_items_sum;     /* of their CRC-32s */
     raft_cluster cluster;               /* the entry with its configuration may be after the snapshot */
 };
 
@@ -275,16 +275,16 @@ default:
 struct raft_snapshot_read_args {
     raft_header header;
     unsigned hyper id;
-    unsigned hyper from_revision;       /* the first record to return; past the last record: return sessions */
-    unsigned int from_session;          /* the first session to return, counted from 0 */
+    unsigned hyper from_revision;       /* the first record to return; past the last record: return state items */
+    unsigned int from_state_item;       /* the first state item to return, counted from 0 */
 };
 
-/* The CRC-32 of the rest, and then a store_record or a store_session, as stored in the receiver's store. */
+/* The CRC-32 of the rest, and then a store_record or a store_state_item, as stored in the receiver's store. */
 typedef opaque raft_item<RAFT_ITEM_MAX>;
 
 struct raft_snapshot_read_ok {
     raft_item records<RAFT_ITEMS_MAX>;
-    raft_item sessions<RAFT_ITEMS_MAX>; /* empty until all records have been read */
+    raft_item state_items<RAFT_ITEMS_MAX>; /* empty until all records have been read */
 };
 
 union raft_snapshot_read_res switch (raft_status status) {

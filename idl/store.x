@@ -6,8 +6,8 @@
  *
  *     name        key                                   value
  *     records     the revision, as an unsigned hyper    store_record
- *     sessions    opaque bytes                          store_session
- *     staged      opaque bytes                          store_session; nothing at all: the session is gone
+ *     sessions    opaque bytes                          store_state_item
+ *     staged      opaque bytes                          store_state_item; nothing at all: the state item is gone
  *     meta        the byte 1                            store_meta; of format 4: then a store_history
  *                 the byte 2                            nothing; there only while "staged" counts
  *                 the byte 3                            what the byte 1 usually has, while that has format 5
@@ -19,8 +19,8 @@
  *
  * A checkpoint is written in several transactions; the one that writes store_meta makes it count. So records
  * after the revision in store_meta mean nothing, and neither does what is staged, unless meta has the byte 2:
- * then it replaces what is in sessions. A snapshot of another server comes the same way: its records, as they lie
- * in that server's store, then its sessions, and last a store_meta that says where they came from.
+ * then it replaces what is in "sessions". A snapshot of another server comes the same way: its records, as they lie
+ * in that server's store, then its state items, and last a store_meta that says where they came from.
  */
 
 const STORE_FORMAT = 3;
@@ -29,8 +29,8 @@ const STORE_SPLIT_FORMAT = 5;       /* while some records are split */
 const STORE_KEY_MAX = 4096;
 const STORE_VALUE_MAX = 1048576;
 const STORE_KEYS_FORMAT = 2;
-const STORE_SESSION_ID_MAX = 64;
-const STORE_SESSION_STATE_MAX = 65536;
+const STORE_ITEM_ID_MAX = 64;
+const STORE_ITEM_STATE_MAX = 65536;
 
 enum store_record_kind {
     STORE_PUT = 1,
@@ -59,9 +59,9 @@ struct store_together {
 };
 
 /* What the server remembers about one client, so that its writes are applied exactly once. */
-struct store_session {
-    opaque id<STORE_SESSION_ID_MAX>;
-    opaque state<STORE_SESSION_STATE_MAX>;
+struct store_state_item {
+    opaque id<STORE_ITEM_ID_MAX>;
+    opaque state<STORE_ITEM_STATE_MAX>;
 };
 
 /*
@@ -81,9 +81,9 @@ struct store_txn {
 };
 
 /*
- * The cluster's limits, and the ages of its revisions. Stored as the state of the session "upkeep" (the ids of client
- * sessions have eight bytes). Likewise, the session "access" holds the rights, as a kv_access_ok of kv.x, and the
- * session "secret" holds the bytes of KV_CREATE_SECRET.
+ * The cluster's limits, and the ages of its revisions. Stored as the state item "upkeep" (the ids of client
+ * sessions have eight bytes). Likewise, the state item "access" holds the rights, as a kv_access_ok of kv.x, and the
+ * state item "secret" holds the bytes of KV_CREATE_SECRET.
  */
 const STORE_LIMITS_MAX = 64;
 const STORE_MARKS_MAX = 4096;
@@ -104,7 +104,7 @@ struct store_upkeep {
 };
 
 /*
- * Leases, a few hundred to a page, each with its last renewal. The pages are stored as the states of sessions whose ids
+ * Leases, a few hundred to a page, each with its last renewal. The pages are stored as state items whose ids
  * are "leases, page " and a number.
  */
 const STORE_LEASE_KEYS_MAX = 1000;
@@ -128,10 +128,10 @@ struct store_leases {
 };
 
 /*
- * The lease history records which replaced or deleted values had a lease. The session "lease history, page N" holds a
- * bitmap of the records from N * 8 * STORE_LEASED_PAGE_BYTES on, lowest bit first. The session "lease history" holds the
- * range of revisions for which the bitmaps are complete. The sessions "lock history, page N" and "lock history" record in
- * the same way which of these values were lock entries.
+ * The lease history records which replaced or deleted values had a lease. The state item "lease history, page N" holds a
+ * bitmap of the records from N * 8 * STORE_LEASED_PAGE_BYTES on, lowest bit first. The state item "lease history" holds the
+ * range of revisions for which the bitmaps are complete. The state items "lock history, page N" and "lock history"
+ * record in the same way which of these values were lock entries.
  */
 const STORE_LEASED_PAGE_BYTES = 512;
 
@@ -142,7 +142,7 @@ struct store_lease_history {
 
 /*
  * The times and authors of changes (stamps), from level 12. A run is a series of consecutive records with the same stamp,
- * and lasts until the next run begins. The session "stamps from N" holds a page of runs, the first of which begins at
+ * and lasts until the next run begins. The state item "stamps from N" holds a page of runs, the first of which begins at
  * record N. After a compaction, each server removes the runs whose records are all gone.
  *
  * A run is three numbers in unsigned LEB128:
@@ -160,10 +160,10 @@ typedef string store_user<STORE_USER_MAX>;
 
 struct store_stamp_page {
     store_user users<STORE_RUNS_MAX>;
-    opaque runs<STORE_SESSION_STATE_MAX>;
+    opaque runs<STORE_ITEM_STATE_MAX>;
 };
 
-/* The session "stamp clock" holds the state from which the next change gets its time. Times count from 1970. */
+/* The state item "stamp clock" holds the state from which the next change gets its time. Times count from 1970. */
 const STORE_CORRECTIONS_MAX = 256;
 
 /* The clock has moved far ahead of log time, and may turn out to be wrong. */
@@ -202,7 +202,7 @@ struct store_meta {
     unsigned hyper revision;
     unsigned hyper log_time_ms;
     unsigned hyper store_hash;          /* over the records 1 to revision */
-    unsigned hyper sessions_sum;        /* of the CRC-32s of all sessions, so that none can be missing */
+    unsigned hyper state_items_sum;     /* of the CRC-32s of all state items, so that none can be missing */
     store_origin *origin;               /* null: this server has made the checkpoint itself */
 };
 

@@ -30,7 +30,7 @@ export async function writeStoreFile(
   const hash = new StoreHash();
   for (let revision = 1; revision <= keys; revision++) hash.add(checksumOf(record(revision)));
   const position = { appliedIndex: keys, appliedTerm: 1, logTimeMs: BEGINNING_MS + 1 };
-  const about = { cluster: 1, revision: keys, storeHash: hash.value, sessions: 0, sessionsSum: 0 };
+  const about = { cluster: 1, revision: keys, storeHash: hash.value, stateItems: 0, stateItemsSum: 0 };
   const file = new SnapshotFileWriter({ ...about, ...position, missing: NOTHING_MISSING });
   async function* pieces(): AsyncGenerator<Uint8Array> {
     yield file.header();

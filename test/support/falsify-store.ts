@@ -24,7 +24,7 @@ export async function falsifyStore(path: string, revision: number, value: Uint8A
       lastRevision: revision,
       recordBytes: item.length,
       recordAt: () => item,
-      sessions: new Map(),
+      stateItems: new Map(),
       meta: seal(metaItemCodec, { ...meta, storeHash: hash.value }),
     });
   } finally {

@@ -10,7 +10,7 @@ import { LEAP_MIN } from "../../src/kv/record-format/leap.ts";
 
 interface Durable {
   records: Map<number, Uint8Array>;
-  readonly sessions: Map<string, Uint8Array>;
+  readonly stateItems: Map<string, Uint8Array>;
   meta: Uint8Array | undefined;
 }
 
@@ -24,7 +24,7 @@ export class MemoryRecordStore implements RecordStore {
   onWritten: () => void = () => {};
   /** The free space of the volume. A write of more bytes of records fails. */
   freeBytes: () => number = () => Number.POSITIVE_INFINITY;
-  private readonly durable: Durable = { records: new Map(), sessions: new Map(), meta: undefined };
+  private readonly durable: Durable = { records: new Map(), stateItems: new Map(), meta: undefined };
   private readonly later: (callback: () => void) => void;
   /** Grows with each crash, so that commits that were under way are known. */
   private life = 0;
@@ -65,14 +65,14 @@ export class MemoryRecordStore implements RecordStore {
     }
   }
 
-  sessions(): ReadonlyMap<string, Uint8Array> {
-    return this.durable.sessions;
+  stateItems(): ReadonlyMap<string, Uint8Array> {
+    return this.durable.stateItems;
   }
 
   async checkpoint(): Promise<CheckpointContent | undefined> {
-    const { meta, sessions } = this.durable;
+    const { meta, stateItems } = this.durable;
     if (meta === undefined) return undefined;
-    return { meta, sessions: [...sessions.values()].map((item) => item.slice()) };
+    return { meta, stateItems: [...stateItems.values()].map((item) => item.slice()) };
   }
 
   commit(writes: CheckpointWrites): Promise<void> {
@@ -141,7 +141,7 @@ export class MemoryRecordStore implements RecordStore {
       record: (revision) => this.record(revision),
       view: (revision) => this.view(revision),
       scan: (first, last, visit) => this.scan(first, last, visit),
-      sessions: () => this.sessions(),
+      stateItems: () => this.stateItems(),
       checkpoint: () => this.checkpoint(),
       commit: (writes) => whileAlive(() => this.commit(writes)),
       stage: (records) => whileAlive(() => this.stage(records)),
@@ -207,14 +207,14 @@ export class MemoryRecordStore implements RecordStore {
   }
 
   private apply(writes: CheckpointWrites): void {
-    const { records, sessions } = this.durable;
+    const { records, stateItems } = this.durable;
     for (let revision = writes.firstRevision; revision <= writes.lastRevision; revision++) {
       this.set(revision, writes.recordAt(revision));
     }
     for (const revision of writes.removed ?? []) if (records.delete(revision)) this.removed += 1;
-    for (const [id, state] of writes.sessions) {
-      if (state === null) sessions.delete(id);
-      else sessions.set(id, state.slice());
+    for (const [id, state] of writes.stateItems) {
+      if (state === null) stateItems.delete(id);
+      else stateItems.set(id, state.slice());
     }
     this.durable.meta = writes.meta;
   }

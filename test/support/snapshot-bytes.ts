@@ -8,7 +8,7 @@ const ALL = Number.MAX_SAFE_INTEGER;
 /** What the last checkpoint of a store comes to as the parts of a snapshot file. */
 export interface SnapshotParts {
   readonly about: SnapshotAbout;
-  readonly sessions: readonly Uint8Array[];
+  readonly stateItems: readonly Uint8Array[];
   readonly records: readonly Uint8Array[];
   readonly bytes: Buffer;
 }
@@ -17,11 +17,11 @@ export async function snapshotOf(store: MvccStore): Promise<SnapshotParts> {
   const snapshot = await store.openSnapshot();
   if (snapshot === null) throw new Error("the store has no checkpoint");
   const about = { cluster: 77, ...snapshot.position, missing: snapshot.missing };
-  const sessions = snapshot.sessionsFrom(0, ALL, ALL);
+  const stateItems = snapshot.stateItemsFrom(0, ALL, ALL);
   const records = snapshot.recordsFrom(1, ALL, ALL);
   const writer = new SnapshotFileWriter(about);
-  const parts = [writer.header(), writer.items(sessions), writer.items(records), writer.end()];
-  return { about, sessions, records, bytes: Buffer.concat(parts) };
+  const parts = [writer.header(), writer.items(stateItems), writer.items(records), writer.end()];
+  return { about, stateItems, records, bytes: Buffer.concat(parts) };
 }
 
 /** A file that is in memory, and comes in pieces of `chunkBytes`. */

@@ -4129,7 +4129,7 @@ export const kvSnapshotReadArgsCodec: Codec<KvSnapshotReadArgs> = {
 };
 
 /**
- * The CRC-32 of the rest, and then a store_session or a store_record (store.x).
+ * The CRC-32 of the rest, and then a store_state_item or a store_record (store.x).
  *
  * `typedef opaque kv_snapshot_item<KV_ITEM_MAX>`
  */

@@ -803,9 +803,9 @@ export const raftForwardResCodec: Codec<RaftForwardRes> = {
  * snapshot: the
  * leader's last checkpoint, item by item as store.x describes it. The records that the server lacks come
  * first, in
- * order, then all sessions.
+ * order, then all state items.
  *
- * RAFT_SNAPSHOT_OPEN pins one checkpoint for the sender: its position, its sessions, and the log after it.
+ * RAFT_SNAPSHOT_OPEN pins one checkpoint for the sender: its position, its state items, and the log after it.
  * The
  * checkpoint stays pinned while RAFT_SNAPSHOT_READ calls keep arriving, each continuing from the previous
  * answer. After
@@ -839,9 +839,9 @@ export interface RaftSnapshotOpenOk {
   /** over the records 1 to revision */
   readonly storeHash: number;
   /** how many there are */
-  readonly sessions: number;
+  readonly stateItems: number;
   /** of their CRC-32s */
-  readonly sessionsSum: number;
+  readonly stateItemsSum: number;
   /** the entry with its configuration may be after the snapshot */
   readonly cluster: RaftCluster;
 }
@@ -854,8 +854,8 @@ export const raftSnapshotOpenOkCodec: Codec<RaftSnapshotOpenOk> = {
     writer.uhyperNumber(value.logTimeMs, "raft_snapshot_open_ok.log_time_ms");
     writer.uhyperNumber(value.revision, "raft_snapshot_open_ok.revision");
     writer.uhyperNumber(value.storeHash, "raft_snapshot_open_ok.store_hash");
-    writer.uint32(value.sessions, "raft_snapshot_open_ok.sessions");
-    writer.uhyperNumber(value.sessionsSum, "raft_snapshot_open_ok.sessions_sum");
+    writer.uint32(value.stateItems, "raft_snapshot_open_ok.state_items");
+    writer.uhyperNumber(value.stateItemsSum, "raft_snapshot_open_ok.state_items_sum");
     raftClusterCodec.encode(writer, value.cluster);
   },
   decode(reader) {
@@ -867,8 +867,8 @@ export const raftSnapshotOpenOkCodec: Codec<RaftSnapshotOpenOk> = {
       logTimeMs: reader.uhyperNumber("raft_snapshot_open_ok.log_time_ms"),
       revision: reader.uhyperNumber("raft_snapshot_open_ok.revision"),
       storeHash: reader.uhyperNumber("raft_snapshot_open_ok.store_hash"),
-      sessions: reader.uint32("raft_snapshot_open_ok.sessions"),
-      sessionsSum: reader.uhyperNumber("raft_snapshot_open_ok.sessions_sum"),
+      stateItems: reader.uint32("raft_snapshot_open_ok.state_items"),
+      stateItemsSum: reader.uhyperNumber("raft_snapshot_open_ok.state_items_sum"),
       cluster: raftClusterCodec.decode(reader),
     };
   },
@@ -904,30 +904,30 @@ export const raftSnapshotOpenResCodec: Codec<RaftSnapshotOpenRes> = {
 export interface RaftSnapshotReadArgs {
   readonly header: RaftHeader;
   readonly id: number;
-  /** the first record to return; past the last record: return sessions */
+  /** the first record to return; past the last record: return state items */
   readonly fromRevision: number;
-  /** the first session to return, counted from 0 */
-  readonly fromSession: number;
+  /** the first state item to return, counted from 0 */
+  readonly fromStateItem: number;
 }
 export const raftSnapshotReadArgsCodec: Codec<RaftSnapshotReadArgs> = {
   encode(writer, value) {
     raftHeaderCodec.encode(writer, value.header);
     writer.uhyperNumber(value.id, "raft_snapshot_read_args.id");
     writer.uhyperNumber(value.fromRevision, "raft_snapshot_read_args.from_revision");
-    writer.uint32(value.fromSession, "raft_snapshot_read_args.from_session");
+    writer.uint32(value.fromStateItem, "raft_snapshot_read_args.from_state_item");
   },
   decode(reader) {
     return {
       header: raftHeaderCodec.decode(reader),
       id: reader.uhyperNumber("raft_snapshot_read_args.id"),
       fromRevision: reader.uhyperNumber("raft_snapshot_read_args.from_revision"),
-      fromSession: reader.uint32("raft_snapshot_read_args.from_session"),
+      fromStateItem: reader.uint32("raft_snapshot_read_args.from_state_item"),
     };
   },
 };
 
 /**
- * The CRC-32 of the rest, and then a store_record or a store_session, as stored in the receiver's store.
+ * The CRC-32 of the rest, and then a store_record or a store_state_item, as stored in the receiver's store.
  *
  * `typedef opaque raft_item<RAFT_ITEM_MAX>`
  */
@@ -945,24 +945,28 @@ export const raftItemCodec: Codec<RaftItem> = {
 export interface RaftSnapshotReadOk {
   readonly records: readonly RaftItem[];
   /** empty until all records have been read */
-  readonly sessions: readonly RaftItem[];
+  readonly stateItems: readonly RaftItem[];
 }
 export const raftSnapshotReadOkCodec: Codec<RaftSnapshotReadOk> = {
   encode(writer, value) {
     writer.arrayLength(value.records, RAFT_ITEMS_MAX, "raft_snapshot_read_ok.records");
     for (const item of value.records) writer.varOpaque(item, RAFT_ITEM_MAX, "raft_snapshot_read_ok.records");
-    writer.arrayLength(value.sessions, RAFT_ITEMS_MAX, "raft_snapshot_read_ok.sessions");
-    for (const item of value.sessions)
-      writer.varOpaque(item, RAFT_ITEM_MAX, "raft_snapshot_read_ok.sessions");
+    writer.arrayLength(value.stateItems, RAFT_ITEMS_MAX, "raft_snapshot_read_ok.state_items");
+    for (const item of value.stateItems)
+      writer.varOpaque(item, RAFT_ITEM_MAX, "raft_snapshot_read_ok.state_items");
   },
   decode(reader) {
     const records: RaftItem[] = [];
     for (let left = reader.arrayLength(RAFT_ITEMS_MAX, 4, "raft_snapshot_read_ok.records"); left > 0; left--)
       records.push(reader.varOpaque(RAFT_ITEM_MAX, "raft_snapshot_read_ok.records"));
-    const sessions: RaftItem[] = [];
-    for (let left = reader.arrayLength(RAFT_ITEMS_MAX, 4, "raft_snapshot_read_ok.sessions"); left > 0; left--)
-      sessions.push(reader.varOpaque(RAFT_ITEM_MAX, "raft_snapshot_read_ok.sessions"));
-    return { records, sessions };
+    const stateItems: RaftItem[] = [];
+    for (let left = reader.arrayLength(
+      RAFT_ITEMS_MAX,
+      4,
+      "raft_snapshot_read_ok.state_items",
+    ); left > 0; left--)
+      stateItems.push(reader.varOpaque(RAFT_ITEM_MAX, "raft_snapshot_read_ok.state_items"));
+    return { records, stateItems };
   },
 };
 

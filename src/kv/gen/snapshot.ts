@@ -7,17 +7,17 @@
  *
  *     xdr_snapshot_header(&xdrs, &header);
  *     if (header.format == SNAPSHOT_COMPACTED_FORMAT) xdr_snapshot_history(&xdrs, &history);
- *     for (n = 0; n < header.sessions; n++) xdr_snapshot_item(&xdrs, &item);
+ *     for (n = 0; n < header.state_items; n++) xdr_snapshot_item(&xdrs, &item);
  *     do xdr_snapshot_item(&xdrs, &item); while (revision_of(&item) < header.revision);
  *     xdr_snapshot_end(&xdrs, &end);
  *
- * First come the sessions, a store_session each, then the records from revision 1 on, a store_record each
- * (store.x). If
- * history was compacted, some records are missing, up to history.gaps_until. Each part has a checksum, so
- * that damage
- * can be located. The end has a hash of the whole file, which also identifies the snapshot: servers that are
- * to form a
- * cluster from it compare it. All CRC-32s are those of zlib.
+ * First come the state items, a store_state_item each, then the records from revision 1 on, a store_record
+ * each
+ * (store.x). If history was compacted, some records are missing, up to history.gaps_until. Each part has a
+ * checksum, so
+ * that damage can be located. The end has a hash of the whole file, which also identifies the snapshot:
+ * servers that
+ * are to form a cluster from it compare it. All CRC-32s are those of zlib.
  */
 
 import type { Codec } from "../../xdr/index.ts";
@@ -41,9 +41,9 @@ export interface SnapshotHeader {
   /** as in store_meta, see store.x */
   readonly storeHash: number;
   /** how many there are */
-  readonly sessions: number;
+  readonly stateItems: number;
   /** as in store_meta */
-  readonly sessionsSum: number;
+  readonly stateItemsSum: number;
   /** of the cluster's replicated log: the entry that the snapshot ends with ... */
   readonly appliedIndex: number;
   /** ... and its term */
@@ -59,8 +59,8 @@ export const snapshotHeaderCodec: Codec<SnapshotHeader> = {
     writer.uhyperNumber(value.cluster, "snapshot_header.cluster");
     writer.uhyperNumber(value.revision, "snapshot_header.revision");
     writer.uhyperNumber(value.storeHash, "snapshot_header.store_hash");
-    writer.uint32(value.sessions, "snapshot_header.sessions");
-    writer.uhyperNumber(value.sessionsSum, "snapshot_header.sessions_sum");
+    writer.uint32(value.stateItems, "snapshot_header.state_items");
+    writer.uhyperNumber(value.stateItemsSum, "snapshot_header.state_items_sum");
     writer.uhyperNumber(value.appliedIndex, "snapshot_header.applied_index");
     writer.uhyperNumber(value.appliedTerm, "snapshot_header.applied_term");
     writer.uhyperNumber(value.logTimeMs, "snapshot_header.log_time_ms");
@@ -73,8 +73,8 @@ export const snapshotHeaderCodec: Codec<SnapshotHeader> = {
       cluster: reader.uhyperNumber("snapshot_header.cluster"),
       revision: reader.uhyperNumber("snapshot_header.revision"),
       storeHash: reader.uhyperNumber("snapshot_header.store_hash"),
-      sessions: reader.uint32("snapshot_header.sessions"),
-      sessionsSum: reader.uhyperNumber("snapshot_header.sessions_sum"),
+      stateItems: reader.uint32("snapshot_header.state_items"),
+      stateItemsSum: reader.uhyperNumber("snapshot_header.state_items_sum"),
       appliedIndex: reader.uhyperNumber("snapshot_header.applied_index"),
       appliedTerm: reader.uhyperNumber("snapshot_header.applied_term"),
       logTimeMs: reader.uhyperNumber("snapshot_header.log_time_ms"),
@@ -112,7 +112,7 @@ export const snapshotHistoryCodec: Codec<SnapshotHistory> = {
 };
 
 /**
- * The CRC-32 of the rest, as an unsigned int, and then a store_session or a store_record, see store.x.
+ * The CRC-32 of the rest, as an unsigned int, and then a store_state_item or a store_record, see store.x.
  *
  * `typedef opaque snapshot_item<SNAPSHOT_ITEM_MAX>`
  */

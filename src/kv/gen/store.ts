@@ -7,8 +7,9 @@
  *
  *     name        key                                   value
  *     records     the revision, as an unsigned hyper    store_record
- *     sessions    opaque bytes                          store_session
- *     staged      opaque bytes                          store_session; nothing at all: the session is gone
+ *     sessions    opaque bytes                          store_state_item
+ *     staged      opaque bytes                          store_state_item; nothing at all: the state item is
+ *     gone
  *     meta        the byte 1                            store_meta; of format 4: then a store_history
  *                 the byte 2                            nothing; there only while "staged" counts
  *                 the byte 3                            what the byte 1 usually has, while that has format 5
@@ -22,9 +23,9 @@
  *
  * A checkpoint is written in several transactions; the one that writes store_meta makes it count. So records
  * after the revision in store_meta mean nothing, and neither does what is staged, unless meta has the byte 2:
- * then it replaces what is in sessions. A snapshot of another server comes the same way: its records, as they
- * lie
- * in that server's store, then its sessions, and last a store_meta that says where they came from.
+ * then it replaces what is in "sessions". A snapshot of another server comes the same way: its records, as
+ * they lie
+ * in that server's store, then its state items, and last a store_meta that says where they came from.
  */
 
 import { type Codec, UNBOUNDED, XdrError } from "../../xdr/index.ts";
@@ -37,8 +38,8 @@ export const STORE_SPLIT_FORMAT = 5;
 export const STORE_KEY_MAX = 4096;
 export const STORE_VALUE_MAX = 1048576;
 export const STORE_KEYS_FORMAT = 2;
-export const STORE_SESSION_ID_MAX = 64;
-export const STORE_SESSION_STATE_MAX = 65536;
+export const STORE_ITEM_ID_MAX = 64;
+export const STORE_ITEM_STATE_MAX = 65536;
 
 /** enum store_record_kind */
 export const StoreRecordKind = {
@@ -127,19 +128,19 @@ export const storeTogetherCodec: Codec<StoreTogether> = {
 };
 
 /** What the server remembers about one client, so that its writes are applied exactly once. */
-export interface StoreSession {
+export interface StoreStateItem {
   readonly id: Uint8Array;
   readonly state: Uint8Array;
 }
-export const storeSessionCodec: Codec<StoreSession> = {
+export const storeStateItemCodec: Codec<StoreStateItem> = {
   encode(writer, value) {
-    writer.varOpaque(value.id, STORE_SESSION_ID_MAX, "store_session.id");
-    writer.varOpaque(value.state, STORE_SESSION_STATE_MAX, "store_session.state");
+    writer.varOpaque(value.id, STORE_ITEM_ID_MAX, "store_state_item.id");
+    writer.varOpaque(value.state, STORE_ITEM_STATE_MAX, "store_state_item.state");
   },
   decode(reader) {
     return {
-      id: reader.varOpaque(STORE_SESSION_ID_MAX, "store_session.id"),
-      state: reader.varOpaque(STORE_SESSION_STATE_MAX, "store_session.state"),
+      id: reader.varOpaque(STORE_ITEM_ID_MAX, "store_state_item.id"),
+      state: reader.varOpaque(STORE_ITEM_STATE_MAX, "store_state_item.state"),
     };
   },
 };
@@ -193,11 +194,10 @@ export const storeTxnCodec: Codec<StoreTxn> = {
 };
 
 /**
- * The cluster's limits, and the ages of its revisions. Stored as the state of the session "upkeep" (the ids
- * of client
- * sessions have eight bytes). Likewise, the session "access" holds the rights, as a kv_access_ok of kv.x, and
- * the
- * session "secret" holds the bytes of KV_CREATE_SECRET.
+ * The cluster's limits, and the ages of its revisions. Stored as the state item "upkeep" (the ids of client
+ * sessions have eight bytes). Likewise, the state item "access" holds the rights, as a kv_access_ok of kv.x,
+ * and the
+ * state item "secret" holds the bytes of KV_CREATE_SECRET.
  */
 export const STORE_LIMITS_MAX = 64;
 export const STORE_MARKS_MAX = 4096;
@@ -263,8 +263,7 @@ export const storeUpkeepCodec: Codec<StoreUpkeep> = {
 };
 
 /**
- * Leases, a few hundred to a page, each with its last renewal. The pages are stored as the states of sessions
- * whose ids
+ * Leases, a few hundred to a page, each with its last renewal. The pages are stored as state items whose ids
  * are "leases, page " and a number.
  */
 export const STORE_LEASE_KEYS_MAX = 1000;
@@ -350,13 +349,13 @@ export const storeLeasesCodec: Codec<StoreLeases> = {
 };
 
 /**
- * The lease history records which replaced or deleted values had a lease. The session "lease history, page N"
- * holds a
- * bitmap of the records from N * 8 * STORE_LEASED_PAGE_BYTES on, lowest bit first. The session "lease
+ * The lease history records which replaced or deleted values had a lease. The state item "lease history, page
+ * N" holds a
+ * bitmap of the records from N * 8 * STORE_LEASED_PAGE_BYTES on, lowest bit first. The state item "lease
  * history" holds the
- * range of revisions for which the bitmaps are complete. The sessions "lock history, page N" and "lock
- * history" record in
- * the same way which of these values were lock entries.
+ * range of revisions for which the bitmaps are complete. The state items "lock history, page N" and "lock
+ * history"
+ * record in the same way which of these values were lock entries.
  */
 export const STORE_LEASED_PAGE_BYTES = 512;
 
@@ -382,8 +381,8 @@ export const storeLeaseHistoryCodec: Codec<StoreLeaseHistory> = {
 /**
  * The times and authors of changes (stamps), from level 12. A run is a series of consecutive records with the
  * same stamp,
- * and lasts until the next run begins. The session "stamps from N" holds a page of runs, the first of which
- * begins at
+ * and lasts until the next run begins. The state item "stamps from N" holds a page of runs, the first of
+ * which begins at
  * record N. After a compaction, each server removes the runs whose records are all gone.
  *
  * A run is three numbers in unsigned LEB128:
@@ -418,18 +417,19 @@ export const storeStampPageCodec: Codec<StoreStampPage> = {
   encode(writer, value) {
     writer.arrayLength(value.users, STORE_RUNS_MAX, "store_stamp_page.users");
     for (const item of value.users) writer.string(item, STORE_USER_MAX, "store_stamp_page.users");
-    writer.varOpaque(value.runs, STORE_SESSION_STATE_MAX, "store_stamp_page.runs");
+    writer.varOpaque(value.runs, STORE_ITEM_STATE_MAX, "store_stamp_page.runs");
   },
   decode(reader) {
     const users: StoreUser[] = [];
     for (let left = reader.arrayLength(STORE_RUNS_MAX, 4, "store_stamp_page.users"); left > 0; left--)
       users.push(reader.string(STORE_USER_MAX, "store_stamp_page.users"));
-    return { users, runs: reader.varOpaque(STORE_SESSION_STATE_MAX, "store_stamp_page.runs") };
+    return { users, runs: reader.varOpaque(STORE_ITEM_STATE_MAX, "store_stamp_page.runs") };
   },
 };
 
 /**
- * The session "stamp clock" holds the state from which the next change gets its time. Times count from 1970.
+ * The state item "stamp clock" holds the state from which the next change gets its time. Times count from
+ * 1970.
  */
 export const STORE_CORRECTIONS_MAX = 256;
 
@@ -548,8 +548,8 @@ export interface StoreMeta {
   readonly logTimeMs: number;
   /** over the records 1 to revision */
   readonly storeHash: number;
-  /** of the CRC-32s of all sessions, so that none can be missing */
-  readonly sessionsSum: number;
+  /** of the CRC-32s of all state items, so that none can be missing */
+  readonly stateItemsSum: number;
   /** null: this server has made the checkpoint itself */
   readonly origin: StoreOrigin | null;
 }
@@ -562,7 +562,7 @@ export const storeMetaCodec: Codec<StoreMeta> = {
     writer.uhyperNumber(value.revision, "store_meta.revision");
     writer.uhyperNumber(value.logTimeMs, "store_meta.log_time_ms");
     writer.uhyperNumber(value.storeHash, "store_meta.store_hash");
-    writer.uhyperNumber(value.sessionsSum, "store_meta.sessions_sum");
+    writer.uhyperNumber(value.stateItemsSum, "store_meta.state_items_sum");
     writer.bool(value.origin !== null, "store_meta.origin");
     if (value.origin !== null) storeOriginCodec.encode(writer, value.origin);
   },
@@ -575,7 +575,7 @@ export const storeMetaCodec: Codec<StoreMeta> = {
       revision: reader.uhyperNumber("store_meta.revision"),
       logTimeMs: reader.uhyperNumber("store_meta.log_time_ms"),
       storeHash: reader.uhyperNumber("store_meta.store_hash"),
-      sessionsSum: reader.uhyperNumber("store_meta.sessions_sum"),
+      stateItemsSum: reader.uhyperNumber("store_meta.state_items_sum"),
       origin: reader.bool("store_meta.origin") ? storeOriginCodec.decode(reader) : null,
     };
   },

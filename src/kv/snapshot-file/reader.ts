@@ -23,9 +23,9 @@ export async function hashAtEndOf(file: StoredSnapshotFile): Promise<string> {
   return Buffer.from(await file.end(SNAPSHOT_HASH_SIZE)).toString("hex");
 }
 
-/** Some items of a snapshot: sessions, or records when there are no more sessions. */
+/** Some items of a snapshot: state items, or records when there are no more state items. */
 export interface SnapshotPiece {
-  readonly sessions: readonly Uint8Array[];
+  readonly stateItems: readonly Uint8Array[];
   readonly records: readonly Uint8Array[];
 }
 
@@ -69,15 +69,15 @@ export class SnapshotFileReader {
   }
 
   /**
-   * Yields the sessions and then the records, in batches.
+   * Yields the state items and then the records, in batches.
    * @throws SnapshotFileError, or a read error
    */
   async *pieces(): AsyncGenerator<SnapshotPiece, void> {
     while (!this.tally.isComplete) {
-      const areSessions = !this.tally.hasAllSessions;
+      const areStateItems = !this.tally.hasAllStateItems;
       const items = this.takeBufferedItems();
       if (items.length > 0)
-        yield areSessions ? { sessions: items, records: [] } : { sessions: [], records: items };
+        yield areStateItems ? { stateItems: items, records: [] } : { stateItems: [], records: items };
       else if (!(await this.bytes.more()))
         throw this.bytes.damaged("the file ends here, before its last record");
     }
@@ -85,12 +85,12 @@ export class SnapshotFileReader {
     await this.requireEnd();
   }
 
-  /** Consumes the complete items in the read buffer. It returns either sessions or records, never both. */
+  /** Consumes the complete items in the read buffer. It returns either state items or records, never both. */
   private takeBufferedItems(): Uint8Array[] {
     const { bytes, tally } = this;
     const items: Uint8Array[] = [];
-    const areSessions = !tally.hasAllSessions;
-    while (!tally.isComplete && areSessions === !tally.hasAllSessions) {
+    const areStateItems = !tally.hasAllStateItems;
+    while (!tally.isComplete && areStateItems === !tally.hasAllStateItems) {
       const length = bytes.peekLength();
       if (length > SNAPSHOT_ITEM_MAX) throw bytes.damaged("the length of an item is damaged");
       const padded = LENGTH_BYTES + Math.ceil(length / 4) * 4;

@@ -1,5 +1,5 @@
 import type { Codec } from "../../xdr/index.ts";
-import { StoreRecordKind, storeSessionCodec } from "../gen/store.ts";
+import { StoreRecordKind, storeStateItemCodec } from "../gen/store.ts";
 import { changeCodec } from "../record-format/change-codec.ts";
 import { isLeap } from "../record-format/leap.ts";
 import { RecordChain } from "../record-format/record-chain.ts";
@@ -8,13 +8,13 @@ import { SnapshotPartError } from "./errors.ts";
 import type { SnapshotAbout } from "./header.ts";
 
 /**
- * Counts and checks the items of a snapshot in the order of the file: first all sessions, then the records.
+ * Counts and checks the items of a snapshot in the order of the file: first all state items, then the records.
  */
 export class SnapshotTally {
   private readonly about: SnapshotAbout;
   private readonly chain: RecordChain;
-  private sessionsSum = 0;
-  private sessionCount = 0;
+  private stateItemsSum = 0;
+  private stateItemCount = 0;
   private keyCount = 0;
 
   constructor(about: SnapshotAbout) {
@@ -22,8 +22,8 @@ export class SnapshotTally {
     this.chain = new RecordChain(about.missing);
   }
 
-  get sessions(): number {
-    return this.sessionCount;
+  get stateItems(): number {
+    return this.stateItemCount;
   }
 
   /** The revision of the last record that was added. */
@@ -36,18 +36,18 @@ export class SnapshotTally {
     return this.keyCount;
   }
 
-  get hasAllSessions(): boolean {
-    return this.sessionCount === this.about.sessions;
+  get hasAllStateItems(): boolean {
+    return this.stateItemCount === this.about.stateItems;
   }
 
   get isComplete(): boolean {
-    return this.hasAllSessions && this.chain.revision === this.about.revision;
+    return this.hasAllStateItems && this.chain.revision === this.about.revision;
   }
 
   /** @throws SnapshotPartError */
   add(item: Uint8Array): void {
-    if (this.hasAllSessions) this.addRecord(item);
-    else this.addSession(item);
+    if (this.hasAllStateItems) this.addRecord(item);
+    else this.addStateItem(item);
   }
 
   /**
@@ -55,16 +55,16 @@ export class SnapshotTally {
    * @throws SnapshotPartError
    */
   requireWhole(): void {
-    if (this.sessionsSum !== this.about.sessionsSum)
+    if (this.stateItemsSum !== this.about.stateItemsSum)
       throw new SnapshotPartError("the sessions do not match the header");
     if (this.chain.hash.value !== this.about.storeHash)
       throw new SnapshotPartError("the records do not match the hash in the header");
   }
 
-  private addSession(item: Uint8Array): void {
-    unsealed(storeSessionCodec, item, `session ${this.sessionCount + 1}`);
-    this.sessionCount += 1;
-    this.sessionsSum += checksumOf(item);
+  private addStateItem(item: Uint8Array): void {
+    unsealed(storeStateItemCodec, item, `session ${this.stateItemCount + 1}`);
+    this.stateItemCount += 1;
+    this.stateItemsSum += checksumOf(item);
   }
 
   private addRecord(item: Uint8Array): void {

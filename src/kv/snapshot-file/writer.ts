@@ -1,6 +1,6 @@
 /**
- * This folder writes, reads and verifies backup files (`idl/snapshot.x`). A file contains a header, the sessions, the
- * records, and a SHA-256 hash. Start reading at `SnapshotFileWriter`, and then `reader.ts`.
+ * This folder writes, reads and verifies backup files (`idl/snapshot.x`). A file contains a header, the state items,
+ * the records, and a SHA-256 hash. Start reading at `SnapshotFileWriter`, and then `reader.ts`.
  */
 import { createHash } from "node:crypto";
 import { XdrWriter } from "../../xdr/index.ts";
@@ -28,7 +28,7 @@ export class SnapshotFileWriter {
   }
 
   /**
-   * Encodes the next items. All sessions must come before the first record.
+   * Encodes the next items. All state items must come before the first record.
    * @throws SnapshotPartError
    */
   items(items: readonly Uint8Array[]): Uint8Array {

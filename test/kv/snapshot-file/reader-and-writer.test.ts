@@ -21,12 +21,12 @@ function makeFile(): Promise<SnapshotParts> {
   deleteKey(store, Buffer.from("key 1"));
   store.put(Buffer.from("key 1"), Buffer.from("again"));
   deleteKey(store, Buffer.from("key 2"));
-  const sessions = ["one", "two"].map((id) => ({
+  const stateItems = ["one", "two"].map((id) => ({
     id: Buffer.from(id),
     state: Buffer.from(`state of ${id}`),
   }));
   const position = { logId: 1, appliedIndex: 40, appliedTerm: 3, logTimeMs: 99 };
-  return store.checkpoint(position, sessions).then(() => snapshotOf(store));
+  return store.checkpoint(position, stateItems).then(() => snapshotOf(store));
 }
 
 /** Reads a file that comes in pieces of `chunkBytes`. */
@@ -36,16 +36,16 @@ async function readBack(
 ): Promise<SnapshotFileReader & { items: Uint8Array[] }> {
   const reader = await SnapshotFileReader.open(fileOf(bytes, chunkBytes));
   const items: Uint8Array[] = [];
-  for await (const { sessions, records } of reader.pieces()) items.push(...sessions, ...records);
+  for await (const { stateItems, records } of reader.pieces()) items.push(...stateItems, ...records);
   return Object.assign(reader, { items });
 }
 
 for (const chunkBytes of [1, 7, 64, 1 << 20]) {
   test(`a file that comes in pieces of ${chunkBytes} bytes is read as it was written`, async () => {
-    const { about, sessions, records, bytes } = await makeFile();
+    const { about, stateItems, records, bytes } = await makeFile();
     const read = await readBack(bytes, chunkBytes);
     assert.equal(read.about, about);
-    assert.equal(read.items.map(Buffer.from), [...sessions, ...records].map(Buffer.from));
+    assert.equal(read.items.map(Buffer.from), [...stateItems, ...records].map(Buffer.from));
     assert.is(read.sizeBytes, bytes.length);
     assert.equal(Buffer.from(read.hash), bytes.subarray(-HASH_BYTES));
     assert.is(read.tally.keys, 3);
@@ -53,9 +53,9 @@ for (const chunkBytes of [1, 7, 64, 1 << 20]) {
 }
 
 /** Where the parts of the file begin: the header, each item, the end. */
-function partsOf({ sessions, records, bytes }: SnapshotParts): number[] {
+function partsOf({ stateItems, records, bytes }: SnapshotParts): number[] {
   const starts = [0, HEADER_BYTES];
-  for (const { length } of [...sessions, ...records])
+  for (const { length } of [...stateItems, ...records])
     starts.push(starts.at(-1)! + 4 + Math.ceil(length / 4) * 4);
   assert.is(starts.at(-1), bytes.length - HASH_BYTES);
   return starts;
@@ -90,10 +90,10 @@ test("a file that ends early is refused, wherever it ends; so is one that goes o
 });
 
 test("the writer refuses what would make a damaged file", async () => {
-  const { about, sessions, records } = await makeFile();
+  const { about, stateItems, records } = await makeFile();
   const begun = (changes: Partial<SnapshotAbout> = {}): SnapshotFileWriter => {
     const writer = new SnapshotFileWriter({ ...about, ...changes });
-    writer.items(sessions);
+    writer.items(stateItems);
     return writer;
   };
   assert.throws(() => begun().items(records.slice(1)), /revision 2 where revision 1 was expected/);
@@ -102,7 +102,7 @@ test("the writer refuses what would make a damaged file", async () => {
   assert.throws(() => begun().items([flipped]), /the record of revision 1 is damaged: it fails its checksum/);
   for (const [changes, problem] of [
     [{ storeHash: 5 }, /the records do not match the hash in the header/],
-    [{ sessionsSum: 5 }, /the sessions do not match the header/],
+    [{ stateItemsSum: 5 }, /the sessions do not match the header/],
   ] as const) {
     const writer = begun(changes);
     writer.items(records);

@@ -4041,7 +4041,7 @@ func WriteKvSnapshotReadArgs(w *xdr.Writer, v KvSnapshotReadArgs) {
 	WriteKvRevision(w, v.FromRevision)
 }
 
-// The CRC-32 of the rest, and then a store_session or a store_record (store.x).
+// The CRC-32 of the rest, and then a store_state_item or a store_record (store.x).
 type KvSnapshotItem = []byte
 
 func ReadKvSnapshotItem(r *xdr.Reader) (v KvSnapshotItem) {

@@ -3554,7 +3554,7 @@ def write_kv_snapshot_read_args(w: xdr.Writer, v: KvSnapshotReadArgs) -> None:
     w.uint64(v.from_revision)
 
 
-# The CRC-32 of the rest, and then a store_session or a store_record (store.x).
+# The CRC-32 of the rest, and then a store_state_item or a store_record (store.x).
 KvSnapshotItem: TypeAlias = "bytes"
 
 

@@ -86,21 +86,21 @@ export class KvSnapshot implements AsyncIterable<Uint8Array> {
   /** @internal The cluster and the log position that the snapshot comes from. */
   readonly about: SnapshotAbout;
   private readonly calls: SnapshotCalls;
-  private readonly sessions: readonly Uint8Array[];
+  private readonly stateItems: readonly Uint8Array[];
   private readonly file: SnapshotFileWriter;
   private readonly beginning: Beginning;
   /** The server-side snapshot that is being read. A failover replaces it. */
   private source: KvSnapshotOpenOk;
 
-  /** Opens a snapshot and fetches all its sessions first, because they must come from one server at one moment. */
+  /** Opens a snapshot and fetches all its state items first, because they must come from one server at one moment. */
   static async open(newDelivery: () => Delivery, consistency: KvConsistency): Promise<KvSnapshot> {
     const calls = new SnapshotCalls(newDelivery, consistency);
     for (let openings = 0; openings < OPENINGS_LIMIT; openings++) {
       const opened = await calls.open(0);
-      const sessions = await sessionsOf(calls, opened.ok);
-      const beginning = sessions && (await beginningOf(calls, opened.ok));
-      if (sessions !== undefined && beginning !== undefined)
-        return new KvSnapshot(calls, opened, sessions, beginning);
+      const stateItems = await stateItemsOf(calls, opened.ok);
+      const beginning = stateItems && (await beginningOf(calls, opened.ok));
+      if (stateItems !== undefined && beginning !== undefined)
+        return new KvSnapshot(calls, opened, stateItems, beginning);
     }
     throw repeatedlyLostError();
   }
@@ -108,15 +108,17 @@ export class KvSnapshot implements AsyncIterable<Uint8Array> {
   private constructor(
     calls: SnapshotCalls,
     { cluster, ok }: Opened,
-    sessions: readonly Uint8Array[],
+    stateItems: readonly Uint8Array[],
     beginning: Beginning,
   ) {
     this.calls = calls;
     this.revision = ok.revision;
     this.source = ok;
-    this.sessions = sessions;
-    const { id: _, ...position } = ok;
-    this.about = { cluster, ...position, missing: beginning.missing };
+    this.stateItems = stateItems;
+    // `idl/kv.x` calls all state items sessions.
+    const { id: _, sessions, sessionsSum, ...position } = ok;
+    const totals = { stateItems: sessions, stateItemsSum: sessionsSum };
+    this.about = { cluster, ...position, ...totals, missing: beginning.missing };
     this.file = new SnapshotFileWriter(structuredClone(this.about));
     this.beginning = beginning;
   }
@@ -130,7 +132,7 @@ export class KvSnapshot implements AsyncIterable<Uint8Array> {
     const { file, revision } = this;
     try {
       yield file.header();
-      if (this.sessions.length > 0) yield file.items(this.sessions);
+      if (this.stateItems.length > 0) yield file.items(this.stateItems);
       let fetching = Promise.resolve(this.beginning.records);
       for (let next = 1; next <= revision; ) {
         const records = await fetching;
@@ -193,18 +195,18 @@ export class KvSnapshot implements AsyncIterable<Uint8Array> {
   }
 }
 
-/** Downloads the snapshot's sessions. Returns undefined if the server loses the snapshot midway. */
-async function sessionsOf(
+/** Downloads the snapshot's state items. Returns undefined if the server loses the snapshot midway. */
+async function stateItemsOf(
   calls: SnapshotCalls,
   { id, sessions: count }: KvSnapshotOpenOk,
 ): Promise<readonly Uint8Array[] | undefined> {
-  const sessions: Uint8Array[] = [];
-  while (sessions.length < count) {
-    const piece = await calls.read({ id, fromSession: sessions.length, fromRevision: 1 });
+  const stateItems: Uint8Array[] = [];
+  while (stateItems.length < count) {
+    const piece = await calls.read({ id, fromSession: stateItems.length, fromRevision: 1 });
     if (piece === undefined || piece.sessions.length === 0) return undefined;
-    sessions.push(...piece.sessions);
+    stateItems.push(...piece.sessions);
   }
-  return sessions;
+  return stateItems;
 }
 
 /** The first chunk of a snapshot's records, and a description of the history that was compacted. */

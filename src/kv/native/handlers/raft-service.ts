@@ -227,8 +227,8 @@ function auxiliaryHandlers(
       return ok === null ? NO_SNAPSHOT : { status: RAFT_OK, ok };
     }),
 
-    snapshotRead: forMembers(parts, ({ header, id, fromRevision, fromSession }) => {
-      const ok = snapshots.read(header.from, id, fromRevision, fromSession);
+    snapshotRead: forMembers(parts, ({ header, id, fromRevision, fromStateItem }) => {
+      const ok = snapshots.read(header.from, id, fromRevision, fromStateItem);
       return ok === null ? NO_SNAPSHOT : { status: RAFT_OK, ok };
     }),
 

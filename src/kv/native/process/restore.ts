@@ -9,7 +9,7 @@ import { segmentNumber } from "../log/format.ts";
 import type { Log } from "../log/log.ts";
 import { SPARE_NAME } from "../log/spare-segment.ts";
 import { type Identity, saveIdentity } from "../members/identity.ts";
-import { restoredSession } from "../state/restored-leases.ts";
+import { restoredStateItem } from "../state/restored-leases.ts";
 import { SnapshotError } from "../store/format/errors.ts";
 import type { RecordStore } from "../store/format/record-store.ts";
 import { MvccStore } from "../store/mvcc-store.ts";
@@ -80,7 +80,7 @@ export async function restoreIfAsked(
  *
  * The file is installed like a snapshot from another server. When the log is next opened, it restarts after the
  * snapshot's last entry (`consistency.ts`). All servers of the new cluster therefore start at the same position, with
- * the same records and sessions. The sessions prevent a write in the backup from being applied again.
+ * the same records and state items. The sessions prevent a write in the backup from being applied again.
  * @returns the identity that belongs to the store
  * @throws KvServerError `USAGE` if the directory holds data of unknown origin, or `DAMAGED` if the file is damaged.
  *   Neither case leaves a partly restored store.
@@ -223,7 +223,7 @@ async function fill(
     const missing = { ...reader.about.missing, cleaned: reader.about.missing.gapsUntil };
     const incoming = MvccStore.open(records).receiveSnapshot(missing);
     for await (const piece of reader.pieces()) {
-      incoming.addSessions(piece.sessions.map((item) => restoredSession(item, reader.about.logTimeMs)));
+      incoming.addStateItems(piece.stateItems.map((item) => restoredStateItem(item, reader.about.logTimeMs)));
       if (piece.records.length > 0) await incoming.addRecords(piece.records);
     }
     const { appliedIndex, appliedTerm, logTimeMs } = reader.about;

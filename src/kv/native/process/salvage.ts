@@ -263,8 +263,8 @@ function* snapshotChunks(snapshot: OutgoingSnapshot, cluster: number): Generator
   const writer = new SnapshotFileWriter({ ...position, cluster, missing });
   const { tally } = writer;
   yield writer.header();
-  while (!tally.hasAllSessions)
-    yield writer.items(snapshot.sessionsFrom(tally.sessions, PIECE_ITEMS, PIECE_BYTES));
+  while (!tally.hasAllStateItems)
+    yield writer.items(snapshot.stateItemsFrom(tally.stateItems, PIECE_ITEMS, PIECE_BYTES));
   while (!tally.isComplete)
     yield writer.items(snapshot.recordsFrom(tally.revision + 1, PIECE_ITEMS, PIECE_BYTES));
   yield writer.end();

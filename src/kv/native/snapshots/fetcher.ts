@@ -36,7 +36,7 @@ export interface SnapshotPeer {
   /** Returns which history the snapshot lacks because of compaction, or null if it is no longer open. */
   snapshotHistory(id: number): Promise<MissingHistory | null>;
   /** Returns the next piece of the snapshot, or null if it is no longer open. */
-  readSnapshot(id: number, fromRevision: number, fromSession: number): Promise<RaftSnapshotReadOk | null>;
+  readSnapshot(id: number, fromRevision: number, fromStateItem: number): Promise<RaftSnapshotReadOk | null>;
 }
 
 /** A snapshot that has been completely received and verified, but not installed yet. */
@@ -45,7 +45,7 @@ export interface FetchedSnapshot {
   readonly offer: RaftSnapshotOpenOk;
   readonly incoming: IncomingSnapshot;
   /** The replicated state other than keys, such as sessions. Each received piece is sorted by last use. */
-  readonly sessions: readonly (readonly (readonly [id: string, item: Item])[])[];
+  readonly stateItems: readonly (readonly (readonly [id: string, item: Item])[])[];
 }
 
 export interface SnapshotFetcherParts {
@@ -177,10 +177,10 @@ export class SnapshotFetcher {
     do {
       if (!(await this.fetchRecords(from, peer, offer, incoming))) return;
     } while (!incoming.verifyRecords(offer));
-    const sessions = await this.fetchSessions(peer, offer, incoming);
-    if (sessions === null) return;
-    incoming.verifySessions(offer);
-    if (this.isStopped || !(await this.parts.install({ from, offer, incoming, sessions }))) return;
+    const stateItems = await this.fetchStateItems(peer, offer, incoming);
+    if (stateItems === null) return;
+    incoming.verifyStateItems(offer);
+    if (this.isStopped || !(await this.parts.install({ from, offer, incoming, stateItems }))) return;
     this.incoming = null;
     this.parts.events.onReceived(from, offer.revision);
   }
@@ -226,23 +226,23 @@ export class SnapshotFetcher {
     }
   }
 
-  private async fetchSessions(
+  private async fetchStateItems(
     peer: SnapshotPeer,
     offer: RaftSnapshotOpenOk,
     incoming: IncomingSnapshot,
-  ): Promise<FetchedSnapshot["sessions"] | null> {
+  ): Promise<FetchedSnapshot["stateItems"] | null> {
     const pieces: [string, Item][][] = [];
-    incoming.dropSessions();
-    while (incoming.sessionCount < offer.sessions) {
+    incoming.dropStateItems();
+    while (incoming.stateItemCount < offer.stateItems) {
       const piece = await this.unlessAbandoned(
-        peer.readSnapshot(offer.id, offer.revision + 1, incoming.sessionCount),
+        peer.readSnapshot(offer.id, offer.revision + 1, incoming.stateItemCount),
       );
       if (piece === null || !this.isUseful(offer)) return null;
-      if (piece.sessions.length === 0) throw new SnapshotError("it ends before its last session");
-      const sessions = incoming
-        .addSessions(piece.sessions)
+      if (piece.stateItems.length === 0) throw new SnapshotError("it ends before its last session");
+      const stateItems = incoming
+        .addStateItems(piece.stateItems)
         .map(([id, state]): [string, Item] => [id, decodeItem(state)]);
-      pieces.push(sessions.sort(([, a], [, b]) => a.lastUsedIndex - b.lastUsedIndex));
+      pieces.push(stateItems.sort(([, a], [, b]) => a.lastUsedIndex - b.lastUsedIndex));
     }
     return pieces;
   }

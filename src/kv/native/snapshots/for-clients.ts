@@ -84,9 +84,11 @@ export class ClientSnapshots {
       if (snapshot === null) return NOTHING;
       if (snapshot.isBeingCleaned) return UNCLEAN;
       const id = random.identifier();
+      const { stateItems, stateItemsSum, ...position } = snapshot.position;
       // An empty snapshot is not kept open, because the client has nothing to read.
-      if (snapshot.position.sessions + snapshot.position.revision > 0) this.open.set(id, id, snapshot);
-      return { id, ...snapshot.position };
+      if (stateItems + position.revision > 0) this.open.set(id, id, snapshot);
+      // `idl/kv.x` calls all state items sessions.
+      return { id, ...position, sessions: stateItems, sessionsSum: stateItemsSum };
     } finally {
       this.opening -= 1;
     }
@@ -114,8 +116,8 @@ export class ClientSnapshots {
     const snapshot = this.open.use(id, id);
     if (snapshot === undefined) return null;
     const { pieceBytes } = this.parts;
-    if (fromSession < snapshot.position.sessions)
-      return { sessions: snapshot.sessionsFrom(fromSession, PIECE_ITEMS, pieceBytes), records: [] };
+    if (fromSession < snapshot.position.stateItems)
+      return { sessions: snapshot.stateItemsFrom(fromSession, PIECE_ITEMS, pieceBytes), records: [] };
     const { compacted, gapsUntil } = snapshot.missing;
     if ((compacted > 0 || gapsUntil > 0) && !this.explained.has(id)) return "unexplained";
     const first = Math.max(1, fromRevision);

@@ -13,12 +13,12 @@ import { CheckpointError } from "../store/format/errors.ts";
 import type { FetchedSnapshot } from "./fetcher.ts";
 
 /**
- * How many bytes of sessions are restored in one turn of the event loop: some thousand sessions, or a page of the
+ * How many bytes of state items are restored in one turn of the event loop: some thousand sessions, or a page of the
  * archive.
  */
 const SLICE_BYTES = 60_000;
-/** The approximate size of a session without its last result. */
-const SESSION_BYTES = 30;
+/** The approximate size of a state item without its content. */
+const STATE_ITEM_BYTES = 30;
 
 export interface SnapshotInstallerParts {
   readonly raft: Pick<Raft, "restore" | "commitIndex">;
@@ -38,7 +38,7 @@ export interface SnapshotInstallerParts {
  * 1. The records are already on disk, but do not count yet. The snapshot's configuration is saved too,
  * because the log may restart after the entry that holds it.
  *
- * 2. One transaction makes the records, sessions and position the last checkpoint (`idl/store.x`). A server
+ * 2. One transaction makes the records, state items and position the last checkpoint (`idl/store.x`). A server
  * that starts from here restarts its log after that position, unless the log holds it (`consistency.ts`).
  *
  * 3. The consensus core treats the position as committed, and restarts the log if necessary. This is an
@@ -82,7 +82,7 @@ export class SnapshotInstaller {
     this.parts.node.resumeApplying();
   }
 
-  private async switchTo({ offer, incoming, sessions }: FetchedSnapshot): Promise<boolean> {
+  private async switchTo({ offer, incoming, stateItems }: FetchedSnapshot): Promise<boolean> {
     const { raft, log, machine, membership, checkpointer, node, pieceBytes } = this.parts;
     const { appliedIndex, appliedTerm, logTimeMs, term } = offer;
     if (appliedIndex <= raft.commitIndex) return false;
@@ -108,19 +108,19 @@ export class SnapshotInstaller {
     raft.restore({ index: appliedIndex, term: appliedTerm }, configuration, term);
     node.wake();
     while (machine.store.catchUp(pieceBytes)) await this.pause();
-    machine.restore(position, await this.sectionsOf(sessions));
+    machine.restore(position, await this.sectionsOf(stateItems));
     checkpointer.restored(appliedIndex);
     return true;
   }
 
-  /** Rebuilds the sessions and other sections. Items must be added in order of last use, so the pieces are merged. */
-  private async sectionsOf(pieces: FetchedSnapshot["sessions"]): Promise<Sections> {
+  /** Rebuilds the sections. Items must be added in order of last use, so the pieces are merged. */
+  private async sectionsOf(pieces: FetchedSnapshot["stateItems"]): Promise<Sections> {
     const sections = this.parts.machine.sections.successor();
     let slice: (readonly [string, Item])[] = [];
     let bytes = 0;
     for (const named of mergeOrdered(pieces, ([, { lastUsedIndex }]) => lastUsedIndex)) {
       slice.push(named);
-      bytes += SESSION_BYTES + named[1].content.length;
+      bytes += STATE_ITEM_BYTES + named[1].content.length;
       if (bytes < SLICE_BYTES) continue;
       sections.restore(slice);
       slice = [];

@@ -2,7 +2,7 @@ import type { Clock } from "../../platform/ports.ts";
 import { SNAPSHOT_IDLE_MS } from "../policy.ts";
 import type { OutgoingSnapshot } from "../store/outgoing-snapshot.ts";
 
-/** The maximum number of records or sessions in one response. Reading and checking them takes a few milliseconds. */
+/** The maximum number of records or state items in one response. Reading and checking them takes a few milliseconds. */
 export const PIECE_ITEMS = 1_000;
 
 interface Open {

@@ -26,8 +26,9 @@ export interface SnapshotSourceParts {
 
 /**
  * Serves snapshots to other servers, piece by piece, with at most one open per server. An open snapshot keeps its
- * sessions in memory (up to 10 MB, or 24 bytes for each of the millions that may be archived), and retains the log
- * after its position. It is closed when the receiver has caught up with it, or has made no request for 30 seconds.
+ * state items in memory (up to 10 MB, or 24 bytes for each of the millions of sessions that may be archived), and
+ * retains the log after its position. It is closed when the receiver has caught up with it, or has made no request for
+ * 30 seconds.
  */
 export class SnapshotSource {
   private readonly parts: SnapshotSourceParts;
@@ -88,14 +89,14 @@ export class SnapshotSource {
    * The next piece; null when the snapshot is not open any more.
    * @throws StoreDamagedError
    */
-  read(server: ServerId, id: number, fromRevision: number, fromSession: number): RaftSnapshotReadOk | null {
+  read(server: ServerId, id: number, fromRevision: number, fromStateItem: number): RaftSnapshotReadOk | null {
     const snapshot = this.open.use(server, id);
     if (snapshot === undefined) return null;
-    this.noteProgress(server, fromRevision + fromSession);
+    this.noteProgress(server, fromRevision + fromStateItem);
     const { pieceBytes } = this.parts;
     return fromRevision > snapshot.position.revision
-      ? { records: [], sessions: snapshot.sessionsFrom(fromSession, PIECE_ITEMS, pieceBytes) }
-      : { records: snapshot.recordsFrom(Math.max(1, fromRevision), PIECE_ITEMS, pieceBytes), sessions: [] };
+      ? { records: [], stateItems: snapshot.stateItemsFrom(fromStateItem, PIECE_ITEMS, pieceBytes) }
+      : { records: snapshot.recordsFrom(Math.max(1, fromRevision), PIECE_ITEMS, pieceBytes), stateItems: [] };
   }
 
   /** @param asked  the requested position, which grows as long as the receiver makes progress */

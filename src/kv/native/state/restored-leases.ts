@@ -1,5 +1,5 @@
 import { decodeXdr, encodeXdr } from "../../../xdr/index.ts";
-import { storeLeasesCodec, storeSessionCodec } from "../../gen/store.ts";
+import { storeLeasesCodec, storeStateItemCodec } from "../../gen/store.ts";
 import { toLatin1 } from "../../protocol/model/latin1.ts";
 import { seal, unseal } from "../../record-format/record-codec.ts";
 import { LEASES_ID } from "./leases.ts";
@@ -8,10 +8,10 @@ import { itemCodec } from "./section.ts";
 /**
  * Adapts an item from a backup for a new cluster. Leases get their full time to live again, since their
  * owners could not renew them in the meantime.
- * @param item  a sealed store_session
+ * @param item  a sealed store_state_item
  */
-export function restoredSession(item: Uint8Array, logTimeMs: number): Uint8Array {
-  const { id, state } = unseal(storeSessionCodec, item);
+export function restoredStateItem(item: Uint8Array, logTimeMs: number): Uint8Array {
+  const { id, state } = unseal(storeStateItemCodec, item);
   if (!toLatin1(id).startsWith(LEASES_ID)) return item;
   const page = decodeXdr(itemCodec, state);
   const leases = decodeXdr(storeLeasesCodec, page.content).leases.map((lease) => ({
@@ -19,5 +19,5 @@ export function restoredSession(item: Uint8Array, logTimeMs: number): Uint8Array
     deadlineMs: logTimeMs + lease.ttlMs,
   }));
   const content = encodeXdr(storeLeasesCodec, { leases });
-  return seal(storeSessionCodec, { id, state: encodeXdr(itemCodec, { ...page, content }) });
+  return seal(storeStateItemCodec, { id, state: encodeXdr(itemCodec, { ...page, content }) });
 }

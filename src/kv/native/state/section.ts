@@ -1,6 +1,8 @@
 import type { Codec } from "../../../xdr/index.ts";
 
-/** A piece of the replicated state, as checkpoints, snapshots and backups hold it (`store_session`). */
+/**
+ * A state item: a piece of the replicated state, as checkpoints, snapshots and backups hold it (`store_state_item`).
+ */
 export interface Item {
   /** A number whose meaning depends on the section, such as a session's sequence or a page number. */
   readonly number: number;

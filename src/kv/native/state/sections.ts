@@ -1,7 +1,7 @@
 import { encodeXdr } from "../../../xdr/index.ts";
 import { Access } from "../../protocol/model/access.ts";
 import { fromLatin1 } from "../../protocol/model/latin1.ts";
-import type { SessionChange } from "../store/checkpoint-writer.ts";
+import type { StateItemChange } from "../store/checkpoint-writer.ts";
 import { ClusterLevel } from "./cluster-level.ts";
 import { ClusterSecret } from "./cluster-secret.ts";
 import { ClusterSettings } from "./cluster-settings.ts";
@@ -59,7 +59,7 @@ export class Sections {
   }
 
   /** Returns the items that have changed since the last call, for the next checkpoint to write or remove. */
-  takeChanges(): SessionChange[] {
+  takeChanges(): StateItemChange[] {
     return this.all.flatMap((section) =>
       Array.from(section.takeChanged(), (id) => {
         const item = section.save(id);

@@ -1,4 +1,4 @@
-import { type StoreHistory, type StoreOrigin, storeSessionCodec } from "../../gen/store.ts";
+import { type StoreHistory, type StoreOrigin, storeStateItemCodec } from "../../gen/store.ts";
 import { violated } from "../../platform/invariant.ts";
 import { fromLatin1, toLatin1 } from "../../protocol/model/latin1.ts";
 import { mayBeLeap } from "../../record-format/leap.ts";
@@ -8,7 +8,7 @@ import type { StoreHash } from "../../record-format/store-hash.ts";
 import { StoreDamagedError } from "./format/errors.ts";
 import { type MetaItem, metaItemCodec } from "./format/meta-item.ts";
 import type { CheckpointContent, CheckpointWrites, RecordStore } from "./format/record-store.ts";
-import type { SealedSessions, SessionSum } from "./format/session-sum.ts";
+import type { SealedStateItems, StateItemSum } from "./format/state-item-sum.ts";
 import type { RecentRecords } from "./recent-records.ts";
 import type { RecoveredStore } from "./recover-store.ts";
 
@@ -27,10 +27,10 @@ export interface DuePosition extends CheckpointPosition {
   readonly logged?: Promise<void> | undefined;
 }
 
-/** An update to a session or another state machine item. The store treats both the id and the state as opaque. */
-export interface SessionChange {
+/** An update to a state item. The store treats both the id and the state as opaque. */
+export interface StateItemChange {
   readonly id: Uint8Array;
-  /** The new state, or null if the session was removed. */
+  /** The new state, or null if the state item was removed. */
   readonly state: Uint8Array | null;
 }
 
@@ -53,8 +53,8 @@ export interface StorePoint extends HashedRevision {
 /** The progress markers to update in the checkpoint's metadata when obsolete records are removed. */
 export type Cleaning = Partial<Gaps & Pick<StoreHistory, "cleaned" | "purgedUntil">>;
 
-/** The number of sessions to process before yielding to the event loop. */
-const SLICE_SESSIONS = 4096;
+/** The number of state items to process before yielding to the event loop. */
+const SLICE_STATE_ITEMS = 4096;
 
 /**
  * Writes to the record store, one operation at a time, and tracks what is durable. Data arrives either as a local
@@ -62,20 +62,20 @@ const SLICE_SESSIONS = 4096;
  */
 export class CheckpointWriter {
   private readonly records: RecordStore;
-  /** Changes of sessions that no durable checkpoint holds. */
+  /** Changes of state items that no durable checkpoint holds. */
   private readonly unsaved = new Map<string, Uint8Array | null>();
-  private readonly savedSessions: SessionSum;
+  private readonly savedStateItems: StateItemSum;
   private savedPoint: HashedRevision;
   private savedMeta: MetaItem;
   private turn: Promise<void> | null = null;
   private isSaving = false;
   private others = 0;
 
-  constructor(records: RecordStore, { revision, hash, sessionSum, meta }: RecoveredStore) {
+  constructor(records: RecordStore, { revision, hash, stateItemSum, meta }: RecoveredStore) {
     this.records = records;
     this.savedPoint = { revision, hash: hash.copy() };
     this.savedMeta = meta;
-    this.savedSessions = sessionSum;
+    this.savedStateItems = stateItemSum;
   }
 
   /** Counts writes other than checkpoints: records received or removed. */
@@ -112,11 +112,11 @@ export class CheckpointWriter {
     { logged, ...position }: DuePosition,
     point: StorePoint,
     recent: RecentRecords,
-    changes: Iterable<SessionChange>,
+    changes: Iterable<StateItemChange>,
   ): Promise<void> {
     if (this.isSaving) throw new RangeError("a checkpoint is already in progress");
     for (const { id, state } of changes) this.unsaved.set(toLatin1(id), state);
-    const sessions = this.sealedChanges();
+    const stateItems = this.sealedChanges();
     const { firstRevision, sizeBytes } = recent;
     const recordAt = (revision: number): Uint8Array => recent.sealedAt(revision);
     this.isSaving = true;
@@ -127,11 +127,11 @@ export class CheckpointWriter {
         this.assertContinues(position.appliedIndex, firstRevision);
         const count = this.counted(lastRevision - firstRevision + 1, recentXor);
         const history = { ...this.history, compacted, recordBytes, ...count };
-        const meta = this.metaItem(position, point, history, this.savedSessions.after(sessions), null);
-        const writes = { firstRevision, lastRevision, recordBytes: sizeBytes, recordAt, sessions };
+        const meta = this.metaItem(position, point, history, this.savedStateItems.after(stateItems), null);
+        const writes = { firstRevision, lastRevision, recordBytes: sizeBytes, recordAt, stateItems };
         const isCompacting = compacted > this.history.compacted;
         await this.records.commit({ ...writes, isCompacting, meta: seal(metaItemCodec, meta) });
-        this.hasSaved(point, meta, sessions);
+        this.hasSaved(point, meta, stateItems);
       });
     } finally {
       this.isSaving = false;
@@ -148,7 +148,7 @@ export class CheckpointWriter {
       violated("the records of a checkpoint continue the previous one", { firstRevision, savedRevision });
   }
 
-  /** Reads the metadata and sessions of the last durable checkpoint, while no write is in progress. */
+  /** Reads the metadata and state items of the last durable checkpoint, while no write is in progress. */
   read(): Promise<CheckpointContent | undefined> {
     return this.exclusively(() => this.records.checkpoint());
   }
@@ -195,7 +195,7 @@ export class CheckpointWriter {
       const meta = { ...this.savedMeta, history: { ...history, ...progress, recordBytes, ...count } };
       const writes = {
         ...noRecordsAfter(this.savedPoint.revision),
-        sessions: new Map<string, Uint8Array>(),
+        stateItems: new Map<string, Uint8Array>(),
       };
       await this.records.commit({ ...writes, removed, meta: seal(metaItemCodec, meta) });
       this.savedMeta = meta;
@@ -204,7 +204,7 @@ export class CheckpointWriter {
   }
 
   /**
-   * Commits the staged records and replaces all sessions, atomically and durably.
+   * Commits the staged records and replaces all state items, atomically and durably.
    * @param history describes what compaction has removed from the new state
    * @param pause yields to other work
    */
@@ -213,14 +213,14 @@ export class CheckpointWriter {
     point: HashedRevision,
     history: StoreHistory,
     origin: StoreOrigin,
-    sessions: ReadonlyMap<string, Uint8Array>,
+    stateItems: ReadonlyMap<string, Uint8Array>,
     pause: () => Promise<void>,
   ): Promise<void> {
     this.others += 1;
     return this.exclusively(async () => {
-      const changes = await this.changesTo(sessions, pause);
-      const meta = this.metaItem(position, point, history, this.savedSessions.after(changes), origin);
-      const writes = { ...noRecordsAfter(point.revision), sessions: changes };
+      const changes = await this.changesTo(stateItems, pause);
+      const meta = this.metaItem(position, point, history, this.savedStateItems.after(changes), origin);
+      const writes = { ...noRecordsAfter(point.revision), stateItems: changes };
       await this.records.commit({ ...writes, meta: seal(metaItemCodec, meta) });
       this.hasSaved(point, meta, changes);
     });
@@ -236,10 +236,10 @@ export class CheckpointWriter {
     return { records: records + more, recordsXor: (recordsXor ^ checksumsXor) >>> 0 };
   }
 
-  private hasSaved({ revision, hash }: HashedRevision, meta: MetaItem, sessions: SealedSessions): void {
+  private hasSaved({ revision, hash }: HashedRevision, meta: MetaItem, stateItems: SealedStateItems): void {
     this.savedPoint = { revision, hash };
     this.savedMeta = meta;
-    this.savedSessions.change(sessions);
+    this.savedStateItems.change(stateItems);
     this.unsaved.clear();
   }
 
@@ -247,31 +247,31 @@ export class CheckpointWriter {
     position: CheckpointPosition,
     { revision, hash }: HashedRevision,
     history: StoreHistory,
-    sessionsSum: number,
+    stateItemsSum: number,
     origin: StoreOrigin | null,
   ): MetaItem {
-    return { ...position, revision, storeHash: hash.value, sessionsSum, origin, history };
+    return { ...position, revision, storeHash: hash.value, stateItemsSum, origin, history };
   }
 
   private sealedChanges(): Map<string, Uint8Array | null> {
     const sealed = new Map<string, Uint8Array | null>();
     for (const [id, state] of this.unsaved) {
-      const session = state === null ? null : { id: fromLatin1(id), state };
-      sealed.set(id, session === null ? null : seal(storeSessionCodec, session));
+      const stateItem = state === null ? null : { id: fromLatin1(id), state };
+      sealed.set(id, stateItem === null ? null : seal(storeStateItemCodec, stateItem));
     }
     return sealed;
   }
 
-  /** The changes that store `sessions` and delete all other sessions on disk. */
+  /** The changes that store `stateItems` and delete all other state items on disk. */
   private async changesTo(
-    sessions: ReadonlyMap<string, Uint8Array>,
+    stateItems: ReadonlyMap<string, Uint8Array>,
     pause: () => Promise<void>,
   ): Promise<Map<string, Uint8Array | null>> {
-    const changes = new Map<string, Uint8Array | null>(sessions);
+    const changes = new Map<string, Uint8Array | null>(stateItems);
     let count = 0;
-    for (const id of this.savedSessions.ids()) {
-      if (!sessions.has(id)) changes.set(id, null);
-      if (++count % SLICE_SESSIONS === 0) await pause();
+    for (const id of this.savedStateItems.ids()) {
+      if (!stateItems.has(id)) changes.set(id, null);
+      if (++count % SLICE_STATE_ITEMS === 0) await pause();
     }
     return changes;
   }

@@ -1,4 +1,4 @@
-import { type StoreOrigin, storeSessionCodec } from "../../gen/store.ts";
+import { type StoreOrigin, storeStateItemCodec } from "../../gen/store.ts";
 import { toLatin1 } from "../../protocol/model/latin1.ts";
 import { changeCodec } from "../../record-format/change-codec.ts";
 import {
@@ -22,7 +22,7 @@ const SLICE_BYTES = 1 << 20;
  * A snapshot being received from another server (`idl/store.x`). Its records are staged on disk after the
  * committed ones, and survive interruptions and restarts. The transfer can resume from any server, since all
  * have the same records. Nothing takes effect before `switchTo`, which may be called only once the record
- * hash and the session sum match the sender's.
+ * hash and the sum of the state items match the sender's.
  */
 export class IncomingSnapshot {
   private readonly records: RecordStore;
@@ -36,8 +36,8 @@ export class IncomingSnapshot {
   /** Whether records from an earlier, interrupted transfer have been reused. */
   private hasLeftovers = false;
   private trustsLeftovers = true;
-  private readonly sessions = new Map<string, Uint8Array>();
-  private sessionsSum = 0;
+  private readonly stateItems = new Map<string, Uint8Array>();
+  private stateItemsSum = 0;
 
   constructor(
     records: RecordStore,
@@ -75,8 +75,8 @@ export class IncomingSnapshot {
     return true;
   }
 
-  get sessionCount(): number {
-    return this.sessions.size;
+  get stateItemCount(): number {
+    return this.stateItems.size;
   }
 
   /** Whether this server's own checkpoint is now ahead of the records received so far. */
@@ -129,26 +129,26 @@ export class IncomingSnapshot {
   }
 
   /**
-   * Adds a batch of the snapshot's non-key items (client sessions, leases, permissions and so on), in any order. They
+   * Adds a batch of the snapshot's state items (sessions, leases, permissions and so on), in any order. They
    * stay in memory until the snapshot is installed.
-   * @returns each session's id in latin1, and its opaque state
+   * @returns each state item's id in latin1, and its opaque state
    * @throws SnapshotError
    */
-  addSessions(items: readonly Uint8Array[]): [id: string, state: Uint8Array][] {
+  addStateItems(items: readonly Uint8Array[]): [id: string, state: Uint8Array][] {
     return items.map((item) => {
-      const { id, state } = unsealed(() => unseal(storeSessionCodec, item));
+      const { id, state } = unsealed(() => unseal(storeStateItemCodec, item));
       const name = toLatin1(id);
-      if (this.sessions.has(name)) throw new SnapshotError("a session appears twice");
-      this.sessions.set(name, item);
-      this.sessionsSum += checksumOf(item);
+      if (this.stateItems.has(name)) throw new SnapshotError("a session appears twice");
+      this.stateItems.set(name, item);
+      this.stateItemsSum += checksumOf(item);
       return [name, state];
     });
   }
 
-  /** Discards the sessions received so far, because the transfer continues from a different checkpoint. */
-  dropSessions(): void {
-    this.sessions.clear();
-    this.sessionsSum = 0;
+  /** Discards the state items received so far, because the transfer continues from a different checkpoint. */
+  dropStateItems(): void {
+    this.stateItems.clear();
+    this.stateItemsSum = 0;
   }
 
   /**
@@ -170,16 +170,16 @@ export class IncomingSnapshot {
   }
 
   /**
-   * Checks the received sessions against the sender's count and checksum. Call it after the last session.
+   * Checks the received state items against the sender's count and checksum. Call it after the last state item.
    * @throws SnapshotError
    */
-  verifySessions(position: SnapshotPosition): void {
-    if (!this.hasSessionsOf(position)) throw new SnapshotError("its sessions do not match its checkpoint");
+  verifyStateItems(position: SnapshotPosition): void {
+    if (!this.hasStateItemsOf(position)) throw new SnapshotError("its sessions do not match its checkpoint");
   }
 
   /** Whether everything has been received, and matches the sender's hash and checksum. */
   matches(position: SnapshotPosition): boolean {
-    return this.hasRecordsOf(position) && this.hasSessionsOf(position);
+    return this.hasRecordsOf(position) && this.hasStateItemsOf(position);
   }
 
   /**
@@ -211,7 +211,7 @@ export class IncomingSnapshot {
       { revision, hash: hash.copy() },
       history,
       origin,
-      this.sessions,
+      this.stateItems,
       pause,
     );
   }
@@ -220,8 +220,8 @@ export class IncomingSnapshot {
     return this.chain.revision === revision && this.chain.hash.value === storeHash;
   }
 
-  private hasSessionsOf({ sessions, sessionsSum }: SnapshotPosition): boolean {
-    return this.sessions.size === sessions && this.sessionsSum === sessionsSum;
+  private hasStateItemsOf({ stateItems, stateItemsSum }: SnapshotPosition): boolean {
+    return this.stateItems.size === stateItems && this.stateItemsSum === stateItemsSum;
   }
 
   private fromCheckpoint(): RecordChain {

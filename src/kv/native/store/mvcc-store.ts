@@ -23,7 +23,7 @@ import {
   type CheckpointPosition,
   CheckpointWriter,
   type DuePosition,
-  type SessionChange,
+  type StateItemChange,
 } from "./checkpoint-writer.ts";
 import { DeletionsLostError, StoreDamagedError } from "./format/errors.ts";
 import type { RecordStore } from "./format/record-store.ts";
@@ -50,8 +50,8 @@ export class MvccStore {
   readonly recoveredOrigin: StoreOrigin | null;
   /** The revision of the saved key index that was loaded at startup, or 0 if the index was rebuilt from the records. */
   readonly imageRevision: number;
-  /** The sessions in the checkpoint found at startup. The state machine reads them once. */
-  readonly recoveredSessions: RecoveredStore["sessions"];
+  /** The state items in the checkpoint found at startup. The state machine reads them once. */
+  readonly recoveredStateItems: RecoveredStore["stateItems"];
   readonly reclaimer: SpaceReclaimer;
   readonly hashes: RecentHashes = new RecentHashes();
   readonly changes: ChangeReader;
@@ -92,7 +92,7 @@ export class MvccStore {
     this.records = records;
     this.recovered = recovered.position;
     this.recoveredOrigin = recovered.origin;
-    this.recoveredSessions = recovered.sessions;
+    this.recoveredStateItems = recovered.stateItems;
     this.imageRevision = recovered.imageRevision;
     this.index = recovered.index;
     this.rollingHash = recovered.hash;
@@ -346,16 +346,16 @@ export class MvccStore {
    * ended. A failure loses nothing, because the next checkpoint includes the same data.
    * Rejects with CheckpointError, whose code is `ENOSPC` if it can be retried later.
    * @param position the current applied position in the log
-   * @param sessions the sessions that have changed since the last call
+   * @param stateItems the state items that have changed since the last call
    */
-  async checkpoint(position: DuePosition, sessions: Iterable<SessionChange>): Promise<void> {
+  async checkpoint(position: DuePosition, stateItems: Iterable<StateItemChange>): Promise<void> {
     const { currentRevision: revision, recent, compacted, recordsBytes } = this;
     if (this.snapshotChain !== null)
       violated("no checkpoint is taken while a snapshot is being loaded", { revision });
     const hash = this.rollingHash.copy();
     const recentXor = recent.checksumsXor;
     const point = { revision, hash, compacted, recordBytes: recordsBytes, recentXor };
-    await this.checkpoints.save(position, point, recent, sessions);
+    await this.checkpoints.save(position, point, recent, stateItems);
     this.ownRevision = revision;
     recent.dropThrough(revision, recentXor);
   }

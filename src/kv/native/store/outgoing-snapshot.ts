@@ -11,15 +11,15 @@ import { META_ITEM, unsealOrDamaged } from "./recover-store.ts";
 /** The extent of a snapshot, and the values to verify it against. */
 export type SnapshotPosition = Pick<
   StoreMeta,
-  "appliedIndex" | "appliedTerm" | "revision" | "logTimeMs" | "storeHash" | "sessionsSum"
+  "appliedIndex" | "appliedTerm" | "revision" | "logTimeMs" | "storeHash" | "stateItemsSum"
 > & {
-  /** The number of non-key items in the snapshot: client sessions, leases, permissions and so on. */
-  readonly sessions: number;
+  /** The number of state items in the snapshot: sessions, leases, permissions and so on. */
+  readonly stateItems: number;
 };
 
 /**
- * A checkpoint that is being sent to another server in pieces: its records from a given revision, and its sessions.
- * Records are immutable, so they are read on demand. Sessions change, so a copy is held in memory.
+ * A checkpoint that is being sent to another server in pieces: its records from a given revision, and its state items.
+ * Records are immutable, so they are read on demand. State items change, so a copy is held in memory.
  *
  * Items are sent as stored, with their checksums. They are verified first, so that this server detects its own damage.
  */
@@ -31,20 +31,20 @@ export class OutgoingSnapshot {
   /** Compaction has removed some records, but not yet all obsolete records of the same keys. */
   readonly isBeingCleaned: boolean;
   private readonly records: RecordStore;
-  private readonly sessions: readonly Uint8Array[];
+  private readonly stateItems: readonly Uint8Array[];
 
   /** @throws StoreDamagedError */
-  constructor(records: RecordStore, { meta, sessions }: CheckpointContent) {
+  constructor(records: RecordStore, { meta, stateItems }: CheckpointContent) {
     const found = unsealOrDamaged(metaItemCodec, meta, records.path, META_ITEM);
-    const { appliedIndex, appliedTerm, revision, logTimeMs, storeHash, sessionsSum, origin } = found;
-    const about = { appliedIndex, appliedTerm, revision, logTimeMs, storeHash, sessionsSum };
-    this.position = { ...about, sessions: sessions.length };
+    const { appliedIndex, appliedTerm, revision, logTimeMs, storeHash, stateItemsSum, origin } = found;
+    const about = { appliedIndex, appliedTerm, revision, logTimeMs, storeHash, stateItemsSum };
+    this.position = { ...about, stateItems: stateItems.length };
     this.originTerm = origin?.term ?? 0;
     const { compacted, gapsUntil, purgedUntil, hashLow, hashHigh } = found.history;
     this.isBeingCleaned = found.history.cleaned < gapsUntil;
     this.missing = { compacted, gapsUntil, purgedUntil, hashLow, hashHigh };
     this.records = records;
-    this.sessions = sessions;
+    this.stateItems = stateItems;
   }
 
   /**
@@ -72,14 +72,14 @@ export class OutgoingSnapshot {
   }
 
   /**
-   * The sessions from number `first` on, counted from 0, as many as fit both limits, at least one unless
+   * The state items from number `first` on, counted from 0, as many as fit both limits, at least one unless
    * there is none.
    * @throws StoreDamagedError
    */
-  sessionsFrom(first: number, limitSessions: number, limitBytes: number): Uint8Array[] {
+  stateItemsFrom(first: number, limitStateItems: number, limitBytes: number): Uint8Array[] {
     const items: Uint8Array[] = [];
     let bytes = 0;
-    for (const item of this.sessions.slice(first, first + limitSessions)) {
+    for (const item of this.stateItems.slice(first, first + limitStateItems)) {
       bytes += item.length;
       if (items.length > 0 && bytes > limitBytes) break;
       this.requireWhole(item, null);

@@ -1,6 +1,6 @@
 import type { Steps } from "../../../base/steps.ts";
 import type { Codec } from "../../../xdr/index.ts";
-import { type StoreHistory, type StoreOrigin, storeSessionCodec } from "../../gen/store.ts";
+import { type StoreHistory, type StoreOrigin, storeStateItemCodec } from "../../gen/store.ts";
 import { type Change, changeCodec } from "../../record-format/change-codec.ts";
 import { RecordChain, WHOLE_HISTORY } from "../../record-format/record-chain.ts";
 import { checksumOf, SealError, unseal } from "../../record-format/record-codec.ts";
@@ -9,7 +9,7 @@ import { stateAfter } from "./change.ts";
 import { StoreDamagedError, StoreTooLargeError } from "./format/errors.ts";
 import { type MetaItem, metaItemCodec, StoreFormatError } from "./format/meta-item.ts";
 import type { RecordStore } from "./format/record-store.ts";
-import { SessionSum } from "./format/session-sum.ts";
+import { StateItemSum } from "./format/state-item-sum.ts";
 import type { HashKey } from "./index/key-hash.ts";
 import type { KeyImage } from "./index/key-image.ts";
 import { KeyIndex } from "./index/key-index.ts";
@@ -30,8 +30,8 @@ export interface RecoveredStore {
   };
   /** The checkpoint's origin if it was received as a snapshot, or null if this server wrote it. */
   readonly origin: StoreOrigin | null;
-  readonly sessions: readonly { readonly id: Uint8Array; readonly state: Uint8Array }[];
-  readonly sessionSum: SessionSum;
+  readonly stateItems: readonly { readonly id: Uint8Array; readonly state: Uint8Array }[];
+  readonly stateItemSum: StateItemSum;
   /** The checkpoint's metadata, with the record totals that recovery has computed. */
   readonly meta: MetaItem;
 }
@@ -50,7 +50,7 @@ const NOTHING: MetaItem = {
   revision: 0,
   logTimeMs: 0,
   storeHash: new StoreHash().value,
-  sessionsSum: 0,
+  stateItemsSum: 0,
   origin: null,
   history: WHOLE_HISTORY,
 };
@@ -99,7 +99,7 @@ export function* recoverStore(records: RecordStore, options: RecoveryOptions): S
     imageRevision: later === undefined ? 0 : image!.revision,
     position: { logId, appliedIndex, appliedTerm, logTimeMs },
     origin: meta.origin,
-    ...readSessions(records, meta),
+    ...readStateItems(records, meta),
     meta: { ...meta, history },
   };
 }
@@ -236,23 +236,23 @@ function readMeta(records: RecordStore): MetaItem {
   }
 }
 
-function readSessions(
+function readStateItems(
   records: RecordStore,
-  { sessionsSum }: MetaItem,
-): Pick<RecoveredStore, "sessions" | "sessionSum"> {
-  const items = records.sessions();
-  const sessions: { id: Uint8Array; state: Uint8Array }[] = [];
+  { stateItemsSum }: MetaItem,
+): Pick<RecoveredStore, "stateItems" | "stateItemSum"> {
+  const items = records.stateItems();
+  const stateItems: { id: Uint8Array; state: Uint8Array }[] = [];
   for (const [key, item] of items) {
     const id = Buffer.from(key, "latin1");
     const name = `the session ${id.toString("hex")}`;
-    const session = unsealOrDamaged(storeSessionCodec, item, records.path, name);
-    if (Buffer.compare(session.id, id) !== 0)
+    const stateItem = unsealOrDamaged(storeStateItemCodec, item, records.path, name);
+    if (Buffer.compare(stateItem.id, id) !== 0)
       throw new StoreDamagedError(records.path, null, `${name} is stored under the wrong id`);
-    sessions.push(session);
+    stateItems.push(stateItem);
   }
-  const sessionSum = new SessionSum();
-  sessionSum.change(items);
-  if (sessionSum.value === sessionsSum) return { sessions, sessionSum };
+  const stateItemSum = new StateItemSum();
+  stateItemSum.change(items);
+  if (stateItemSum.value === stateItemsSum) return { stateItems, stateItemSum };
   throw new StoreDamagedError(records.path, null, "the sessions do not match the checkpoint");
 }
 

@@ -51,8 +51,8 @@ async function* copy(
   isKept: (item: Uint8Array) => boolean,
 ): AsyncGenerator<Uint8Array, void> {
   yield writer.header();
-  for await (const { sessions, records } of (await SnapshotFileReader.open(file)).pieces()) {
-    const kept = [...sessions, ...records.filter(isKept)];
+  for await (const { stateItems, records } of (await SnapshotFileReader.open(file)).pieces()) {
+    const kept = [...stateItems, ...records.filter(isKept)];
     if (kept.length > 0) yield writer.items(kept);
   }
   yield writer.end();

@@ -19,7 +19,7 @@ import { carryOut, type Decision, Effect } from "./decision.ts";
 /** A caller's identity, as `user:NAME` and `group:NAME`. */
 export type Names = ReadonlySet<string>;
 
-/** The size limit for all encoded permissions, which must fit into one checkpoint item (STORE_SESSION_STATE_MAX). */
+/** The size limit for all encoded permissions, which must fit into one checkpoint item (STORE_ITEM_STATE_MAX). */
 const BYTES_MAX = 60_000;
 
 export const RIGHTS_CHANGED = "rights were changed while the call was under way; make it again";

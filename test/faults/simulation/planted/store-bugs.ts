@@ -56,7 +56,7 @@ export const STORE_BUGS: readonly PlantedBug[] = [
   {
     name: "checklist 26: a snapshot has no sessions",
     file: "src/kv/native/snapshots/installer.ts",
-    find: "machine.restore(position, await this.sectionsOf(sessions));",
+    find: "machine.restore(position, await this.sectionsOf(stateItems));",
     replace: "machine.restore(position, machine.sections.successor());",
   },
   {

@@ -106,7 +106,7 @@ const MISUSES: Readonly<Record<string, (server: SimulatedServer) => unknown>> = 
     node["installer"].install({
       from: 2,
       incoming: machine.store.receiveSnapshot(),
-      sessions: [],
+      stateItems: [],
       offer: {
         id: 1,
         term: 9,
@@ -115,8 +115,8 @@ const MISUSES: Readonly<Record<string, (server: SimulatedServer) => unknown>> = 
         logTimeMs: 0,
         revision: 5,
         storeHash: 0,
-        sessions: 0,
-        sessionsSum: 0,
+        stateItems: 0,
+        stateItemsSum: 0,
         cluster: membership.cluster,
       },
     }),

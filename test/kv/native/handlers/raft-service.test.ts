@@ -93,7 +93,7 @@ test("every procedure looks at who asks before anything else, and refuses strang
       await raft.readIndex({ header }, CONTEXT),
       await raft.forward({ header, proc: KV_PUT.proc, args: PUT_ARGS }, CONTEXT),
       await raft.snapshotOpen({ header }, CONTEXT),
-      await raft.snapshotRead({ header, id: 1, fromRevision: 1, fromSession: 0 }, CONTEXT),
+      await raft.snapshotRead({ header, id: 1, fromRevision: 1, fromStateItem: 0 }, CONTEXT),
       await raft.storeHash({ header, revision: 0 }, CONTEXT),
     ];
     assert.equal(
@@ -157,7 +157,10 @@ test("a snapshot is given piece by piece to who has it open, and to nobody else"
   const { id, revision } = (opened as Extract<RaftSnapshotOpenRes, { status: 0 }>).ok;
   assert.is(revision, 1);
   const read = (from: number): RaftSnapshotReadRes =>
-    raft.snapshotRead({ header, id: from, fromRevision: 1, fromSession: 0 }, CONTEXT) as RaftSnapshotReadRes;
+    raft.snapshotRead(
+      { header, id: from, fromRevision: 1, fromStateItem: 0 },
+      CONTEXT,
+    ) as RaftSnapshotReadRes;
   assert.is((read(id) as Extract<RaftSnapshotReadRes, { status: 0 }>).ok.records.length, 1);
   assert.is(read(id + 1).status, RaftStatus.RAFT_NO_SNAPSHOT);
 });

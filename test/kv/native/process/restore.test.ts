@@ -115,7 +115,7 @@ function requireWhole({ machine, log }: OpenState, { about }: SnapshotParts): vo
   assert.is(machine.store.hash, about.storeHash);
   assert.equal(
     [machine.appliedIndex, machine.appliedTerm, machine.logTimeMs, machine.sessions.size],
-    [about.appliedIndex, about.appliedTerm, about.logTimeMs, about.sessions],
+    [about.appliedIndex, about.appliedTerm, about.logTimeMs, about.stateItems],
   );
   assert.equal([log.firstIndex, log.lastIndex], [about.appliedIndex + 1, about.appliedIndex]);
 }

@@ -25,7 +25,7 @@ const PIECE_RECORDS = 10;
 const REVISIONS = 95;
 const CLUSTER = foundingCluster(5, [{ server: 1, incarnation: 11, address: "a:1" }]);
 
-function session(lastUsedIndex: number): Item {
+function stateItem(lastUsedIndex: number): Item {
   const last = { name: "put" as const, result: putDone(1, 0, 1) };
   return { number: 1, lastUsedMs: 5, lastUsedIndex, content: rememberedBytes(last) };
 }
@@ -46,11 +46,11 @@ class Giver implements SnapshotPeer {
   static async start(): Promise<Giver> {
     const store = MvccStore.open(new MemoryRecordStore());
     for (let at = 0; at < REVISIONS; at++) store.put(Buffer.from(`key ${at % 9}`), Buffer.from(`${at}`));
-    const sessions = [30, 10, 20].map((index) => ({
+    const stateItems = [30, 10, 20].map((index) => ({
       id: Buffer.from(`s${index}`),
-      state: encodeXdr(itemCodec, session(index)),
+      state: encodeXdr(itemCodec, stateItem(index)),
     }));
-    await store.checkpoint({ logId: 1, appliedIndex: 100, appliedTerm: 3, logTimeMs: 7 }, sessions);
+    await store.checkpoint({ logId: 1, appliedIndex: 100, appliedTerm: 3, logTimeMs: 7 }, stateItems);
     const giver = new Giver();
     giver.snapshot = await open(store);
     return giver;
@@ -70,22 +70,23 @@ class Giver implements SnapshotPeer {
   async readSnapshot(
     id: number,
     fromRevision: number,
-    fromSession: number,
+    fromStateItem: number,
   ): Promise<RaftSnapshotReadOk | null> {
-    this.calls.push(fromRevision > REVISIONS ? `sessions ${fromSession}` : `records ${fromRevision}`);
+    this.calls.push(fromRevision > REVISIONS ? `sessions ${fromStateItem}` : `records ${fromRevision}`);
     this.underWay += 1;
     this.mostUnderWay = Math.max(this.mostUnderWay, this.underWay);
     try {
-      return await this.onRead(id === this.openId ? this.piece(fromRevision, fromSession) : null);
+      return await this.onRead(id === this.openId ? this.piece(fromRevision, fromStateItem) : null);
     } finally {
       this.underWay -= 1;
     }
   }
 
-  private piece(fromRevision: number, fromSession: number): RaftSnapshotReadOk {
+  private piece(fromRevision: number, fromStateItem: number): RaftSnapshotReadOk {
     if (!this.isReachable) throw new Error("unreachable");
-    const sessions = fromRevision > REVISIONS ? this.snapshot.sessionsFrom(fromSession, 2, 1 << 20) : [];
-    return { records: this.snapshot.recordsFrom(fromRevision, PIECE_RECORDS, 1 << 20), sessions };
+    const stateItems =
+      fromRevision > REVISIONS ? this.snapshot.stateItemsFrom(fromStateItem, 2, 1 << 20) : [];
+    return { records: this.snapshot.recordsFrom(fromRevision, PIECE_RECORDS, 1 << 20), stateItems };
   }
 }
 
@@ -164,7 +165,7 @@ test("nothing is fetched before it is needed", async () => {
   assert.is(bench.fetcher.isRunning, false);
 });
 
-test("a snapshot is fetched piece by piece, records and then sessions, and handed over when all is there", async () => {
+test("a snapshot is fetched piece by piece, records and then state items, and handed over when all is there", async () => {
   const bench = await Bench.start();
   await bench.pass(100);
   const [first] = bench.installed;
@@ -172,7 +173,7 @@ test("a snapshot is fetched piece by piece, records and then sessions, and hande
   assert.is(first?.offer.appliedIndex, 100);
   assert.is(first?.incoming.nextRevision, REVISIONS + 1);
   assert.equal(
-    first?.sessions.map((piece) => piece.map(([id, { lastUsedIndex }]) => `${id} ${lastUsedIndex}`)),
+    first?.stateItems.map((piece) => piece.map(([id, { lastUsedIndex }]) => `${id} ${lastUsedIndex}`)),
     [["s10 10", "s30 30"], ["s20 20"]],
   );
   const asked = Array.from({ length: 10 }, (_, at) => `records ${1 + at * PIECE_RECORDS}`);
@@ -313,12 +314,12 @@ test("a snapshot that is damaged on its way is refused, told, and tried again mu
   assert.ok(bench.installed.length > 0);
 });
 
-test("a snapshot that does not come to what it says is refused: too few records, sessions, or others", async () => {
+test("a snapshot that does not come to what it says is refused: too few records, state items, or others", async () => {
   for (const [change, problem] of [
     [{ storeHash: 1 }, /do not match .*hash/],
-    [{ sessionsSum: 1 }, /sessions do not match/],
-    [{ sessions: 2 }, /sessions do not match/],
-    [{ sessions: 4 }, /ends before its last session/],
+    [{ stateItemsSum: 1 }, /sessions do not match/],
+    [{ stateItems: 2 }, /sessions do not match/],
+    [{ stateItems: 4 }, /ends before its last session/],
     [{ revision: REVISIONS + 1 }, /ends before its last record/],
   ] as const) {
     const bench = await Bench.start();

@@ -18,7 +18,7 @@ import { open, transfer } from "../store/snapshot-transfer.ts";
 
 const CLUSTER = foundingCluster(5, [{ server: 1, incarnation: 11, address: "a:1" }]);
 
-function session(lastUsedIndex: number): Item {
+function stateItem(lastUsedIndex: number): Item {
   const last = { name: "put" as const, result: putDone(lastUsedIndex, 0, 1) };
   return { number: 1, lastUsedMs: 5, lastUsedIndex, content: rememberedBytes(last) };
 }
@@ -90,23 +90,28 @@ class Bench {
     return this.clock.complete(this.installer.install(snapshot), 1_000, "it is installed");
   }
 
-  /** A snapshot at entry 50 with 30 records and some sessions. */
+  /** A snapshot at entry 50 with 30 records and some state items. */
   async fetch(): Promise<FetchedSnapshot> {
     const store = MvccStore.open(new MemoryRecordStore());
     for (let at = 0; at < 30; at++) store.put(Buffer.from(`key ${at % 4}`), Buffer.alloc(50));
     const indexes = [40, 7, 22];
     const changes = indexes.map((index) => ({
       id: Buffer.from(`s${index}`.padEnd(8)),
-      state: encodeXdr(itemCodec, session(index)),
+      state: encodeXdr(itemCodec, stateItem(index)),
     }));
     await store.checkpoint({ logId: 1, appliedIndex: 50, appliedTerm: 3, logTimeMs: 77 }, changes);
     const outgoing = await open(store);
     const incoming = this.machine.store.receiveSnapshot();
     await transfer(outgoing, incoming);
-    const sessions = [[40], [7, 22]].map((piece) =>
-      piece.map((index): [string, Item] => [`s${index}`.padEnd(8), session(index)]),
+    const stateItems = [[40], [7, 22]].map((piece) =>
+      piece.map((index): [string, Item] => [`s${index}`.padEnd(8), stateItem(index)]),
     );
-    return { from: 2, offer: { id: 1, term: 6, cluster: CLUSTER, ...outgoing.position }, incoming, sessions };
+    return {
+      from: 2,
+      offer: { id: 1, term: 6, cluster: CLUSTER, ...outgoing.position },
+      incoming,
+      stateItems,
+    };
   }
 }
 
@@ -131,7 +136,7 @@ test("the disk first, then the consensus core, then memory, a piece a turn, and 
   for (const slice of slices) assert.match(slice, /^memory at 0, revision /, "the position comes last");
   const { machine } = bench;
   assert.equal([machine.appliedIndex, machine.appliedTerm, machine.logTimeMs], [50, 3, 77]);
-  assert.equal(machine.sessions.save("s22".padEnd(8)), session(22));
+  assert.equal(machine.sessions.save("s22".padEnd(8)), stateItem(22));
   assert.equal([machine.sessions.size, machine.sessions.takeChanged().size], [3, 0]);
 });
 

@@ -34,10 +34,10 @@ class Bench {
     });
   }
 
-  /** Writes so many records, and sessions, and makes a checkpoint at the entry `index`. */
-  async checkpoint(index: number, records: number, sessions: number = 0): Promise<void> {
+  /** Writes so many records, and state items, and makes a checkpoint at the entry `index`. */
+  async checkpoint(index: number, records: number, stateItems: number = 0): Promise<void> {
     for (let at = 0; at < records; at++) this.store.put(Buffer.from("key"), Buffer.alloc(100));
-    const changes = Array.from({ length: sessions }, (_, at) => ({
+    const changes = Array.from({ length: stateItems }, (_, at) => ({
       id: Buffer.from(`${index} ${at}`),
       state: Buffer.alloc(50),
     }));
@@ -78,29 +78,29 @@ test("an offer says what the checkpoint holds, and the term of its giver", async
     revision: 30,
     logTimeMs: 99,
     storeHash: bench.store.hash,
-    sessionsSum: offer.sessionsSum,
-    sessions: 12,
+    stateItemsSum: offer.stateItemsSum,
+    stateItems: 12,
   });
   assert.equal(bench.sent, ["2: 30"]);
 });
 
-test("pieces hold what fits, records first and then sessions, and come as often as they are asked for", async () => {
+test("pieces hold what fits, records first and then state items, and come as often as they are asked for", async () => {
   const bench = new Bench();
   await bench.checkpoint(40, 30, 25);
   const { id } = await bench.open(2);
-  let [revision, session, pieces] = [1, 0, 0];
+  let [revision, stateItem, pieces] = [1, 0, 0];
   for (;;) {
-    const piece = bench.source.read(2, id, revision, session);
-    assert.equal(bench.source.read(2, id, revision, session), piece);
-    const items = [...piece!.records, ...piece!.sessions];
+    const piece = bench.source.read(2, id, revision, stateItem);
+    assert.equal(bench.source.read(2, id, revision, stateItem), piece);
+    const items = [...piece!.records, ...piece!.stateItems];
     if (items.length === 0) break;
-    assert.ok(piece!.records.length === 0 || piece!.sessions.length === 0);
+    assert.ok(piece!.records.length === 0 || piece!.stateItems.length === 0);
     assert.ok(items.reduce((bytes, item) => bytes + item.length, 0) <= 1000);
     revision += piece!.records.length;
-    session += piece!.sessions.length;
+    stateItem += piece!.stateItems.length;
     pieces += 1;
   }
-  assert.equal([revision, session], [31, 25]);
+  assert.equal([revision, stateItem], [31, 25]);
   assert.ok(pieces > 5);
 });
 

@@ -40,7 +40,7 @@ class Bench extends LogOfWrites {
   /** Restarts from a checkpoint, and returns the bytes that the stamps take in it, with their ids. */
   async storedBytes(): Promise<number> {
     await this.restart();
-    const items = [...this.records.sessions()].filter(([id]) => id.startsWith("stamp"));
+    const items = [...this.records.stateItems()].filter(([id]) => id.startsWith("stamp"));
     return items.reduce((sum, [id, item]) => sum + id.length + item.length, 0);
   }
 }

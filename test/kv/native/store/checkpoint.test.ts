@@ -1,7 +1,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { StoreRecordKind, storeMetaCodec, storeRecordCodec } from "../../../../src/kv/gen/store.ts";
-import type { SessionChange } from "../../../../src/kv/native/store/checkpoint-writer.ts";
+import type { StateItemChange } from "../../../../src/kv/native/store/checkpoint-writer.ts";
 import { CheckpointError, StoreDamagedError } from "../../../../src/kv/native/store/format/errors.ts";
 import { MvccStore } from "../../../../src/kv/native/store/mvcc-store.ts";
 import { seal, unseal } from "../../../../src/kv/record-format/record-codec.ts";
@@ -14,12 +14,12 @@ function position(appliedIndex: number) {
   return { logId: 3, appliedIndex, appliedTerm: 2, logTimeMs: appliedIndex * 10 };
 }
 
-function session(id: string, state: string | null): SessionChange {
+function stateItem(id: string, state: string | null): StateItemChange {
   return { id: bytes(id), state: state === null ? null : bytes(state) };
 }
 
-function sessionsOf(store: MvccStore): string[] {
-  return store.recoveredSessions.map(({ id, state }) => `${text(id)}=${text(state)}`).sort();
+function stateItemsOf(store: MvccStore): string[] {
+  return store.recoveredStateItems.map(({ id, state }) => `${text(id)}=${text(state)}`).sort();
 }
 
 function put(store: MvccStore, key: string, value: string): void {
@@ -40,34 +40,34 @@ function slowDisk(): { records: MemoryRecordStore; finish: () => Promise<void> }
 test("a new store has applied nothing", () => {
   const store = MvccStore.open(new MemoryRecordStore());
   assert.equal(store.recovered, { logId: 0, appliedIndex: 0, appliedTerm: 0, logTimeMs: 0 });
-  assert.equal(store.recoveredSessions, []);
+  assert.equal(store.recoveredStateItems, []);
 });
 
-test("checklist 5: records, sessions and the position in the log come back together, as of one checkpoint", async () => {
+test("checklist 5: records, state items and the position in the log come back together, as of one checkpoint", async () => {
   const { records, finish } = slowDisk();
   const store = MvccStore.open(records);
   put(store, "a", "1");
-  const first = store.checkpoint(position(1), [session("s", "one"), session("t", "one")]);
+  const first = store.checkpoint(position(1), [stateItem("s", "one"), stateItem("t", "one")]);
   await finish();
   await first;
   put(store, "a", "2");
-  void store.checkpoint(position(2), [session("s", "two"), session("t", null)]);
+  void store.checkpoint(position(2), [stateItem("s", "two"), stateItem("t", null)]);
   records.crash();
 
   const before = MvccStore.open(records);
   assert.is(before.revision, 1);
   assert.is(readable(before.get(bytes("a")))?.value, "1");
   assert.equal(before.recovered, position(1));
-  assert.equal(sessionsOf(before), ["s=one", "t=one"]);
+  assert.equal(stateItemsOf(before), ["s=one", "t=one"]);
 
   put(before, "a", "2");
-  const again = before.checkpoint(position(2), [session("s", "two"), session("t", null)]);
+  const again = before.checkpoint(position(2), [stateItem("s", "two"), stateItem("t", null)]);
   await finish();
   await again;
   const after = MvccStore.open(records);
   assert.is(readable(after.get(bytes("a")))?.value, "2");
   assert.equal(after.recovered, position(2));
-  assert.equal(sessionsOf(after), ["s=two"]);
+  assert.equal(stateItemsOf(after), ["s=two"]);
   assert.is(after.hash, before.hash);
 });
 
@@ -99,29 +99,29 @@ test("a checkpoint that fails for lack of room loses nothing, and the next one b
   const store = MvccStore.open(records);
   put(store, "a", "1");
   records.failNextCommit(new CheckpointError("ENOSPC", "full"));
-  const changes = [session("s", "one"), session("t", "one")];
+  const changes = [stateItem("s", "one"), stateItem("t", "one")];
   const error = await failureOfClass(CheckpointError, store.checkpoint(position(1), changes));
   assert.is(error.code, "ENOSPC");
   assert.ok(store.uncheckpointedBytes > 0);
   put(store, "b", "2");
-  await store.checkpoint(position(2), [session("t", "two")]);
+  await store.checkpoint(position(2), [stateItem("t", "two")]);
   assert.is(store.uncheckpointedBytes, 0);
   const again = MvccStore.open(records);
   assert.is(again.revision, 2);
-  assert.equal(sessionsOf(again), ["s=one", "t=two"]);
+  assert.equal(stateItemsOf(again), ["s=one", "t=two"]);
 });
 
-test("a session is written with the next checkpoint only, not with all that follow", async () => {
+test("a state item is written with the next checkpoint only, not with all that follow", async () => {
   const records = new MemoryRecordStore();
   const written: string[][] = [];
   const commit = records.commit.bind(records);
   records.commit = (writes) => {
-    written.push([...writes.sessions.keys()]);
+    written.push([...writes.stateItems.keys()]);
     return commit(writes);
   };
   const store = MvccStore.open(records);
-  await store.checkpoint(position(1), [session("s", "one")]);
-  await store.checkpoint(position(2), [session("t", "one")]);
+  await store.checkpoint(position(1), [stateItem("s", "one")]);
+  await store.checkpoint(position(2), [stateItem("t", "one")]);
   assert.equal(written, [["s"], ["t"]]);
 });
 
@@ -144,7 +144,7 @@ async function storeWithThreeRecords(): Promise<{ records: MemoryRecordStore; st
   const records = new MemoryRecordStore();
   const store = MvccStore.open(records);
   for (const key of ["a", "b", "c"]) put(store, key, "1");
-  await store.checkpoint(position(1), [session("s", "one")]);
+  await store.checkpoint(position(1), [stateItem("s", "one")]);
   return { records, store };
 }
 
@@ -214,7 +214,7 @@ test("a record that is whole but not the one that was written is found by the ha
   assert.match(error.message, /restore the data directory/);
 });
 
-test("damage in the meta item or a session is found, and so is a format of the future", async () => {
+test("damage in the meta item or a state item is found, and so is a format of the future", async () => {
   const { records, store } = await storeWithThreeRecords();
   const meta = records.meta()!;
   const flipped = Uint8Array.from(meta);
@@ -227,14 +227,14 @@ test("damage in the meta item or a session is found, and so is a format of the f
   await commitMeta(records, seal(storeMetaCodec, { ...unseal(storeMetaCodec, meta), format: 5 }));
   assert.match(damage(() => MvccStore.open(records)).message, /format 5; this version supports 3 and 4/);
   await commitMeta(records, meta);
-  const [state] = records.sessions().values();
+  const [state] = records.stateItems().values();
   const sound = Uint8Array.from(state!);
   state![state!.length - 1] = 7;
   assert.match(
     damage(() => MvccStore.open(records)).message,
     /the (session [0-9a-f]+|item with the key 1 of the database meta) is damaged/,
   );
-  const swapped = { ...NOTHING, sessions: new Map([["t", sound]]) };
+  const swapped = { ...NOTHING, stateItems: new Map([["t", sound]]) };
   await records.commit({ ...swapped, meta, recordAt: () => meta });
   state!.set(sound);
   assert.match(damage(() => MvccStore.open(records)).message, /the session [0-9a-f]+ .*wrong id/);
@@ -245,7 +245,7 @@ const NOTHING = {
   firstRevision: 1,
   lastRevision: 0,
   recordBytes: 0,
-  sessions: new Map<string, Uint8Array>(),
+  stateItems: new Map<string, Uint8Array>(),
 };
 
 function commitMeta(records: MemoryRecordStore, meta: Uint8Array): Promise<void> {

@@ -11,7 +11,7 @@ import { LmdbRecordStore } from "../../../../src/kv/native/store/lmdb/lmdb-recor
 import { MvccStore } from "../../../../src/kv/native/store/mvcc-store.ts";
 import { loaderFlags } from "../../../support/loader-flags.ts";
 import { MemoryRecordStore } from "../../../support/memory-record-store.ts";
-import { FIRST_RECORDS, fill, position, SECOND_RECORDS, SESSIONS, sessions } from "./killed-writer.ts";
+import { FIRST_RECORDS, fill, position, SECOND_RECORDS, STATE_ITEMS, stateItems } from "./killed-writer.ts";
 import { contentOf, text } from "./store-model.ts";
 
 const WRITER = new URL("killed-writer.ts", import.meta.url);
@@ -30,8 +30,8 @@ function check(store: MvccStore, checkpoint: number): void {
   assert.is(store.revision, expected.revision);
   assert.is(store.hash, expected.hash);
   assert.equal(contentOf(store, [0, 1000]), contentOf(expected, [0, 1000]));
-  assert.is(store.recoveredSessions.length, SESSIONS);
-  for (const { state } of store.recoveredSessions) assert.is(text(state), `checkpoint ${checkpoint}`);
+  assert.is(store.recoveredStateItems.length, STATE_ITEMS);
+  for (const { state } of store.recoveredStateItems) assert.is(text(state), `checkpoint ${checkpoint}`);
 }
 
 async function open(path: string, use: (store: MvccStore) => void | Promise<void>): Promise<void> {
@@ -57,13 +57,13 @@ async function killAt(point: string, checkpoint: number): Promise<void> {
       if (checkpoint === 2) return;
       // What the killed one left must not come in with this one.
       await store.checkpoint(position(1), []);
-      await store.checkpoint(position(1), sessions(1).slice(-1));
+      await store.checkpoint(position(1), stateItems(1).slice(-1));
     });
     await open(path, async (store) => {
       check(store, checkpoint);
       if (checkpoint === 2) return;
       fill(store, SECOND_RECORDS);
-      await store.checkpoint(position(2), sessions(2));
+      await store.checkpoint(position(2), stateItems(2));
     });
     await open(path, (store) => check(store, 2));
   } finally {
@@ -79,10 +79,10 @@ test("killed with the first record of a checkpoint in its hands, it leaves the o
 test("killed when half of the records are in the file, it leaves the checkpoint before", () =>
   killAt(`record:${FIRST_RECORDS + 5000}`, 1));
 
-test("killed when all records and half of the sessions are in the file, it leaves the checkpoint before", () =>
-  killAt("session:1500", 1));
+test("killed when all records and half of the state items are in the file, it leaves the checkpoint before", () =>
+  killAt("item:1500", 1));
 
-test("killed after the transaction that counts, it leaves the new checkpoint, sessions included", () =>
+test("killed after the transaction that counts, it leaves the new checkpoint, state items included", () =>
   killAt("apply", 2));
 
 test.run();

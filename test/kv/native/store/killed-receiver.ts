@@ -7,14 +7,14 @@ import { MvccStore } from "../../../../src/kv/native/store/mvcc-store.ts";
 import type { OutgoingSnapshot } from "../../../../src/kv/native/store/outgoing-snapshot.ts";
 import { MemoryRecordStore } from "../../../support/memory-record-store.ts";
 import { KilledStore } from "./killed-store.ts";
-import { FIRST_RECORDS, fill, position, SECOND_RECORDS, sessions } from "./killed-writer.ts";
+import { FIRST_RECORDS, fill, position, SECOND_RECORDS, stateItems } from "./killed-writer.ts";
 import { install, open, transfer } from "./snapshot-transfer.ts";
 
-/** What the other store has: the records of two checkpoints, and the sessions of the second. */
+/** What the other store has: the records of two checkpoints, and the state items of the second. */
 export async function otherSnapshot(): Promise<OutgoingSnapshot> {
   const other = MvccStore.open(new MemoryRecordStore());
   fill(other, FIRST_RECORDS + SECOND_RECORDS);
-  await other.checkpoint(position(2), sessions(2));
+  await other.checkpoint(position(2), stateItems(2));
   return open(other);
 }
 
@@ -22,7 +22,7 @@ async function main(path: string, point: string): Promise<void> {
   const records = new KilledStore(await LmdbRecordStore.open(path), point, 2);
   const store = MvccStore.open(records);
   fill(store, FIRST_RECORDS);
-  await store.checkpoint(position(1), sessions(1));
+  await store.checkpoint(position(1), stateItems(1));
   const outgoing = await otherSnapshot();
   const incoming = store.receiveSnapshot();
   await transfer(outgoing, incoming, { records: 5000 });

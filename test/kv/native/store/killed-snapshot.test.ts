@@ -14,7 +14,7 @@ import { MvccStore } from "../../../../src/kv/native/store/mvcc-store.ts";
 import { loaderFlags } from "../../../support/loader-flags.ts";
 import { MemoryRecordStore } from "../../../support/memory-record-store.ts";
 import { otherSnapshot } from "./killed-receiver.ts";
-import { FIRST_RECORDS, fill, position, SECOND_RECORDS, SESSIONS } from "./killed-writer.ts";
+import { FIRST_RECORDS, fill, position, SECOND_RECORDS, STATE_ITEMS } from "./killed-writer.ts";
 import { install, ORIGIN, transfer } from "./snapshot-transfer.ts";
 import { contentOf, text } from "./store-model.ts";
 
@@ -27,8 +27,8 @@ function check(store: MvccStore, checkpoint: 1 | 2): void {
   assert.equal(store.recoveredOrigin, checkpoint === 1 ? null : ORIGIN);
   assert.equal([store.revision, store.hash], [expected.revision, expected.hash]);
   assert.equal(contentOf(store, [0, 1000]), contentOf(expected, [0, 1000]));
-  assert.is(store.recoveredSessions.length, SESSIONS);
-  for (const { state } of store.recoveredSessions) assert.is(text(state), `checkpoint ${checkpoint}`);
+  assert.is(store.recoveredStateItems.length, STATE_ITEMS);
+  for (const { state } of store.recoveredStateItems) assert.is(text(state), `checkpoint ${checkpoint}`);
 }
 
 async function open(path: string, use: (store: MvccStore) => void | Promise<void>): Promise<void> {
@@ -78,10 +78,10 @@ test("killed with the first records in its hands, it leaves the store as it was"
 test("killed when half of the records are in the file, it leaves the store as it was, and the half is of use", () =>
   killAt(`stage:${FIRST_RECORDS + 4500}`, 1, 4000));
 
-test("killed when all records and half of the sessions are in the file, it leaves the store as it was", () =>
-  killAt("session:1500", 1, SECOND_RECORDS));
+test("killed when all records and half of the state items are in the file, it leaves the store as it was", () =>
+  killAt("item:1500", 1, SECOND_RECORDS));
 
-test("killed after the transaction that counts, it leaves the snapshot, sessions included", () =>
+test("killed after the transaction that counts, it leaves the snapshot, state items included", () =>
   killAt("apply", 2, 0));
 
 test.run();

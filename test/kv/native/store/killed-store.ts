@@ -13,8 +13,8 @@ function die(): void {
 
 /**
  * Passes everything on, but dies at a point of one of the commits: `record:N` (while record N is handed over),
- * `session:N` (while the Nth session is), `apply` (when the checkpoint counts, and its sessions are still to be moved);
- * or when it stages records, `stage:N` (from record N on, a slice at a time). `none`: nowhere.
+ * `item:N` (while the Nth state item is), `apply` (when the checkpoint counts, and its state items are still to be
+ * moved); or when it stages records, `stage:N` (from record N on, a slice at a time). `none`: nowhere.
  */
 export class KilledStore implements RecordStore {
   readonly path: string;
@@ -50,8 +50,8 @@ export class KilledStore implements RecordStore {
     this.inner.scan(first, last, visit);
   }
 
-  sessions(): ReadonlyMap<string, Uint8Array> {
-    return this.inner.sessions();
+  stateItems(): ReadonlyMap<string, Uint8Array> {
+    return this.inner.stateItems();
   }
 
   checkpoint(): Promise<CheckpointContent | undefined> {
@@ -97,11 +97,11 @@ export class KilledStore implements RecordStore {
   commit(writes: CheckpointWrites): Promise<void> {
     this.commits += 1;
     if (this.commits !== this.commitToDieAt || this.point === "none") return this.inner.commit(writes);
-    if (this.point === "apply") Object.assign(this.inner, { applyStagedSessions: die });
+    if (this.point === "apply") Object.assign(this.inner, { applyStagedStateItems: die });
     return this.inner.commit({
       ...writes,
       recordAt: this.dyingAt(writes),
-      sessions: this.dyingSessions(writes),
+      stateItems: this.dyingStateItems(writes),
     });
   }
 
@@ -112,14 +112,14 @@ export class KilledStore implements RecordStore {
     };
   }
 
-  private dyingSessions({ sessions: changes }: CheckpointWrites): CheckpointWrites["sessions"] {
+  private dyingStateItems({ stateItems: changes }: CheckpointWrites): CheckpointWrites["stateItems"] {
     const { point, count } = this;
     const dying = new Map(changes);
     dying[Symbol.iterator] = function* () {
       let at = 0;
       for (const change of changes) {
         at += 1;
-        if (point === "session" && at === count) die();
+        if (point === "item" && at === count) die();
         yield change;
       }
     } as (typeof changes)[typeof Symbol.iterator];

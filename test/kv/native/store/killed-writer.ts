@@ -3,7 +3,10 @@
  * POINT is one of `KilledStore`.
  */
 
-import type { CheckpointPosition, SessionChange } from "../../../../src/kv/native/store/checkpoint-writer.ts";
+import type {
+  CheckpointPosition,
+  StateItemChange,
+} from "../../../../src/kv/native/store/checkpoint-writer.ts";
 import { LmdbRecordStore } from "../../../../src/kv/native/store/lmdb/lmdb-record-store.ts";
 import { MvccStore } from "../../../../src/kv/native/store/mvcc-store.ts";
 import { KilledStore } from "./killed-store.ts";
@@ -11,7 +14,7 @@ import { bytes } from "./store-model.ts";
 
 export const FIRST_RECORDS = 3000;
 export const SECOND_RECORDS = 6000;
-export const SESSIONS = 2500;
+export const STATE_ITEMS = 2500;
 
 export function position(checkpoint: number): CheckpointPosition {
   return { logId: 3, appliedIndex: checkpoint * 1000, appliedTerm: checkpoint, logTimeMs: checkpoint };
@@ -21,8 +24,8 @@ export function fill(store: MvccStore, count: number): void {
   for (let at = 0; at < count; at++) store.put(bytes(`key ${at % 900}`), bytes(`value ${store.revision}`));
 }
 
-export function sessions(checkpoint: number): SessionChange[] {
-  return Array.from({ length: SESSIONS }, (_, at) => ({
+export function stateItems(checkpoint: number): StateItemChange[] {
+  return Array.from({ length: STATE_ITEMS }, (_, at) => ({
     id: bytes(`session ${at}`),
     state: bytes(`checkpoint ${checkpoint}`),
   }));
@@ -32,9 +35,9 @@ async function main(path: string, point: string): Promise<void> {
   const records = new KilledStore(await LmdbRecordStore.open(path), point, 2);
   const store = MvccStore.open(records);
   fill(store, FIRST_RECORDS);
-  await store.checkpoint(position(1), sessions(1));
+  await store.checkpoint(position(1), stateItems(1));
   fill(store, SECOND_RECORDS);
-  await store.checkpoint(position(2), sessions(2));
+  await store.checkpoint(position(2), stateItems(2));
   await records.close();
 }
 

@@ -11,16 +11,17 @@ export async function transfer(
   to: IncomingSnapshot,
   { stopAt = Number.POSITIVE_INFINITY, records = 100 }: { stopAt?: number; records?: number } = {},
 ): Promise<void> {
-  const { revision, sessions } = from.position;
+  const { revision, stateItems } = from.position;
   do {
     while (to.takeLeftovers(revision));
     while (to.nextRevision <= Math.min(revision, stopAt - 1))
       await to.addRecords(from.recordsFrom(to.nextRevision, records, 1 << 20));
     if (stopAt <= revision) return;
   } while (!to.verifyRecords(from.position));
-  to.dropSessions();
-  while (to.sessionCount < sessions) to.addSessions(from.sessionsFrom(to.sessionCount, 1000, 1 << 16));
-  to.verifySessions(from.position);
+  to.dropStateItems();
+  while (to.stateItemCount < stateItems)
+    to.addStateItems(from.stateItemsFrom(to.stateItemCount, 1000, 1 << 16));
+  to.verifyStateItems(from.position);
 }
 
 /** Makes a received snapshot the store's, all the way. */

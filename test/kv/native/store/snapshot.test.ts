@@ -1,11 +1,11 @@
-/** Snapshots from store to store: a checkpoint's records, sessions and position (§7; checklist 5, 9, 26). */
+/** Snapshots from store to store: a checkpoint's records, state items and position (§7; checklist 5, 9, 26). */
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { StoreRecordKind, storeRecordCodec } from "../../../../src/kv/gen/store.ts";
-import type { SessionChange } from "../../../../src/kv/native/store/checkpoint-writer.ts";
+import type { StateItemChange } from "../../../../src/kv/native/store/checkpoint-writer.ts";
 import {
   CheckpointError,
   SnapshotError,
@@ -29,12 +29,12 @@ function position(appliedIndex: number) {
   return { logId: 3, appliedIndex, appliedTerm: 2, logTimeMs: appliedIndex * 10 };
 }
 
-function sessions(...states: readonly (readonly [string, string | null])[]): SessionChange[] {
+function stateItems(...states: readonly (readonly [string, string | null])[]): StateItemChange[] {
   return states.map(([id, state]) => ({ id: bytes(id), state: state === null ? null : bytes(state) }));
 }
 
-function sessionsOf(store: MvccStore): string[] {
-  return store.recoveredSessions.map(({ id, state }) => `${text(id)}=${text(state)}`).sort();
+function stateItemsOf(store: MvccStore): string[] {
+  return store.recoveredStateItems.map(({ id, state }) => `${text(id)}=${text(state)}`).sort();
 }
 
 /** So many changes of some keys, from where the store stands: the same on all servers. */
@@ -51,7 +51,7 @@ async function giver(revision: number = 1000): Promise<{ store: MvccStore; recor
   const records = new MemoryRecordStore();
   const store = MvccStore.open(records);
   fill(store, revision);
-  await store.checkpoint(position(revision + 5), sessions(["s", "new"], ["u", "new"]));
+  await store.checkpoint(position(revision + 5), stateItems(["s", "new"], ["u", "new"]));
   return { store, records };
 }
 
@@ -59,7 +59,7 @@ async function giver(revision: number = 1000): Promise<{ store: MvccStore; recor
 async function receiver(records: RecordStore, revision: number = 100): Promise<MvccStore> {
   const store = MvccStore.open(records);
   fill(store, 100);
-  await store.checkpoint(position(105), sessions(["s", "old"], ["t", "old"]));
+  await store.checkpoint(position(105), stateItems(["s", "old"], ["t", "old"]));
   fill(store, revision - 100);
   return store;
 }
@@ -96,7 +96,7 @@ function stagedFrom(outgoing: OutgoingSnapshot, revision: number): StagedRecord[
 }
 
 for (const [where, withRecords] of IMPLEMENTATIONS) {
-  test(`${where}: a snapshot brings records, sessions and position, in memory and on the disk`, () =>
+  test(`${where}: a snapshot brings records, state items and position, in memory and on the disk`, () =>
     withRecords(async (records) => {
       const from = await giver();
       const store = await receiver(records, 130);
@@ -112,7 +112,7 @@ for (const [where, withRecords] of IMPLEMENTATIONS) {
       requireEqual(again, from.store);
       assert.equal(again.recovered, { ...position(1005), logId: 3 });
       assert.equal(again.recoveredOrigin, ORIGIN);
-      assert.equal(sessionsOf(again), ["s=new", "u=new"], "those that are gone there are gone here");
+      assert.equal(stateItemsOf(again), ["s=new", "u=new"], "those that are gone there are gone here");
     }));
 
   test(`${where}: writes and checkpoints go on behind a snapshot, and then the store is this server's own`, () =>
@@ -125,11 +125,11 @@ for (const [where, withRecords] of IMPLEMENTATIONS) {
       await install(store, incoming, outgoing);
       fill(store, 50);
       fill(from.store, 50);
-      await store.checkpoint(position(1055), sessions(["u", null], ["v", "1"]));
+      await store.checkpoint(position(1055), stateItems(["u", null], ["v", "1"]));
       requireEqual(store, from.store);
       const again = MvccStore.open(records);
       requireEqual(again, from.store);
-      assert.equal(sessionsOf(again), ["s=new", "v=1"]);
+      assert.equal(stateItemsOf(again), ["s=new", "v=1"]);
       assert.is(again.recoveredOrigin, null);
     }));
 
@@ -141,7 +141,7 @@ for (const [where, withRecords] of IMPLEMENTATIONS) {
 
       const restarted = MvccStore.open(records);
       assert.equal([restarted.revision, restarted.recovered], [100, position(105)]);
-      assert.equal(sessionsOf(restarted), ["s=old", "t=old"]);
+      assert.equal(stateItemsOf(restarted), ["s=old", "t=old"]);
       const incoming = restarted.receiveSnapshot();
       while (incoming.takeLeftovers(outgoing.position.revision));
       assert.is(incoming.nextRevision, 701);
@@ -150,7 +150,7 @@ for (const [where, withRecords] of IMPLEMENTATIONS) {
       requireEqual(restarted, from.store);
     }));
 
-  test(`${where}: thousands of sessions, of which the store had others`, () =>
+  test(`${where}: thousands of state items, of which the store had others`, () =>
     withRecords(async (records) => {
       const store = await receiver(records);
       await store.checkpoint(
@@ -164,11 +164,11 @@ for (const [where, withRecords] of IMPLEMENTATIONS) {
         Array.from({ length: 2500 }, (_, at) => ({ id: bytes(`s${at + 1000}`), state: bytes("new") })),
       );
       const outgoing = await open(from);
-      assert.is(outgoing.position.sessions, 2500);
+      assert.is(outgoing.position.stateItems, 2500);
       const incoming = store.receiveSnapshot();
       await transfer(outgoing, incoming);
       await install(store, incoming, outgoing);
-      const found = sessionsOf(MvccStore.open(records));
+      const found = stateItemsOf(MvccStore.open(records));
       const expected = Array.from({ length: 2500 }, (_, at) => `s${at + 1000}=new`);
       assert.equal(found, expected.sort());
     }));
@@ -182,14 +182,14 @@ test("all of a snapshot is of one checkpoint, whatever is written and checkpoint
   const from = await giver(1000);
   const outgoing = await open(from.store);
   fill(from.store, 500);
-  await from.store.checkpoint(position(1505), sessions(["s", "newest"], ["u", null]));
+  await from.store.checkpoint(position(1505), stateItems(["s", "newest"], ["u", null]));
   const records = new MemoryRecordStore();
   const store = await receiver(records);
   const incoming = store.receiveSnapshot();
   await transfer(outgoing, incoming);
   await install(store, incoming, outgoing);
   assert.is(store.revision, 1000);
-  assert.equal(sessionsOf(MvccStore.open(records)), ["s=new", "u=new"]);
+  assert.equal(stateItemsOf(MvccStore.open(records)), ["s=new", "u=new"]);
 });
 
 test("checkpoint, snapshot and staged records take turns: none sees the half of another", async () => {
@@ -197,14 +197,14 @@ test("checkpoint, snapshot and staged records take turns: none sees the half of 
   const records = new MemoryRecordStore((callback) => pending.push(callback));
   const store = MvccStore.open(records);
   fill(store, 10);
-  const first = store.checkpoint(position(10), sessions(["s", "1"]));
+  const first = store.checkpoint(position(10), stateItems(["s", "1"]));
   const reading = store.openSnapshot();
   fill(store, 10);
   await null;
   pending.shift()!();
   await first;
   assert.is((await reading)?.position.revision, 10, "not before the checkpoint that was under way");
-  const second = store.checkpoint(position(20), sessions(["s", "2"]));
+  const second = store.checkpoint(position(20), stateItems(["s", "2"]));
   const { store: other } = await giver(60);
   const outgoing = await open(other);
   const incoming = store.receiveSnapshot();
@@ -382,24 +382,24 @@ test("leftovers are used up to the first that is damaged", async () => {
   assert.is(incoming.nextRevision, 120);
 });
 
-test("sessions that are missing, come twice or are damaged are refused (checklist 26)", async () => {
+test("state items that are missing, come twice or are damaged are refused (checklist 26)", async () => {
   const from = await giver();
   const outgoing = await open(from.store);
   const incoming = (await receiver(new MemoryRecordStore())).receiveSnapshot();
   await transfer(outgoing, incoming);
-  const items = outgoing.sessionsFrom(0, 10, 1 << 20);
-  assert.throws(() => incoming.addSessions(items), /a session appears twice/);
-  incoming.dropSessions();
-  incoming.addSessions(items.slice(1));
-  assert.throws(() => incoming.verifySessions(outgoing.position), /sessions do not match/);
+  const items = outgoing.stateItemsFrom(0, 10, 1 << 20);
+  assert.throws(() => incoming.addStateItems(items), /a session appears twice/);
+  incoming.dropStateItems();
+  incoming.addStateItems(items.slice(1));
+  assert.throws(() => incoming.verifyStateItems(outgoing.position), /sessions do not match/);
   const damaged = Uint8Array.from(items[0]!);
   damaged[10] = damaged[10]! ^ 1;
-  assert.throws(() => incoming.addSessions([damaged]), /a session is damaged/);
+  assert.throws(() => incoming.addStateItems([damaged]), /a session is damaged/);
   assert.equal(
-    incoming.addSessions(items.slice(0, 1)).map(([id, state]) => [id, text(state)]),
+    incoming.addStateItems(items.slice(0, 1)).map(([id, state]) => [id, text(state)]),
     [["s", "new"]],
   );
-  incoming.verifySessions(outgoing.position);
+  incoming.verifyStateItems(outgoing.position);
 });
 
 test("what is damaged at the giver does not leave it, and is its own to tell", async () => {
@@ -427,9 +427,9 @@ test("a piece holds as many records as fit, at least one, and none behind the sn
   assert.is(outgoing.recordsFrom(990, 1000, 1 << 20).length, 11);
   assert.equal(outgoing.recordsFrom(1001, 10, 1), []);
   const counts = [
-    outgoing.sessionsFrom(0, 9, 1),
-    outgoing.sessionsFrom(0, 9, 1000),
-    outgoing.sessionsFrom(1, 9, 1000),
+    outgoing.stateItemsFrom(0, 9, 1),
+    outgoing.stateItemsFrom(0, 9, 1000),
+    outgoing.stateItemsFrom(1, 9, 1000),
   ];
   assert.equal(
     counts.map(({ length }) => length),

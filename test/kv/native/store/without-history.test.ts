@@ -12,7 +12,7 @@ import { deleteKey } from "../../../support/store-calls.ts";
 import { bytes, contentOf } from "./store-model.ts";
 
 const POSITION = { logId: 3, appliedIndex: 500, appliedTerm: 2, logTimeMs: 5_000 };
-const SESSION = { id: bytes("a client"), state: bytes("what it did last") };
+const STATE_ITEM = { id: bytes("a client"), state: bytes("what it did last") };
 
 async function latestOf(file: Uint8Array): Promise<{ keys: number; bytes: Uint8Array }> {
   const { keys, pieces } = await withoutHistory(fileOf(file, 1_000));
@@ -27,15 +27,15 @@ async function restored(file: Uint8Array): Promise<{ store: MvccStore; records: 
   const reader = await SnapshotFileReader.open(fileOf(file, 1_000));
   const { missing } = reader.about;
   const incoming = MvccStore.open(records).receiveSnapshot({ ...missing, cleaned: missing.gapsUntil });
-  for await (const { sessions, records: items } of reader.pieces()) {
-    incoming.addSessions(sessions);
+  for await (const { stateItems, records: items } of reader.pieces()) {
+    incoming.addStateItems(stateItems);
     if (items.length > 0) await incoming.addRecords(items);
   }
   await incoming.switchTo(POSITION, { term: 2, logSequence: 1 }, async () => {});
   return { store: MvccStore.open(records), records };
 }
 
-test("whatever was written, deleted and compacted before: each key is there as it was last, with its sessions", async () => {
+test("whatever was written, deleted and compacted before: each key is there as it was last, with its state items", async () => {
   const seed = firstSeedOfTheDay(20);
   for (let at = seed; at < seed + 20; at++) {
     const random = seededRandom(at);
@@ -47,7 +47,7 @@ test("whatever was written, deleted and compacted before: each key is there as i
       if (below(3) > 0 || deleteKey(store, key) === 0) store.put(key, bytes(`value ${step}`));
       if (below(20) === 0) store.compact(store.revision);
     }
-    await store.checkpoint(POSITION, [SESSION]);
+    await store.checkpoint(POSITION, [STATE_ITEM]);
     while (store.reclaimer.isToBeCleaned) await store.reclaimer.clean();
     const { revision, keyCount } = store;
     const whole = await snapshotOf(store);
@@ -59,8 +59,8 @@ test("whatever was written, deleted and compacted before: each key is there as i
     // A store with a single change has no history to give up.
     assert.is(Math.max(1, after.oldestRevision), revision);
     assert.equal(
-      after.recoveredSessions.map(({ id }) => Buffer.from(id)),
-      [SESSION.id],
+      after.recoveredStateItems.map(({ id }) => Buffer.from(id)),
+      [STATE_ITEM.id],
     );
     // A deletion at the very end stays, since it has the last revision.
     assert.ok(records.recordCount - keyCount <= 1);

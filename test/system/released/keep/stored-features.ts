@@ -1,7 +1,7 @@
 /** Verifies that a recorded data set has the features for which it is kept. */
 import { join } from "node:path";
 import * as assert from "uvu/assert";
-import { STORE_SPLIT_FORMAT, storeSessionCodec } from "../../../../src/kv/gen/store.ts";
+import { STORE_SPLIT_FORMAT, storeStateItemCodec } from "../../../../src/kv/gen/store.ts";
 import { itemCodec } from "../../../../src/kv/native/state/section.ts";
 import { openEnvironment } from "../../../../src/kv/native/store/lmdb/lmdb-environment.ts";
 import { loadLmdb } from "../../../../src/kv/native/store/lmdb/lmdb-library.ts";
@@ -31,8 +31,10 @@ export async function requireStored(
 ): Promise<void> {
   const [seat] = await release.data(dataSet);
   const file = openEnvironment(await loadLmdb(), join(seat!.dataDir, "store.mdb"));
-  const sessions = Array.from(file.sessions.getRange(), ({ value }) => unseal(storeSessionCodec, value));
-  const states = new Map(sessions.map(({ id, state }) => [Buffer.from(id).toString("latin1"), state]));
+  const stateItems = Array.from(file.stateItems.getRange(), ({ value }) =>
+    unseal(storeStateItemCodec, value),
+  );
+  const states = new Map(stateItems.map(({ id, state }) => [Buffer.from(id).toString("latin1"), state]));
   const format = file.meta.getBinary(META_KEY)!.readUInt32BE(FORMAT_AT);
   const found: StoredFeatures = {
     level: decodeXdr(itemCodec, states.get("level")!).number,

@@ -54,10 +54,10 @@ export class SnapshotCalls {
   async readSnapshot(
     id: number,
     fromRevision: number,
-    fromSession: number,
+    fromStateItem: number,
   ): Promise<RaftSnapshotReadOk | null> {
     const header = this.header();
-    const args = { header, id, fromRevision, fromSession };
+    const args = { header, id, fromRevision, fromStateItem };
     const res = await this.parts.control.whenVerified(() => this.client.snapshotRead(args, SNAPSHOT_OPTIONS));
     return res.status === RaftStatus.RAFT_OK ? res.ok : null;
   }

@@ -11,8 +11,8 @@ export interface CheckpointWrites {
   readonly recordBytes: number;
   /** Returns an encoded record. Its bytes must not change until the commit has ended. */
   recordAt(revision: number): Uint8Array;
-  /** The new state of each changed session, or null if it was removed. The keys are the ids as latin1 strings. */
-  readonly sessions: ReadonlyMap<string, Uint8Array | null>;
+  /** The new state of each changed state item, or null if it was removed. The keys are the ids as latin1 strings. */
+  readonly stateItems: ReadonlyMap<string, Uint8Array | null>;
   /** The revisions of the records to delete in the same commit. Default: none. */
   readonly removed?: readonly number[];
   /** Whether the checkpoint records a new compaction, and so may use the last of the disk space. Default: false. */
@@ -28,8 +28,8 @@ export interface StagedRecord {
 /** What the last checkpoint holds besides its records. */
 export interface CheckpointContent {
   readonly meta: Uint8Array;
-  /** The encoded sessions, in no particular order. */
-  readonly sessions: readonly Uint8Array[];
+  /** The encoded state items, in no particular order. */
+  readonly stateItems: readonly Uint8Array[];
 }
 
 /** A second file that receives the live data of the first, and then replaces it. */
@@ -37,7 +37,7 @@ export interface RecordCopy {
   /** Writes records to the copy. Rejects with CheckpointError on failure. */
   add(records: readonly StagedRecord[]): Promise<void>;
   /**
-   * Copies the sessions and metadata, and atomically replaces the original file. Call it after all records have been
+   * Copies the state items and metadata, and atomically replaces the original file. Call it after all records have been
    * added. No other write may run meanwhile.
    */
   replace(): Promise<void>;
@@ -45,7 +45,7 @@ export interface RecordCopy {
 }
 
 /**
- * The durable half of the store: records by revision, sessions by id, and one meta item, all opaque bytes.
+ * The durable half of the store: records by revision, state items by id, and one meta item, all opaque bytes.
  *
  * A checkpoint takes effect as a whole or not at all, whenever the process ends or the power fails. The
  * caller handles checksums, and must not overlap calls of `commit`, `stage` and `checkpoint`.
@@ -68,8 +68,10 @@ export interface RecordStore {
     lastRevision: number,
     visit: (revision: number, bytes: Uint8Array) => boolean,
   ): void;
-  sessions(): ReadonlyMap<string, Uint8Array>;
-  /** Reads the last checkpoint's metadata and sessions in small steps. Returns undefined if there is no checkpoint. */
+  stateItems(): ReadonlyMap<string, Uint8Array>;
+  /**
+   * Reads the last checkpoint's metadata and state items in small steps. Returns undefined if there is no checkpoint.
+   */
   checkpoint(): Promise<CheckpointContent | undefined>;
   /** Writes a checkpoint, and resolves when it is durable. If it rejects with CheckpointError, it had no effect. */
   commit(writes: CheckpointWrites): Promise<void>;

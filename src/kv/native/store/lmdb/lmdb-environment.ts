@@ -72,7 +72,7 @@ interface BinaryDatabase<K extends Key> extends Database<Uint8Array, K> {
 export interface LmdbEnvironment {
   readonly root: RootDatabase<Buffer, Uint8Array>;
   readonly records: BinaryDatabase<number>;
-  readonly sessions: Database<Uint8Array, Uint8Array>;
+  readonly stateItems: Database<Uint8Array, Uint8Array>;
   readonly staged: Database<Uint8Array, Uint8Array>;
   readonly meta: BinaryDatabase<Uint8Array>;
   /** The options that every read must pass. See `pinReads`. */
@@ -102,7 +102,8 @@ export function openEnvironment({ open }: LmdbLibrary, path: string): LmdbEnviro
   return {
     root,
     records: root.openDB("records", recordOptions),
-    sessions: root.openDB("sessions", bytes),
+    // The name is stored in the file, so it cannot change.
+    stateItems: root.openDB("sessions", bytes),
     staged: root.openDB("staged", bytes),
     meta: root.openDB("meta", bytes),
     pinned: {},
@@ -114,10 +115,10 @@ export function lastCommitOf({ root }: LmdbEnvironment): number {
 }
 
 /** Returns the size of the file, and the number of its bytes that are in use. */
-export function sizesOf({ root, records, sessions, staged, meta, pinned }: LmdbEnvironment): FileSizes {
+export function sizesOf({ root, records, stateItems, staged, meta, pinned }: LmdbEnvironment): FileSizes {
   if (pinned.sizes !== undefined) return pinned.sizes;
   const file = root.getStats() as FileStats;
-  const trees = [file.free, ...[root, records, sessions, staged, meta].map((tree) => tree.getStats())];
+  const trees = [file.free, ...[root, records, stateItems, staged, meta].map((tree) => tree.getStats())];
   const pages = (trees as TreeStats[]).map(
     ({ treeBranchPageCount, treeLeafPageCount, overflowPages }) =>
       treeBranchPageCount + treeLeafPageCount + overflowPages,

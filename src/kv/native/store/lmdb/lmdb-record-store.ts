@@ -24,7 +24,7 @@ import { LmdbWriter, type OnTransaction } from "./lmdb-writer.ts";
 import { makeLmdbFile } from "./make-lmdb-file.ts";
 import { readMeta, writeMeta } from "./meta-slot.ts";
 import { requireWithinLimits } from "./process-limits.ts";
-import { type SessionItem, SLICE_BYTES, SLICE_ITEMS, SLICE_RECORDS, sessionsAfter } from "./slices.ts";
+import { SLICE_BYTES, SLICE_ITEMS, SLICE_RECORDS, type StoredStateItem, stateItemsAfter } from "./slices.ts";
 import { type RecordLayout, RecordWriter, wholeRecord } from "./split-records.ts";
 import { copyOf, exceedsQuota, freeBytesAt, removeCopy } from "./store-directory.ts";
 import { explainWriteFailure, requireFreeSpace, SPARE_BYTES } from "./write-failure.ts";
@@ -39,10 +39,12 @@ const SPLIT_BELOW_BYTES = 64 << 20;
 const COMPACTING_SPARE_BYTES = 1 << 20;
 /** An estimate of the tree pages that a small transaction copies. */
 const TREE_BYTES = 64 << 10;
-/** The most sessions that are written with the meta item. Staging them would cost at least four more transactions. */
-const UNSTAGED_SESSIONS_MAX = 2 * SLICE_ITEMS;
+/**
+ * The most state items that are written with the meta item. Staging them would cost at least four more transactions.
+ */
+const UNSTAGED_STATE_ITEMS_MAX = 2 * SLICE_ITEMS;
 
-/** The key of a marker that exists while staged sessions are committed, but not yet moved to the sessions database. */
+/** The key of a marker that exists while staged state items are committed, but not yet moved to their own database. */
 const STAGED_KEY = Buffer.from([2]);
 const REMOVED = Buffer.alloc(0);
 
@@ -51,8 +53,8 @@ const REMOVED = Buffer.alloc(0);
  *
  * A checkpoint is written as several small durable transactions, so that it blocks neither the event loop nor the disk
  * for long. The transaction that writes the meta item commits it atomically. Records beyond the meta item's revision
- * are ignored. Sessions have no revision, so they are written with the meta item. If there are too many for that, they
- * are staged in a separate database until the commit.
+ * are ignored. State items have no revision, so they are written with the meta item. If there are too many for that,
+ * they are staged in a separate database until the commit.
  */
 export class LmdbRecordStore implements RecordStore {
   readonly path: string;
@@ -88,7 +90,7 @@ export class LmdbRecordStore implements RecordStore {
     );
     // LMDB does not sync the directory after creating its file.
     await syncDirectory(dirname(path));
-    if (store.hasStagedSessions()) await store.applyStagedSessions();
+    if (store.hasStagedStateItems()) await store.applyStagedStateItems();
     return store;
   }
 
@@ -150,24 +152,24 @@ export class LmdbRecordStore implements RecordStore {
     });
   }
 
-  sessions(): ReadonlyMap<string, Uint8Array> {
+  stateItems(): ReadonlyMap<string, Uint8Array> {
     return orDamaged(this.path, null, () => {
-      const sessions = new Map<string, Uint8Array>();
-      for (const { key, value } of this.file.sessions.getRange({ ...this.file.pinned }))
-        sessions.set(toLatin1(key), value);
-      return sessions;
+      const stateItems = new Map<string, Uint8Array>();
+      for (const { key, value } of this.file.stateItems.getRange({ ...this.file.pinned }))
+        stateItems.set(toLatin1(key), value);
+      return stateItems;
     });
   }
 
   async checkpoint(): Promise<CheckpointContent | undefined> {
-    if (this.hasStagedSessions()) await this.applyStagedSessions();
+    if (this.hasStagedStateItems()) await this.applyStagedStateItems();
     const meta = this.meta();
     if (meta === undefined) return undefined;
-    const sessions: Uint8Array[] = [];
+    const stateItems: Uint8Array[] = [];
     for (let last: Uint8Array | undefined; ; ) {
-      const slice = this.sliceAfter(this.file.sessions, last);
-      if (slice.length === 0) return { meta, sessions };
-      for (const { value } of slice) sessions.push(value);
+      const slice = this.sliceAfter(this.file.stateItems, last);
+      if (slice.length === 0) return { meta, stateItems };
+      for (const { value } of slice) stateItems.push(value);
       last = slice[slice.length - 1]!.key;
       await setImmediate();
     }
@@ -200,17 +202,17 @@ export class LmdbRecordStore implements RecordStore {
   }
 
   async commit(writes: CheckpointWrites): Promise<void> {
-    let sessionBytes = 0;
-    for (const state of writes.sessions.values()) sessionBytes += state?.length ?? 0;
+    let stateItemBytes = 0;
+    for (const state of writes.stateItems.values()) stateItemBytes += state?.length ?? 0;
     // Check for free disk space, except when removing records, which frees more space than it needs.
     const spareBytes = writes.isCompacting ? COMPACTING_SPARE_BYTES : SPARE_BYTES;
     const layout =
       writes.removed === undefined
-        ? await this.requireRoomFor(writes.recordBytes + 2 * sessionBytes, spareBytes)
+        ? await this.requireRoomFor(writes.recordBytes + 2 * stateItemBytes, spareBytes)
         : "whole";
-    const isStaged = writes.sessions.size > UNSTAGED_SESSIONS_MAX || sessionBytes > SLICE_BYTES;
+    const isStaged = writes.stateItems.size > UNSTAGED_STATE_ITEMS_MAX || stateItemBytes > SLICE_BYTES;
     try {
-      if (this.hasStagedSessions()) await this.applyStagedSessions();
+      if (this.hasStagedStateItems()) await this.applyStagedStateItems();
       const { firstRevision, lastRevision, recordAt } = writes;
       await this.putRecords(
         lastRevision - firstRevision + 1,
@@ -218,18 +220,19 @@ export class LmdbRecordStore implements RecordStore {
         (at) => recordAt(firstRevision + at),
         layout,
       );
-      if (isStaged) await this.stageSessions(writes.sessions);
+      if (isStaged) await this.stageStateItems(writes.stateItems);
       await this.transaction(() => {
         if (writes.removed !== undefined) this.removeRecords(writes.removed);
         writeMeta(this.file, writes.meta);
         if (isStaged) this.file.meta.put(STAGED_KEY, REMOVED);
-        else for (const [id, state] of writes.sessions) this.writeSession(fromLatin1(id), state ?? REMOVED);
+        else
+          for (const [id, state] of writes.stateItems) this.writeStateItem(fromLatin1(id), state ?? REMOVED);
       });
     } catch (error) {
       throw await this.explain(error);
     }
-    // The checkpoint is now committed. If moving the staged sessions fails, it is retried later.
-    if (isStaged) await this.applyStagedSessions().catch(() => {});
+    // The checkpoint is now committed. If moving the staged state items fails, it is retried later.
+    if (isStaged) await this.applyStagedStateItems().catch(() => {});
   }
 
   get reusableBytes(): number {
@@ -285,14 +288,16 @@ export class LmdbRecordStore implements RecordStore {
     return new LmdbRecordStore(this.lmdb, path, this.freeBytes, this.requireHeld, this.onTransaction);
   }
 
-  /** Completes the copy with the sessions and metadata, and renames it over this store's file while both are open. */
+  /**
+   * Completes the copy with the state items and metadata, and renames it over this store's file while both are open.
+   */
   private async replaceBy(copy: LmdbRecordStore): Promise<void> {
-    if (this.hasStagedSessions()) await this.applyStagedSessions();
+    if (this.hasStagedStateItems()) await this.applyStagedStateItems();
     for (let last: Uint8Array | undefined; ; ) {
-      const slice = this.sliceAfter(this.file.sessions, last);
+      const slice = this.sliceAfter(this.file.stateItems, last);
       if (slice.length === 0) break;
       await copy.transaction(() => {
-        for (const { key, value } of slice) copy.file.sessions.put(key, value);
+        for (const { key, value } of slice) copy.file.stateItems.put(key, value);
       });
       last = slice[slice.length - 1]!.key;
     }
@@ -344,12 +349,12 @@ export class LmdbRecordStore implements RecordStore {
     for (const revision of revisions) writer.remove(revision);
   }
 
-  private async stageSessions(sessions: ReadonlyMap<string, Uint8Array | null>): Promise<void> {
-    // Clear any staged sessions that a failed checkpoint left behind.
+  private async stageStateItems(stateItems: ReadonlyMap<string, Uint8Array | null>): Promise<void> {
+    // Clear any staged state items that a failed checkpoint left behind.
     await this.transaction(() => {
       this.file.staged.clearAsync();
     });
-    const iterator = sessions[Symbol.iterator]();
+    const iterator = stateItems[Symbol.iterator]();
     let next = iterator.next();
     while (next.done !== true) {
       await this.transaction(() => {
@@ -364,11 +369,14 @@ export class LmdbRecordStore implements RecordStore {
     }
   }
 
-  private sliceAfter(sessions: LmdbEnvironment["sessions"], id: Uint8Array | undefined): SessionItem[] {
-    return orDamaged(this.path, null, () => sessionsAfter(this.file, sessions, id));
+  private sliceAfter(
+    stateItems: LmdbEnvironment["stateItems"],
+    id: Uint8Array | undefined,
+  ): StoredStateItem[] {
+    return orDamaged(this.path, null, () => stateItemsAfter(this.file, stateItems, id));
   }
 
-  private hasStagedSessions(): boolean {
+  private hasStagedStateItems(): boolean {
     return orDamaged(
       this.path,
       null,
@@ -376,13 +384,13 @@ export class LmdbRecordStore implements RecordStore {
     );
   }
 
-  /** Moves the staged sessions into the sessions database. It is idempotent, and can be repeated after a crash. */
-  private async applyStagedSessions(): Promise<void> {
+  /** Moves the staged state items into their own database. It is idempotent, and can be repeated after a crash. */
+  private async applyStagedStateItems(): Promise<void> {
     for (let last: Uint8Array | undefined; ; ) {
       const slice = this.sliceAfter(this.file.staged, last);
       if (slice.length === 0) break;
       await this.transaction(() => {
-        for (const { key, value } of slice) this.writeSession(key, value);
+        for (const { key, value } of slice) this.writeStateItem(key, value);
       });
       last = slice[slice.length - 1]!.key;
     }
@@ -392,9 +400,9 @@ export class LmdbRecordStore implements RecordStore {
     });
   }
 
-  private writeSession(id: Uint8Array, state: Uint8Array): void {
-    if (state.length === 0) this.file.sessions.remove(id);
-    else this.file.sessions.put(id, state);
+  private writeStateItem(id: Uint8Array, state: Uint8Array): void {
+    if (state.length === 0) this.file.stateItems.remove(id);
+    else this.file.stateItems.put(id, state);
   }
 
   /** Runs the puts and removals of `write` as one durable transaction. */

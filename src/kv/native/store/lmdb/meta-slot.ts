@@ -19,7 +19,7 @@ const NOTICE = seal(storeMetaCodec, {
   logTimeMs: 0,
   revision: 0,
   storeHash: 0,
-  sessionsSum: 0,
+  stateItemsSum: 0,
   origin: null,
 });
 

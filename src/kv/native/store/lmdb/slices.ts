@@ -10,23 +10,23 @@ export const SLICE_BYTES: number = 1 << 20;
  */
 export const SLICE_RECORDS = 4000;
 
-export interface SessionItem {
+export interface StoredStateItem {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
 }
 
-/** Returns the slice of sessions that follows `id`, or the first slice if `id` is undefined. */
-export function sessionsAfter(
+/** Returns the slice of state items that follows `id`, or the first slice if `id` is undefined. */
+export function stateItemsAfter(
   { pinned }: LmdbEnvironment,
-  sessions: LmdbEnvironment["sessions"],
+  stateItems: LmdbEnvironment["stateItems"],
   id: Uint8Array | undefined,
-): SessionItem[] {
+): StoredStateItem[] {
   const from = id === undefined ? {} : { start: id, exclusiveStart: true };
-  const slice: SessionItem[] = [];
+  const slice: StoredStateItem[] = [];
   let bytes = 0;
-  for (const session of sessions.getRange({ ...pinned, ...from, limit: SLICE_ITEMS })) {
-    slice.push(session);
-    bytes += session.value.length;
+  for (const stateItem of stateItems.getRange({ ...pinned, ...from, limit: SLICE_ITEMS })) {
+    slice.push(stateItem);
+    bytes += stateItem.value.length;
     if (bytes >= SLICE_BYTES) break;
   }
   return slice;

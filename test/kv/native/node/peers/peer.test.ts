@@ -95,11 +95,11 @@ class Bench {
       forward: () => this.forward,
       snapshotOpen: () =>
         this.snapshot === null ? NO_SNAPSHOT : { status: RaftStatus.RAFT_OK, ok: this.snapshot },
-      snapshotRead: ({ id, fromRevision, fromSession }) =>
+      snapshotRead: ({ id, fromRevision, fromStateItem }) =>
         id === this.snapshot?.id
           ? {
               status: RaftStatus.RAFT_OK,
-              ok: { records: [Uint8Array.of(id, fromRevision, fromSession)], sessions: [] },
+              ok: { records: [Uint8Array.of(id, fromRevision, fromStateItem)], stateItems: [] },
             }
           : NO_SNAPSHOT,
     };
@@ -339,10 +339,10 @@ test("a snapshot is opened and read; null when the peer has it not, or refuses",
   assert.is(await bench.complete(peer.snapshots.openSnapshot()), null);
   assert.is(await bench.complete(peer.snapshots.readSnapshot(1, 1, 0)), null);
   const offer = { id: 7, term: 2, appliedIndex: 9, appliedTerm: 2, logTimeMs: 3, revision: 8, storeHash: 5 };
-  bench.snapshot = { ...offer, sessions: 1, sessionsSum: 4, cluster: CLUSTER };
+  bench.snapshot = { ...offer, stateItems: 1, stateItemsSum: 4, cluster: CLUSTER };
   assert.equal(await bench.complete(peer.snapshots.openSnapshot()), bench.snapshot);
   const piece = await bench.complete(peer.snapshots.readSnapshot(7, 3, 1));
-  assert.equal(piece, { records: [Uint8Array.of(7, 3, 1)], sessions: [] });
+  assert.equal(piece, { records: [Uint8Array.of(7, 3, 1)], stateItems: [] });
   bench.stop();
   await bench.complete(
     peer.snapshots.openSnapshot().then(

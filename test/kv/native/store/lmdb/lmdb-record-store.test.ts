@@ -59,7 +59,7 @@ test("what a checkpoint wrote is there after it was opened again, at all revisio
     await withStore(path, async (store) => {
       assert.equal(store.recovered, POSITION);
       assert.equal(
-        store.recoveredSessions.map(({ id, state }) => [text(id), text(state)]),
+        store.recoveredStateItems.map(({ id, state }) => [text(id), text(state)]),
         [["\x00\xff", "state"]],
       );
       assert.is(store.hash, hash);
@@ -96,7 +96,7 @@ test("a value that was read stays as it was when others are read", () =>
     });
   }));
 
-test("thousands of sessions change, and go, with one checkpoint", () =>
+test("thousands of state items change, and go, with one checkpoint", () =>
   withPath(async (path) => {
     const changes = (state: (at: number) => string | null) =>
       Array.from({ length: 2500 }, (_, at) => {
@@ -114,24 +114,24 @@ test("thousands of sessions change, and go, with one checkpoint", () =>
       );
     });
     await withStore(path, async (store) => {
-      assert.is(store.recoveredSessions.length, 1250);
-      for (const { id, state } of store.recoveredSessions) {
+      assert.is(store.recoveredStateItems.length, 1250);
+      for (const { id, state } of store.recoveredStateItems) {
         assert.is(text(state), `second ${text(id).slice("session ".length)}`);
       }
     });
   }));
 
-test("sessions of a checkpoint that could not be moved at once are not lost by the next one", () =>
+test("state items of a checkpoint that could not be moved at once are not lost by the next one", () =>
   withPath(async (path) => {
     await withStore(path, async (store, records) => {
-      Object.assign(records, { applyStagedSessions: () => Promise.reject(new Error("no room")) });
+      Object.assign(records, { applyStagedStateItems: () => Promise.reject(new Error("no room")) });
       await store.checkpoint(POSITION, [{ id: bytes("s"), state: bytes("one") }]);
-      Reflect.deleteProperty(records, "applyStagedSessions");
+      Reflect.deleteProperty(records, "applyStagedStateItems");
       await store.checkpoint(POSITION, [{ id: bytes("t"), state: bytes("one") }]);
     });
     await withStore(path, async (store) => {
       assert.equal(
-        store.recoveredSessions.map(({ id }) => text(id)),
+        store.recoveredStateItems.map(({ id }) => text(id)),
         ["s", "t"],
       );
     });
@@ -206,7 +206,7 @@ test("on a nearly full disk, large records fill short gaps, and free them again"
         lastRevision: 0,
         recordBytes: 0,
         recordAt: () => bytes("unused"),
-        sessions: new Map(),
+        stateItems: new Map(),
         removed,
         meta: bytes("meta"),
       });
@@ -346,7 +346,7 @@ test("the keys of the records are their revisions as XDR, up to 2^53 − 1", () 
     const records = await LmdbRecordStore.open(path);
     try {
       const revisions = [1, 255, 256, 65_536, 2 ** 32 - 1, 2 ** 32, 2 ** 40 + 12_345, 2 ** 53 - 1];
-      const nothing = { recordBytes: 0, sessions: new Map(), meta: bytes("m") };
+      const nothing = { recordBytes: 0, stateItems: new Map(), meta: bytes("m") };
       for (const revision of [...revisions].reverse()) {
         const recordAt = (): Uint8Array => bytes(String(revision));
         await records.commit({ ...nothing, firstRevision: revision, lastRevision: revision, recordAt });
@@ -431,7 +431,7 @@ test("the file gets smaller when most of it is free, while changes and checkpoin
     await withStore(path, async (store) => {
       assert.equal([store.hash, contentOf(store, [store.revision])], expected);
       assert.equal(
-        store.recoveredSessions.map(({ id }) => text(id)),
+        store.recoveredStateItems.map(({ id }) => text(id)),
         ["session"],
       );
     });
@@ -459,7 +459,7 @@ test("making the file smaller is given up when something else needs the store, a
     });
   }));
 
-test("a small checkpoint takes two transactions, and writes and removes its sessions", () =>
+test("a small checkpoint takes two transactions, and writes and removes its state items", () =>
   withPath(async (path) => {
     let transactions = 0;
     const records = await LmdbRecordStore.open(path, undefined, undefined, () => transactions++);
@@ -473,9 +473,9 @@ test("a small checkpoint takes two transactions, and writes and removes its sess
     ]);
     await records.close();
     assert.is(transactions, 2);
-    await withStore(path, async ({ recoveredSessions }) => {
+    await withStore(path, async ({ recoveredStateItems }) => {
       assert.equal(
-        recoveredSessions.map(({ id, state }) => [text(id), text(state)]),
+        recoveredStateItems.map(({ id, state }) => [text(id), text(state)]),
         [["new", "2"]],
       );
     });

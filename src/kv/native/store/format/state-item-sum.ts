@@ -1,13 +1,13 @@
 import { checksumOf } from "../../../record-format/record-codec.ts";
 
-/** Maps session ids to their encoded and checksummed state, or to null for a removed session. */
-export type SealedSessions = ReadonlyMap<string, Uint8Array | null>;
+/** Maps state item ids to their encoded and checksummed state, or to null for a removed state item. */
+export type SealedStateItems = ReadonlyMap<string, Uint8Array | null>;
 
 /**
- * The sum of the checksums of all sessions. A session's own checksum cannot reveal that it is missing or stale, and a
- * server that has lost a session could apply a write twice.
+ * The sum of the checksums of all state items. A state item's own checksum cannot reveal that it is missing or stale,
+ * and a server that has lost a client's session could apply a write twice.
  */
-export class SessionSum {
+export class StateItemSum {
   private readonly checksums = new Map<string, number>();
   private sum = 0;
 
@@ -21,7 +21,7 @@ export class SessionSum {
   }
 
   /** Returns the sum that would result from `changes`, without applying them. */
-  after(changes: SealedSessions): number {
+  after(changes: SealedStateItems): number {
     let sum = this.sum;
     for (const [id, item] of changes) {
       sum += (item === null ? 0 : checksumOf(item)) - (this.checksums.get(id) ?? 0);
@@ -29,7 +29,7 @@ export class SessionSum {
     return sum;
   }
 
-  change(changes: SealedSessions): void {
+  change(changes: SealedStateItems): void {
     this.sum = this.after(changes);
     for (const [id, item] of changes) {
       if (item === null) this.checksums.delete(id);
