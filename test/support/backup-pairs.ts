@@ -1,5 +1,5 @@
 import type { KvSnapshot } from "../../src/kv/client/admin/kv-snapshot.ts";
-import { revisionFor } from "../../src/kv/native/store/change.ts";
+import { modRevisionOf } from "../../src/kv/native/store/change.ts";
 import { changeCodec } from "../../src/kv/record-format/change-codec.ts";
 import { unseal } from "../../src/kv/record-format/record-codec.ts";
 import { SnapshotFileReader } from "../../src/kv/snapshot-file/reader.ts";
@@ -18,7 +18,7 @@ export async function backupPairs(snapshot: KvSnapshot): Promise<SeenPair[]> {
     for (const item of records) {
       const change = unseal(changeCodec, item);
       const { createRevision, keyVersion } = change;
-      const modRevision = revisionFor(change);
+      const modRevision = modRevisionOf(change);
       const key = Buffer.from(change.key).toString("latin1");
       if (keyVersion === 0) pairs.delete(key);
       else pairs.set(key, { key, value: shortValue(change.value), modRevision, createRevision, keyVersion });

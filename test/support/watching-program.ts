@@ -2,7 +2,7 @@ import { KvRefusedError, KvUnavailableError } from "../../src/kv/client/errors.t
 import type { KvClient } from "../../src/kv/client/kv-client.ts";
 import type { KvChange } from "../../src/kv/client/watches/watch.ts";
 import { StoreRecordKind } from "../../src/kv/gen/store.ts";
-import { revisionFor } from "../../src/kv/native/store/change.ts";
+import { modRevisionOf } from "../../src/kv/native/store/change.ts";
 import type { MvccStore } from "../../src/kv/native/store/mvcc-store.ts";
 import { rangeOf } from "./store-calls.ts";
 
@@ -99,7 +99,7 @@ export class WatchingProgram {
       const name = kind === StoreRecordKind.STORE_PUT ? "put" : "delete";
       const text = textOf({
         kind: name,
-        modRevision: revisionFor(change),
+        modRevision: modRevisionOf(change),
         key: Buffer.from(key),
         value: Buffer.from(value),
       });

@@ -1,4 +1,4 @@
-import { isLast, revisionFor } from "../../src/kv/native/store/change.ts";
+import { isLast, modRevisionOf } from "../../src/kv/native/store/change.ts";
 import { MvccStore } from "../../src/kv/native/store/mvcc-store.ts";
 import type { KeyChange, Pair } from "../../src/kv/protocol/model/pairs.ts";
 import type { FinalStore } from "./histories/check-store.ts";
@@ -44,7 +44,7 @@ export class WholeHistory {
     const numbers = new Map<string, number>();
     if (this.store.revision > 0)
       this.store.changes.scan(1, this.store.revision, (change) => {
-        const name = `${Buffer.from(change.key).toString("latin1")} ${revisionFor(change)}`;
+        const name = `${Buffer.from(change.key).toString("latin1")} ${modRevisionOf(change)}`;
         if (change.together !== undefined) numbers.set(name, change.revision);
         return true;
       });

@@ -9,7 +9,7 @@ import {
 
 /**
  * A put or deletion of one key. Each change has its own `revision`, but clients see all changes of a transaction at the
- * revision of its last change (see `revisionFor` in `native/store/change.ts`).
+ * revision of its last change (see `modRevisionOf` in `native/store/change.ts`).
  */
 export interface Change extends StoreRecord {
   readonly kind: typeof StoreRecordKind.STORE_PUT | typeof StoreRecordKind.STORE_DELETE;

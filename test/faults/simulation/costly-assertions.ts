@@ -42,7 +42,7 @@ function assertLeasesMatchKeys({ store, leases }: StateMachine): void {
   const liveRecords = new Set<number>();
   const index = store["index"];
   index.walk(new Uint8Array(0), undefined, store.revision, (ref) => {
-    if (index.exists(ref)) liveRecords.add(index.entries.modRevision(ref));
+    if (index.exists(ref)) liveRecords.add(index.entries.recordRevision(ref));
     return true;
   });
   if (liveRecords.size !== store.keyCount)

@@ -3,7 +3,7 @@ import { logLimitOf } from "../../protocol/model/stamps.ts";
 import type { Change } from "../../record-format/change-codec.ts";
 import { changesLockEntry } from "../state/lock-entries.ts";
 import type { StateMachine } from "../state/state-machine.ts";
-import { revisionFor } from "../store/change.ts";
+import { modRevisionOf } from "../store/change.ts";
 import type { SpanHistory } from "../store/span-history.ts";
 import type { Search } from "./searches.ts";
 
@@ -91,7 +91,7 @@ export class LogSearch implements Search {
   private unfinishedRevision(): number {
     if (this.isAtEnd) return 0;
     const change = this.machine.store.changes.at(this.history.at);
-    return change === undefined ? this.history.at : revisionFor(change);
+    return change === undefined ? this.history.at : modRevisionOf(change);
   }
 
   /** Skips the next run of records if the call asks for another user's changes. Returns whether it did. */
@@ -110,7 +110,7 @@ export class LogSearch implements Search {
     const { args, found } = this;
     this.transactionStart = change.revision - (change.together?.before ?? 0);
     if ((args.flags & KV_LOG_LOCKS) === 0 && changesLockEntry(this.machine, change)) return;
-    const revision = revisionFor(change);
+    const revision = modRevisionOf(change);
     if (found.at(-1)?.revision !== revision) {
       if (found.length === logLimitOf(args) || this.foundBytes > this.limitBytes) {
         this.overflow = revision;

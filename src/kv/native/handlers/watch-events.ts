@@ -14,7 +14,7 @@ import { bytesOf, type Pair } from "../../protocol/model/pairs.ts";
 import { HISTORY_COMPACTED, refusal } from "../../protocol/refusal.ts";
 import type { Change } from "../../record-format/change-codec.ts";
 import type { Found } from "../node/change-waiters.ts";
-import { pairOf, revisionFor } from "../store/change.ts";
+import { modRevisionOf, pairOf } from "../store/change.ts";
 import type { MvccStore } from "../store/mvcc-store.ts";
 
 type Result = KvWatchRes["result"];
@@ -46,7 +46,7 @@ export function watchResult(
     // If the change has been compacted since it was found, return the complete revisions so far, or
     // an error if there are none.
     if (change === undefined) return whole === 0 ? compacted(store.oldestRevision) : upToWhole();
-    const revision = revisionFor(change);
+    const revision = modRevisionOf(change);
     if (revision !== latest) whole = events.length;
     const previous = flags & KV_WATCH_PREVIOUS ? pairBefore(store, change, flags, limitBytes - bytes) : null;
     const event = eventOf(change, previous, flags);

@@ -1,6 +1,6 @@
 import { KV_EVENTS_MAX } from "../../gen/kv.ts";
 import type { Change } from "../../record-format/change-codec.ts";
-import { isLast, revisionFor } from "./change.ts";
+import { isLast, modRevisionOf } from "./change.ts";
 import type { MvccStore } from "./mvcc-store.ts";
 import type { SpanRecords } from "./span-changes.ts";
 
@@ -100,8 +100,8 @@ export class ChangeSearch {
     let spent = 0;
     this.store.changes.scan(this.unscannedRevision, this.unscannedRevision, (change) => {
       spent = this.examine(change);
-      if (this.nextCandidate() > revisionFor(change)) {
-        this.unscannedRevision = revisionFor(change) + 1;
+      if (this.nextCandidate() > modRevisionOf(change)) {
+        this.unscannedRevision = modRevisionOf(change) + 1;
         this.endTransaction();
       }
       return false;

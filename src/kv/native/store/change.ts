@@ -6,13 +6,13 @@ import type { KeyEntries, KeyState } from "./index/key-entries.ts";
 const NO_VALUE = new Uint8Array(0);
 
 /** Returns the revision at which clients see the change, which is the last revision of its transaction. */
-export function revisionFor({ revision, together }: Change): number {
+export function modRevisionOf({ revision, together }: Change): number {
   return together === undefined ? revision : revision + together.behind;
 }
 
 export function pairOf(change: Change): Pair {
   const { key, value, createRevision, keyVersion } = change;
-  return { key, value, createRevision, modRevision: revisionFor(change), keyVersion };
+  return { key, value, createRevision, modRevision: modRevisionOf(change), keyVersion };
 }
 
 /** Whether this is the last change of its transaction. */
@@ -27,10 +27,10 @@ export function lastRevisionUpTo(change: Change): number {
 
 /** Returns the key's index entry after the change. `recordBytes` is the size of the change's record. */
 export function stateAfter(
-  { revision: modRevision, createRevision, keyVersion, together }: Change,
+  { revision: recordRevision, createRevision, keyVersion, together }: Change,
   recordBytes: number,
 ): KeyState {
-  return { modRevision, behind: together?.behind ?? 0, createRevision, keyVersion, recordBytes };
+  return { recordRevision, behind: together?.behind ?? 0, createRevision, keyVersion, recordBytes };
 }
 
 /** Builds the change that sets a key to `value`, or deletes it if `value` is null. The key's lookup must be current. */

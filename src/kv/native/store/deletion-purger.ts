@@ -87,7 +87,7 @@ export class DeletionPurger {
         return false;
       }
       looked += 1;
-      const revision = index.entries.modRevision(ref);
+      const revision = index.entries.recordRevision(ref);
       if (revision <= end) deletions.set(ref, revision);
       return true;
     });

@@ -186,7 +186,7 @@ export class MvccStore {
   locate(key: Uint8Array): LocatedKey {
     const { index } = this;
     const ref = index.find(key);
-    return { key, ref, modRevision: index.exists(ref) ? index.entries.shownRevision(ref) : 0 };
+    return { key, ref, modRevision: index.exists(ref) ? index.entries.modRevision(ref) : 0 };
   }
 
   /**
@@ -268,7 +268,7 @@ export class MvccStore {
   private assertMayChange(key: Uint8Array, isDeletion: boolean, baseRevision: number): void {
     const { index, currentRevision: revision } = this;
     const ref = index.find(key);
-    if (ref !== 0 && index.entries.modRevision(ref) > baseRevision)
+    if (ref !== 0 && index.entries.recordRevision(ref) > baseRevision)
       violated("the keys of a transaction are distinct", { baseRevision, revision });
     if (isDeletion && !index.exists(ref)) violated("only an existing key is deleted", { revision });
   }

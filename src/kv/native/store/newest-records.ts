@@ -75,7 +75,8 @@ export class NewestRecords {
     // Walk backwards, because keys are often written in ascending order, and the floor then rises at once.
     index.walkChangedBack(start, end, this.floor, (ref) => {
       this.spent += KEY_COST;
-      if (index.entries.modRevision(ref) > this.floor) index.walkRecordsBack(ref, sought.newest, this.keep);
+      if (index.entries.recordRevision(ref) > this.floor)
+        index.walkRecordsBack(ref, sought.newest, this.keep);
       if (this.spent < cost) return true;
       ranges.push({ start, end: index.entries.key(ref).slice() });
       return false;

@@ -138,11 +138,11 @@ function* forgetRemoved(
   if (cleaned === 0) return;
   const deleted: number[] = [];
   index.walkDeleted(new Uint8Array(0), (ref) => {
-    if (index.entries.modRevision(ref) <= purgedUntil) deleted.push(ref);
+    if (index.entries.recordRevision(ref) <= purgedUntil) deleted.push(ref);
     return true;
   });
   for (const [at, ref] of deleted.entries()) {
-    const revision = index.entries.modRevision(ref);
+    const revision = index.entries.recordRevision(ref);
     if (records.record(revision) === undefined) index.remove(ref, revision);
     if (at % STEP_LOOKUPS === 0) yield;
   }
@@ -185,7 +185,7 @@ function* readInto(
     xor ^= checksumOf(item);
     const ref = index.find(change.key);
     // Skip a change that the key index already contains, which can happen if the index was loaded from disk.
-    if (ref === 0 || index.entries.modRevision(ref) < revision)
+    if (ref === 0 || index.entries.recordRevision(ref) < revision)
       index.change(change.key, ref, stateAfter(change, item.length));
     if (index.bytes > limitBytes) throw new StoreTooLargeError(records.path);
     return bytes < stepEnd;

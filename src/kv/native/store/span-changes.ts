@@ -52,7 +52,7 @@ export class SpanChanges {
     if (looked < living) return index.hasRecentChange(span.start, end, latest - looked);
     let isChanged = false;
     index.walk(span.start, end, latest, (ref) => {
-      isChanged = index.entries.shownRevision(ref) > asked;
+      isChanged = index.entries.modRevision(ref) > asked;
       return !isChanged;
     });
     // Ignore deletions before the oldest readable revision, because servers differ in which of those they have purged.
@@ -71,7 +71,7 @@ export class SpanChanges {
     const records: number[] = [];
     let looks = 0;
     const visit = (ref: number): boolean => {
-      let record = index.entries.modRevision(ref);
+      let record = index.entries.recordRevision(ref);
       while (++looks <= looksMax && record >= from) {
         records.push(record);
         record = Math.abs(index.changeAt(ref, record - 1));

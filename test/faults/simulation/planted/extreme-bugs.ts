@@ -72,7 +72,7 @@ const BUGS: readonly PlantedBug[] = [
   {
     name: "compaction aims at the middle of a transaction, and stays where it was",
     file: "src/kv/native/node/background/history-budget.ts",
-    find: "revisionFor(changes.glance(goal));",
+    find: "modRevisionOf(changes.glance(goal));",
     replace: "goal;",
   },
   {
@@ -84,7 +84,7 @@ const BUGS: readonly PlantedBug[] = [
   {
     name: "the purge forgets a key that was put and deleted again while it waited for the disk",
     file: "src/kv/native/store/index/key-index.ts",
-    find: "if (this.exists(ref) || entries.modRevision(ref) !== revision) return;",
+    find: "if (this.exists(ref) || entries.recordRevision(ref) !== revision) return;",
     replace: "if (this.exists(ref)) return;",
   },
   {

@@ -2,7 +2,7 @@ import { KV_HISTORY_BYTES, KV_HISTORY_CHANGES, KV_HISTORY_MS, KV_SESSION_MIN_MS 
 import { HISTORY_KEPT_SHARE, HISTORY_SPARED_SHARE, HISTORY_SURPLUS_SHARE } from "../../policy.ts";
 import { limitOf } from "../../state/limits.ts";
 import type { StateMachine } from "../../state/state-machine.ts";
-import { revisionFor } from "../../store/change.ts";
+import { modRevisionOf } from "../../store/change.ts";
 import { advanceByChanges, countChangesAfter } from "../../store/change-counts.ts";
 
 /** The share of the history that each compaction removes while memory is full. */
@@ -74,7 +74,7 @@ export class HistoryBudget {
     const share = (historyBytes - keptBytes) / (historyBytes - deletedBytes);
     const goal = advanceByChanges(store, this.floor, Math.ceil(countChangesAfter(store, this.floor) * share));
     // Round up to the end of a transaction. Compaction would round down, and might then make no progress.
-    return revisionFor(changes.glance(goal));
+    return modRevisionOf(changes.glance(goal));
   }
 
   private goalByAge(nowMs: number): number {

@@ -24,7 +24,7 @@ const LOOPED_BYTES = 96;
 /** What is known of the latest change of a key. */
 export interface KeyState {
   /** The revision of the change's own record, which can be lower than the revision that clients see. See `Change`. */
-  readonly modRevision: number;
+  readonly recordRevision: number;
   /** How many changes of the same transaction follow this one. Clients see the revision of the last. */
   readonly behind: number;
   readonly createRevision: number;
@@ -53,12 +53,12 @@ export class KeyEntries {
     return ref;
   }
 
-  change(ref: number, { modRevision, behind, createRevision, keyVersion, recordBytes }: KeyState): void {
+  change(ref: number, { recordRevision, behind, createRevision, keyVersion, recordBytes }: KeyState): void {
     const numbers = this.arena.numbers[chunkOf(ref)]!;
     const words = this.arena.words[chunkOf(ref)]!;
     const at = unitOf(ref);
-    words[at * 2] = modRevision;
-    words[at * 2 + 1] = Math.floor(modRevision / TWO_32) + (behind << HIGH_BITS);
+    words[at * 2] = recordRevision;
+    words[at * 2 + 1] = Math.floor(recordRevision / TWO_32) + (behind << HIGH_BITS);
     numbers[at + 1] = createRevision;
     numbers[at + 2] = keyVersion;
     const lengths = at * 2 + LENGTHS_WORD;
@@ -66,15 +66,15 @@ export class KeyEntries {
   }
 
   /** Returns the revision of the key's latest record. */
-  modRevision(ref: number): number {
+  recordRevision(ref: number): number {
     const words = this.arena.words[chunkOf(ref)]!;
     const at = unitOf(ref) * 2;
     return (words[at + 1]! & HIGH_MASK) * TWO_32 + words[at]!;
   }
 
   /** Returns the key's mod_revision as clients see it: the last revision of the transaction that changed it. */
-  shownRevision(ref: number): number {
-    return this.modRevision(ref) + (this.arena.words[chunkOf(ref)]![unitOf(ref) * 2 + 1]! >>> HIGH_BITS);
+  modRevision(ref: number): number {
+    return this.recordRevision(ref) + (this.arena.words[chunkOf(ref)]![unitOf(ref) * 2 + 1]! >>> HIGH_BITS);
   }
 
   createRevision(ref: number): number {

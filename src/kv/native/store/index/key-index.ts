@@ -114,15 +114,15 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
     const lived = this.exists(known);
     this.uncount(known);
     if (lived !== lives) (lived ? this.living : this.deleted).remove(key);
-    const before = entries.modRevision(known);
+    const before = entries.recordRevision(known);
     entries.setChain(known, chains.push(entries.chain(known), lived ? before : -before));
     entries.change(known, state);
     if (lived !== lives) (lives ? this.living : this.deleted).add(known, key);
-    else (lives ? this.living : this.deleted).noteRecord(known, key, state.modRevision);
+    else (lives ? this.living : this.deleted).noteRecord(known, key, state.recordRevision);
     // Record the newer revision if a deleted key is deleted again. A compacted snapshot may lack the put in between.
     if (!lived && !lives) this.deleted.updateNewest(key);
     this.count(known);
-    if (lived) this.onReplaced(before, lives ? state.modRevision : 0);
+    if (lived) this.onReplaced(before, lives ? state.recordRevision : 0);
   }
 
   /** Preallocates space for this many keys. The index must be empty. */
@@ -155,14 +155,14 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
   changeAt(ref: number, revision: number): number {
     if (ref === 0) return 0;
     const { entries } = this;
-    const latest = entries.modRevision(ref);
+    const latest = entries.recordRevision(ref);
     if (revision >= latest) return this.exists(ref) ? latest : -latest;
     return this.chains.latestAt(entries.chain(ref), revision);
   }
 
   /** Visits the revisions of the key's changes up to `newest`, latest first, until `visit` returns false. */
   walkRecordsBack(ref: number, newest: number, visit: (revision: number) => boolean): void {
-    const latest = this.entries.modRevision(ref);
+    const latest = this.entries.recordRevision(ref);
     if (latest > newest || visit(latest)) this.chains.walkBack(this.entries.chain(ref), newest, visit);
   }
 
@@ -185,7 +185,7 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
         const { ref } = cursor;
         const chain = entries.chain(ref);
         if (chain === 0) continue;
-        const latest = entries.modRevision(ref);
+        const latest = entries.recordRevision(ref);
         this.forgetBefore(ref, latest <= revision ? latest : Math.abs(chains.latestAt(chain, revision)));
       }
   }
@@ -262,7 +262,7 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
     const { entries, recentRefs } = this;
     for (let change = this.latest; change > revision; change--) {
       const ref = recentRefs[change & (RECENT_CHANGES - 1)]!;
-      if (ref === 0 || entries.modRevision(ref) !== change) continue;
+      if (ref === 0 || entries.recordRevision(ref) !== change) continue;
       const isBefore = end === undefined || entries.compare(ref, end) < 0;
       if (isBefore && entries.compare(ref, start) >= 0) return true;
     }
@@ -277,7 +277,7 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
   /** Forgets a key that was deleted with `revision`, unless it has changed since. */
   remove(ref: number, revision: number): void {
     const { entries, chains } = this;
-    if (this.exists(ref) || entries.modRevision(ref) !== revision) return;
+    if (this.exists(ref) || entries.recordRevision(ref) !== revision) return;
     const key = entries.key(ref).slice();
     this.uncount(ref);
     this.deleted.remove(key);
@@ -298,14 +298,14 @@ export class KeyIndex implements IdsByRef<Uint8Array> {
 
   /** Adds the key's latest change to the size totals, the hash and the ring of recent changes. */
   private count(ref: number): void {
-    const revision = this.entries.modRevision(ref);
+    const revision = this.entries.recordRevision(ref);
     this.latest = Math.max(this.latest, revision);
     if (revision > this.latest - RECENT_CHANGES) this.recentRefs[revision & (RECENT_CHANGES - 1)] = ref;
     this.add(ref, revision, 1);
   }
 
   private uncount(ref: number): void {
-    const revision = this.entries.modRevision(ref);
+    const revision = this.entries.recordRevision(ref);
     if (this.recentRefs[revision & (RECENT_CHANGES - 1)] === ref)
       this.recentRefs[revision & (RECENT_CHANGES - 1)] = 0;
     this.add(ref, revision, -1);

@@ -65,8 +65,8 @@ export class SortedRefs {
     }
     refs[index] = ref;
     this.count = count + 1;
-    this.noteRecord(entries.modRevision(ref));
-    if (this.tracksNewest) this.newest = Math.max(this.newest, entries.shownRevision(ref));
+    this.noteRecord(entries.recordRevision(ref));
+    if (this.tracksNewest) this.newest = Math.max(this.newest, entries.modRevision(ref));
     const shared = count === 0 ? entries.length(ref) : entries.common(ref, refs[index === 0 ? 1 : 0]!);
     if (count === 0 || shared < this.shared) this.share(shared);
     else heads[index] = entries.head(ref, this.shared);
@@ -83,7 +83,7 @@ export class SortedRefs {
   firstNewer(index: number, revision: number): number {
     const { entries, refs, count } = this;
     let at = index;
-    while (at < count && entries.shownRevision(refs[at]!) <= revision) at++;
+    while (at < count && entries.modRevision(refs[at]!) <= revision) at++;
     return at;
   }
 
@@ -91,7 +91,7 @@ export class SortedRefs {
   lastNewer(index: number, revision: number): number {
     const { entries, refs } = this;
     let at = index;
-    while (at >= 0 && entries.shownRevision(refs[at]!) <= revision) at--;
+    while (at >= 0 && entries.modRevision(refs[at]!) <= revision) at--;
     return at;
   }
 
@@ -101,12 +101,12 @@ export class SortedRefs {
     const { entries, refs, count } = this;
     let newest = 0;
     for (let at = 0; at < count && newest < most; at++)
-      newest = Math.max(newest, entries.shownRevision(refs[at]!));
+      newest = Math.max(newest, entries.modRevision(refs[at]!));
     this.newest = newest;
   }
 
   remove(index: number): void {
-    const wasNewest = this.tracksNewest && this.entries.shownRevision(this.at(index)) === this.newest;
+    const wasNewest = this.tracksNewest && this.entries.modRevision(this.at(index)) === this.newest;
     this.refs.copyWithin(index, index + 1, this.count);
     this.heads.copyWithin(index, index + 1, this.count);
     this.count -= 1;
@@ -146,7 +146,7 @@ export class SortedRefs {
   private review(): void {
     this.updateNewest();
     this.lastRecord = 0;
-    for (let at = 0; at < this.count; at++) this.noteRecord(this.entries.modRevision(this.refs[at]!));
+    for (let at = 0; at < this.count; at++) this.noteRecord(this.entries.recordRevision(this.refs[at]!));
     if (this.count > 0) this.share(this.entries.common(this.refs[0]!, this.refs[this.count - 1]!));
   }
 

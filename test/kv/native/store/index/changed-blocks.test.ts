@@ -10,8 +10,8 @@ test("the block of a changed key is visited, after blocks were loaded, split, jo
   const random = seededRandom(1);
   const index = new KeyIndex();
   const keyAt = (at: number): Buffer => Buffer.from(`k${1_000 + at}`);
-  const stateOf = (modRevision: number, keyVersion: number) => ({
-    modRevision,
+  const stateOf = (recordRevision: number, keyVersion: number) => ({
+    recordRevision,
     behind: 0,
     createRevision: 1,
     keyVersion,

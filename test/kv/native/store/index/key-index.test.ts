@@ -31,7 +31,13 @@ function keyOf(at: number): Buffer {
 
 /** Changes a key as the store does. */
 function change(index: KeyIndex, key: Uint8Array, revision: number, keyVersion: number): void {
-  const state = { modRevision: revision, behind: 0, createRevision: revision, keyVersion, recordBytes: 100 };
+  const state = {
+    recordRevision: revision,
+    behind: 0,
+    createRevision: revision,
+    keyVersion,
+    recordBytes: 100,
+  };
   index.change(key, index.find(key), state);
 }
 
