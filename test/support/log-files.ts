@@ -3,8 +3,8 @@ import { basename, join } from "node:path";
 import {
   checksumSeed,
   decodeHeader,
+  frameAt,
   HEADER_BYTES,
-  recordAt,
   segmentNumber,
 } from "../../src/kv/native/log/format.ts";
 import type { RealServer } from "./real-server.ts";
@@ -12,9 +12,9 @@ import type { RealServer } from "./real-server.ts";
 /** A segment of a server's log, as it lies on the disk. */
 export interface LogSegment {
   readonly path: string;
-  /** Where each record begins. */
+  /** Where each frame begins. */
   readonly records: readonly number[];
-  /** Behind the last record. */
+  /** Behind the last frame. */
   readonly usedBytes: number;
 }
 
@@ -34,9 +34,9 @@ export function readSegment(path: string): LogSegment {
   const seed = checksumSeed(decodeHeader(bytes, path, segmentNumber(basename(path))!).logId);
   const records: number[] = [];
   let at = HEADER_BYTES;
-  for (let record = recordAt(bytes, at, seed); record !== undefined; record = recordAt(bytes, at, seed)) {
+  for (let frame = frameAt(bytes, at, seed); frame !== undefined; frame = frameAt(bytes, at, seed)) {
     records.push(at);
-    at = record.end;
+    at = frame.end;
   }
   return { path, records, usedBytes: at };
 }

@@ -4,13 +4,13 @@
  *
  * The log is a directory of segment files, 0000000000000001.log, 0000000000000002.log, ..., each
  * preallocated.
- * A segment is XDR from its first byte: one log_segment_header, then records, each with a log_frame in front:
+ * A segment is XDR from its first byte: one log_segment_header, then frames, each with a header and a body:
  *
  *     xdr_log_segment_header(&xdrs, &header);
- *     while (xdr_log_frame(&xdrs, &frame) && frame.length != 0 && frame.sequence == expected++)
- *         xdr_log_record(&xdrs, &record);
+ *     while (xdr_log_frame_header(&xdrs, &next) && next.length != 0 && next.sequence == expected++)
+ *         xdr_log_frame_body(&xdrs, &body);
  *
- * What follows the last record is zero, or a record that was not finished when the server ended: its
+ * What follows the last frame is zero, or a frame that was not finished when the server ended: its
  * checksum is wrong then. The next segment continues with the next sequence number, and with the next entry,
  * unless
  * it restarts the log: then no entry of the segments before it counts any more. All CRC-32s are those of
@@ -25,8 +25,8 @@ export const LOG_MAGIC_SIZE = 8;
 export const LOG_FORMAT = 3;
 /** bytes in one entry */
 export const LOG_ENTRY_MAX = 2097152;
-/** entries in one record */
-export const LOG_RECORD_ENTRIES_MAX = 65536;
+/** entries in one frame */
+export const LOG_FRAME_ENTRIES_MAX = 65536;
 
 /** What a server must not forget (figure 2 of the Raft paper). One item, so that no crash can split it. */
 export interface LogHardState {
@@ -59,9 +59,9 @@ export interface LogSegmentHeader {
   readonly logId: number;
   /** the number in the file's name */
   readonly segment: number;
-  /** of the first record in this segment */
+  /** of the first frame in this segment */
   readonly sequence: number;
-  /** the entry before those of the first record ... */
+  /** the entry before those of the first frame ... */
   readonly prevIndex: number;
   /** ... and its term; 0 and 0 at the beginning of the log */
   readonly prevTerm: number;
@@ -109,26 +109,26 @@ export const logSegmentHeaderCodec: Codec<LogSegmentHeader> = {
   },
 };
 
-/** struct log_frame */
-export interface LogFrame {
-  /** CRC-32 of log_id, length, sequence and the record, all as XDR */
+/** struct log_frame_header */
+export interface LogFrameHeader {
+  /** CRC-32 of log_id, length, sequence and the body, all as XDR */
   readonly checksum: number;
-  /** bytes in the record that follows; 0: there is none */
+  /** bytes in the body that follows; 0: there is none */
   readonly length: number;
   /** 1, 2, 3, ... through all segments */
   readonly sequence: number;
 }
-export const logFrameCodec: Codec<LogFrame> = {
+export const logFrameHeaderCodec: Codec<LogFrameHeader> = {
   encode(writer, value) {
-    writer.uint32(value.checksum, "log_frame.checksum");
-    writer.uint32(value.length, "log_frame.length");
-    writer.uhyperNumber(value.sequence, "log_frame.sequence");
+    writer.uint32(value.checksum, "log_frame_header.checksum");
+    writer.uint32(value.length, "log_frame_header.length");
+    writer.uhyperNumber(value.sequence, "log_frame_header.sequence");
   },
   decode(reader) {
     return {
-      checksum: reader.uint32("log_frame.checksum"),
-      length: reader.uint32("log_frame.length"),
-      sequence: reader.uhyperNumber("log_frame.sequence"),
+      checksum: reader.uint32("log_frame_header.checksum"),
+      length: reader.uint32("log_frame_header.length"),
+      sequence: reader.uhyperNumber("log_frame_header.sequence"),
     };
   },
 };
@@ -189,35 +189,35 @@ export const logEntryCodec: Codec<LogEntry> = {
 /**
  * The contents of one write to disk. The entries have the indexes first_index, first_index + 1, ..., and
  * replace
- * everything that the log held from first_index on. A record without entries changes only the hard state.
+ * everything that the log held from first_index on. A frame without entries changes only the hard state.
  */
-export interface LogRecord {
+export interface LogFrameBody {
   readonly firstIndex: number;
   /** of the entry at first_index - 1 */
   readonly prevTerm: number;
   readonly entries: readonly LogEntry[];
   readonly hardState: LogHardState | null;
 }
-export const logRecordCodec: Codec<LogRecord> = {
+export const logFrameBodyCodec: Codec<LogFrameBody> = {
   encode(writer, value) {
-    writer.uhyperNumber(value.firstIndex, "log_record.first_index");
-    writer.uhyperNumber(value.prevTerm, "log_record.prev_term");
-    writer.arrayLength(value.entries, LOG_RECORD_ENTRIES_MAX, "log_record.entries");
+    writer.uhyperNumber(value.firstIndex, "log_frame_body.first_index");
+    writer.uhyperNumber(value.prevTerm, "log_frame_body.prev_term");
+    writer.arrayLength(value.entries, LOG_FRAME_ENTRIES_MAX, "log_frame_body.entries");
     for (const item of value.entries) logEntryCodec.encode(writer, item);
-    writer.bool(value.hardState !== null, "log_record.hard_state");
+    writer.bool(value.hardState !== null, "log_frame_body.hard_state");
     if (value.hardState !== null) logHardStateCodec.encode(writer, value.hardState);
   },
   decode(reader) {
-    const firstIndex = reader.uhyperNumber("log_record.first_index");
-    const prevTerm = reader.uhyperNumber("log_record.prev_term");
+    const firstIndex = reader.uhyperNumber("log_frame_body.first_index");
+    const prevTerm = reader.uhyperNumber("log_frame_body.prev_term");
     const entries: LogEntry[] = [];
-    for (let left = reader.arrayLength(LOG_RECORD_ENTRIES_MAX, 16, "log_record.entries"); left > 0; left--)
+    for (let left = reader.arrayLength(LOG_FRAME_ENTRIES_MAX, 16, "log_frame_body.entries"); left > 0; left--)
       entries.push(logEntryCodec.decode(reader));
     return {
       firstIndex,
       prevTerm,
       entries,
-      hardState: reader.bool("log_record.hard_state") ? logHardStateCodec.decode(reader) : null,
+      hardState: reader.bool("log_frame_body.hard_state") ? logHardStateCodec.decode(reader) : null,
     };
   },
 };

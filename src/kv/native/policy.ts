@@ -22,7 +22,7 @@ export const APPLY_SLICE_BYTES: number = 1 << 19;
  * can take a thousand times as long as a put.
  */
 export const APPLY_SLICE_MS = 20;
-/** After this long without a commit, the commit index is saved by itself instead of with the next log record. */
+/** After this long without a commit, the commit index is saved by itself instead of with the next log frame. */
 export const COMMIT_SAVE_IDLE_MS = 100;
 /**
  * A longer gap between two readings of the log time means that the leader's process or machine was paused. The excess

@@ -28,7 +28,7 @@ const PAGE_BYTES = 4096;
 const META_BYTES = 200;
 const PAGE_HEADER_BYTES = 24;
 const SEGMENT_HEADER_BYTES = 80;
-const FRAME_BYTES = 16;
+const FRAME_HEADER_BYTES = 16;
 const TRUNCATED_SHARE = 0.25;
 
 /** How often each part is hit: logs and stores are where there is most to go wrong. */
@@ -91,7 +91,7 @@ function offsetIn(chance: Chance, part: Damage["part"], file: string): number {
     if (way === 1) return below(chance, SEGMENT_HEADER_BYTES);
     if (way === 2 && records.length > 0) {
       const late = records.slice(-5);
-      return pick(chance, late) + below(chance, 4 * FRAME_BYTES);
+      return pick(chance, late) + below(chance, 4 * FRAME_HEADER_BYTES);
     }
     return below(chance, usedBytes);
   }

@@ -132,7 +132,7 @@ export class ConsensusWitness {
   /** The log could lose its last record: the store has what is in it. */
   hasAllInStore(server: SimulatedServer): boolean {
     const { log, store } = this.seen.get(server.id)!;
-    return log.lastRecord !== undefined && log.lastIndex <= store.appliedIndex && !this.bereft.has(server.id);
+    return log.lastFrame !== undefined && log.lastIndex <= store.appliedIndex && !this.bereft.has(server.id);
   }
 
   /** A snapshot is in its store, and its log has not followed yet. */

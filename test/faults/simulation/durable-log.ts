@@ -1,10 +1,10 @@
 import { crc32 } from "node:zlib";
-import { logRecordCodec } from "../../../src/kv/gen/log.ts";
+import { logFrameBodyCodec } from "../../../src/kv/gen/log.ts";
 import {
   checksumSeed,
   decodeHeader,
+  frameAt,
   HEADER_BYTES,
-  recordAt,
   segmentName,
   segmentNumber,
 } from "../../../src/kv/native/log/format.ts";
@@ -22,18 +22,18 @@ const NOTHING: HardState = { currentTerm: 0, votedFor: 0, commitIndex: 0 };
 
 /**
  * The log of a server as it would be found if the power failed now and nothing had arrived that was not synced. It is
- * read off the disk itself, record by record as they become durable, and so owes nothing to what the server says of it.
+ * read off the disk itself, frame by frame as they become durable, and so owes nothing to what the server says of it.
  */
 export class DurableLog {
   private readonly disk: SimulatedDisk;
   private entries: (DurableEntry | undefined)[] = [];
   private state: HardState = NOTHING;
   private last: LogIndex = 0;
-  /** The segment that is read, how far, and the number that its next record must have. 0: there is none. */
+  /** The segment that is read, how far, and the number that its next frame must have. 0: there is none. */
   private segment = 0;
   private at = 0;
   private nextSequence = 0;
-  private lastRecordAt = HEADER_BYTES;
+  private lastFrameAt = HEADER_BYTES;
   private isLastOfEntriesAlone = false;
   private seed = 0;
   private oldestSegment = 0;
@@ -56,7 +56,7 @@ export class DurableLog {
     return disk === this.disk;
   }
 
-  /** The number of the last record that was seen there, whatever became of it since. */
+  /** The number of the last frame that was seen there, whatever became of it since. */
   get seenThrough(): number {
     return this.nextSequence - 1;
   }
@@ -72,14 +72,14 @@ export class DurableLog {
   }
 
   /**
-   * The segments, and how many bytes at the beginning of each hold what can be told to be damaged. The last record
+   * The segments, and how many bytes at the beginning of each hold what can be told to be damaged. The last frame
    * cannot: it looks like one that was never finished.
    */
   get tellingBytes(): readonly { readonly name: string; readonly bytes: number }[] {
     const { segments } = this;
     return segments.map((name) => ({
       name,
-      bytes: name === segments.at(-1) ? this.lastRecordAt : HEADER_BYTES + 64,
+      bytes: name === segments.at(-1) ? this.lastFrameAt : HEADER_BYTES + 64,
     }));
   }
 
@@ -90,17 +90,17 @@ export class DurableLog {
     return Array.from({ length: count }, (_, i) => segmentName(this.oldestSegment + i));
   }
 
-  /** The newest segment, and where its last record ends. */
+  /** The newest segment, and where its last frame ends. */
   get newest(): { readonly name: string; readonly usedBytes: number } {
     this.refresh();
     return { name: segmentName(this.segment), usedBytes: this.at };
   }
 
-  /** Where the last record lies, if without it no term and no vote would be forgotten. */
-  get lastRecord(): { readonly name: string; readonly from: number; readonly to: number } | undefined {
+  /** Where the last frame lies, if without it no term and no vote would be forgotten. */
+  get lastFrame(): { readonly name: string; readonly from: number; readonly to: number } | undefined {
     this.refresh();
     if (!this.isLastOfEntriesAlone) return undefined;
-    return { name: segmentName(this.segment), from: this.lastRecordAt, to: this.at };
+    return { name: segmentName(this.segment), from: this.lastFrameAt, to: this.at };
   }
 
   private entryAt(index: LogIndex): DurableEntry | undefined {
@@ -114,7 +114,7 @@ export class DurableLog {
     // Removed before all of it was read here: what follows says how it ended.
     if (!files.has(segmentName(this.segment))) this.segment = 0;
     if (this.segment === 0 && !this.findFirstSegment()) return;
-    do this.readRecords(files.get(segmentName(this.segment))?.durableContent);
+    do this.readFrames(files.get(segmentName(this.segment))?.durableContent);
     while (this.beginSegment(this.segment + 1));
     while (this.oldestSegment < this.segment && !files.has(segmentName(this.oldestSegment)))
       this.oldestSegment += 1;
@@ -143,19 +143,19 @@ export class DurableLog {
     }
     this.segment = number;
     this.at = HEADER_BYTES;
-    this.lastRecordAt = HEADER_BYTES;
+    this.lastFrameAt = HEADER_BYTES;
     this.isLastOfEntriesAlone = false;
     this.nextSequence = header.sequence;
     this.seed = checksumSeed(header.logId);
     return true;
   }
 
-  private readRecords(content: Buffer | undefined): void {
+  private readFrames(content: Buffer | undefined): void {
     if (content === undefined) return;
     for (;;) {
-      const framed = recordAt(content, this.at, this.seed);
-      if (framed === undefined || framed.sequence !== this.nextSequence) return;
-      const { hardState, firstIndex, entries } = decodeXdr(logRecordCodec, framed.body);
+      const frame = frameAt(content, this.at, this.seed);
+      if (frame === undefined || frame.sequence !== this.nextSequence) return;
+      const { hardState, firstIndex, entries } = decodeXdr(logFrameBodyCodec, frame.body);
       const before = this.state;
       if (hardState !== null) this.state = hardState;
       const { currentTerm, votedFor } = this.state;
@@ -165,8 +165,8 @@ export class DurableLog {
         this.entries[firstIndex + i] = { term, checksum: crc32(data), segment: this.segment };
       });
       if (entries.length > 0) this.last = firstIndex + entries.length - 1;
-      this.lastRecordAt = this.at;
-      this.at = framed.end;
+      this.lastFrameAt = this.at;
+      this.at = frame.end;
       this.nextSequence += 1;
     }
   }

@@ -2,7 +2,7 @@ import type { LogIndex } from "../../../raft/types.ts";
 
 const INITIAL_CAPACITY = 1024;
 
-/** An in-memory table of each entry's data size and its record's offset in the segment. Uses eight bytes per entry. */
+/** An in-memory table of each entry's data size and its frame's offset in the segment. Uses eight bytes per entry. */
 export class EntryTable {
   private sizes = new Uint32Array(INITIAL_CAPACITY);
   private offsets = new Uint32Array(INITIAL_CAPACITY);
@@ -29,8 +29,8 @@ export class EntryTable {
     return this.sizes[index - this.base]!;
   }
 
-  /** Returns the segment offset of the record that holds an entry, or 0 if the entry has not been written yet. */
-  recordOffsetAt(index: LogIndex): number {
+  /** Returns the segment offset of the frame that holds an entry, or 0 if the entry has not been written yet. */
+  frameOffsetAt(index: LogIndex): number {
     return this.offsets[index - this.base]!;
   }
 
@@ -42,10 +42,10 @@ export class EntryTable {
     this.end += 1;
   }
 
-  /** Stores the offset of the record that holds entries `from` to `to`. Skips entries that were truncated meanwhile. */
-  place(from: LogIndex, to: LogIndex, recordOffset: number): void {
+  /** Stores the offset of the frame that holds entries `from` to `to`. Skips entries that were truncated meanwhile. */
+  place(from: LogIndex, to: LogIndex, frameOffset: number): void {
     const last = Math.min(to, this.end - 1);
-    if (last >= from) this.offsets.fill(recordOffset, from - this.base, last + 1 - this.base);
+    if (last >= from) this.offsets.fill(frameOffset, from - this.base, last + 1 - this.base);
   }
 
   /** Forgets all entries; the next one is at `firstIndex`. */

@@ -1,7 +1,7 @@
 import { DAMAGE_ADVICE } from "../../platform/server-error.ts";
 
 /**
- * The log on disk is corrupt, and none of it may be served. The files were left unchanged. A torn last record is normal
+ * The log on disk is corrupt, and none of it may be served. The files were left unchanged. A torn last frame is normal
  * after a crash, and does not cause this error.
  */
 export class LogDamagedError extends Error {

@@ -1,10 +1,10 @@
 /**
  * How the bytes of a segment are framed and checked; `idl/log.x` says what lies in them.
  *
- * A segment is a header, then records one after the other, each with a frame in front. The checksum of a
- * record begins with the log's random id and covers its sequence number, so a record of another log, of an
+ * A segment is a header, then frames one after the other, each with its own header and a body. The checksum of a
+ * frame begins with the log's random id and covers its sequence number, so a frame of another log, of an
  * earlier use of the same file, or at another place in the sequence is never taken for the one that belongs
- * there. (Nor can a client put bytes into a value that would pass for a record: it does not know the id.)
+ * there. (Nor can a client put bytes into a value that would pass for a frame: it does not know the id.)
  */
 import { crc32 } from "node:zlib";
 import type { HardState, LogIndex, Term } from "../../../raft/types.ts";
@@ -13,10 +13,10 @@ import { LOG_FORMAT, LOG_MAGIC_SIZE, logSegmentHeaderCodec } from "../../gen/log
 import { LogDamagedError } from "./errors.ts";
 
 export const HEADER_BYTES = 88;
-export const FRAME_BYTES = 16;
+export const FRAME_HEADER_BYTES = 16;
 export const HARD_STATE_BYTES = 20;
-/** The maximum size of a record without its entries: frame, first_index, prev_term, count, and the hard state. */
-export const RECORD_OVERHEAD_BYTES: number = FRAME_BYTES + 20 + 4 + HARD_STATE_BYTES;
+/** The maximum size of a frame without its entries: header, first_index, prev_term, count, and the hard state. */
+export const FRAME_OVERHEAD_BYTES: number = FRAME_HEADER_BYTES + 20 + 4 + HARD_STATE_BYTES;
 
 const CHECKSUM_BYTES = 4;
 const MAGIC: Uint8Array = Buffer.from("sundial\n", "latin1");
@@ -27,7 +27,7 @@ export interface SegmentHeader {
   readonly logId: number;
   /** The number in the file's name. */
   readonly segment: number;
-  /** Sequence number of the first record. */
+  /** Sequence number of the first frame. */
   readonly sequence: number;
   /** The index of the entry that precedes this segment's first entry. */
   readonly prevIndex: LogIndex;
@@ -41,14 +41,14 @@ export interface SegmentHeader {
   readonly isFollowed: boolean;
 }
 
-/** Returns the initial CRC value for the checksums of a log's records. */
+/** Returns the initial CRC value for the checksums of a log's frames. */
 export function checksumSeed(logId: number): number {
   return crc32(encodeXdr(uhyperNumberCodec, logId));
 }
 
-/** Computes the checksum of a whole framed record, skipping its checksum field. */
-export function recordChecksum(record: Uint8Array, seed: number): number {
-  return crc32(record.subarray(CHECKSUM_BYTES), seed);
+/** Computes the checksum of a whole frame, skipping its checksum field. */
+export function frameChecksum(frame: Uint8Array, seed: number): number {
+  return crc32(frame.subarray(CHECKSUM_BYTES), seed);
 }
 
 export function encodeHeader(header: SegmentHeader): Uint8Array {
@@ -108,48 +108,48 @@ export function asBuffer(bytes: Uint8Array): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
-/** A complete record with a valid checksum. */
-export interface FramedRecord {
+/** A complete frame with a valid checksum. */
+export interface Frame {
   readonly sequence: number;
-  /** The XDR form of a `log_record`, as a view. */
+  /** The XDR form of a `log_frame_body`, as a view. */
   readonly body: Uint8Array;
-  /** Where the next record would begin. */
+  /** Where the next frame would begin. */
   readonly end: number;
 }
 
-/** The record at `at`, or undefined when there is none or it fails its checksum. */
-export function recordAt(segment: Buffer, at: number, seed: number): FramedRecord | undefined {
+/** The frame at `at`, or undefined when there is none or it fails its checksum. */
+export function frameAt(segment: Buffer, at: number, seed: number): Frame | undefined {
   const end = claimedEnd(segment, at);
   if (end === undefined) return undefined;
-  if (recordChecksum(segment.subarray(at, end), seed) !== segment.readUInt32BE(at)) return undefined;
-  return { sequence: sequenceAt(segment, at), body: segment.subarray(at + FRAME_BYTES, end), end };
+  if (frameChecksum(segment.subarray(at, end), seed) !== segment.readUInt32BE(at)) return undefined;
+  return { sequence: sequenceAt(segment, at), body: segment.subarray(at + FRAME_HEADER_BYTES, end), end };
 }
 
-/** Where the record at `at` ends according to its frame; undefined if that is impossible. */
+/** Where the frame at `at` ends according to its header; undefined if that is impossible. */
 export function claimedEnd(segment: Buffer, at: number): number | undefined {
-  if (at + FRAME_BYTES > segment.length) return undefined;
+  if (at + FRAME_HEADER_BYTES > segment.length) return undefined;
   const length = segment.readUInt32BE(at + 4);
-  const end = at + FRAME_BYTES + length;
+  const end = at + FRAME_HEADER_BYTES + length;
   return length === 0 || length % 4 !== 0 || end > segment.length ? undefined : end;
 }
 
 /**
- * The first whole record at or after `from` with a sequence number of at least `sequence`. Such a record
- * after a bad one shows that the bad one was written in full once: records are written one at a time, each
+ * The first whole frame at or after `from` with a sequence number of at least `sequence`. Such a frame
+ * after a bad one shows that the bad one was written in full once: frames are written one at a time, each
  * after the one before it was durable.
  */
-export function findLaterRecord(
+export function findLaterFrame(
   segment: Buffer,
   from: number,
   sequence: number,
   seed: number,
 ): number | undefined {
-  const highestPossible = sequence + segment.length / FRAME_BYTES;
+  const highestPossible = sequence + segment.length / FRAME_HEADER_BYTES;
   const end = endBeforeZeros(segment, from);
-  for (let at = from; at < end && at + FRAME_BYTES <= segment.length; at += 4) {
+  for (let at = from; at < end && at + FRAME_HEADER_BYTES <= segment.length; at += 4) {
     const found = sequenceAt(segment, at);
     if (found < sequence || found > highestPossible) continue;
-    if (recordAt(segment, at, seed) !== undefined) return at;
+    if (frameAt(segment, at, seed) !== undefined) return at;
   }
   return undefined;
 }

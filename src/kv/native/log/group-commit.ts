@@ -2,12 +2,12 @@ import type { EntryRun } from "../../../raft/entry-run.ts";
 import type { HardState, LogIndex, Term } from "../../../raft/types.ts";
 import { XdrWriter } from "../../../xdr/index.ts";
 import { violated } from "../../platform/invariant.ts";
-import { RecordBuilder } from "./record-builder.ts";
+import { FrameBuilder } from "./frame-builder.ts";
 import type { SegmentWriter } from "./segment-writer.ts";
 
 export interface GroupCommitEvents {
-  /** Called when a record is durable at `offset` in the current segment, before the `durable` event. */
-  written(record: RecordBuilder, offset: number): void;
+  /** Called when a frame is durable at `offset` in the current segment, before the `durable` event. */
+  written(frame: FrameBuilder, offset: number): void;
   /** All batches up to this one are durable. */
   durable(batchId: number): void;
   failed(error: unknown): void;
@@ -16,17 +16,17 @@ export interface GroupCommitEvents {
 const WRITERS_KEPT = 2;
 
 /**
- * Batches appends into records. One write and its sync are in flight at a time, and appends that arrive meanwhile join
- * the next record. A record that is waiting for the next segment also keeps accepting entries.
+ * Batches appends into frames. One write and its sync are in flight at a time, and appends that arrive meanwhile join
+ * the next frame. A frame that is waiting for the next segment also keeps accepting entries.
  */
 export class GroupCommit {
   private readonly segmentWriter: SegmentWriter;
   private readonly events: GroupCommitEvents;
   private readonly seed: number;
-  private readonly recordLimitBytes: number;
-  /** Records that wait for the disk, oldest first; only the last takes further entries. */
-  private readonly queue: RecordBuilder[] = [];
-  private inFlight: RecordBuilder | undefined;
+  private readonly frameLimitBytes: number;
+  /** Frames that wait for the disk, oldest first; only the last takes further entries. */
+  private readonly queue: FrameBuilder[] = [];
+  private inFlight: FrameBuilder | undefined;
   private readonly idleWriters: XdrWriter[] = [];
   private nextSequence: number;
   private newestHardState: HardState;
@@ -34,14 +34,14 @@ export class GroupCommit {
   private savedSequence: number;
   private reportedId = 0;
   private isWriting = false;
-  /** Resolves when all queued records are written, or cannot be. */
+  /** Resolves when all queued frames are written, or cannot be. */
   private writing: Promise<void> = Promise.resolve();
   private failed = false;
 
   constructor(
     segmentWriter: SegmentWriter,
     events: GroupCommitEvents,
-    state: { seed: number; nextSequence: number; hardState: HardState; recordLimitBytes: number },
+    state: { seed: number; nextSequence: number; hardState: HardState; frameLimitBytes: number },
   ) {
     this.segmentWriter = segmentWriter;
     this.events = events;
@@ -50,14 +50,14 @@ export class GroupCommit {
     this.newestHardState = state.hardState;
     this.savedHardState = state.hardState;
     this.savedSequence = state.nextSequence - 1;
-    this.recordLimitBytes = state.recordLimitBytes;
+    this.frameLimitBytes = state.frameLimitBytes;
   }
 
   get hardState(): HardState {
     return this.newestHardState;
   }
 
-  /** The sequence number of the last durable record. */
+  /** The sequence number of the last durable frame. */
   get durableSequence(): number {
     return this.savedSequence;
   }
@@ -66,20 +66,20 @@ export class GroupCommit {
     return this.savedHardState.currentTerm === this.newestHardState.currentTerm;
   }
 
-  /** A queued record restarts the log. */
+  /** A queued frame restarts the log. */
   get willBeginAnew(): boolean {
-    return this.queue.some((record) => record.beginsAnew);
+    return this.queue.some((frame) => frame.beginsAnew);
   }
 
-  /** Bytes of records that are not durable yet. */
+  /** Bytes of frames that are not durable yet. */
   get waitingBytes(): number {
     let bytes = this.inFlight?.sizeBytes ?? 0;
-    for (const record of this.queue) bytes += record.sizeBytes;
+    for (const frame of this.queue) bytes += frame.sizeBytes;
     return bytes;
   }
 
   /**
-   * Sets the hard state. The term and vote go into the next record written, even one that is already queued, so they
+   * Sets the hard state. The term and vote go into the next frame written, even one that is already queued, so they
    * may be durable early but never late. The commit index is never written early, because it refers to entries.
    */
   setHardState(hardState: HardState): void {
@@ -87,30 +87,30 @@ export class GroupCommit {
   }
 
   /**
-   * Adds entries to the last queued record. Starts new records if it is full or the entries do not continue it.
+   * Adds entries to the last queued frame. Starts new frames if it is full or the entries do not continue it.
    * @param prevTerm  the term of the entry that precedes `entries`
    */
   addEntries(entries: EntryRun, prevTerm: Term): void {
     const open = this.queue[this.queue.length - 1];
-    let left = open?.endIndex === entries.firstIndex ? open.add(entries, this.recordLimitBytes) : entries;
+    let left = open?.endIndex === entries.firstIndex ? open.add(entries, this.frameLimitBytes) : entries;
     while (left.length > 0) {
       const { firstIndex } = left;
       const term = firstIndex === entries.firstIndex ? prevTerm : entries.termAt(firstIndex - 1);
-      left = this.beginRecord(firstIndex, term).add(left, this.recordLimitBytes);
+      left = this.beginFrame(firstIndex, term).add(left, this.frameLimitBytes);
     }
   }
 
-  /** Queues a record that restarts the log at `firstIndex`. Later entries are added to that record. */
+  /** Queues a frame that restarts the log at `firstIndex`. Later entries are added to that frame. */
   beginAnew(firstIndex: LogIndex, prevTerm: Term): void {
-    this.beginRecord(firstIndex, prevTerm, true);
+    this.beginFrame(firstIndex, prevTerm, true);
   }
 
-  /** Ensures that a record is queued to carry the hard state. */
-  requireRecord(nextIndex: LogIndex, lastTerm: Term): void {
-    if (this.queue.length === 0) this.beginRecord(nextIndex, lastTerm);
+  /** Ensures that a frame is queued to carry the hard state. */
+  requireFrame(nextIndex: LogIndex, lastTerm: Term): void {
+    if (this.queue.length === 0) this.beginFrame(nextIndex, lastTerm);
   }
 
-  /** Ends batch `id`. It is reported as durable with the newest pending record, or right away if there is none. */
+  /** Ends batch `id`. It is reported as durable with the newest pending frame, or right away if there is none. */
   endBatch(id: number): void {
     const newest = this.queue[this.queue.length - 1] ?? this.inFlight;
     if (newest === undefined) {
@@ -122,29 +122,29 @@ export class GroupCommit {
     this.startWriting();
   }
 
-  /** Lowers the durable `index` to just before the first entry that a queued record overwrites. */
+  /** Lowers the durable `index` to just before the first entry that a queued frame overwrites. */
   stillValid(index: LogIndex): LogIndex {
     let valid = index;
-    for (const record of this.queue) {
-      if (!record.isWithoutEntries) valid = Math.min(valid, record.firstIndex - 1);
+    for (const frame of this.queue) {
+      if (!frame.isWithoutEntries) valid = Math.min(valid, frame.firstIndex - 1);
     }
     return valid;
   }
 
-  /** Writes the queued records and any unsaved hard state. Returns early if no space will become available. */
+  /** Writes the queued frames and any unsaved hard state. Returns early if no space will become available. */
   async flush(nextIndex: LogIndex, lastTerm: Term): Promise<void> {
-    if (!isSame(this.newestHardState, this.savedHardState)) this.requireRecord(nextIndex, lastTerm);
+    if (!isSame(this.newestHardState, this.savedHardState)) this.requireFrame(nextIndex, lastTerm);
     this.startWriting();
     await this.writing;
   }
 
-  private beginRecord(firstIndex: LogIndex, prevTerm: Term, beginsAnew: boolean = false): RecordBuilder {
+  private beginFrame(firstIndex: LogIndex, prevTerm: Term, beginsAnew: boolean = false): FrameBuilder {
     const writer = this.idleWriters.pop() ?? new XdrWriter();
     const { commitIndex } = this.newestHardState;
     const sequence = this.nextSequence++;
-    const record = new RecordBuilder(writer, sequence, firstIndex, prevTerm, commitIndex, beginsAnew);
-    this.queue.push(record);
-    return record;
+    const frame = new FrameBuilder(writer, sequence, firstIndex, prevTerm, commitIndex, beginsAnew);
+    this.queue.push(frame);
+    return frame;
   }
 
   private startWriting(): void {
@@ -169,23 +169,23 @@ export class GroupCommit {
     }
   }
 
-  private async write(record: RecordBuilder): Promise<void> {
-    if (record.sequence !== this.savedSequence + 1)
+  private async write(frame: FrameBuilder): Promise<void> {
+    if (frame.sequence !== this.savedSequence + 1)
       violated("log records are written one at a time, in order", {
-        sequence: record.sequence,
+        sequence: frame.sequence,
         durableSequence: this.savedSequence,
       });
-    this.inFlight = record;
+    this.inFlight = frame;
     const { currentTerm, votedFor } = this.newestHardState;
-    const hardState = { currentTerm, votedFor, commitIndex: record.commitIndex };
-    const bytes = record.finish(isSame(hardState, this.savedHardState) ? null : hardState, this.seed);
-    const offset = await this.segmentWriter.write(bytes, record, this.savedHardState);
+    const hardState = { currentTerm, votedFor, commitIndex: frame.commitIndex };
+    const bytes = frame.finish(isSame(hardState, this.savedHardState) ? null : hardState, this.seed);
+    const offset = await this.segmentWriter.write(bytes, frame, this.savedHardState);
     this.inFlight = undefined;
     this.savedHardState = hardState;
-    this.savedSequence = record.sequence;
-    this.recycle(record.writer);
-    this.events.written(record, offset);
-    this.report(record.lastBatchId);
+    this.savedSequence = frame.sequence;
+    this.recycle(frame.writer);
+    this.events.written(frame, offset);
+    this.report(frame.lastBatchId);
   }
 
   private recycle(writer: XdrWriter): void {

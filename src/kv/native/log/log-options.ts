@@ -20,8 +20,8 @@ export interface LogOptions {
    * MiB.
    */
   readonly tailLimitBytes?: number;
-  /** The size limit of a log record, beyond which appends start a new record. Default: a sixteenth of a segment. */
-  readonly recordLimitBytes?: number;
+  /** The size limit of a log frame, beyond which appends start a new frame. Default: a sixteenth of a segment. */
+  readonly frameLimitBytes?: number;
   /**
    * The store holds everything up to this position. If the log lacks the entry there, it discards its contents and
    * restarts after the position. Pass null if the position is not known yet. A truncated log is then left untouched,
@@ -42,7 +42,7 @@ export interface RecoveredLog {
   readonly configurations: readonly ConfigurationEntry[];
   readonly firstIndex: LogIndex;
   readonly lastIndex: LogIndex;
-  /** Bytes of an unfinished last record that were cut off: it was never reported durable. */
+  /** Bytes of an unfinished last frame that were cut off: it was never reported durable. */
   readonly tornBytes: number;
   /** The last file is shorter than its allocated size, which a crash cannot cause. Its tail is lost. */
   readonly isShort: boolean;

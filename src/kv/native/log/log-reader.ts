@@ -1,15 +1,15 @@
 import { EntryRun } from "../../../raft/entry-run.ts";
 import type { Entry, LogIndex, Term } from "../../../raft/types.ts";
-import { logRecordCodec } from "../../gen/log.ts";
+import { logFrameBodyCodec } from "../../gen/log.ts";
 import type { Disk } from "../../platform/ports.ts";
 import type { EntryTable } from "./entry-table.ts";
 import { LogDamagedError } from "./errors.ts";
-import { asBuffer, decodeChecked, recordAt } from "./format.ts";
+import { asBuffer, decodeChecked, frameAt } from "./format.ts";
 import type { Segment, SegmentList } from "./segment-list.ts";
 import type { TermRuns } from "./term-runs.ts";
 
-/** Entries `from` to `to`, which one record holds. */
-interface RecordPart {
+/** Entries `from` to `to`, which one frame holds. */
+interface FramePart {
   readonly offset: number;
   readonly from: LogIndex;
   readonly to: LogIndex;
@@ -34,14 +34,14 @@ export class LogReader {
 
   /**
    * Reads entries `from` to `to`. Stops at the end of the segment or at `limitBytes`, but reads at least one entry.
-   * @throws LogDamagedError if a record fails its checksum, or is not the record that was written there
+   * @throws LogDamagedError if a frame fails its checksum, or is not the frame that was written there
    */
   async read(from: LogIndex, to: LogIndex, limitBytes: number): Promise<EntryRun> {
     const segment = this.segments.find(from);
     const last = this.lastWithin(segment, from, to, limitBytes);
     const parts = this.partsOf(from, last);
     const start = parts[0]!.offset;
-    const bytes = await this.readBytes(segment, start, this.endOfRecordWith(segment, last));
+    const bytes = await this.readBytes(segment, start, this.endOfFrameWith(segment, last));
     const entries: Entry[] = [];
     for (const part of parts) this.decodePart(segment, bytes, part.offset - start, part, entries);
     return EntryRun.of(entries);
@@ -58,24 +58,24 @@ export class LogReader {
     return last;
   }
 
-  private partsOf(from: LogIndex, to: LogIndex): RecordPart[] {
-    const parts: RecordPart[] = [];
+  private partsOf(from: LogIndex, to: LogIndex): FramePart[] {
+    const parts: FramePart[] = [];
     let start = from;
     for (let index = from; index <= to; index++) {
-      const offset = this.table.recordOffsetAt(index);
-      if (index < to && this.table.recordOffsetAt(index + 1) === offset) continue;
+      const offset = this.table.frameOffsetAt(index);
+      if (index < to && this.table.frameOffsetAt(index + 1) === offset) continue;
       parts.push({ offset, from: start, to: index, firstTerm: this.terms.termAt(start) });
       start = index + 1;
     }
     return parts;
   }
 
-  /** A position at or after the end of the record that holds `index`. */
-  private endOfRecordWith(segment: Segment, index: LogIndex): number {
-    const offset = this.table.recordOffsetAt(index);
+  /** A position at or after the end of the frame that holds `index`. */
+  private endOfFrameWith(segment: Segment, index: LogIndex): number {
+    const offset = this.table.frameOffsetAt(index);
     for (let next = index + 1; next <= this.table.lastIndex; next++) {
       if (this.segments.find(next) !== segment) break;
-      const nextOffset = this.table.recordOffsetAt(next);
+      const nextOffset = this.table.frameOffsetAt(next);
       if (nextOffset > offset) return nextOffset;
     }
     return segment.usedBytes;
@@ -91,23 +91,20 @@ export class LogReader {
     }
   }
 
-  private decodePart(segment: Segment, bytes: Buffer, at: number, part: RecordPart, into: Entry[]): void {
+  private decodePart(segment: Segment, bytes: Buffer, at: number, part: FramePart, into: Entry[]): void {
     const damaged = (problem: string): LogDamagedError =>
       new LogDamagedError(`${this.disk.path}/${segment.name}`, part.offset, problem);
-    const framed = recordAt(bytes, at, this.seed);
-    if (framed === undefined) {
+    const frame = frameAt(bytes, at, this.seed);
+    if (frame === undefined) {
       throw damaged(`the record with entry ${part.from} was intact earlier, but now fails its checksum`);
     }
-    const record = decodeChecked(logRecordCodec, framed.body, damaged);
-    const first = part.from - record.firstIndex;
-    if (
-      record.entries[first]?.term !== part.firstTerm ||
-      part.to - record.firstIndex >= record.entries.length
-    ) {
+    const body = decodeChecked(logFrameBodyCodec, frame.body, damaged);
+    const first = part.from - body.firstIndex;
+    if (body.entries[first]?.term !== part.firstTerm || part.to - body.firstIndex >= body.entries.length) {
       throw damaged(`found a different record where entry ${part.from} was expected`);
     }
     for (let index = part.from; index <= part.to; index++) {
-      const { term, kind, data } = record.entries[index - record.firstIndex]!;
+      const { term, kind, data } = body.entries[index - body.firstIndex]!;
       into.push({ index, term, kind, data });
     }
   }

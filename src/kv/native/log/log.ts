@@ -1,9 +1,9 @@
 /**
- * The write-ahead log, which stores entries and hard state as one stream of records in preallocated segment files
+ * The write-ahead log, which stores entries and hard state as one stream of frames in preallocated segment files
  * (`idl/log.x`). Start reading at `Log.append` below, then `group-commit.ts`. `recovery.ts` reads the log at start-up.
  *
  * Group commit needs no timer: one write and its sync are in flight at a time, and everything appended meanwhile forms
- * the next write. Records are written in the order of the appends, so an entry is never on disk before its term.
+ * the next write. Frames are written in the order of the appends, so an entry is never on disk before its term.
  */
 
 import { type Shortage, shortageOf } from "../../../base/shortage.ts";
@@ -17,20 +17,20 @@ import { changesTermOrVote, type LogBatch, requireForward, requirePlace, require
 import type { EntryTable } from "./entry-table.ts";
 import type { EntryTail } from "./entry-tail.ts";
 import { EntriesGoneError, LogGoneError } from "./errors.ts";
-import { checksumSeed, HEADER_BYTES, RECORD_OVERHEAD_BYTES, segmentNumber } from "./format.ts";
+import { checksumSeed, FRAME_OVERHEAD_BYTES, HEADER_BYTES, segmentNumber } from "./format.ts";
+import type { FrameBuilder } from "./frame-builder.ts";
 import { GroupCommit, type GroupCommitEvents } from "./group-commit.ts";
 import type { LogOptions, RecoveredLog } from "./log-options.ts";
 import { LogReader } from "./log-reader.ts";
-import type { RecordBuilder } from "./record-builder.ts";
 import { createFirstSegment, type RecoveredState, recover } from "./recovery.ts";
 import { closeSegment, SegmentList } from "./segment-list.ts";
 import { SegmentWriter } from "./segment-writer.ts";
 import { SPARE_NAME, SpareSegment } from "./spare-segment.ts";
 import type { TermRuns } from "./term-runs.ts";
 
-/** On a full disk, `hasRoomFor` reserves 1/64 of a segment for votes and other small records. */
+/** On a full disk, `hasRoomFor` reserves 1/64 of a segment for votes and other small frames. */
 const RESERVE_PART = 64;
-const RECORD_PART = 16;
+const FRAME_PART = 16;
 const XDR_PADDING_MAX = 3;
 
 export class Log {
@@ -105,8 +105,8 @@ export class Log {
     });
     this.writer = new SegmentWriter(disk, this.segments, this.spare, state.logId);
     const seed = checksumSeed(state.logId);
-    const recordLimitBytes = options.recordLimitBytes ?? segmentBytes / RECORD_PART;
-    this.commit = new GroupCommit(this.writer, this.commitEvents(), { ...state, seed, recordLimitBytes });
+    const frameLimitBytes = options.frameLimitBytes ?? segmentBytes / FRAME_PART;
+    this.commit = new GroupCommit(this.writer, this.commitEvents(), { ...state, seed, frameLimitBytes });
     this.reader = new LogReader(disk, this.segments, this.table, this.terms, seed);
     this.found = {
       hardState: state.hardState,
@@ -137,7 +137,7 @@ export class Log {
     return this.durable;
   }
 
-  /** Number of the last record that is durable: it only grows, so it tells a log from an older copy of itself. */
+  /** Number of the last frame that is durable: it only grows, so it tells a log from an older copy of itself. */
   get durableSequence(): number {
     return this.commit.durableSequence;
   }
@@ -148,7 +148,7 @@ export class Log {
   }
 
   /**
-   * Whether the log is short of disk space or file descriptors. The current segment may still have room for records.
+   * Whether the log is short of disk space or file descriptors. The current segment may still have room for frames.
    */
   get full(): boolean {
     return this.shortage !== null;
@@ -168,12 +168,12 @@ export class Log {
     return this.segments.sizeBytes;
   }
 
-  /** The disk space that the log already holds for future records. */
+  /** The disk space that the log already holds for future frames. */
   get preallocatedBytes(): number {
     return this.writer.freeBytes + this.spare.allocatedBytes;
   }
 
-  /** How many more bytes of records fit if the disk has this much free space. The log grows by whole segments. */
+  /** How many more bytes of frames fit if the disk has this much free space. The log grows by whole segments. */
   capacityWith(freeBytes: number): number {
     const segments = Math.floor((freeBytes + this.spare.allocatedBytes) / this.segmentBytes);
     return this.writer.freeBytes + segments * this.segmentBytes;
@@ -206,7 +206,7 @@ export class Log {
 
   /**
    * Whether entries of this size may be appended. On a full disk they must fit into the current segment and leave a
-   * reserve for votes and other small records. Check this before accepting entries: an append that does not fit waits
+   * reserve for votes and other small frames. Check this before accepting entries: an append that does not fit waits
    * for space, and blocks all later appends.
    */
   hasRoomFor(dataBytes: number, entryCount: number = 1): boolean {
@@ -225,10 +225,9 @@ export class Log {
   }
 
   private fitsCurrentSegment(dataBytes: number, entryCount: number): boolean {
-    const recordBytes =
-      RECORD_OVERHEAD_BYTES + dataBytes + entryCount * (ENTRY_FIXED_BYTES + XDR_PADDING_MAX);
+    const frameBytes = FRAME_OVERHEAD_BYTES + dataBytes + entryCount * (ENTRY_FIXED_BYTES + XDR_PADDING_MAX);
     const reserveBytes = this.segmentBytes / RESERVE_PART;
-    return this.commit.waitingBytes + recordBytes + reserveBytes <= this.writer.freeBytes;
+    return this.commit.waitingBytes + frameBytes + reserveBytes <= this.writer.freeBytes;
   }
 
   /**
@@ -247,7 +246,7 @@ export class Log {
     if (hardState !== null) this.commit.setHardState(hardState);
     if (restart !== null) this.beginAnew(restart);
     if (entries.length > 0) this.appendEntries(entries);
-    else if (mustWrite) this.commit.requireRecord(this.lastIndex + 1, this.terms.lastTerm);
+    else if (mustWrite) this.commit.requireFrame(this.lastIndex + 1, this.terms.lastTerm);
     this.commit.endBatch(id);
   }
 
@@ -310,7 +309,7 @@ export class Log {
   }
 
   /**
-   * Writes a commit index now, instead of with the next record. Errors are reported through `onFailure`.
+   * Writes a commit index now, instead of with the next frame. Errors are reported through `onFailure`.
    * @param commitIndex  the index of an entry that has been appended
    */
   saveCommitIndex(commitIndex: LogIndex): void {
@@ -325,7 +324,7 @@ export class Log {
 
   private commitEvents(): GroupCommitEvents {
     return {
-      written: (record, offset) => this.recordWritten(record, offset),
+      written: (frame, offset) => this.frameWritten(frame, offset),
       durable: (batchId) => this.onDurable(batchId),
       failed: (error) => this.fail(error),
     };
@@ -359,13 +358,13 @@ export class Log {
     this.durable = Math.min(this.durable, index - 1);
   }
 
-  private recordWritten(record: RecordBuilder, offset: number): void {
-    // Ignore the written record if a reset of the log is queued, which makes the record's entries obsolete.
+  private frameWritten(frame: FrameBuilder, offset: number): void {
+    // Ignore the written frame if a reset of the log is queued, which makes the frame's entries obsolete.
     if (this.commit.willBeginAnew) return;
-    if (record.beginsAnew) void this.discardThrough(record.firstIndex - 1);
-    else if (record.isWithoutEntries) return;
-    this.table.place(record.firstIndex, record.endIndex - 1, offset);
-    this.durable = this.commit.stillValid(record.endIndex - 1);
+    if (frame.beginsAnew) void this.discardThrough(frame.firstIndex - 1);
+    else if (frame.isWithoutEntries) return;
+    this.table.place(frame.firstIndex, frame.endIndex - 1, offset);
+    this.durable = this.commit.stillValid(frame.endIndex - 1);
     if (this.durable > this.lastIndex)
       violated("the log contains every entry that it reports as durable", {
         durableIndex: this.durable,
@@ -423,7 +422,7 @@ export class Log {
 
   private fail(error: unknown): void {
     if (this.failure !== null) return;
-    // During shutdown, stop preparing the next segment, because a record that waits for it would keep the log from
+    // During shutdown, stop preparing the next segment, because a frame that waits for it would keep the log from
     // closing.
     if (this.closing) void this.spare.close();
     // Do not report a lack of space while the log is closing. The write that was waiting for space
@@ -459,5 +458,5 @@ export class Log {
 
 /** Returns the data size of the largest entry that fits into an empty segment. */
 function largestEntryIn(segmentBytes: number): number {
-  return segmentBytes - HEADER_BYTES - RECORD_OVERHEAD_BYTES - ENTRY_FIXED_BYTES - XDR_PADDING_MAX;
+  return segmentBytes - HEADER_BYTES - FRAME_OVERHEAD_BYTES - ENTRY_FIXED_BYTES - XDR_PADDING_MAX;
 }

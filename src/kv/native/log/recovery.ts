@@ -1,13 +1,13 @@
 /**
  * Reads the log from disk when it is opened, and repairs its end.
  *
- * Each record is written only after the one before it was durable, and a segment gets its name only after its
- * header and first record were. So a crash can leave exactly one thing behind: a last record, in the last
+ * Each frame is written only after the one before it was durable, and a segment gets its name only after its
+ * header and first frame were. So a crash can leave exactly one thing behind: a last frame, in the last
  * segment, that is not whole. That is cut off. Everything else that does not check is damage, and stops the
  * server before anything on the disk is changed.
  *
  * We assume that the disk writes sectors as a whole or not at all, and does not touch bytes beside
- * those that it is told to write: a record begins in the sector in which the one before it ends.
+ * those that it is told to write: a frame begins in the sector in which the one before it ends.
  *
  * Tested in `test/kv/native/log/log-recovery.test.ts`.
  */
@@ -22,7 +22,7 @@ import {
   type LogPosition,
   type Term,
 } from "../../../raft/types.ts";
-import { type LogRecord, logRecordCodec } from "../../gen/log.ts";
+import { type LogFrameBody, logFrameBodyCodec } from "../../gen/log.ts";
 import type { Disk, DiskFile } from "../../platform/ports.ts";
 import { EntryTable } from "./entry-table.ts";
 import { EntryTail } from "./entry-tail.ts";
@@ -34,10 +34,10 @@ import {
   decodeHeader,
   encodeHeader,
   endBeforeZeros,
-  type FramedRecord,
-  findLaterRecord,
+  type Frame,
+  findLaterFrame,
+  frameAt,
   HEADER_BYTES,
-  recordAt,
   type SegmentHeader,
   segmentName,
 } from "./format.ts";
@@ -45,7 +45,7 @@ import { markFollowed, newSegment, type Segment } from "./segment-list.ts";
 import { SPARE_NAME, writeZeros } from "./spare-segment.ts";
 import { TermRuns } from "./term-runs.ts";
 
-/** The state that the records of all segments amount to. */
+/** The state that the frames of all segments amount to. */
 export interface RecoveredState {
   readonly logId: number;
   readonly segments: Segment[];
@@ -56,7 +56,7 @@ export interface RecoveredState {
   /** The configurations that the log holds, with their indexes, ascending. */
   readonly configurations: readonly ConfigurationEntry[];
   readonly nextSequence: number;
-  /** Bytes of an unfinished last record that were cut off. */
+  /** Bytes of an unfinished last frame that were cut off. */
   readonly tornBytes: number;
   /** The file of the last segment was truncated. */
   readonly isShort: boolean;
@@ -105,8 +105,8 @@ async function createSegment(disk: Disk, header: SegmentHeader): Promise<Segment
 
 /** Describes the end of the last segment, which recovery rewrites before the log is used. */
 interface SegmentEnd {
-  /** The offset of the last complete record, or 0 (the header's offset) if the segment has no records. */
-  readonly lastRecordAt: number;
+  /** The offset of the last complete frame, or 0 (the header's offset) if the segment has no frames. */
+  readonly lastFrameAt: number;
   readonly usedBytes: number;
   readonly tornBytes: number;
 }
@@ -149,9 +149,9 @@ class Recovery {
   private hardState: HardState = { currentTerm: 0, votedFor: 0, commitIndex: 0 };
   private configurations: ConfigurationEntry[] = [];
   private nextSequence = 0;
-  /** The contents of the segment that was read last. `end` describes where its records end. */
+  /** The contents of the segment that was read last. `end` describes where its frames end. */
   private bytes: Buffer = Buffer.alloc(0);
-  private end: SegmentEnd = { lastRecordAt: 0, usedBytes: 0, tornBytes: 0 };
+  private end: SegmentEnd = { lastFrameAt: 0, usedBytes: 0, tornBytes: 0 };
   private isShort = false;
 
   constructor(disk: Disk, tailLimitBytes: number) {
@@ -172,7 +172,7 @@ class Recovery {
     this.startSegment(header, name);
     const segment = newSegment(file, header, HEADER_BYTES);
     this.segments.push(segment);
-    this.readRecords(segment);
+    this.readFrames(segment);
   }
 
   /**
@@ -185,7 +185,7 @@ class Recovery {
     this.requireEndOfLog(last);
     await this.markSecondLast();
     this.isShort = this.bytes.length < last.capacityBytes;
-    await this.confirmLastRecord(last);
+    await this.confirmLastFrame(last);
     if (reach && !this.holds(reach)) await this.restartAfter(reach, segmentBytes);
     else if (reach !== null && (this.isShort || this.end.tornBytes > 0)) await this.clearEnd(last);
   }
@@ -246,51 +246,50 @@ class Recovery {
     }
   }
 
-  /** Loads a segment's records, stopping at the first position that holds no valid next record. */
-  private readRecords(segment: Segment): void {
+  /** Loads a segment's frames, stopping at the first position that holds no valid next frame. */
+  private readFrames(segment: Segment): void {
     let at = HEADER_BYTES;
-    let lastRecordAt = 0;
+    let lastFrameAt = 0;
     for (;;) {
-      const record = recordAt(this.bytes, at, this.seed);
-      if (record === undefined || record.sequence !== this.nextSequence) break;
-      this.takeRecord(record, segment, at);
+      const frame = frameAt(this.bytes, at, this.seed);
+      if (frame === undefined || frame.sequence !== this.nextSequence) break;
+      this.takeFrame(frame, segment, at);
       this.nextSequence += 1;
-      lastRecordAt = at;
-      at = record.end;
+      lastFrameAt = at;
+      at = frame.end;
     }
     segment.usedBytes = at;
-    this.end = { lastRecordAt, usedBytes: at, tornBytes: 0 };
+    this.end = { lastFrameAt, usedBytes: at, tornBytes: 0 };
   }
 
-  private takeRecord(framed: FramedRecord, segment: Segment, at: number): void {
+  private takeFrame(frame: Frame, segment: Segment, at: number): void {
     const damaged = (problem: string): LogDamagedError =>
-      this.damaged(segment.name, at, `record ${framed.sequence} ${problem}`);
-    const record = decodeChecked(logRecordCodec, framed.body, damaged);
+      this.damaged(segment.name, at, `record ${frame.sequence} ${problem}`);
+    const body = decodeChecked(logFrameBodyCodec, frame.body, damaged);
     const lastIndex = this.table.lastIndex;
-    if (record.firstIndex > lastIndex + 1) throw damaged("leaves out entries");
-    if (record.entries.length === 0 && record.firstIndex <= lastIndex) throw damaged("cuts off entries");
-    if (record.hardState !== null && record.hardState.currentTerm < this.hardState.currentTerm) {
+    if (body.firstIndex > lastIndex + 1) throw damaged("leaves out entries");
+    if (body.entries.length === 0 && body.firstIndex <= lastIndex) throw damaged("cuts off entries");
+    if (body.hardState !== null && body.hardState.currentTerm < this.hardState.currentTerm) {
       throw damaged("goes back to an earlier term");
     }
-    if (record.hardState !== null) this.hardState = record.hardState;
-    if (record.entries.length === 0) return;
-    if (record.firstIndex < this.table.firstIndex) this.restartAt(record.firstIndex - 1, record.prevTerm);
-    if (!this.agrees(record.firstIndex - 1, record.prevTerm))
-      throw damaged("contradicts the entry before it");
-    this.noteEntriesFrom(record.firstIndex);
-    this.takeEntries(record, damaged);
-    this.table.place(record.firstIndex, this.table.lastIndex, at);
+    if (body.hardState !== null) this.hardState = body.hardState;
+    if (body.entries.length === 0) return;
+    if (body.firstIndex < this.table.firstIndex) this.restartAt(body.firstIndex - 1, body.prevTerm);
+    if (!this.agrees(body.firstIndex - 1, body.prevTerm)) throw damaged("contradicts the entry before it");
+    this.noteEntriesFrom(body.firstIndex);
+    this.takeEntries(body, damaged);
+    this.table.place(body.firstIndex, this.table.lastIndex, at);
   }
 
-  private takeEntries(record: LogRecord, damaged: (problem: string) => LogDamagedError): void {
-    this.terms.truncateFrom(record.firstIndex);
-    this.table.truncateFrom(record.firstIndex);
-    this.tail.truncateFrom(record.firstIndex);
-    this.configurations = this.configurations.filter(({ index }) => index < record.firstIndex);
+  private takeEntries(body: LogFrameBody, damaged: (problem: string) => LogDamagedError): void {
+    this.terms.truncateFrom(body.firstIndex);
+    this.table.truncateFrom(body.firstIndex);
+    this.tail.truncateFrom(body.firstIndex);
+    this.configurations = this.configurations.filter(({ index }) => index < body.firstIndex);
     const entries: Entry[] = [];
-    for (const { term, kind, data } of record.entries) {
+    for (const { term, kind, data } of body.entries) {
       if (term < this.terms.lastTerm) throw damaged("has decreasing terms");
-      const index = record.firstIndex + entries.length;
+      const index = body.firstIndex + entries.length;
       entries.push({ index, term, kind, data });
       this.terms.append(index, term);
       this.table.append(data.length);
@@ -302,15 +301,15 @@ class Recovery {
   }
 
   /**
-   * Throws if the log does not really end with this segment's last valid record. A torn final record is allowed, but an
-   * intact record after it, or a missing next segment, means damage.
+   * Throws if the log does not really end with this segment's last valid frame. A torn final frame is allowed, but an
+   * intact frame after it, or a missing next segment, means damage.
    */
   private requireEndOfLog(last: Segment): void {
     if (last.header.isFollowed)
       throw this.damaged(segmentName(last.number + 1), 0, "this segment of the log is missing");
     const from = this.end.usedBytes;
     const dirtyEnd = endBeforeZeros(this.bytes, from);
-    const later = findLaterRecord(this.bytes, from, this.nextSequence, this.seed);
+    const later = findLaterFrame(this.bytes, from, this.nextSequence, this.seed);
     if (later !== undefined) {
       const problem = `record ${this.nextSequence} is damaged: an intact later record follows at byte ${later}`;
       throw this.damaged(last.name, from, problem);
@@ -320,7 +319,7 @@ class Recovery {
 
   /**
    * Marks the second-to-last segment as having a successor. The server may have been killed after writing the last
-   * segment's first record, but before marking the previous segment as continued.
+   * segment's first frame, but before marking the previous segment as continued.
    */
   private async markSecondLast(): Promise<void> {
     const before = this.segments[this.segments.length - 2];
@@ -330,18 +329,18 @@ class Recovery {
   }
 
   /**
-   * Makes the last record durable. What was read may have been in the kernel's memory only: the process can have ended
+   * Makes the last frame durable. What was read may have been in the kernel's memory only: the process can have ended
    * between a write and its sync, or because a sync failed, after which the kernel calls pages clean that never reached
-   * the disk. Only the last record can be in that state, since each is written after the one before it was durable. So
-   * the last record is written again, and synced, before anything is built on it.
+   * the disk. Only the last frame can be in that state, since each is written after the one before it was durable. So
+   * the last frame is written again, and synced, before anything is built on it.
    */
-  private async confirmLastRecord(segment: Segment): Promise<void> {
-    const { lastRecordAt, usedBytes } = this.end;
-    await segment.file.write(lastRecordAt, this.bytes.subarray(lastRecordAt, usedBytes));
+  private async confirmLastFrame(segment: Segment): Promise<void> {
+    const { lastFrameAt, usedBytes } = this.end;
+    await segment.file.write(lastFrameAt, this.bytes.subarray(lastFrameAt, usedBytes));
     await segment.file.sync();
   }
 
-  /** Overwrites an unfinished record with zeros, and writes blocks that are missing. */
+  /** Overwrites an unfinished frame with zeros, and writes blocks that are missing. */
   private async clearEnd(segment: Segment): Promise<void> {
     const { usedBytes, tornBytes } = this.end;
     await writeZeros(segment.file, usedBytes, usedBytes + tornBytes);

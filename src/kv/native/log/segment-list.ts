@@ -10,7 +10,7 @@ export interface Segment {
   readonly file: DiskFile;
   readonly header: SegmentHeader;
   readonly capacityBytes: number;
-  /** Where the next record goes. */
+  /** Where the next frame goes. */
   usedBytes: number;
   /** The entries at and after this index, up to where the next segment begins, are in this one. */
   firstIndex: LogIndex;
@@ -59,7 +59,7 @@ export class SegmentList {
     this.segments = segments;
   }
 
-  /** The segment to which records are appended. */
+  /** The segment to which frames are appended. */
   get current(): Segment {
     return this.segments[this.segments.length - 1]!;
   }

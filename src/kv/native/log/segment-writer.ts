@@ -2,11 +2,11 @@ import type { HardState } from "../../../raft/types.ts";
 import { violated } from "../../platform/invariant.ts";
 import type { Disk } from "../../platform/ports.ts";
 import { encodeHeader, HEADER_BYTES, type SegmentHeader, segmentName } from "./format.ts";
-import type { RecordBuilder } from "./record-builder.ts";
+import type { FrameBuilder } from "./frame-builder.ts";
 import { markFollowed, newSegment, type SegmentList } from "./segment-list.ts";
 import { SPARE_NAME, type SpareSegment } from "./spare-segment.ts";
 
-/** Puts records at the end of the log, each durable before the call returns. One at a time. */
+/** Puts frames at the end of the log, each durable before the call returns. One at a time. */
 export class SegmentWriter {
   private readonly disk: Disk;
   private readonly segments: SegmentList;
@@ -20,55 +20,51 @@ export class SegmentWriter {
     this.logId = logId;
   }
 
-  /** Room after the last record of the current segment. */
+  /** Room after the last frame of the current segment. */
   get freeBytes(): number {
     const { capacityBytes, usedBytes } = this.segments.current;
     return capacityBytes - usedBytes;
   }
 
   /**
-   * Waits until there is room for the record, which may grow meanwhile.
+   * Waits until there is room for the frame, which may grow meanwhile.
    * @returns false when there will be none, since the spare was closed
    */
-  async roomFor(record: RecordBuilder): Promise<boolean> {
-    return this.fits(record, record.sizeBytes) || (await this.spare.ready());
+  async roomFor(frame: FrameBuilder): Promise<boolean> {
+    return this.fits(frame, frame.sizeBytes) || (await this.spare.ready());
   }
 
   /**
-   * Writes one record, for which there must be room; it is durable when the promise resolves.
+   * Writes one frame, for which there must be room; it is durable when the promise resolves.
    *
-   * @param hardState  the state before the record
-   * @returns where the record begins in what is now the current segment
+   * @param hardState  the state before the frame
+   * @returns where the frame begins in what is now the current segment
    */
-  async write(bytes: Uint8Array, record: RecordBuilder, hardState: HardState): Promise<number> {
-    return this.fits(record, bytes.length)
-      ? this.append(bytes, record)
-      : this.beginSegment(bytes, record, hardState);
+  async write(bytes: Uint8Array, frame: FrameBuilder, hardState: HardState): Promise<number> {
+    return this.fits(frame, bytes.length)
+      ? this.append(bytes, frame)
+      : this.beginSegment(bytes, frame, hardState);
   }
 
-  private fits(record: RecordBuilder, sizeBytes: number): boolean {
-    return !record.beginsAnew && sizeBytes <= this.freeBytes;
+  private fits(frame: FrameBuilder, sizeBytes: number): boolean {
+    return !frame.beginsAnew && sizeBytes <= this.freeBytes;
   }
 
-  private async append(bytes: Uint8Array, record: RecordBuilder): Promise<number> {
+  private async append(bytes: Uint8Array, frame: FrameBuilder): Promise<number> {
     const segment = this.segments.current;
     const at = segment.usedBytes;
     await this.spare.writeWhenPossible(() => segment.file.write(at, bytes));
     await segment.file.sync();
     segment.usedBytes = at + bytes.length;
-    if (!record.isWithoutEntries) this.segments.noteEntriesFrom(record.firstIndex);
+    if (!frame.isWithoutEntries) this.segments.noteEntriesFrom(frame.firstIndex);
     return at;
   }
 
   /**
-   * Begins a new segment with the record. Header and record are durable before the file gets its name: a
+   * Begins a new segment with the frame. Header and frame are durable before the file gets its name: a
    * segment that is found under its name is whole.
    */
-  private async beginSegment(
-    bytes: Uint8Array,
-    record: RecordBuilder,
-    hardState: HardState,
-  ): Promise<number> {
+  private async beginSegment(bytes: Uint8Array, frame: FrameBuilder, hardState: HardState): Promise<number> {
     const { capacityBytes } = this.spare;
     if (HEADER_BYTES + bytes.length > capacityBytes)
       violated("a log record fits into one segment", { recordBytes: bytes.length, capacityBytes });
@@ -77,11 +73,11 @@ export class SegmentWriter {
     const header: SegmentHeader = {
       logId: this.logId,
       segment: number,
-      sequence: record.sequence,
-      prevIndex: record.firstIndex - 1,
-      prevTerm: record.prevTerm,
+      sequence: frame.sequence,
+      prevIndex: frame.firstIndex - 1,
+      prevTerm: frame.prevTerm,
       hardState,
-      beginsAnew: record.beginsAnew,
+      beginsAnew: frame.beginsAnew,
       fileBytes: capacityBytes,
       isFollowed: false,
     };
@@ -91,7 +87,7 @@ export class SegmentWriter {
     await this.spare.writeWhenPossible(() => this.disk.rename(SPARE_NAME, segmentName(number)));
     await this.disk.syncDirectory();
     await markFollowed(this.segments.current, (write) => this.spare.writeWhenPossible(write));
-    if (record.beginsAnew) this.segments.noteEntriesFrom(record.firstIndex);
+    if (frame.beginsAnew) this.segments.noteEntriesFrom(frame.firstIndex);
     this.segments.add(newSegment(file, header, HEADER_BYTES + bytes.length));
     this.spare.prepare();
     return HEADER_BYTES;

@@ -28,7 +28,7 @@ export interface NewBeginning {
  * Decides whether the log must be restarted after the store's last applied entry. Returns null except in two cases:
  *
  * - A snapshot was installed (`idl/store.x`, store_origin), and the log lacks its last entry. The log must not be an
- *   older copy, which the sequence number of its last record would reveal. Its commit index must also be below the
+ *   older copy, which the sequence number of its last frame would reveal. Its commit index must also be below the
  *   snapshot's index.
  * - The log is torn or truncated, and the store proves that entries were lost: it has applied an entry beyond the log's
  *   end, or an entry with a later term than the log has at that position.
@@ -46,7 +46,7 @@ export function newBeginning(log: ConsistentLog, machine: ConsistentMachine): Ne
   return null;
 }
 
-/** Returns whether the log ends in an incomplete record, or its last file is truncated. */
+/** Returns whether the log ends in an incomplete frame, or its last file is truncated. */
 export function isCutShort({ recovered }: Pick<Log, "recovered">): boolean {
   return recovered.tornBytes > 0 || recovered.isShort;
 }

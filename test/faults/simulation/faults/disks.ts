@@ -77,7 +77,7 @@ export const DISK_STRIKES: Readonly<Record<DiskFault, Strike>> = {
     records.overwriteRecord(revision, bytes);
     return undefined;
   },
-  /** The last record, of which the log cannot know that it was whole once; but the store has what was in it. */
+  /** The last frame, of which the log cannot know that it was whole once; but the store has what was in it. */
   lostTail(_, { cluster, operator, consensus, dice }) {
     return lurk(cluster, () => {
       const isSafe = (server: SimulatedServer): boolean =>
@@ -89,7 +89,7 @@ export const DISK_STRIKES: Readonly<Record<DiskFault, Strike>> = {
       operator.crash(victim, "power");
       // What was on its way may have arrived.
       if (!consensus.hasAllInStore(victim)) return true;
-      const { name, from, to } = consensus.logOf(victim).lastRecord!;
+      const { name, from, to } = consensus.logOf(victim).lastFrame!;
       victim.logDisk.durableFiles.get(name)!.flipBit(dice.between(from, to - 1), dice.between(0, 7));
       operator.expectReadmission(victim);
       return true;
@@ -103,7 +103,7 @@ export const DISK_STRIKES: Readonly<Record<DiskFault, Strike>> = {
     operator.expectDamage(victim);
     return undefined;
   },
-  /** The newest records, whatever was in them: votes, and entries that the server has acknowledged. */
+  /** The newest frames, whatever was in them: votes, and entries that the server has acknowledged. */
   lostRecords(victim, { operator, consensus, dice }) {
     if (!operator.maySpare(victim)) return undefined;
     operator.crash(victim, "power");

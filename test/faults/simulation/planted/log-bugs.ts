@@ -15,13 +15,13 @@ export const LOG_BUGS: readonly PlantedBug[] = [
     replace: "if (ready.persist !== null) { log.append(ready.persist); this.persisted(ready.persist.id); }",
   },
   {
-    name: "checklist 1: records are written without fdatasync",
+    name: "checklist 1: frames are written without fdatasync",
     file: "src/kv/native/log/segment-writer.ts",
     find: "    await segment.file.sync();\n",
     replace: "",
   },
   {
-    name: "checklist 1: the first record of a segment is written without fdatasync",
+    name: "checklist 1: the first frame of a segment is written without fdatasync",
     file: "src/kv/native/log/segment-writer.ts",
     find: "    await file.sync();\n",
     replace: "",
@@ -29,8 +29,8 @@ export const LOG_BUGS: readonly PlantedBug[] = [
   {
     name: "checklist 1: what was appended during a write counts as written with it",
     file: "src/kv/native/log/group-commit.ts",
-    find: "this.report(record.lastBatchId);",
-    replace: "this.report(this.queue.at(-1)?.lastBatchId ?? record.lastBatchId);",
+    find: "this.report(frame.lastBatchId);",
+    replace: "this.report(this.queue.at(-1)?.lastBatchId ?? frame.lastBatchId);",
   },
   {
     name: "a follower takes a commit index from an answer to its question before its log was compared",
@@ -39,7 +39,7 @@ export const LOG_BUGS: readonly PlantedBug[] = [
     replace: "",
   },
   {
-    name: "checklist 2: the vote is written with the record after the one with its term",
+    name: "checklist 2: the vote is written with the frame after the one with its term",
     file: "src/kv/native/log/group-commit.ts",
     find: "const { currentTerm, votedFor } = this.newestHardState;",
     replace:
@@ -49,8 +49,8 @@ export const LOG_BUGS: readonly PlantedBug[] = [
   {
     name: "checklist 4: the term is not written with the entries that come with it",
     file: "src/kv/native/log/group-commit.ts",
-    find: "record.finish(isSame(hardState, this.savedHardState) ?",
-    replace: "record.finish(isSame(hardState, this.savedHardState) || !record.isWithoutEntries ?",
+    find: "frame.finish(isSame(hardState, this.savedHardState) ?",
+    replace: "frame.finish(isSame(hardState, this.savedHardState) || !frame.isWithoutEntries ?",
   },
   {
     name: "checklist 6: a failed fdatasync is tried again",
@@ -61,7 +61,7 @@ export const LOG_BUGS: readonly PlantedBug[] = [
   {
     name: "checklist 6: what a restart finds behind a failed fdatasync is taken to be on disk",
     file: "src/kv/native/log/recovery.ts",
-    find: "    await segment.file.write(lastRecordAt, this.bytes.subarray(lastRecordAt, usedBytes));\n",
+    find: "    await segment.file.write(lastFrameAt, this.bytes.subarray(lastFrameAt, usedBytes));\n",
     replace: "",
   },
   {
@@ -139,7 +139,7 @@ export const LOG_BUGS: readonly PlantedBug[] = [
   {
     name: "the commit index is on disk before the entries that it was learned of",
     file: "src/kv/native/log/group-commit.ts",
-    find: "votedFor, commitIndex: record.commitIndex }",
+    find: "votedFor, commitIndex: frame.commitIndex }",
     replace: "votedFor, commitIndex: this.newestHardState.commitIndex }",
   },
   {

@@ -18,7 +18,7 @@ const SEEDS = 30;
 /** One for each kind of thing that the simulator looks at. */
 const QUICK: readonly string[] = [
   "checklist 1: what was appended during a write counts as written with it",
-  "checklist 2: the vote is written with the record after the one with its term",
+  "checklist 2: the vote is written with the frame after the one with its term",
   "checklist 5: sessions are not in the checkpoint with the writes that they are about",
   "checklist 8: a new segment's name is not synced",
   "checklist 8: the name of the identity file is not synced",

@@ -187,7 +187,7 @@ function isPossible(recovered: State, life: Life): boolean {
   return life.states.slice(life.reported).some((state, at) => {
     const last = recovered.first + recovered.entries.length;
     const isWhole = last === state.first + state.entries.length;
-    // A batch may be more than one record.
+    // A batch may be more than one frame.
     return (isWhole || at > 0) && beginsLike(recovered, state);
   });
 }
@@ -221,7 +221,7 @@ async function run(seed: number): Promise<void> {
   const world = new World(seed);
   const options = {
     segmentBytes: 2048,
-    recordLimitBytes: 512,
+    frameLimitBytes: 512,
     tailLimitBytes: world.below(2) * 1000,
     firstSegmentBytes: seed % 2 === 0 ? 2048 : 256,
   };

@@ -17,7 +17,7 @@ import {
   simulatedDisk,
 } from "./log-harness.ts";
 
-/** Appends entries of 700 bytes, one a record, until there are so many segments. */
+/** Appends entries of 700 bytes, one a frame, until there are so many segments. */
 async function fill(driver: Driver, segments: number, term: number = 1): Promise<void> {
   while (driver.log.segmentCount < segments) {
     await driver.append([entry(driver.log.lastIndex + 1, term, "x".repeat(700))], hardState(term, 1));
@@ -158,7 +158,7 @@ test("entries that are cut off while they are read are not returned", async () =
   assert.equal(entriesIn(await read).map(describe), [describe(entry(4, 1))]);
 });
 
-test("the end of a record is not taken from where an entry behind it lay before, in another segment", async () => {
+test("the end of a frame is not taken from where an entry behind it lay before, in another segment", async () => {
   const driver = await openDriver(simulatedDisk(), { tailLimitBytes: 0 });
   const { log } = driver;
   for (let index = 1; index <= 10; index++) await driver.append([entry(index, 1, "x".repeat(700))]);

@@ -146,7 +146,7 @@ test("another error than a full disk, while the next segment is prepared, ends t
   assert.is((driver.failure as { code: string }).code, "EIO");
 });
 
-test("closing ends as well when a record waits for the next segment, and preparing that fails for good", async () => {
+test("closing ends as well when a frame waits for the next segment, and preparing that fails for good", async () => {
   const disk = simulatedDisk();
   await (await openLog(disk)).close();
   disk.failNext("EIO", "sync", "next.tmp");

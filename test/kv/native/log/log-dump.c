@@ -29,18 +29,18 @@ static char *read_file(const char *path, u_int *size)
     return bytes;
 }
 
-static void print_record(const log_record *record)
+static void print_body(const log_frame_body *body)
 {
     u_int i;
 
-    for (i = 0; i < record->entries.entries_len; i++) {
-        const log_entry *entry = &record->entries.entries_val[i];
-        printf("entry %" PRIu64 " term %" PRIu64 " kind %d %.*s\n", (uint64_t)record->first_index + i,
+    for (i = 0; i < body->entries.entries_len; i++) {
+        const log_entry *entry = &body->entries.entries_val[i];
+        printf("entry %" PRIu64 " term %" PRIu64 " kind %d %.*s\n", (uint64_t)body->first_index + i,
                (uint64_t)entry->term, (int)entry->kind, (int)entry->data.data_len, entry->data.data_val);
     }
-    if (record->hard_state != NULL)
-        printf("term %" PRIu64 " vote %u commit %" PRIu64 "\n", (uint64_t)record->hard_state->current_term,
-               record->hard_state->voted_for, (uint64_t)record->hard_state->commit_index);
+    if (body->hard_state != NULL)
+        printf("term %" PRIu64 " vote %u commit %" PRIu64 "\n", (uint64_t)body->hard_state->current_term,
+               body->hard_state->voted_for, (uint64_t)body->hard_state->commit_index);
 }
 
 static int dump(const char *path)
@@ -59,16 +59,16 @@ static int dump(const char *path)
     printf("segment %" PRIu64 " after entry %" PRIu64 "\n", (uint64_t)header.segment, (uint64_t)header.prev_index);
     expected = header.sequence;
     for (;;) {
-        log_frame frame = {0};
-        log_record record = {0};
-        if (!xdr_log_frame(&xdrs, &frame) || frame.length == 0 || frame.sequence != expected++)
+        log_frame_header frame = {0};
+        log_frame_body body = {0};
+        if (!xdr_log_frame_header(&xdrs, &frame) || frame.length == 0 || frame.sequence != expected++)
             break;
-        if (!xdr_log_record(&xdrs, &record)) {
-            fprintf(stderr, "%s: a bad record\n", path);
+        if (!xdr_log_frame_body(&xdrs, &body)) {
+            fprintf(stderr, "%s: a bad frame\n", path);
             return 1;
         }
-        print_record(&record);
-        xdr_free((xdrproc_t)xdr_log_record, (char *)&record);
+        print_body(&body);
+        xdr_free((xdrproc_t)xdr_log_frame_body, (char *)&body);
     }
     xdr_destroy(&xdrs);
     free(bytes);

@@ -93,7 +93,7 @@ test("the sizes and places of all entries are those of a plain array", () => {
       for (let index = from; index <= Math.min(from + 5, table.lastIndex); index++) places.set(index, place);
       for (const one of entries) {
         assert.is(table.sizeAt(one.index), one.data.length);
-        assert.is(table.recordOffsetAt(one.index), places.get(one.index));
+        assert.is(table.frameOffsetAt(one.index), places.get(one.index));
       }
     });
   }

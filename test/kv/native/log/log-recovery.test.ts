@@ -1,7 +1,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { LogDamagedError } from "../../../../src/kv/native/log/errors.ts";
-import { FRAME_BYTES, HEADER_BYTES } from "../../../../src/kv/native/log/format.ts";
+import { FRAME_HEADER_BYTES, HEADER_BYTES } from "../../../../src/kv/native/log/format.ts";
 import { SPARE_NAME } from "../../../../src/kv/native/log/spare-segment.ts";
 import { type Entry, EntryKind } from "../../../../src/raft/types.ts";
 import { entriesIn } from "../../../support/entries.ts";
@@ -23,26 +23,26 @@ const FIRST = "0000000000000001.log";
 const SECOND = "0000000000000002.log";
 const THIRD = "0000000000000003.log";
 
-/** Where the records of a segment begin, by their frames. */
-function recordStarts(segment: Buffer): number[] {
+/** Where the frames of a segment begin, by their headers. */
+function frameStarts(segment: Buffer): number[] {
   const starts: number[] = [];
   for (
     let at = HEADER_BYTES;
     segment.readUInt32BE(at + 4) !== 0;
-    at += FRAME_BYTES + segment.readUInt32BE(at + 4)
+    at += FRAME_HEADER_BYTES + segment.readUInt32BE(at + 4)
   ) {
     starts.push(at);
   }
   return starts;
 }
 
-function endOfRecords(segment: Buffer): number {
-  const last = recordStarts(segment).at(-1)!;
-  return last + FRAME_BYTES + segment.readUInt32BE(last + 4);
+function endOfFrames(segment: Buffer): number {
+  const last = frameStarts(segment).at(-1)!;
+  return last + FRAME_HEADER_BYTES + segment.readUInt32BE(last + 4);
 }
 
-/** A disk with a log of one segment: five records of one entry each. */
-async function diskWithFiveRecords(): Promise<SimulatedDisk> {
+/** A disk with a log of one segment: five frames of one entry each. */
+async function diskWithFiveFrames(): Promise<SimulatedDisk> {
   const disk = simulatedDisk();
   const driver = await openDriver(disk);
   for (let index = 1; index <= 5; index++) await driver.append([entry(index, index)], hardState(index, 1));
@@ -82,10 +82,10 @@ async function damageOf(disk: SimulatedDisk): Promise<LogDamagedError> {
   return error;
 }
 
-test("a log cut short at each of its last bytes loses the last record and nothing else, and is made whole again", async () => {
-  const whole = (await diskWithFiveRecords()).contentOf(FIRST);
-  const end = endOfRecords(whole);
-  const lastStart = recordStarts(whole).at(-1)!;
+test("a log cut short at each of its last bytes loses the last frame and nothing else, and is made whole again", async () => {
+  const whole = (await diskWithFiveFrames()).contentOf(FIRST);
+  const end = endOfFrames(whole);
+  const lastStart = frameStarts(whole).at(-1)!;
   for (let length = lastStart; length <= end; length++) {
     const disk = simulatedDisk();
     disk.overwrite(FIRST, whole.subarray(0, length));
@@ -102,25 +102,25 @@ test("a log cut short at each of its last bytes loses the last record and nothin
   }
 });
 
-test("a log cut within any of its records ends with the record before", async () => {
-  const whole = (await diskWithFiveRecords()).contentOf(FIRST);
-  const starts = recordStarts(whole);
+test("a log cut within any of its frames ends with the frame before", async () => {
+  const whole = (await diskWithFiveFrames()).contentOf(FIRST);
+  const starts = frameStarts(whole);
   for (let length = HEADER_BYTES; length < starts.at(-1)!; length += 3) {
     const disk = simulatedDisk();
     disk.overwrite(FIRST, whole.subarray(0, length));
     const log = await openLog(disk);
     assert.is(
       log.lastIndex,
-      starts.filter((start) => start + FRAME_BYTES + whole.readUInt32BE(start + 4) <= length).length,
+      starts.filter((start) => start + FRAME_HEADER_BYTES + whole.readUInt32BE(start + 4) <= length).length,
     );
     await log.close();
   }
 });
 
-test("checklist 7: a flipped bit in the last record cuts it off, before that it stops the server", async () => {
-  const whole = (await diskWithFiveRecords()).contentOf(FIRST);
-  const lastStart = recordStarts(whole).at(-1)!;
-  const end = endOfRecords(whole);
+test("checklist 7: a flipped bit in the last frame cuts it off, before that it stops the server", async () => {
+  const whole = (await diskWithFiveFrames()).contentOf(FIRST);
+  const lastStart = frameStarts(whole).at(-1)!;
+  const end = endOfFrames(whole);
   for (let bit = 0; bit < end * 8; bit++) {
     const disk = simulatedDisk();
     const at = bit >> 3;
@@ -139,8 +139,8 @@ test("checklist 7: a flipped bit in the last record cuts it off, before that it 
 });
 
 test("a log that ends before what is durable elsewhere goes on behind that", async () => {
-  const disk = await diskWithFiveRecords();
-  const cut = disk.contentOf(FIRST).subarray(0, endOfRecords(disk.contentOf(FIRST)) - 1);
+  const disk = await diskWithFiveFrames();
+  const cut = disk.contentOf(FIRST).subarray(0, endOfFrames(disk.contentOf(FIRST)) - 1);
   disk.overwrite(FIRST, cut);
   const short = await openLog(disk);
   assert.equal([short.lastIndex, short.recovered.isShort], [4, true]);
@@ -166,15 +166,15 @@ test("a log that ends before what is durable elsewhere goes on behind that", asy
 });
 
 test("a log that reaches what is durable elsewhere stays as it is", async () => {
-  const disk = await diskWithFiveRecords();
+  const disk = await diskWithFiveFrames();
   const log = await openLog(disk, { reach: { index: 5, term: 5, inTerm: 5 } });
   assert.equal([log.firstIndex, log.lastIndex, log.segmentCount], [1, 5, 1]);
 });
 
 test("what was cut off does not come back when the log goes on", async () => {
-  const disk = await diskWithFiveRecords();
+  const disk = await diskWithFiveFrames();
   const whole = disk.contentOf(FIRST);
-  disk.overwrite(FIRST, withByte(whole, endOfRecords(whole) - 1, 0xff));
+  disk.overwrite(FIRST, withByte(whole, endOfFrames(whole) - 1, 0xff));
   const driver = await openDriver(disk);
   assert.is(driver.log.lastIndex, 4);
   await driver.append([entry(5, 9, "x")], hardState(9, 1));
@@ -185,28 +185,28 @@ test("what was cut off does not come back when the log goes on", async () => {
   assert.ok(
     disk
       .contentOf(FIRST)
-      .subarray(endOfRecords(disk.contentOf(FIRST)))
+      .subarray(endOfFrames(disk.contentOf(FIRST)))
       .every((byte) => byte === 0),
   );
 });
 
-test("an older record in the place of the last one is not taken for it, though its checksum is right", async () => {
-  const disk = await diskWithFiveRecords();
+test("an older frame in the place of the last one is not taken for it, though its checksum is right", async () => {
+  const disk = await diskWithFiveFrames();
   const whole = disk.contentOf(FIRST);
-  const [first = 0, second = 0] = recordStarts(whole);
-  const last = recordStarts(whole).at(-1)!;
+  const [first = 0, second = 0] = frameStarts(whole);
+  const last = frameStarts(whole).at(-1)!;
   whole.copy(whole, last, first, second);
   disk.overwrite(FIRST, whole);
   assert.is((await openLog(disk)).lastIndex, 4);
 });
 
-test("a lost sector in the middle of the last segment is damage: a whole record lies behind it", async () => {
+test("a lost sector in the middle of the last segment is damage: a whole frame lies behind it", async () => {
   const disk = simulatedDisk();
   const driver = await openDriver(disk);
   for (let index = 1; index <= 6; index++) await driver.append([entry(index, 1, "x".repeat(700))]);
   await driver.log.close();
   const content = disk.contentOf(FIRST);
-  const [, second, third] = recordStarts(content);
+  const [, second, third] = frameStarts(content);
   content.fill(0, 1024, 1536);
   disk.overwrite(FIRST, content);
   const error = await damageOf(disk);
@@ -218,7 +218,7 @@ test("a lost sector in the middle of the last segment is damage: a whole record 
 test("damage in an earlier segment stops the server, wherever it is", async () => {
   const { disk, written } = await diskWithThreeSegments();
   const whole = disk.contentOf(SECOND);
-  for (let at = 0; at < endOfRecords(whole); at += 7) {
+  for (let at = 0; at < endOfFrames(whole); at += 7) {
     disk.overwrite(SECOND, withByte(whole, at, whole[at]! ^ 0x10));
     const error = await damageOf(disk);
     assert.is(error.file, `/simulated/${SECOND}`);
@@ -231,9 +231,9 @@ test("damage in an earlier segment stops the server, wherever it is", async () =
 test("an earlier segment that is cut short stops the server", async () => {
   const { disk } = await diskWithThreeSegments();
   const whole = disk.contentOf(FIRST);
-  disk.overwrite(FIRST, whole.subarray(0, endOfRecords(whole) - 1));
+  disk.overwrite(FIRST, whole.subarray(0, endOfFrames(whole) - 1));
   const error = await damageOf(disk);
-  assert.is(error.offset, recordStarts(whole).at(-1));
+  assert.is(error.offset, frameStarts(whole).at(-1));
 });
 
 test("a missing segment stops the server, and is named", async () => {
@@ -253,7 +253,7 @@ test("the newest segment is missed, too: the one before it says that there was a
 });
 
 test("a log with shorter segments than this version makes is not taken for one that was cut short", async () => {
-  const disk = await diskWithFiveRecords();
+  const disk = await diskWithFiveFrames();
   const log = await openLog(disk, { segmentBytes: 2 * SEGMENT_BYTES });
   assert.equal([log.lastIndex, log.recovered.isShort], [5, false]);
   await log.close();
@@ -295,7 +295,7 @@ test("a segment of another log stops the server", async () => {
 });
 
 test("a file that is no segment, a cut header and a format of the future are told apart", async () => {
-  const whole = (await diskWithFiveRecords()).contentOf(FIRST);
+  const whole = (await diskWithFiveFrames()).contentOf(FIRST);
   const damageIn = async (content: Buffer): Promise<string> => {
     const disk = simulatedDisk();
     disk.overwrite(FIRST, content);
@@ -306,7 +306,7 @@ test("a file that is no segment, a cut header and a format of the future are tol
   assert.match(await damageIn(withByte(whole, 11, 4)), /fails its checksum/);
 });
 
-test("a last record that was not synced is written again and synced before it is trusted", async () => {
+test("a last frame that was not synced is written again and synced before it is trusted", async () => {
   const disk = simulatedDisk();
   const driver = await openDriver(disk);
   await driver.append([entry(1)]);
@@ -323,7 +323,7 @@ test("a last record that was not synced is written again and synced before it is
 });
 
 test("a spare segment that was left behind is not taken for one of the log", async () => {
-  const disk = await diskWithFiveRecords();
+  const disk = await diskWithFiveFrames();
   disk.overwrite(SPARE_NAME, disk.contentOf(FIRST));
   const log = await openLog(disk);
   assert.is(log.lastIndex, 5);
@@ -331,7 +331,7 @@ test("a spare segment that was left behind is not taken for one of the log", asy
 });
 
 test("other files in the directory are left alone", async () => {
-  const disk = await diskWithFiveRecords();
+  const disk = await diskWithFiveFrames();
   disk.overwrite("identity", Buffer.from("me"));
   disk.overwrite("1.log", Buffer.from("not mine"));
   await (await openLog(disk)).close();
@@ -343,19 +343,19 @@ test("damage under a running log is found when the entry is read, and is not ser
   const driver = await openDriver(disk, { tailLimitBytes: 0 });
   for (let index = 1; index <= 5; index++) await driver.append([entry(index)]);
   const whole = disk.contentOf(FIRST);
-  const [, second = 0] = recordStarts(whole);
+  const [, second = 0] = frameStarts(whole);
   disk.overwrite(FIRST, withByte(whole, second + 40, whole[second + 40]! ^ 1));
   assert.equal(entriesIn(await driver.log.entriesFrom(1, 1, 100)).map(describe), [describe(entry(1))]);
   const error = await failureOfClass(LogDamagedError, Promise.resolve(driver.log.entriesFrom(2, 2, 100)));
   assert.is(error.offset, second);
 });
 
-test("a record that another one was put in the place of is not served, though its checksum is right", async () => {
+test("a frame that another one was put in the place of is not served, though its checksum is right", async () => {
   const disk = simulatedDisk();
   const driver = await openDriver(disk, { tailLimitBytes: 0 });
   for (let index = 1; index <= 3; index++) await driver.append([entry(index, 1, "same length")]);
   const whole = disk.contentOf(FIRST);
-  const [first = 0, second = 0, third = 0] = recordStarts(whole);
+  const [first = 0, second = 0, third = 0] = frameStarts(whole);
   whole.copy(whole, second, first, first + third - second);
   disk.overwrite(FIRST, whole);
   const error = await failureOfClass(LogDamagedError, Promise.resolve(driver.log.entriesFrom(2, 2, 100)));

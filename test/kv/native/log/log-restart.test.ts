@@ -22,7 +22,7 @@ import {
 const AT = (index: number, term: number) => ({ index, term });
 const LONG = "x".repeat(700);
 
-/** Appends entries of 700 bytes of term 1, up to `lastIndex`, one a record: some ten in a segment. */
+/** Appends entries of 700 bytes of term 1, up to `lastIndex`, one a frame: some ten in a segment. */
 async function fill(driver: Driver, lastIndex: number): Promise<void> {
   while (driver.log.lastIndex < lastIndex)
     await driver.append([entry(driver.log.lastIndex + 1, 1, LONG)], hardState(1, 1));
@@ -238,7 +238,7 @@ test("opened beside a store that ends at an entry of the log, it stays as it is,
   assert.equal(log.recovered.hardState, hardState(1, 1));
 });
 
-test("records are numbered through all beginnings, so that a log can be told from an older copy of itself", async () => {
+test("frames are numbered through all beginnings, so that a log can be told from an older copy of itself", async () => {
   const disk = simulatedDisk();
   const driver = await openDriver(disk);
   assert.is(driver.log.durableSequence, 0);

@@ -63,9 +63,9 @@ test("appends that come while a write is in flight share the next one, reported 
   assert.is(disk.operations, operations + 2, "one write, one sync");
 });
 
-test("a batch larger than a record goes to disk in several, and is durable with the last", async () => {
+test("a batch larger than a frame goes to disk in several, and is durable with the last", async () => {
   const disk = simulatedDisk();
-  const driver = await openDriver(disk, { recordLimitBytes: 300 });
+  const driver = await openDriver(disk, { frameLimitBytes: 300 });
   await driver.append(entries(1, 50));
   assert.equal(driver.reported, [1]);
   await driver.log.close();
@@ -104,7 +104,7 @@ test("closing writes what was appended", async () => {
   assert.is((await openLog(disk)).lastIndex, 9);
 });
 
-test("checklist 2: term and vote are one record, also when nothing else is written", async () => {
+test("checklist 2: term and vote are one frame, also when nothing else is written", async () => {
   const disk = simulatedDisk();
   const driver = await openDriver(disk);
   await driver.append([], hardState(7, 3));
@@ -190,7 +190,7 @@ test("the largest entry that is allowed fills a segment of its own", async () =>
 
 test("entries let go from memory are read from disk, in the same pieces of bytes", async () => {
   const disk = simulatedDisk();
-  const driver = await openDriver(disk, { tailLimitBytes: 200, recordLimitBytes: 500 });
+  const driver = await openDriver(disk, { tailLimitBytes: 200, frameLimitBytes: 500 });
   for (let at = 0; at < 60; at++) await driver.append(entries(at * 5 + 1, at * 5 + 5));
   const expected = entries(1, 300).map(describe);
   assert.ok(driver.log.segmentCount > 1);
