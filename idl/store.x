@@ -141,26 +141,26 @@ struct store_lease_history {
 };
 
 /*
- * The times and authors of changes (stamps), from level 12. A run is a series of consecutive records with the same stamp,
- * and lasts until the next run begins. The state item "stamps from N" holds a page of runs, the first of which begins at
- * record N. After a compaction, each server removes the runs whose records are all gone.
+ * The times and authors of changes (stamps), from level 12. A group is a series of consecutive records with the same stamp,
+ * and lasts until the next group begins. The state item "stamps from N" holds a page of groups, the first of which
+ * begins at record N. After a compaction, each server removes the groups whose records are all gone.
  *
- * A run is three numbers in unsigned LEB128:
+ * A group is three numbers in unsigned LEB128:
  *
- *     its first record, less that of the previous run
- *     its time, less that of the previous run: twice the difference, or -1 - twice the difference if that is negative
+ *     its first record, less that of the previous group
+ *     its time, less that of the previous group: twice the difference, or -1 - twice the difference if that is negative
  *     its author: 0 is unknown, 1 is an expiry, and 2 + i is users[i]
  *
- * The first run of a page has no predecessor, so its record and time are complete.
+ * The first group of a page has no predecessor, so its record and time are complete.
  */
 const STORE_USER_MAX = 256;
-const STORE_RUNS_MAX = 1024;
+const STORE_STAMP_GROUPS_MAX = 1024;
 
 typedef string store_user<STORE_USER_MAX>;
 
 struct store_stamp_page {
-    store_user users<STORE_RUNS_MAX>;
-    opaque runs<STORE_ITEM_STATE_MAX>;
+    store_user users<STORE_STAMP_GROUPS_MAX>;
+    opaque groups<STORE_ITEM_STATE_MAX>;
 };
 
 /* The state item "stamp clock" holds the state from which the next change gets its time. Times count from 1970. */
@@ -172,7 +172,7 @@ struct store_clock_jump {
     unsigned hyper log_time_ms;
 };
 
-/* The clock came back after a jump. The records up to this revision have at most this time, whatever their runs say. */
+/* The clock came back after a jump. The records up to this revision have at most this time, whatever their groups say. */
 struct store_correction {
     unsigned hyper revision;
     unsigned hyper time_ms;

@@ -379,23 +379,23 @@ export const storeLeaseHistoryCodec: Codec<StoreLeaseHistory> = {
 };
 
 /**
- * The times and authors of changes (stamps), from level 12. A run is a series of consecutive records with the
- * same stamp,
- * and lasts until the next run begins. The state item "stamps from N" holds a page of runs, the first of
- * which begins at
- * record N. After a compaction, each server removes the runs whose records are all gone.
+ * The times and authors of changes (stamps), from level 12. A group is a series of consecutive records with
+ * the same stamp,
+ * and lasts until the next group begins. The state item "stamps from N" holds a page of groups, the first of
+ * which
+ * begins at record N. After a compaction, each server removes the groups whose records are all gone.
  *
- * A run is three numbers in unsigned LEB128:
+ * A group is three numbers in unsigned LEB128:
  *
- *     its first record, less that of the previous run
- *     its time, less that of the previous run: twice the difference, or -1 - twice the difference if that is
- *     negative
+ *     its first record, less that of the previous group
+ *     its time, less that of the previous group: twice the difference, or -1 - twice the difference if that
+ *     is negative
  *     its author: 0 is unknown, 1 is an expiry, and 2 + i is users[i]
  *
- * The first run of a page has no predecessor, so its record and time are complete.
+ * The first group of a page has no predecessor, so its record and time are complete.
  */
 export const STORE_USER_MAX = 256;
-export const STORE_RUNS_MAX = 1024;
+export const STORE_STAMP_GROUPS_MAX = 1024;
 
 /** `typedef string store_user<STORE_USER_MAX>` */
 export type StoreUser = string;
@@ -411,19 +411,19 @@ export const storeUserCodec: Codec<StoreUser> = {
 /** struct store_stamp_page */
 export interface StoreStampPage {
   readonly users: readonly StoreUser[];
-  readonly runs: Uint8Array;
+  readonly groups: Uint8Array;
 }
 export const storeStampPageCodec: Codec<StoreStampPage> = {
   encode(writer, value) {
-    writer.arrayLength(value.users, STORE_RUNS_MAX, "store_stamp_page.users");
+    writer.arrayLength(value.users, STORE_STAMP_GROUPS_MAX, "store_stamp_page.users");
     for (const item of value.users) writer.string(item, STORE_USER_MAX, "store_stamp_page.users");
-    writer.varOpaque(value.runs, STORE_ITEM_STATE_MAX, "store_stamp_page.runs");
+    writer.varOpaque(value.groups, STORE_ITEM_STATE_MAX, "store_stamp_page.groups");
   },
   decode(reader) {
     const users: StoreUser[] = [];
-    for (let left = reader.arrayLength(STORE_RUNS_MAX, 4, "store_stamp_page.users"); left > 0; left--)
+    for (let left = reader.arrayLength(STORE_STAMP_GROUPS_MAX, 4, "store_stamp_page.users"); left > 0; left--)
       users.push(reader.string(STORE_USER_MAX, "store_stamp_page.users"));
-    return { users, runs: reader.varOpaque(STORE_ITEM_STATE_MAX, "store_stamp_page.runs") };
+    return { users, groups: reader.varOpaque(STORE_ITEM_STATE_MAX, "store_stamp_page.groups") };
   },
 };
 
@@ -454,7 +454,7 @@ export const storeClockJumpCodec: Codec<StoreClockJump> = {
 
 /**
  * The clock came back after a jump. The records up to this revision have at most this time, whatever their
- * runs say.
+ * groups say.
  */
 export interface StoreCorrection {
   readonly revision: number;

@@ -16,7 +16,7 @@ const FULL_SHARE = 1 / 2;
 export function earliestTimeMs({ store, stamps }: StateMachine): number | undefined {
   const { start } = stamps.clock;
   if (start === undefined || store.revision === 0) return undefined;
-  return stamps.runOf(Math.max(1, store.oldestRevision))?.timeMs ?? start.timeMs;
+  return stamps.groupOf(Math.max(1, store.oldestRevision))?.timeMs ?? start.timeMs;
 }
 
 /** Returns the time from `earliestTimeMs` to the present, or undefined if it is unknown. */

@@ -94,13 +94,13 @@ export class LogSearch implements Search {
     return change === undefined ? this.history.at : modRevisionOf(change);
   }
 
-  /** Skips the next run of records if the call asks for another user's changes. Returns whether it did. */
+  /** Skips the next group of records if the call asks for another user's changes. Returns whether it did. */
   private skipOtherUser(): boolean {
     const { args, history } = this;
     if (args.user === "") return false;
-    const run = this.machine.stamps.runOf(history.at);
-    if (run?.author === args.user) return false;
-    history.skipTo((run?.firstRecord ?? 1) - 1);
+    const group = this.machine.stamps.groupOf(history.at);
+    if (group?.author === args.user) return false;
+    history.skipTo((group?.firstRecord ?? 1) - 1);
     return true;
   }
 

@@ -119,7 +119,7 @@ function entryOf({ store, stamps }: StateMachine, args: KvLogArgs, found: FoundR
     args.flags & KV_LOG_VALUES
       ? eventsWithValues(store, changes)
       : changes.map((change) => eventOf(change, null, KV_WATCH_NO_VALUES));
-  return { revision: found.revision, stamp: stampOf(stamps.runOf(found.revision)), events };
+  return { revision: found.revision, stamp: stampOf(stamps.groupOf(found.revision)), events };
 }
 
 /** Converts the changes of one revision. It leaves out the previous pairs that would not fit into a response. */

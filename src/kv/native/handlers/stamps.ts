@@ -14,7 +14,7 @@ import { UNKNOWN_STAMP } from "../../protocol/model/stamps.ts";
 import { HISTORY_COMPACTED, refusal } from "../../protocol/refusal.ts";
 import { isLeap, leapTimeMs, mayBeLeap } from "../../record-format/leap.ts";
 import type { Stamper } from "../node/stamper.ts";
-import { type Author, EXPIRY, type Run } from "../state/stamps/stamp-page.ts";
+import { type Author, EXPIRY, type StampGroup } from "../state/stamps/stamp-page.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import { type AnswerHeaderParts, answerHeader } from "./answer-header.ts";
 import { earliestTimeMs } from "./history-reach.ts";
@@ -37,9 +37,9 @@ export function stampAnswers(parts: StampAnswerParts): Pick<KvHandlers, "stamps"
   };
 }
 
-/** Converts a run to its form on the wire. A record without a run has an unknown stamp. */
-export function stampOf(run: Run | undefined): KvStamp {
-  return run === undefined ? UNKNOWN_STAMP : { timeMs: run.timeMs, author: wireAuthorOf(run.author) };
+/** Converts a group to its form on the wire. A record without a group has an unknown stamp. */
+export function stampOf(group: StampGroup | undefined): KvStamp {
+  return group === undefined ? UNKNOWN_STAMP : { timeMs: group.timeMs, author: wireAuthorOf(group.author) };
 }
 
 function wireAuthorOf(author: Author): KvAuthor {
@@ -57,7 +57,7 @@ function stampsOf(machine: StateMachine, keys: readonly KvKeyAt[]): KvStampsRes[
     const record = store.lastChangeAt(located, revision || store.revision);
     // In compacted history, all servers have only the value that is visible at the oldest revision.
     const isKept = record > oldestRevision || store.recordAt(located, oldestRevision) === record;
-    return stampOf(isKept ? stamps.runOf(record) : undefined);
+    return stampOf(isKept ? stamps.groupOf(record) : undefined);
   };
   return { status: KvStatus.KV_OK, stamps: keys.map(stampAt) };
 }
@@ -98,7 +98,7 @@ function revisionBeforeRestore(
   leap: number,
   timeMs: number,
 ): KvRevisionAtRes["result"] {
-  const lastMs = stamps.runOf(leap)?.timeMs ?? stamps.clock.start!.timeMs;
+  const lastMs = stamps.groupOf(leap)?.timeMs ?? stamps.clock.start!.timeMs;
   if (timeMs === lastMs && leap > store.oldestRevision)
     return { status: KvStatus.KV_OK, revision: store.changes.lastBeforeGap(leap - 1) };
   return refusal(

@@ -39,7 +39,7 @@ export class Sections {
       this.leaseHistory,
       this.lockHistory,
       this.stamps.clock,
-      this.stamps.runs,
+      this.stamps.table,
     ];
   }
 

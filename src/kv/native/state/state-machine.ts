@@ -61,7 +61,7 @@ export class StateMachine {
     this.timeMs = position.logTimeMs;
     sections.leaseHistory.attach(store);
     sections.lockHistory.attach(store);
-    sections.stamps.runs.attach();
+    sections.stamps.table.attach();
     store.follow((record, next) => this.leases.replaced(record, next));
     this.states.note(this);
   }
@@ -132,7 +132,7 @@ export class StateMachine {
     this.timeMs = position.logTimeMs;
     sections.leaseHistory.attach(this.store);
     sections.lockHistory.attach(this.store);
-    sections.stamps.runs.attach();
+    sections.stamps.table.attach();
     this.isInstalling = false;
     this.states.forget();
     this.states.note(this);

@@ -92,7 +92,7 @@ export class ModelWitness {
     const timeOf = this.model.stamps.timesAsOf(appliedIndex);
     same(
       "times of changes",
-      pairs.map(({ key }) => machine.stamps.runOf(store.recordAt(store.locate(key)))?.timeMs),
+      pairs.map(({ key }) => machine.stamps.groupOf(store.recordAt(store.locate(key)))?.timeMs),
       pairs.map(({ modRevision }) => timeOf(modRevision)),
     );
     const times = [...leases.all()].map(

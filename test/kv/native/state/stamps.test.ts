@@ -2,7 +2,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { KvWhen } from "../../../../src/kv/gen/kv.ts";
-import { STORE_RUNS_MAX } from "../../../../src/kv/gen/store.ts";
+import { STORE_STAMP_GROUPS_MAX } from "../../../../src/kv/gen/store.ts";
 import { UNKNOWN_AUTHOR } from "../../../../src/kv/native/state/stamps/stamp-page.ts";
 import { LogOfWrites } from "../../../support/log-of-writes.ts";
 import { seededRandom } from "../../../support/seeded-random.ts";
@@ -30,7 +30,7 @@ class Bench extends LogOfWrites {
   /** The times of all revisions, relative to `START_MS`. */
   get times(): number[] {
     const { revision, stamps } = this.machine;
-    return Array.from({ length: revision }, (_, at) => stamps.runOf(at + 1)!.timeMs - START_MS);
+    return Array.from({ length: revision }, (_, at) => stamps.groupOf(at + 1)!.timeMs - START_MS);
   }
 
   revisionAt(timeMs: number): number | undefined {
@@ -67,8 +67,8 @@ test("changes from before the first stamp have none, and their last revision is 
   bench.apply("changeSettings", { ...put, changes: [] }, "");
   bench.pass(10);
   bench.put("new", "");
-  assert.is(bench.machine.stamps.runOf(1), undefined);
-  assert.is(bench.machine.stamps.runOf(2)!.author, UNKNOWN_AUTHOR);
+  assert.is(bench.machine.stamps.groupOf(1), undefined);
+  assert.is(bench.machine.stamps.groupOf(2)!.author, UNKNOWN_AUTHOR);
   assert.equal(
     [-1, 0, 9, 10].map((timeMs) => bench.revisionAt(timeMs)),
     [undefined, 1, 1, 2],
@@ -154,7 +154,7 @@ test("nightly outages do not add up to a jump that a wrong clock could take back
 test("under any clock, times never decrease and every time finds its revision", async () => {
   const random = seededRandom(44);
   const bench = new Bench();
-  for (let count = 1; count <= 3 * STORE_RUNS_MAX; count++) {
+  for (let count = 1; count <= 3 * STORE_STAMP_GROUPS_MAX; count++) {
     bench.pass(Math.floor(random() ** 8 * DAY_MS));
     if (random() < 0.05) bench.clockMs += Math.floor((random() - 0.5) * 20 * DAY_MS);
     bench.put("k", `user ${count % 3}`);
@@ -186,7 +186,7 @@ test("the state hash differs if a time or an author differs, and is the same aft
 
 test("a change takes fewer than 16 bytes, even alone in its hour and with a hundred users in turn", async () => {
   const bench = new Bench();
-  const count = 3 * STORE_RUNS_MAX;
+  const count = 3 * STORE_STAMP_GROUPS_MAX;
   for (let at = 0; at < count; at++) {
     bench.pass(60 * MINUTE_MS);
     bench.put("k", `person-${at % 100}@example.com`);
@@ -199,13 +199,13 @@ test("pages stay within the size of an item if every change has another user wit
   const nameOf = (at: number): string => `${at}`.padEnd(4, " ") + "\u00e9".repeat(126);
   for (let at = 1; at <= 600; at++) bench.put("k", nameOf(at));
   await bench.restart();
-  for (let at = 1; at <= 600; at++) assert.is(bench.machine.stamps.runOf(at)!.author, nameOf(at));
+  for (let at = 1; at <= 600; at++) assert.is(bench.machine.stamps.groupOf(at)!.author, nameOf(at));
 });
 
 test("after a compaction, the stamps of removed records go away, and current keys keep theirs", async () => {
   const bench = new Bench();
   const kept = new Map<number, number>();
-  for (let at = 0; at < 8 * STORE_RUNS_MAX; at++) {
+  for (let at = 0; at < 8 * STORE_STAMP_GROUPS_MAX; at++) {
     bench.pass(1_000);
     const isKept = at % 300 === 7;
     const revision = bench.put(isKept ? `kept ${at}` : "hot", `user ${at % 7}`);
@@ -221,7 +221,7 @@ test("after a compaction, the stamps of removed records go away, and current key
   assert.ok((await bench.storedBytes()) < bytesBefore / 5);
   assert.is(bench.machine.stamps.hash, hash);
   for (const [revision, at] of kept) {
-    const { timeMs, author } = bench.machine.stamps.runOf(revision)!;
+    const { timeMs, author } = bench.machine.stamps.groupOf(revision)!;
     assert.equal([timeMs, author], [START_MS + 1_000 * (at + 1), `user ${at % 7}`]);
   }
   assert.is(bench.revisionAt(1_000 * oldest), oldest);

@@ -1,5 +1,5 @@
 import { decodeXdr, encodeXdr } from "../../../../xdr/index.ts";
-import { STORE_RUNS_MAX, storeStampPageCodec } from "../../../gen/store.ts";
+import { STORE_STAMP_GROUPS_MAX, storeStampPageCodec } from "../../../gen/store.ts";
 
 export const UNKNOWN_AUTHOR = 0;
 export const EXPIRY = 1;
@@ -9,62 +9,65 @@ const FIRST_USER = 2;
 /** The author of a change. A string is the name of a user. */
 export type Author = string | typeof UNKNOWN_AUTHOR | typeof EXPIRY;
 
-/** Consecutive records with the same time and author. The run lasts until the next run begins. */
-export interface Run {
+/** Consecutive records with the same time and author. The group lasts until the next group begins. */
+export interface StampGroup {
   readonly firstRecord: number;
   readonly timeMs: number;
   readonly author: Author;
 }
 
-/** The limit for a page's user names, which leaves room for the runs in a checkpoint item of 64 KiB. */
+/** The limit for a page's user names, which leaves room for the groups in a checkpoint item of 64 KiB. */
 const USER_BYTES_MAX = 32 << 10;
 /** The most that XDR adds to a string: its length, and padding. */
 const STRING_OVERHEAD_BYTES = 7;
 
-/** Collects the runs of one page (`store_stamp_page` in `idl/store.x`). */
+/** Collects the groups of one page (`store_stamp_page` in `idl/store.x`). */
 export class PageBuilder {
-  readonly runs: Run[] = [];
+  readonly groups: StampGroup[] = [];
   private readonly userNumbers = new Map<string, number>();
   private userBytes = 0;
 
-  /** Appends a run. Returns false, and changes nothing, if the page is full. */
-  add(run: Run): boolean {
-    const { author } = run;
-    if (this.runs.length === STORE_RUNS_MAX) return false;
+  /** Appends a group. Returns false, and changes nothing, if the page is full. */
+  add(group: StampGroup): boolean {
+    const { author } = group;
+    if (this.groups.length === STORE_STAMP_GROUPS_MAX) return false;
     if (typeof author === "string" && !this.userNumbers.has(author)) {
       const userBytes = this.userBytes + Buffer.byteLength(author) + STRING_OVERHEAD_BYTES;
       if (userBytes > USER_BYTES_MAX) return false;
       this.userBytes = userBytes;
       this.userNumbers.set(author, FIRST_USER + this.userNumbers.size);
     }
-    this.runs.push(run);
+    this.groups.push(group);
     return true;
   }
 
   encode(): Uint8Array {
     const bytes: number[] = [];
-    let previous: Omit<Run, "author"> = { firstRecord: 0, timeMs: 0 };
-    for (const run of this.runs) {
-      const stepMs = run.timeMs - previous.timeMs;
-      writeNumber(bytes, run.firstRecord - previous.firstRecord);
+    let previous: Omit<StampGroup, "author"> = { firstRecord: 0, timeMs: 0 };
+    for (const group of this.groups) {
+      const stepMs = group.timeMs - previous.timeMs;
+      writeNumber(bytes, group.firstRecord - previous.firstRecord);
       writeNumber(bytes, stepMs < 0 ? -1 - 2 * stepMs : 2 * stepMs);
-      writeNumber(bytes, typeof run.author === "string" ? this.userNumbers.get(run.author)! : run.author);
-      previous = run;
+      writeNumber(
+        bytes,
+        typeof group.author === "string" ? this.userNumbers.get(group.author)! : group.author,
+      );
+      previous = group;
     }
-    const page = { users: [...this.userNumbers.keys()], runs: Uint8Array.from(bytes) };
+    const page = { users: [...this.userNumbers.keys()], groups: Uint8Array.from(bytes) };
     // Copy the result, so that a page that stays in memory does not keep a larger buffer alive.
     return new Uint8Array(encodeXdr(storeStampPageCodec, page));
   }
 }
 
-/** Returns a page with these runs, or undefined if they do not fit. */
-export function pageOf(runs: readonly Run[]): PageBuilder | undefined {
+/** Returns a page with these groups, or undefined if they do not fit. */
+export function pageOf(groups: readonly StampGroup[]): PageBuilder | undefined {
   const page = new PageBuilder();
-  return runs.every((run) => page.add(run)) ? page : undefined;
+  return groups.every((group) => page.add(group)) ? page : undefined;
 }
 
-export function decodeRuns(encoded: Uint8Array): Run[] {
-  const { users, runs: bytes } = decodeXdr(storeStampPageCodec, encoded);
+export function decodeGroups(encoded: Uint8Array): StampGroup[] {
+  const { users, groups: bytes } = decodeXdr(storeStampPageCodec, encoded);
   let at = 0;
   const readNumber = (): number => {
     let number = 0;
@@ -74,7 +77,7 @@ export function decodeRuns(encoded: Uint8Array): Run[] {
       if ((byte & 0x80) === 0) return number;
     }
   };
-  const runs: Run[] = [];
+  const groups: StampGroup[] = [];
   let firstRecord = 0;
   let timeMs = 0;
   while (at < bytes.length) {
@@ -83,9 +86,9 @@ export function decodeRuns(encoded: Uint8Array): Run[] {
     timeMs += step % 2 === 0 ? step / 2 : -(step + 1) / 2;
     const number = readNumber();
     const author = number < FIRST_USER ? (number as Author) : users[number - FIRST_USER]!;
-    runs.push({ firstRecord, timeMs, author });
+    groups.push({ firstRecord, timeMs, author });
   }
-  return runs;
+  return groups;
 }
 
 /** Appends a number in unsigned LEB128. It uses division, because bit operators would cut the number to 32 bits. */

@@ -1,35 +1,35 @@
 /**
  * This folder records the time and author of each change, which together are its stamp (ADR 44). Start reading at
- * `Stamps` below. `stamp-clock.ts` decides the times, `run-table.ts` stores the stamps, and `run-pruner.ts` removes them
- * after a compaction.
+ * `Stamps` below. `stamp-clock.ts` decides the times, `stamp-table.ts` stores the stamps, and `stamp-pruner.ts` removes
+ * them after a compaction.
  */
 import type { MvccStore } from "../../store/mvcc-store.ts";
-import { RunPruner } from "./run-pruner.ts";
-import { RunTable } from "./run-table.ts";
 import { StampClock } from "./stamp-clock.ts";
-import type { Author, Run } from "./stamp-page.ts";
+import type { Author, StampGroup } from "./stamp-page.ts";
+import { StampPruner } from "./stamp-pruner.ts";
+import { StampTable } from "./stamp-table.ts";
 
 /** The stamps of all records that can be read. This is replicated state. */
 export class Stamps {
   readonly clock: StampClock = new StampClock();
-  readonly runs: RunTable = new RunTable();
-  private readonly pruner = new RunPruner(this.runs);
+  readonly table: StampTable = new StampTable();
+  private readonly pruner = new StampPruner(this.table);
 
   /** A hash for comparison with other servers. It is 0 until the first stamp. */
   get hash(): number {
-    return (this.clock.hash ^ this.runs.hash) >>> 0;
+    return (this.clock.hash ^ this.table.hash) >>> 0;
   }
 
   /** Stamps the records from `firstRecord` on, which the current write has just created. */
   record(firstRecord: number, author: Author): void {
     if (this.clock.start !== undefined)
-      this.runs.append({ firstRecord, timeMs: this.clock.latestMs, author });
+      this.table.append({ firstRecord, timeMs: this.clock.latestMs, author });
   }
 
-  /** Returns the run that contains a record, or undefined if it has no stamp. The record must be readable. */
-  runOf(record: number): Run | undefined {
-    const run = this.runs.boundary(({ firstRecord }) => firstRecord <= record).before;
-    return run && { ...run, timeMs: this.timeOf(run) };
+  /** Returns the group that contains a record, or undefined if it has no stamp. The record must be readable. */
+  groupOf(record: number): StampGroup | undefined {
+    const group = this.table.boundary(({ firstRecord }) => firstRecord <= record).before;
+    return group && { ...group, timeMs: this.timeOf(group) };
   }
 
   /**
@@ -40,7 +40,7 @@ export class Stamps {
   revisionAt(timeMs: number, latest: number): number | undefined {
     const { start } = this.clock;
     if (start === undefined || timeMs < start.timeMs) return undefined;
-    const { after } = this.runs.boundary((run) => this.timeOf(run) <= timeMs);
+    const { after } = this.table.boundary((group) => this.timeOf(group) <= timeMs);
     return after === undefined ? latest : after.firstRecord - 1;
   }
 
@@ -49,7 +49,7 @@ export class Stamps {
     this.pruner.step(reclaimer.cleanedRevision, changes);
   }
 
-  private timeOf({ firstRecord, timeMs }: Run): number {
+  private timeOf({ firstRecord, timeMs }: StampGroup): number {
     return this.clock.corrected(firstRecord, timeMs);
   }
 }

@@ -2,89 +2,89 @@ import { crc32 } from "node:zlib";
 import { LruCache } from "../../../../base/lru-cache.ts";
 import { mixed } from "../../../record-format/store-hash.ts";
 import { type Item, lastingItem, type Section } from "../section.ts";
-import { decodeRuns, PageBuilder, pageOf, type Run } from "./stamp-page.ts";
+import { decodeGroups, PageBuilder, pageOf, type StampGroup } from "./stamp-page.ts";
 
 const PAGE_ID = "stamps from ";
 const HASH_ID = "stamps hash";
 const DECODED_PAGES = 8;
 
-/** A page that no longer grows. It stays encoded, at a few bytes per run. */
+/** A page that no longer grows. It stays encoded, at a few bytes per group. */
 interface ClosedPage {
-  readonly first: Run;
-  readonly runCount: number;
+  readonly first: StampGroup;
+  readonly groupCount: number;
   readonly encoded: Uint8Array;
 }
 
-/** The runs of records with the same stamp, in the order of their records. Lookups are binary searches in memory. */
-export class RunTable implements Section {
+/** The groups of records with the same stamp, in the order of their records. Lookups are binary searches in memory. */
+export class StampTable implements Section {
   private closed: ClosedPage[] = [];
-  /** The page to which new runs are added. It is empty only if there are no runs at all. */
+  /** The page to which new groups are added. It is empty only if there are no groups at all. */
   private open = new PageBuilder();
   /** The pages of a checkpoint, which arrive in any order, until `attach` sorts them. */
   private restored: ClosedPage[] = [];
-  private readonly decoded = new LruCache<ClosedPage, readonly Run[]>(DECODED_PAGES);
+  private readonly decoded = new LruCache<ClosedPage, readonly StampGroup[]>(DECODED_PAGES);
   /** The first records of the pages that have changed or are gone. */
   private readonly changed = new Set<number>();
   private rollingHash = 0;
 
-  /** A hash of all runs that were ever added. Removing runs does not change it. */
+  /** A hash of all groups that were ever added. Removing groups does not change it. */
   get hash(): number {
     return this.rollingHash;
   }
 
-  /** Adds a run, unless it only continues the last one. */
-  append(run: Run): void {
-    const { firstRecord, timeMs, author } = run;
-    const last = this.open.runs.at(-1);
+  /** Adds a group, unless it only continues the last one. */
+  append(group: StampGroup): void {
+    const { firstRecord, timeMs, author } = group;
+    const last = this.open.groups.at(-1);
     if (last?.timeMs === timeMs && last.author === author) return;
-    if (!this.open.add(run)) {
+    if (!this.open.add(group)) {
       this.closed.push(closedPageOf(this.open));
-      this.open = pageOf([run])!;
+      this.open = pageOf([group])!;
     }
-    this.changed.add(this.open.runs[0]!.firstRecord);
+    this.changed.add(this.open.groups[0]!.firstRecord);
     const authorHash = typeof author === "string" ? crc32(author) : author;
     this.rollingHash = mixed(mixed(mixed(this.rollingHash, firstRecord), timeMs), authorHash) >>> 0;
   }
 
   /**
-   * Finds the two runs between which a condition stops being true. Either is undefined at an end of the table.
-   * @param holds  must be true for all runs up to some point, and false for the rest
+   * Finds the two groups between which a condition stops being true. Either is undefined at an end of the table.
+   * @param holds  must be true for all groups up to some point, and false for the rest
    */
-  boundary(holds: (run: Run) => boolean): {
-    readonly before: Run | undefined;
-    readonly after: Run | undefined;
+  boundary(holds: (group: StampGroup) => boolean): {
+    readonly before: StampGroup | undefined;
+    readonly after: StampGroup | undefined;
   } {
-    const [firstOpen] = this.open.runs;
+    const [firstOpen] = this.open.groups;
     const isOpen = firstOpen !== undefined && holds(firstOpen);
     const pages = isOpen ? this.closed.length + 1 : countWhile(this.closed, ({ first }) => holds(first));
-    const runs = pages === 0 ? [] : this.runsOf(pages - 1);
-    const count = countWhile(runs, holds);
-    return { before: runs[count - 1], after: runs[count] ?? this.firstOf(pages) };
+    const groups = pages === 0 ? [] : this.groupsOf(pages - 1);
+    const count = countWhile(groups, holds);
+    return { before: groups[count - 1], after: groups[count] ?? this.firstOf(pages) };
   }
 
-  /** Returns the runs of a page. The open page follows the closed ones. */
-  runsOf(pageNumber: number): readonly Run[] {
+  /** Returns the groups of a page. The open page follows the closed ones. */
+  groupsOf(pageNumber: number): readonly StampGroup[] {
     const page = this.closed[pageNumber];
-    if (page === undefined) return this.open.runs;
-    const runs = this.decoded.get(page) ?? decodeRuns(page.encoded);
-    this.decoded.set(page, runs);
-    return runs;
+    if (page === undefined) return this.open.groups;
+    const groups = this.decoded.get(page) ?? decodeGroups(page.encoded);
+    this.decoded.set(page, groups);
+    return groups;
   }
 
-  /** Returns the first run of a page, or undefined if there is no such page. */
-  firstOf(pageNumber: number): Run | undefined {
-    return pageNumber === this.closed.length ? this.open.runs[0] : this.closed[pageNumber]?.first;
+  /** Returns the first group of a page, or undefined if there is no such page. */
+  firstOf(pageNumber: number): StampGroup | undefined {
+    return pageNumber === this.closed.length ? this.open.groups[0] : this.closed[pageNumber]?.first;
   }
 
   /**
-   * Reduces a closed page to some of its runs, and merges it into the previous page if they fit there.
+   * Reduces a closed page to some of its groups, and merges it into the previous page if they fit there.
    * @returns the new number of the page that followed it
    */
-  keepOnly(pageNumber: number, kept: readonly Run[]): number {
+  keepOnly(pageNumber: number, kept: readonly StampGroup[]): number {
     if (kept.length === 0) return this.replace(pageNumber, 1, []);
-    const merged = pageNumber === 0 ? undefined : pageOf([...this.runsOf(pageNumber - 1), ...kept]);
+    const merged = pageNumber === 0 ? undefined : pageOf([...this.groupsOf(pageNumber - 1), ...kept]);
     if (merged !== undefined) return this.replace(pageNumber - 1, 2, [closedPageOf(merged)]);
-    if (kept.length === this.closed[pageNumber]!.runCount) return pageNumber + 1;
+    if (kept.length === this.closed[pageNumber]!.groupCount) return pageNumber + 1;
     return this.replace(pageNumber, 1, [closedPageOf(pageOf(kept)!)]);
   }
 
@@ -94,7 +94,7 @@ export class RunTable implements Section {
     const last = pages.pop();
     if (last === undefined) return;
     this.closed = pages;
-    this.open = pageOf(decodeRuns(last.encoded))!;
+    this.open = pageOf(decodeGroups(last.encoded))!;
     this.restored = [];
   }
 
@@ -120,8 +120,8 @@ export class RunTable implements Section {
     if (id === HASH_ID) {
       this.rollingHash = number;
     } else {
-      const runs = decodeRuns(content);
-      this.restored.push({ first: runs[0]!, runCount: runs.length, encoded: content });
+      const groups = decodeGroups(content);
+      this.restored.push({ first: groups[0]!, groupCount: groups.length, encoded: content });
     }
   }
 
@@ -133,7 +133,7 @@ export class RunTable implements Section {
 }
 
 function closedPageOf(page: PageBuilder): ClosedPage {
-  return { first: page.runs[0]!, runCount: page.runs.length, encoded: page.encode() };
+  return { first: page.groups[0]!, groupCount: page.groups.length, encoded: page.encode() };
 }
 
 /** Counts the leading items for which a condition holds, by binary search. It must hold for no later item. */
