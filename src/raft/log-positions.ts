@@ -3,7 +3,7 @@ import { invariant } from "./invariant.ts";
 import type { LogIndex, Term } from "./types.ts";
 
 /** Consecutive entries of one term. */
-interface TermRun {
+interface TermStart {
   readonly term: Term;
   readonly firstIndex: LogIndex;
 }
@@ -14,10 +14,10 @@ const DISCARD_SLACK = 4096;
 /**
  * What the core knows of the log: of each entry its term and its size, never its data.
  *
- * Terms never decrease along a log, so they are kept as runs; a log of millions of entries has a handful.
+ * Terms never decrease along a log, so only their starts are kept; a log of millions of entries has a handful.
  */
 export class LogPositions {
-  private readonly runs: TermRun[] = [];
+  private readonly starts: TermStart[] = [];
   /** sizes[i] is the data size of entry sizesBase + i. */
   private sizes: number[] = [];
   private sizesBase: LogIndex;
@@ -30,7 +30,7 @@ export class LogPositions {
   constructor(prevIndex: LogIndex = 0, prevTerm: Term = 0) {
     this.first = prevIndex + 1;
     this.sizesBase = this.first;
-    this.runs.push({ term: prevTerm, firstIndex: prevIndex });
+    this.starts.push({ term: prevTerm, firstIndex: prevIndex });
   }
 
   get firstIndex(): LogIndex {
@@ -42,13 +42,13 @@ export class LogPositions {
   }
 
   get lastTerm(): Term {
-    return this.runs[this.runs.length - 1]!.term;
+    return this.starts[this.starts.length - 1]!.term;
   }
 
   /** Term of the entry at `index`, from `firstIndex − 1` to `lastIndex`; undefined outside. */
   termAt(index: LogIndex): Term | undefined {
     if (index > this.lastIndex || index < this.first - 1) return undefined;
-    return this.runs[this.runOf(index)]!.term;
+    return this.starts[this.startOf(index)]!.term;
   }
 
   /** Whether the entry at `index` has this term. */
@@ -69,18 +69,18 @@ export class LogPositions {
    */
   lastIndexOfTermAtMost(index: LogIndex, term: Term): LogIndex {
     const start = Math.min(index, this.lastIndex);
-    let run = this.runOf(start);
-    if (this.runs[run]!.term <= term) return start;
-    while (run > 0 && this.runs[run]!.term > term) run -= 1;
-    return this.runs[run]!.term <= term ? this.runs[run + 1]!.firstIndex - 1 : this.first - 1;
+    let at = this.startOf(start);
+    if (this.starts[at]!.term <= term) return start;
+    while (at > 0 && this.starts[at]!.term > term) at -= 1;
+    return this.starts[at]!.term <= term ? this.starts[at + 1]!.firstIndex - 1 : this.first - 1;
   }
 
   /** Adds one entry at the end. */
   append(term: Term, sizeBytes: number): void {
-    const last = this.runs[this.runs.length - 1]!;
+    const last = this.starts[this.starts.length - 1]!;
     if (term !== last.term) {
       invariant(term > last.term, `an entry of term ${term} follows one of term ${last.term}`);
-      this.runs.push({ term, firstIndex: this.lastIndex + 1 });
+      this.starts.push({ term, firstIndex: this.lastIndex + 1 });
     }
     this.sizes.push(sizeBytes);
   }
@@ -94,7 +94,8 @@ export class LogPositions {
   truncateFrom(index: LogIndex): void {
     invariant(index >= this.first, `cannot cut the log at ${index}, before its first entry ${this.first}`);
     this.sizes.length = index - this.sizesBase;
-    while (this.runs.length > 1 && this.runs[this.runs.length - 1]!.firstIndex >= index) this.runs.pop();
+    while (this.starts.length > 1 && this.starts[this.starts.length - 1]!.firstIndex >= index)
+      this.starts.pop();
   }
 
   /** Forgets all entries: the log is empty, and begins after this position. */
@@ -102,7 +103,7 @@ export class LogPositions {
     this.first = prevIndex + 1;
     this.sizes = [];
     this.sizesBase = this.first;
-    this.runs.splice(0, this.runs.length, { term: prevTerm, firstIndex: prevIndex });
+    this.starts.splice(0, this.starts.length, { term: prevTerm, firstIndex: prevIndex });
   }
 
   /** Forgets the entries up to `index`; the term at `index` stays known. */
@@ -112,8 +113,8 @@ export class LogPositions {
       index <= this.lastIndex,
       `cannot discard up to ${index}, past the last entry ${this.lastIndex}`,
     );
-    const run = this.runOf(index);
-    this.runs.splice(0, run + 1, { term: this.runs[run]!.term, firstIndex: index });
+    const at = this.startOf(index);
+    this.starts.splice(0, at + 1, { term: this.starts[at]!.term, firstIndex: index });
     this.first = index + 1;
     const unused = this.first - this.sizesBase;
     if (unused > DISCARD_SLACK && unused * 2 > this.sizes.length) {
@@ -146,10 +147,10 @@ export class LogPositions {
     return this.sizes[index - this.sizesBase]!;
   }
 
-  /** The run that holds `index`, searched from the end, where nearly all look-ups fall. */
-  private runOf(index: LogIndex): number {
-    let run = this.runs.length - 1;
-    while (run > 0 && this.runs[run]!.firstIndex > index) run -= 1;
-    return run;
+  /** The position in `starts` of the term at `index`, searched from the end, where nearly all look-ups fall. */
+  private startOf(index: LogIndex): number {
+    let at = this.starts.length - 1;
+    while (at > 0 && this.starts[at]!.firstIndex > index) at -= 1;
+    return at;
   }
 }

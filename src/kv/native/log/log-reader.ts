@@ -6,7 +6,7 @@ import type { EntryTable } from "./entry-table.ts";
 import { LogDamagedError } from "./errors.ts";
 import { asBuffer, decodeChecked, frameAt } from "./format.ts";
 import type { Segment, SegmentList } from "./segment-list.ts";
-import type { TermRuns } from "./term-runs.ts";
+import type { TermTable } from "./term-table.ts";
 
 /** Entries `from` to `to`, which one frame holds. */
 interface FramePart {
@@ -21,10 +21,10 @@ export class LogReader {
   private readonly disk: Disk;
   private readonly segments: SegmentList;
   private readonly table: EntryTable;
-  private readonly terms: TermRuns;
+  private readonly terms: TermTable;
   private readonly seed: number;
 
-  constructor(disk: Disk, segments: SegmentList, table: EntryTable, terms: TermRuns, seed: number) {
+  constructor(disk: Disk, segments: SegmentList, table: EntryTable, terms: TermTable, seed: number) {
     this.disk = disk;
     this.segments = segments;
     this.table = table;

@@ -26,7 +26,7 @@ import { createFirstSegment, type RecoveredState, recover } from "./recovery.ts"
 import { closeSegment, SegmentList } from "./segment-list.ts";
 import { SegmentWriter } from "./segment-writer.ts";
 import { SPARE_NAME, SpareSegment } from "./spare-segment.ts";
-import type { TermRuns } from "./term-runs.ts";
+import type { TermTable } from "./term-table.ts";
 
 /** On a full disk, `hasRoomFor` reserves 1/64 of a segment for votes and other small frames. */
 const RESERVE_PART = 64;
@@ -44,7 +44,7 @@ export class Log {
   private readonly disk: Disk;
   private readonly segmentBytes: number;
   private readonly entryLimitBytes: number;
-  private readonly terms: TermRuns;
+  private readonly terms: TermTable;
   private readonly table: EntryTable;
   private readonly tail: EntryTail;
   private readonly segments: SegmentList;

@@ -43,13 +43,13 @@ import {
 } from "./format.ts";
 import { markFollowed, newSegment, type Segment } from "./segment-list.ts";
 import { SPARE_NAME, writeZeros } from "./spare-segment.ts";
-import { TermRuns } from "./term-runs.ts";
+import { TermTable } from "./term-table.ts";
 
 /** The state that the frames of all segments amount to. */
 export interface RecoveredState {
   readonly logId: number;
   readonly segments: Segment[];
-  readonly terms: TermRuns;
+  readonly terms: TermTable;
   readonly table: EntryTable;
   readonly tail: EntryTail;
   readonly hardState: HardState;
@@ -81,7 +81,7 @@ export async function createFirstSegment(
   return {
     logId,
     segments: [await createSegment(disk, { logId, ...position, hardState, ...attributes })],
-    terms: new TermRuns(0, 0),
+    terms: new TermTable(0, 0),
     table: new EntryTable(1),
     tail: new EntryTail(1, tailLimitBytes),
     hardState,
@@ -143,7 +143,7 @@ class Recovery {
   private readonly segments: Segment[] = [];
   private header: SegmentHeader | undefined;
   private seed = 0;
-  private terms = new TermRuns(0, 0);
+  private terms = new TermTable(0, 0);
   private table = new EntryTable(1);
   private tail: EntryTail;
   private hardState: HardState = { currentTerm: 0, votedFor: 0, commitIndex: 0 };
@@ -357,7 +357,7 @@ class Recovery {
 
   /** Resets the recovered log to an empty one that begins after `prevIndex`. */
   private restartAt(prevIndex: LogIndex, prevTerm: Term): void {
-    this.terms = new TermRuns(prevIndex, prevTerm);
+    this.terms = new TermTable(prevIndex, prevTerm);
     this.table = new EntryTable(prevIndex + 1);
     this.tail = new EntryTail(prevIndex + 1, this.tailLimitBytes);
     this.configurations = [];

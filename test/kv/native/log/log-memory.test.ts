@@ -6,7 +6,7 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { EntryTable } from "../../../../src/kv/native/log/entry-table.ts";
 import { EntryTail } from "../../../../src/kv/native/log/entry-tail.ts";
-import { TermRuns } from "../../../../src/kv/native/log/term-runs.ts";
+import { TermTable } from "../../../../src/kv/native/log/term-table.ts";
 import { EntryRun } from "../../../../src/raft/index.ts";
 import type { Entry } from "../../../../src/raft/types.ts";
 import { entriesIn } from "../../../support/entries.ts";
@@ -54,7 +54,7 @@ function run(
 
 test("the terms of all entries, and the one before the first, are those of a plain array", () => {
   for (let seed = 1; seed <= 5; seed++) {
-    const terms = new TermRuns(0, 0);
+    const terms = new TermTable(0, 0);
     let termBefore = 0;
     let entriesBefore: readonly Entry[] = [];
     const adapter = {

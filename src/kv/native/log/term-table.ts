@@ -1,10 +1,10 @@
 import type { LogIndex, Term } from "../../../raft/types.ts";
 
 /**
- * The term of each entry. Terms never decrease along a log, so they are kept as runs, of which a log of
- * millions of entries has a handful.
+ * The term of each entry. Terms never decrease along a log, so only their starts are kept. A log of millions of
+ * entries has a handful.
  */
-export class TermRuns {
+export class TermTable {
   private starts: LogIndex[];
   private terms: Term[];
 
