@@ -138,7 +138,7 @@ struct raft_append_args {
     unsigned hyper prev_index;
     unsigned hyper prev_term;
     unsigned hyper commit_index;
-    unsigned hyper discard_index;       /* every member has it on disk: the log may be cut up to here */
+    unsigned hyper discard_index;       /* every member has it on disk: the log may be discarded up to here */
     unsigned hyper round;               /* numbers the leader's heartbeats, for ReadIndex */
     bool needs_snapshot;                /* the sender has discarded what the receiver needs next */
     raft_entry entries<RAFT_ENTRIES_MAX>;

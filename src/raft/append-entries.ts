@@ -5,7 +5,7 @@ import type { ServerState } from "./server-state.ts";
 import type { LogIndex, Term } from "./types.ts";
 
 /**
- * A follower's side of AppendEntries (§5.3): compare, cut what differs, append, follow the leader's commit
+ * A follower's side of AppendEntries (§5.3): compare, truncate what differs, append, follow the leader's commit
  * index.
  */
 export class FollowerLog {

@@ -22,7 +22,7 @@ export type ReadConfiguration = (data: Uint8Array) => Configuration;
 
 /**
  * The configurations that the log holds. The latest one is in force as soon as it is in the log, committed or
- * not, and goes out of force when its entry is cut off (dissertation §4.1).
+ * not, and goes out of force when its entry is truncated (dissertation §4.1).
  *
  * The base configuration always exists and is committed. If this server learned it from others, it may be
  * newer than the log; older configurations in the log are then ignored.

@@ -90,7 +90,7 @@ export class LogPositions {
       this.append(entries.termAt(index), entries.sizeAt(index));
   }
 
-  /** Cuts off `index` and all after it. */
+  /** Truncates the log: removes `index` and all after it. */
   truncateFrom(index: LogIndex): void {
     invariant(index >= this.first, `cannot cut the log at ${index}, before its first entry ${this.first}`);
     this.sizes.length = index - this.sizesBase;

@@ -85,7 +85,7 @@ function compare(log: LogPositions, model: Model): void {
   }
 }
 
-test("terms and bounds are those of an array of entries, whatever is appended, cut off and discarded", () => {
+test("terms and bounds are those of an array of entries, whatever is appended, truncated and discarded", () => {
   fc.assert(
     fc.property(steps, (run) => {
       const log = new LogPositions();

@@ -452,7 +452,7 @@ export interface RaftAppendArgs {
   readonly prevIndex: number;
   readonly prevTerm: number;
   readonly commitIndex: number;
-  /** every member has it on disk: the log may be cut up to here */
+  /** every member has it on disk: the log may be discarded up to here */
   readonly discardIndex: number;
   /** numbers the leader's heartbeats, for ReadIndex */
   readonly round: number;

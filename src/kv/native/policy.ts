@@ -185,7 +185,7 @@ export const DEFAULT_TAIL_LIMIT_BYTES: number = 16 << 20;
 /** The limit on delayed entries: twice what a leader has in flight. Only its retries to a hung disk exceed this. */
 export const HELD_BYTES_MAX: number = 16 << 20;
 /** The log is trimmed only when at least this many entries can be dropped, or disk space is short. */
-export const CUT_STEP_ENTRIES = 4_096;
+export const DISCARD_STEP_ENTRIES = 4_096;
 /**
  * While a server fetches a snapshot, the log may grow to this many times `logRetainBytes`. Otherwise that server might
  * need another snapshot at once.

@@ -109,7 +109,7 @@ export class ConfigurationWitness {
     const first = entries[0];
     while (first !== undefined && log.length > 0 && log.at(-1)!.index >= first.index) {
       log.pop();
-      this.sightings.saw("a change of the members is cut off by another leader");
+      this.sightings.saw("a change of the members is truncated by another leader");
     }
     return entries
       .filter(({ kind }) => kind === EntryKind.CONFIGURATION)

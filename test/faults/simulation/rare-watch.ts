@@ -105,7 +105,7 @@ export class RareWatch {
     const discardThrough = log.discardThrough.bind(log);
     log.discardThrough = async (index) => {
       await discardThrough(index);
-      if (log.firstIndex > this.firstIndex) sightings.saw("the log is cut behind a checkpoint");
+      if (log.firstIndex > this.firstIndex) sightings.saw("the log is discarded up to a checkpoint");
       this.firstIndex = log.firstIndex;
     };
   }

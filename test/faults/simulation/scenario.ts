@@ -173,7 +173,7 @@ function drawCluster(dice: Dice, servers: number, seed: number): SimulatedCluste
       suspectsEarly: electionTimeoutMs > 150 && !new Dice(seed, "detector").oneIn(3),
       requestTimeoutMs: dice.pick([500, 2_000]),
     },
-    // Often the log is cut so soon that whoever was away needs a snapshot.
+    // Often the log is discarded so soon that whoever was away needs a snapshot.
     log: { segmentBytes, tailLimitBytes: segmentBytes >> dice.between(0, 2) },
     ...(dice.oneIn(3) ? {} : { logRetainBytes: segmentBytes * dice.between(1, 3) }),
     // Often a range does not fit into one answer.

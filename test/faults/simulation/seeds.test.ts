@@ -45,7 +45,7 @@ const CAUSES: { readonly [Name in RareName]?: readonly FaultName[] } = {
   "a write is refused, since the disk is full": ["fullDisk", "kill"],
   "a server that was a learner leads": CHANGES,
   "a server is removed before it has joined": CHANGES,
-  "a change of the members is cut off by another leader": CHANGES,
+  "a change of the members is truncated by another leader": CHANGES,
 };
 const SEEDS_AT_A_TIME = 2;
 const MORE_SEEDS = 1000;

@@ -14,7 +14,7 @@ export const RARE = [
   "entries give way to those of a later leader",
   "an entry of an old term is committed with a new one",
   "a follower gets entries from the leader's disk",
-  "the log is cut behind a checkpoint",
+  "the log is discarded up to a checkpoint",
   "an unfinished record is cut off at the start",
   "a restart finds entries behind the last checkpoint",
   "a start finds an image of the keys",
@@ -27,7 +27,7 @@ export const RARE = [
   "a server crashes while it takes in a snapshot",
   // Members
   "a server is added while another one is down",
-  "a change of the members is cut off by another leader",
+  "a change of the members is truncated by another leader",
   "a change of the members is uncertain",
   "a change of the members is refused, since it would cost the majority",
   "a server that was a learner leads",

@@ -24,7 +24,7 @@ export const CONFIGURATION_BUGS: readonly PlantedBug[] = [
     replace: "return gone.length + added.length <= 9;",
   },
   {
-    name: "dissertation §4.1: a change that is cut off stays in force",
+    name: "dissertation §4.1: a change that is truncated stays in force",
     caughtBy: "random",
     fromSeed: 58,
     file: "server-state.ts",

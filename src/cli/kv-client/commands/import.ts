@@ -218,7 +218,7 @@ async function importInput(
   const prefixes = deleteOthers ? await prefixesToClean(context, input, selection, options) : [];
   const filterWarning = assumeComplete ? undefined : input.filterCheck.warning(context.options.hex);
   if (filterWarning !== undefined) await doubts.warn(filterWarning);
-  if (options.strict && input.isCutShort && !assumeComplete) throw rejection(CUT_SHORT);
+  if (options.strict && input.hasIncompleteEnd && !assumeComplete) throw rejection(CUT_SHORT);
   if (!assumeComplete) input.noteEmptyDirectories();
   await input.warnings.print(context);
   doubts.add(input.doubtCount);
@@ -258,7 +258,7 @@ async function report(
   result: BulkResult,
   options: ImportOptions,
 ): Promise<void> {
-  const isCutShort = input.isCutShort && !options.assumeComplete;
+  const hasIncompleteEnd = input.hasIncompleteEnd && !options.assumeComplete;
   if (result.transactions > 0) await context.note(reversalAdvice(result, result.warnings.has(LOSES_LEASE)));
   const fields = {
     leftOut: result.skipped.count + input.warnings.countOf(CONSUL_FLAGS),
@@ -267,20 +267,20 @@ async function report(
   await printSummary(
     context,
     result,
-    countViews(result, isCutShort ? "INCOMPLETE" : statusOf(result), fields),
+    countViews(result, hasIncompleteEnd ? "INCOMPLETE" : statusOf(result), fields),
   );
-  if (isCutShort) throw new CommandFailure(ExitCode.INCOMPLETE, CUT_SHORT);
+  if (hasIncompleteEnd) throw new CommandFailure(ExitCode.INCOMPLETE, CUT_SHORT);
   checkForDrift(result, options);
 }
 
 /** Returns the prefixes in which `--delete-others` may delete. */
 async function prefixesToClean(
   { note, options: { hex } }: CommandContext,
-  { coverage, isCutShort }: ImportInput,
+  { coverage, hasIncompleteEnd }: ImportInput,
   { rename, prefix }: Selection,
   { assumeComplete, wholeStore, prefix: statedPrefix }: ImportOptions,
 ): Promise<Buffer[]> {
-  if ((isCutShort || coverage.lacksFirstLine) && !assumeComplete) throw rejection(CUT_SHORT);
+  if ((hasIncompleteEnd || coverage.lacksFirstLine) && !assumeComplete) throw rejection(CUT_SHORT);
   const areKeysRenamed = coverage.hasRangeWithoutKeys && !coverage.isRecorded;
   if (areKeysRenamed && coverage.hasExclusions)
     throw rejection(

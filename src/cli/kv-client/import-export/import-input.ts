@@ -96,8 +96,8 @@ export class ImportInput {
     this.selection = selection;
   }
 
-  get isCutShort(): boolean {
-    return this.coverage.lacksLastLine || this.source.tree?.isCutShort === true;
+  get hasIncompleteEnd(): boolean {
+    return this.coverage.lacksLastLine || this.source.tree?.hasIncompleteEnd === true;
   }
 
   /** The number of warnings that `--strict` rejects. A final newline is normal in a text file, so it does not count. */

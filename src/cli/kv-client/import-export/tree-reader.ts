@@ -32,7 +32,7 @@ const FILES_PER_TURN = 256;
 /** Reads a directory as keys. It follows no symbolic links, because they could lead to any file of the user. */
 export class TreeReader {
   /** True if the directory overlaps an export that was cut short. This is final once the directory has been read. */
-  isCutShort = false;
+  hasIncompleteEnd = false;
   private readonly root: string;
   private readonly prefix: Buffer;
   private readonly excludedPaths: Pick<Exclusions, "has" | "hasAll">;
@@ -158,7 +158,7 @@ export class TreeReader {
         prefix: marker.prefix,
         exclusions: new Exclusions(marker.exclude),
       });
-    else this.isCutShort = true;
+    else this.hasIncompleteEnd = true;
   }
 }
 

@@ -28,7 +28,7 @@ export class LogGoneError extends Error {
   override readonly name: string = "LogGoneError";
 }
 
-/** The entries were cut off while they were read, and no longer belong to this log. */
+/** The entries were truncated while they were read, and no longer belong to this log. */
 export class EntriesGoneError extends Error {
   override readonly name: string = "EntriesGoneError";
 }

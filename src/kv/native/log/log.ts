@@ -58,7 +58,7 @@ export class Log {
   /** The names of discarded segments whose files still exist, oldest first. */
   private readonly undeleted: string[] = [];
   /** Counts how often entries were replaced. */
-  private cuts = 0;
+  private truncations = 0;
   private found: RecoveredLog;
   private failure: { readonly error: unknown } | null = null;
   private closing = false;
@@ -341,7 +341,7 @@ export class Log {
   }
 
   private beginAnew({ index, term }: LogPosition): void {
-    this.cuts += 1;
+    this.truncations += 1;
     this.terms.restart(index, term);
     this.table.restart(index + 1);
     this.tail.restart(index + 1);
@@ -351,7 +351,7 @@ export class Log {
   }
 
   private truncateFrom(index: LogIndex): void {
-    this.cuts += 1;
+    this.truncations += 1;
     this.terms.truncateFrom(index);
     this.table.truncateFrom(index);
     this.tail.truncateFrom(index);
@@ -374,9 +374,9 @@ export class Log {
   }
 
   private async readEntries(from: LogIndex, to: LogIndex, limitBytes: number): Promise<EntryRun[]> {
-    const { cuts } = this;
+    const { truncations } = this;
     const entries = await this.reader.read(from, to, limitBytes);
-    if (cuts === this.cuts) return [entries];
+    if (truncations === this.truncations) return [entries];
     if (from < this.firstIndex || to > this.lastIndex) {
       throw new EntriesGoneError(`entries ${from} to ${to} were replaced while being read`);
     }

@@ -3,7 +3,7 @@
  *
  * Each frame is written only after the one before it was durable, and a segment gets its name only after its
  * header and first frame were. So a crash can leave exactly one thing behind: a last frame, in the last
- * segment, that is not whole. That is cut off. Everything else that does not check is damage, and stops the
+ * segment, that is not whole. That is erased. Everything else that does not check is damage, and stops the
  * server before anything on the disk is changed.
  *
  * We assume that the disk writes sectors as a whole or not at all, and does not touch bytes beside
@@ -56,7 +56,7 @@ export interface RecoveredState {
   /** The configurations that the log holds, with their indexes, ascending. */
   readonly configurations: readonly ConfigurationEntry[];
   readonly nextSequence: number;
-  /** Bytes of an unfinished last frame that were cut off. */
+  /** Bytes of an unfinished last frame that were erased. */
   readonly tornBytes: number;
   /** The file of the last segment was truncated. */
   readonly isShort: boolean;

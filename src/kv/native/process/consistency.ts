@@ -42,12 +42,13 @@ export function newBeginning(log: ConsistentLog, machine: ConsistentMachine): Ne
   if (matchesLog && isAhead && !holds(log, { index, term }))
     return { reach: { index, term, inTerm: origin.term }, reason: "snapshot" };
   const isOutdated = index > log.lastIndex || log.termAt(Math.max(index, log.firstIndex - 1)) < term;
-  if (isCutShort(log) && isOutdated) return { reach: { index, term, inTerm: term }, reason: "lostTail" };
+  if (hasIncompleteEnd(log) && isOutdated)
+    return { reach: { index, term, inTerm: term }, reason: "lostTail" };
   return null;
 }
 
 /** Returns whether the log ends in an incomplete frame, or its last file is truncated. */
-export function isCutShort({ recovered }: Pick<Log, "recovered">): boolean {
+export function hasIncompleteEnd({ recovered }: Pick<Log, "recovered">): boolean {
   return recovered.tornBytes > 0 || recovered.isShort;
 }
 

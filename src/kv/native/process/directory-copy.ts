@@ -7,7 +7,7 @@ import { realRandom } from "../../front/real-ports.ts";
 import { KvServerError } from "../../platform/server-error.ts";
 import { LogDamagedError } from "../log/errors.ts";
 import { Log } from "../log/log.ts";
-import { isCutShort } from "./consistency.ts";
+import { hasIncompleteEnd } from "./consistency.ts";
 import { RealDisk } from "./real-disk.ts";
 
 export const LOG_DIRECTORY = "log";
@@ -65,7 +65,7 @@ async function isLogIntact(directory: string): Promise<boolean> {
   try {
     const log = await Log.open(disk, { random: realRandom, reach: null });
     await log.close();
-    return !isCutShort(log);
+    return !hasIncompleteEnd(log);
   } catch (error) {
     if (error instanceof LogDamagedError) return false;
     throw error;

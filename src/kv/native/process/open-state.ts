@@ -7,7 +7,13 @@ import { openingStateMachine, type StateLimits } from "../state/open-state-machi
 import type { StateMachine } from "../state/state-machine.ts";
 import type { RecordStore } from "../store/format/record-store.ts";
 import type { KeyImage } from "../store/index/key-image.ts";
-import { isCutShort, logMissing, type NewBeginning, newBeginning, requireConsistent } from "./consistency.ts";
+import {
+  hasIncompleteEnd,
+  logMissing,
+  type NewBeginning,
+  newBeginning,
+  requireConsistent,
+} from "./consistency.ts";
 
 /** The opened log, store and state machine of a data directory. */
 export interface OpenState {
@@ -59,7 +65,7 @@ export async function openState(parts: StateParts): Promise<OpenState> {
     const beginning = newBeginning(log, machine);
     const hasLostEnd = log.recovered.isShort || beginning?.reason === "lostTail";
     const identity = hasLostEnd ? await parts.renew() : parts.identity;
-    if (beginning !== null || isCutShort(log)) {
+    if (beginning !== null || hasIncompleteEnd(log)) {
       const before: Log = log;
       log = null;
       await before.close();

@@ -4,7 +4,7 @@ import { lurk } from "./lurk.ts";
 import { writeInVain, writeTo } from "./many-writes.ts";
 import type { Strike } from "./strike.ts";
 
-/** To the next leader, so that its log is cut … */
+/** To the next leader, so that its log is discarded … */
 const WRITES = 25;
 /** … and to the former one: more, if a snapshot of the next one is to end somewhere among them. */
 const VAIN_WRITES = { short: 20, long: 150 } as const;

@@ -8,7 +8,7 @@ import type { PlantedBug } from "./planted-bug.ts";
 const OF_THE_CORE: readonly string[] = [
   "checklist 21: a change is proposed while another is uncommitted",
   "checklist 21: a change is proposed before the leader has committed in its own term",
-  "dissertation §4.1: a change that is cut off stays in force",
+  "dissertation §4.1: a change that is truncated stays in force",
   "dissertation §4.1: a change is in force only when it is committed",
   "checklist 24: learners count for the majority",
   "checklist 14: a server that was taken out stands for election",
@@ -58,7 +58,7 @@ export const MEMBER_BUGS: readonly PlantedBug[] = [
     replace: "",
   },
   {
-    name: "the log is cut behind a change of the members that is on disk nowhere else",
+    name: "the log is discarded up to a change of the members that is on disk nowhere else",
     file: "src/kv/native/node/background/checkpointer.ts",
     find: "const limit = Math.min(this.checkpointIndex, membership.heldIndex);",
     replace: "const limit = this.checkpointIndex;",

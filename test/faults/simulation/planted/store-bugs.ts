@@ -1,6 +1,6 @@
 import type { PlantedBug } from "./planted-bug.ts";
 
-/** What can be got wrong with checkpoints, with the log that is cut behind them, and with snapshots. */
+/** What can be got wrong with checkpoints, with the log that is discarded up to them, and with snapshots. */
 export const STORE_BUGS: readonly PlantedBug[] = [
   {
     name: "checklist 5: the applied index follows its data in a transaction of its own",
@@ -19,7 +19,7 @@ export const STORE_BUGS: readonly PlantedBug[] = [
     replace: "await machine.store.checkpoint(position, []);",
   },
   {
-    name: "the log is cut before the checkpoint behind which it is cut is on disk",
+    name: "entries are discarded before the checkpoint that covers them is on disk",
     file: "src/kv/native/node/background/checkpointer.ts",
     find: "const { appliedIndex, appliedTerm, logTimeMs } = machine;",
     replace:

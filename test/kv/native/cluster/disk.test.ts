@@ -250,7 +250,7 @@ test("a crash at the moment of a checkpoint leaves the one before, and nothing i
   assert.is(server.machine.revision, 60);
 });
 
-test("the log is cut when all members have it, and is kept for one that is away, until it is back", async () => {
+test("the log is discarded when all members have it, and is kept for one that is away, until it is back", async () => {
   const cluster = await SimulatedCluster.start();
   const leader = await cluster.elect();
   const follower = cluster.followers()[0]!;

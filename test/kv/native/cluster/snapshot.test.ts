@@ -15,7 +15,7 @@ import type { SimulatedServer } from "../../../support/simulated/server.ts";
 
 const SEGMENT_BYTES = 1 << 12;
 
-/** The log is cut all the time, and a snapshot comes in many pieces. */
+/** The log is discarded all the time, and a snapshot comes in many pieces. */
 const SHORT_LOG: SimulatedClusterOptions = {
   log: { segmentBytes: SEGMENT_BYTES, tailLimitBytes: 1 << 11 },
   logRetainBytes: 2 * SEGMENT_BYTES,
@@ -67,9 +67,9 @@ class Bench {
     server.snapshotLines.length = 0;
     const missed = cluster.running[0]!.log.lastIndex + 1;
     await this.fill();
-    const isCut = (): boolean => cluster.running.every(({ log }) => log.firstIndex > missed);
+    const isDiscarded = (): boolean => cluster.running.every(({ log }) => log.firstIndex > missed);
     // For a server that went down in the middle of a snapshot it is kept for half a minute.
-    await cluster.until(isCut, "the log is cut", 40_000);
+    await cluster.until(isDiscarded, "the log is discarded", 40_000);
   }
 
   /** Nobody that runs has more of its history than it needs to show the store as of now. */
@@ -492,7 +492,7 @@ test("checklist 26: a write that is tried again on a leader that got it by a sna
   const revision = await put(sender);
   const missed = sender.log.lastIndex + 1;
   await bench.fill();
-  await cluster.until(() => sender.log.firstIndex > missed, "the log is cut");
+  await cluster.until(() => sender.log.firstIndex > missed, "the log is discarded");
   await cluster.startServer(follower);
   await cluster.converge();
   assert.is(received(follower), 1);

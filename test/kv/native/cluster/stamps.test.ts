@@ -144,7 +144,10 @@ test("a server that catches up from a snapshot has the original times", async ()
   late!.crash();
   const missed = cluster.leader!.log.lastIndex + 1;
   for (let at = 0; at < 80; at++) await bench.run(bench.kv.put(`k${at}`, "x".repeat(250)));
-  await cluster.until(() => cluster.running.every(({ log }) => log.firstIndex > missed), "the log is cut");
+  await cluster.until(
+    () => cluster.running.every(({ log }) => log.firstIndex > missed),
+    "the log is discarded",
+  );
   await bench.restart(late!);
   await cluster.converge();
   assert.ok(late!.snapshotLines.some((line) => line.startsWith("received")));

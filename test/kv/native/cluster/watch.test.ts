@@ -11,7 +11,7 @@ import { WatchingProgram } from "../../../support/watching-program.ts";
 
 const SEEDS = [1, 2, 3, 4];
 const SEGMENT_BYTES = 1 << 12;
-/** The log is cut all the time, so that who was away gets a snapshot. */
+/** The log is discarded all the time, so that who was away gets a snapshot. */
 const SHORT_LOG: SimulatedClusterOptions = {
   log: { segmentBytes: SEGMENT_BYTES, tailLimitBytes: 1 << 11 },
   logRetainBytes: 2 * SEGMENT_BYTES,

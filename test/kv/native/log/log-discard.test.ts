@@ -150,7 +150,7 @@ test("entries replaced across segments are found in the newer one, and the older
   assert.is(again.termAt(4), 1);
 });
 
-test("entries that are cut off while they are read are not returned", async () => {
+test("entries that are truncated while they are read are not returned", async () => {
   const driver = await openDriver(simulatedDisk(), { tailLimitBytes: 0 });
   await driver.append(entries(1, 8, 1));
   const read = Promise.resolve(driver.log.entriesFrom(4, 6, 10_000));

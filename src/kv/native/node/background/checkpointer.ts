@@ -16,7 +16,7 @@ import {
   CHECKPOINT_RETRY_MS,
   CHECKPOINT_STEADY_BYTES,
   CHECKPOINT_STEADY_MS,
-  CUT_STEP_ENTRIES,
+  DISCARD_STEP_ENTRIES,
   LOG_GROWTH,
 } from "../../policy.ts";
 import type { DiskRoom } from "../space/disk-room.ts";
@@ -67,7 +67,7 @@ export class Checkpointer {
   private readonly parts: CheckpointerParts;
   private readonly logWait: LogWait;
   private checkpointIndex: LogIndex;
-  private cutIndex: LogIndex;
+  private discardedIndex: LogIndex;
   private lastMs: number;
   private running: Promise<void> | null = null;
   private lack: Shortage | null = null;
@@ -84,7 +84,7 @@ export class Checkpointer {
     this.reclaiming = new ReclaimSchedule(parts, mustStop, () => this.isDue());
     this.logWait = new LogWait(parts.log);
     this.checkpointIndex = parts.machine.appliedIndex;
-    this.cutIndex = parts.log.firstIndex - 1;
+    this.discardedIndex = parts.log.firstIndex - 1;
     this.lastMs = parts.clock.nowMs();
   }
 
@@ -99,12 +99,12 @@ export class Checkpointer {
   }
 
   /**
-   * Begins a checkpoint if one is due, cuts the log if there is enough to cut.
+   * Begins a checkpoint if one is due, and discards the start of the log if enough of it is unneeded.
    * @param discardIndex  every member has the log on disk up to here
    */
   consider(discardIndex: LogIndex): void {
     if (this.isSuspended) return;
-    this.cut(discardIndex);
+    this.discard(discardIndex);
     this.parts.images?.consider();
     this.reclaiming.look();
     this.logWait.look();
@@ -143,7 +143,7 @@ export class Checkpointer {
   /** Records that an installed snapshot has replaced the last checkpoint. */
   restored(appliedIndex: LogIndex): void {
     this.checkpointIndex = appliedIndex;
-    this.cutIndex = Math.max(this.cutIndex, this.parts.log.firstIndex - 1);
+    this.discardedIndex = Math.max(this.discardedIndex, this.parts.log.firstIndex - 1);
     this.isFromSnapshot = true;
   }
 
@@ -228,19 +228,22 @@ export class Checkpointer {
       });
   }
 
-  private cut(discardIndex: LogIndex): void {
+  private discard(discardIndex: LogIndex): void {
     const { log, raft, machine, membership, room } = this.parts;
     const limit = Math.min(this.checkpointIndex, membership.heldIndex);
     const unneeded = Math.min(discardIndex, limit);
     const excess = Math.min(this.excessIndex(), limit);
-    const stepEntries = log.full || this.lack !== null || room?.isTight ? 1 : CUT_STEP_ENTRIES;
-    if (unneeded < this.cutIndex + stepEntries && excess <= this.cutIndex) return;
-    this.cutIndex = Math.max(unneeded, excess);
+    const stepEntries = log.full || this.lack !== null || room?.isTight ? 1 : DISCARD_STEP_ENTRIES;
+    if (unneeded < this.discardedIndex + stepEntries && excess <= this.discardedIndex) return;
+    this.discardedIndex = Math.max(unneeded, excess);
     const { savedIndex } = machine.store;
-    if (this.cutIndex > savedIndex)
-      violated("a checkpoint covers every discarded entry", { discardIndex: this.cutIndex, savedIndex });
-    raft.discardThrough(this.cutIndex);
-    void log.discardThrough(this.cutIndex);
+    if (this.discardedIndex > savedIndex)
+      violated("a checkpoint covers every discarded entry", {
+        discardIndex: this.discardedIndex,
+        savedIndex,
+      });
+    raft.discardThrough(this.discardedIndex);
+    void log.discardThrough(this.discardedIndex);
   }
 
   /**

@@ -1,5 +1,5 @@
 // test-computes
-/** When the state comes to disk, and when the log is cut behind it (checklist 5, 9). */
+/** When the state comes to disk, and when the log is discarded up to it (checklist 5, 9). */
 
 import { test } from "uvu";
 import * as assert from "uvu/assert";
@@ -21,7 +21,7 @@ import { randomPort } from "../../../../support/simulated/server.ts";
 
 const DUE_MS = 10_000;
 const CHECKPOINT_MS = 20;
-const CUT_STEP = 4_096;
+const DISCARD_STEP = 4_096;
 const SEGMENT_BYTES = 1 << 16;
 const FULL = new CheckpointError("ENOSPC", "no space left on device");
 const BROKEN = new CheckpointError("EIO", "the disk is broken");
@@ -251,28 +251,28 @@ test("a checkpoint that waits for the log gives way to a snapshot, or to the end
   assert.equal([bench.checkpointIndex, bench.recovered.sessions.size], [7, 7]);
 });
 
-test("the log is cut only up to what is in a durable checkpoint, and on the disk of every member", async () => {
+test("the log is discarded only up to what is in a durable checkpoint, and on the disk of every member", async () => {
   const bench = await Bench.start();
-  await bench.write(CUT_STEP + 10);
-  await bench.pass(200, CUT_STEP + 10);
+  await bench.write(DISCARD_STEP + 10);
+  await bench.pass(200, DISCARD_STEP + 10);
   assert.equal(bench.discarded, [], "no checkpoint");
   await bench.pass(1_000, 100);
-  assert.is(bench.checkpointIndex, CUT_STEP + 10);
+  assert.is(bench.checkpointIndex, DISCARD_STEP + 10);
   assert.equal(bench.discarded, [], "a member has only 100");
-  await bench.pass(200, CUT_STEP + 5);
-  assert.equal(bench.discarded, [CUT_STEP + 5]);
-  await bench.write(CUT_STEP);
-  await bench.pass(200, 2 * CUT_STEP + 10);
-  assert.equal(bench.discarded, [CUT_STEP + 5], "the rest is not in a checkpoint yet");
-  assert.ok(bench.log.firstIndex > 1 && bench.log.firstIndex <= CUT_STEP + 6);
+  await bench.pass(200, DISCARD_STEP + 5);
+  assert.equal(bench.discarded, [DISCARD_STEP + 5]);
+  await bench.write(DISCARD_STEP);
+  await bench.pass(200, 2 * DISCARD_STEP + 10);
+  assert.equal(bench.discarded, [DISCARD_STEP + 5], "the rest is not in a checkpoint yet");
+  assert.ok(bench.log.firstIndex > 1 && bench.log.firstIndex <= DISCARD_STEP + 6);
 });
 
-test("the log is not cut for little", async () => {
+test("the log is not discarded for a few entries", async () => {
   const bench = await Bench.start();
-  await bench.write(CUT_STEP - 1);
-  await bench.pass(DUE_MS + 200, CUT_STEP - 1);
-  assert.is(bench.checkpointIndex, CUT_STEP - 1);
-  await bench.pass(200, CUT_STEP - 1);
+  await bench.write(DISCARD_STEP - 1);
+  await bench.pass(DUE_MS + 200, DISCARD_STEP - 1);
+  assert.is(bench.checkpointIndex, DISCARD_STEP - 1);
+  await bench.pass(200, DISCARD_STEP - 1);
   assert.equal(bench.discarded, []);
 });
 
@@ -366,7 +366,7 @@ async function grow(bench: Bench, segments: number): Promise<void> {
   }
 }
 
-test("checklist 30: a log that is too long is cut, whoever lacks it, and only behind a checkpoint", async () => {
+test("checklist 30: a log that is too long is discarded, whoever lacks it, and only behind a checkpoint", async () => {
   const bench = await Bench.start(2 * SEGMENT_BYTES);
   await grow(bench, 3);
   assert.equal(bench.discarded, []);
@@ -374,14 +374,14 @@ test("checklist 30: a log that is too long is cut, whoever lacks it, and only be
   assert.is(
     bench.checkpointIndex,
     bench.machine.appliedIndex,
-    "a checkpoint is due, since it cannot be cut otherwise",
+    "a checkpoint is due, since it cannot be discarded otherwise",
   );
   await bench.pass(200, 0);
   assert.is(bench.discarded.length, 1);
   assert.is(bench.log.segmentCount, 2);
   assert.is(bench.log.firstIndex, bench.discarded[0]! + 1);
   await bench.pass(1_000, 0);
-  assert.is(bench.discarded.length, 1, "nothing more to cut");
+  assert.is(bench.discarded.length, 1, "nothing more to discard");
 });
 
 test("the log is kept for who fetches a snapshot, up to four times as long", async () => {
@@ -409,7 +409,7 @@ test("the log is kept behind a configuration that is nowhere else yet, however l
   assert.ok(bench.log.firstIndex > 5);
 });
 
-test("while a snapshot is installed nothing is brought to disk, and nothing cut", async () => {
+test("while a snapshot is installed nothing is brought to disk, and nothing discarded", async () => {
   const bench = await Bench.start();
   await bench.write(16, 1 << 20);
   bench.checkpointer.consider(0);
@@ -421,14 +421,14 @@ test("while a snapshot is installed nothing is brought to disk, and nothing cut"
   assert.is(isSuspended, false, "the one that is under way comes to its end");
   await bench.clock.complete(suspending, 1_000, "it has ended");
   assert.is(bench.checkpointIndex, 16);
-  await bench.write(CUT_STEP);
-  await bench.pass(2 * DUE_MS, CUT_STEP);
+  await bench.write(DISCARD_STEP);
+  await bench.pass(2 * DUE_MS, DISCARD_STEP);
   await bench.checkpointer.finish();
   assert.is(bench.checkpointIndex, 16);
   assert.equal(bench.discarded, []);
   bench.checkpointer.resume();
-  await bench.pass(200, CUT_STEP);
-  assert.is(bench.checkpointIndex, 16 + CUT_STEP);
+  await bench.pass(200, DISCARD_STEP);
+  assert.is(bench.checkpointIndex, 16 + DISCARD_STEP);
 });
 
 test("a snapshot is followed by a checkpoint of this server's own, as soon as the log is behind it", async () => {
