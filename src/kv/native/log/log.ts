@@ -288,7 +288,7 @@ export class Log {
   }
 
   /** Evicts entries up to `index`, which are unlikely to be read again, before V8 promotes them. */
-  release(index: LogIndex): void {
+  evictThrough(index: LogIndex): void {
     this.tail.discardBefore(Math.min(index, this.durable) + 1);
   }
 

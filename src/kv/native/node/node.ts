@@ -291,7 +291,7 @@ export class Node {
     for (const id of ready.refusedReads) reads.refused(id);
     this.isDeferring = this.mayDeferApplying();
     if (!this.isDeferring) this.apply();
-    log.release(Math.min(ready.discardIndex, this.parts.machine.appliedIndex));
+    log.evictThrough(Math.min(ready.discardIndex, this.parts.machine.appliedIndex));
     this.commitSaver.saveWhenIdle();
     replicas.check();
     changes.check();
