@@ -49,8 +49,8 @@ export class Log {
   private readonly tail: EntryTail;
   private readonly segments: SegmentList;
   private readonly spare: SpareSegment;
-  private readonly writer: SegmentWriter;
-  private readonly commit: GroupCommit;
+  private readonly segmentWriter: SegmentWriter;
+  private readonly writer: GroupCommit;
   private readonly reader: LogReader;
 
   private durable: LogIndex;
@@ -103,10 +103,14 @@ export class Log {
       changed: () => this.spareChanged(),
       failed: (error) => this.fail(error),
     });
-    this.writer = new SegmentWriter(disk, this.segments, this.spare, state.logId);
+    this.segmentWriter = new SegmentWriter(disk, this.segments, this.spare, state.logId);
     const seed = checksumSeed(state.logId);
     const frameLimitBytes = options.frameLimitBytes ?? segmentBytes / FRAME_PART;
-    this.commit = new GroupCommit(this.writer, this.commitEvents(), { ...state, seed, frameLimitBytes });
+    this.writer = new GroupCommit(this.segmentWriter, this.writerEvents(), {
+      ...state,
+      seed,
+      frameLimitBytes,
+    });
     this.reader = new LogReader(disk, this.segments, this.table, this.terms, seed);
     this.found = {
       hardState: state.hardState,
@@ -139,12 +143,12 @@ export class Log {
 
   /** Number of the last frame that is durable: it only grows, so it tells a log from an older copy of itself. */
   get durableSequence(): number {
-    return this.commit.durableSequence;
+    return this.writer.durableSequence;
   }
 
   /** The newest term that was appended is on disk. */
   get isTermDurable(): boolean {
-    return this.commit.isTermDurable;
+    return this.writer.isTermDurable;
   }
 
   /**
@@ -170,13 +174,13 @@ export class Log {
 
   /** The disk space that the log already holds for future frames. */
   get preallocatedBytes(): number {
-    return this.writer.freeBytes + this.spare.allocatedBytes;
+    return this.segmentWriter.freeBytes + this.spare.allocatedBytes;
   }
 
   /** How many more bytes of frames fit if the disk has this much free space. The log grows by whole segments. */
   capacityWith(freeBytes: number): number {
     const segments = Math.floor((freeBytes + this.spare.allocatedBytes) / this.segmentBytes);
-    return this.writer.freeBytes + segments * this.segmentBytes;
+    return this.segmentWriter.freeBytes + segments * this.segmentBytes;
   }
 
   /** Bytes of data in all entries after `index`. */
@@ -227,7 +231,7 @@ export class Log {
   private fitsCurrentSegment(dataBytes: number, entryCount: number): boolean {
     const frameBytes = FRAME_OVERHEAD_BYTES + dataBytes + entryCount * (ENTRY_FIXED_BYTES + XDR_PADDING_MAX);
     const reserveBytes = this.segmentBytes / RESERVE_PART;
-    return this.commit.waitingBytes + frameBytes + reserveBytes <= this.writer.freeBytes;
+    return this.writer.waitingBytes + frameBytes + reserveBytes <= this.segmentWriter.freeBytes;
   }
 
   /**
@@ -238,16 +242,16 @@ export class Log {
    */
   append(batch: LogBatch): void {
     const { id, hardState, restart = null, entries } = batch;
-    const before = this.commit.hardState;
+    const before = this.writer.hardState;
     if (hardState !== null) requireForward(before, hardState);
     if (entries.length > 0) this.requireContiguous(entries, restart);
     this.assertKeepsCommitted(batch);
     const mustWrite = hardState !== null && changesTermOrVote(before, hardState);
-    if (hardState !== null) this.commit.setHardState(hardState);
+    if (hardState !== null) this.writer.setHardState(hardState);
     if (restart !== null) this.beginAnew(restart);
     if (entries.length > 0) this.appendEntries(entries);
-    else if (mustWrite) this.commit.requireFrame(this.lastIndex + 1, this.terms.lastTerm);
-    this.commit.endBatch(id);
+    else if (mustWrite) this.writer.requireFrame(this.lastIndex + 1, this.terms.lastTerm);
+    this.writer.endBatch(id);
   }
 
   /**
@@ -273,10 +277,10 @@ export class Log {
     const isVoteLeft = currentTerm === hardState.currentTerm && hardState.votedFor === 0;
     if (!isNews && !isVoteLeft) return;
     this.found = { ...this.found, hardState: { ...hardState, currentTerm, votedFor } };
-    this.commit.setHardState(this.found.hardState);
-    await this.commit.flush(this.lastIndex + 1, this.terms.lastTerm);
+    this.writer.setHardState(this.found.hardState);
+    await this.writer.flush(this.lastIndex + 1, this.terms.lastTerm);
     if (this.failure !== null) throw this.failure.error;
-    if (!this.commit.isTermDurable) throw new Error("the log was closed before the term was written");
+    if (!this.writer.isTermDurable) throw new Error("the log was closed before the term was written");
   }
 
   /** Removes the segments that hold only entries up to `index`, which must be durable elsewhere. */
@@ -302,7 +306,7 @@ export class Log {
   async close(): Promise<void> {
     this.closing = true;
     if (this.full) await this.spare.close();
-    if (this.failure === null) await this.commit.flush(this.lastIndex + 1, this.terms.lastTerm);
+    if (this.failure === null) await this.writer.flush(this.lastIndex + 1, this.terms.lastTerm);
     await this.spare.close();
     await this.discarding;
     for (const segment of this.segments.all()) await closeSegment(segment);
@@ -313,16 +317,16 @@ export class Log {
    * @param commitIndex  the index of an entry that has been appended
    */
   saveCommitIndex(commitIndex: LogIndex): void {
-    const { hardState } = this.commit;
+    const { hardState } = this.writer;
     if (this.failure !== null || this.full || this.closing || commitIndex < hardState.commitIndex) return;
     const { firstIndex, lastIndex } = this;
     if (commitIndex < firstIndex - 1 || commitIndex > lastIndex)
       violated("the log contains the commit index that it saves", { commitIndex, firstIndex, lastIndex });
-    this.commit.setHardState({ ...hardState, commitIndex });
-    void this.commit.flush(this.lastIndex + 1, this.terms.lastTerm);
+    this.writer.setHardState({ ...hardState, commitIndex });
+    void this.writer.flush(this.lastIndex + 1, this.terms.lastTerm);
   }
 
-  private commitEvents(): GroupCommitEvents {
+  private writerEvents(): GroupCommitEvents {
     return {
       written: (frame, offset) => this.frameWritten(frame, offset),
       durable: (batchId) => this.onDurable(batchId),
@@ -332,7 +336,7 @@ export class Log {
 
   private appendEntries(entries: EntryRun): void {
     if (entries.firstIndex <= this.lastIndex) this.truncateFrom(entries.firstIndex);
-    this.commit.addEntries(entries, this.terms.lastTerm);
+    this.writer.addEntries(entries, this.terms.lastTerm);
     for (let index = entries.firstIndex; index <= entries.lastIndex; index++) {
       this.terms.append(index, entries.termAt(index));
       this.table.append(entries.sizeAt(index));
@@ -347,7 +351,7 @@ export class Log {
     this.tail.restart(index + 1);
     // Set the durable index below the log's new start position, because not even that position is on disk yet.
     this.durable = index - 1;
-    this.commit.beginAnew(index + 1, term);
+    this.writer.beginAnew(index + 1, term);
   }
 
   private truncateFrom(index: LogIndex): void {
@@ -360,11 +364,11 @@ export class Log {
 
   private frameWritten(frame: FrameBuilder, offset: number): void {
     // Ignore the written frame if a reset of the log is queued, which makes the frame's entries obsolete.
-    if (this.commit.willBeginAnew) return;
+    if (this.writer.willBeginAnew) return;
     if (frame.beginsAnew) void this.discardThrough(frame.firstIndex - 1);
     else if (frame.isWithoutEntries) return;
     this.table.place(frame.firstIndex, frame.endIndex - 1, offset);
-    this.durable = this.commit.stillValid(frame.endIndex - 1);
+    this.durable = this.writer.stillValid(frame.endIndex - 1);
     if (this.durable > this.lastIndex)
       violated("the log contains every entry that it reports as durable", {
         durableIndex: this.durable,
@@ -441,7 +445,7 @@ export class Log {
   }
 
   private assertKeepsCommitted({ restart = null, entries }: LogBatch): void {
-    const { commitIndex } = this.commit.hardState;
+    const { commitIndex } = this.writer.hardState;
     if (entries.length > 0 && entries.firstIndex <= commitIndex)
       violated("a committed entry is never replaced", { index: entries.firstIndex, commitIndex });
     if (restart !== null && restart.index < commitIndex)
