@@ -2,9 +2,9 @@
 
 import type { KvTxnArgs } from "../../src/kv/gen/kv.ts";
 import { type Command, CommandDecoder } from "../../src/kv/native/state/command.ts";
-import { Replay } from "../../src/kv/native/state/replay.ts";
 import type { StateMachine } from "../../src/kv/native/state/state-machine.ts";
 import type { UnreadResult } from "../../src/kv/native/state/transactions.ts";
+import { TxnResults } from "../../src/kv/native/state/txn-results.ts";
 import type { WriteResult } from "../../src/kv/native/state/writes.ts";
 import { type Entry, EntryKind, EntryRun } from "../../src/raft/index.ts";
 
@@ -12,7 +12,7 @@ import { type Entry, EntryKind, EntryRun } from "../../src/raft/index.ts";
 export function applyEntry(machine: StateMachine, entry: Entry): WriteResult | null {
   const result = machine.apply(EntryRun.of([entry]), entry.index);
   if (result === null || !("before" in result)) return result;
-  const replay = new Replay(machine, commandIn(entry.data).args as KvTxnArgs, result as UnreadResult);
+  const replay = new TxnResults(machine, commandIn(entry.data).args as KvTxnArgs, result as UnreadResult);
   while (!replay.isDone) replay.advance(3);
   return replay.result;
 }

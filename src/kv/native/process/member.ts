@@ -13,9 +13,9 @@ import type { KvLimits } from "../../protocol/procedures.ts";
 import { answerHeader } from "../handlers/answer-header.ts";
 import { kvHandlers } from "../handlers/kv-service.ts";
 import { raftHandlers } from "../handlers/raft-service.ts";
-import { answerByReplay } from "../handlers/replays.ts";
 import { Searches, type SearchPace } from "../handlers/searches.ts";
 import { MemberSecrets } from "../handlers/secrets.ts";
+import { answerFromHistory } from "../handlers/txn-results.ts";
 import type { Log } from "../log/log.ts";
 import { MemberChanges } from "../members/changes.ts";
 import type { Membership } from "../members/membership.ts";
@@ -325,7 +325,7 @@ export class MemberNode implements KnownRights {
     // Replays of newly applied transactions need no timeout: their cost is bounded, and they arrive one at a time.
     const firsts = new Searches(clock, Number.POSITIVE_INFINITY, this.options.searchPace);
     const replay: WriteQueueOptions["replay"] = (argBytes, repeated) =>
-      answerByReplay(machine, repeated.isFirst ? firsts : this.searches, argBytes, repeated).catch(
+      answerFromHistory(machine, repeated.isFirst ? firsts : this.searches, argBytes, repeated).catch(
         (error: unknown) => {
           if (error instanceof StoreDamagedError) this.failed(error);
           else machine.onFault(error, "txn");

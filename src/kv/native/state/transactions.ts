@@ -22,13 +22,13 @@ type Result = KvTxnRes["result"];
 
 /**
  * The work budget for range reads while a transaction is applied, in `StoreAsOf` steps: about 2,500 small pairs.
- * Further range reads are left to `Replay`. They change nothing, and only the responding server needs them.
+ * Further range reads are left to `TxnResults`. They change nothing, and only the responding server needs them.
  */
 const RANGE_STEPS = 12_000;
 
 /** A transaction's result that still lacks the per-operation results, because it is a retry or reads a lot. */
 export interface UnreadResult extends Extract<Result, { readonly ok: unknown }> {
-  /** The revision against which the operations ran. See `Replay`. */
+  /** The revision against which the operations ran. See `TxnResults`. */
   readonly before: number;
   /** True if the transaction was just applied, and false for a retry. */
   readonly isFirst: boolean;

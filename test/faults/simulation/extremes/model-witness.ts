@@ -2,9 +2,9 @@ import { isDeepStrictEqual } from "node:util";
 import { KV_LOOKS_MAX, KV_OPS_MAX, KvOpKind, KvStatus, type KvTxnArgs } from "../../../../src/kv/gen/kv.ts";
 import { StoreLeaseKind } from "../../../../src/kv/gen/store.ts";
 import { type Command, CommandDecoder, commandArgs } from "../../../../src/kv/native/state/command.ts";
-import { Replay } from "../../../../src/kv/native/state/replay.ts";
 import type { StateMachine } from "../../../../src/kv/native/state/state-machine.ts";
 import type { UnreadResult } from "../../../../src/kv/native/state/transactions.ts";
+import { TxnResults } from "../../../../src/kv/native/state/txn-results.ts";
 import type { WriteResult } from "../../../../src/kv/native/state/writes.ts";
 import type { MvccStore } from "../../../../src/kv/native/store/mvcc-store.ts";
 import { SETTINGS } from "../../../../src/kv/protocol/argument-checks.ts";
@@ -196,7 +196,7 @@ function spanDeletionsIn({ args }: Command): number {
 
 function answerOf(machine: StateMachine, { args }: Command, result: WriteResult): WriteResult {
   if (!("before" in result)) return result;
-  const replay = new Replay(machine, args as KvTxnArgs, result as UnreadResult);
+  const replay = new TxnResults(machine, args as KvTxnArgs, result as UnreadResult);
   while (!replay.isDone) replay.advance(100);
   return replay.result;
 }

@@ -30,7 +30,7 @@ const BUGS: readonly PlantedBug[] = [
   },
   {
     name: "a call with the sequence and the checksum of the one before is taken for that",
-    file: "src/kv/native/state/replay.ts",
+    file: "src/kv/native/state/txn-results.ts",
     find: "if (error instanceof TransactionRefusal) this.end",
     replace: "if (false) this.end",
   },
@@ -44,11 +44,11 @@ const BUGS: readonly PlantedBug[] = [
     name: "a transaction that is sent again is read again while it is applied",
     file: "src/kv/native/state/writes.ts",
     find: "export function writeOf(",
-    replace: `import { Replay } from "./replay.ts";
+    replace: `import { TxnResults } from "./txn-results.ts";
       WRITES.txn.again.answer = (state, args, argBytes, remembered) => {
         const result = retriedTransactionResult(argBytes, remembered);
         if (!("before" in result)) return result;
-        const replay = new Replay(state, args, result);
+        const replay = new TxnResults(state, args, result);
         while (!replay.isDone) replay.advance(Infinity);
         return result;
       };

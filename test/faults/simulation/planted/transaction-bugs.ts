@@ -16,7 +16,7 @@ export const TRANSACTION_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "transactions: what one that comes again has read is as of now",
-    file: "src/kv/native/state/replay.ts",
+    file: "src/kv/native/state/txn-results.ts",
     find: "new StoreAsOf(store, unread.before,",
     replace: "new StoreAsOf(store, store.revision,",
   },

@@ -1,21 +1,21 @@
 import { decodeXdr } from "../../../xdr/index.ts";
 import { type KvTxnResult, kvTxnArgsCodec } from "../../gen/kv.ts";
 import type { LockedState } from "../state/lock-entries.ts";
-import { Replay } from "../state/replay.ts";
 import type { UnreadResult } from "../state/transactions.ts";
+import { TxnResults } from "../state/txn-results.ts";
 import type { Searches } from "./searches.ts";
 
 /**
  * Rebuilds a transaction's results from history, because it was retried or reads too much to do so while it is applied.
  * If that times out, the response has no results. Rejects with StoreDamagedError if the store is damaged.
  */
-export async function answerByReplay(
+export async function answerFromHistory(
   state: LockedState,
   searches: Searches,
   argBytes: Uint8Array,
   unread: UnreadResult,
 ): Promise<KvTxnResult> {
-  const replay = new Replay(state, decodeXdr(kvTxnArgsCodec, argBytes), unread);
-  await searches.complete(replay);
-  return replay.result;
+  const results = new TxnResults(state, decodeXdr(kvTxnArgsCodec, argBytes), unread);
+  await searches.complete(results);
+  return results.result;
 }

@@ -12,7 +12,7 @@ import type { UnreadResult } from "./transactions.ts";
  * revision before it. Only the responding server does this. It works in steps, because a read of an old revision may
  * have to skip any number of keys.
  */
-export class Replay {
+export class TxnResults {
   private readonly store: MvccStore;
   private readonly unread: UnreadResult;
   private readonly branch: KvTxnArgs["branches"][number] | undefined;
@@ -22,7 +22,7 @@ export class Replay {
   private readonly results: KvOpResult[] = [];
   private end: KvTxnResult | undefined;
 
-  /** @param args the transaction. Its byte arrays are not copied, and must not change during the replay. */
+  /** @param args the transaction. Its byte arrays are not copied, and must not change until `isDone`. */
   constructor(state: LockedState, args: KvTxnArgs, unread: UnreadResult) {
     const { store } = state;
     this.store = store;
@@ -43,7 +43,7 @@ export class Replay {
   }
 
   /**
-   * Continues the replay for about `steps` units of work. An operation that is reading its values may exceed that.
+   * Continues the computation for about `steps` units of work. An operation that is reading its values may exceed that.
    * @returns the number of steps used
    * @throws StoreDamagedError
    */
