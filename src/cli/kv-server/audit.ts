@@ -2,7 +2,7 @@ import type { ClientPort } from "../../kv/front/client-port.ts";
 import type { CallEnd, Guard } from "../../kv/front/guard.ts";
 import type { HttpDenial } from "../../kv/front/http/server.ts";
 import { KV_LEASE_REVOKE, KvEventKind, type KvHeader, KvStatus } from "../../kv/gen/kv.ts";
-import type { ExpiredLeases } from "../../kv/native/node/background/lease-keeper.ts";
+import type { ExpiredLeases } from "../../kv/native/node/background/lease-expirer.ts";
 import { holderOf } from "../../kv/platform/certs/certificate.ts";
 import { Deadline } from "../../kv/platform/deadline.ts";
 import { processClock } from "../../kv/platform/process-clock.ts";

@@ -4,7 +4,7 @@ import type { PortEvent } from "../../front/events.ts";
 import type { RaftCluster } from "../../gen/raft.ts";
 import type { Health, HealthCause } from "../../protocol/health.ts";
 import type { Awaited } from "../members/formation.ts";
-import type { ExpiredLeases } from "../node/background/lease-keeper.ts";
+import type { ExpiredLeases } from "../node/background/lease-expirer.ts";
 import type { FileSystemKind } from "./file-system.ts";
 
 /** The events that a server reports to its operator. */

@@ -34,7 +34,7 @@ export const LOCK_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "lock: a lease that is too old is found once, and later ones never",
-    file: "src/kv/native/node/background/lease-keeper.ts",
+    file: "src/kv/native/node/background/lease-expirer.ts",
     find: "    if (done === true) this.left = undefined;\n",
     replace: "",
   },

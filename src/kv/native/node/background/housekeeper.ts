@@ -19,14 +19,14 @@ import type { LogTime } from "../log-time.ts";
 import type { Stamper } from "../stamper.ts";
 import type { WriteQueue } from "../write-queue.ts";
 import { HistoryBudget } from "./history-budget.ts";
-import { LeaseKeeper, type LeaseKeeperParts } from "./lease-keeper.ts";
+import { LeaseExpirer, type LeaseExpirerParts } from "./lease-expirer.ts";
 
 /** The initial interval at which a new leader records the log time. */
 const FIRST_STEP_MS = 100;
 
 const NO_CHANGE = { session: new Uint8Array(KV_SESSION_SIZE), sequence: 0, changes: [] };
 
-export interface HousekeeperParts extends Pick<LeaseKeeperParts, "onExpired"> {
+export interface HousekeeperParts extends Pick<LeaseExpirerParts, "onExpired"> {
   readonly raft: Pick<Raft, "role" | "term">;
   readonly machine: StateMachine;
   readonly writes: Pick<WriteQueue, "submit" | "submitFor">;
@@ -52,12 +52,12 @@ export class Housekeeper {
   private isAging = false;
   /** The last term in which this server led, and when it first checked in that term. */
   private leadership = { term: 0, sinceMs: 0 };
-  private readonly leases: LeaseKeeper;
+  private readonly leases: LeaseExpirer;
 
   constructor(parts: HousekeeperParts) {
     this.parts = parts;
     this.budget = new HistoryBudget(parts.machine);
-    this.leases = new LeaseKeeper(parts);
+    this.leases = new LeaseExpirer(parts);
   }
 
   /** History is over its limit and growing, because a member does not support compaction yet. */

@@ -24,7 +24,7 @@ export interface ExpiredLeases {
   readonly revision: number;
 }
 
-export interface LeaseKeeperParts {
+export interface LeaseExpirerParts {
   readonly raft: Pick<Raft, "role">;
   readonly machine: Pick<StateMachine, "leases" | "access" | "revision">;
   readonly writes: Pick<WriteQueue, "submitFor">;
@@ -43,14 +43,14 @@ interface Batch {
  * On the leader, finds leases that were not renewed in time and proposes to revoke them. Whether they end is
  * decided when that entry is applied.
  */
-export class LeaseKeeper {
-  private readonly parts: LeaseKeeperParts;
+export class LeaseExpirer {
+  private readonly parts: LeaseExpirerParts;
   private left: Iterator<Lease> | undefined;
   /** An overdue lease that did not fit into the previous batch. */
   private carried: Lease | undefined;
   private isWriting = false;
 
-  constructor(parts: LeaseKeeperParts) {
+  constructor(parts: LeaseExpirerParts) {
     this.parts = parts;
   }
 
