@@ -8,7 +8,7 @@ import type { LogIndex, Term } from "./types.ts";
  * A follower's side of AppendEntries (§5.3): compare, truncate what differs, append, follow the leader's commit
  * index.
  */
-export class FollowerLog {
+export class AppendHandler {
   private readonly state: ServerState;
   /** The index up to which the log is known to match the log of the leader of `verifiedTerm`. */
   private verifiedIndex: LogIndex = 0;

@@ -1,6 +1,6 @@
 /** Tested in `test/raft/`. */
 
-import { FollowerLog } from "./append-entries.ts";
+import { AppendHandler } from "./append-entries.ts";
 import { checkConfig, type RaftConfig } from "./config.ts";
 import type { ConfigurationEntry, PlacedConfiguration } from "./configuration.ts";
 import { Election } from "./election.ts";
@@ -40,7 +40,7 @@ import {
  */
 export class Raft {
   private readonly state: ServerState;
-  private readonly follower: FollowerLog;
+  private readonly appendHandler: AppendHandler;
   private readonly election: Election;
   private leadership: Leadership | null = null;
   private transfer: LeaderTransfer | null = null;
@@ -62,7 +62,7 @@ export class Raft {
   ) {
     checkConfig(config);
     this.state = new ServerState(config, hardState, log, configurations);
-    this.follower = new FollowerLog(this.state);
+    this.appendHandler = new AppendHandler(this.state);
     this.election = new Election(this.state, () => this.becomeLeader());
   }
 
@@ -245,7 +245,8 @@ export class Raft {
 
   /** Reports a commit index that the leader of `term` sent outside AppendEntries, such as in a ReadIndex response. */
   learnCommit(term: Term, index: LogIndex): void {
-    if (this.leadership === null && term === this.state.currentTerm) this.follower.learnCommit(term, index);
+    if (this.leadership === null && term === this.state.currentTerm)
+      this.appendHandler.learnCommit(term, index);
   }
 
   /**
@@ -303,7 +304,7 @@ export class Raft {
       messages: state.takeOutbox(),
       commitIndex: state.commitIndex,
       discardIndex: state.discardIndex,
-      snapshotFrom: this.follower.needsSnapshot ? state.leader : 0,
+      snapshotFrom: this.appendHandler.needsSnapshot ? state.leader : 0,
       confirmedReads: confirmed,
       refusedReads: refused,
     };
@@ -353,7 +354,7 @@ export class Raft {
       `servers ${request.from} and ${state.config.id} both lead term ${request.term}`,
     );
     state.becomeFollower(request.term, request.from);
-    this.follower.handle(request);
+    this.appendHandler.handle(request);
   }
 
   /**
