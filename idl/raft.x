@@ -19,7 +19,7 @@ const RAFT_HASH_MAX = 32;               /* bytes in the hash of a snapshot file 
 typedef string raft_address<RAFT_ADDRESS_MAX>;
 
 /* One server of the cluster. The incarnation is a random number drawn with its data directory; 0: not known. */
-struct raft_member {
+struct raft_server {
     unsigned int server;
     unsigned hyper incarnation;
     raft_address address;
@@ -32,7 +32,7 @@ enum raft_standing {
     RAFT_JOINING = 2            /* a learner that becomes a voter as soon as it has caught up */
 };
 
-struct raft_seat {
+struct raft_member {
     unsigned int server;
     unsigned hyper incarnation;
     raft_address address;
@@ -41,7 +41,7 @@ struct raft_seat {
 
 /* The members of the cluster, as stored in a RAFT_CONFIGURATION entry. */
 struct raft_configuration {
-    raft_seat members<RAFT_MEMBERS_MAX>;
+    raft_member members<RAFT_MEMBERS_MAX>;
     unsigned int last_server;           /* the highest id ever assigned to a server: ids are never reused */
 };
 
@@ -49,7 +49,7 @@ struct raft_configuration {
 struct raft_cluster {
     unsigned hyper id;                  /* 0: the server belongs to none yet */
     unsigned hyper index;               /* of the log entry that holds the configuration; 0: the cluster began with it */
-    raft_seat members<RAFT_MEMBERS_MAX>;
+    raft_member members<RAFT_MEMBERS_MAX>;
     unsigned int last_server;
 };
 
@@ -86,13 +86,13 @@ struct raft_refusal {
  * is formed or joined, and on every new connection. The side with the older configuration adopts the newer one.
  */
 struct raft_hello_args {
-    raft_member self;
+    raft_server self;
     raft_cluster cluster;                       /* before a cluster exists: the configured peers, with 0 for unknown ids */
     raft_address called;                        /* the address under which the sender knows the receiver */
 };
 
 struct raft_hello_res {
-    raft_member self;
+    raft_server self;
     raft_cluster cluster;
     raft_address called;                        /* the address under which the receiver knows the sender; empty: it does not */
     opaque began_with<RAFT_HASH_MAX>;           /* the snapshot_end (snapshot.x) of the file that its store began with; empty: none */

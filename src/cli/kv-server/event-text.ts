@@ -6,7 +6,7 @@ import type { EtcdEvent } from "../../kv/etcd/health.ts";
 import type { CertificateEvent } from "../../kv/front/events.ts";
 import type { ThrottleReason } from "../../kv/front/monitor/meters.ts";
 import { KvSeverity } from "../../kv/gen/kv.ts";
-import { type RaftSeat, RaftStanding } from "../../kv/gen/raft.ts";
+import { type RaftMember, RaftStanding } from "../../kv/gen/raft.ts";
 import type { Awaited } from "../../kv/native/members/formation.ts";
 import type { ServerEvent } from "../../kv/native/process/events.ts";
 import type { FileSystemKind } from "../../kv/native/process/file-system.ts";
@@ -300,7 +300,7 @@ const DISK_NOTES: Readonly<Record<Exclude<FileSystemKind, "plain">, (name: strin
     `the data directory is on ${name}, and "chattr +C" could not disable copy-on-write; this server may exit if the disk fills up`,
 };
 
-function members(list: readonly RaftSeat[]): string {
+function members(list: readonly RaftMember[]): string {
   return list
     .map(({ server, address, standing }) => `${server}@${address}${STANDING_NOTES[standing]}`)
     .join(", ");

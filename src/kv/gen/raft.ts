@@ -48,22 +48,22 @@ export const raftAddressCodec: Codec<RaftAddress> = {
 /**
  * One server of the cluster. The incarnation is a random number drawn with its data directory; 0: not known.
  */
-export interface RaftMember {
+export interface RaftServer {
   readonly server: number;
   readonly incarnation: number;
   readonly address: RaftAddress;
 }
-export const raftMemberCodec: Codec<RaftMember> = {
+export const raftServerCodec: Codec<RaftServer> = {
   encode(writer, value) {
-    writer.uint32(value.server, "raft_member.server");
-    writer.uhyperNumber(value.incarnation, "raft_member.incarnation");
-    writer.string(value.address, RAFT_ADDRESS_MAX, "raft_member.address");
+    writer.uint32(value.server, "raft_server.server");
+    writer.uhyperNumber(value.incarnation, "raft_server.incarnation");
+    writer.string(value.address, RAFT_ADDRESS_MAX, "raft_server.address");
   },
   decode(reader) {
     return {
-      server: reader.uint32("raft_member.server"),
-      incarnation: reader.uhyperNumber("raft_member.incarnation"),
-      address: reader.string(RAFT_ADDRESS_MAX, "raft_member.address"),
+      server: reader.uint32("raft_server.server"),
+      incarnation: reader.uhyperNumber("raft_server.incarnation"),
+      address: reader.string(RAFT_ADDRESS_MAX, "raft_server.address"),
     };
   },
 };
@@ -99,25 +99,25 @@ function checkRaftStanding(value: number): RaftStanding {
   }
 }
 
-/** struct raft_seat */
-export interface RaftSeat {
+/** struct raft_member */
+export interface RaftMember {
   readonly server: number;
   readonly incarnation: number;
   readonly address: RaftAddress;
   readonly standing: RaftStanding;
 }
-export const raftSeatCodec: Codec<RaftSeat> = {
+export const raftMemberCodec: Codec<RaftMember> = {
   encode(writer, value) {
-    writer.uint32(value.server, "raft_seat.server");
-    writer.uhyperNumber(value.incarnation, "raft_seat.incarnation");
-    writer.string(value.address, RAFT_ADDRESS_MAX, "raft_seat.address");
+    writer.uint32(value.server, "raft_member.server");
+    writer.uhyperNumber(value.incarnation, "raft_member.incarnation");
+    writer.string(value.address, RAFT_ADDRESS_MAX, "raft_member.address");
     raftStandingCodec.encode(writer, value.standing);
   },
   decode(reader) {
     return {
-      server: reader.uint32("raft_seat.server"),
-      incarnation: reader.uhyperNumber("raft_seat.incarnation"),
-      address: reader.string(RAFT_ADDRESS_MAX, "raft_seat.address"),
+      server: reader.uint32("raft_member.server"),
+      incarnation: reader.uhyperNumber("raft_member.incarnation"),
+      address: reader.string(RAFT_ADDRESS_MAX, "raft_member.address"),
       standing: raftStandingCodec.decode(reader),
     };
   },
@@ -125,20 +125,20 @@ export const raftSeatCodec: Codec<RaftSeat> = {
 
 /** The members of the cluster, as stored in a RAFT_CONFIGURATION entry. */
 export interface RaftConfiguration {
-  readonly members: readonly RaftSeat[];
+  readonly members: readonly RaftMember[];
   /** the highest id ever assigned to a server: ids are never reused */
   readonly lastServer: number;
 }
 export const raftConfigurationCodec: Codec<RaftConfiguration> = {
   encode(writer, value) {
     writer.arrayLength(value.members, RAFT_MEMBERS_MAX, "raft_configuration.members");
-    for (const item of value.members) raftSeatCodec.encode(writer, item);
+    for (const item of value.members) raftMemberCodec.encode(writer, item);
     writer.uint32(value.lastServer, "raft_configuration.last_server");
   },
   decode(reader) {
-    const members: RaftSeat[] = [];
+    const members: RaftMember[] = [];
     for (let left = reader.arrayLength(RAFT_MEMBERS_MAX, 20, "raft_configuration.members"); left > 0; left--)
-      members.push(raftSeatCodec.decode(reader));
+      members.push(raftMemberCodec.decode(reader));
     return { members, lastServer: reader.uint32("raft_configuration.last_server") };
   },
 };
@@ -149,7 +149,7 @@ export interface RaftCluster {
   readonly id: number;
   /** of the log entry that holds the configuration; 0: the cluster began with it */
   readonly index: number;
-  readonly members: readonly RaftSeat[];
+  readonly members: readonly RaftMember[];
   readonly lastServer: number;
 }
 export const raftClusterCodec: Codec<RaftCluster> = {
@@ -157,15 +157,15 @@ export const raftClusterCodec: Codec<RaftCluster> = {
     writer.uhyperNumber(value.id, "raft_cluster.id");
     writer.uhyperNumber(value.index, "raft_cluster.index");
     writer.arrayLength(value.members, RAFT_MEMBERS_MAX, "raft_cluster.members");
-    for (const item of value.members) raftSeatCodec.encode(writer, item);
+    for (const item of value.members) raftMemberCodec.encode(writer, item);
     writer.uint32(value.lastServer, "raft_cluster.last_server");
   },
   decode(reader) {
     const id = reader.uhyperNumber("raft_cluster.id");
     const index = reader.uhyperNumber("raft_cluster.index");
-    const members: RaftSeat[] = [];
+    const members: RaftMember[] = [];
     for (let left = reader.arrayLength(RAFT_MEMBERS_MAX, 20, "raft_cluster.members"); left > 0; left--)
-      members.push(raftSeatCodec.decode(reader));
+      members.push(raftMemberCodec.decode(reader));
     return { id, index, members, lastServer: reader.uint32("raft_cluster.last_server") };
   },
 };
@@ -271,7 +271,7 @@ export const raftRefusalCodec: Codec<RaftRefusal> = {
  * one.
  */
 export interface RaftHelloArgs {
-  readonly self: RaftMember;
+  readonly self: RaftServer;
   /** before a cluster exists: the configured peers, with 0 for unknown ids */
   readonly cluster: RaftCluster;
   /** the address under which the sender knows the receiver */
@@ -279,13 +279,13 @@ export interface RaftHelloArgs {
 }
 export const raftHelloArgsCodec: Codec<RaftHelloArgs> = {
   encode(writer, value) {
-    raftMemberCodec.encode(writer, value.self);
+    raftServerCodec.encode(writer, value.self);
     raftClusterCodec.encode(writer, value.cluster);
     writer.string(value.called, RAFT_ADDRESS_MAX, "raft_hello_args.called");
   },
   decode(reader) {
     return {
-      self: raftMemberCodec.decode(reader),
+      self: raftServerCodec.decode(reader),
       cluster: raftClusterCodec.decode(reader),
       called: reader.string(RAFT_ADDRESS_MAX, "raft_hello_args.called"),
     };
@@ -294,7 +294,7 @@ export const raftHelloArgsCodec: Codec<RaftHelloArgs> = {
 
 /** struct raft_hello_res */
 export interface RaftHelloRes {
-  readonly self: RaftMember;
+  readonly self: RaftServer;
   readonly cluster: RaftCluster;
   /** the address under which the receiver knows the sender; empty: it does not */
   readonly called: RaftAddress;
@@ -303,14 +303,14 @@ export interface RaftHelloRes {
 }
 export const raftHelloResCodec: Codec<RaftHelloRes> = {
   encode(writer, value) {
-    raftMemberCodec.encode(writer, value.self);
+    raftServerCodec.encode(writer, value.self);
     raftClusterCodec.encode(writer, value.cluster);
     writer.string(value.called, RAFT_ADDRESS_MAX, "raft_hello_res.called");
     writer.varOpaque(value.beganWith, RAFT_HASH_MAX, "raft_hello_res.began_with");
   },
   decode(reader) {
     return {
-      self: raftMemberCodec.decode(reader),
+      self: raftServerCodec.decode(reader),
       cluster: raftClusterCodec.decode(reader),
       called: reader.string(RAFT_ADDRESS_MAX, "raft_hello_res.called"),
       beganWith: reader.varOpaque(RAFT_HASH_MAX, "raft_hello_res.began_with"),

@@ -1,6 +1,6 @@
 import { KvClient, type KvClientOptions } from "../../../src/kv/client/kv-client.ts";
 import { KvChangeKind, type KvChangeMembersOk } from "../../../src/kv/gen/kv.ts";
-import type { RaftMember } from "../../../src/kv/gen/raft.ts";
+import type { RaftServer } from "../../../src/kv/gen/raft.ts";
 import type { LogOptions } from "../../../src/kv/native/log/log-options.ts";
 import type { SessionLimits } from "../../../src/kv/native/state/sessions.ts";
 import type { KvLimits } from "../../../src/kv/protocol/procedures.ts";
@@ -161,7 +161,7 @@ export class SimulatedCluster {
   }
 
   /** The other founders, as `--peers` names them. */
-  peersOf(server: SimulatedServer): readonly RaftMember[] {
+  peersOf(server: SimulatedServer): readonly RaftServer[] {
     const others = this.servers.filter((other) => other !== server && other.join.length === 0);
     return others.map(({ id, address }) => ({ server: id, incarnation: 0, address }));
   }

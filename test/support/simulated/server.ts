@@ -1,4 +1,4 @@
-import type { RaftCluster, RaftMember } from "../../../src/kv/gen/raft.ts";
+import type { RaftCluster, RaftServer } from "../../../src/kv/gen/raft.ts";
 import type { SearchPace } from "../../../src/kv/native/handlers/searches.ts";
 import { unformedRaftHandlers } from "../../../src/kv/native/handlers/unformed.ts";
 import { Log } from "../../../src/kv/native/log/log.ts";
@@ -136,7 +136,7 @@ export class SimulatedServer {
   /** How often it has come back after it had lost the end of its log. */
   readmissions = 0;
   /** The members that this server knows while it waits for its readmission. */
-  askedToReadmit: readonly RaftMember[] | undefined;
+  askedToReadmit: readonly RaftServer[] | undefined;
   failure: unknown;
   hasNewDisks = false;
   private readonly options: SimulatedServerOptions;
@@ -213,7 +213,7 @@ export class SimulatedServer {
    * Starts a process on what the disks hold. Resolves when it serves, or has ended before that.
    * @param peers  the other servers, as `--peers` names them; what the disk says counts if it says something
    */
-  async start(peers: readonly RaftMember[]): Promise<void> {
+  async start(peers: readonly RaftServer[]): Promise<void> {
     const { clock, random, clockSpeed } = this.options;
     const process = new SimulatedProcess(clock, Math.floor(random() * 1e9), clockSpeed);
     this.process = process;
@@ -227,7 +227,7 @@ export class SimulatedServer {
     }
   }
 
-  private async boot(process: SimulatedProcess, peers: readonly RaftMember[]): Promise<void> {
+  private async boot(process: SimulatedProcess, peers: readonly RaftServer[]): Promise<void> {
     const { options, id, address } = this;
     const { network, random } = options;
     const directory = this.directory.mount();
@@ -268,7 +268,7 @@ export class SimulatedServer {
   /** The first servers know each other, but for their data directories; one that was added asks its way in. */
   private findCluster(
     { incarnation }: Identity,
-    peers: readonly RaftMember[],
+    peers: readonly RaftServer[],
     host: SimulatedHost,
     clock: Clock,
   ): Promise<RaftCluster | null> {

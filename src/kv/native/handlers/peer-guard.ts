@@ -5,7 +5,7 @@ import { AuthStat } from "../../../oncrpc/gen/rpc.ts";
 import type { CallContext, RpcService } from "../../../oncrpc/procedure.ts";
 import { isForHost } from "../../../oncrpc/tls/certificate-host.ts";
 import { withHandlers } from "../../front/guard.ts";
-import type { RaftHeader, RaftHelloArgs, RaftMember } from "../../gen/raft.ts";
+import type { RaftHeader, RaftHelloArgs, RaftServer } from "../../gen/raft.ts";
 import { isOfServer } from "../../platform/certs/certificate.ts";
 
 /**
@@ -13,7 +13,7 @@ import { isOfServer } from "../../platform/certs/certificate.ts";
  * `self` or `server` instead.
  */
 type CallerIdentity =
-  | { readonly header?: RaftHeader; readonly self?: RaftMember; readonly server?: number }
+  | { readonly header?: RaftHeader; readonly self?: RaftServer; readonly server?: number }
   | undefined;
 
 /**
@@ -26,7 +26,7 @@ type CallerIdentity =
  */
 export function forServers(
   service: RpcService,
-  members: () => readonly RaftMember[],
+  members: () => readonly RaftServer[],
   isRevoked: (shown: X509Certificate) => boolean,
 ): RpcService {
   const known = new WeakMap<X509Certificate, Set<string>>();
@@ -48,7 +48,7 @@ export function forServers(
   });
 }
 
-function isMemberCertificate(certificate: X509Certificate, members: readonly RaftMember[]): boolean {
+function isMemberCertificate(certificate: X509Certificate, members: readonly RaftServer[]): boolean {
   return members.some(({ address }) => isForHost(certificate, parseAddress(address).host));
 }
 

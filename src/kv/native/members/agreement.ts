@@ -1,11 +1,11 @@
 import { createHash } from "node:crypto";
-import type { RaftCluster, RaftHelloRes, RaftMember } from "../../gen/raft.ts";
+import type { RaftCluster, RaftHelloRes, RaftServer } from "../../gen/raft.ts";
 import { foundingCluster, hasLeft, memberOf } from "./cluster.ts";
 import { findExclusion } from "./exclusion.ts";
 
 /** The identity and start-up options of a server that has not joined a cluster yet. */
 export interface Newcomer {
-  readonly self: RaftMember;
+  readonly self: RaftServer;
   /** The other servers' addresses, as given by `--peers`. */
   readonly peerAddresses: readonly string[];
   /** The other servers' ids by address, if `--peers` includes ids. */
@@ -59,7 +59,7 @@ export function agreeOnMembers(newcomer: Newcomer, answers: ReadonlyMap<string, 
 
 /** Builds the RAFT_HELLO response of a server that has not joined its cluster yet. */
 export function introduce(
-  self: RaftMember,
+  self: RaftServer,
   peerAddresses: readonly string[],
   snapshot: string = "",
 ): RaftHelloRes {
@@ -76,18 +76,19 @@ export function introduce(
 export function introduceAbsentee(
   introduction: RaftHelloRes,
   cluster: RaftCluster,
-  asker: RaftMember,
+  asker: RaftServer,
 ): RaftHelloRes {
-  const seat =
+  const member =
     memberOf(cluster, asker.server) ?? cluster.members.find(({ address }) => address === asker.address);
-  const isReplaced = seat !== undefined && seat.incarnation !== 0 && seat.incarnation !== asker.incarnation;
+  const isReplaced =
+    member !== undefined && member.incarnation !== 0 && member.incarnation !== asker.incarnation;
   return isReplaced || hasLeft(cluster, introduction.self.server)
     ? { ...introduction, cluster }
     : introduction;
 }
 
 /** Derives a new cluster's id from its members, so that each of them computes the same id. */
-function clusterIdOf(unsorted: readonly RaftMember[]): number {
+function clusterIdOf(unsorted: readonly RaftServer[]): number {
   const members = [...unsorted].sort((a, b) => a.server - b.server);
   const text = members.map((member) => `${member.server} ${member.incarnation} ${member.address}\n`).join("");
   const digest = createHash("sha256").update(text).digest();

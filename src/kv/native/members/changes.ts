@@ -12,9 +12,9 @@ import {
 import { type KvChange, KvStatus } from "../../gen/kv.ts";
 import {
   type RaftConfiguration,
+  type RaftMember,
   type RaftReadmitArgs,
   type RaftReadmitOk,
-  type RaftSeat,
   RaftStanding,
   RaftStatus,
 } from "../../gen/raft.ts";
@@ -77,7 +77,7 @@ export class MemberChanges {
   private readonly catchUp: CatchUp;
   /** The configuration from which the joining members were last read. */
   private seen: PlacedConfiguration | null = null;
-  private joining: readonly RaftSeat[] = [];
+  private joining: readonly RaftMember[] = [];
   /** The term that this server led last, and since when. */
   private ledTerm: Term = 0;
   private electedMs = 0;
@@ -131,16 +131,16 @@ export class MemberChanges {
     while (raft.role === "leader" && !this.isStopped && !deadline.hasPassed) {
       const placed = raft.configuration;
       const configuration = decodeConfiguration(placed.data);
-      const seat = memberOf(configuration, args.server);
+      const member = memberOf(configuration, args.server);
       if (placed === raft.committedConfiguration) {
-        if (seat?.incarnation === args.incarnation) {
+        if (member?.incarnation === args.incarnation) {
           const cluster = { id: membership.clusterId, index: placed.index, ...configuration };
           return { cluster, term: raft.term, leader: membership.self.server };
         }
         const obstacle = await this.obstacleTo(args, configuration);
         if (obstacle !== null) return obstacle;
-        const isVoter = seat!.standing === RaftStanding.RAFT_VOTER;
-        const standing = isVoter ? RaftStanding.RAFT_JOINING : seat!.standing;
+        const isVoter = member!.standing === RaftStanding.RAFT_VOTER;
+        const standing = isVoter ? RaftStanding.RAFT_JOINING : member!.standing;
         const changes = { incarnation: args.incarnation, standing };
         // Propose the change only if the configuration on which it is based is still current.
         if (placed === raft.configuration)

@@ -1,10 +1,10 @@
-import { type RaftCluster, type RaftMember, RaftV1Client } from "../../gen/raft.ts";
+import { type RaftCluster, type RaftServer, RaftV1Client } from "../../gen/raft.ts";
 import type { Clock, Link, Network } from "../../platform/ports.ts";
 import { HELLO_RETRY_MS, HELLO_TIMEOUT_MS } from "../policy.ts";
 import { admitToCluster } from "./admission.ts";
 import { agreeOnMembers } from "./agreement.ts";
 import { Formation, type FormationOptions, type OnWaiting } from "./formation.ts";
-import { findOwnSeat, type Seeking } from "./own-seat.ts";
+import { findOwnMember, type Seeking } from "./own-member.ts";
 import { withRestoreAdvice } from "./restore-advice.ts";
 
 /** The other servers, as listed in `--peers`. */
@@ -30,7 +30,7 @@ export type Approach =
     };
 
 export interface ClusterSearchOptions {
-  readonly self: RaftMember;
+  readonly self: RaftServer;
   /** See `Identity.beganWith`. */
   readonly beganWith?: string | undefined;
   readonly approach: Approach;
@@ -79,8 +79,8 @@ export class ClusterSearch {
         onExcluded,
         decide(newcomer, answers) {
           if (approach.kind === "seek") {
-            const seat = findOwnSeat(newcomer, answers, approach);
-            return approach.formerCluster === 0 ? withRestoreAdvice(seat, newcomer, answers) : seat;
+            const member = findOwnMember(newcomer, answers, approach);
+            return approach.formerCluster === 0 ? withRestoreAdvice(member, newcomer, answers) : member;
           }
           if (approach.kind === "form")
             return withRestoreAdvice(agreeOnMembers(newcomer, answers), newcomer, answers);

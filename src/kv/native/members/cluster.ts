@@ -4,7 +4,7 @@ import {
   type RaftCluster,
   type RaftConfiguration,
   type RaftMember,
-  type RaftSeat,
+  type RaftServer,
   RaftStanding,
   raftConfigurationCodec,
 } from "../../gen/raft.ts";
@@ -35,7 +35,7 @@ export function readConfiguration(data: Uint8Array): Configuration {
 }
 
 /** Returns a new cluster's initial configuration, in which all members are voters. */
-export function foundingCluster(id: number, unsorted: readonly RaftMember[]): RaftCluster {
+export function foundingCluster(id: number, unsorted: readonly RaftServer[]): RaftCluster {
   const members = unsorted
     .map(({ server, incarnation, address }) => ({
       server,
@@ -52,11 +52,11 @@ export function hasLeft({ members, lastServer }: RaftConfiguration, id: number):
   return id <= lastServer && members.every(({ server }) => server !== id);
 }
 
-export function memberOf({ members }: RaftConfiguration, id: number): RaftSeat | undefined {
+export function memberOf({ members }: RaftConfiguration, id: number): RaftMember | undefined {
   return members.find(({ server }) => server === id);
 }
 
-export function votersOf({ members }: Pick<RaftConfiguration, "members">): RaftSeat[] {
+export function votersOf({ members }: Pick<RaftConfiguration, "members">): RaftMember[] {
   return members.filter(({ standing }) => standing === RaftStanding.RAFT_VOTER);
 }
 
@@ -78,7 +78,7 @@ export function withoutMember({ members, lastServer }: RaftConfiguration, id: nu
 export function withChangedMember(
   { members, lastServer }: RaftConfiguration,
   id: number,
-  changes: Partial<Omit<RaftSeat, "server">>,
+  changes: Partial<Omit<RaftMember, "server">>,
 ): RaftConfiguration {
   return {
     members: members.map((member) => (member.server === id ? { ...member, ...changes } : member)),

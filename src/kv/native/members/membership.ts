@@ -10,7 +10,7 @@ import {
   type RaftHeader,
   type RaftHelloRes,
   type RaftMember,
-  type RaftSeat,
+  type RaftServer,
   RaftStatus,
   type RaftVersionOk,
 } from "../../gen/raft.ts";
@@ -38,7 +38,7 @@ export interface Refusal {
  * away for long finds the current leader. The committed configuration is kept on the disk, since the log is trimmed.
  */
 export class Membership {
-  readonly self: RaftMember;
+  readonly self: RaftServer;
   readonly clusterId: number;
   private readonly beganWith: Uint8Array;
   /** Called when the members or their addresses may have changed. */
@@ -71,12 +71,12 @@ export class Membership {
   }
 
   /** The members of the latest configuration, whether or not it is committed. */
-  get members(): readonly RaftSeat[] {
+  get members(): readonly RaftMember[] {
     return this.current.members;
   }
 
   /** All other servers that this one accepts. */
-  get peers(): readonly RaftSeat[] {
+  get peers(): readonly RaftMember[] {
     const leaving = this.committed.members.filter(
       ({ server }) => memberOf(this.current, server) === undefined,
     );
@@ -126,7 +126,7 @@ export class Membership {
   }
 
   /** Builds the RAFT_HELLO response, which has this server's identity and the committed configuration. */
-  hello(asker: RaftMember): RaftHelloRes {
+  hello(asker: RaftServer): RaftHelloRes {
     const { self, committed: cluster, beganWith } = this;
     return { self, cluster, called: this.addressOf(asker.server) ?? "", beganWith };
   }
@@ -183,7 +183,7 @@ export class Membership {
    * directory it could vote twice, or lack entries that it has acknowledged. Returns null if the check passes.
    */
   async meet(
-    { server, address }: Pick<RaftMember, "server" | "address">,
+    { server, address }: Pick<RaftServer, "server" | "address">,
     { self, cluster }: RaftHelloRes,
   ): Promise<Refusal | null> {
     if (cluster.id === 0)

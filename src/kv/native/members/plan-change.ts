@@ -7,7 +7,7 @@ import {
   KvStatus,
   type KvUpdateMember,
 } from "../../gen/kv.ts";
-import { RAFT_MEMBERS_MAX, type RaftConfiguration, type RaftSeat, RaftStanding } from "../../gen/raft.ts";
+import { RAFT_MEMBERS_MAX, type RaftConfiguration, type RaftMember, RaftStanding } from "../../gen/raft.ts";
 import { isSameEndpoint, memberAddress } from "./address.ts";
 import { hasLeft, memberOf, votersOf, withChangedMember, withNewMember, withoutMember } from "./cluster.ts";
 
@@ -71,7 +71,7 @@ function planAddition({ address: text, learner }: KvAddMember, situation: Situat
   return { kind: "propose", server: changed.lastServer, configuration: changed };
 }
 
-function planRepeatedAddition({ server, address, standing }: RaftSeat, learner: boolean): Plan {
+function planRepeatedAddition({ server, address, standing }: RaftMember, learner: boolean): Plan {
   if (learner === (standing === RaftStanding.RAFT_LEARNER)) return { kind: "done", server };
   const conflict = learner
     ? `will become a voter; to add it as a learner, remove it first: kv_client member remove ${server}`
@@ -130,7 +130,7 @@ export function dangerOfReadmitting(server: ServerId, situation: Situation): str
 }
 
 /** Returns an error message if removing a voter would leave no quorum, or null if that is safe. */
-function dangerOfLosing({ server }: RaftSeat, { configuration, isReachable }: Situation): string | null {
+function dangerOfLosing({ server }: RaftMember, { configuration, isReachable }: Situation): string | null {
   const others = votersOf(configuration).filter((voter) => voter.server !== server);
   if (others.length === 0)
     return `server ${server} is the last voting member, and a cluster needs at least one voter`;
@@ -152,17 +152,20 @@ function dangerOfMoving(server: ServerId, { configuration, isReachable }: Situat
 }
 
 /** Finds the member at `address`. Ignores unreachable members, because another server may have taken their port. */
-function reachableMemberAt(address: string, { configuration, isReachable }: Situation): RaftSeat | undefined {
+function reachableMemberAt(
+  address: string,
+  { configuration, isReachable }: Situation,
+): RaftMember | undefined {
   return configuration.members.find(
     (member) => isSameEndpoint(member.address, address) && isReachable(member.server),
   );
 }
 
-function addressTaken(address: string, { server }: RaftSeat): Plan {
+function addressTaken(address: string, { server }: RaftMember): Plan {
   return refuse(KvStatus.KV_INVALID, `${address} is the address of server ${server}`);
 }
 
-function namesOf(members: readonly RaftSeat[]): string {
+function namesOf(members: readonly RaftMember[]): string {
   return members.map(({ server }) => server).join(", ");
 }
 

@@ -4,7 +4,7 @@ import type { Raft, RaftStatus, ServerId } from "../../../raft/index.ts";
 import type { Reports } from "../../front/reports.ts";
 import type { KnownRights } from "../../front/rights-guard.ts";
 import type { KvHeader } from "../../gen/kv.ts";
-import type { RaftCluster, RaftMember } from "../../gen/raft.ts";
+import type { RaftCluster, RaftServer } from "../../gen/raft.ts";
 import type { Clock, Network, Random } from "../../platform/ports.ts";
 import { FEATURE_LEVEL } from "../../protocol/feature-level.ts";
 import type { KvHandlers } from "../../protocol/handlers.ts";
@@ -243,7 +243,7 @@ export class MemberNode implements KnownRights {
   }
 
   /** This server and all others that it accepts, including those whose removal is not committed yet. */
-  get acceptedMembers(): readonly RaftMember[] {
+  get acceptedMembers(): readonly RaftServer[] {
     const { self, peers } = this.options.membership;
     return [self, ...peers];
   }

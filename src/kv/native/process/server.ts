@@ -24,7 +24,7 @@ import { type Approach, ClusterSearch } from "../members/cluster-search.ts";
 import type { Awaited } from "../members/formation.ts";
 import { type Identity, saveIdentity } from "../members/identity.ts";
 import { Membership } from "../members/membership.ts";
-import { seatAt } from "../members/own-seat.ts";
+import { memberAt } from "../members/own-member.ts";
 import { Readmission, settleReadmission } from "../members/readmission.ts";
 import { raftService } from "../node/peers/append-call.ts";
 import { DEFAULT_SEGMENT_BYTES, HUNG_AFTER_MS, LOG_GROWTH } from "../policy.ts";
@@ -283,17 +283,17 @@ export class KvServer {
     this.search = search;
     const found = await search.run();
     if (found === null || this.stopping !== null) return;
-    const seat = approach.kind === "seek" ? seatAt(found, address)! : undefined;
-    if (seat?.incarnation === 0) {
-      this.saving = this.reopenAs(seat.server);
+    const own = approach.kind === "seek" ? memberAt(found, address)! : undefined;
+    if (own?.incarnation === 0) {
+      this.saving = this.reopenAs(own.server);
       await this.saving;
       const members = found.members.map((member) => member.address).filter((other) => other !== address);
       return this.stopping === null ? this.enter({ kind: "join", members, clusterId: found.id }) : undefined;
     }
-    if (seat !== undefined) onEvent({ kind: "identified", server: seat.server });
+    if (own !== undefined) onEvent({ kind: "identified", server: own.server });
     // Use the newer configuration. The responding server's may be older than this server's.
     const cluster = before.cluster !== null && before.cluster.index > found.index ? before.cluster : found;
-    this.identity = { ...before, server: seat?.server ?? server, address };
+    this.identity = { ...before, server: own?.server ?? server, address };
     this.saving = this.save(cluster).then(() => this.leapIfRestored(cluster));
     await this.saving;
     if (this.stopping !== null) return;

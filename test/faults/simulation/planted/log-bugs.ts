@@ -103,8 +103,8 @@ export const LOG_BUGS: readonly PlantedBug[] = [
   {
     name: "a server that has lost the end of its log votes as soon as the leader has heard of it",
     file: "src/kv/native/members/changes.ts",
-    find: "isVoter ? RaftStanding.RAFT_JOINING : seat!.standing",
-    replace: "seat!.standing",
+    find: "isVoter ? RaftStanding.RAFT_JOINING : member!.standing",
+    replace: "member!.standing",
   },
   {
     name: "a server is readmitted before that is committed",

@@ -4,7 +4,7 @@ import * as assert from "uvu/assert";
 import {
   type RaftCluster,
   type RaftHelloRes,
-  type RaftMember,
+  type RaftServer,
   RaftStanding,
 } from "../../../../src/kv/gen/raft.ts";
 import { admitToCluster } from "../../../../src/kv/native/members/admission.ts";
@@ -20,21 +20,21 @@ const CLUSTER: RaftCluster = {
   index: 8,
   ...withNewMember(BEFORE, "s3:9", RaftStanding.RAFT_JOINING),
 };
-const SELF: RaftMember = { server: 3, incarnation: 103, address: "s3:9" };
+const SELF: RaftServer = { server: 3, incarnation: 103, address: "s3:9" };
 
 function answer(from: number, cluster: RaftCluster = CLUSTER): [string, RaftHelloRes] {
   return [`s${from}:9`, { self: MEMBERS[from - 1]!, cluster, called: "", beganWith: new Uint8Array(0) }];
 }
 
 function admit(
-  self: RaftMember,
+  self: RaftServer,
   answers: readonly [string, RaftHelloRes][] = [answer(1)],
   clusterId: number = 0,
 ): Agreement {
   return admitToCluster({ self, peerAddresses: ["s1:9", "s2:9"] }, new Map(answers), clusterId);
 }
 
-function problem(self: RaftMember, cluster: RaftCluster = CLUSTER): string {
+function problem(self: RaftServer, cluster: RaftCluster = CLUSTER): string {
   const agreement = admit(self, [answer(1, cluster)]);
   if (agreement.kind !== "disagreement") throw new Error(`it is ${agreement.kind}`);
   return agreement.message;

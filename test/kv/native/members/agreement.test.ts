@@ -1,52 +1,52 @@
 /** How servers that know each other's addresses come to agree on who the members are (checklist 22, 23). */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import type { RaftHelloRes, RaftMember } from "../../../../src/kv/gen/raft.ts";
+import type { RaftHelloRes, RaftServer } from "../../../../src/kv/gen/raft.ts";
 import { type Agreement, agreeOnMembers, introduce } from "../../../../src/kv/native/members/agreement.ts";
 import { foundingCluster } from "../../../../src/kv/native/members/cluster.ts";
 
-const ONE: RaftMember = { server: 1, incarnation: 101, address: "a:1" };
-const TWO: RaftMember = { server: 2, incarnation: 102, address: "b:2" };
-const THREE: RaftMember = { server: 3, incarnation: 103, address: "c:3" };
+const ONE: RaftServer = { server: 1, incarnation: 101, address: "a:1" };
+const TWO: RaftServer = { server: 2, incarnation: 102, address: "b:2" };
+const THREE: RaftServer = { server: 3, incarnation: 103, address: "c:3" };
 const ALL = [ONE, TWO, THREE];
 const NOTHING = Buffer.alloc(0);
 
-function unknown(address: string): RaftMember {
+function unknown(address: string): RaftServer {
   return { server: 0, incarnation: 0, address };
 }
 
 /** What a server says that was told of the others' addresses. */
-function unformed(self: RaftMember, ...peers: readonly string[]): RaftHelloRes {
+function unformed(self: RaftServer, ...peers: readonly string[]): RaftHelloRes {
   return { self, cluster: foundingCluster(0, peers.map(unknown)), called: "", beganWith: NOTHING };
 }
 
-function formed(self: RaftMember, members: readonly RaftMember[], cluster: number = 55): RaftHelloRes {
+function formed(self: RaftServer, members: readonly RaftServer[], cluster: number = 55): RaftHelloRes {
   return { self, cluster: foundingCluster(cluster, members), called: "a:1", beganWith: NOTHING };
 }
 
 /** What server 1, told of b:2 and c:3, makes of answers; those that were not given are as they should be. */
-function agree(answers: Record<string, RaftHelloRes | null>, self: RaftMember = ONE): Agreement {
+function agree(answers: Record<string, RaftHelloRes | null>, self: RaftServer = ONE): Agreement {
   const good = { "b:2": unformed(TWO, "a:1", "c:3"), "c:3": unformed(THREE, "a:1", "b:2") };
   const given = Object.entries({ ...good, ...answers });
   const heard = given.filter((one): one is [string, RaftHelloRes] => one[1] !== null);
   return agreeOnMembers({ self, peerAddresses: ["b:2", "c:3"] }, new Map(heard));
 }
 
-function disagreement(answers: Record<string, RaftHelloRes | null>, self: RaftMember = ONE): string {
+function disagreement(answers: Record<string, RaftHelloRes | null>, self: RaftServer = ONE): string {
   const agreement = agree(answers, self);
   assert.is(agreement.kind, "disagreement", JSON.stringify(agreement));
   return (agreement as Extract<Agreement, { kind: "disagreement" }>).message;
 }
 
 /** Of founders, who all vote: with no more than what they said of themselves. */
-function clusterOf(agreement: Agreement): { readonly id: number; readonly members: readonly RaftMember[] } {
+function clusterOf(agreement: Agreement): { readonly id: number; readonly members: readonly RaftServer[] } {
   assert.is(agreement.kind, "agreed", JSON.stringify(agreement));
   const { cluster } = agreement as Extract<Agreement, { kind: "agreed" }>;
   assert.equal(cluster, foundingCluster(cluster.id, cluster.members));
   return { id: cluster.id, members: cluster.members.map(aboutItself) };
 }
 
-function aboutItself({ server, incarnation, address }: RaftMember): RaftMember {
+function aboutItself({ server, incarnation, address }: RaftServer): RaftServer {
   return { server, incarnation, address };
 }
 
@@ -55,7 +55,7 @@ test("all have answered and agree: the members are who they said they are, in th
 });
 
 test("each server comes to the same cluster from its own questions", () => {
-  const tell = (self: RaftMember): RaftHelloRes =>
+  const tell = (self: RaftServer): RaftHelloRes =>
     unformed(self, ...ALL.filter((other) => other !== self).map(({ address }) => address));
   const clusters = ALL.map((self) => {
     const others = ALL.filter((other) => other !== self).reverse();

@@ -1,7 +1,7 @@
 import { RpcAcceptedError } from "../../../../oncrpc/errors.ts";
 import { AcceptStat } from "../../../../oncrpc/gen/rpc.ts";
 import type { CallOptions } from "../../../../oncrpc/procedure.ts";
-import { type RaftHelloRes, type RaftMember, RaftStatus, RaftV1Client } from "../../../gen/raft.ts";
+import { type RaftHelloRes, type RaftServer, RaftStatus, RaftV1Client } from "../../../gen/raft.ts";
 import { timeoutOn } from "../../../platform/liveness/timeouts.ts";
 import type { Link, Network } from "../../../platform/ports.ts";
 import type { Membership } from "../../members/membership.ts";
@@ -27,7 +27,7 @@ export class MemberLink {
   readonly client: RaftV1Client;
   /** The number of the current connection. */
   connection = 0;
-  private readonly member: Pick<RaftMember, "server" | "address">;
+  private readonly member: Pick<RaftServer, "server" | "address">;
   private readonly membership: Membership;
   private readonly events: MemberLinkEvents;
   /** The last connection on which the member identified itself, and its incarnation there. */
@@ -116,7 +116,7 @@ export class MemberLink {
 
 /** What a class needs that calls a member on a link of its own. */
 export interface OwnLinkParts {
-  readonly member: Pick<RaftMember, "server" | "address">;
+  readonly member: Pick<RaftServer, "server" | "address">;
   readonly membership: Membership;
   readonly network: Network;
   /** The member's link for heartbeats and votes. */

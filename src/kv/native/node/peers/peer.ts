@@ -7,8 +7,8 @@ import {
   type RaftHashesOk,
   type RaftHashesRes,
   type RaftHeader,
-  type RaftMember,
   type RaftRefusal,
+  type RaftServer,
   RaftStatus,
   type RaftStoreHashOk,
   type RaftVersionOk,
@@ -64,7 +64,7 @@ export interface PeerEvents {
  * snapshots (`SnapshotCalls`) each have their own link, so control traffic never waits behind bulk data.
  */
 export class Peer {
-  readonly member: Pick<RaftMember, "server" | "address">;
+  readonly member: Pick<RaftServer, "server" | "address">;
   readonly forwarder: CallForwarder;
   readonly snapshots: SnapshotCalls;
   private readonly membership: Membership;

@@ -7,8 +7,8 @@ import {
   type RaftCluster,
   type RaftForwardRes,
   type RaftHelloRes,
-  type RaftMember,
   type RaftReadIndexRes,
+  type RaftServer,
   type RaftSnapshotOpenOk,
   RaftStanding,
   RaftStatus,
@@ -176,7 +176,7 @@ test("a server that belongs to another cluster: the operator is told", async () 
 
 test("a server that knows this one with another data directory: this one has lost its own, and is told", async () => {
   const bench = new Bench();
-  const [self, other] = MEMBERS as [RaftMember, RaftMember];
+  const [self, other] = MEMBERS as [RaftServer, RaftServer];
   bench.hello = { ...bench.hello, cluster: foundingCluster(5, [{ ...self, incarnation: 999 }, other]) };
   await bench.heartbeat();
   assert.is(bench.appends, 0);
@@ -187,7 +187,7 @@ test("a server that knows this one with another data directory: this one has los
 });
 
 test("a member that is known by its id alone is taken for the first data directory that answers, once that is saved", async () => {
-  const [self, other] = MEMBERS as [RaftMember, RaftMember];
+  const [self, other] = MEMBERS as [RaftServer, RaftServer];
   const bench = new Bench(foundingCluster(5, [self, { ...other, incarnation: 0 }]));
   await bench.heartbeat();
   assert.is(bench.responses.length, 1);

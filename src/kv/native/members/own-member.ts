@@ -1,4 +1,4 @@
-import type { RaftCluster, RaftHelloRes, RaftSeat } from "../../gen/raft.ts";
+import type { RaftCluster, RaftHelloRes, RaftMember } from "../../gen/raft.ts";
 import { type Agreement, agreeOnMembers, type Newcomer } from "./agreement.ts";
 
 /** The constraints under which a server started with `--id=auto` looks for its cluster. */
@@ -11,7 +11,7 @@ export interface Seeking {
   readonly usesTls?: boolean;
 }
 
-export function seatAt({ members }: RaftCluster, address: string): RaftSeat | undefined {
+export function memberAt({ members }: RaftCluster, address: string): RaftMember | undefined {
   return members.find((member) => member.address === address);
 }
 
@@ -21,7 +21,7 @@ export function seatAt({ members }: RaftCluster, address: string): RaftSeat | un
  * operator, because it would not remember the votes cast from the other directory.
  * @param answers  the responses, by the address that was called
  */
-export function findOwnSeat(
+export function findOwnMember(
   newcomer: Newcomer,
   answers: ReadonlyMap<string, RaftHelloRes>,
   { mayFound, formerCluster, usesTls }: Seeking,
@@ -45,15 +45,15 @@ export function findOwnSeat(
       formerCluster === 0 ? `the server at ${address}` : "this data directory, which can be deleted";
     return { kind: "excluded", message: `the server at ${other} belongs to another cluster than ${than}` };
   }
-  const seat = seatAt(cluster, self.address);
-  const isNew = seat?.incarnation === 0 && (formerCluster === 0 || seat.server > self.server);
-  const isOwn = seat?.incarnation === self.incarnation && formerCluster === 0;
+  const member = memberAt(cluster, self.address);
+  const isNew = member?.incarnation === 0 && (formerCluster === 0 || member.server > self.server);
+  const isOwn = member?.incarnation === self.incarnation && formerCluster === 0;
   if (isNew || isOwn) return { kind: "agreed", cluster };
   const client = `kv_client --server=${address} member`;
   const message =
-    seat === undefined
+    member === undefined
       ? `"${client} add ${self.address}" adds this server`
-      : `the cluster knows ${self.address} as server ${seat.server}, with another data directory; if that one is lost, run "${client} remove ${seat.server}" and then "${client} add ${self.address}"; if most servers have lost theirs, keep the remaining data directories: "kv_client --server=${address} status" names the one to recover from`;
+      : `the cluster knows ${self.address} as server ${member.server}, with another data directory; if that one is lost, run "${client} remove ${member.server}" and then "${client} add ${self.address}"; if most servers have lost theirs, keep the remaining data directories: "kv_client --server=${address} status" names the one to recover from`;
   const certs = usesTls
     ? "; give kv_client an administrator's certificate with SUNDIAL_CERTS or --certs"
     : "";
