@@ -46,7 +46,7 @@ struct raft_configuration {
 };
 
 /* A server's view of its cluster: the latest configuration that it knows to be committed. */
-struct raft_cluster {
+struct raft_committed_configuration {
     unsigned hyper id;                  /* 0: the server belongs to none yet */
     unsigned hyper index;               /* of the log entry that holds the configuration; 0: the cluster began with it */
     raft_member members<RAFT_MEMBERS_MAX>;
@@ -87,13 +87,13 @@ struct raft_refusal {
  */
 struct raft_hello_args {
     raft_server self;
-    raft_cluster cluster;                       /* before a cluster exists: the configured peers, with 0 for unknown ids */
+    raft_committed_configuration cluster;       /* before a cluster exists: the configured peers, with 0 for unknown ids */
     raft_address called;                        /* the address under which the sender knows the receiver */
 };
 
 struct raft_hello_res {
     raft_server self;
-    raft_cluster cluster;
+    raft_committed_configuration cluster;
     raft_address called;                        /* the address under which the receiver knows the sender; empty: it does not */
     opaque began_with<RAFT_HASH_MAX>;           /* the snapshot_end (snapshot.x) of the file that its store began with; empty: none */
 };
@@ -262,7 +262,7 @@ struct raft_snapshot_open_ok {
     unsigned hyper store_hash;          /* over the records 1 to revision */
     unsigned int state_items;           /* how many there are */
     unsigned hyper state_items_sum;     /* of their CRC-32s */
-    raft_cluster cluster;               /* the entry with its configuration may be after the snapshot */
+    raft_committed_configuration cluster; /* the entry with its configuration may be after the snapshot */
 };
 
 union raft_snapshot_open_res switch (raft_status status) {
@@ -330,7 +330,7 @@ struct raft_readmit_args {
 };
 
 struct raft_readmit_ok {
-    raft_cluster cluster;               /* with the new incarnation in it, and committed */
+    raft_committed_configuration cluster; /* with the new incarnation in it, and committed */
     unsigned hyper term;                /* which the receiver leads ... */
     unsigned int leader;                /* ... and its id */
 };

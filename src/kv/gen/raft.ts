@@ -144,7 +144,7 @@ export const raftConfigurationCodec: Codec<RaftConfiguration> = {
 };
 
 /** A server's view of its cluster: the latest configuration that it knows to be committed. */
-export interface RaftCluster {
+export interface RaftCommittedConfiguration {
   /** 0: the server belongs to none yet */
   readonly id: number;
   /** of the log entry that holds the configuration; 0: the cluster began with it */
@@ -152,21 +152,25 @@ export interface RaftCluster {
   readonly members: readonly RaftMember[];
   readonly lastServer: number;
 }
-export const raftClusterCodec: Codec<RaftCluster> = {
+export const raftCommittedConfigurationCodec: Codec<RaftCommittedConfiguration> = {
   encode(writer, value) {
-    writer.uhyperNumber(value.id, "raft_cluster.id");
-    writer.uhyperNumber(value.index, "raft_cluster.index");
-    writer.arrayLength(value.members, RAFT_MEMBERS_MAX, "raft_cluster.members");
+    writer.uhyperNumber(value.id, "raft_committed_configuration.id");
+    writer.uhyperNumber(value.index, "raft_committed_configuration.index");
+    writer.arrayLength(value.members, RAFT_MEMBERS_MAX, "raft_committed_configuration.members");
     for (const item of value.members) raftMemberCodec.encode(writer, item);
-    writer.uint32(value.lastServer, "raft_cluster.last_server");
+    writer.uint32(value.lastServer, "raft_committed_configuration.last_server");
   },
   decode(reader) {
-    const id = reader.uhyperNumber("raft_cluster.id");
-    const index = reader.uhyperNumber("raft_cluster.index");
+    const id = reader.uhyperNumber("raft_committed_configuration.id");
+    const index = reader.uhyperNumber("raft_committed_configuration.index");
     const members: RaftMember[] = [];
-    for (let left = reader.arrayLength(RAFT_MEMBERS_MAX, 20, "raft_cluster.members"); left > 0; left--)
+    for (let left = reader.arrayLength(
+      RAFT_MEMBERS_MAX,
+      20,
+      "raft_committed_configuration.members",
+    ); left > 0; left--)
       members.push(raftMemberCodec.decode(reader));
-    return { id, index, members, lastServer: reader.uint32("raft_cluster.last_server") };
+    return { id, index, members, lastServer: reader.uint32("raft_committed_configuration.last_server") };
   },
 };
 
@@ -273,20 +277,20 @@ export const raftRefusalCodec: Codec<RaftRefusal> = {
 export interface RaftHelloArgs {
   readonly self: RaftServer;
   /** before a cluster exists: the configured peers, with 0 for unknown ids */
-  readonly cluster: RaftCluster;
+  readonly cluster: RaftCommittedConfiguration;
   /** the address under which the sender knows the receiver */
   readonly called: RaftAddress;
 }
 export const raftHelloArgsCodec: Codec<RaftHelloArgs> = {
   encode(writer, value) {
     raftServerCodec.encode(writer, value.self);
-    raftClusterCodec.encode(writer, value.cluster);
+    raftCommittedConfigurationCodec.encode(writer, value.cluster);
     writer.string(value.called, RAFT_ADDRESS_MAX, "raft_hello_args.called");
   },
   decode(reader) {
     return {
       self: raftServerCodec.decode(reader),
-      cluster: raftClusterCodec.decode(reader),
+      cluster: raftCommittedConfigurationCodec.decode(reader),
       called: reader.string(RAFT_ADDRESS_MAX, "raft_hello_args.called"),
     };
   },
@@ -295,7 +299,7 @@ export const raftHelloArgsCodec: Codec<RaftHelloArgs> = {
 /** struct raft_hello_res */
 export interface RaftHelloRes {
   readonly self: RaftServer;
-  readonly cluster: RaftCluster;
+  readonly cluster: RaftCommittedConfiguration;
   /** the address under which the receiver knows the sender; empty: it does not */
   readonly called: RaftAddress;
   /** the snapshot_end (snapshot.x) of the file that its store began with; empty: none */
@@ -304,14 +308,14 @@ export interface RaftHelloRes {
 export const raftHelloResCodec: Codec<RaftHelloRes> = {
   encode(writer, value) {
     raftServerCodec.encode(writer, value.self);
-    raftClusterCodec.encode(writer, value.cluster);
+    raftCommittedConfigurationCodec.encode(writer, value.cluster);
     writer.string(value.called, RAFT_ADDRESS_MAX, "raft_hello_res.called");
     writer.varOpaque(value.beganWith, RAFT_HASH_MAX, "raft_hello_res.began_with");
   },
   decode(reader) {
     return {
       self: raftServerCodec.decode(reader),
-      cluster: raftClusterCodec.decode(reader),
+      cluster: raftCommittedConfigurationCodec.decode(reader),
       called: reader.string(RAFT_ADDRESS_MAX, "raft_hello_res.called"),
       beganWith: reader.varOpaque(RAFT_HASH_MAX, "raft_hello_res.began_with"),
     };
@@ -843,7 +847,7 @@ export interface RaftSnapshotOpenOk {
   /** of their CRC-32s */
   readonly stateItemsSum: number;
   /** the entry with its configuration may be after the snapshot */
-  readonly cluster: RaftCluster;
+  readonly cluster: RaftCommittedConfiguration;
 }
 export const raftSnapshotOpenOkCodec: Codec<RaftSnapshotOpenOk> = {
   encode(writer, value) {
@@ -856,7 +860,7 @@ export const raftSnapshotOpenOkCodec: Codec<RaftSnapshotOpenOk> = {
     writer.uhyperNumber(value.storeHash, "raft_snapshot_open_ok.store_hash");
     writer.uint32(value.stateItems, "raft_snapshot_open_ok.state_items");
     writer.uhyperNumber(value.stateItemsSum, "raft_snapshot_open_ok.state_items_sum");
-    raftClusterCodec.encode(writer, value.cluster);
+    raftCommittedConfigurationCodec.encode(writer, value.cluster);
   },
   decode(reader) {
     return {
@@ -869,7 +873,7 @@ export const raftSnapshotOpenOkCodec: Codec<RaftSnapshotOpenOk> = {
       storeHash: reader.uhyperNumber("raft_snapshot_open_ok.store_hash"),
       stateItems: reader.uint32("raft_snapshot_open_ok.state_items"),
       stateItemsSum: reader.uhyperNumber("raft_snapshot_open_ok.state_items_sum"),
-      cluster: raftClusterCodec.decode(reader),
+      cluster: raftCommittedConfigurationCodec.decode(reader),
     };
   },
 };
@@ -1109,7 +1113,7 @@ export const raftReadmitArgsCodec: Codec<RaftReadmitArgs> = {
 /** struct raft_readmit_ok */
 export interface RaftReadmitOk {
   /** with the new incarnation in it, and committed */
-  readonly cluster: RaftCluster;
+  readonly cluster: RaftCommittedConfiguration;
   /** which the receiver leads ... */
   readonly term: number;
   /** ... and its id */
@@ -1117,13 +1121,13 @@ export interface RaftReadmitOk {
 }
 export const raftReadmitOkCodec: Codec<RaftReadmitOk> = {
   encode(writer, value) {
-    raftClusterCodec.encode(writer, value.cluster);
+    raftCommittedConfigurationCodec.encode(writer, value.cluster);
     writer.uhyperNumber(value.term, "raft_readmit_ok.term");
     writer.uint32(value.leader, "raft_readmit_ok.leader");
   },
   decode(reader) {
     return {
-      cluster: raftClusterCodec.decode(reader),
+      cluster: raftCommittedConfigurationCodec.decode(reader),
       term: reader.uhyperNumber("raft_readmit_ok.term"),
       leader: reader.uint32("raft_readmit_ok.leader"),
     };

@@ -1,4 +1,4 @@
-import type { RaftCluster, RaftServer } from "../../../src/kv/gen/raft.ts";
+import type { RaftCommittedConfiguration, RaftServer } from "../../../src/kv/gen/raft.ts";
 import type { SearchPace } from "../../../src/kv/native/handlers/searches.ts";
 import { unformedRaftHandlers } from "../../../src/kv/native/handlers/unformed.ts";
 import { Log } from "../../../src/kv/native/log/log.ts";
@@ -271,7 +271,7 @@ export class SimulatedServer {
     peers: readonly RaftServer[],
     host: SimulatedHost,
     clock: Clock,
-  ): Promise<RaftCluster | null> {
+  ): Promise<RaftCommittedConfiguration | null> {
     const self = { server: this.id, incarnation, address: this.address };
     if (this.join.length === 0) return Promise.resolve(foundingCluster(FIRST_CLUSTER, [self, ...peers]));
     const approach = { kind: "join", members: this.join, clusterId: 0 } as const;

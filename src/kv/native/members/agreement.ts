@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import type { RaftCluster, RaftHelloRes, RaftServer } from "../../gen/raft.ts";
+import type { RaftCommittedConfiguration, RaftHelloRes, RaftServer } from "../../gen/raft.ts";
 import { foundingCluster, hasLeft, memberOf } from "./cluster.ts";
 import { findExclusion } from "./exclusion.ts";
 
@@ -23,7 +23,7 @@ export type Agreement =
     }
   /** This server is not a member, and waits for the operator to add it. */
   | { readonly kind: "excluded"; readonly message: string }
-  | { readonly kind: "agreed"; readonly cluster: RaftCluster }
+  | { readonly kind: "agreed"; readonly cluster: RaftCommittedConfiguration }
   | { readonly kind: "disagreement"; readonly message: string };
 
 /**
@@ -75,7 +75,7 @@ export function introduce(
  */
 export function introduceAbsentee(
   introduction: RaftHelloRes,
-  cluster: RaftCluster,
+  cluster: RaftCommittedConfiguration,
   asker: RaftServer,
 ): RaftHelloRes {
   const member =

@@ -1,4 +1,4 @@
-import { type RaftCluster, type RaftServer, RaftV1Client } from "../../gen/raft.ts";
+import { type RaftCommittedConfiguration, type RaftServer, RaftV1Client } from "../../gen/raft.ts";
 import type { Clock, Link, Network } from "../../platform/ports.ts";
 import { HELLO_RETRY_MS, HELLO_TIMEOUT_MS } from "../policy.ts";
 import { admitToCluster } from "./admission.ts";
@@ -26,7 +26,7 @@ export type Approach =
       readonly members: readonly string[];
       readonly clusterId: number;
       /** The stored member list, which is used if none of `members` responds. Default: keep asking. */
-      readonly fallback?: RaftCluster;
+      readonly fallback?: RaftCommittedConfiguration;
     };
 
 export interface ClusterSearchOptions {
@@ -59,7 +59,7 @@ export class ClusterSearch {
    * @returns the cluster, or null if `stop` was called before it was found
    * @throws KvServerError `DISAGREEMENT`
    */
-  async run(): Promise<RaftCluster | null> {
+  async run(): Promise<RaftCommittedConfiguration | null> {
     const { self, beganWith, approach, network, clock, onWaiting, onExcluded } = this.options;
     const { addresses: peerAddresses, ids: peerIds } =
       approach.kind === "join" ? { addresses: approach.members, ids: new Map() } : approach.peers;

@@ -1,7 +1,7 @@
 import type { Configuration } from "../../../raft/index.ts";
 import { decodeXdr, encodeXdr } from "../../../xdr/index.ts";
 import {
-  type RaftCluster,
+  type RaftCommittedConfiguration,
   type RaftConfiguration,
   type RaftMember,
   type RaftServer,
@@ -35,7 +35,7 @@ export function readConfiguration(data: Uint8Array): Configuration {
 }
 
 /** Returns a new cluster's initial configuration, in which all members are voters. */
-export function foundingCluster(id: number, unsorted: readonly RaftServer[]): RaftCluster {
+export function foundingCluster(id: number, unsorted: readonly RaftServer[]): RaftCommittedConfiguration {
   const members = unsorted
     .map(({ server, incarnation, address }) => ({
       server,

@@ -1,11 +1,15 @@
-import type { RaftCluster, RaftServer } from "../../gen/raft.ts";
+import type { RaftCommittedConfiguration, RaftServer } from "../../gen/raft.ts";
 import { hasLeft, memberOf } from "./cluster.ts";
 
 /**
  * Returns a message that explains why this server is not a member of `cluster` and what to do about it, or undefined if
  * it is a member.
  */
-export function findExclusion(self: RaftServer, address: string, cluster: RaftCluster): string | undefined {
+export function findExclusion(
+  self: RaftServer,
+  address: string,
+  cluster: RaftCommittedConfiguration,
+): string | undefined {
   const { server } = self;
   const member = memberOf(cluster, server);
   const client = `kv_client --server=${address}`;

@@ -1,5 +1,5 @@
 import { RpcError } from "../../../oncrpc/errors.ts";
-import type { RaftCluster, RaftHelloArgs, RaftHelloRes } from "../../gen/raft.ts";
+import type { RaftCommittedConfiguration, RaftHelloArgs, RaftHelloRes } from "../../gen/raft.ts";
 import { failureReason } from "../../platform/liveness/failure-reason.ts";
 import type { Clock } from "../../platform/ports.ts";
 import { KvServerError } from "../../platform/server-error.ts";
@@ -72,7 +72,7 @@ export class Formation {
    * @returns the cluster, or null if `stop` was called before it was found
    * @throws KvServerError `DISAGREEMENT`
    */
-  async run(): Promise<RaftCluster | null> {
+  async run(): Promise<RaftCommittedConfiguration | null> {
     for (let round = 1; !this.stopped; round++) {
       const agreement = this.decide();
       if (agreement.kind === "disagreement") throw new KvServerError("DISAGREEMENT", agreement.message);

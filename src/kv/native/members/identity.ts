@@ -1,5 +1,5 @@
 import { crc32 } from "node:zlib";
-import type { RaftCluster, RaftVersionOk } from "../../gen/raft.ts";
+import type { RaftCommittedConfiguration, RaftVersionOk } from "../../gen/raft.ts";
 import type { Disk, Random } from "../../platform/ports.ts";
 import { DAMAGE_ADVICE, KvServerError } from "../../platform/server-error.ts";
 import { hasLeft, memberOf, votersOf } from "./cluster.ts";
@@ -26,7 +26,7 @@ export interface Identity {
    * The server's cluster, or null until it has joined one. The latest committed configuration is kept here, because its
    * entry may be trimmed from the log. A member's incarnation is 0 until it is known.
    */
-  readonly cluster: RaftCluster | null;
+  readonly cluster: RaftCommittedConfiguration | null;
   /**
    * The other members' last reported versions, which let the feature level rise while a member is down. Release 0.3.0
    * and earlier did not record them.

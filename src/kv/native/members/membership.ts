@@ -5,7 +5,7 @@
 import { logFor } from "../../../base/debug-log.ts";
 import type { ConfigurationEntry } from "../../../raft/index.ts";
 import {
-  type RaftCluster,
+  type RaftCommittedConfiguration,
   type RaftConfiguration,
   type RaftHeader,
   type RaftHelloRes,
@@ -43,10 +43,10 @@ export class Membership {
   private readonly beganWith: Uint8Array;
   /** Called when the members or their addresses may have changed. */
   onChange: () => void = () => {};
-  private readonly write: (cluster: RaftCluster, versions: PeerVersions) => Promise<void>;
+  private readonly write: (cluster: RaftCommittedConfiguration, versions: PeerVersions) => Promise<void>;
   private versions: PeerVersions;
   /** The latest configuration that is known to be committed. */
-  private committed: RaftCluster;
+  private committed: RaftCommittedConfiguration;
   /** The latest configuration in the log, unless `committed` is later. */
   private current: RaftConfiguration;
   private seen: readonly ConfigurationEntry[] = [];
@@ -59,7 +59,7 @@ export class Membership {
   private hasFailed = false;
 
   /** @param write  durably saves the configuration and the members' versions */
-  constructor(identity: Identity, cluster: RaftCluster, write: Membership["write"]) {
+  constructor(identity: Identity, cluster: RaftCommittedConfiguration, write: Membership["write"]) {
     this.self = { server: identity.server, incarnation: identity.incarnation, address: identity.address };
     this.clusterId = cluster.id;
     this.beganWith = Buffer.from(identity.beganWith ?? "", "hex");
@@ -84,7 +84,7 @@ export class Membership {
   }
 
   /** The latest configuration that is known to be committed. */
-  get cluster(): RaftCluster {
+  get cluster(): RaftCommittedConfiguration {
     return this.committed;
   }
 
@@ -143,7 +143,7 @@ export class Membership {
   }
 
   /** Adopts a committed configuration that another server has reported, if it is newer than the known one. */
-  hear(cluster: RaftCluster): void {
+  hear(cluster: RaftCommittedConfiguration): void {
     if (cluster.id !== this.clusterId || cluster.index <= this.committed.index) return;
     const isLatest = (this.seen[0]?.index ?? 0) <= cluster.index;
     this.adopt(cluster);
@@ -244,7 +244,7 @@ export class Membership {
   }
 
   /** Adopts and saves a newer committed configuration. Incarnations that it lacks are kept if they are known here. */
-  private adopt(cluster: RaftCluster): void {
+  private adopt(cluster: RaftCommittedConfiguration): void {
     if (cluster.index <= this.committed.index) return;
     const members = cluster.members.map((member) => ({
       ...member,
@@ -282,7 +282,10 @@ export class Membership {
   }
 }
 
-function withIncarnations(cluster: RaftCluster, learned: ReadonlyMap<number, number>): RaftCluster {
+function withIncarnations(
+  cluster: RaftCommittedConfiguration,
+  learned: ReadonlyMap<number, number>,
+): RaftCommittedConfiguration {
   const members = cluster.members.map((member) => ({
     ...member,
     incarnation: learned.get(member.server) ?? member.incarnation,

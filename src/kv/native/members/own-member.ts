@@ -1,4 +1,4 @@
-import type { RaftCluster, RaftHelloRes, RaftMember } from "../../gen/raft.ts";
+import type { RaftCommittedConfiguration, RaftHelloRes, RaftMember } from "../../gen/raft.ts";
 import { type Agreement, agreeOnMembers, type Newcomer } from "./agreement.ts";
 
 /** The constraints under which a server started with `--id=auto` looks for its cluster. */
@@ -11,7 +11,7 @@ export interface Seeking {
   readonly usesTls?: boolean;
 }
 
-export function memberAt({ members }: RaftCluster, address: string): RaftMember | undefined {
+export function memberAt({ members }: RaftCommittedConfiguration, address: string): RaftMember | undefined {
   return members.find((member) => member.address === address);
 }
 

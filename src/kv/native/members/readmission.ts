@@ -1,6 +1,6 @@
 import { logFor } from "../../../base/debug-log.ts";
 import {
-  type RaftCluster,
+  type RaftCommittedConfiguration,
   type RaftReadmitOk,
   type RaftReadmitRes,
   RaftStatus,
@@ -16,7 +16,7 @@ import { type Identity, removedError, settleIdentity } from "./identity.ts";
 const debug = logFor("kv:readmission");
 
 export interface ReadmissionOptions {
-  readonly identity: Identity & { readonly cluster: RaftCluster; readonly former: number };
+  readonly identity: Identity & { readonly cluster: RaftCommittedConfiguration; readonly former: number };
   /** The known addresses of the other members. */
   readonly members: readonly string[];
   readonly network: Network;

@@ -1,7 +1,7 @@
 import type { Shortage } from "../../../base/shortage.ts";
 import type { ServerId } from "../../../raft/index.ts";
 import type { PortEvent } from "../../front/events.ts";
-import type { RaftCluster } from "../../gen/raft.ts";
+import type { RaftCommittedConfiguration } from "../../gen/raft.ts";
 import type { Health, HealthCause } from "../../protocol/health.ts";
 import type { Awaited } from "../members/formation.ts";
 import type { ExpiredLeases } from "../node/background/lease-expirer.ts";
@@ -45,14 +45,14 @@ export type ServerEvent =
   | { readonly kind: "waiting"; readonly awaited: readonly Awaited[] }
   /** For the server to join its cluster, or to come back at a new address, one of these must answer. */
   | { readonly kind: "asking"; readonly awaited: readonly Awaited[] }
-  | { readonly kind: "formed"; readonly cluster: RaftCluster }
-  | { readonly kind: "joined"; readonly cluster: RaftCluster }
+  | { readonly kind: "formed"; readonly cluster: RaftCommittedConfiguration }
+  | { readonly kind: "joined"; readonly cluster: RaftCommittedConfiguration }
   /** The server has restarted as a member of its existing cluster. */
-  | { readonly kind: "rejoined"; readonly cluster: RaftCluster }
+  | { readonly kind: "rejoined"; readonly cluster: RaftCommittedConfiguration }
   /** `--peers` differs from the member list in the data directory, which takes precedence. */
   | { readonly kind: "peersDiffer"; readonly addresses: readonly string[] }
   /** A member was added, removed or promoted to voter, or its address has changed. */
-  | { readonly kind: "membersChanged"; readonly cluster: RaftCluster }
+  | { readonly kind: "membersChanged"; readonly cluster: RaftCommittedConfiguration }
   /** The member list has `address` for this server, which differs from the address that it advertises. */
   | { readonly kind: "expectedAt"; readonly address: string }
   /** This server was removed from the cluster. It should be stopped, and need not be restarted. */

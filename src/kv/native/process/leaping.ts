@@ -1,4 +1,4 @@
-import type { RaftCluster } from "../../gen/raft.ts";
+import type { RaftCommittedConfiguration } from "../../gen/raft.ts";
 import { KvServerError } from "../../platform/server-error.ts";
 import { LEAP_LEVEL } from "../../protocol/feature-level.ts";
 import { LEAP_MIN, LEAP_UNIT } from "../../record-format/leap.ts";
@@ -34,7 +34,7 @@ export function leapingHash(hash: string): string {
 /** Advances a restored store to the agreed revision, and resolves when that is durable. It is idempotent. */
 export async function leap(
   { machine, log }: Pick<OpenState, "machine" | "log">,
-  { index, members }: RaftCluster,
+  { index, members }: RaftCommittedConfiguration,
 ): Promise<void> {
   if (index > 0)
     throw new KvServerError(

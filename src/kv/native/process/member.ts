@@ -4,7 +4,7 @@ import type { Raft, RaftStatus, ServerId } from "../../../raft/index.ts";
 import type { Reports } from "../../front/reports.ts";
 import type { KnownRights } from "../../front/rights-guard.ts";
 import type { KvHeader } from "../../gen/kv.ts";
-import type { RaftCluster, RaftServer } from "../../gen/raft.ts";
+import type { RaftCommittedConfiguration, RaftServer } from "../../gen/raft.ts";
 import type { Clock, Network, Random } from "../../platform/ports.ts";
 import { FEATURE_LEVEL } from "../../protocol/feature-level.ts";
 import type { KvHandlers } from "../../protocol/handlers.ts";
@@ -103,7 +103,7 @@ export interface MemberNodeOptions {
       /** Another server needs entries that the log no longer has, and gets the store up to this revision. */
       onSending(to: ServerId, revision: number): void;
       /** A membership change was committed. It may have removed this server. */
-      onMembersChange(cluster: RaftCluster): void;
+      onMembersChange(cluster: RaftCommittedConfiguration): void;
     };
 }
 const PIECE_BYTES = 1 << 20;

@@ -13,7 +13,12 @@ import { ClientPort, type PortOptions } from "../../front/client-port.ts";
 import { following } from "../../front/guard.ts";
 import { realClock, realRandom } from "../../front/real-ports.ts";
 import type { KvStorage } from "../../gen/kv.ts";
-import { RAFT_MEMBERS_MAX, type RaftCluster, type RaftHelloArgs, type RaftHelloRes } from "../../gen/raft.ts";
+import {
+  RAFT_MEMBERS_MAX,
+  type RaftCommittedConfiguration,
+  type RaftHelloArgs,
+  type RaftHelloRes,
+} from "../../gen/raft.ts";
 import type { KvHandlers } from "../../protocol/handlers.ts";
 import type { Health } from "../../protocol/health.ts";
 import { forServers } from "../handlers/peer-guard.ts";
@@ -229,7 +234,7 @@ export class KvServer {
     this.join(cluster!);
   }
 
-  private async leapIfRestored(cluster: RaftCluster): Promise<void> {
+  private async leapIfRestored(cluster: RaftCommittedConfiguration): Promise<void> {
     const { mustLeap, ...identity } = this.identity;
     if (mustLeap === undefined) return;
     await leap(this.opened, cluster);
@@ -312,7 +317,7 @@ export class KvServer {
       onEvent({ kind: "finding", message: this.obstacle });
   }
 
-  private join(cluster: RaftCluster): void {
+  private join(cluster: RaftCommittedConfiguration): void {
     this.obstacle = "";
     const { options, opened, port } = this;
     const { onEvent } = options;
@@ -385,11 +390,11 @@ export class KvServer {
     onEvent({ kind: "health", ...health });
   }
 
-  private save(cluster: RaftCluster, versions = this.identity.versions ?? {}): Promise<void> {
+  private save(cluster: RaftCommittedConfiguration, versions = this.identity.versions ?? {}): Promise<void> {
     return saveIdentity(this.watchdog.watchDisk(this.opened.disk), { ...this.identity, cluster, versions });
   }
 
-  private membersChanged(cluster: RaftCluster): void {
+  private membersChanged(cluster: RaftCommittedConfiguration): void {
     const { onEvent, advertise } = this.options;
     const { server: id } = this.identity;
     if (hasLeft(cluster, id)) {
@@ -401,7 +406,7 @@ export class KvServer {
     if (address !== advertise) onEvent({ kind: "expectedAt", address });
   }
 
-  private comparePeers(cluster: RaftCluster): void {
+  private comparePeers(cluster: RaftCommittedConfiguration): void {
     const { peers, advertise } = this.options;
     const given = peers.addresses;
     const known = cluster.members.map((member) => member.address).filter((address) => address !== advertise);

@@ -2,7 +2,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import {
-  type RaftCluster,
+  type RaftCommittedConfiguration,
   type RaftHelloRes,
   type RaftServer,
   RaftStanding,
@@ -13,16 +13,16 @@ import { foundingCluster, withNewMember, withoutMember } from "../../../../src/k
 import { KvServerError } from "../../../../src/kv/platform/server-error.ts";
 
 const MEMBERS = [1, 2].map((server) => ({ server, incarnation: 100 + server, address: `s${server}:9` }));
-const BEFORE: RaftCluster = foundingCluster(55, MEMBERS);
+const BEFORE: RaftCommittedConfiguration = foundingCluster(55, MEMBERS);
 /** Server 3 was added at s3:9. */
-const CLUSTER: RaftCluster = {
+const CLUSTER: RaftCommittedConfiguration = {
   id: 55,
   index: 8,
   ...withNewMember(BEFORE, "s3:9", RaftStanding.RAFT_JOINING),
 };
 const SELF: RaftServer = { server: 3, incarnation: 103, address: "s3:9" };
 
-function answer(from: number, cluster: RaftCluster = CLUSTER): [string, RaftHelloRes] {
+function answer(from: number, cluster: RaftCommittedConfiguration = CLUSTER): [string, RaftHelloRes] {
   return [`s${from}:9`, { self: MEMBERS[from - 1]!, cluster, called: "", beganWith: new Uint8Array(0) }];
 }
 
@@ -34,7 +34,7 @@ function admit(
   return admitToCluster({ self, peerAddresses: ["s1:9", "s2:9"] }, new Map(answers), clusterId);
 }
 
-function problem(self: RaftServer, cluster: RaftCluster = CLUSTER): string {
+function problem(self: RaftServer, cluster: RaftCommittedConfiguration = CLUSTER): string {
   const agreement = admit(self, [answer(1, cluster)]);
   if (agreement.kind !== "disagreement") throw new Error(`it is ${agreement.kind}`);
   return agreement.message;

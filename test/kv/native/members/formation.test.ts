@@ -1,7 +1,7 @@
 /** The first start: servers that find each other, in whatever order they come. */
 import { test } from "uvu";
 import * as assert from "uvu/assert";
-import type { RaftCluster, RaftHelloRes, RaftServer } from "../../../../src/kv/gen/raft.ts";
+import type { RaftCommittedConfiguration, RaftHelloRes, RaftServer } from "../../../../src/kv/gen/raft.ts";
 import { foundingCluster } from "../../../../src/kv/native/members/cluster.ts";
 import { Formation } from "../../../../src/kv/native/members/formation.ts";
 import { KvServerError } from "../../../../src/kv/platform/server-error.ts";
@@ -18,7 +18,11 @@ class Bench {
   readonly waitings: string[] = [];
   private readonly answers = new Map<string, () => RaftHelloRes>();
 
-  start(server: number, address: string, peerAddresses: readonly string[]): Promise<RaftCluster | null> {
+  start(
+    server: number,
+    address: string,
+    peerAddresses: readonly string[],
+  ): Promise<RaftCommittedConfiguration | null> {
     const self: RaftServer = { server, incarnation: 100 + server, address };
     const formation = new Formation(
       { self, peerAddresses },

@@ -2,7 +2,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import {
-  type RaftCluster,
+  type RaftCommittedConfiguration,
   type RaftConfiguration,
   type RaftHeader,
   RaftStanding,
@@ -103,7 +103,7 @@ class NamedBench {
     random: seededRandom(4),
     later: (callback) => this.clock.after(1, callback),
   });
-  readonly saved: RaftCluster[] = [];
+  readonly saved: RaftCommittedConfiguration[] = [];
   readonly membership: Membership;
 
   constructor() {
@@ -187,8 +187,12 @@ const BASE = entry(0, CLUSTER);
 const WITH_FOUR = withNewMember(CLUSTER, "d:9004", RaftStanding.RAFT_JOINING);
 
 /** Server 1, which can write down what it hears, and what it has written. */
-function listening(): { readonly membership: Membership; readonly saved: RaftCluster[]; changes: number } {
-  const saved: RaftCluster[] = [];
+function listening(): {
+  readonly membership: Membership;
+  readonly saved: RaftCommittedConfiguration[];
+  changes: number;
+} {
+  const saved: RaftCommittedConfiguration[] = [];
   const membership = new Membership(SELF, CLUSTER, async (cluster) => {
     saved.push(cluster);
   });
@@ -246,7 +250,7 @@ test("who leaves may speak until that is committed, and is told then", () => {
 
 test("a server that was away hears from another one who the members are, and stays with the latest word", async () => {
   const { membership, saved } = listening();
-  const later: RaftCluster = { id: 555, index: 90, ...withoutMember(WITH_FOUR, 3) };
+  const later: RaftCommittedConfiguration = { id: 555, index: 90, ...withoutMember(WITH_FOUR, 3) };
   assert.is(membership.check(header({ from: 4, incarnation: 0 }))!.status, RaftStatus.RAFT_NOT_MEMBER);
   membership.hear({ ...later, id: 7 });
   membership.hear(later);

@@ -4,7 +4,7 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import {
   type RaftAppendRes,
-  type RaftCluster,
+  type RaftCommittedConfiguration,
   type RaftForwardRes,
   type RaftHelloRes,
   type RaftReadIndexRes,
@@ -52,7 +52,7 @@ class Bench {
   readonly network = new SimulatedNetwork(this.clock, seededRandom(2));
   readonly events: string[] = [];
   readonly responses: Message[] = [];
-  readonly saved: RaftCluster[] = [];
+  readonly saved: RaftCommittedConfiguration[] = [];
   hello: RaftHelloRes = { self: MEMBERS[1]!, cluster: CLUSTER, called: "s1:9", beganWith: new Uint8Array(0) };
   /** How many have reached server 2. */
   appends = 0;
@@ -66,8 +66,8 @@ class Bench {
   readonly peer: Peer;
   private host: SimulatedHost;
 
-  constructor(cluster: RaftCluster = CLUSTER) {
-    const save = (changed: RaftCluster): Promise<void> => {
+  constructor(cluster: RaftCommittedConfiguration = CLUSTER) {
+    const save = (changed: RaftCommittedConfiguration): Promise<void> => {
       this.saved.push(changed);
       return Promise.resolve();
     };
