@@ -1,6 +1,6 @@
 import { RAFT_HELLO, RAFT_VERSION } from "../../src/kv/gen/raft.ts";
 import { TICK_MS } from "../../src/kv/native/policy.ts";
-import type { MemberNode } from "../../src/kv/native/process/member.ts";
+import type { Member } from "../../src/kv/native/process/member.ts";
 import { SYNC_WAIT_TIMEOUTS } from "../../src/raft/config.ts";
 import { majorityOf } from "../../src/raft/quorum.ts";
 import type { SimulatedCluster } from "./simulated/cluster.ts";
@@ -52,7 +52,7 @@ interface Reign {
   readonly leader: SimulatedServer;
   readonly term: number;
   /** Who ran all the time: who starts may bring a higher term along. */
-  readonly nodes: readonly MemberNode[];
+  readonly nodes: readonly Member[];
 }
 
 /**

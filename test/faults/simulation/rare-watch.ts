@@ -1,5 +1,5 @@
 import { KV_COMPACT, KvStatus } from "../../../src/kv/gen/kv.ts";
-import type { MemberNode } from "../../../src/kv/native/process/member.ts";
+import type { Member } from "../../../src/kv/native/process/member.ts";
 import type { OpenState } from "../../../src/kv/native/process/open-state.ts";
 import type { SessionArchive } from "../../../src/kv/native/state/session-archive.ts";
 import type { Message, Raft, Role, VoteRequest } from "../../../src/raft/index.ts";
@@ -20,7 +20,7 @@ export class RareWatch {
   private configurationIndex: number;
   private archive: SessionArchive | undefined;
 
-  constructor(server: SimulatedServer, node: MemberNode, state: OpenState, sightings: Sightings) {
+  constructor(server: SimulatedServer, node: Member, state: OpenState, sightings: Sightings) {
     this.sightings = sightings;
     this.raft = server.raft;
     this.state = state;
@@ -142,7 +142,7 @@ export class RareWatch {
     };
   }
 
-  private watchSnapshots(node: MemberNode): void {
+  private watchSnapshots(node: Member): void {
     const { store } = this.state.machine;
     const receiveSnapshot = store.receiveSnapshot.bind(store);
     const { reclaimer } = store;

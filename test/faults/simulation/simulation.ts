@@ -1,4 +1,4 @@
-import type { MemberNode } from "../../../src/kv/native/process/member.ts";
+import type { Member } from "../../../src/kv/native/process/member.ts";
 import type { OpenState } from "../../../src/kv/native/process/open-state.ts";
 import { openStateMachine } from "../../../src/kv/native/state/open-state-machine.ts";
 import type { StateMachine } from "../../../src/kv/native/state/state-machine.ts";
@@ -67,7 +67,7 @@ export class Simulation {
     const { pace } = this;
     this.scenario = scenario;
     this.trace = trace;
-    const onJoin = (server: SimulatedServer, node: MemberNode, state: OpenState): void =>
+    const onJoin = (server: SimulatedServer, node: Member, state: OpenState): void =>
       this.watch(server, node, state);
     this.cluster = new SimulatedCluster({ ...scenario.cluster, onJoin });
     const { cluster, violations, sightings } = this;
@@ -137,7 +137,7 @@ export class Simulation {
     };
   }
 
-  private watch(server: SimulatedServer, node: MemberNode, state: OpenState): void {
+  private watch(server: SimulatedServer, node: Member, state: OpenState): void {
     const { raft } = server;
     this.consensus.watch(server, raft, state);
     this.leadership.begins(raft["state"].config.firstTerm);

@@ -16,7 +16,7 @@ import { Membership } from "../../../src/kv/native/members/membership.ts";
 import { Readmission, settleReadmission } from "../../../src/kv/native/members/readmission.ts";
 import { openImage } from "../../../src/kv/native/node/background/image-keeper.ts";
 import { raftService } from "../../../src/kv/native/node/peers/append-call.ts";
-import { MemberNode } from "../../../src/kv/native/process/member.ts";
+import { Member } from "../../../src/kv/native/process/member.ts";
 import { type OpenState, openState } from "../../../src/kv/native/process/open-state.ts";
 import { toServerError } from "../../../src/kv/native/process/to-server-error.ts";
 import type { StateLimits } from "../../../src/kv/native/state/open-state-machine.ts";
@@ -58,7 +58,7 @@ export interface SimulatedServerOptions {
   /** Told of each state that is opened, before anything is applied to it. */
   readonly onOpen: (server: SimulatedServer, state: OpenState) => void;
   /** Told of each member before it starts. */
-  readonly onJoin?: (server: SimulatedServer, node: MemberNode, state: OpenState) => void;
+  readonly onJoin?: (server: SimulatedServer, node: Member, state: OpenState) => void;
   /** How fast the clocks of this server go; 1 is right. */
   readonly clockSpeed?: number;
 }
@@ -74,7 +74,7 @@ interface Running {
   readonly log: Log;
   readonly machine: StateMachine;
   readonly membership: Membership;
-  readonly node: MemberNode;
+  readonly node: Member;
 }
 
 /** The id of the cluster that the first servers form. */
@@ -169,7 +169,7 @@ export class SimulatedServer {
     return this.process?.isPaused === true;
   }
 
-  get node(): MemberNode {
+  get node(): Member {
     return this.running.node;
   }
 
@@ -325,9 +325,9 @@ export class SimulatedServer {
     log: Log,
     machine: StateMachine,
     directory: Disk,
-  ): MemberNode {
+  ): Member {
     const { random, times, limits, logRetainBytes, snapshotPieceBytes, searchPace } = this.options;
-    return new MemberNode({
+    return new Member({
       membership,
       log,
       machine,
@@ -500,6 +500,6 @@ export class SimulatedServer {
   }
 }
 
-function servicesOf(node: MemberNode): RpcService[] {
+function servicesOf(node: Member): RpcService[] {
   return [kvService(node.kv), raftService(node.raft)];
 }

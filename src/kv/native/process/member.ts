@@ -51,7 +51,7 @@ import { SnapshotSource } from "../snapshots/source.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import { StoreDamagedError } from "../store/format/errors.ts";
 
-export interface MemberNodeOptions {
+export interface MemberOptions {
   readonly membership: Membership;
   readonly log: Log;
   readonly machine: StateMachine;
@@ -110,12 +110,12 @@ const PIECE_BYTES = 1 << 20;
 const NO_RESERVE = { freeBytes: async (): Promise<undefined> => undefined, reserveBytes: 0 };
 
 /** Creates and connects all components of a cluster member. No other class depends on all of them. */
-export class MemberNode implements KnownRights {
+export class Member implements KnownRights {
   readonly kv: KvHandlers;
   readonly raft: RaftHandlers;
   readonly levels: FeatureLevels;
   readonly health: ServerHealth;
-  private readonly options: MemberNodeOptions;
+  private readonly options: MemberOptions;
   private readonly core: Raft;
   private readonly peers: Peers;
   private readonly detector: FailureDetector;
@@ -145,7 +145,7 @@ export class MemberNode implements KnownRights {
   /** The log index of the last configuration that was reported to `events.onMembersChange`. */
   private reportedIndex: number;
 
-  constructor(options: MemberNodeOptions) {
+  constructor(options: MemberOptions) {
     this.options = options;
     const { membership, machine, network, clock, random, events } = options;
     const { requestTimeoutMs, electionTimeoutMs } = options;

@@ -49,7 +49,7 @@ import { watchForLackOfFiles } from "./lack-of-files.ts";
 import { LeaderNews } from "./leader-news.ts";
 import { leap } from "./leaping.ts";
 import { watchForLowSpace } from "./low-space.ts";
-import { MemberNode } from "./member.ts";
+import { Member } from "./member.ts";
 import { storageReport, wrongAddressText } from "./storage-report.ts";
 import { toServerError } from "./to-server-error.ts";
 
@@ -80,7 +80,7 @@ export class KvServer {
   private isOpen = false;
   private identity!: Identity;
   private search: Pick<ClusterSearch, "stop"> | null = null;
-  private member: MemberNode | null = null;
+  private member: Member | null = null;
   /** The service that handles calls from other servers. It is replaced when this server joins its cluster. */
   private raft: RpcService = raftService(unformedRaftHandlers((args) => this.hello(args)));
   /** The addresses of other servers that were started with this one's id. */
@@ -325,7 +325,7 @@ export class KvServer {
     const membership = new Membership(this.identity, cluster, (changed, versions) =>
       this.save(changed, versions),
     );
-    this.member = new MemberNode({
+    this.member = new Member({
       ...options,
       membership,
       log,
