@@ -7,7 +7,7 @@ import { introduce } from "../../../src/kv/native/members/agreement.ts";
 import { foundingCluster, hasLeft } from "../../../src/kv/native/members/cluster.ts";
 import { ClusterSearch } from "../../../src/kv/native/members/cluster-search.ts";
 import {
-  type Identity,
+  type DirectoryIdentity,
   loadIdentity,
   renewIdentity,
   saveIdentity,
@@ -267,7 +267,7 @@ export class SimulatedServer {
 
   /** The first servers know each other, but for their data directories; one that was added asks its way in. */
   private findCluster(
-    { incarnation }: Identity,
+    { incarnation }: DirectoryIdentity,
     peers: readonly RaftServer[],
     host: SimulatedHost,
     clock: Clock,
@@ -284,7 +284,7 @@ export class SimulatedServer {
     { identity, log }: OpenState,
     host: SimulatedHost,
     clock: Clock,
-  ): Promise<Identity> {
+  ): Promise<DirectoryIdentity> {
     const { cluster, former } = identity;
     if (cluster === null || former === undefined) return identity;
     const members = cluster.members.map((member) => member.address).filter((other) => other !== this.address);

@@ -10,7 +10,7 @@ export interface Newcomer {
   readonly peerAddresses: readonly string[];
   /** The other servers' ids by address, if `--peers` includes ids. */
   readonly peerIds?: ReadonlyMap<string, number>;
-  /** See `Identity.beganWith`. */
+  /** See `DirectoryIdentity.beganWith`. */
   readonly beganWith?: string | undefined;
 }
 

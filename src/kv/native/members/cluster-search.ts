@@ -31,7 +31,7 @@ export type Approach =
 
 export interface ClusterSearchOptions {
   readonly self: RaftServer;
-  /** See `Identity.beganWith`. */
+  /** See `DirectoryIdentity.beganWith`. */
   readonly beganWith?: string | undefined;
   readonly approach: Approach;
   readonly network: Network;

@@ -11,7 +11,7 @@ const FORMAT = 2;
 export type PeerVersions = Readonly<Record<number, RaftVersionOk>>;
 
 /** The server and cluster that a data directory belongs to. */
-export interface Identity {
+export interface DirectoryIdentity {
   readonly server: number;
   /** A random id of this data directory, which distinguishes it from any other used with the same server id. */
   readonly incarnation: number;
@@ -54,10 +54,10 @@ export async function loadIdentity(
   random: Random,
   server: number,
   address: string,
-): Promise<Identity> {
+): Promise<DirectoryIdentity> {
   const found = await readIdentity(disk);
   if (found === undefined) {
-    const fresh: Identity = { server, incarnation: random.identifier(), address, cluster: null };
+    const fresh: DirectoryIdentity = { server, incarnation: random.identifier(), address, cluster: null };
     await saveIdentity(disk, fresh);
     return fresh;
   }
@@ -92,7 +92,7 @@ export async function loadAnyIdentity(
   random: Random,
   founder: number,
   address: string,
-): Promise<Identity> {
+): Promise<DirectoryIdentity> {
   const found = await readIdentity(disk);
   if (found?.cluster === null && found.server !== founder)
     await saveIdentity(disk, { ...found, server: founder });
@@ -106,7 +106,11 @@ export async function loadAnyIdentity(
  * Gives the directory a new incarnation, because it has lost the end of its log. Durable when the promise resolves.
  * @throws KvServerError `DAMAGED` when no other voter could readmit the server
  */
-export async function renewIdentity(disk: Disk, random: Random, identity: Identity): Promise<Identity> {
+export async function renewIdentity(
+  disk: Disk,
+  random: Random,
+  identity: DirectoryIdentity,
+): Promise<DirectoryIdentity> {
   const { server, cluster, incarnation, former } = identity;
   // Keep the identity if the server has no cluster, or still awaits readmission after an earlier loss. It has then cast
   // no votes and acknowledged no entries under this identity.
@@ -122,7 +126,10 @@ export async function renewIdentity(disk: Disk, random: Random, identity: Identi
 }
 
 /** Durably clears the `former` incarnation, after the server was readmitted or its data loss was accepted. */
-export async function settleIdentity(disk: Disk, { former: _, ...identity }: Identity): Promise<Identity> {
+export async function settleIdentity(
+  disk: Disk,
+  { former: _, ...identity }: DirectoryIdentity,
+): Promise<DirectoryIdentity> {
   await saveIdentity(disk, identity);
   return identity;
 }
@@ -136,7 +143,7 @@ export function removedError(): KvServerError {
 }
 
 /** Replaces the identity file atomically and durably. */
-export async function saveIdentity(disk: Disk, identity: Identity): Promise<void> {
+export async function saveIdentity(disk: Disk, identity: DirectoryIdentity): Promise<void> {
   const temporary = `${FILE}.new`;
   if ((await disk.list()).includes(temporary)) await disk.remove(temporary);
   const file = await disk.create(temporary);
@@ -152,7 +159,7 @@ export async function saveIdentity(disk: Disk, identity: Identity): Promise<void
   await disk.syncDirectory();
 }
 
-export async function readIdentity(disk: Disk): Promise<Identity | undefined> {
+export async function readIdentity(disk: Disk): Promise<DirectoryIdentity | undefined> {
   if (!(await disk.list()).includes(FILE)) return undefined;
   const file = await disk.open(FILE);
   try {
@@ -168,9 +175,12 @@ function checksumOf(content: object): number {
   return crc32(JSON.stringify(content));
 }
 
-function parseIdentity(text: string, disk: Disk): Identity {
+function parseIdentity(text: string, disk: Disk): DirectoryIdentity {
   try {
-    const { checksum, ...content } = JSON.parse(text) as Identity & { format: number; checksum: number };
+    const { checksum, ...content } = JSON.parse(text) as DirectoryIdentity & {
+      format: number;
+      checksum: number;
+    };
     const { format, ...identity } = content;
     if (checksum === checksumOf(content) && format === FORMAT) return identity;
   } catch {

@@ -15,7 +15,7 @@ import {
   type RaftVersionOk,
 } from "../../gen/raft.ts";
 import { decodeConfiguration, hasLeft, memberOf } from "./cluster.ts";
-import type { Identity, PeerVersions } from "./identity.ts";
+import type { DirectoryIdentity, PeerVersions } from "./identity.ts";
 
 const debug = logFor("kv:membership");
 
@@ -59,7 +59,7 @@ export class Membership {
   private hasFailed = false;
 
   /** @param write  durably saves the configuration and the members' versions */
-  constructor(identity: Identity, cluster: RaftCommittedConfiguration, write: Membership["write"]) {
+  constructor(identity: DirectoryIdentity, cluster: RaftCommittedConfiguration, write: Membership["write"]) {
     this.self = { server: identity.server, incarnation: identity.incarnation, address: identity.address };
     this.clusterId = cluster.id;
     this.beganWith = Buffer.from(identity.beganWith ?? "", "hex");

@@ -11,12 +11,15 @@ import { KvServerError } from "../../platform/server-error.ts";
 import { sleep } from "../../platform/sleep.ts";
 import type { Log } from "../log/log.ts";
 import { READMISSION_RETRY_MS, READMISSION_TIMEOUT_MS } from "../policy.ts";
-import { type Identity, removedError, settleIdentity } from "./identity.ts";
+import { type DirectoryIdentity, removedError, settleIdentity } from "./identity.ts";
 
 const debug = logFor("kv:readmission");
 
 export interface ReadmissionOptions {
-  readonly identity: Identity & { readonly cluster: RaftCommittedConfiguration; readonly former: number };
+  readonly identity: DirectoryIdentity & {
+    readonly cluster: RaftCommittedConfiguration;
+    readonly former: number;
+  };
   /** The known addresses of the other members. */
   readonly members: readonly string[];
   readonly network: Network;
@@ -26,7 +29,7 @@ export interface ReadmissionOptions {
 }
 
 /**
- * Brings a server back into its cluster after its disk has lost the end of its log (`Identity.former`).
+ * Brings a server back into its cluster after its disk has lost the end of its log (`DirectoryIdentity.former`).
  *
  * The server may have lost votes, or entries that counted towards a quorum. If it voted now, it could help to elect a
  * leader that lacks a committed entry. So it only asks the leader to make it a joining member, which counts towards no
@@ -137,9 +140,9 @@ function firstOf<T>(answers: readonly Promise<T | null>[]): Promise<T | null> {
  */
 export async function settleReadmission(
   { log, disk }: { readonly log: Log; readonly disk: Disk },
-  identity: Identity,
+  identity: DirectoryIdentity,
   { cluster, term, leader }: RaftReadmitOk,
-): Promise<Identity> {
+): Promise<DirectoryIdentity> {
   await log.enterTerm(term, leader);
   return settleIdentity(disk, { ...identity, cluster });
 }

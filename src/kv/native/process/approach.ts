@@ -2,7 +2,7 @@ import type { PortOptions } from "../../front/client-port.ts";
 import { KvServerError } from "../../platform/server-error.ts";
 import { hasLeft } from "../members/cluster.ts";
 import type { Approach, PeerList } from "../members/cluster-search.ts";
-import type { Identity } from "../members/identity.ts";
+import type { DirectoryIdentity } from "../members/identity.ts";
 import type { DataDirectoryOptions } from "./data-directory.ts";
 
 export interface ApproachOptions
@@ -18,7 +18,7 @@ export interface ApproachOptions
  * Decides whether this server forms, joins or searches for a cluster. Returns null if it can simply resume with the
  * membership in its data directory.
  */
-export function approachOf(options: ApproachOptions, identity: Identity): Approach | null {
+export function approachOf(options: ApproachOptions, identity: DirectoryIdentity): Approach | null {
   const { peers, join = [], advertise, dataDir, id, isIdAutomatic } = options;
   const { cluster, address, server } = identity;
   if (isIdAutomatic && (cluster === null || hasLeft(cluster, server))) {
@@ -59,7 +59,10 @@ export function approachOf(options: ApproachOptions, identity: Identity): Approa
  * Rejects `--peers` for a server that was first started without it, and so has a single-server cluster. A server
  * that was restored from a survivor's directory starts alone on purpose: the other servers are added afterwards.
  */
-export function requireNotAlone(options: ApproachOptions, { cluster, heirOf, address }: Identity): void {
+export function requireNotAlone(
+  options: ApproachOptions,
+  { cluster, heirOf, address }: DirectoryIdentity,
+): void {
   const given = options.peers.addresses;
   if (cluster === null || heirOf !== undefined) return;
   if (cluster.members.length > 1 || cluster.index > 0 || given.length === 0) return;

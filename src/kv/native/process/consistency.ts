@@ -2,7 +2,7 @@ import type { LogPosition } from "../../../raft/index.ts";
 import { DAMAGE_ADVICE, KvServerError } from "../../platform/server-error.ts";
 import type { Log } from "../log/log.ts";
 import type { LogReach } from "../log/recovery.ts";
-import type { Identity } from "../members/identity.ts";
+import type { DirectoryIdentity } from "../members/identity.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 
 type ConsistentLog = Pick<
@@ -58,7 +58,7 @@ export function hasIncompleteEnd({ recovered }: Pick<Log, "recovered">): boolean
  * @throws KvServerError `DAMAGED`
  */
 export function requireConsistent(
-  { cluster, beganWith }: Identity,
+  { cluster, beganWith }: DirectoryIdentity,
   log: ConsistentLog,
   { appliedIndex, appliedTerm, store }: ConsistentMachine,
   dataDir: string,

@@ -9,7 +9,7 @@ import type { StoredSnapshotFile } from "../../snapshot-file/reader.ts";
 import { Log } from "../log/log.ts";
 import type { LogOpening } from "../log/log-options.ts";
 import {
-  type Identity,
+  type DirectoryIdentity,
   loadAnyIdentity,
   loadIdentity,
   renewIdentity,
@@ -59,7 +59,10 @@ export interface DataDirectoryOptions {
    * jumps to a far higher revision.
    */
   readonly keepRevisions?: boolean;
-  /** Whether to continue without readmission if the end of the log is lost (see `Identity.former`). Default: false. */
+  /**
+   * Whether to continue without readmission if the end of the log is lost (see `DirectoryIdentity.former`). Default:
+   * false.
+   */
   readonly acceptLoss?: boolean;
   /** Whether to allow a data directory on a network file system. Default: false. */
   readonly acceptNetworkDisk?: boolean;
@@ -125,7 +128,7 @@ export async function openDataDirectory(
         options.onEvent({ kind: isUnchanged ? "restoredBefore" : "restoreSourceChanged", file }),
     });
     const identity = acceptLoss ? await acceptEarlierLoss(disk, restored) : restored;
-    const renew = async (): Promise<Identity> =>
+    const renew = async (): Promise<DirectoryIdentity> =>
       acceptLoss ? identity : renewIdentity(watched, realRandom, identity);
     const hashKey = { low: realRandom.identifier() | 0, high: realRandom.identifier() | 0 };
     const limits = {
@@ -161,7 +164,7 @@ function openLogIn(logDisk: RealDisk, options: DataDirectoryOptions, how?: LogOp
   return Log.open(disk, { random: realRandom, freeBytes, firstSegmentBytes: FIRST_SEGMENT_BYTES, ...how });
 }
 
-function identityFor(options: DataDirectoryOptions, disk: Disk, logDisk: Disk): Promise<Identity> {
+function identityFor(options: DataDirectoryOptions, disk: Disk, logDisk: Disk): Promise<DirectoryIdentity> {
   const { id: server, advertise: address } = options;
   if (options.isAdded !== true)
     return (options.isIdAutomatic ? loadAnyIdentity : loadIdentity)(disk, realRandom, server, address);
@@ -177,7 +180,7 @@ function identityFor(options: DataDirectoryOptions, disk: Disk, logDisk: Disk): 
 
 function originOf(
   { restore, dataDir, isAdded, onEvent }: DataDirectoryOptions,
-  { wasAdded, cluster }: Identity,
+  { wasAdded, cluster }: DirectoryIdentity,
 ): RestoreSource | undefined {
   // An added server ignores --restore, which may remain in a command line that all servers share.
   if (restore !== undefined && (isAdded || (wasAdded && cluster !== null))) {
@@ -249,7 +252,7 @@ async function closeState({ records, log }: Pick<OpenState, "records" | "log">):
 }
 
 /** Restores the previous incarnation of a server that is waiting for readmission, so that it starts without it. */
-async function acceptEarlierLoss(disk: RealDisk, identity: Identity): Promise<Identity> {
+async function acceptEarlierLoss(disk: RealDisk, identity: DirectoryIdentity): Promise<DirectoryIdentity> {
   const { former } = identity;
   return former === undefined ? identity : settleIdentity(disk, { ...identity, incarnation: former });
 }

@@ -2,7 +2,7 @@ import { allAtOnce, stepByStep } from "../../../base/steps.ts";
 import { LogGoneError } from "../log/errors.ts";
 import type { Log } from "../log/log.ts";
 import type { LogOpening } from "../log/log-options.ts";
-import type { Identity } from "../members/identity.ts";
+import type { DirectoryIdentity } from "../members/identity.ts";
 import { openingStateMachine, type StateLimits } from "../state/open-state-machine.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import type { RecordStore } from "../store/format/record-store.ts";
@@ -17,7 +17,7 @@ import {
 
 /** The opened log, store and state machine of a data directory. */
 export interface OpenState {
-  readonly identity: Identity;
+  readonly identity: DirectoryIdentity;
   readonly log: Log;
   readonly records: RecordStore;
   readonly machine: StateMachine;
@@ -28,9 +28,9 @@ export interface OpenState {
 }
 
 export interface StateParts {
-  readonly identity: Identity;
+  readonly identity: DirectoryIdentity;
   /** Saves and returns the identity to use after the end of the log was lost. The log is repaired only afterwards. */
-  readonly renew: () => Promise<Identity>;
+  readonly renew: () => Promise<DirectoryIdentity>;
   readonly openLog: (how?: LogOpening) => Promise<Log>;
   readonly openRecords: () => Promise<RecordStore>;
   /** Loads the saved key index, if there is one. By default, the index is rebuilt from the records. */

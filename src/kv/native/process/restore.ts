@@ -8,20 +8,22 @@ import { hashAtEndOf, SnapshotFileReader, type StoredSnapshotFile } from "../../
 import { segmentNumber } from "../log/format.ts";
 import type { Log } from "../log/log.ts";
 import { SPARE_NAME } from "../log/spare-segment.ts";
-import { type Identity, saveIdentity } from "../members/identity.ts";
+import { type DirectoryIdentity, saveIdentity } from "../members/identity.ts";
 import { restoredStateItem } from "../state/restored-leases.ts";
 import { SnapshotError } from "../store/format/errors.ts";
 import type { RecordStore } from "../store/format/record-store.ts";
 import { MvccStore } from "../store/mvcc-store.ts";
 import { leapingHash } from "./leaping.ts";
 
-/** The value of `Identity.beganWith` while a restore is in progress. The backup's hash replaces it at the end. */
+/**
+ * The value of `DirectoryIdentity.beganWith` while a restore is in progress. The backup's hash replaces it at the end.
+ */
 const UNFINISHED = "unfinished";
 
 /** The data directory of a server that has outlived its cluster. */
 export interface Survivor {
   readonly path: string;
-  /** Returns the surviving server's cluster id and server id, as stored in `Identity.heirOf`. */
+  /** Returns the surviving server's cluster id and server id, as stored in `DirectoryIdentity.heirOf`. */
   readonly name: () => Promise<string>;
   /** Converts the directory to a temporary snapshot file, which exists until `use` has finished. */
   readonly salvage: <Result>(use: (file: StoredSnapshotFile) => Promise<Result>) => Promise<Result>;
@@ -40,7 +42,7 @@ export interface RestoreParts {
    * Proposes the revision to jump to after the restore. If undefined, the cluster continues at the backup's revision.
    */
   readonly propose?: ((revision: number) => number) | undefined;
-  readonly identity: Identity;
+  readonly identity: DirectoryIdentity;
   /** The data directory. */
   readonly disk: Disk;
   /** The log's directory. */
@@ -64,7 +66,7 @@ export interface RestoreParts {
 export async function restoreIfAsked(
   source: RestoreSource | undefined,
   parts: RestoreParts,
-): Promise<Identity> {
+): Promise<DirectoryIdentity> {
   const { identity, disk } = parts;
   if (source !== undefined)
     return identity.cluster === null ? restoreFrom(source, parts) : keepRestored(source, parts);
@@ -85,7 +87,7 @@ export async function restoreIfAsked(
  * @throws KvServerError `USAGE` if the directory holds data of unknown origin, or `DAMAGED` if the file is damaged.
  *   Neither case leaves a partly restored store.
  */
-async function restore(file: StoredSnapshotFile, parts: RestoreParts): Promise<Identity> {
+async function restore(file: StoredSnapshotFile, parts: RestoreParts): Promise<DirectoryIdentity> {
   const { disk } = parts;
   const { beganWith, mustLeap: _, wasAdded: __, ...identity } = parts.identity;
   const hash = await hashAtEndOf(file);
@@ -96,7 +98,7 @@ async function restore(file: StoredSnapshotFile, parts: RestoreParts): Promise<I
     const revision = await fill(file, parts);
     // Keep the incarnation of an earlier attempt with this file, because other servers may already know it.
     const incarnation = beganWith === leapingHash(hash) ? identity.incarnation : parts.propose?.(revision);
-    const restored: Identity =
+    const restored: DirectoryIdentity =
       parts.propose === undefined
         ? { ...identity, beganWith: hash }
         : { ...identity, incarnation: incarnation!, beganWith: leapingHash(hash), mustLeap: true };
@@ -115,7 +117,7 @@ async function restore(file: StoredSnapshotFile, parts: RestoreParts): Promise<I
   }
 }
 
-async function restoreFrom(source: RestoreSource, parts: RestoreParts): Promise<Identity> {
+async function restoreFrom(source: RestoreSource, parts: RestoreParts): Promise<DirectoryIdentity> {
   if ("error" in source) throw source.error;
   const { heirOf: _, ...before } = parts.identity;
   const identity = { ...before, restoredFrom: resolve(source.path) };
@@ -130,7 +132,7 @@ async function restoreFrom(source: RestoreSource, parts: RestoreParts): Promise<
  *
  * @throws KvServerError `USAGE` if the flag names another source, since the operator then expects a restore
  */
-async function keepRestored(source: RestoreSource, parts: RestoreParts): Promise<Identity> {
+async function keepRestored(source: RestoreSource, parts: RestoreParts): Promise<DirectoryIdentity> {
   const { identity, disk } = parts;
   const path = resolve(source.path);
   const isUnchanged = await isOriginOf(identity, source);
@@ -144,7 +146,7 @@ async function keepRestored(source: RestoreSource, parts: RestoreParts): Promise
   return updated;
 }
 
-async function isOriginOf({ beganWith, heirOf }: Identity, source: RestoreSource): Promise<boolean> {
+async function isOriginOf({ beganWith, heirOf }: DirectoryIdentity, source: RestoreSource): Promise<boolean> {
   if ("error" in source) return false;
   try {
     if ("salvage" in source) return heirOf === (await source.name());
@@ -184,9 +186,9 @@ async function requireNoData({ disk, openLog, openRecords }: RestoreParts): Prom
 
 /** Empties the data directory of a newly added server. It is marked as unfinished meanwhile, in case of a crash. */
 export async function startAfresh(
-  identity: Identity,
+  identity: DirectoryIdentity,
   parts: Pick<RestoreParts, "disk" | "logDisk" | "storeFiles">,
-): Promise<Identity> {
+): Promise<DirectoryIdentity> {
   await saveIdentity(parts.disk, { ...identity, beganWith: UNFINISHED });
   await clear(parts);
   await saveIdentity(parts.disk, identity);

@@ -8,7 +8,7 @@ import { SnapshotFileWriter } from "../../snapshot-file/writer.ts";
 import { LogDamagedError } from "../log/errors.ts";
 import { Log } from "../log/log.ts";
 import { foundingCluster } from "../members/cluster.ts";
-import { type Identity, readIdentity } from "../members/identity.ts";
+import { type DirectoryIdentity, readIdentity } from "../members/identity.ts";
 import { openingStateMachine } from "../state/open-state-machine.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import { StoreDamagedError } from "../store/format/errors.ts";
@@ -25,7 +25,7 @@ const PIECE_BYTES = 1 << 20;
 const CHECKPOINT_BYTES = 16 << 20;
 
 /** Replaces a lost identity file. No real server or cluster has the id 0. */
-const UNKNOWN_IDENTITY: Identity = {
+const UNKNOWN_IDENTITY: DirectoryIdentity = {
   server: 0,
   incarnation: 0,
   address: "",
@@ -167,7 +167,11 @@ async function salvageCopy(
   }
 }
 
-async function recoverIdentity(directory: string, scratch: string, acceptLoss: boolean): Promise<Identity> {
+async function recoverIdentity(
+  directory: string,
+  scratch: string,
+  acceptLoss: boolean,
+): Promise<DirectoryIdentity> {
   const disk = await RealDisk.open(scratch);
   try {
     const identity = await readIdentity(disk);
@@ -192,7 +196,7 @@ function isLogUnusable(error: unknown): boolean {
 async function recoverAll(
   directory: string,
   scratch: string,
-  identity: Identity,
+  identity: DirectoryIdentity,
   undo: Undo,
 ): Promise<Recovered> {
   const logDisk = await RealDisk.open(join(scratch, LOG_DIRECTORY));

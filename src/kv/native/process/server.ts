@@ -27,7 +27,7 @@ import { introduce, introduceAbsentee } from "../members/agreement.ts";
 import { hasLeft, memberOf } from "../members/cluster.ts";
 import { type Approach, ClusterSearch } from "../members/cluster-search.ts";
 import type { Awaited } from "../members/formation.ts";
-import { type Identity, saveIdentity } from "../members/identity.ts";
+import { type DirectoryIdentity, saveIdentity } from "../members/identity.ts";
 import { Membership } from "../members/membership.ts";
 import { memberAt } from "../members/own-member.ts";
 import { Readmission, settleReadmission } from "../members/readmission.ts";
@@ -78,7 +78,7 @@ export class KvServer {
   private reportedShortage: Shortage | null = null;
   private opened!: DataDirectory;
   private isOpen = false;
-  private identity!: Identity;
+  private identity!: DirectoryIdentity;
   private search: Pick<ClusterSearch, "stop"> | null = null;
   private member: Member | null = null;
   /** The service that handles calls from other servers. It is replaced when this server joins its cluster. */

@@ -5,7 +5,7 @@ import * as assert from "uvu/assert";
 import { RAFT_HELLO, type RaftHelloArgs } from "../../../../src/kv/gen/raft.ts";
 import { forServers } from "../../../../src/kv/native/handlers/peer-guard.ts";
 import { foundingCluster } from "../../../../src/kv/native/members/cluster.ts";
-import type { Identity } from "../../../../src/kv/native/members/identity.ts";
+import type { DirectoryIdentity } from "../../../../src/kv/native/members/identity.ts";
 import { Membership } from "../../../../src/kv/native/members/membership.ts";
 import { AuthStat } from "../../../../src/oncrpc/index.ts";
 import type { CallContext } from "../../../../src/oncrpc/procedure.ts";
@@ -15,7 +15,11 @@ import { lackOf, testThatNeeds } from "../../../support/needs.ts";
 testThatNeeds(lackOf(CERTIFICATE_TOOLS_MISSING), "a member list is adopted only from a member's host", () => {
   const authority = new Authority();
   const members = [1, 2].map((server) => ({ server, incarnation: server, address: `db${server}.test:1` }));
-  const membership = new Membership(members[0] as Identity, foundingCluster(7, members), async () => {});
+  const membership = new Membership(
+    members[0] as DirectoryIdentity,
+    foundingCluster(7, members),
+    async () => {},
+  );
   const { prog, vers, proc } = RAFT_HELLO;
   const handler = ({ cluster }: RaftHelloArgs): void => membership.hear(cluster);
   const procedures = new Map([[proc, { procedure: RAFT_HELLO, handler }]]);

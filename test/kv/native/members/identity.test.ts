@@ -6,7 +6,11 @@ import {
   withChangedMember,
   withoutMember,
 } from "../../../../src/kv/native/members/cluster.ts";
-import { type Identity, loadIdentity, saveIdentity } from "../../../../src/kv/native/members/identity.ts";
+import {
+  type DirectoryIdentity,
+  loadIdentity,
+  saveIdentity,
+} from "../../../../src/kv/native/members/identity.ts";
 import { KvServerError } from "../../../../src/kv/platform/server-error.ts";
 import { seededRandom } from "../../../support/seeded-random.ts";
 import { SimulatedDisk } from "../../../support/simulated/disk.ts";
@@ -18,14 +22,14 @@ const MEMBERS = [
 ];
 const CLUSTER = foundingCluster(77, MEMBERS);
 
-const OLD: Identity = { server: 1, incarnation: 11, address: "a:1", cluster: null };
-const NEW: Identity = { ...OLD, cluster: CLUSTER };
+const OLD: DirectoryIdentity = { server: 1, incarnation: 11, address: "a:1", cluster: null };
+const NEW: DirectoryIdentity = { ...OLD, cluster: CLUSTER };
 
 function diskOf(seed: number = 1): SimulatedDisk {
   return new SimulatedDisk({ random: seededRandom(seed), path: "/data" });
 }
 
-function load(disk: SimulatedDisk, server: number = 1, address: string = "a:1"): Promise<Identity> {
+function load(disk: SimulatedDisk, server: number = 1, address: string = "a:1"): Promise<DirectoryIdentity> {
   return loadIdentity(disk.mount(), randomPort(seededRandom(5)), server, address);
 }
 

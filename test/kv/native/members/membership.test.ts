@@ -14,7 +14,11 @@ import {
   withNewMember,
   withoutMember,
 } from "../../../../src/kv/native/members/cluster.ts";
-import { type Identity, loadIdentity, saveIdentity } from "../../../../src/kv/native/members/identity.ts";
+import {
+  type DirectoryIdentity,
+  loadIdentity,
+  saveIdentity,
+} from "../../../../src/kv/native/members/identity.ts";
 import { Membership } from "../../../../src/kv/native/members/membership.ts";
 import { seededRandom } from "../../../support/seeded-random.ts";
 import { SimulatedClock } from "../../../support/simulated/clock.ts";
@@ -27,7 +31,7 @@ const CLUSTER = foundingCluster(555, [
   { server: 3, incarnation: 103, address: "c:9003" },
 ]);
 
-const SELF: Identity = { server: 1, incarnation: 101, address: "a:9001", cluster: CLUSTER };
+const SELF: DirectoryIdentity = { server: 1, incarnation: 101, address: "a:9001", cluster: CLUSTER };
 
 /** Members 2 and 3 are known by id and address alone. */
 const NAMED = foundingCluster(

@@ -5,15 +5,15 @@ import * as assert from "uvu/assert";
 import type { StoreOrigin } from "../../../../src/kv/gen/store.ts";
 import { Log } from "../../../../src/kv/native/log/log.ts";
 import { foundingCluster } from "../../../../src/kv/native/members/cluster.ts";
-import type { Identity } from "../../../../src/kv/native/members/identity.ts";
+import type { DirectoryIdentity } from "../../../../src/kv/native/members/identity.ts";
 import { newBeginning, requireConsistent } from "../../../../src/kv/native/process/consistency.ts";
 import { EntryRun } from "../../../../src/raft/index.ts";
 import { seededRandom } from "../../../support/seeded-random.ts";
 import { SimulatedDisk } from "../../../support/simulated/disk.ts";
 import { randomPort } from "../../../support/simulated/server.ts";
 
-const NEWCOMER: Identity = { server: 1, incarnation: 5, address: "a:1", cluster: null };
-const MEMBER: Identity = {
+const NEWCOMER: DirectoryIdentity = { server: 1, incarnation: 5, address: "a:1", cluster: null };
+const MEMBER: DirectoryIdentity = {
   ...NEWCOMER,
   cluster: foundingCluster(9, [{ server: 1, incarnation: 5, address: "a:1" }]),
 };
@@ -58,7 +58,7 @@ function machineAt(
   return { appliedIndex, appliedTerm, store: { recovered, recoveredOrigin: origin ?? null } };
 }
 
-function problemOf(identity: Identity, log: Log, appliedIndex: number): string | undefined {
+function problemOf(identity: DirectoryIdentity, log: Log, appliedIndex: number): string | undefined {
   try {
     requireConsistent(identity, log, machineAt(appliedIndex), "/data");
     return undefined;

@@ -3,7 +3,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import { Log } from "../../../../src/kv/native/log/log.ts";
-import type { Identity } from "../../../../src/kv/native/members/identity.ts";
+import type { DirectoryIdentity } from "../../../../src/kv/native/members/identity.ts";
 import { type OpenState, openState } from "../../../../src/kv/native/process/open-state.ts";
 import { openStateMachine } from "../../../../src/kv/native/state/open-state-machine.ts";
 import { EntryKind, EntryRun } from "../../../../src/raft/index.ts";
@@ -16,7 +16,7 @@ import { randomPort } from "../../../support/simulated/server.ts";
 
 const SEGMENT = "0000000000000001.log";
 const LAST_INDEX = 3;
-const IDENTITY = { cluster: null, beganWith: "a file" } as unknown as Identity;
+const IDENTITY = { cluster: null, beganWith: "a file" } as unknown as DirectoryIdentity;
 
 /** A log with a record for each entry, and a store with all of them. */
 async function makeServer(): Promise<{ disk: SimulatedDisk; records: MemoryRecordStore }> {
@@ -77,7 +77,7 @@ test("a server that lost the end of its log, and was killed while it started, st
 test("a member without a log has forgotten its votes: it may not begin anew, however often it is started (checklist 22)", async () => {
   const disk = new SimulatedDisk({ random: seededRandom(1) });
   const random = randomPort(seededRandom(3));
-  const identity = { server: 1, cluster: { members: [] } } as unknown as Identity;
+  const identity = { server: 1, cluster: { members: [] } } as unknown as DirectoryIdentity;
   for (let time = 0; time < 2; time++) {
     const opening = openState({
       identity,

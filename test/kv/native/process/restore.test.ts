@@ -7,7 +7,7 @@ import { Log } from "../../../../src/kv/native/log/log.ts";
 import type { LogOpening } from "../../../../src/kv/native/log/log-options.ts";
 import { foundingCluster } from "../../../../src/kv/native/members/cluster.ts";
 import {
-  type Identity,
+  type DirectoryIdentity,
   loadIdentity,
   renewIdentity,
   saveIdentity,
@@ -94,7 +94,7 @@ class Directory {
       onBegin: () => {},
       onRestoredBefore: () => {},
     });
-    const renew = (): Promise<Identity> => renewIdentity(disk, random, identity);
+    const renew = (): Promise<DirectoryIdentity> => renewIdentity(disk, random, identity);
     return openState({ identity, renew, openLog, openRecords, dataDir: disk.path });
   }
 
