@@ -15,9 +15,9 @@ import { RAFT_NULL } from "../gen/raft.ts";
 import { hostsOf, isOfServer } from "../platform/certs/certificate.ts";
 import {
   CertificateDirectory,
+  type Credentials,
   type FiledCertificate,
   firstToExpire,
-  type Identity,
 } from "../platform/certs/directory.ts";
 import { CertificateError } from "../platform/certs/errors.ts";
 import { adviceOfServer } from "../platform/certs/handshake-advice.ts";
@@ -60,12 +60,12 @@ export class ServerCertificates implements CertificateChecks {
   private readonly onEvent: (event: PortEvent) => void;
   private readonly directory: CertificateDirectory;
   private version: string;
-  private identity: Identity;
+  private credentials: Credentials;
   /** The certificates that the listening port currently uses. */
-  private served: Identity;
+  private served: Credentials;
   /** The latest certificates that have passed a test handshake. */
-  private proven: Identity;
-  /** Verifies peers against the CAs of `identity`. */
+  private proven: Credentials;
+  /** Verifies peers against the CAs of `credentials`. */
   private chains: PeerChains;
   /** The latest trusted chain of each connection. After its CA is removed, this applies until the connection is closed. */
   private readonly trustedChains = new WeakMap<X509Certificate, PeerChain>();
@@ -97,18 +97,18 @@ export class ServerCertificates implements CertificateChecks {
     this.host = parseAddress(advertise).host;
     this.serverHosts.add(this.host);
     this.clients = new ExpiringClients(clock, onEvent);
-    this.identity = this.read();
-    this.served = this.identity;
-    this.proven = this.identity;
-    this.chains = new PeerChains(this.identity.authorities);
+    this.credentials = this.read();
+    this.served = this.credentials;
+    this.proven = this.credentials;
+    this.chains = new PeerChains(this.credentials.authorities);
   }
 
   /** Reads the certificates. Throws `CertificateError` if they are unusable or do not cover the advertised host. */
-  private read(): Identity {
+  private read(): Credentials {
     const { host } = this;
-    const identity = this.directory.read();
-    const { certificate } = identity;
-    if (isForHost(certificate, host)) return identity;
+    const credentials = this.directory.read();
+    const { certificate } = credentials;
+    if (isForHost(certificate, host)) return credentials;
     const hosts = hostsOf(certificate);
     throw new CertificateError(
       `${this.directory.file} is valid for ${hosts.join(" and ") || "no host"}, but this server advertises ${host}: create a new certificate with kv_client cert server ${[host, ...hosts].join(" ")}`,
@@ -118,7 +118,7 @@ export class ServerCertificates implements CertificateChecks {
   /** The TLS options for the server's listening port. */
   get serving(): TlsServerOptions {
     return {
-      ...this.identity.tls,
+      ...this.credentials.tls,
       clientCertificates: "required",
       require: !this.options.takesPlain,
       // ALPN and the STARTTLS probe are optional, for generic TLS clients such as stunnel. KvClient skips the probe
@@ -194,7 +194,7 @@ export class ServerCertificates implements CertificateChecks {
   lapseOf(shown: X509Certificate): string | undefined {
     // Verify the peer's chain only once this server's current certificates have passed their test handshake. Until then
     // they may be rolled back, so their CAs must not cause a disconnect.
-    if (this.identity === this.proven) {
+    if (this.credentials === this.proven) {
       const { trustedUntilMs } = this.chains.of(shown);
       if (trustedUntilMs === undefined) return "its certificate authority was removed from ca.crt";
       if (isPast(trustedUntilMs)) return "its certificate has expired";
@@ -237,7 +237,7 @@ export class ServerCertificates implements CertificateChecks {
 
   /** Tests the server's own certificates in a handshake. Rejects with `CertificateError` if OpenSSL refuses them. */
   async requireAccepted(): Promise<void> {
-    const refusal = await refusalInTrial(this.directory, this.identity);
+    const refusal = await refusalInTrial(this.directory, this.credentials);
     if (refusal !== undefined) throw new CertificateError(refusal);
   }
 
@@ -294,14 +294,14 @@ export class ServerCertificates implements CertificateChecks {
    */
   private renewal(): TlsIdentity | undefined {
     if (this.current() === this.served) return undefined;
-    this.served = this.identity;
+    this.served = this.credentials;
     return this.served.tls;
   }
 
   /** The directory's certificates, or the last usable ones if those cannot be used. */
-  current(): Identity {
+  current(): Credentials {
     const { version } = this.directory;
-    if (version === this.version && this.clock.nowMs() < this.retryAtMs) return this.identity;
+    if (version === this.version && this.clock.nowMs() < this.retryAtMs) return this.credentials;
     this.version = version;
     this.retryAtMs = Number.POSITIVE_INFINITY;
     try {
@@ -311,11 +311,11 @@ export class ServerCertificates implements CertificateChecks {
       // Keep the previous certificates and retry later, because the files may be only partly replaced.
       this.retryAtMs = this.clock.nowMs() + CERTIFICATE_RETRY_MS;
       this.rejectFiles(error.message);
-      return this.identity;
+      return this.credentials;
     }
     this.hasUnusableFiles = false;
-    void this.prove(this.identity);
-    return this.identity;
+    void this.prove(this.credentials);
+    return this.credentials;
   }
 
   private rejectFiles(message: string): void {
@@ -323,25 +323,25 @@ export class ServerCertificates implements CertificateChecks {
     this.logUnlessRepeated({ kind: "certificatesUnfit", message });
   }
 
-  private use(identity: Identity): void {
-    this.identity = identity;
-    this.chains = new PeerChains(identity.authorities);
+  private use(credentials: Credentials): void {
+    this.credentials = credentials;
+    this.chains = new PeerChains(credentials.authorities);
   }
 
   /** Tests new certificates, which are already in use, in a handshake. If it fails, the previous ones are restored. */
-  private async prove(identity: Identity): Promise<void> {
-    const message = await refusalInTrial(this.directory, identity);
-    if (identity !== this.identity) return;
+  private async prove(credentials: Credentials): Promise<void> {
+    const message = await refusalInTrial(this.directory, credentials);
+    if (credentials !== this.credentials) return;
     if (message !== undefined) {
       this.use(this.proven);
       return this.rejectFiles(message);
     }
-    this.proven = identity;
+    this.proven = credentials;
     this.warnAtMs = 0;
     this.onEvent({
       kind: "certificatesRenewed",
       directory: this.directory.path,
-      until: lastDay(identity.certificate),
+      until: lastDay(credentials.certificate),
     });
   }
 
@@ -353,7 +353,7 @@ export class ServerCertificates implements CertificateChecks {
     this.logUnlessRepeated({
       kind: "callerNotTrusted",
       address: host,
-      message: adviceOfServer({ directory: this.directory, identity: this.served }, outcome),
+      message: adviceOfServer({ directory: this.directory, credentials: this.served }, outcome),
     });
   }
 

@@ -2,7 +2,7 @@ import { constants } from "node:crypto";
 import { createServer, type Server, type ServerOptions } from "node:http";
 import { createServer as createSecureServer, type Server as SecureServer } from "node:https";
 import type { SecureContextOptions } from "node:tls";
-import type { Identity } from "../../platform/certs/directory.ts";
+import type { Credentials } from "../../platform/certs/directory.ts";
 import { CertificateError } from "../../platform/certs/errors.ts";
 import {
   API_RECEIVE_TIMEOUT_MS,
@@ -30,7 +30,7 @@ const API_OPTIONS: ServerOptions = {
 
 /** Supplies the server's certificates. `read` returns the same object until they change. */
 export interface IdentitySource {
-  read(): Identity;
+  read(): Credentials;
 }
 
 type Report = (error: unknown, socket: Socket) => void;
@@ -88,6 +88,6 @@ function secureServer(limits: ServerOptions, certificates: IdentitySource, repor
 }
 
 /** Returns TLS options that disable session tickets, because a resumed session skips the certificate check. */
-function contextOf({ tls }: Identity): SecureContextOptions {
+function contextOf({ tls }: Credentials): SecureContextOptions {
   return { ...tls, secureOptions: constants.SSL_OP_NO_TICKET };
 }

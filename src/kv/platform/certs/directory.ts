@@ -32,7 +32,7 @@ export interface FiledCertificate {
 }
 
 /** A server's or client's own certificate and key, and the CAs that it trusts. */
-export interface Identity {
+export interface Credentials {
   /** The options for Node's TLS functions, as normalized PEM in the order that OpenSSL requires. */
   readonly tls: Record<"ca" | "cert" | "key", string>;
   readonly certificate: X509Certificate;
@@ -51,7 +51,7 @@ export class CertificateDirectory {
   /** The base of a relative `path`. The process may change its working directory later. */
   private readonly base: string;
   /** The cached result of the last `read`, and the version of the files at that time. */
-  private known: { readonly version: string; readonly identity: Identity } | undefined;
+  private known: { readonly version: string; readonly credentials: Credentials } | undefined;
 
   constructor(path: string, role: CertificateRole) {
     this.path = path;
@@ -85,15 +85,15 @@ export class CertificateDirectory {
    * Loads and validates the certificates. The result is cached until a file changes or the certificate expires.
    * @throws CertificateError if the files are missing, do not match each other, or do not suit the role
    */
-  read(): Identity {
+  read(): Credentials {
     const { version, known } = this;
-    if (known?.version === version && !hasExpired(known.identity.certificate)) return known.identity;
-    const identity = this.readFiles();
-    this.known = { version, identity };
-    return identity;
+    if (known?.version === version && !hasExpired(known.credentials.certificate)) return known.credentials;
+    const credentials = this.readFiles();
+    this.known = { version, credentials };
+    return credentials;
   }
 
-  private readFiles(): Identity {
+  private readFiles(): Credentials {
     const { role } = this;
     const [authorityFile, file, keyPath] = this.files as [string, string, string];
     const authorities = certificatesIn(this.contentOf(authorityFile), authorityFile);

@@ -5,7 +5,7 @@ import type { RpcTransportError } from "../../../oncrpc/errors.ts";
 import { nameOf } from "../../../oncrpc/tls/certificate-host.ts";
 import { TlsRefusedError } from "../../../oncrpc/tls/tls-transport.ts";
 import { sentWith, signersOf } from "./chain.ts";
-import { type CertificateDirectory, chainProblem, type Identity } from "./directory.ts";
+import { type CertificateDirectory, type Credentials, chainProblem } from "./directory.ts";
 import { refusalInTrial } from "./trial.ts";
 import { clockText, endMs, isEarlyIn, startMs } from "./validity.ts";
 
@@ -22,7 +22,7 @@ const UNTRUSTED: ReadonlySet<string> = new Set([
 /** The directory of this side, and the certificates from it that the handshake used. */
 interface OwnSide {
   readonly directory: CertificateDirectory;
-  readonly identity: Identity;
+  readonly credentials: Credentials;
 }
 
 /** How messages refer to the other side and its certificate file. */
@@ -42,7 +42,7 @@ export async function adviceOfClient(
 ): Promise<string | undefined> {
   if (error instanceof TlsRefusedError)
     return (
-      (await refusalInTrial(own.directory, own.identity)) ??
+      (await refusalInTrial(own.directory, own.credentials)) ??
       likelyRefusal(own, error.session.peerCertificate!)
     );
   const { code, cause } = error;
@@ -94,8 +94,8 @@ function problemOf(code: string | undefined, { whose, file }: OtherSide, own: Ow
   }
 }
 
-function ownProblem({ directory, identity }: OwnSide): string | undefined {
-  return chainProblem(identity.chain, directory.role);
+function ownProblem({ directory, credentials }: OwnSide): string | undefined {
+  return chainProblem(credentials.chain, directory.role);
 }
 
 /**
@@ -103,8 +103,8 @@ function ownProblem({ directory, identity }: OwnSide): string | undefined {
  * server always trusts its own certificate's CA. If the client has the same CA, the remaining causes are the server's
  * clock, a revocation, or a shutdown.
  */
-function likelyRefusal({ directory, identity }: OwnSide, server: X509Certificate): string {
-  const { certificate, chain, authorities, endingFirst } = identity;
+function likelyRefusal({ directory, credentials }: OwnSide, server: X509Certificate): string {
+  const { certificate, chain, authorities, endingFirst } = credentials;
   const refused = `the server does not accept ${directory.file}`;
   const ours = chain.at(-1)!.certificate;
   const theirs = signersOf(server, sentWith(server), authorities)?.at(-1);

@@ -5,7 +5,7 @@ import type { ClientTransport } from "../../../oncrpc/stream/byte-stream.ts";
 import { nameOf } from "../../../oncrpc/tls/certificate-host.ts";
 import { type TlsClientOptions, tlsTransport } from "../../../oncrpc/tls/tls-transport.ts";
 import { KV_NULL } from "../../gen/kv.ts";
-import { CertificateDirectory, type Identity } from "./directory.ts";
+import { CertificateDirectory, type Credentials } from "./directory.ts";
 import { CertificateError } from "./errors.ts";
 import { adviceOfClient } from "./handshake-advice.ts";
 import { clockText, endMs, endsSoon, hasExpired } from "./validity.ts";
@@ -20,25 +20,25 @@ export function directoryTransport(
   directory: CertificateDirectory,
   server: HostPort,
   options: Pick<TlsClientOptions, "prog" | "vers" | "mode" | "probe">,
-  current: () => Identity = () => directory.read(),
+  current: () => Credentials = () => directory.read(),
 ): ClientTransport {
-  let made: { readonly identity: Identity; readonly transport: ClientTransport } | undefined;
-  const transportFor = (identity: Identity): ClientTransport => {
-    if (made?.identity !== identity) {
-      const transport = tlsTransport(server, { ...options, ...identity.tls });
-      made = { identity, transport };
+  let made: { readonly credentials: Credentials; readonly transport: ClientTransport } | undefined;
+  const transportFor = (credentials: Credentials): ClientTransport => {
+    if (made?.credentials !== credentials) {
+      const transport = tlsTransport(server, { ...options, ...credentials.tls });
+      made = { credentials, transport };
     }
     return made.transport;
   };
   const connect: ClientTransport["connect"] = async (signal, timeoutMs, onStep) => {
-    const identity = current();
-    const transport = transportFor(identity);
+    const credentials = current();
+    const transport = transportFor(credentials);
     try {
       return await transport.connect(signal, timeoutMs, onStep);
     } catch (error) {
       const advice =
         error instanceof RpcTransportError
-          ? await adviceOfClient({ directory, identity }, server, error)
+          ? await adviceOfClient({ directory, credentials }, server, error)
           : undefined;
       if (advice === undefined) throw error;
       throw new RpcTransportError("TLS_FAILED", advice, false, new CertificateError(advice));
@@ -69,7 +69,7 @@ export function watchedCertificates(
   const opened = new CertificateDirectory(directory, "client");
   let lastLoaded = opened.read();
   let lastWarning: string | undefined;
-  const current = (): Identity => {
+  const current = (): Credentials => {
     try {
       lastLoaded = opened.read();
     } catch (error) {
@@ -85,7 +85,7 @@ export function watchedCertificates(
   return (server) => directoryTransport(opened, server, { prog, vers, probe: "fallback" }, current);
 }
 
-function expiryWarning({ certificate: own, endingFirst }: Identity): string | undefined {
+function expiryWarning({ certificate: own, endingFirst }: Credentials): string | undefined {
   const { file, certificate } = endingFirst;
   if (!endsSoon(certificate) || hasExpired(certificate)) return undefined;
   const expires = `expires at ${clockText(endMs(certificate))}`;

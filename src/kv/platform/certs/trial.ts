@@ -1,7 +1,7 @@
 import { Duplex, PassThrough } from "node:stream";
 import { connect, createServer } from "node:tls";
 import { tlsContextOptions } from "../../../oncrpc/tls/tls-identity.ts";
-import { type CertificateDirectory, chainProblem, type Identity } from "./directory.ts";
+import { type CertificateDirectory, type Credentials, chainProblem } from "./directory.ts";
 
 /** Explanations of some of OpenSSL's verification error codes. */
 const CAUSES: Readonly<Record<string, string>> = {
@@ -19,7 +19,7 @@ const CAUSES: Readonly<Record<string, string>> = {
  */
 export async function refusalInTrial(
   { file, role }: CertificateDirectory,
-  { tls, chain }: Identity,
+  { tls, chain }: Credentials,
 ): Promise<string | undefined> {
   const problem = chainProblem(chain, role);
   if (problem !== undefined) return problem;
