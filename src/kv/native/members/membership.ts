@@ -94,7 +94,7 @@ export class Membership {
   }
 
   /** The log after this index must be kept: it holds configurations that are not yet saved elsewhere. */
-  get heldIndex(): number {
+  get retainedIndex(): number {
     return this.committed.index > this.savedIndex ? this.savedIndex : Number.POSITIVE_INFINITY;
   }
 

@@ -133,7 +133,7 @@ export class Node {
   private pumpIsDue = false;
   /** The pending disk read of the next entries to apply, or null if there is none. */
   private reading: Promise<readonly EntryRun[]> | null = null;
-  private isHeld = false;
+  private isApplyingPaused = false;
   private isStopped = false;
   private ticks = 0;
   private appliedAtTick = 0;
@@ -234,14 +234,14 @@ export class Node {
   }
 
   /** Stops applying entries until `resumeApplying`, so that a snapshot can be installed. */
-  holdApplying(): void {
-    this.isHeld = true;
+  pauseApplying(): void {
+    this.isApplyingPaused = true;
     this.reading = null;
   }
 
   /** Resumes from the state machine's current position. */
   resumeApplying(): void {
-    this.isHeld = false;
+    this.isApplyingPaused = false;
     this.attempt(() => this.parts.levels.requireKnown());
     this.noticeApplied();
     this.wake();
@@ -334,7 +334,8 @@ export class Node {
   /** Applies what is committed, a slice now and the rest in later turns. */
   private apply(): void {
     const { raft, log, machine, writes } = this.parts;
-    const mustWait = this.isHeld || this.pause.isActive || this.reading !== null || writes.isReading;
+    const mustWait =
+      this.isApplyingPaused || this.pause.isActive || this.reading !== null || writes.isReading;
     if (mustWait || machine.appliedIndex >= raft.commitIndex) return;
     const entries = log.entriesFrom(machine.appliedIndex + 1, raft.commitIndex, APPLY_SLICE_BYTES);
     if (entries instanceof Promise) void this.applyWhenRead(entries);

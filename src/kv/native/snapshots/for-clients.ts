@@ -50,7 +50,7 @@ const NOTHING: NoSnapshot = { status: KvStatus.KV_UNAVAILABLE, message: "the sto
  * Gives clients the whole store as of one revision, piece by piece as they ask (`idl/kv.x`,
  * KV_SNAPSHOT_OPEN).
  *
- * What they get is a checkpoint. Records never change, so nothing has to be held on the disk for them,
+ * What they get is a checkpoint. Records never change, so nothing has to be retained on the disk for them,
  * neither a read transaction of LMDB nor the log.
  */
 export class ClientSnapshots {

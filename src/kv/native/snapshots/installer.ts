@@ -26,7 +26,7 @@ export interface SnapshotInstallerParts {
   readonly machine: StateMachine;
   readonly membership: Pick<Membership, "hear" | "cluster" | "secure">;
   readonly checkpointer: Pick<Checkpointer, "suspend" | "resume" | "restored">;
-  readonly node: Pick<Node, "holdApplying" | "resumeApplying" | "wake">;
+  readonly node: Pick<Node, "pauseApplying" | "resumeApplying" | "wake">;
   readonly clock: Clock;
   /** How many bytes of records are loaded in one turn of the event loop. */
   readonly pieceBytes: number;
@@ -64,7 +64,7 @@ export class SnapshotInstaller {
   async install(snapshot: FetchedSnapshot): Promise<boolean> {
     const { checkpointer, node } = this.parts;
     await checkpointer.suspend();
-    node.holdApplying();
+    node.pauseApplying();
     let isInstalled = false;
     try {
       isInstalled = await this.switchTo(snapshot);

@@ -106,7 +106,7 @@ export class SnapshotSource {
   }
 
   /** Returns the lowest index of any open snapshot, after which the log must be kept, or infinity if none is open. */
-  heldIndex(): LogIndex {
+  retainedIndex(): LogIndex {
     if (this.open.size === 0) return Number.POSITIVE_INFINITY;
     const { matchIndex } = this.parts.raft.status();
     for (const [server, { position }] of this.open.snapshots()) {

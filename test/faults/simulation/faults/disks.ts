@@ -82,7 +82,7 @@ export const DISK_STRIKES: Readonly<Record<DiskFault, Strike>> = {
     return lurk(cluster, () => {
       const isSafe = (server: SimulatedServer): boolean =>
         consensus.hasAllInStore(server) &&
-        server.membership.heldIndex === Number.POSITIVE_INFINITY &&
+        server.membership.retainedIndex === Number.POSITIVE_INFINITY &&
         operator.maySpare(server);
       const victim = cluster.running.find(isSafe);
       if (victim === undefined) return false;

@@ -60,7 +60,7 @@ export const MEMBER_BUGS: readonly PlantedBug[] = [
   {
     name: "the log is discarded up to a change of the members that is on disk nowhere else",
     file: "src/kv/native/node/background/checkpointer.ts",
-    find: "const limit = Math.min(this.checkpointIndex, membership.heldIndex);",
+    find: "const limit = Math.min(this.checkpointIndex, membership.retainedIndex);",
     replace: "const limit = this.checkpointIndex;",
   },
   {

@@ -62,7 +62,7 @@ export const STORE_BUGS: readonly PlantedBug[] = [
   {
     name: "entries are applied while a snapshot is installed",
     file: "src/kv/native/node/node.ts",
-    find: "    this.isHeld = true;\n",
+    find: "    this.isApplyingPaused = true;\n",
     replace: "",
   },
   {

@@ -213,7 +213,7 @@ test("a follower that stays behind sends its watchers and lock waiters to anothe
   const groups = first.node["waiters"]["groups"];
   await cluster.until(() => groups.size === 2, "both wait on the follower");
   cluster.network.heal();
-  first.node["node"].holdApplying();
+  first.node["node"].pauseApplying();
   await cluster.complete(kv.put("config", "new"), "put");
   await cluster.complete(change, "the watcher sees the change", 1_500);
   assert.is(healthText(first), "slow behind");

@@ -223,9 +223,9 @@ test("who is new takes part as soon as that is in the log, and is remembered whe
   assert.is(await membership.secure(), true);
   assert.equal(saved, []);
   membership.follow(added, added);
-  assert.is(membership.heldIndex, 0, "the log is not cut behind the entry");
+  assert.is(membership.retainedIndex, 0, "the log is not cut behind the entry");
   assert.is(await membership.secure(), true);
-  assert.is(membership.heldIndex, Number.POSITIVE_INFINITY);
+  assert.is(membership.retainedIndex, Number.POSITIVE_INFINITY);
   assert.is(status(), RaftStatus.RAFT_NOT_FORMED);
   await membership.secure();
   assert.is(status(), undefined);
@@ -279,10 +279,10 @@ test("what could not be written is written later; until then the log must be kep
   });
   membership.hear({ id: 555, index: 90, ...WITH_FOUR });
   assert.is(await membership.secure(), false);
-  assert.is(membership.heldIndex, 0);
+  assert.is(membership.retainedIndex, 0);
   isFull = false;
   assert.is(await membership.secure(), true);
-  assert.is(membership.heldIndex, Number.POSITIVE_INFINITY);
+  assert.is(membership.retainedIndex, Number.POSITIVE_INFINITY);
 });
 
 test.run();

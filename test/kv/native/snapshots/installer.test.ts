@@ -64,7 +64,7 @@ class Bench {
         resume: note("checkpoints"),
         restored: (index) => this.steps.push(`the checkpoint is at ${index}, memory at ${this.inMemory}`),
       },
-      node: { holdApplying: note("no entries"), resumeApplying: note("entries"), wake: note("wake") },
+      node: { pauseApplying: note("no entries"), resumeApplying: note("entries"), wake: note("wake") },
       clock: {
         nowMs: () => clock.nowMs(),
         timeOfDayMs: () => clock.timeOfDayMs(),

@@ -62,7 +62,7 @@ class Bench {
 test("a server without a checkpoint has none to give", async () => {
   const bench = new Bench();
   assert.is(await bench.source.openFor(2), null);
-  assert.is(bench.source.heldIndex(), NOBODY);
+  assert.is(bench.source.retainedIndex(), NOBODY);
 });
 
 test("an offer says what the checkpoint holds, and the term of its giver", async () => {
@@ -118,19 +118,19 @@ test("each server has one open, of a number that nobody else knows; a new one ta
   assert.equal(bench.sent, ["2: 5", "3: 5"], "it is told once");
 });
 
-test("the log is held behind the oldest that is open, until the server has more", async () => {
+test("the log is retained after the oldest that is open, until the server has more", async () => {
   const bench = new Bench();
   await bench.checkpoint(40, 5);
   await bench.open(2);
   await bench.checkpoint(50, 5);
   await bench.open(3);
-  assert.is(bench.source.heldIndex(), 40);
+  assert.is(bench.source.retainedIndex(), 40);
   bench.matches.set(2, 39);
-  assert.is(bench.source.heldIndex(), 40);
+  assert.is(bench.source.retainedIndex(), 40);
   bench.matches.set(2, 40);
-  assert.is(bench.source.heldIndex(), 50);
+  assert.is(bench.source.retainedIndex(), 50);
   bench.matches.set(3, 60);
-  assert.is(bench.source.heldIndex(), NOBODY);
+  assert.is(bench.source.retainedIndex(), NOBODY);
 });
 
 test("an unused snapshot is closed after a while", async () => {
@@ -139,11 +139,11 @@ test("an unused snapshot is closed after a while", async () => {
   const { id } = await bench.open(2);
   for (let times = 0; times < 3; times++) {
     await bench.clock.advance(IDLE_LIMIT_MS - 1);
-    assert.is(bench.source.heldIndex(), 40);
+    assert.is(bench.source.retainedIndex(), 40);
     assert.ok(bench.source.read(2, id, 1, 0));
   }
   await bench.clock.advance(IDLE_LIMIT_MS);
-  assert.is(bench.source.heldIndex(), NOBODY);
+  assert.is(bench.source.retainedIndex(), NOBODY);
   assert.is(bench.source.read(2, id, 1, 0), null);
 });
 

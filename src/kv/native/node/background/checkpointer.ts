@@ -29,13 +29,13 @@ const debug = logFor("kv:checkpointer");
 export interface CheckpointerParts extends ReclaimScheduleParts {
   readonly raft: Pick<Raft, "discardThrough">;
   readonly log: Log;
-  readonly membership: Pick<Membership, "heldIndex">;
+  readonly membership: Pick<Membership, "retainedIndex">;
   /** Bytes of log that are kept, at most, for members that lack them. */
   readonly logRetainBytes: number;
   /** The limit for changes that no checkpoint has written yet. */
   readonly backlogLimitBytes: number;
   /** Reports the index after which members that are fetching a snapshot will need the log. */
-  readonly source: { heldIndex(): LogIndex };
+  readonly source: { retainedIndex(): LogIndex };
   /** Reports whether disk space will soon run out. By default, it never does. */
   readonly room?: Pick<DiskRoom, "isTight">;
   /** Called with the duration of each completed checkpoint. */
@@ -230,7 +230,7 @@ export class Checkpointer {
 
   private discard(discardIndex: LogIndex): void {
     const { log, raft, machine, membership, room } = this.parts;
-    const limit = Math.min(this.checkpointIndex, membership.heldIndex);
+    const limit = Math.min(this.checkpointIndex, membership.retainedIndex);
     const unneeded = Math.min(discardIndex, limit);
     const excess = Math.min(this.excessIndex(), limit);
     const stepEntries = log.full || this.lack !== null || room?.isTight ? 1 : DISCARD_STEP_ENTRIES;
@@ -252,7 +252,7 @@ export class Checkpointer {
   private excessIndex(): LogIndex {
     const { log, logRetainBytes, source } = this.parts;
     if (log.sizeBytes <= logRetainBytes) return 0;
-    const unheld = Math.min(log.lastIndexBeyond(logRetainBytes), source.heldIndex());
-    return Math.max(unheld, log.lastIndexBeyond(LOG_GROWTH * logRetainBytes));
+    const unretained = Math.min(log.lastIndexBeyond(logRetainBytes), source.retainedIndex());
+    return Math.max(unretained, log.lastIndexBeyond(LOG_GROWTH * logRetainBytes));
   }
 }

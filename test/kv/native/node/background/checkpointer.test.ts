@@ -61,9 +61,9 @@ class Bench {
   readonly discarded: number[] = [];
   readonly failures: unknown[] = [];
   /** Up to where members fetch snapshots. */
-  held: number = Number.POSITIVE_INFINITY;
+  retained: number = Number.POSITIVE_INFINITY;
   /** Up to where configurations are on the disk besides the log. */
-  readonly membership = { heldIndex: Number.POSITIVE_INFINITY };
+  readonly membership = { retainedIndex: Number.POSITIVE_INFINITY };
   private batchId = 0;
 
   static async start(logRetainBytes: number = Number.POSITIVE_INFINITY): Promise<Bench> {
@@ -91,7 +91,7 @@ class Bench {
       clock: new ProcessClock(clock, 123),
       membership: this.membership,
       logRetainBytes,
-      source: { heldIndex: () => this.held },
+      source: { retainedIndex: () => this.retained },
       isBeingRead: () => this.isBeingRead,
       onFailure: (error) => this.failures.push(error),
     });
@@ -386,25 +386,25 @@ test("checklist 30: a log that is too long is discarded, whoever lacks it, and o
 
 test("the log is kept for who fetches a snapshot, up to four times as long", async () => {
   const bench = await Bench.start(2 * SEGMENT_BYTES);
-  bench.held = 5;
+  bench.retained = 5;
   await grow(bench, 8);
   await bench.pass(1_000, 0);
   assert.is(bench.log.firstIndex, 1);
   await grow(bench, 10);
   await bench.pass(1_000, 0);
   assert.is(bench.log.segmentCount, 8);
-  bench.held = Number.POSITIVE_INFINITY;
+  bench.retained = Number.POSITIVE_INFINITY;
   await bench.pass(1_000, 0);
   assert.is(bench.log.segmentCount, 2);
 });
 
 test("the log is kept behind a configuration that is nowhere else yet, however long it is", async () => {
   const bench = await Bench.start(2 * SEGMENT_BYTES);
-  bench.membership.heldIndex = 5;
+  bench.membership.retainedIndex = 5;
   await grow(bench, 18);
   await bench.pass(1_000, bench.log.lastIndex);
   assert.is(bench.log.firstIndex, 1);
-  bench.membership.heldIndex = Number.POSITIVE_INFINITY;
+  bench.membership.retainedIndex = Number.POSITIVE_INFINITY;
   await bench.pass(1_000, bench.log.lastIndex);
   assert.ok(bench.log.firstIndex > 5);
 });
