@@ -13,8 +13,8 @@ import { DEAD_CONNECTION_MS } from "../platform/liveness/policy.ts";
 
 /** Time between two ticks of the consensus core. */
 export const TICK_MS = 10;
-/** The number of ticks between two sweeps, which time out requests and run periodic work. */
-export const SWEEP_TICKS = 10;
+/** The number of ticks between two polls, which time out requests and run periodic work. */
+export const POLL_TICKS = 10;
 /** How many bytes of log are applied before yielding to other work. A few thousand small writes take 10 ms. */
 export const APPLY_SLICE_BYTES: number = 1 << 19;
 /**
@@ -38,8 +38,8 @@ export const PROPOSAL_WINDOW_MIN_BYTES: number = 512 << 10;
 export const PROPOSAL_PERIOD_MS = 500;
 
 assertPolicy(
-  2 * SWEEP_TICKS * TICK_MS < LEADER_PAUSE_MS,
-  "the gap between two sweeps does not count as a pause",
+  2 * POLL_TICKS * TICK_MS < LEADER_PAUSE_MS,
+  "the gap between two polls does not count as a pause",
 );
 
 // Other servers
@@ -129,7 +129,7 @@ export const DISK_CHECK_MS = 250;
 export const SLOW_DISK_TIMEOUTS = 10;
 /** Writers run at full speed until the backlog has reached this share of its limit. */
 export const BACKLOG_UNPACED_SHARE: number = 3 / 4;
-/** The share of the remaining room that each sweep releases to writers, which is about a tenth per second. */
+/** The share of the remaining room that each poll releases to writers, which is about a tenth per second. */
 export const BACKLOG_RELEASED_SHARE: number = 1 / 100;
 /** How long a voter must be the better leader before a handover that is not urgent. Each such handover doubles it. */
 export const HANDOVER_WAIT_MIN_MS = 10_000;
@@ -252,9 +252,9 @@ export const HISTORY_SURPLUS_SHARE: number = 1 / 16;
 export const CLEANING_PACE = 1.25;
 /** How many bytes the removal may fall behind before it runs at full speed. New values can be larger than old ones. */
 export const CLEANING_OWED_BYTES_MAX: number = 16 << 20;
-/** The minimum number of leases that each sweep examines. */
+/** The minimum number of leases that each poll examines. */
 export const LEASES_CHECKED_MIN = 2_000;
-/** The fraction of all leases that each sweep examines, so that every lease is examined within a second. */
+/** The fraction of all leases that each poll examines, so that every lease is examined within a second. */
 export const LEASES_CHECKED_SHARE: number = 1 / 8;
 
 assertPolicy(
@@ -264,7 +264,7 @@ assertPolicy(
 assertPolicy(CLEANING_PACE > 1, "compacted history is removed faster than it grows");
 assertPolicy(HOUSEKEEPING_MS < KV_LEASE_MIN_MS, "the log time is recorded within the shortest TTL");
 assertPolicy(
-  (SWEEP_TICKS * TICK_MS) / LEASES_CHECKED_SHARE <= 1_000,
+  (POLL_TICKS * TICK_MS) / LEASES_CHECKED_SHARE <= 1_000,
   "every lease is examined within a second",
 );
 

@@ -14,8 +14,8 @@ import type { ServerHealth } from "./health/server-health.ts";
 const ANSWERS_PER_TURN = 250;
 /** The number of matches between changes and watched ranges that applying one slice of the log may cause. */
 const MATCHES_MAX = 100_000;
-/** How many key ranges of finished watcher groups each sweep removes from the index. */
-const PURGED_PER_SWEEP = 1_000;
+/** How many key ranges of finished watcher groups each poll removes from the index. */
+const PURGED_PER_POLL = 1_000;
 
 /** A watch's filter, which selects the changes to report. */
 export interface Interest {
@@ -173,9 +173,9 @@ export class ChangeWaiters {
   }
 
   /** Ends all waits if this server stays behind or without a leader, and removes finished groups from the index. */
-  sweep(nowMs: number): void {
+  poll(nowMs: number): void {
     const { raft, health, electionTimeoutMs } = this.options;
-    this.purge(PURGED_PER_SWEEP);
+    this.purge(PURGED_PER_POLL);
     if (raft.leader !== 0) this.ledMs = nowMs;
     else if (nowMs - this.ledMs >= electionTimeoutMs) this.endAll({ kind: "noLeader" });
     if (health.isBehind) this.endAll({ kind: "behind" });

@@ -15,7 +15,7 @@ export class LogTime {
   private baseMs: number | undefined;
   private since = 0;
 
-  /** @param pauseMs  the most that log time advances between two calls of `beat` */
+  /** @param pauseMs  the most that log time advances between two calls of `poll` */
   constructor(clock: Clock, pauseMs: number = LEADER_PAUSE_MS) {
     this.clock = clock;
     this.pauseMs = pauseMs;
@@ -54,7 +54,7 @@ export class LogTime {
   }
 
   /** Keeps log time running. Call many times a second, because the time stops `pauseMs` after the last call. */
-  beat(): void {
+  poll(): void {
     if (this.baseMs === undefined) return;
     const nowMs = this.clock.nowMs();
     const passedMs = this.passedMs(nowMs);

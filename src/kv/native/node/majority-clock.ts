@@ -55,7 +55,7 @@ export class MajorityClock {
   }
 
   /** Reads the clocks that are due. Call it several times a second. */
-  look(): void {
+  poll(): void {
     const nowMs = this.clock.nowMs();
     const isOverruled = this.majorityMs() !== undefined;
     for (const peer of this.peers.values()) {

@@ -29,7 +29,7 @@ import { EntriesGoneError } from "../log/errors.ts";
 import type { Log } from "../log/log.ts";
 import type { MemberChanges } from "../members/changes.ts";
 import type { Membership } from "../members/membership.ts";
-import { APPLY_SLICE_BYTES, APPLY_SLICE_MS, SWEEP_TICKS, TICK_MS } from "../policy.ts";
+import { APPLY_SLICE_BYTES, APPLY_SLICE_MS, POLL_TICKS, TICK_MS } from "../policy.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import type { Checkpointer } from "./background/checkpointer.ts";
 import type { Housekeeper } from "./background/housekeeper.ts";
@@ -81,19 +81,19 @@ export interface NodeParts {
   readonly writes: WriteQueue;
   readonly reads: ReadBarriers;
   readonly replicas: ReplicaCounter;
-  readonly waiters: Pick<ChangeWaiters, "areAny" | "applied" | "sweep" | "stop">;
+  readonly waiters: Pick<ChangeWaiters, "areAny" | "applied" | "poll" | "stop">;
   readonly membership: Pick<Membership, "follow" | "retry">;
   readonly changes: Pick<MemberChanges, "check" | "stop">;
   readonly checkpointer: Checkpointer;
   readonly snapshots: SnapshotsWanted;
-  readonly housekeeper: Pick<Housekeeper, "look">;
-  readonly health: Pick<ServerHealth, "sweep">;
-  readonly followers: Pick<FollowerHealth, "sweep">;
-  readonly room: Pick<DiskRoom, "sweep" | "mayBeTight">;
-  readonly reserve: Pick<DiskReserve, "sweep">;
-  readonly handover: Pick<Handover, "sweep" | "successor">;
+  readonly housekeeper: Pick<Housekeeper, "poll">;
+  readonly health: Pick<ServerHealth, "poll">;
+  readonly followers: Pick<FollowerHealth, "poll">;
+  readonly room: Pick<DiskRoom, "poll" | "mayBeTight">;
+  readonly reserve: Pick<DiskReserve, "poll">;
+  readonly handover: Pick<Handover, "poll" | "successor">;
   readonly logTime: LogTime;
-  readonly stamper: Pick<Stamper, "look" | "startIfNew">;
+  readonly stamper: Pick<Stamper, "poll" | "startIfNew">;
   readonly levels: Pick<FeatureLevels, "requireKnown">;
   /** Sends requests to other servers. The outcome of each comes back through `Node.receive` or `Node.lost`. */
   readonly peers: Pick<Peers, "send" | "isBlocked" | "longestRoundTripMs" | "areReceivingBulk">;
@@ -102,8 +102,8 @@ export interface NodeParts {
   readonly events: NodeEvents;
 }
 
-/** A leader's sweep waits up to this many ticks for the next heartbeat, so that both share one wake-up. */
-const SWEEP_SLACK_TICKS = SWEEP_TICKS - 1;
+/** A leader's poll waits up to this many ticks for the next heartbeat, so that both share one wake-up. */
+const POLL_SLACK_TICKS = POLL_TICKS - 1;
 /** The round trips in a leadership transfer: the last entries, the TimeoutNow request, and the vote. */
 const HAND_OVER_ROUND_TRIPS = 3;
 
@@ -295,7 +295,7 @@ export class Node {
     this.commitSaver.saveWhenIdle();
     replicas.check();
     changes.check();
-    checkpointer.consider(ready.discardIndex);
+    checkpointer.poll(ready.discardIndex);
     snapshots.need(ready.snapshotFrom);
     this.noticeRole();
     this.ticker.plan();
@@ -426,9 +426,9 @@ export class Node {
   private quietTicks(): number {
     if (this.isDeferring) return 0;
     const { raft, detector } = this.parts;
-    const ticksToSweep = SWEEP_TICKS - (this.ticks % SWEEP_TICKS);
-    const slackTicks = raft.role === "leader" ? SWEEP_SLACK_TICKS : 0;
-    return Math.min(raft.quietTicks, detector.quietTicks, ticksToSweep + slackTicks - 1);
+    const ticksToPoll = POLL_TICKS - (this.ticks % POLL_TICKS);
+    const slackTicks = raft.role === "leader" ? POLL_SLACK_TICKS : 0;
+    return Math.min(raft.quietTicks, detector.quietTicks, ticksToPoll + slackTicks - 1);
   }
 
   private tick(isLate: boolean): void {
@@ -436,26 +436,26 @@ export class Node {
     this.parts.raft.tick();
     if (!isLate) this.parts.detector.tick();
     this.ticks += 1;
-    if (this.ticks % SWEEP_TICKS === 0) this.sweep();
+    if (this.ticks % POLL_TICKS === 0) this.poll();
     this.wake();
   }
 
-  private sweep(): void {
+  private poll(): void {
     const { clock, writes, reads, waiters, log, membership, logTime, housekeeper } = this.parts;
-    logTime.beat();
+    logTime.poll();
     this.adaptToNetwork();
-    this.parts.health.sweep();
-    writes.sweep(clock.nowMs());
-    reads.sweep(clock.nowMs());
-    waiters.sweep(clock.nowMs());
+    this.parts.health.poll();
+    writes.poll(clock.nowMs());
+    reads.poll(clock.nowMs());
+    waiters.poll(clock.nowMs());
     log.retry();
     membership.retry();
-    this.parts.stamper.look();
-    housekeeper.look();
-    this.parts.followers.sweep();
-    this.parts.room.sweep();
-    this.parts.reserve.sweep();
-    this.parts.handover.sweep();
+    this.parts.stamper.poll();
+    housekeeper.poll();
+    this.parts.followers.poll();
+    this.parts.room.poll();
+    this.parts.reserve.poll();
+    this.parts.handover.poll();
   }
 
   private adaptToNetwork(): void {
@@ -463,7 +463,7 @@ export class Node {
     const { voters } = raft.configuration;
     const roundTripMs = peers.longestRoundTripMs(voters);
     raft.setRoundTrip(Math.floor(roundTripMs / TICK_MS));
-    detector.sweep(roundTripMs);
+    detector.poll(roundTripMs);
     if (raft.role === "leader" && peers.areReceivingBulk(voters)) writes.allowForTransfer();
   }
 

@@ -126,7 +126,7 @@ export class ReadBarriers {
   }
 
   /** Fails the reads that have timed out. */
-  sweep(nowMs: number): void {
+  poll(nowMs: number): void {
     this.joinable = null;
     this.waiting = failExpired(this.waiting, nowMs);
     if (this.request !== null) this.request.readers = failExpired(this.request.readers, nowMs);
@@ -144,7 +144,7 @@ export class ReadBarriers {
   /** Fails all pending and future reads, because the server is stopping. */
   stop(): void {
     this.stopped = true;
-    this.sweep(Number.POSITIVE_INFINITY);
+    this.poll(Number.POSITIVE_INFINITY);
     this.request = null;
   }
 

@@ -13,7 +13,7 @@ export interface StamperParts {
   readonly raft: Pick<Raft, "role" | "term">;
   readonly machine: StateMachine;
   readonly levels: Pick<FeatureLevels, "reach" | "hasOlderMember">;
-  readonly wallClock: Pick<MajorityClock, "nowMs" | "look">;
+  readonly wallClock: Pick<MajorityClock, "nowMs" | "poll">;
   readonly clock: Clock;
   /** Wakes the main loop, so that waiting writes are proposed. */
   readonly wake: () => void;
@@ -50,9 +50,9 @@ export class Stamper {
   }
 
   /** Does the periodic work. Call it ten times a second. */
-  look(): void {
+  poll(): void {
     const { machine, wallClock } = this.parts;
-    wallClock.look();
+    wallClock.poll();
     if (!machine.isInstalling) machine.stamps.prune(machine.store);
     this.reportCorrection();
     this.startIfNew();

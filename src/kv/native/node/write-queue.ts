@@ -93,7 +93,7 @@ export class WriteQueue {
   private readonly window: ProposalWindow;
   /** Until this time, writes may exceed their deadlines by `TRANSFER_WAIT_MS`. */
   private transferEndsMs = Number.NEGATIVE_INFINITY;
-  private hasAppliedSinceSweep = false;
+  private hasAppliedSincePoll = false;
   /** Until this time, the log counts as advancing, and proposed writes may exceed their deadlines in the same way. */
   private progressEndsMs = Number.NEGATIVE_INFINITY;
   /** Writes are waiting for the next log segment. */
@@ -185,7 +185,7 @@ export class WriteQueue {
 
   /** Completes the write whose entry at `index` was just applied. `result` is null if the entry was not a write. */
   applied(index: LogIndex, term: Term, result: WriteResult | null): void {
-    this.hasAppliedSinceSweep = true;
+    this.hasAppliedSincePoll = true;
     const write = this.proposed.take(index);
     if (write !== undefined) this.decide(write, term, result);
     if (this.window.applied(index) && this.waiting.length > 0) this.options.wake();
@@ -217,10 +217,10 @@ export class WriteQueue {
   }
 
   /** Fails the writes that have timed out. */
-  sweep(nowMs: number): void {
+  poll(nowMs: number): void {
     this.turn = null;
-    if (this.hasAppliedSinceSweep) this.progressEndsMs = nowMs + this.options.requestTimeoutMs;
-    this.hasAppliedSinceSweep = false;
+    if (this.hasAppliedSincePoll) this.progressEndsMs = nowMs + this.options.requestTimeoutMs;
+    this.hasAppliedSincePoll = false;
     const mayWait = nowMs < Math.max(this.transferEndsMs, this.progressEndsMs);
     this.expireOwn(nowMs < this.transferEndsMs ? nowMs - TRANSFER_WAIT_MS : nowMs);
     const expiredIndex = this.proposed.expire(nowMs, mayWait ? TRANSFER_WAIT_MS : 0);
@@ -248,7 +248,7 @@ export class WriteQueue {
   /** Fails all pending and future writes, because the server is stopping. */
   stop(): void {
     this.stopped = true;
-    this.sweep(Number.POSITIVE_INFINITY);
+    this.poll(Number.POSITIVE_INFINITY);
   }
 
   /**

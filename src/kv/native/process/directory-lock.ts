@@ -115,7 +115,7 @@ export class DirectoryLock {
       // Ignore a failed write, as on a full disk. The owner file's content is only informational.
     }
     renameSync(made, join(this.directory, OWNER_FILE));
-    this.watching = setInterval(() => this.look(onLost), LOCK_CHECK_MS);
+    this.watching = setInterval(() => this.poll(onLost), LOCK_CHECK_MS);
     this.watching.unref();
   }
 
@@ -144,7 +144,7 @@ export class DirectoryLock {
     return await listen(this.path, () => `${process.pid} ${this.isOwner ? OWNER : ""}`);
   }
 
-  private look(onLost: (error: KvServerError) => void): void {
+  private poll(onLost: (error: KvServerError) => void): void {
     try {
       this.requireHeld();
     } catch (error) {

@@ -35,11 +35,11 @@ export class PeerNews {
   private plan(): void {
     this.cancel = this.clock.after(PEER_CHECK_MS, () => {
       this.plan();
-      this.look().catch((error: unknown) => debug("%O", error));
+      this.poll().catch((error: unknown) => debug("%O", error));
     });
   }
 
-  private async look(): Promise<void> {
+  private async poll(): Promise<void> {
     const { self, seats } = await this.monitor.seats();
     const nowMs = this.clock.nowMs();
     for (const { server, address, reachable } of seats) {

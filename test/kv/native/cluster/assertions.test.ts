@@ -60,7 +60,7 @@ const MISUSES: Readonly<Record<string, (server: SimulatedServer) => unknown>> = 
   "a checkpoint covers every discarded entry": ({ node, log }) => {
     node["checkpointer"]["checkpointIndex"] = log.lastIndex;
     node["room"].isTight = true;
-    node["checkpointer"].consider(log.lastIndex);
+    node["checkpointer"].poll(log.lastIndex);
   },
   "a checkpoint is never older than the previous one": (server) => {
     server.machine.store["checkpoints"]["savedMeta"] = {

@@ -123,7 +123,7 @@ const STALLS: Readonly<Record<string, Stall>> = {
     return enable;
   },
   async "removing compacted history"(bench, server) {
-    const enable = disable(server.node["checkpointer"].reclaiming, "consider");
+    const enable = disable(server.node["checkpointer"].reclaiming, "poll");
     await exceedBudget(bench, server);
     return enable;
   },
@@ -133,7 +133,7 @@ const STALLS: Readonly<Record<string, Stall>> = {
     return enable;
   },
   async "ending leases"({ cluster }, { node, address }) {
-    const enable = disable(node["housekeeper"]["leases"], "look");
+    const enable = disable(node["housekeeper"]["leases"], "poll");
     const kv = cluster.kvClient(cluster.random, { servers: [address] });
     await cluster.complete(kv.leases.grant(2_000, { keepAlive: false }), "a lease");
     return enable;

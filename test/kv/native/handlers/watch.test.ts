@@ -249,15 +249,15 @@ test("an answer that is full says where to go on, and the next one begins there"
 test("without a leader for an election time-out all are told to ask elsewhere", async () => {
   const bench = new Bench();
   const asked = ask(bench, { from: 1 });
-  const sweep = async (durationMs: number): Promise<void> => {
+  const poll = async (durationMs: number): Promise<void> => {
     await bench.clock.advance(durationMs);
-    bench.waiters.sweep(bench.clock.nowMs);
+    bench.waiters.poll(bench.clock.nowMs);
   };
-  await sweep(100);
+  await poll(100);
   bench.leader = 0;
-  await sweep(299);
+  await poll(299);
   assert.is(asked.answer, undefined);
-  await sweep(1);
+  await poll(1);
   await bench.clock.advance(0);
   assert.is(asked.answer!.result.status, KvStatus.KV_UNAVAILABLE);
 });

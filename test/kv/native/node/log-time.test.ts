@@ -59,14 +59,14 @@ test("a leader that stood still does not count that time, since it has not heard
   const clock = clockAt(0);
   const time = new LogTime(clock);
   time.lead(at(1_000));
-  for (let beat = 0; beat < 20; beat++) {
+  for (let poll = 0; poll < 20; poll++) {
     clock.ms += 100;
-    time.beat();
+    time.poll();
   }
   assert.is(time.nowMs(), 3_000);
   clock.ms += 60_000;
   assert.is(time.nowMs(), 3_500);
-  time.beat();
+  time.poll();
   clock.ms += 100;
   assert.is(time.nowMs(), 3_600);
 });
@@ -108,11 +108,11 @@ test("times are whole milliseconds, as the log holds them", () => {
   }
 });
 
-test("parts of a millisecond are not lost from beat to beat: a day is a day", () => {
+test("parts of a millisecond are not lost from poll to poll: a day is a day", () => {
   const clock = clockAt(0.3);
   const time = new LogTime(clock);
   time.lead(at(0));
-  for (; clock.ms < 86_400_000; time.beat()) clock.ms += 100.46;
+  for (; clock.ms < 86_400_000; time.poll()) clock.ms += 100.46;
   assert.ok(Math.abs(time.nowMs()! - clock.ms) < 2, `${time.nowMs()} after ${clock.ms}`);
 });
 

@@ -54,7 +54,7 @@ class Bench {
 
   async pass(ms: number): Promise<void> {
     await this.clock.advance(ms);
-    this.reads.sweep(START_MS + this.clock.nowMs);
+    this.reads.poll(START_MS + this.clock.nowMs);
     await this.settle();
   }
 }

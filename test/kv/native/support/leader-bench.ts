@@ -98,7 +98,7 @@ export class LeaderBench {
   async pass(durationMs: number, stepMs: number = durationMs): Promise<void> {
     for (let passed = 0; passed < durationMs; passed += stepMs) {
       await this.clock.advance(stepMs);
-      this.housekeeper.look();
+      this.housekeeper.poll();
       await Promise.resolve();
     }
   }

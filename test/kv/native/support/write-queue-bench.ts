@@ -117,7 +117,7 @@ export class WriteQueueBench {
   /** Lets time go on, and has the queue look for those whose time is over. */
   async pass(ms: number): Promise<void> {
     await this.clock.advance(ms);
-    this.queue.sweep(5_000 + this.clock.nowMs);
+    this.queue.poll(5_000 + this.clock.nowMs);
     await this.settle();
   }
 }

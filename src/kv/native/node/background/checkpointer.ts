@@ -41,7 +41,7 @@ export interface CheckpointerParts extends ReclaimScheduleParts {
   /** Called with the duration of each completed checkpoint. */
   readonly onDone?: ((ms: number) => void) | undefined;
   /** Keeps the key index on the disk, so that a start is quick. */
-  readonly images?: Pick<ImageKeeper, "consider" | "savedRevision"> | undefined;
+  readonly images?: Pick<ImageKeeper, "poll" | "savedRevision"> | undefined;
 }
 
 /** A caller that is waiting for a checkpoint that includes the entry at `index`. */
@@ -102,15 +102,15 @@ export class Checkpointer {
    * Begins a checkpoint if one is due, and discards the start of the log if enough of it is unneeded.
    * @param discardIndex  every member has the log on disk up to here
    */
-  consider(discardIndex: LogIndex): void {
+  poll(discardIndex: LogIndex): void {
     if (this.isSuspended) return;
     this.discard(discardIndex);
-    this.parts.images?.consider();
-    this.reclaiming.look();
-    this.logWait.look();
+    this.parts.images?.poll();
+    this.reclaiming.updatePace();
+    this.logWait.poll();
     if (this.running !== null || this.reclaiming.isCleaning) return;
     if (this.isDue()) this.begin();
-    else this.reclaiming.consider();
+    else this.reclaiming.poll();
   }
 
   /** Requests a checkpoint that includes the applied entry `index`, and waits for it for at most `timeoutMs`. */

@@ -38,7 +38,7 @@ export class CleaningPace {
   }
 
   /** Updates the measurements of write load and backlog. Call whenever the store may have changed. */
-  look(): void {
+  poll(): void {
     const { store } = this;
     const removedBytes = store.historyBytesEver - store.historyBytes;
     const balance = CLEANING_PACE * store.historyBytesEver - removedBytes;

@@ -81,10 +81,10 @@ export class Housekeeper {
   }
 
   /** Starts any work that is due, if this server is the leader. Call periodically. */
-  look(): void {
+  poll(): void {
     const { raft, machine, levels, clock } = this.parts;
     if (raft.role !== "leader") return;
-    this.leases.look();
+    this.leases.poll();
     if (machine.sessions.needsArchive) void levels.reach(ARCHIVE_LEVEL);
     if (raft.term !== this.leadership.term) this.leadership = { term: raft.term, sinceMs: clock.nowMs() };
     const logTimeMs = this.parts.logTime.nowMs();

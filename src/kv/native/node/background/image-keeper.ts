@@ -50,7 +50,7 @@ export class ImageKeeper {
   private readonly parts: ImageKeeperParts;
   private lastRevision: number;
   private durableRevision: number;
-  private hasLooked = false;
+  private hasPolled = false;
   private work: Promise<void> | null = null;
   private isStopped = false;
   /** The revision that must be checkpointed before the new image gets its final name, or 0 if no image is waiting. */
@@ -69,11 +69,11 @@ export class ImageKeeper {
   }
 
   /** Starts writing, finishing or removing an image, if one of these is due. */
-  consider(): void {
+  poll(): void {
     if (this.work !== null || this.isStopped) return;
     const { clock, store } = this.parts;
-    if (!this.hasLooked) {
-      this.hasLooked = true;
+    if (!this.hasPolled) {
+      this.hasPolled = true;
       // Remove any saved key index that start-up could not use, because it might later be mistaken for a valid one.
       if (store.imageRevision === 0) this.run(() => this.drop());
     } else if (this.waitsFor !== 0) {

@@ -55,7 +55,7 @@ export class LeaseExpirer {
   }
 
   /** Examines some leases, and proposes to revoke the overdue ones. Call ten times a second. */
-  look(): void {
+  poll(): void {
     const { raft, machine, logTime } = this.parts;
     const nowMs = logTime.nowMs();
     if (machine.leases.size === 0 || raft.role !== "leader" || nowMs === undefined || this.isWriting) return;
@@ -113,6 +113,6 @@ export class LeaseExpirer {
     );
     this.isWriting = false;
     // Many leases may expire at once, for example after a network outage. If the batch was full, continue at once.
-    if (this.carried !== undefined && "status" in answer && answer.status === KvStatus.KV_OK) this.look();
+    if (this.carried !== undefined && "status" in answer && answer.status === KvStatus.KV_OK) this.poll();
   }
 }

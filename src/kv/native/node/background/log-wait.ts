@@ -38,7 +38,7 @@ export class LogWait {
    * Resolves the wait if the log has caught up. Cancels it if the disk is full, because the log may then never catch
    * up, and the checkpoint would block the removal of old history.
    */
-  look(): void {
+  poll(): void {
     if (this.waiting === undefined) return;
     if (this.isDurable(this.waiting.index)) {
       this.waiting.resolve();

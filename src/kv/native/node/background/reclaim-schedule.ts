@@ -65,12 +65,12 @@ export class ReclaimSchedule {
   }
 
   /** Updates the rate limit for cleaning. Call whenever the store may have changed. */
-  look(): void {
-    this.pace.look();
+  updatePace(): void {
+    this.pace.poll();
   }
 
   /** Starts cleaning or shrinking if either is due. Must not be called during cleaning or a checkpoint. */
-  consider(): void {
+  poll(): void {
     if (this.hasWork && this.isIdle) {
       this.cleaning = this.clean().finally(() => {
         this.cleaning = null;

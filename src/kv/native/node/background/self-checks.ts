@@ -81,7 +81,7 @@ export class SelfChecks {
     this.cancel = this.parts.clock.after(SELF_CHECK_MS, () => {
       this.scheduleCheck();
       try {
-        this.stalls.look(SELF_CHECK_MS);
+        this.stalls.poll(SELF_CHECK_MS);
         this.reportStrays();
       } catch (error) {
         this.parts.onFailure(error);

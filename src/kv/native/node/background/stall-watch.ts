@@ -27,7 +27,7 @@ export class StallWatch {
    * Checks each task, and logs when it stalls or resumes.
    * @param passedMs  the time since the last check, excluding pauses of the whole process
    */
-  look(passedMs: number): void {
+  poll(passedMs: number): void {
     for (const job of this.jobs) {
       const wasStalled = this.isStalled(job);
       const position = job.position();

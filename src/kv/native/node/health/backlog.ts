@@ -31,7 +31,7 @@ export class Backlog {
     return this.releasedBytes - this.store.uncheckpointedBytes;
   }
 
-  sweep(): void {
+  poll(): void {
     if (this.isHigh) this.releasedBytes += BACKLOG_RELEASED_SHARE * (this.limitBytes - this.releasedBytes);
     else this.releasedBytes = BACKLOG_UNPACED_SHARE * this.limitBytes;
   }

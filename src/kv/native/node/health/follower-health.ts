@@ -81,7 +81,7 @@ export class FollowerHealth {
     return !this.recentCommits.isLate(this.matchIndexOf(server));
   }
 
-  sweep(): void {
+  poll(): void {
     const { raft, clock } = this.parts;
     if (raft.role !== "leader" || raft.term !== this.checkedTerm) {
       this.voters.clear();

@@ -43,7 +43,7 @@ export interface HandoverParts {
 
 /**
  * Moves the leadership to a healthier voter, or to a preferred voter that is equally fit. It decides from the current
- * state in every sweep, so it does not matter when a condition began or whether an earlier attempt failed.
+ * state in every poll, so it does not matter when a condition began or whether an earlier attempt failed.
  */
 export class Handover {
   private readonly parts: HandoverParts;
@@ -62,7 +62,7 @@ export class Handover {
     return this.parts.raft.successors.toSorted(this.byHealth)[0] ?? 0;
   }
 
-  sweep(): void {
+  poll(): void {
     const { raft, health, clock, onHandOver } = this.parts;
     if (raft.role !== "leader") {
       this.betterSinceMs.clear();

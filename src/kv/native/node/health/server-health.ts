@@ -22,7 +22,7 @@ import {
 } from "../../../gen/kv.ts";
 import { FIT, type Health, healthOf } from "../../../protocol/health.ts";
 import type { Log } from "../../log/log.ts";
-import { SWEEP_TICKS, TICK_MS } from "../../policy.ts";
+import { POLL_TICKS, TICK_MS } from "../../policy.ts";
 import type { StateMachine } from "../../state/state-machine.ts";
 import type { KeyMemory } from "../key-memory.ts";
 import type { Peers } from "../peers/peers.ts";
@@ -75,9 +75,9 @@ export class ServerHealth {
   constructor(parts: ServerHealthParts) {
     this.parts = parts;
     this.backlog = new Backlog(parts.machine.store, parts.backlogLimitBytes);
-    const sweeps = Math.ceil(parts.electionTimeoutMs / (SWEEP_TICKS * TICK_MS));
-    this.syncs = new SyncDelays(sweeps);
-    this.applyLag = new Lag(sweeps);
+    const polls = Math.ceil(parts.electionTimeoutMs / (POLL_TICKS * TICK_MS));
+    this.syncs = new SyncDelays(polls);
+    this.applyLag = new Lag(polls);
   }
 
   get current(): Health {
@@ -138,10 +138,10 @@ export class ServerHealth {
     this.leaderCommitIndex = index;
   }
 
-  sweep(): void {
+  poll(): void {
     const { raft, log, onChange } = this.parts;
-    this.backlog.sweep();
-    this.syncs.sweep({
+    this.backlog.poll();
+    this.syncs.poll({
       durableIndex: log.durableIndex,
       lastIndex: log.lastIndex,
       commitIndex: raft.commitIndex,

@@ -9,25 +9,25 @@ export interface SyncProgress {
   readonly commitIndex: LogIndex;
 }
 
-/** Judges the log's disk by its recent syncs. Time is counted in sweeps, so a pause of the process is not blamed on it. */
+/** Judges the log's disk by its recent syncs. Time is counted in polls, so a pause of the process is not blamed on it. */
 export class SyncDelays {
-  private readonly timeoutSweeps: number;
+  private readonly timeoutPolls: number;
   private readonly quorumLag: Lag;
   private durableIndex: LogIndex = 0;
-  /** The sweeps during which entries have been waiting without a sync ending. */
-  private stalledSweeps = 0;
-  /** The sweeps until the last late sync is forgotten. */
-  private slowSweeps = 0;
+  /** The polls during which entries have been waiting without a sync ending. */
+  private stalledPolls = 0;
+  /** The polls until the last late sync is forgotten. */
+  private slowPolls = 0;
 
-  /** @param timeoutSweeps  the number of sweeps in an election timeout */
-  constructor(timeoutSweeps: number) {
-    this.timeoutSweeps = timeoutSweeps;
-    this.quorumLag = new Lag(timeoutSweeps);
+  /** @param timeoutPolls  the number of polls in an election timeout */
+  constructor(timeoutPolls: number) {
+    this.timeoutPolls = timeoutPolls;
+    this.quorumLag = new Lag(timeoutPolls);
   }
 
   /** Whether a recent sync took more than an election timeout, or the disk has recently trailed the quorum. */
   get isSlow(): boolean {
-    return this.slowSweeps > 0;
+    return this.slowPolls > 0;
   }
 
   /** Whether the disk lacks entries that a quorum had stored an election timeout ago. */
@@ -35,12 +35,12 @@ export class SyncDelays {
     return this.quorumLag.isLate(this.durableIndex);
   }
 
-  sweep({ durableIndex, lastIndex, commitIndex }: SyncProgress): void {
+  poll({ durableIndex, lastIndex, commitIndex }: SyncProgress): void {
     const isStalled = durableIndex === this.durableIndex && durableIndex < lastIndex;
-    this.stalledSweeps = isStalled ? this.stalledSweeps + 1 : 0;
+    this.stalledPolls = isStalled ? this.stalledPolls + 1 : 0;
     this.durableIndex = durableIndex;
     this.quorumLag.sample(commitIndex);
-    const isLate = this.stalledSweeps > this.timeoutSweeps || this.trailsQuorum;
-    this.slowSweeps = isLate ? SLOW_DISK_TIMEOUTS * this.timeoutSweeps : Math.max(0, this.slowSweeps - 1);
+    const isLate = this.stalledPolls > this.timeoutPolls || this.trailsQuorum;
+    this.slowPolls = isLate ? SLOW_DISK_TIMEOUTS * this.timeoutPolls : Math.max(0, this.slowPolls - 1);
   }
 }

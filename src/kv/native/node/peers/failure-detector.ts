@@ -89,7 +89,7 @@ export class FailureDetector {
    * Updates the limit, and stops watching members whose silence has a known reason.
    * @param roundTripMs  the round-trip time to the most distant voter
    */
-  sweep(roundTripMs: number): void {
+  poll(roundTripMs: number): void {
     const { clock, peers, electionTimeoutMs } = this.parts;
     const nowMs = clock.nowMs();
     this.limit.update(roundTripMs, nowMs);

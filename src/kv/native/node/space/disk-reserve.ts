@@ -66,7 +66,7 @@ export class DiskReserve {
     if (this.spentBytes >= this.askAtBytes) this.askVoters();
   }
 
-  sweep(): void {
+  poll(): void {
     const { raft, clock } = this.parts;
     if (raft.role !== "leader") return;
     this.findQuorum();

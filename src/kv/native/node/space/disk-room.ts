@@ -76,7 +76,7 @@ export class DiskRoom {
     return this.lastBytes !== undefined && this.lastBytes <= 0;
   }
 
-  sweep(): void {
+  poll(): void {
     if (this.hasReserve && this.parts.clock.nowMs() >= this.nextMs) void this.measure();
   }
 

@@ -116,7 +116,7 @@ class Bench {
     const untilMs = this.clock.nowMs + ms;
     while (this.clock.nowMs < untilMs) {
       await this.clock.advance(Math.min(100, untilMs - this.clock.nowMs));
-      this.checkpointer.consider(discardIndex);
+      this.checkpointer.poll(discardIndex);
     }
     await this.clock.advance(CHECKPOINT_MS);
   }
@@ -181,7 +181,7 @@ test("a steady load is checkpointed every second", async () => {
 test("much that is new does not wait for the time", async () => {
   const bench = await Bench.start();
   await bench.write(16, 1 << 20);
-  bench.checkpointer.consider(0);
+  bench.checkpointer.poll(0);
   await bench.clock.advance(2 * CHECKPOINT_MS);
   assert.is(bench.checkpointIndex, 16);
 });
@@ -210,12 +210,12 @@ test("whoever needs an entry in a checkpoint need not wait for the time, and is 
 test("one checkpoint at a time; what comes meanwhile is in the next one", async () => {
   const bench = await Bench.start();
   await bench.write(16, 1 << 20);
-  bench.checkpointer.consider(0);
+  bench.checkpointer.poll(0);
   await bench.write(16, 1 << 20);
-  bench.checkpointer.consider(0);
+  bench.checkpointer.poll(0);
   await bench.clock.advance(CHECKPOINT_MS);
   assert.is(bench.checkpointIndex, 16);
-  bench.checkpointer.consider(0);
+  bench.checkpointer.poll(0);
   await bench.clock.advance(CHECKPOINT_MS);
   assert.is(bench.checkpointIndex, 32);
   assert.equal(bench.failures, []);
@@ -308,7 +308,7 @@ test("a crash in the middle of a checkpoint leaves the one before", async () => 
   await bench.write(3);
   await bench.pass(DUE_MS + 100);
   await bench.write(16, 1 << 20);
-  bench.checkpointer.consider(0);
+  bench.checkpointer.poll(0);
   await bench.clock.advance(CHECKPOINT_MS / 2);
   bench.records.crash();
   await bench.clock.advance(CHECKPOINT_MS);
@@ -323,7 +323,7 @@ test("where so much is written that one checkpoint could follow another, what wa
   for (let round = 0; round < 16; round++) {
     await bench.write(17, 1 << 20);
     store.compact(store.revision);
-    bench.checkpointer.consider(0);
+    bench.checkpointer.poll(0);
     await bench.clock.advance(CHECKPOINT_MS);
   }
   assert.ok(removedBytes() > 5 << 20, `${removedBytes()} bytes`);
@@ -333,7 +333,7 @@ test("where so much is written that one checkpoint could follow another, what wa
 test("a server that stops makes a last checkpoint, after the one that is under way", async () => {
   const bench = await Bench.start();
   await bench.write(16, 1 << 20);
-  bench.checkpointer.consider(0);
+  bench.checkpointer.poll(0);
   await bench.write(2);
   await bench.clock.complete(bench.checkpointer.finish(), 1_000, "the last checkpoint is made");
   assert.is(bench.checkpointIndex, 18);
@@ -412,7 +412,7 @@ test("the log is kept behind a configuration that is nowhere else yet, however l
 test("while a snapshot is installed nothing is brought to disk, and nothing discarded", async () => {
   const bench = await Bench.start();
   await bench.write(16, 1 << 20);
-  bench.checkpointer.consider(0);
+  bench.checkpointer.poll(0);
   let isSuspended = false;
   const suspending = bench.checkpointer.suspend().then(() => {
     isSuspended = true;

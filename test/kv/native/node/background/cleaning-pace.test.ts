@@ -18,7 +18,7 @@ function busy(isUrgent = false) {
     store.revision += changes;
     store.historyBytes += mib * 2 ** 20;
     store.historyBytesEver += Math.max(0, mib) * 2 ** 20;
-    pace.look();
+    pace.poll();
     return pace.allowed;
   };
   after(0, 500);

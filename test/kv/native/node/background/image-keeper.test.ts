@@ -40,9 +40,9 @@ class Bench {
   }
 
   async pass(ms: number = 1_000): Promise<void> {
-    this.keeper.consider();
+    this.keeper.poll();
     await this.clock.advance(ms);
-    this.keeper.consider();
+    this.keeper.poll();
     await this.clock.advance(10);
   }
 

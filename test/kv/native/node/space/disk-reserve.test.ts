@@ -44,7 +44,7 @@ async function leaderOf(roomsMib: (number | null | undefined)[]) {
   });
   const nextSecond = async () => {
     state.nowMs += 1_000;
-    reserve.sweep();
+    reserve.poll();
     await turns();
   };
   await nextSecond();

@@ -74,8 +74,8 @@ test("a hung disk is asked only once", () => {
     calls += 1;
     return new Promise(() => {});
   });
-  room.sweep();
-  room.sweep();
+  room.poll();
+  room.poll();
   void room.measure();
   assert.is(calls, 1);
 });
