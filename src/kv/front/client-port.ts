@@ -193,7 +193,10 @@ export class ClientPort {
     this.service = kvService(engine.kv);
   }
 
-  /** Returns the permissions that apply to a call. Reports once if no client can have any, because TLS is off. */
+  /**
+   * Returns the permissions that apply to a call. Without TLS, clients have no certificates and cannot be granted any
+   * permission, so the first such call reports a `certificatesMissing` event.
+   */
   private rightsInForce(): KvEngine["rights"] {
     if (this.lacksTls && !this.hasReportedMissingTls) {
       this.hasReportedMissingTls = true;

@@ -20,7 +20,10 @@ export type Lane = "keys" | "renewals" | "watches" | "transactions" | "listings"
 /** The concurrency limits for the request classes with large results, which wait in memory until they are encoded. */
 const CONCURRENCY: Partial<Record<Lane, number>> = { transactions: 256, listings: 32 };
 
-/** The requests of one lane, address and certificate. They share a client, and so its sessions and batches. */
+/**
+ * The requests that have the same class (`Lane`), address and certificate. They share one client, including its
+ * sessions and batches.
+ */
 export interface Caller {
   readonly kv: Store;
   /** The value of `ClientPort.etcdCluster` when the client was created. */

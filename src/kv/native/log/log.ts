@@ -349,7 +349,8 @@ export class Log {
     this.terms.restart(index, term);
     this.table.restart(index + 1);
     this.tail.restart(index + 1);
-    // Set the durable index below the log's new start position, because not even that position is on disk yet.
+    // The log now begins after `index`, but the frame that stores this position is not written yet. Until it is,
+    // `index` must not count as durable.
     this.durable = index - 1;
     this.writer.beginAnew(index + 1, term);
   }

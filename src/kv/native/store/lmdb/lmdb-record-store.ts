@@ -44,7 +44,10 @@ const TREE_BYTES = 64 << 10;
  */
 const UNSTAGED_STATE_ITEMS_MAX = 2 * SLICE_ITEMS;
 
-/** The key of a marker that exists while staged state items are committed, but not yet moved to their own database. */
+/**
+ * The key of a marker in the database "meta". A large checkpoint first writes its state items to the database "staged".
+ * The marker exists from the commit of that checkpoint until they have been moved to their own database.
+ */
 const STAGED_KEY = Buffer.from([2]);
 const REMOVED = Buffer.alloc(0);
 
