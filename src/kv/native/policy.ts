@@ -5,8 +5,9 @@
  * members of a cluster. Values that affect replicated state are in `state/limits.ts`.
  */
 import { assertPolicy } from "../../base/assert-policy.ts";
+import { SERVER_CALLS_IN_FLIGHT_LIMIT } from "../../oncrpc/policy.ts";
 import { DEFAULT_LIMITS as RAFT_LIMITS } from "../../raft/config.ts";
-import { KV_LEASE_MIN_MS } from "../gen/kv.ts";
+import { KV_LEASE_MIN_MS, KV_SESSION_MIN_MS } from "../gen/kv.ts";
 import { DEAD_CONNECTION_MS } from "../platform/liveness/policy.ts";
 
 // The main loop
@@ -46,10 +47,17 @@ assertPolicy(
 
 /** How long a server may work on a call of another server. */
 export const PEER_TIMEOUT_MS = 5_000;
+/** The timeout for identity and hash queries. It is short, because other work waits for them. */
+export const QUERY_TIMEOUT_MS = 1_000;
 /** How often missing connections to other servers are reopened. */
 export const KEEP_CONNECTED_MS = 500;
 /** How often servers call each other, which reveals a firewall that blocks connections in one direction (ADR 32). */
 export const MEMBER_PING_MS = 2_000;
+/**
+ * A member's link counts as one-way after this many periods of `KEEP_CONNECTED_MS` without a call from it. That is two
+ * missed pings.
+ */
+export const ONE_WAY_CHECKS = 10;
 /** A round-trip time counts for between one and two of these periods. */
 export const ROUND_TRIP_PERIOD_MS = 5_000;
 /**
@@ -75,6 +83,11 @@ export const PEER_AWAY_MS = 3_000;
 export const LEADERLESS_MS = 5_000;
 
 assertPolicy(KEEP_CONNECTED_MS <= MEMBER_PING_MS, "the timer that sends pings runs often enough");
+assertPolicy(
+  ONE_WAY_CHECKS * KEEP_CONNECTED_MS > 2 * MEMBER_PING_MS,
+  "a link counts as one-way only after two missed pings",
+);
+assertPolicy(QUERY_TIMEOUT_MS < PEER_TIMEOUT_MS, "a query gives up sooner than other calls");
 assertPolicy(MEMBER_PING_MS < ROUND_TRIP_PERIOD_MS, "each period has a measured round trip");
 assertPolicy(KEEP_CONNECTED_MS < PEER_AWAY_MS, "a restarted peer is reconnected before it is reported");
 
@@ -88,7 +101,21 @@ export const FORWARD_SLACK_MS = 200;
 export const FORWARDED_WAIT_MS = 500;
 /** How much longer than the wait itself a call to the leader may take. */
 export const FORWARDED_WAIT_SLACK_MS = 1_000;
+/**
+ * The most forwarded lease renewals in flight on the connection that carries votes. It is far below a server's limit on
+ * calls per connection, so that renewals cannot block votes.
+ */
+export const CONTROL_RENEWALS_MAX = 256;
+/** The default size limit for queued and forwarded commands. It bounds their memory: further writes get KV_BUSY. */
+export const DEFAULT_WAITING_BYTES: number = 64 << 20;
+/** How much longer than the request timeout a write may wait for a slow link or slow disks. */
+export const TRANSFER_WAIT_MS = 30_000;
 
+assertPolicy(
+  2 * CONTROL_RENEWALS_MAX <= SERVER_CALLS_IN_FLIGHT_LIMIT,
+  "renewals leave room for votes on their connection",
+);
+assertPolicy(TRANSFER_WAIT_MS < KV_SESSION_MIN_MS, "a session outlasts the extra wait of its write");
 assertPolicy(
   FORWARDED_WAIT_MS < DEAD_CONNECTION_MS,
   "a forwarded wait does not make its connection count as dead",
@@ -270,6 +297,8 @@ assertPolicy(
 
 // Snapshots
 
+/** The timeout for snapshot calls. It allows for writing a checkpoint first, and for 1 MiB on the slowest link. */
+export const SNAPSHOT_CALL_TIMEOUT_MS = 20_000;
 /** The retry delay after a call has failed, or the sender has closed the snapshot. */
 export const FETCH_RETRY_MS = 200;
 /** The retry delay after the disk was full. */
@@ -296,6 +325,10 @@ export const OPEN_SNAPSHOTS_MAX = 4;
 assertPolicy(
   Math.max(FETCH_RETRY_MS, FETCH_FULL_RETRY_MS, FETCH_REST_MAX_MS) < SNAPSHOT_IDLE_MS,
   "a snapshot stays open while its receiver pauses",
+);
+assertPolicy(
+  SNAPSHOT_CALL_TIMEOUT_MS + FETCH_RETRY_MS < SNAPSHOT_IDLE_MS,
+  "a snapshot stays open until a call that timed out is retried",
 );
 
 // Watches

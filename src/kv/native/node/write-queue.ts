@@ -7,6 +7,7 @@ import { STAMP_LEVEL, statusBelowLevel } from "../../protocol/feature-level.ts";
 import { type KvCall, renewsLease } from "../../protocol/procedures.ts";
 import { refusal } from "../../protocol/refusal.ts";
 import type { Log } from "../log/log.ts";
+import { DEFAULT_WAITING_BYTES, TRANSFER_WAIT_MS } from "../policy.ts";
 import { commandArgs, encodeCommand, isStamped, stampCommand } from "../state/command.ts";
 import type { UnreadResult } from "../state/transactions.ts";
 import type { WriteResult } from "../state/writes.ts";
@@ -59,10 +60,6 @@ export interface WriteQueueOptions {
   /** The size limit for queued and forwarded commands, above which new writes get KV_BUSY. Default: 64 MiB. */
   readonly waitingBytesLimit?: number;
 }
-
-const WAITING_BYTES = 64 << 20;
-/** How much longer than the request timeout a write may wait for a slow link or slow disks. */
-export const TRANSFER_WAIT_MS = 30_000;
 
 const unchanged = (answered: WriteAnswer): WriteAnswer => answered;
 
@@ -143,7 +140,7 @@ export class WriteQueue {
     rightsVersion: number,
     user: string = "",
   ): PromiseLike<Reply> {
-    const { clock, requestTimeoutMs, waitingBytesLimit = WAITING_BYTES, wake } = this.options;
+    const { clock, requestTimeoutMs, waitingBytesLimit = DEFAULT_WAITING_BYTES, wake } = this.options;
     if (this.stopped) return Promise.resolve(reply(refusal(KvStatus.KV_UNAVAILABLE)));
     if (this.waitingBytes + this.forwarded.bytes + this.heldBytes > waitingBytesLimit)
       return Promise.resolve(reply(refusal(KvStatus.KV_BUSY)));

@@ -11,7 +11,7 @@ import {
   kvDeleteArgsCodec,
   kvDeleteResCodec,
 } from "../../../../src/kv/gen/kv.ts";
-import { TRANSFER_WAIT_MS } from "../../../../src/kv/native/node/write-queue.ts";
+import { TRANSFER_WAIT_MS } from "../../../../src/kv/native/policy.ts";
 import { RpcAcceptedError, RpcTimeoutError } from "../../../../src/oncrpc/errors.ts";
 import { AcceptStat } from "../../../../src/oncrpc/gen/rpc.ts";
 import { encodeXdr } from "../../../../src/xdr/index.ts";

@@ -4,13 +4,8 @@ import { pingBeforeUpload } from "../../../platform/liveness/watched-link.ts";
 import type { Link } from "../../../platform/ports.ts";
 import { STAMP_LEVEL } from "../../../protocol/feature-level.ts";
 import { renewsLease } from "../../../protocol/procedures.ts";
+import { CONTROL_RENEWALS_MAX } from "../../policy.ts";
 import { isWithoutProcedure, type OwnLinkParts } from "./member-link.ts";
-
-/**
- * The most forwarded lease renewals in flight on the connection that carries votes. It is far below a server's limit on
- * calls per connection, so that renewals cannot block votes.
- */
-const CONTROL_RENEWALS_MAX = 256;
 
 /**
  * Forwards clients' calls to one member, on a link of their own. They can exceed a server's limit on calls per

@@ -22,7 +22,7 @@ import {
 import type { Network } from "../../../platform/ports.ts";
 import { SITES_LEVEL } from "../../../protocol/feature-level.ts";
 import type { Membership } from "../../members/membership.ts";
-import { PEER_TIMEOUT_MS } from "../../policy.ts";
+import { ONE_WAY_CHECKS, PEER_TIMEOUT_MS, QUERY_TIMEOUT_MS } from "../../policy.ts";
 import type { RecordSpan } from "../../store/record-check.ts";
 import { APPEND } from "./append-call.ts";
 import { CallForwarder } from "./call-forwarder.ts";
@@ -31,14 +31,6 @@ import { fromAppendOk, fromVoteOk, toAppendArgs } from "./raft-wire.ts";
 import { SnapshotCalls } from "./snapshot-calls.ts";
 
 const debug = logFor("kv:peer");
-
-/** The timeout for identity and hash queries. It is short, because other work waits for them. */
-const QUERY_TIMEOUT_MS = 1_000;
-
-/**
- * After this many runs of `keepConnected` without a call from a member (two missed pings), its link counts as one-way.
- */
-const ONE_WAY_CHECKS = 10;
 
 /** The alarms of a member that refuses entries until its operator acts. */
 const CANNOT_STORE = KV_ALARM_BLOCKED | KV_ALARM_DISK_HUNG;

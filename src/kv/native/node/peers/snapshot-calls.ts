@@ -9,10 +9,10 @@ import {
 } from "../../../gen/raft.ts";
 import type { Link } from "../../../platform/ports.ts";
 import { NOTHING_MISSING } from "../../../record-format/record-chain.ts";
+import { SNAPSHOT_CALL_TIMEOUT_MS } from "../../policy.ts";
 import { isWithoutProcedure, type OwnLinkParts } from "./member-link.ts";
 
-/** The timeout for snapshot calls. It allows for writing a checkpoint first, and for 1 MiB on the slowest link. */
-const SNAPSHOT_OPTIONS: CallOptions = { timeoutMs: 20_000 };
+const SNAPSHOT_OPTIONS: CallOptions = { timeoutMs: SNAPSHOT_CALL_TIMEOUT_MS };
 
 /** The calls that fetch a snapshot from one member. They have a link of their own, so that they delay nothing else. */
 export class SnapshotCalls {
