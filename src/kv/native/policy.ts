@@ -261,6 +261,48 @@ assertPolicy(
   "a checkpoint begins before writers are slowed down",
 );
 
+// Disk space
+
+/** How often a server measures the room on its disk. */
+export const ROOM_MEASURE_MS = 1_000;
+/** The shortest time between two requests of the leader for its voters' room. */
+export const ROOM_ASK_MS = 1_000;
+/** The part of the reserve that small lock requests and shrinking writes may use. */
+export const WAY_OUT_BYTES: number = 4 << 20;
+/** The part of the reserve that a checkpoint needs. */
+const CHECKPOINT_RESERVE_BYTES = 8 << 20;
+/** The reserve of an empty store. The log needs two segments. */
+export const RESERVE_BYTES_MIN: number = 2 * DEFAULT_SEGMENT_BYTES + CHECKPOINT_RESERVE_BYTES + WAY_OUT_BYTES;
+/**
+ * The most that the default reserve takes of a volume. With less, a store on a small volume outgrows the space that its
+ * log leaves. With more, a single log segment uses up the rest.
+ */
+export const RESERVE_SHARE_MAX: number = 3 / 5;
+/** The part of the reserve that must be usable by the log, which cannot use the free space within the store. */
+export const LOG_RESERVE_BYTES: number = (4 << 20) + WAY_OUT_BYTES;
+/** The most that is reserved for the records that deleting keys writes. More keys must be deleted in several steps. */
+export const DELETION_RESERVE_BYTES_MAX: number = 256 << 20;
+/** How often a server checks whether its disk is nearly full. */
+export const LOW_SPACE_MEASURE_MS = 2_000;
+/** The threshold for low disk space, as a share of the disk. It is clamped between the next two values. */
+export const LOW_SPACE_SHARE: number = 1 / 10;
+/** Free disk space below this size counts as low. A log segment and a checkpoint together need about this much. */
+export const LOW_SPACE_BYTES_MIN: number = 48 << 20;
+/** Free disk space above this size never counts as low, however large the disk is. */
+export const LOW_SPACE_BYTES_MAX: number = 1 << 30;
+/** The limit of the threshold on a small disk, most of which the log takes even if the store is empty. */
+export const LOW_SPACE_SHARE_MAX: number = 1 / 4;
+
+assertPolicy(LOG_RESERVE_BYTES < RESERVE_BYTES_MIN, "the log's reserve is a part of the whole reserve");
+assertPolicy(
+  DEFAULT_SEGMENT_BYTES + CHECKPOINT_DUE_BYTES + CHECKPOINT_RESERVE_BYTES <= LOW_SPACE_BYTES_MIN,
+  "space counts as low while a log segment and a checkpoint still fit",
+);
+assertPolicy(
+  LOW_SPACE_BYTES_MIN <= LOW_SPACE_BYTES_MAX && LOW_SPACE_SHARE <= LOW_SPACE_SHARE_MAX,
+  "the threshold for low space lies within its limits",
+);
+
 // History and leases
 
 /**

@@ -1,16 +1,12 @@
 import type { Clock } from "../../platform/ports.ts";
+import {
+  LOW_SPACE_BYTES_MAX,
+  LOW_SPACE_BYTES_MIN,
+  LOW_SPACE_MEASURE_MS,
+  LOW_SPACE_SHARE,
+  LOW_SPACE_SHARE_MAX,
+} from "../policy.ts";
 import type { RealDisk } from "./real-disk.ts";
-
-const MEASURE_EVERY_MS = 2_000;
-/**
- * The threshold for low disk space, as a share of the disk. It is clamped between `LOW_BYTES_MIN` and `LOW_BYTES_MAX`.
- */
-const LOW_SHARE = 1 / 10;
-/** Free disk space below this size counts as low. A log segment and a checkpoint together need about this much. */
-const LOW_BYTES_MIN = 48 << 20;
-const LOW_BYTES_MAX = 1 << 30;
-/** The limit of the threshold on a small disk, most of which the log takes even if the store is empty. */
-const LOW_SHARE_MAX = 1 / 4;
 
 /** Returns a function that reports whether the disk is nearly full. It measures in the background, and never waits. */
 export function watchForLowSpace(disk: Pick<RealDisk, "space">, clock: Pick<Clock, "nowMs">): () => boolean {
@@ -19,7 +15,7 @@ export function watchForLowSpace(disk: Pick<RealDisk, "space">, clock: Pick<Cloc
   const measure = async (): Promise<void> => {
     nextMs = Number.POSITIVE_INFINITY;
     const space = await disk.space();
-    nextMs = clock.nowMs() + MEASURE_EVERY_MS;
+    nextMs = clock.nowMs() + LOW_SPACE_MEASURE_MS;
     if (space === undefined) return;
     isLow = space.freeBytes < thresholdFor(space.totalBytes);
   };
@@ -30,5 +26,9 @@ export function watchForLowSpace(disk: Pick<RealDisk, "space">, clock: Pick<Cloc
 }
 
 function thresholdFor(totalBytes: number): number {
-  return Math.min(Math.max(LOW_SHARE * totalBytes, LOW_BYTES_MIN), LOW_BYTES_MAX, LOW_SHARE_MAX * totalBytes);
+  return Math.min(
+    Math.max(LOW_SPACE_SHARE * totalBytes, LOW_SPACE_BYTES_MIN),
+    LOW_SPACE_BYTES_MAX,
+    LOW_SPACE_SHARE_MAX * totalBytes,
+  );
 }

@@ -1,11 +1,11 @@
 import type { Raft, ServerId, Term } from "../../../../raft/index.ts";
 import { majorityOf } from "../../../../raft/quorum.ts";
 import type { Clock } from "../../../platform/ports.ts";
+import { ROOM_ASK_MS, WAY_OUT_BYTES } from "../../policy.ts";
 import type { Peer } from "../peers/peer.ts";
 import type { WriteQueue } from "../write-queue.ts";
-import { type DiskRoom, WAY_OUT_BYTES } from "./disk-room.ts";
+import type { DiskRoom } from "./disk-room.ts";
 
-const ASK_EVERY_MS = 1_000;
 /** A write is on the disk twice until the log is trimmed. */
 const COPIES = 2;
 const UNLIMITED = Number.POSITIVE_INFINITY;
@@ -71,7 +71,7 @@ export class DiskReserve {
     if (raft.role !== "leader") return;
     this.findQuorum();
     const mayHaveChanged = this.isReached() || this.spentBytes !== this.asked.spentBytes;
-    if (mayHaveChanged && clock.nowMs() >= this.asked.atMs + ASK_EVERY_MS) this.askVoters();
+    if (mayHaveChanged && clock.nowMs() >= this.asked.atMs + ROOM_ASK_MS) this.askVoters();
   }
 
   /** Discards the reports of an earlier term, because other leaders have admitted writes since then. */

@@ -2,27 +2,21 @@
  * This folder keeps a cluster from filling its disks so far that it cannot delete anything (ADR 50). Start reading at
  * `DiskRoom` below, which measures one server, then `disk-reserve.ts`, in which the leader refuses writes.
  */
+
 import { logFor } from "../../../../base/debug-log.ts";
 import type { Clock } from "../../../platform/ports.ts";
 import type { Log } from "../../log/log.ts";
+import {
+  DELETION_RESERVE_BYTES_MAX,
+  LOG_RESERVE_BYTES,
+  RESERVE_BYTES_MIN,
+  RESERVE_SHARE_MAX,
+  ROOM_MEASURE_MS,
+} from "../../policy.ts";
 import type { StateMachine } from "../../state/state-machine.ts";
 
 const debug = logFor("kv:checkpointer");
 
-const MEASURE_EVERY_MS = 1_000;
-/** The part of the reserve that small lock requests and shrinking writes may use. */
-export const WAY_OUT_BYTES: number = 4 << 20;
-/** The reserve of an empty store. The log needs two segments of 16 MiB, and a checkpoint needs 8 MiB. */
-const RESERVE_BYTES_MIN = (40 << 20) + WAY_OUT_BYTES;
-/**
- * The most that the default reserve takes of a volume. With less, a store on a small volume outgrows the space that its
- * log leaves. With more, a single log segment uses up the rest.
- */
-const RESERVE_SHARE_MAX = 3 / 5;
-/** The part of the reserve that must be usable by the log, which cannot use the free space within the store. */
-const LOG_RESERVE_BYTES = (4 << 20) + WAY_OUT_BYTES;
-/** The most that is reserved for the records that deleting keys writes. More keys must be deleted in several steps. */
-const DELETION_BYTES_MAX = 256 << 20;
 /** A record that does not fit beside others takes whole pages of this size. */
 const PAGE_BYTES = 4096;
 
@@ -90,7 +84,7 @@ export class DiskRoom {
       .then(() => {
         this.measuring = undefined;
         this.isMeasured = true;
-        this.nextMs = this.parts.clock.nowMs() + MEASURE_EVERY_MS;
+        this.nextMs = this.parts.clock.nowMs() + ROOM_MEASURE_MS;
         return this.lastBytes;
       });
     return this.measuring;
@@ -121,7 +115,7 @@ export class DiskRoom {
 
 function defaultReserve(indexBytes: number, totalBytes: number = Number.POSITIVE_INFINITY): number {
   // The record of a deletion is about as large as the key's entry in the index.
-  const wantedBytes = RESERVE_BYTES_MIN + Math.min(indexBytes, DELETION_BYTES_MAX);
+  const wantedBytes = RESERVE_BYTES_MIN + Math.min(indexBytes, DELETION_RESERVE_BYTES_MAX);
   return Math.min(wantedBytes, Math.floor(RESERVE_SHARE_MAX * totalBytes));
 }
 
