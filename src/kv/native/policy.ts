@@ -337,6 +337,19 @@ assertPolicy(
   "every lease is examined within a second",
 );
 
+// Searches of the history by key
+
+/** The work that may go into other keys' records, as a share of the cost of a lookup in the key index. */
+export const HISTORY_WASTE_SHARE: number = 1 / 4;
+/** One walk through the history ends after this many changes of the selected keys, which bounds the work of a call. */
+export const HISTORY_WALK_CHANGES_MAX = 2_000;
+/** A walk also ends after this many bytes of those changes. */
+export const HISTORY_WALK_BYTES_MAX: number = 4 << 20;
+/** Each lookup seeks this many times more records than the previous one, up to `HISTORY_WALK_CHANGES_MAX`. */
+export const HISTORY_LOOKUP_GROWTH = 8;
+
+assertPolicy(HISTORY_LOOKUP_GROWTH > 1, "the lookups of a walk reach their largest size");
+
 // Snapshots
 
 /** The timeout for snapshot calls. It allows for writing a checkpoint first, and for 1 MiB on the slowest link. */

@@ -3,6 +3,12 @@ import { spanMatcher } from "../../protocol/model/span-index.ts";
 import type { KeySpan } from "../../protocol/procedures.ts";
 import type { Change } from "../../record-format/change-codec.ts";
 import { isLeap } from "../../record-format/leap.ts";
+import {
+  HISTORY_LOOKUP_GROWTH,
+  HISTORY_WALK_BYTES_MAX,
+  HISTORY_WALK_CHANGES_MAX,
+  HISTORY_WASTE_SHARE,
+} from "../policy.ts";
 import type { ChangeReader } from "./change-reader.ts";
 import { StoreDamagedError } from "./format/errors.ts";
 import type { KeyIndex } from "./index/key-index.ts";
@@ -12,13 +18,6 @@ import { type KeyRange, NewestRecords } from "./newest-records.ts";
 const READ_COST = 4;
 const COST_BYTES = 1024;
 const SKIP_COST = 2;
-/** The work that may go into other keys' records, as a share of the cost of a lookup in the key index. */
-const WASTE_SHARE = 1 / 4;
-/** One walk covers this many changes of the selected keys, or this many bytes of them. */
-const EXAMINED_MAX = 2_000;
-const READ_BYTES_MAX = 4 << 20;
-/** Each lookup seeks this many times more records than the previous one, up to `EXAMINED_MAX`. */
-const LOOKUP_GROWTH = 8;
 
 export interface HistoryRange {
   /** The selected keys, as in KV_LOG. */
@@ -68,12 +67,16 @@ export class SpanHistory {
     this.at = this.ranges.length === 0 ? 0 : newest;
     this.isInSpans = spanMatcher(spans);
     this.selectsAllKeys = this.ranges.some(({ start, end }) => start.length === 0 && end === undefined);
-    this.lookupCount = Math.min(expected, EXAMINED_MAX);
+    this.lookupCount = Math.min(expected, HISTORY_WALK_CHANGES_MAX);
   }
 
   /** Whether the walk has covered as much as one call should. */
   get hasDoneEnough(): boolean {
-    return this.hasPassedLargestLookup || this.examined >= EXAMINED_MAX || this.readBytes >= READ_BYTES_MAX;
+    return (
+      this.hasPassedLargestLookup ||
+      this.examined >= HISTORY_WALK_CHANGES_MAX ||
+      this.readBytes >= HISTORY_WALK_BYTES_MAX
+    );
   }
 
   /** Whether the next step must be `lookUp`. */
@@ -92,7 +95,7 @@ export class SpanHistory {
     const { index, ranges, after, at: newest, lookupCount: count } = this;
     const lookup = new NewestRecords(index, { ranges, after, newest, count });
     this.spent += lookup.planningCost;
-    this.wasteLeft ??= lookup.expectedCost * WASTE_SHARE;
+    this.wasteLeft ??= lookup.expectedCost * HISTORY_WASTE_SHARE;
     if (this.wasteLeft < READ_COST) this.lookup = lookup;
   }
 
@@ -137,8 +140,8 @@ export class SpanHistory {
     if (records.length > 0) return;
     this.lookup = undefined;
     this.wasteLeft = undefined;
-    this.hasPassedLargestLookup = sought.count === EXAMINED_MAX;
-    this.lookupCount = Math.min(sought.count * LOOKUP_GROWTH, EXAMINED_MAX);
+    this.hasPassedLargestLookup = sought.count === HISTORY_WALK_CHANGES_MAX;
+    this.lookupCount = Math.min(sought.count * HISTORY_LOOKUP_GROWTH, HISTORY_WALK_CHANGES_MAX);
   }
 }
 
