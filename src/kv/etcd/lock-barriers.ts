@@ -2,6 +2,7 @@
  * Keeps locks exclusive during the grace period after a restore (ADR 46). A barrier is an entry in a lock's queue that
  * has no owner and expires with the grace period. Gateways of every version wait behind it like behind any holder.
  */
+
 import type { RequestOp } from "../gen/etcd.ts";
 import { type KvLockResult, KvStatus } from "../gen/kv.ts";
 import { refusal } from "../protocol/refusal.ts";
@@ -12,6 +13,7 @@ import type { EtcdCall } from "./etcd-call.ts";
 import { mapInBatches } from "./leases.ts";
 import type { LockValidity } from "./lock-validity.ts";
 import { isOwnLease, type OwnLeases, ttlSeconds } from "./own-leases.ts";
+import { BARRIER_MARGIN_MS } from "./policy.ts";
 import { LEASE_LEASES, LEASE_TIME_TO_LIVE, TXN } from "./protocol.ts";
 import type { GracePeriod, RestoreGuard } from "./restore-guard.ts";
 
@@ -24,8 +26,6 @@ export interface BarrierParts {
 
 /** The value of a barrier, which clients show as the lock's holder. */
 const BARRIER_VALUE = Buffer.from("nobody (etcd was restored)");
-/** Gateways compute the end of a grace period up to a second apart. A barrier outlasts all their estimates. */
-const BARRIER_MARGIN_MS = 1_000;
 
 const LOST_IN_RESTORE: KvLockResult = refusal(
   KvStatus.KV_GONE,

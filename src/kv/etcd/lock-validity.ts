@@ -4,6 +4,7 @@
  * A gateway that is configured with a raised value keeps a record of it alive in etcd. Every gateway follows these
  * records, and promises nothing that would outlast them. So a backup shows every long promise that is still running.
  */
+
 import { GATEWAY_VALIDITY_MS } from "../gen/gateway.ts";
 import { isAt } from "./compares.ts";
 import type { EtcdCall } from "./etcd-call.ts";
@@ -11,11 +12,9 @@ import { VALIDITIES, validityIn, validityKey } from "./keys.ts";
 import { keepAlive, stateOf } from "./leases.ts";
 import type { OwnLeases } from "./own-leases.ts";
 import { pairsIn } from "./pair.ts";
+import { VALIDITY_MARGIN_MS } from "./policy.ts";
 import { TXN } from "./protocol.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";
-
-/** The time by which a record's TTL exceeds its value. The record is renewed when half of this margin is used up. */
-const RECORD_MARGIN_MS = 60_000;
 
 interface ValidityRecord {
   readonly validMs: number;
@@ -61,7 +60,7 @@ export class LockValidity {
     await this.read(call);
     if (this.configuredMs === GATEWAY_VALIDITY_MS) return;
     const own = this.records.find(({ validMs }) => validMs === this.configuredMs);
-    if (own !== undefined && own.endsMs - etcd.clock.nowMs() > own.validMs + RECORD_MARGIN_MS / 2) return;
+    if (own !== undefined && own.endsMs - etcd.clock.nowMs() > own.validMs + VALIDITY_MARGIN_MS / 2) return;
     if (own === undefined) await this.createRecord(call);
     else await keepAlive(etcd, call, [own.lease]);
     await this.read(call);
@@ -69,7 +68,7 @@ export class LockValidity {
 
   private async createRecord(call: EtcdCall): Promise<void> {
     const key = validityKey(this.configuredMs);
-    const lease = await this.leases.grant(call, "sessions", this.configuredMs + RECORD_MARGIN_MS);
+    const lease = await this.leases.grant(call, "sessions", this.configuredMs + VALIDITY_MARGIN_MS);
     // If another gateway has been faster, the unused lease expires.
     const request = { compare: [isAt(key, 0)], success: [{ put: { key, lease } }] };
     await this.parts.etcd.ask(call, "repeatable", TXN, request);

@@ -146,3 +146,21 @@ assertPolicy(
   ALIGNMENT_MS + RENEWAL_BATCH_MS < KV_LEASE_MIN_MS / 2,
   "batching leaves time to renew the shortest lease",
 );
+
+// Restores of etcd
+
+/** The pause before a check for a restore is repeated because the member that returned its status was lagging. */
+export const LAG_PAUSE_MS = 10;
+/** Gateways compute the end of a grace period up to a second apart. A lock's barrier outlasts all their estimates. */
+export const BARRIER_MARGIN_MS = 1_000;
+/**
+ * The time by which the record of a raised lock validity outlasts that validity (`lock-validity.ts`). The record is
+ * renewed when half of this margin is used up.
+ */
+export const VALIDITY_MARGIN_MS = 60_000;
+
+assertPolicy(BARRIER_MARGIN_MS >= 1_000, "a barrier outlasts every gateway's estimate of the grace period");
+assertPolicy(
+  SILENCE_MAX_MS < VALIDITY_MARGIN_MS / 2,
+  "a silent connection is replaced in time to renew the record of the lock validity",
+);

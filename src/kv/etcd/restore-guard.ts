@@ -12,11 +12,10 @@ import { stateOf } from "./leases.ts";
 import type { LockValidity } from "./lock-validity.ts";
 import { type OwnLeases, ttlSeconds } from "./own-leases.ts";
 import { type EtcdPair, pairsIn } from "./pair.ts";
+import { LAG_PAUSE_MS } from "./policy.ts";
 import { MEMBER_STATUS, TXN } from "./protocol.ts";
 import { type EtcdParts, EtcdReader } from "./reader.ts";
 
-/** The pause before a check is repeated because the member that returned its status was lagging. */
-const LAG_PAUSE_MS = 10;
 const WITHOUT_HOLDERS = encodeXdr(gatewayGraceCodec, { keepsHolders: false });
 const WITH_HOLDERS = encodeXdr(gatewayGraceCodec, { keepsHolders: true });
 
