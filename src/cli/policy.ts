@@ -90,6 +90,15 @@ assertPolicy(
   "concurrent batches that share a link finish within the timeout",
 );
 
+// Backups and status
+
+/** The default of `snapshot backup --keep`. With daily backups, it covers a week. */
+export const DEFAULT_KEEP = 7;
+/** The pause between two updates of `status --watch`. */
+export const WATCH_PAUSE_MS = 2_000;
+
+assertPolicy(DEFAULT_KEEP >= 1, "the newest backup is kept");
+
 // The relay
 
 /** The pause between two status requests to a server. */

@@ -5,6 +5,7 @@ import { isCertificateFailure } from "../../../kv/front/diagnosis/problems.ts";
 import { processClock } from "../../../kv/platform/process-clock.ts";
 import { sleep } from "../../../kv/platform/sleep.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
+import { WATCH_PAUSE_MS } from "../../policy.ts";
 import { ClusterSurvey, type Survey } from "../cluster-survey.ts";
 import type { CommandContext } from "../command-context.ts";
 import { clusterJson, clusterTable } from "../output/cluster-table.ts";
@@ -20,7 +21,6 @@ export interface StatusOptions {
   readonly watch?: true;
 }
 
-const WATCH_PAUSE_MS = 2_000;
 /** Moves the cursor to the top left corner and clears the screen. */
 const CLEAR = "\x1b[H\x1b[J";
 

@@ -1,6 +1,6 @@
+import { DEFAULT_KEEP } from "../../policy.ts";
 import { integerParser } from "../arguments/option-values.ts";
 import type { Command } from "../arguments/typed-commander.ts";
-import { DEFAULT_KEEP } from "../backup/default-keep.ts";
 import type { Runner } from "../command-context.ts";
 import { serializableOption } from "./shared-options.ts";
 

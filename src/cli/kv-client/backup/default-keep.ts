@@ -1,2 +1,0 @@
-/** The default of `snapshot backup --keep`. */
-export const DEFAULT_KEEP = 7;
