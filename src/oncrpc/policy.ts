@@ -120,6 +120,27 @@ assertPolicy(
   "a client can buffer the largest record",
 );
 
+// The flow of data on a server's connection
+
+/** Replies are flushed at the end of the event loop turn, or as soon as this many bytes are buffered. */
+export const FLUSH_BYTES: number = 128 * 1024;
+/** How far a connection reads past its queued calls, to detect a disconnect or find calls with higher priority. */
+export const READ_AHEAD_BYTES: number = 512 * 1024;
+/**
+ * Calls that may skip the queue (see `ConnectionBudget.mayOvertake`) may exceed the connection's limits by this factor.
+ */
+export const OVERTAKING_FACTOR = 4;
+
+assertPolicy(
+  FLUSH_BYTES < SERVER_UNSENT_LIMIT_BYTES,
+  "replies are flushed before they stop the server from reading",
+);
+assertPolicy(
+  READ_AHEAD_BYTES < SERVER_IN_FLIGHT_LIMIT_BYTES,
+  "one connection's queued calls fit into the server's memory",
+);
+assertPolicy(OVERTAKING_FACTOR > 1, "a call can skip the queue of a connection that is at its limits");
+
 // TLS handshakes of a server
 
 /** The default timeout for a handshake, counted from the reply to the AUTH_TLS probe. */

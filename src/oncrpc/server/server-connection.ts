@@ -15,6 +15,7 @@ import { isCall } from "../message/call-header.ts";
 import { CredentialReader } from "../message/credential.ts";
 import { RecordQueue } from "../message/record-queue.ts";
 import { beginRecord, endRecord } from "../message/record-writer.ts";
+import { FLUSH_BYTES, OVERTAKING_FACTOR, READ_AHEAD_BYTES } from "../policy.ts";
 import type { TransportKind } from "../procedure.ts";
 import type { ByteStream, ByteStreamReceiver } from "../stream/byte-stream.ts";
 import { ContainedStream } from "../stream/contained-stream.ts";
@@ -33,16 +34,8 @@ import type { Stall } from "./stalls.ts";
 
 const log = logFor("oncrpc:server");
 
-/** Replies are flushed at the end of the event loop turn, or as soon as this many bytes are buffered. */
-const FLUSH_BYTES = 128 * 1024;
 /** A new TCP connection sends about this much without waiting for the peer. More can stay in the kernel for long. */
 const SENT_AT_ONCE_BYTES = 14 * 1024;
-/** How far a connection reads past its queued calls, to detect a disconnect or find calls with higher priority. */
-const READ_AHEAD_BYTES = 512 * 1024;
-/**
- * Calls that may skip the queue (see `ConnectionBudget.mayOvertake`) may exceed the connection's limits by this factor.
- */
-const OVERTAKING_FACTOR = 4;
 
 /**
  * One connection of a server. It reads records, passes calls to the dispatcher, and writes the replies. Both sides may
