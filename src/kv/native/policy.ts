@@ -269,10 +269,12 @@ export const ROOM_MEASURE_MS = 1_000;
 export const ROOM_ASK_MS = 1_000;
 /** The part of the reserve that small lock requests and shrinking writes may use. */
 export const WAY_OUT_BYTES: number = 4 << 20;
-/** The part of the reserve that a checkpoint needs. */
-const CHECKPOINT_RESERVE_BYTES = 8 << 20;
-/** The reserve of an empty store. The log needs two segments. */
-export const RESERVE_BYTES_MIN: number = 2 * DEFAULT_SEGMENT_BYTES + CHECKPOINT_RESERVE_BYTES + WAY_OUT_BYTES;
+/**
+ * The disk space that a checkpoint needs beyond its data: copied pages, the free list, and a margin for other files.
+ */
+export const CHECKPOINT_SPARE_BYTES: number = 8 << 20;
+/** The reserve of an empty store. The log needs two segments, and a checkpoint needs its spare space. */
+export const RESERVE_BYTES_MIN: number = 2 * DEFAULT_SEGMENT_BYTES + CHECKPOINT_SPARE_BYTES + WAY_OUT_BYTES;
 /**
  * The most that the default reserve takes of a volume. With less, a store on a small volume outgrows the space that its
  * log leaves. With more, a single log segment uses up the rest.
@@ -295,7 +297,7 @@ export const LOW_SPACE_SHARE_MAX: number = 1 / 4;
 
 assertPolicy(LOG_RESERVE_BYTES < RESERVE_BYTES_MIN, "the log's reserve is a part of the whole reserve");
 assertPolicy(
-  DEFAULT_SEGMENT_BYTES + CHECKPOINT_DUE_BYTES + CHECKPOINT_RESERVE_BYTES <= LOW_SPACE_BYTES_MIN,
+  DEFAULT_SEGMENT_BYTES + CHECKPOINT_DUE_BYTES + CHECKPOINT_SPARE_BYTES <= LOW_SPACE_BYTES_MIN,
   "space counts as low while a log segment and a checkpoint still fit",
 );
 assertPolicy(

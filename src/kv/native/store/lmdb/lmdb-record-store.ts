@@ -8,6 +8,7 @@ import { setImmediate } from "node:timers/promises";
 import { syncDirectory, syncOpenDirectory } from "../../../../base/os/sync.ts";
 import { fromLatin1, toLatin1 } from "../../../protocol/model/latin1.ts";
 import { viewOfPart } from "../../../record-format/byte-views.ts";
+import { CHECKPOINT_SPARE_BYTES } from "../../policy.ts";
 import { CheckpointError } from "../format/errors.ts";
 import type {
   CheckpointContent,
@@ -27,7 +28,7 @@ import { requireWithinLimits } from "./process-limits.ts";
 import { SLICE_BYTES, SLICE_ITEMS, SLICE_RECORDS, type StoredStateItem, stateItemsAfter } from "./slices.ts";
 import { type RecordLayout, RecordWriter, wholeRecord } from "./split-records.ts";
 import { copyOf, exceedsQuota, freeBytesAt, removeCopy } from "./store-directory.ts";
-import { explainWriteFailure, requireFreeSpace, SPARE_BYTES } from "./write-failure.ts";
+import { explainWriteFailure, requireFreeSpace } from "./write-failure.ts";
 
 /** The minimum size of a file that is worth shrinking. */
 const LOOSE_MIN_BYTES = 64 << 20;
@@ -208,7 +209,7 @@ export class LmdbRecordStore implements RecordStore {
     let stateItemBytes = 0;
     for (const state of writes.stateItems.values()) stateItemBytes += state?.length ?? 0;
     // Check for free disk space, except when removing records, which frees more space than it needs.
-    const spareBytes = writes.isCompacting ? COMPACTING_SPARE_BYTES : SPARE_BYTES;
+    const spareBytes = writes.isCompacting ? COMPACTING_SPARE_BYTES : CHECKPOINT_SPARE_BYTES;
     const layout =
       writes.removed === undefined
         ? await this.requireRoomFor(writes.recordBytes + 2 * stateItemBytes, spareBytes)
@@ -285,7 +286,7 @@ export class LmdbRecordStore implements RecordStore {
     await removeCopy(this.path);
     // Check the disk quota first, because LMDB writes its lock file through a memory map, where a
     // lack of space raises SIGBUS.
-    if (await exceedsQuota(this.path, SPARE_BYTES))
+    if (await exceedsQuota(this.path, CHECKPOINT_SPARE_BYTES))
       throw new CheckpointError("ENOSPC", `${path}: the disk quota is exceeded`);
     await makeLmdbFile(this.lmdb, path, environmentOptions(path));
     return new LmdbRecordStore(this.lmdb, path, this.freeBytes, this.requireHeld, this.onTransaction);
@@ -414,14 +415,17 @@ export class LmdbRecordStore implements RecordStore {
   }
 
   /** Returns the layout with which records of this total size fit. Rejects with CheckpointError if they do not. */
-  private async requireRoomFor(recordBytes: number, spareBytes: number = SPARE_BYTES): Promise<RecordLayout> {
+  private async requireRoomFor(
+    recordBytes: number,
+    spareBytes: number = CHECKPOINT_SPARE_BYTES,
+  ): Promise<RecordLayout> {
     const free = await this.freeBytes();
     const { fileBytes, usedBytes } = sizesOf(this.file);
     const mustGrow = recordBytes + TREE_BYTES > fileBytes - usedBytes;
     if (mustGrow) requireWithinLimits(this.path, recordBytes);
     const hasGaps = fileBytes - usedBytes >= SLICE_BYTES;
     const layout = hasGaps && free < recordBytes + SPLIT_BELOW_BYTES ? "split" : "whole";
-    if (free >= recordBytes + SPARE_BYTES) return layout;
+    if (free >= recordBytes + CHECKPOINT_SPARE_BYTES) return layout;
     if (mustGrow) requireFreeSpace(this.path, recordBytes, free, spareBytes);
     // Commit a transaction that changes nothing, because LMDB reuses the pages that a commit has
     // freed only after one more commit.

@@ -1,12 +1,9 @@
 import { shortageOf } from "../../../../base/shortage.ts";
 import { KvServerError } from "../../../platform/server-error.ts";
+import { CHECKPOINT_SPARE_BYTES } from "../../policy.ts";
 import { CheckpointError } from "../format/errors.ts";
 import { exceedsQuota } from "./store-directory.ts";
 
-/**
- * The disk space that a checkpoint needs beyond its data: copied pages, the free list, and a margin for other files.
- */
-export const SPARE_BYTES: number = 8 << 20;
 /** A failed write is blamed on the disk quota if less than this remains. The log may have freed a segment meanwhile. */
 const QUOTA_MARGIN_BYTES = 64 << 20;
 
@@ -15,7 +12,7 @@ export function requireFreeSpace(
   path: string,
   bytes: number,
   freeBytes: number,
-  spareBytes: number = SPARE_BYTES,
+  spareBytes: number = CHECKPOINT_SPARE_BYTES,
 ): void {
   const needed = bytes + spareBytes;
   if (freeBytes >= needed) return;
@@ -42,7 +39,7 @@ export async function explainWriteFailure(
   const problem = `${path}: the checkpoint could not be written: ${(cause as Error).message}`;
   const isFull =
     shortageOf(cause) !== undefined ||
-    (await freeBytes()) < SPARE_BYTES ||
+    (await freeBytes()) < CHECKPOINT_SPARE_BYTES ||
     (await exceedsQuota(path, QUOTA_MARGIN_BYTES));
   return new CheckpointError(isFull ? "ENOSPC" : "EIO", problem, cause);
 }
