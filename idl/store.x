@@ -42,7 +42,7 @@ enum store_record_kind {
 /* One change of one key. */
 struct store_record {
     store_record_kind kind;
-    unsigned hyper revision;            /* 1, 2, 3, ...: none is left out but by compaction */
+    unsigned hyper record_revision;     /* 1, 2, 3, ...: none is left out but by compaction */
     unsigned hyper create_revision;
     unsigned hyper key_version;         /* 1 when the key was created, +1 with each change */
     opaque key<STORE_KEY_MAX>;

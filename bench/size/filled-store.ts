@@ -21,7 +21,7 @@ export async function writeStoreFile(
   const record = (revision: number): Uint8Array =>
     seal(storeRecordCodec, {
       kind: StoreRecordKind.STORE_PUT,
-      revision,
+      recordRevision: revision,
       createRevision: revision,
       keyVersion: 1,
       key: Buffer.from(loadKey(revision - 1, keyBytes)),

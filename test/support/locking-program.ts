@@ -67,7 +67,7 @@ export class LockWitness {
     const events: WriteEvent[] = [];
     const before = new Map<string, number>();
     whole.changes.scan(1, whole.revision, (change) => {
-      const { revision, keyVersion, value } = change;
+      const { recordRevision: revision, keyVersion, value } = change;
       const key = Buffer.from(change.key).toString("latin1");
       if (key !== RESOURCE && !key.startsWith(`${this.name}/`)) return true;
       const outcome = { kind: "ok", revision, prevRevision: before.get(key) ?? 0, keyVersion } as const;

@@ -45,7 +45,7 @@ export class WholeHistory {
     if (this.store.revision > 0)
       this.store.changes.scan(1, this.store.revision, (change) => {
         const name = `${Buffer.from(change.key).toString("latin1")} ${modRevisionOf(change)}`;
-        if (change.together !== undefined) numbers.set(name, change.revision);
+        if (change.together !== undefined) numbers.set(name, change.recordRevision);
         return true;
       });
     return (key, revision) => numbers.get(`${key} ${revision}`) ?? revision;

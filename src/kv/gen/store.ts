@@ -78,7 +78,7 @@ function checkStoreRecordKind(value: number): StoreRecordKind {
 export interface StoreRecord {
   readonly kind: StoreRecordKind;
   /** 1, 2, 3, ...: none is left out but by compaction */
-  readonly revision: number;
+  readonly recordRevision: number;
   readonly createRevision: number;
   /** 1 when the key was created, +1 with each change */
   readonly keyVersion: number;
@@ -88,7 +88,7 @@ export interface StoreRecord {
 export const storeRecordCodec: Codec<StoreRecord> = {
   encode(writer, value) {
     storeRecordKindCodec.encode(writer, value.kind);
-    writer.uhyperNumber(value.revision, "store_record.revision");
+    writer.uhyperNumber(value.recordRevision, "store_record.record_revision");
     writer.uhyperNumber(value.createRevision, "store_record.create_revision");
     writer.uhyperNumber(value.keyVersion, "store_record.key_version");
     writer.varOpaque(value.key, STORE_KEY_MAX, "store_record.key");
@@ -97,7 +97,7 @@ export const storeRecordCodec: Codec<StoreRecord> = {
   decode(reader) {
     return {
       kind: storeRecordKindCodec.decode(reader),
-      revision: reader.uhyperNumber("store_record.revision"),
+      recordRevision: reader.uhyperNumber("store_record.record_revision"),
       createRevision: reader.uhyperNumber("store_record.create_revision"),
       keyVersion: reader.uhyperNumber("store_record.key_version"),
       key: reader.varOpaque(STORE_KEY_MAX, "store_record.key"),

@@ -8,8 +8,8 @@ import {
 } from "../gen/store.ts";
 
 /**
- * A put or deletion of one key. Each change has its own `revision`, but clients see all changes of a transaction at the
- * revision of its last change (see `modRevisionOf` in `native/store/change.ts`).
+ * A put or deletion of one key. Each change has its own `recordRevision`, but clients see all changes of a transaction
+ * at the revision of its last change (see `modRevisionOf` in `native/store/change.ts`).
  */
 export interface Change extends StoreRecord {
   readonly kind: typeof StoreRecordKind.STORE_PUT | typeof StoreRecordKind.STORE_DELETE;
@@ -29,16 +29,23 @@ export const changeCodec: Codec<Change> = {
     }
     const kindTogether = kind === STORE_PUT ? STORE_PUT_TOGETHER : STORE_DELETE_TOGETHER;
     // The fields are listed explicitly, because an object spread would take longer than the encoding.
-    const { revision, createRevision, keyVersion, key, value } = change;
-    storeRecordCodec.encode(writer, { kind: kindTogether, revision, createRevision, keyVersion, key, value });
+    const { recordRevision, createRevision, keyVersion, key, value } = change;
+    storeRecordCodec.encode(writer, {
+      kind: kindTogether,
+      recordRevision,
+      createRevision,
+      keyVersion,
+      key,
+      value,
+    });
     storeTogetherCodec.encode(writer, together);
   },
   decode(reader) {
     const record = storeRecordCodec.decode(reader);
-    const { kind, revision, createRevision, keyVersion, key, value } = record;
+    const { kind, recordRevision, createRevision, keyVersion, key, value } = record;
     if (kind === STORE_PUT || kind === STORE_DELETE) return record as Change;
     const together = storeTogetherCodec.decode(reader);
     const plain = kind === STORE_PUT_TOGETHER ? STORE_PUT : STORE_DELETE;
-    return { kind: plain, revision, createRevision, keyVersion, key, value, together };
+    return { kind: plain, recordRevision, createRevision, keyVersion, key, value, together };
   },
 };

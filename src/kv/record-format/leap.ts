@@ -33,7 +33,7 @@ export function leapTo(
 ): StoreRecord & { readonly kind: typeof StoreRecordKind.STORE_DELETE } {
   return {
     kind: StoreRecordKind.STORE_DELETE,
-    revision,
+    recordRevision: revision,
     createRevision: 0,
     keyVersion: 0,
     key: NONE,

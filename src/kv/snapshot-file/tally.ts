@@ -69,11 +69,12 @@ export class SnapshotTally {
 
   private addRecord(item: Uint8Array): void {
     const expected = this.chain.revision + 1;
-    const { kind, revision, keyVersion, key } = unsealed(
-      changeCodec,
-      item,
-      `the record of revision ${expected}`,
-    );
+    const {
+      kind,
+      recordRevision: revision,
+      keyVersion,
+      key,
+    } = unsealed(changeCodec, item, `the record of revision ${expected}`);
     if (!this.chain.add(revision, checksumOf(item)))
       throw new SnapshotPartError(
         `found the record of revision ${revision} where revision ${expected} was expected`,

@@ -108,7 +108,7 @@ export class LogSearch implements Search {
   private examine(change: Change | undefined): void {
     if (change === undefined) return;
     const { args, found } = this;
-    this.transactionStart = change.revision - (change.together?.before ?? 0);
+    this.transactionStart = change.recordRevision - (change.together?.before ?? 0);
     if ((args.flags & KV_LOG_LOCKS) === 0 && changesLockEntry(this.machine, change)) return;
     const revision = modRevisionOf(change);
     if (found.at(-1)?.revision !== revision) {
@@ -118,7 +118,7 @@ export class LogSearch implements Search {
       }
       found.push({ revision, records: [] });
     }
-    found.at(-1)!.records.push(change.revision);
+    found.at(-1)!.records.push(change.recordRevision);
     this.foundBytes += change.key.length + (args.flags & KV_LOG_VALUES ? change.value.length : 0);
   }
 }

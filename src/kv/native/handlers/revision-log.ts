@@ -129,7 +129,7 @@ function eventsWithValues(store: MvccStore, changes: readonly Change[]): KvEvent
     RESULT_BYTES_MAX - STAMP_BYTES,
   );
   return changes.map((change) => {
-    const previous = room > 0 ? (store.get(change.key, change.revision - 1) ?? null) : null;
+    const previous = room > 0 ? (store.get(change.key, change.recordRevision - 1) ?? null) : null;
     if (previous !== null) room -= PAIR_BYTES + bytesOf(previous);
     return eventOf(change, room >= 0 ? previous : null, 0);
   });

@@ -88,7 +88,7 @@ export function eventOf(change: Change, previous: Pair | null, flags: number): K
  */
 function pairBefore(
   store: MvccStore,
-  { key, revision, together }: Change,
+  { key, recordRevision: revision, together }: Change,
   flags: number,
   room: number,
 ): Pair | null {

@@ -231,7 +231,7 @@ export class ChangeWaiters {
   }
 
   private addToGroups(change: Change): void {
-    const { revision, key, value } = change;
+    const { recordRevision: revision, key, value } = change;
     this.index.forEach(key, (group) => {
       const { revisions, interest } = group;
       this.matchesLeft -= 1;

@@ -30,7 +30,10 @@ export function lockEntriesAt(state: LockedState, revision: number): RecordFilte
 }
 
 /** Whether a change creates, updates or deletes a lock entry. The revision before it must still be readable. */
-export function changesLockEntry(state: LockedState, { kind, key, revision }: Change): boolean {
+export function changesLockEntry(
+  state: LockedState,
+  { kind, key, recordRevision: revision }: Change,
+): boolean {
   // Skip the lookups for a key that does not have the form `NAME/TICKET`, as every lock entry does.
   if (!looksLikePlace(key)) return false;
   const { store } = state;

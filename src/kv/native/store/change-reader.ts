@@ -118,7 +118,7 @@ export class ChangeReader {
       item.length <= CHECKED_BYTES_MAX ? this.verified(item, revision) : item,
       revision,
     );
-    if (change.revision !== revision || Buffer.compare(change.key, key) !== 0)
+    if (change.recordRevision !== revision || Buffer.compare(change.key, key) !== 0)
       throw new StoreDamagedError(this.path, revision, "the record does not match the key index");
     // Name the fields, because rest and spread syntax would be a large part of a listing's CPU time.
     const { value, createRevision, modRevision, keyVersion } = pairOf(change);

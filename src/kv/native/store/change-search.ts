@@ -123,9 +123,9 @@ export class ChangeSearch {
   /** Keeps the change if it is sought, and returns its cost. */
   private examine(change: Change): number {
     const bytes = change.key.length + change.value.length;
-    this.unscannedRevision = change.revision + 1;
+    this.unscannedRevision = change.recordRevision + 1;
     if (this.sought.isSought(change)) {
-      this.foundInTransaction.push(change.revision);
+      this.foundInTransaction.push(change.recordRevision);
       this.bytes += bytes;
     }
     return COST + bytes / COST_BYTES;

@@ -234,7 +234,9 @@ export class IncomingSnapshot {
 function problemOf(item: Uint8Array, revision: number | null): string | null {
   try {
     const record = unseal(changeCodec, item);
-    return revision === null || record.revision === revision ? null : `contains revision ${record.revision}`;
+    return revision === null || record.recordRevision === revision
+      ? null
+      : `contains revision ${record.recordRevision}`;
   } catch (error) {
     if (error instanceof SealError) return `is damaged: ${error.message}`;
     throw error;

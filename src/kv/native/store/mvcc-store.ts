@@ -233,7 +233,7 @@ export class MvccStore {
   putAt(at: LocatedKey, value: Uint8Array): { readonly revision: number; readonly keyVersion: number } {
     const change = changeTo(at, value, this.index.entries, this.currentRevision + 1);
     this.add(change, at.ref);
-    const { revision, keyVersion } = change;
+    const { recordRevision: revision, keyVersion } = change;
     return { revision, keyVersion };
   }
 
@@ -474,7 +474,7 @@ export class MvccStore {
 
   /** Appends a change to the store. `ref` is the key's address in the index, or 0 for a new key. */
   private add(change: Change, ref: number): void {
-    const { revision, key, value } = change;
+    const { recordRevision: revision, key, value } = change;
     if (isLeap(change) ? revision <= this.currentRevision : revision !== this.currentRevision + 1)
       violated("the revision rises by one, except for a leap", { revision, previous: this.currentRevision });
     const size = recordBytes(key.length, value.length, change.together !== undefined);

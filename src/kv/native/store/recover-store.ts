@@ -201,8 +201,12 @@ function* readInto(
 /** @throws StoreDamagedError when the item is not the record of `revision` */
 export function recordOrDamaged(item: Uint8Array, path: string, revision: number): Change {
   const record = unsealOrDamaged(changeCodec, item, path, revision);
-  if (record.revision === revision) return record;
-  throw new StoreDamagedError(path, revision, `the record of revision ${record.revision} is in its place`);
+  if (record.recordRevision === revision) return record;
+  throw new StoreDamagedError(
+    path,
+    revision,
+    `the record of revision ${record.recordRevision} is in its place`,
+  );
 }
 
 /**

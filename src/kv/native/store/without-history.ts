@@ -27,7 +27,7 @@ export async function withoutHistory(file: SnapshotFile): Promise<LatestOnly> {
   for await (const { records } of reader.pieces())
     for (const item of records) {
       const change = unseal(changeCodec, item);
-      const { key, revision } = change;
+      const { key, recordRevision: revision } = change;
       chain.add(revision, checksumOf(item));
       index.change(key, index.find(key), stateAfter(change, item.length));
       index.forgetBefore(index.find(key), revision);
@@ -38,7 +38,8 @@ export async function withoutHistory(file: SnapshotFile): Promise<LatestOnly> {
   const isKept = (item: Uint8Array): boolean => {
     const record = unseal(changeCodec, item);
     return (
-      record.revision === revision || index.valueAt(index.find(record.key), revision) === record.revision
+      record.recordRevision === revision ||
+      index.valueAt(index.find(record.key), revision) === record.recordRevision
     );
   };
   const writer = new SnapshotFileWriter({ ...about, missing });

@@ -74,7 +74,7 @@ const MISUSES: Readonly<Record<string, (server: SimulatedServer) => unknown>> = 
     return checkpointAt(server, server.machine.appliedIndex);
   },
   "the revision rises by one, except for a leap": ({ machine: { store } }) =>
-    store["add"]({ ...store.changes.at(1)!, revision: 3 }, store.locate(KEY).ref),
+    store["add"]({ ...store.changes.at(1)!, recordRevision: 3 }, store.locate(KEY).ref),
   "every change is in a checkpoint before a leap": ({ machine }) => machine.store.leap(LEAP_MIN),
   "the keys of a transaction are distinct": ({ machine: { store } }) => {
     const change = { at: store.locate(NEW_KEY), value: VALUE };

@@ -354,7 +354,7 @@ test("a watcher that is far behind reads only the changes of its keys, and misse
   const read: number[] = [];
   store.changes.scan = (first, last, visit) =>
     scan(first, last, (change) => {
-      read.push(change.revision);
+      read.push(change.recordRevision);
       return visit(change);
     });
   const missed = async (...spans: KeySpan[]) => told(await bench.watch({ from: 4, spans, waitMs: 0 }));
@@ -373,7 +373,7 @@ test("a search for one key of a large transaction reads only that key's record",
   const search = new ChangeSearch(store, {
     from: 1,
     candidates: store.spans.recordsFrom([keyOrSpan(spanOf("k50", "k50"))], 1, 1_000),
-    isSought: ({ revision }) => read.push(revision) > 0,
+    isSought: ({ recordRevision: revision }) => read.push(revision) > 0,
     limitBytes: 1_000,
   });
   search.advance(1_000);

@@ -202,7 +202,7 @@ test("a record that is whole but not the one that was written is found by the ha
   const { records } = await storeWithThreeRecords();
   const forged = {
     kind: StoreRecordKind.STORE_PUT,
-    revision: 2,
+    recordRevision: 2,
     createRevision: 2,
     keyVersion: 1,
     key: bytes("b"),

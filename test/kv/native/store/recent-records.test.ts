@@ -20,7 +20,7 @@ class Writes {
       const [key, value] = [Buffer.from(`key ${revision}`), Buffer.alloc(valueBytes, revision % 251)];
       this.recent.add({
         kind: StoreRecordKind.STORE_PUT,
-        revision,
+        recordRevision: revision,
         createRevision: 1,
         keyVersion: 1,
         key,
@@ -67,7 +67,7 @@ test("while writes keep coming, memory is filled again, and no record that waits
   assert.is(shared(before, after), before.size);
   for (let revision = writes.recent.firstRevision; revision <= writes.revision; revision++) {
     const record = unseal(changeCodec, writes.recent.sealedAt(revision));
-    assert.equal([record.revision, record.value[0]], [revision, revision % 251]);
+    assert.equal([record.recordRevision, record.value[0]], [revision, revision % 251]);
   }
 });
 

@@ -341,7 +341,7 @@ test("another history than that of the giver is refused before anything counts",
   const incoming = store.receiveSnapshot();
   const forged = {
     kind: StoreRecordKind.STORE_PUT,
-    revision: 101,
+    recordRevision: 101,
     createRevision: 101,
     keyVersion: 1,
     key: bytes("forged"),
