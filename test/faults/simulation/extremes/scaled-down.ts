@@ -19,9 +19,9 @@ export const SCALED_DOWN: readonly Mutation[] = [
   size("native/store/mvcc-store.ts", "CATCH_UP_RECORDS", "1000", 3),
   size("native/store/index/ref-table.ts", "SPLIT_SLOTS", "8192", 16),
   size("native/store/record-check.ts", "SLICE_RECORDS", "500", 100),
-  size("native/node/background/checkpointer.ts", "DUE_MS", "10_000", 1_500),
-  size("native/node/background/hash-check.ts", "LONGEST_MS", "10_000", 800),
-  size("native/node/background/scrubber.ts", "REST_MS", "86_400_000", 15_000),
+  size("native/policy.ts", "CHECKPOINT_DUE_MS", "10_000", 1_500),
+  size("native/policy.ts", "HASH_CHECK_MAX_MS", "10_000", 800),
+  size("native/policy.ts", "SCRUB_REST_MS", "86_400_000", 15_000),
   {
     file: "src/kv/native/state/transactions.ts",
     find: "return crc32(argBytes);",
