@@ -3,6 +3,8 @@
  *
  * This file has the engine's timeouts, budgets and thresholds. They belong to one server, and can differ between the
  * members of a cluster. Values that affect replicated state are in `state/limits.ts`.
+ *
+ * Tested in `test/kv/native/node/` and `test/kv/native/cluster/`.
  */
 import { assertPolicy } from "../../base/assert-policy.ts";
 import { SERVER_CALLS_IN_FLIGHT_LIMIT } from "../../oncrpc/policy.ts";
