@@ -1,3 +1,4 @@
+/** Tested in `test/kv/native/store/index/key-index.test.ts`. */
 import type { BlockLocator } from "./block-locator.ts";
 import type { KeyEntries } from "./key-entries.ts";
 import { SortedRefs } from "./sorted-refs.ts";
