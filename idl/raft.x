@@ -19,7 +19,7 @@ const RAFT_HASH_MAX = 32;               /* bytes in the hash of a snapshot file 
 typedef string raft_address<RAFT_ADDRESS_MAX>;
 
 /* One server of the cluster. The incarnation is a random number drawn with its data directory; 0: not known. */
-struct raft_member {
+struct raft_server {
     unsigned int server;
     unsigned hyper incarnation;
     raft_address address;
@@ -32,7 +32,7 @@ enum raft_standing {
     RAFT_JOINING = 2            /* a learner that becomes a voter as soon as it has caught up */
 };
 
-struct raft_seat {
+struct raft_member {
     unsigned int server;
     unsigned hyper incarnation;
     raft_address address;
@@ -41,15 +41,15 @@ struct raft_seat {
 
 /* The members of the cluster, as stored in a RAFT_CONFIGURATION entry. */
 struct raft_configuration {
-    raft_seat members<RAFT_MEMBERS_MAX>;
+    raft_member members<RAFT_MEMBERS_MAX>;
     unsigned int last_server;           /* the highest id ever assigned to a server: ids are never reused */
 };
 
 /* A server's view of its cluster: the latest configuration that it knows to be committed. */
-struct raft_cluster {
+struct raft_committed_configuration {
     unsigned hyper id;                  /* 0: the server belongs to none yet */
     unsigned hyper index;               /* of the log entry that holds the configuration; 0: the cluster began with it */
-    raft_seat members<RAFT_MEMBERS_MAX>;
+    raft_member members<RAFT_MEMBERS_MAX>;
     unsigned int last_server;
 };
 
@@ -86,14 +86,14 @@ struct raft_refusal {
  * is formed or joined, and on every new connection. The side with the older configuration adopts the newer one.
  */
 struct raft_hello_args {
-    raft_member self;
-    raft_cluster cluster;                       /* before a cluster exists: the configured peers, with 0 for unknown ids */
+    raft_server self;
+    raft_committed_configuration cluster;       /* before a cluster exists: the configured peers, with 0 for unknown ids */
     raft_address called;                        /* the address under which the sender knows the receiver */
 };
 
 struct raft_hello_res {
-    raft_member self;
-    raft_cluster cluster;
+    raft_server self;
+    raft_committed_configuration cluster;
     raft_address called;                        /* the address under which the receiver knows the sender; empty: it does not */
     opaque began_with<RAFT_HASH_MAX>;           /* the snapshot_end (snapshot.x) of the file that its store began with; empty: none */
 };
@@ -138,7 +138,7 @@ struct raft_append_args {
     unsigned hyper prev_index;
     unsigned hyper prev_term;
     unsigned hyper commit_index;
-    unsigned hyper discard_index;       /* every member has it on disk: the log may be cut up to here */
+    unsigned hyper discard_index;       /* every member has it on disk: the log may be discarded up to here */
     unsigned hyper round;               /* numbers the leader's heartbeats, for ReadIndex */
     bool needs_snapshot;                /* the sender has discarded what the receiver needs next */
     raft_entry entries<RAFT_ENTRIES_MAX>;
@@ -241,9 +241,9 @@ default:
 /*
  * A server that needs entries which the leader has discarded (needs_snapshot in RAFT_APPEND) fetches a snapshot: the
  * leader's last checkpoint, item by item as store.x describes it. The records that the server lacks come first, in
- * order, then all sessions.
+ * order, then all state items.
  *
- * RAFT_SNAPSHOT_OPEN pins one checkpoint for the sender: its position, its sessions, and the log after it. The
+ * RAFT_SNAPSHOT_OPEN pins one checkpoint for the sender: its position, its state items, and the log after it. The
  * checkpoint stays pinned while RAFT_SNAPSHOT_READ calls keep arriving, each continuing from the previous answer. After
  * RAFT_NO_SNAPSHOT the sender opens another snapshot, on any server, and continues with the next record, since all
  * servers have the same records.
@@ -260,9 +260,9 @@ struct raft_snapshot_open_ok {
     unsigned hyper log_time_ms;
     unsigned hyper revision;            /* of the last record */
     unsigned hyper store_hash;          /* over the records 1 to revision */
-    unsigned int sessions;              /* how many there are */
-    unsigned hyper sessions_sum;        /* of their CRC-32s */
-    raft_cluster cluster;               /* the entry with its configuration may be after the snapshot */
+    unsigned int state_items;           /* how many there are */
+    unsigned hyper state_items_sum;     /* of their CRC-32s */
+    raft_committed_configuration cluster; /* the entry with its configuration may be after the snapshot */
 };
 
 union raft_snapshot_open_res switch (raft_status status) {
@@ -275,16 +275,16 @@ default:
 struct raft_snapshot_read_args {
     raft_header header;
     unsigned hyper id;
-    unsigned hyper from_revision;       /* the first record to return; past the last record: return sessions */
-    unsigned int from_session;          /* the first session to return, counted from 0 */
+    unsigned hyper from_revision;       /* the first record to return; past the last record: return state items */
+    unsigned int from_state_item;       /* the first state item to return, counted from 0 */
 };
 
-/* The CRC-32 of the rest, and then a store_record or a store_session, as stored in the receiver's store. */
+/* The CRC-32 of the rest, and then a store_record or a store_state_item, as stored in the receiver's store. */
 typedef opaque raft_item<RAFT_ITEM_MAX>;
 
 struct raft_snapshot_read_ok {
     raft_item records<RAFT_ITEMS_MAX>;
-    raft_item sessions<RAFT_ITEMS_MAX>; /* empty until all records have been read */
+    raft_item state_items<RAFT_ITEMS_MAX>; /* empty until all records have been read */
 };
 
 union raft_snapshot_read_res switch (raft_status status) {
@@ -330,7 +330,7 @@ struct raft_readmit_args {
 };
 
 struct raft_readmit_ok {
-    raft_cluster cluster;               /* with the new incarnation in it, and committed */
+    raft_committed_configuration cluster; /* with the new incarnation in it, and committed */
     unsigned hyper term;                /* which the receiver leads ... */
     unsigned int leader;                /* ... and its id */
 };

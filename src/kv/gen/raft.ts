@@ -48,22 +48,22 @@ export const raftAddressCodec: Codec<RaftAddress> = {
 /**
  * One server of the cluster. The incarnation is a random number drawn with its data directory; 0: not known.
  */
-export interface RaftMember {
+export interface RaftServer {
   readonly server: number;
   readonly incarnation: number;
   readonly address: RaftAddress;
 }
-export const raftMemberCodec: Codec<RaftMember> = {
+export const raftServerCodec: Codec<RaftServer> = {
   encode(writer, value) {
-    writer.uint32(value.server, "raft_member.server");
-    writer.uhyperNumber(value.incarnation, "raft_member.incarnation");
-    writer.string(value.address, RAFT_ADDRESS_MAX, "raft_member.address");
+    writer.uint32(value.server, "raft_server.server");
+    writer.uhyperNumber(value.incarnation, "raft_server.incarnation");
+    writer.string(value.address, RAFT_ADDRESS_MAX, "raft_server.address");
   },
   decode(reader) {
     return {
-      server: reader.uint32("raft_member.server"),
-      incarnation: reader.uhyperNumber("raft_member.incarnation"),
-      address: reader.string(RAFT_ADDRESS_MAX, "raft_member.address"),
+      server: reader.uint32("raft_server.server"),
+      incarnation: reader.uhyperNumber("raft_server.incarnation"),
+      address: reader.string(RAFT_ADDRESS_MAX, "raft_server.address"),
     };
   },
 };
@@ -99,25 +99,25 @@ function checkRaftStanding(value: number): RaftStanding {
   }
 }
 
-/** struct raft_seat */
-export interface RaftSeat {
+/** struct raft_member */
+export interface RaftMember {
   readonly server: number;
   readonly incarnation: number;
   readonly address: RaftAddress;
   readonly standing: RaftStanding;
 }
-export const raftSeatCodec: Codec<RaftSeat> = {
+export const raftMemberCodec: Codec<RaftMember> = {
   encode(writer, value) {
-    writer.uint32(value.server, "raft_seat.server");
-    writer.uhyperNumber(value.incarnation, "raft_seat.incarnation");
-    writer.string(value.address, RAFT_ADDRESS_MAX, "raft_seat.address");
+    writer.uint32(value.server, "raft_member.server");
+    writer.uhyperNumber(value.incarnation, "raft_member.incarnation");
+    writer.string(value.address, RAFT_ADDRESS_MAX, "raft_member.address");
     raftStandingCodec.encode(writer, value.standing);
   },
   decode(reader) {
     return {
-      server: reader.uint32("raft_seat.server"),
-      incarnation: reader.uhyperNumber("raft_seat.incarnation"),
-      address: reader.string(RAFT_ADDRESS_MAX, "raft_seat.address"),
+      server: reader.uint32("raft_member.server"),
+      incarnation: reader.uhyperNumber("raft_member.incarnation"),
+      address: reader.string(RAFT_ADDRESS_MAX, "raft_member.address"),
       standing: raftStandingCodec.decode(reader),
     };
   },
@@ -125,48 +125,52 @@ export const raftSeatCodec: Codec<RaftSeat> = {
 
 /** The members of the cluster, as stored in a RAFT_CONFIGURATION entry. */
 export interface RaftConfiguration {
-  readonly members: readonly RaftSeat[];
+  readonly members: readonly RaftMember[];
   /** the highest id ever assigned to a server: ids are never reused */
   readonly lastServer: number;
 }
 export const raftConfigurationCodec: Codec<RaftConfiguration> = {
   encode(writer, value) {
     writer.arrayLength(value.members, RAFT_MEMBERS_MAX, "raft_configuration.members");
-    for (const item of value.members) raftSeatCodec.encode(writer, item);
+    for (const item of value.members) raftMemberCodec.encode(writer, item);
     writer.uint32(value.lastServer, "raft_configuration.last_server");
   },
   decode(reader) {
-    const members: RaftSeat[] = [];
+    const members: RaftMember[] = [];
     for (let left = reader.arrayLength(RAFT_MEMBERS_MAX, 20, "raft_configuration.members"); left > 0; left--)
-      members.push(raftSeatCodec.decode(reader));
+      members.push(raftMemberCodec.decode(reader));
     return { members, lastServer: reader.uint32("raft_configuration.last_server") };
   },
 };
 
 /** A server's view of its cluster: the latest configuration that it knows to be committed. */
-export interface RaftCluster {
+export interface RaftCommittedConfiguration {
   /** 0: the server belongs to none yet */
   readonly id: number;
   /** of the log entry that holds the configuration; 0: the cluster began with it */
   readonly index: number;
-  readonly members: readonly RaftSeat[];
+  readonly members: readonly RaftMember[];
   readonly lastServer: number;
 }
-export const raftClusterCodec: Codec<RaftCluster> = {
+export const raftCommittedConfigurationCodec: Codec<RaftCommittedConfiguration> = {
   encode(writer, value) {
-    writer.uhyperNumber(value.id, "raft_cluster.id");
-    writer.uhyperNumber(value.index, "raft_cluster.index");
-    writer.arrayLength(value.members, RAFT_MEMBERS_MAX, "raft_cluster.members");
-    for (const item of value.members) raftSeatCodec.encode(writer, item);
-    writer.uint32(value.lastServer, "raft_cluster.last_server");
+    writer.uhyperNumber(value.id, "raft_committed_configuration.id");
+    writer.uhyperNumber(value.index, "raft_committed_configuration.index");
+    writer.arrayLength(value.members, RAFT_MEMBERS_MAX, "raft_committed_configuration.members");
+    for (const item of value.members) raftMemberCodec.encode(writer, item);
+    writer.uint32(value.lastServer, "raft_committed_configuration.last_server");
   },
   decode(reader) {
-    const id = reader.uhyperNumber("raft_cluster.id");
-    const index = reader.uhyperNumber("raft_cluster.index");
-    const members: RaftSeat[] = [];
-    for (let left = reader.arrayLength(RAFT_MEMBERS_MAX, 20, "raft_cluster.members"); left > 0; left--)
-      members.push(raftSeatCodec.decode(reader));
-    return { id, index, members, lastServer: reader.uint32("raft_cluster.last_server") };
+    const id = reader.uhyperNumber("raft_committed_configuration.id");
+    const index = reader.uhyperNumber("raft_committed_configuration.index");
+    const members: RaftMember[] = [];
+    for (let left = reader.arrayLength(
+      RAFT_MEMBERS_MAX,
+      20,
+      "raft_committed_configuration.members",
+    ); left > 0; left--)
+      members.push(raftMemberCodec.decode(reader));
+    return { id, index, members, lastServer: reader.uint32("raft_committed_configuration.last_server") };
   },
 };
 
@@ -271,22 +275,22 @@ export const raftRefusalCodec: Codec<RaftRefusal> = {
  * one.
  */
 export interface RaftHelloArgs {
-  readonly self: RaftMember;
+  readonly self: RaftServer;
   /** before a cluster exists: the configured peers, with 0 for unknown ids */
-  readonly cluster: RaftCluster;
+  readonly cluster: RaftCommittedConfiguration;
   /** the address under which the sender knows the receiver */
   readonly called: RaftAddress;
 }
 export const raftHelloArgsCodec: Codec<RaftHelloArgs> = {
   encode(writer, value) {
-    raftMemberCodec.encode(writer, value.self);
-    raftClusterCodec.encode(writer, value.cluster);
+    raftServerCodec.encode(writer, value.self);
+    raftCommittedConfigurationCodec.encode(writer, value.cluster);
     writer.string(value.called, RAFT_ADDRESS_MAX, "raft_hello_args.called");
   },
   decode(reader) {
     return {
-      self: raftMemberCodec.decode(reader),
-      cluster: raftClusterCodec.decode(reader),
+      self: raftServerCodec.decode(reader),
+      cluster: raftCommittedConfigurationCodec.decode(reader),
       called: reader.string(RAFT_ADDRESS_MAX, "raft_hello_args.called"),
     };
   },
@@ -294,8 +298,8 @@ export const raftHelloArgsCodec: Codec<RaftHelloArgs> = {
 
 /** struct raft_hello_res */
 export interface RaftHelloRes {
-  readonly self: RaftMember;
-  readonly cluster: RaftCluster;
+  readonly self: RaftServer;
+  readonly cluster: RaftCommittedConfiguration;
   /** the address under which the receiver knows the sender; empty: it does not */
   readonly called: RaftAddress;
   /** the snapshot_end (snapshot.x) of the file that its store began with; empty: none */
@@ -303,15 +307,15 @@ export interface RaftHelloRes {
 }
 export const raftHelloResCodec: Codec<RaftHelloRes> = {
   encode(writer, value) {
-    raftMemberCodec.encode(writer, value.self);
-    raftClusterCodec.encode(writer, value.cluster);
+    raftServerCodec.encode(writer, value.self);
+    raftCommittedConfigurationCodec.encode(writer, value.cluster);
     writer.string(value.called, RAFT_ADDRESS_MAX, "raft_hello_res.called");
     writer.varOpaque(value.beganWith, RAFT_HASH_MAX, "raft_hello_res.began_with");
   },
   decode(reader) {
     return {
-      self: raftMemberCodec.decode(reader),
-      cluster: raftClusterCodec.decode(reader),
+      self: raftServerCodec.decode(reader),
+      cluster: raftCommittedConfigurationCodec.decode(reader),
       called: reader.string(RAFT_ADDRESS_MAX, "raft_hello_res.called"),
       beganWith: reader.varOpaque(RAFT_HASH_MAX, "raft_hello_res.began_with"),
     };
@@ -452,7 +456,7 @@ export interface RaftAppendArgs {
   readonly prevIndex: number;
   readonly prevTerm: number;
   readonly commitIndex: number;
-  /** every member has it on disk: the log may be cut up to here */
+  /** every member has it on disk: the log may be discarded up to here */
   readonly discardIndex: number;
   /** numbers the leader's heartbeats, for ReadIndex */
   readonly round: number;
@@ -803,9 +807,9 @@ export const raftForwardResCodec: Codec<RaftForwardRes> = {
  * snapshot: the
  * leader's last checkpoint, item by item as store.x describes it. The records that the server lacks come
  * first, in
- * order, then all sessions.
+ * order, then all state items.
  *
- * RAFT_SNAPSHOT_OPEN pins one checkpoint for the sender: its position, its sessions, and the log after it.
+ * RAFT_SNAPSHOT_OPEN pins one checkpoint for the sender: its position, its state items, and the log after it.
  * The
  * checkpoint stays pinned while RAFT_SNAPSHOT_READ calls keep arriving, each continuing from the previous
  * answer. After
@@ -839,11 +843,11 @@ export interface RaftSnapshotOpenOk {
   /** over the records 1 to revision */
   readonly storeHash: number;
   /** how many there are */
-  readonly sessions: number;
+  readonly stateItems: number;
   /** of their CRC-32s */
-  readonly sessionsSum: number;
+  readonly stateItemsSum: number;
   /** the entry with its configuration may be after the snapshot */
-  readonly cluster: RaftCluster;
+  readonly cluster: RaftCommittedConfiguration;
 }
 export const raftSnapshotOpenOkCodec: Codec<RaftSnapshotOpenOk> = {
   encode(writer, value) {
@@ -854,9 +858,9 @@ export const raftSnapshotOpenOkCodec: Codec<RaftSnapshotOpenOk> = {
     writer.uhyperNumber(value.logTimeMs, "raft_snapshot_open_ok.log_time_ms");
     writer.uhyperNumber(value.revision, "raft_snapshot_open_ok.revision");
     writer.uhyperNumber(value.storeHash, "raft_snapshot_open_ok.store_hash");
-    writer.uint32(value.sessions, "raft_snapshot_open_ok.sessions");
-    writer.uhyperNumber(value.sessionsSum, "raft_snapshot_open_ok.sessions_sum");
-    raftClusterCodec.encode(writer, value.cluster);
+    writer.uint32(value.stateItems, "raft_snapshot_open_ok.state_items");
+    writer.uhyperNumber(value.stateItemsSum, "raft_snapshot_open_ok.state_items_sum");
+    raftCommittedConfigurationCodec.encode(writer, value.cluster);
   },
   decode(reader) {
     return {
@@ -867,9 +871,9 @@ export const raftSnapshotOpenOkCodec: Codec<RaftSnapshotOpenOk> = {
       logTimeMs: reader.uhyperNumber("raft_snapshot_open_ok.log_time_ms"),
       revision: reader.uhyperNumber("raft_snapshot_open_ok.revision"),
       storeHash: reader.uhyperNumber("raft_snapshot_open_ok.store_hash"),
-      sessions: reader.uint32("raft_snapshot_open_ok.sessions"),
-      sessionsSum: reader.uhyperNumber("raft_snapshot_open_ok.sessions_sum"),
-      cluster: raftClusterCodec.decode(reader),
+      stateItems: reader.uint32("raft_snapshot_open_ok.state_items"),
+      stateItemsSum: reader.uhyperNumber("raft_snapshot_open_ok.state_items_sum"),
+      cluster: raftCommittedConfigurationCodec.decode(reader),
     };
   },
 };
@@ -904,30 +908,30 @@ export const raftSnapshotOpenResCodec: Codec<RaftSnapshotOpenRes> = {
 export interface RaftSnapshotReadArgs {
   readonly header: RaftHeader;
   readonly id: number;
-  /** the first record to return; past the last record: return sessions */
+  /** the first record to return; past the last record: return state items */
   readonly fromRevision: number;
-  /** the first session to return, counted from 0 */
-  readonly fromSession: number;
+  /** the first state item to return, counted from 0 */
+  readonly fromStateItem: number;
 }
 export const raftSnapshotReadArgsCodec: Codec<RaftSnapshotReadArgs> = {
   encode(writer, value) {
     raftHeaderCodec.encode(writer, value.header);
     writer.uhyperNumber(value.id, "raft_snapshot_read_args.id");
     writer.uhyperNumber(value.fromRevision, "raft_snapshot_read_args.from_revision");
-    writer.uint32(value.fromSession, "raft_snapshot_read_args.from_session");
+    writer.uint32(value.fromStateItem, "raft_snapshot_read_args.from_state_item");
   },
   decode(reader) {
     return {
       header: raftHeaderCodec.decode(reader),
       id: reader.uhyperNumber("raft_snapshot_read_args.id"),
       fromRevision: reader.uhyperNumber("raft_snapshot_read_args.from_revision"),
-      fromSession: reader.uint32("raft_snapshot_read_args.from_session"),
+      fromStateItem: reader.uint32("raft_snapshot_read_args.from_state_item"),
     };
   },
 };
 
 /**
- * The CRC-32 of the rest, and then a store_record or a store_session, as stored in the receiver's store.
+ * The CRC-32 of the rest, and then a store_record or a store_state_item, as stored in the receiver's store.
  *
  * `typedef opaque raft_item<RAFT_ITEM_MAX>`
  */
@@ -945,24 +949,28 @@ export const raftItemCodec: Codec<RaftItem> = {
 export interface RaftSnapshotReadOk {
   readonly records: readonly RaftItem[];
   /** empty until all records have been read */
-  readonly sessions: readonly RaftItem[];
+  readonly stateItems: readonly RaftItem[];
 }
 export const raftSnapshotReadOkCodec: Codec<RaftSnapshotReadOk> = {
   encode(writer, value) {
     writer.arrayLength(value.records, RAFT_ITEMS_MAX, "raft_snapshot_read_ok.records");
     for (const item of value.records) writer.varOpaque(item, RAFT_ITEM_MAX, "raft_snapshot_read_ok.records");
-    writer.arrayLength(value.sessions, RAFT_ITEMS_MAX, "raft_snapshot_read_ok.sessions");
-    for (const item of value.sessions)
-      writer.varOpaque(item, RAFT_ITEM_MAX, "raft_snapshot_read_ok.sessions");
+    writer.arrayLength(value.stateItems, RAFT_ITEMS_MAX, "raft_snapshot_read_ok.state_items");
+    for (const item of value.stateItems)
+      writer.varOpaque(item, RAFT_ITEM_MAX, "raft_snapshot_read_ok.state_items");
   },
   decode(reader) {
     const records: RaftItem[] = [];
     for (let left = reader.arrayLength(RAFT_ITEMS_MAX, 4, "raft_snapshot_read_ok.records"); left > 0; left--)
       records.push(reader.varOpaque(RAFT_ITEM_MAX, "raft_snapshot_read_ok.records"));
-    const sessions: RaftItem[] = [];
-    for (let left = reader.arrayLength(RAFT_ITEMS_MAX, 4, "raft_snapshot_read_ok.sessions"); left > 0; left--)
-      sessions.push(reader.varOpaque(RAFT_ITEM_MAX, "raft_snapshot_read_ok.sessions"));
-    return { records, sessions };
+    const stateItems: RaftItem[] = [];
+    for (let left = reader.arrayLength(
+      RAFT_ITEMS_MAX,
+      4,
+      "raft_snapshot_read_ok.state_items",
+    ); left > 0; left--)
+      stateItems.push(reader.varOpaque(RAFT_ITEM_MAX, "raft_snapshot_read_ok.state_items"));
+    return { records, stateItems };
   },
 };
 
@@ -1105,7 +1113,7 @@ export const raftReadmitArgsCodec: Codec<RaftReadmitArgs> = {
 /** struct raft_readmit_ok */
 export interface RaftReadmitOk {
   /** with the new incarnation in it, and committed */
-  readonly cluster: RaftCluster;
+  readonly cluster: RaftCommittedConfiguration;
   /** which the receiver leads ... */
   readonly term: number;
   /** ... and its id */
@@ -1113,13 +1121,13 @@ export interface RaftReadmitOk {
 }
 export const raftReadmitOkCodec: Codec<RaftReadmitOk> = {
   encode(writer, value) {
-    raftClusterCodec.encode(writer, value.cluster);
+    raftCommittedConfigurationCodec.encode(writer, value.cluster);
     writer.uhyperNumber(value.term, "raft_readmit_ok.term");
     writer.uint32(value.leader, "raft_readmit_ok.leader");
   },
   decode(reader) {
     return {
-      cluster: raftClusterCodec.decode(reader),
+      cluster: raftCommittedConfigurationCodec.decode(reader),
       term: reader.uhyperNumber("raft_readmit_ok.term"),
       leader: reader.uint32("raft_readmit_ok.leader"),
     };

@@ -3,18 +3,21 @@
  *
  * This file has the engine's timeouts, budgets and thresholds. They belong to one server, and can differ between the
  * members of a cluster. Values that affect replicated state are in `state/limits.ts`.
+ *
+ * Tested in `test/kv/native/node/` and `test/kv/native/cluster/`.
  */
 import { assertPolicy } from "../../base/assert-policy.ts";
+import { SERVER_CALLS_IN_FLIGHT_LIMIT } from "../../oncrpc/policy.ts";
 import { DEFAULT_LIMITS as RAFT_LIMITS } from "../../raft/config.ts";
-import { KV_LEASE_MIN_MS } from "../gen/kv.ts";
+import { KV_LEASE_MIN_MS, KV_SESSION_MIN_MS } from "../gen/kv.ts";
 import { DEAD_CONNECTION_MS } from "../platform/liveness/policy.ts";
 
 // The main loop
 
 /** Time between two ticks of the consensus core. */
 export const TICK_MS = 10;
-/** The number of ticks between two sweeps, which time out requests and run periodic work. */
-export const SWEEP_TICKS = 10;
+/** The number of ticks between two polls, which time out requests and run periodic work. */
+export const POLL_TICKS = 10;
 /** How many bytes of log are applied before yielding to other work. A few thousand small writes take 10 ms. */
 export const APPLY_SLICE_BYTES: number = 1 << 19;
 /**
@@ -22,7 +25,7 @@ export const APPLY_SLICE_BYTES: number = 1 << 19;
  * can take a thousand times as long as a put.
  */
 export const APPLY_SLICE_MS = 20;
-/** After this long without a commit, the commit index is saved by itself instead of with the next log record. */
+/** After this long without a commit, the commit index is saved by itself instead of with the next log frame. */
 export const COMMIT_SAVE_IDLE_MS = 100;
 /**
  * A longer gap between two readings of the log time means that the leader's process or machine was paused. The excess
@@ -38,18 +41,25 @@ export const PROPOSAL_WINDOW_MIN_BYTES: number = 512 << 10;
 export const PROPOSAL_PERIOD_MS = 500;
 
 assertPolicy(
-  2 * SWEEP_TICKS * TICK_MS < LEADER_PAUSE_MS,
-  "the gap between two sweeps does not count as a pause",
+  2 * POLL_TICKS * TICK_MS < LEADER_PAUSE_MS,
+  "the gap between two polls does not count as a pause",
 );
 
 // Other servers
 
 /** How long a server may work on a call of another server. */
 export const PEER_TIMEOUT_MS = 5_000;
+/** The timeout for identity and hash queries. It is short, because other work waits for them. */
+export const QUERY_TIMEOUT_MS = 1_000;
 /** How often missing connections to other servers are reopened. */
 export const KEEP_CONNECTED_MS = 500;
 /** How often servers call each other, which reveals a firewall that blocks connections in one direction (ADR 32). */
 export const MEMBER_PING_MS = 2_000;
+/**
+ * A member's link counts as one-way after this many periods of `KEEP_CONNECTED_MS` without a call from it. That is two
+ * missed pings.
+ */
+export const ONE_WAY_CHECKS = 10;
 /** A round-trip time counts for between one and two of these periods. */
 export const ROUND_TRIP_PERIOD_MS = 5_000;
 /**
@@ -75,6 +85,11 @@ export const PEER_AWAY_MS = 3_000;
 export const LEADERLESS_MS = 5_000;
 
 assertPolicy(KEEP_CONNECTED_MS <= MEMBER_PING_MS, "the timer that sends pings runs often enough");
+assertPolicy(
+  ONE_WAY_CHECKS * KEEP_CONNECTED_MS > 2 * MEMBER_PING_MS,
+  "a link counts as one-way only after two missed pings",
+);
+assertPolicy(QUERY_TIMEOUT_MS < PEER_TIMEOUT_MS, "a query gives up sooner than other calls");
 assertPolicy(MEMBER_PING_MS < ROUND_TRIP_PERIOD_MS, "each period has a measured round trip");
 assertPolicy(KEEP_CONNECTED_MS < PEER_AWAY_MS, "a restarted peer is reconnected before it is reported");
 
@@ -88,7 +103,21 @@ export const FORWARD_SLACK_MS = 200;
 export const FORWARDED_WAIT_MS = 500;
 /** How much longer than the wait itself a call to the leader may take. */
 export const FORWARDED_WAIT_SLACK_MS = 1_000;
+/**
+ * The most forwarded lease renewals in flight on the connection that carries votes. It is far below a server's limit on
+ * calls per connection, so that renewals cannot block votes.
+ */
+export const CONTROL_RENEWALS_MAX = 256;
+/** The default size limit for queued and forwarded commands. It bounds their memory: further writes get KV_BUSY. */
+export const DEFAULT_WAITING_BYTES: number = 64 << 20;
+/** How much longer than the request timeout a write may wait for a slow link or slow disks. */
+export const TRANSFER_WAIT_MS = 30_000;
 
+assertPolicy(
+  2 * CONTROL_RENEWALS_MAX <= SERVER_CALLS_IN_FLIGHT_LIMIT,
+  "renewals leave room for votes on their connection",
+);
+assertPolicy(TRANSFER_WAIT_MS < KV_SESSION_MIN_MS, "a session outlasts the extra wait of its write");
 assertPolicy(
   FORWARDED_WAIT_MS < DEAD_CONNECTION_MS,
   "a forwarded wait does not make its connection count as dead",
@@ -129,7 +158,7 @@ export const DISK_CHECK_MS = 250;
 export const SLOW_DISK_TIMEOUTS = 10;
 /** Writers run at full speed until the backlog has reached this share of its limit. */
 export const BACKLOG_UNPACED_SHARE: number = 3 / 4;
-/** The share of the remaining room that each sweep releases to writers, which is about a tenth per second. */
+/** The share of the remaining room that each poll releases to writers, which is about a tenth per second. */
 export const BACKLOG_RELEASED_SHARE: number = 1 / 100;
 /** How long a voter must be the better leader before a handover that is not urgent. Each such handover doubles it. */
 export const HANDOVER_WAIT_MIN_MS = 10_000;
@@ -185,7 +214,7 @@ export const DEFAULT_TAIL_LIMIT_BYTES: number = 16 << 20;
 /** The limit on delayed entries: twice what a leader has in flight. Only its retries to a hung disk exceed this. */
 export const HELD_BYTES_MAX: number = 16 << 20;
 /** The log is trimmed only when at least this many entries can be dropped, or disk space is short. */
-export const CUT_STEP_ENTRIES = 4_096;
+export const DISCARD_STEP_ENTRIES = 4_096;
 /**
  * While a server fetches a snapshot, the log may grow to this many times `logRetainBytes`. Otherwise that server might
  * need another snapshot at once.
@@ -234,6 +263,50 @@ assertPolicy(
   "a checkpoint begins before writers are slowed down",
 );
 
+// Disk space
+
+/** How often a server measures the room on its disk. */
+export const ROOM_MEASURE_MS = 1_000;
+/** The shortest time between two requests of the leader for its voters' room. */
+export const ROOM_ASK_MS = 1_000;
+/** The part of the reserve that small lock requests and shrinking writes may use. */
+export const WAY_OUT_BYTES: number = 4 << 20;
+/**
+ * The disk space that a checkpoint needs beyond its data: copied pages, the free list, and a margin for other files.
+ */
+export const CHECKPOINT_SPARE_BYTES: number = 8 << 20;
+/** The reserve of an empty store. The log needs two segments, and a checkpoint needs its spare space. */
+export const RESERVE_BYTES_MIN: number = 2 * DEFAULT_SEGMENT_BYTES + CHECKPOINT_SPARE_BYTES + WAY_OUT_BYTES;
+/**
+ * The most that the default reserve takes of a volume. With less, a store on a small volume outgrows the space that its
+ * log leaves. With more, a single log segment uses up the rest.
+ */
+export const RESERVE_SHARE_MAX: number = 3 / 5;
+/** The part of the reserve that must be usable by the log, which cannot use the free space within the store. */
+export const LOG_RESERVE_BYTES: number = (4 << 20) + WAY_OUT_BYTES;
+/** The most that is reserved for the records that deleting keys writes. More keys must be deleted in several steps. */
+export const DELETION_RESERVE_BYTES_MAX: number = 256 << 20;
+/** How often a server checks whether its disk is nearly full. */
+export const LOW_SPACE_MEASURE_MS = 2_000;
+/** The threshold for low disk space, as a share of the disk. It is clamped between the next two values. */
+export const LOW_SPACE_SHARE: number = 1 / 10;
+/** Free disk space below this size counts as low. A log segment and a checkpoint together need about this much. */
+export const LOW_SPACE_BYTES_MIN: number = 48 << 20;
+/** Free disk space above this size never counts as low, however large the disk is. */
+export const LOW_SPACE_BYTES_MAX: number = 1 << 30;
+/** The limit of the threshold on a small disk, most of which the log takes even if the store is empty. */
+export const LOW_SPACE_SHARE_MAX: number = 1 / 4;
+
+assertPolicy(LOG_RESERVE_BYTES < RESERVE_BYTES_MIN, "the log's reserve is a part of the whole reserve");
+assertPolicy(
+  DEFAULT_SEGMENT_BYTES + CHECKPOINT_DUE_BYTES + CHECKPOINT_SPARE_BYTES <= LOW_SPACE_BYTES_MIN,
+  "space counts as low while a log segment and a checkpoint still fit",
+);
+assertPolicy(
+  LOW_SPACE_BYTES_MIN <= LOW_SPACE_BYTES_MAX && LOW_SPACE_SHARE <= LOW_SPACE_SHARE_MAX,
+  "the threshold for low space lies within its limits",
+);
+
 // History and leases
 
 /**
@@ -252,9 +325,9 @@ export const HISTORY_SURPLUS_SHARE: number = 1 / 16;
 export const CLEANING_PACE = 1.25;
 /** How many bytes the removal may fall behind before it runs at full speed. New values can be larger than old ones. */
 export const CLEANING_OWED_BYTES_MAX: number = 16 << 20;
-/** The minimum number of leases that each sweep examines. */
+/** The minimum number of leases that each poll examines. */
 export const LEASES_CHECKED_MIN = 2_000;
-/** The fraction of all leases that each sweep examines, so that every lease is examined within a second. */
+/** The fraction of all leases that each poll examines, so that every lease is examined within a second. */
 export const LEASES_CHECKED_SHARE: number = 1 / 8;
 
 assertPolicy(
@@ -264,12 +337,27 @@ assertPolicy(
 assertPolicy(CLEANING_PACE > 1, "compacted history is removed faster than it grows");
 assertPolicy(HOUSEKEEPING_MS < KV_LEASE_MIN_MS, "the log time is recorded within the shortest TTL");
 assertPolicy(
-  (SWEEP_TICKS * TICK_MS) / LEASES_CHECKED_SHARE <= 1_000,
+  (POLL_TICKS * TICK_MS) / LEASES_CHECKED_SHARE <= 1_000,
   "every lease is examined within a second",
 );
 
+// Searches of the history by key
+
+/** The work that may go into other keys' records, as a share of the cost of a lookup in the key index. */
+export const HISTORY_WASTE_SHARE: number = 1 / 4;
+/** One walk through the history ends after this many changes of the selected keys, which bounds the work of a call. */
+export const HISTORY_WALK_CHANGES_MAX = 2_000;
+/** A walk also ends after this many bytes of those changes. */
+export const HISTORY_WALK_BYTES_MAX: number = 4 << 20;
+/** Each lookup seeks this many times more records than the previous one, up to `HISTORY_WALK_CHANGES_MAX`. */
+export const HISTORY_LOOKUP_GROWTH = 8;
+
+assertPolicy(HISTORY_LOOKUP_GROWTH > 1, "the lookups of a walk reach their largest size");
+
 // Snapshots
 
+/** The timeout for snapshot calls. It allows for writing a checkpoint first, and for 1 MiB on the slowest link. */
+export const SNAPSHOT_CALL_TIMEOUT_MS = 20_000;
 /** The retry delay after a call has failed, or the sender has closed the snapshot. */
 export const FETCH_RETRY_MS = 200;
 /** The retry delay after the disk was full. */
@@ -288,14 +376,18 @@ export const SNAPSHOT_IDLE_MS = 30_000;
 /** A receiver that requests no new piece for this long is considered stuck. Its disk may be full. */
 export const SNAPSHOT_STUCK_MS = 60_000;
 /**
- * The maximum number of open snapshots. Each keeps its sessions in memory: up to 10 MB, or 24 bytes for each of the
- * millions that may be archived.
+ * The maximum number of open snapshots. Each keeps its state items in memory: up to 10 MB, or 24 bytes for each of the
+ * millions of sessions that may be archived.
  */
 export const OPEN_SNAPSHOTS_MAX = 4;
 
 assertPolicy(
   Math.max(FETCH_RETRY_MS, FETCH_FULL_RETRY_MS, FETCH_REST_MAX_MS) < SNAPSHOT_IDLE_MS,
   "a snapshot stays open while its receiver pauses",
+);
+assertPolicy(
+  SNAPSHOT_CALL_TIMEOUT_MS + FETCH_RETRY_MS < SNAPSHOT_IDLE_MS,
+  "a snapshot stays open until a call that timed out is retried",
 );
 
 // Watches

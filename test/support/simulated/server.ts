@@ -1,4 +1,4 @@
-import type { RaftCluster, RaftMember } from "../../../src/kv/gen/raft.ts";
+import type { RaftCommittedConfiguration, RaftServer } from "../../../src/kv/gen/raft.ts";
 import type { SearchPace } from "../../../src/kv/native/handlers/searches.ts";
 import { unformedRaftHandlers } from "../../../src/kv/native/handlers/unformed.ts";
 import { Log } from "../../../src/kv/native/log/log.ts";
@@ -7,7 +7,7 @@ import { introduce } from "../../../src/kv/native/members/agreement.ts";
 import { foundingCluster, hasLeft } from "../../../src/kv/native/members/cluster.ts";
 import { ClusterSearch } from "../../../src/kv/native/members/cluster-search.ts";
 import {
-  type Identity,
+  type DirectoryIdentity,
   loadIdentity,
   renewIdentity,
   saveIdentity,
@@ -16,7 +16,7 @@ import { Membership } from "../../../src/kv/native/members/membership.ts";
 import { Readmission, settleReadmission } from "../../../src/kv/native/members/readmission.ts";
 import { openImage } from "../../../src/kv/native/node/background/image-keeper.ts";
 import { raftService } from "../../../src/kv/native/node/peers/append-call.ts";
-import { MemberNode } from "../../../src/kv/native/process/member.ts";
+import { Member } from "../../../src/kv/native/process/member.ts";
 import { type OpenState, openState } from "../../../src/kv/native/process/open-state.ts";
 import { toServerError } from "../../../src/kv/native/process/to-server-error.ts";
 import type { StateLimits } from "../../../src/kv/native/state/open-state-machine.ts";
@@ -58,7 +58,7 @@ export interface SimulatedServerOptions {
   /** Told of each state that is opened, before anything is applied to it. */
   readonly onOpen: (server: SimulatedServer, state: OpenState) => void;
   /** Told of each member before it starts. */
-  readonly onJoin?: (server: SimulatedServer, node: MemberNode, state: OpenState) => void;
+  readonly onJoin?: (server: SimulatedServer, node: Member, state: OpenState) => void;
   /** How fast the clocks of this server go; 1 is right. */
   readonly clockSpeed?: number;
 }
@@ -74,7 +74,7 @@ interface Running {
   readonly log: Log;
   readonly machine: StateMachine;
   readonly membership: Membership;
-  readonly node: MemberNode;
+  readonly node: Member;
 }
 
 /** The id of the cluster that the first servers form. */
@@ -136,7 +136,7 @@ export class SimulatedServer {
   /** How often it has come back after it had lost the end of its log. */
   readmissions = 0;
   /** The members that this server knows while it waits for its readmission. */
-  askedToReadmit: readonly RaftMember[] | undefined;
+  askedToReadmit: readonly RaftServer[] | undefined;
   failure: unknown;
   hasNewDisks = false;
   private readonly options: SimulatedServerOptions;
@@ -169,7 +169,7 @@ export class SimulatedServer {
     return this.process?.isPaused === true;
   }
 
-  get node(): MemberNode {
+  get node(): Member {
     return this.running.node;
   }
 
@@ -213,7 +213,7 @@ export class SimulatedServer {
    * Starts a process on what the disks hold. Resolves when it serves, or has ended before that.
    * @param peers  the other servers, as `--peers` names them; what the disk says counts if it says something
    */
-  async start(peers: readonly RaftMember[]): Promise<void> {
+  async start(peers: readonly RaftServer[]): Promise<void> {
     const { clock, random, clockSpeed } = this.options;
     const process = new SimulatedProcess(clock, Math.floor(random() * 1e9), clockSpeed);
     this.process = process;
@@ -227,7 +227,7 @@ export class SimulatedServer {
     }
   }
 
-  private async boot(process: SimulatedProcess, peers: readonly RaftMember[]): Promise<void> {
+  private async boot(process: SimulatedProcess, peers: readonly RaftServer[]): Promise<void> {
     const { options, id, address } = this;
     const { network, random } = options;
     const directory = this.directory.mount();
@@ -267,11 +267,11 @@ export class SimulatedServer {
 
   /** The first servers know each other, but for their data directories; one that was added asks its way in. */
   private findCluster(
-    { incarnation }: Identity,
-    peers: readonly RaftMember[],
+    { incarnation }: DirectoryIdentity,
+    peers: readonly RaftServer[],
     host: SimulatedHost,
     clock: Clock,
-  ): Promise<RaftCluster | null> {
+  ): Promise<RaftCommittedConfiguration | null> {
     const self = { server: this.id, incarnation, address: this.address };
     if (this.join.length === 0) return Promise.resolve(foundingCluster(FIRST_CLUSTER, [self, ...peers]));
     const approach = { kind: "join", members: this.join, clusterId: 0 } as const;
@@ -284,7 +284,7 @@ export class SimulatedServer {
     { identity, log }: OpenState,
     host: SimulatedHost,
     clock: Clock,
-  ): Promise<Identity> {
+  ): Promise<DirectoryIdentity> {
     const { cluster, former } = identity;
     if (cluster === null || former === undefined) return identity;
     const members = cluster.members.map((member) => member.address).filter((other) => other !== this.address);
@@ -325,9 +325,9 @@ export class SimulatedServer {
     log: Log,
     machine: StateMachine,
     directory: Disk,
-  ): MemberNode {
+  ): Member {
     const { random, times, limits, logRetainBytes, snapshotPieceBytes, searchPace } = this.options;
-    return new MemberNode({
+    return new Member({
       membership,
       log,
       machine,
@@ -500,6 +500,6 @@ export class SimulatedServer {
   }
 }
 
-function servicesOf(node: MemberNode): RpcService[] {
+function servicesOf(node: Member): RpcService[] {
   return [kvService(node.kv), raftService(node.raft)];
 }

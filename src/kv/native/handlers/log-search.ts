@@ -3,7 +3,7 @@ import { logLimitOf } from "../../protocol/model/stamps.ts";
 import type { Change } from "../../record-format/change-codec.ts";
 import { changesLockEntry } from "../state/lock-entries.ts";
 import type { StateMachine } from "../state/state-machine.ts";
-import { revisionFor } from "../store/change.ts";
+import { modRevisionOf } from "../store/change.ts";
 import type { SpanHistory } from "../store/span-history.ts";
 import type { Search } from "./searches.ts";
 
@@ -91,16 +91,16 @@ export class LogSearch implements Search {
   private unfinishedRevision(): number {
     if (this.isAtEnd) return 0;
     const change = this.machine.store.changes.at(this.history.at);
-    return change === undefined ? this.history.at : revisionFor(change);
+    return change === undefined ? this.history.at : modRevisionOf(change);
   }
 
-  /** Skips the next run of records if the call asks for another user's changes. Returns whether it did. */
+  /** Skips the next group of records if the call asks for another user's changes. Returns whether it did. */
   private skipOtherUser(): boolean {
     const { args, history } = this;
     if (args.user === "") return false;
-    const run = this.machine.stamps.runOf(history.at);
-    if (run?.author === args.user) return false;
-    history.skipTo((run?.firstRecord ?? 1) - 1);
+    const group = this.machine.stamps.groupOf(history.at);
+    if (group?.author === args.user) return false;
+    history.skipTo((group?.firstRecord ?? 1) - 1);
     return true;
   }
 
@@ -108,9 +108,9 @@ export class LogSearch implements Search {
   private examine(change: Change | undefined): void {
     if (change === undefined) return;
     const { args, found } = this;
-    this.transactionStart = change.revision - (change.together?.before ?? 0);
+    this.transactionStart = change.recordRevision - (change.together?.before ?? 0);
     if ((args.flags & KV_LOG_LOCKS) === 0 && changesLockEntry(this.machine, change)) return;
-    const revision = revisionFor(change);
+    const revision = modRevisionOf(change);
     if (found.at(-1)?.revision !== revision) {
       if (found.length === logLimitOf(args) || this.foundBytes > this.limitBytes) {
         this.overflow = revision;
@@ -118,7 +118,7 @@ export class LogSearch implements Search {
       }
       found.push({ revision, records: [] });
     }
-    found.at(-1)!.records.push(change.revision);
+    found.at(-1)!.records.push(change.recordRevision);
     this.foundBytes += change.key.length + (args.flags & KV_LOG_VALUES ? change.value.length : 0);
   }
 }

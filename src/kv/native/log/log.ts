@@ -1,9 +1,9 @@
 /**
- * The write-ahead log, which stores entries and hard state as one stream of records in preallocated segment files
+ * The write-ahead log, which stores entries and hard state as one stream of frames in preallocated segment files
  * (`idl/log.x`). Start reading at `Log.append` below, then `group-commit.ts`. `recovery.ts` reads the log at start-up.
  *
  * Group commit needs no timer: one write and its sync are in flight at a time, and everything appended meanwhile forms
- * the next write. Records are written in the order of the appends, so an entry is never on disk before its term.
+ * the next write. Frames are written in the order of the appends, so an entry is never on disk before its term.
  */
 
 import { type Shortage, shortageOf } from "../../../base/shortage.ts";
@@ -17,20 +17,20 @@ import { changesTermOrVote, type LogBatch, requireForward, requirePlace, require
 import type { EntryTable } from "./entry-table.ts";
 import type { EntryTail } from "./entry-tail.ts";
 import { EntriesGoneError, LogGoneError } from "./errors.ts";
-import { checksumSeed, HEADER_BYTES, RECORD_OVERHEAD_BYTES, segmentNumber } from "./format.ts";
+import { checksumSeed, FRAME_OVERHEAD_BYTES, HEADER_BYTES, segmentNumber } from "./format.ts";
+import type { FrameBuilder } from "./frame-builder.ts";
 import { GroupCommit, type GroupCommitEvents } from "./group-commit.ts";
 import type { LogOptions, RecoveredLog } from "./log-options.ts";
 import { LogReader } from "./log-reader.ts";
-import type { RecordBuilder } from "./record-builder.ts";
 import { createFirstSegment, type RecoveredState, recover } from "./recovery.ts";
 import { closeSegment, SegmentList } from "./segment-list.ts";
 import { SegmentWriter } from "./segment-writer.ts";
 import { SPARE_NAME, SpareSegment } from "./spare-segment.ts";
-import type { TermRuns } from "./term-runs.ts";
+import type { TermTable } from "./term-table.ts";
 
-/** On a full disk, `hasRoomFor` reserves 1/64 of a segment for votes and other small records. */
+/** On a full disk, `hasRoomFor` reserves 1/64 of a segment for votes and other small frames. */
 const RESERVE_PART = 64;
-const RECORD_PART = 16;
+const FRAME_PART = 16;
 const XDR_PADDING_MAX = 3;
 
 export class Log {
@@ -44,13 +44,13 @@ export class Log {
   private readonly disk: Disk;
   private readonly segmentBytes: number;
   private readonly entryLimitBytes: number;
-  private readonly terms: TermRuns;
+  private readonly terms: TermTable;
   private readonly table: EntryTable;
   private readonly tail: EntryTail;
   private readonly segments: SegmentList;
   private readonly spare: SpareSegment;
-  private readonly writer: SegmentWriter;
-  private readonly commit: GroupCommit;
+  private readonly segmentWriter: SegmentWriter;
+  private readonly writer: GroupCommit;
   private readonly reader: LogReader;
 
   private durable: LogIndex;
@@ -58,7 +58,7 @@ export class Log {
   /** The names of discarded segments whose files still exist, oldest first. */
   private readonly undeleted: string[] = [];
   /** Counts how often entries were replaced. */
-  private cuts = 0;
+  private truncations = 0;
   private found: RecoveredLog;
   private failure: { readonly error: unknown } | null = null;
   private closing = false;
@@ -103,10 +103,14 @@ export class Log {
       changed: () => this.spareChanged(),
       failed: (error) => this.fail(error),
     });
-    this.writer = new SegmentWriter(disk, this.segments, this.spare, state.logId);
+    this.segmentWriter = new SegmentWriter(disk, this.segments, this.spare, state.logId);
     const seed = checksumSeed(state.logId);
-    const recordLimitBytes = options.recordLimitBytes ?? segmentBytes / RECORD_PART;
-    this.commit = new GroupCommit(this.writer, this.commitEvents(), { ...state, seed, recordLimitBytes });
+    const frameLimitBytes = options.frameLimitBytes ?? segmentBytes / FRAME_PART;
+    this.writer = new GroupCommit(this.segmentWriter, this.writerEvents(), {
+      ...state,
+      seed,
+      frameLimitBytes,
+    });
     this.reader = new LogReader(disk, this.segments, this.table, this.terms, seed);
     this.found = {
       hardState: state.hardState,
@@ -137,18 +141,18 @@ export class Log {
     return this.durable;
   }
 
-  /** Number of the last record that is durable: it only grows, so it tells a log from an older copy of itself. */
+  /** Number of the last frame that is durable: it only grows, so it tells a log from an older copy of itself. */
   get durableSequence(): number {
-    return this.commit.durableSequence;
+    return this.writer.durableSequence;
   }
 
   /** The newest term that was appended is on disk. */
   get isTermDurable(): boolean {
-    return this.commit.isTermDurable;
+    return this.writer.isTermDurable;
   }
 
   /**
-   * Whether the log is short of disk space or file descriptors. The current segment may still have room for records.
+   * Whether the log is short of disk space or file descriptors. The current segment may still have room for frames.
    */
   get full(): boolean {
     return this.shortage !== null;
@@ -168,15 +172,15 @@ export class Log {
     return this.segments.sizeBytes;
   }
 
-  /** The disk space that the log already holds for future records. */
+  /** The disk space that the log already holds for future frames. */
   get preallocatedBytes(): number {
-    return this.writer.freeBytes + this.spare.allocatedBytes;
+    return this.segmentWriter.freeBytes + this.spare.allocatedBytes;
   }
 
-  /** How many more bytes of records fit if the disk has this much free space. The log grows by whole segments. */
+  /** How many more bytes of frames fit if the disk has this much free space. The log grows by whole segments. */
   capacityWith(freeBytes: number): number {
     const segments = Math.floor((freeBytes + this.spare.allocatedBytes) / this.segmentBytes);
-    return this.writer.freeBytes + segments * this.segmentBytes;
+    return this.segmentWriter.freeBytes + segments * this.segmentBytes;
   }
 
   /** Bytes of data in all entries after `index`. */
@@ -206,7 +210,7 @@ export class Log {
 
   /**
    * Whether entries of this size may be appended. On a full disk they must fit into the current segment and leave a
-   * reserve for votes and other small records. Check this before accepting entries: an append that does not fit waits
+   * reserve for votes and other small frames. Check this before accepting entries: an append that does not fit waits
    * for space, and blocks all later appends.
    */
   hasRoomFor(dataBytes: number, entryCount: number = 1): boolean {
@@ -225,10 +229,9 @@ export class Log {
   }
 
   private fitsCurrentSegment(dataBytes: number, entryCount: number): boolean {
-    const recordBytes =
-      RECORD_OVERHEAD_BYTES + dataBytes + entryCount * (ENTRY_FIXED_BYTES + XDR_PADDING_MAX);
+    const frameBytes = FRAME_OVERHEAD_BYTES + dataBytes + entryCount * (ENTRY_FIXED_BYTES + XDR_PADDING_MAX);
     const reserveBytes = this.segmentBytes / RESERVE_PART;
-    return this.commit.waitingBytes + recordBytes + reserveBytes <= this.writer.freeBytes;
+    return this.writer.waitingBytes + frameBytes + reserveBytes <= this.segmentWriter.freeBytes;
   }
 
   /**
@@ -239,16 +242,16 @@ export class Log {
    */
   append(batch: LogBatch): void {
     const { id, hardState, restart = null, entries } = batch;
-    const before = this.commit.hardState;
+    const before = this.writer.hardState;
     if (hardState !== null) requireForward(before, hardState);
     if (entries.length > 0) this.requireContiguous(entries, restart);
     this.assertKeepsCommitted(batch);
     const mustWrite = hardState !== null && changesTermOrVote(before, hardState);
-    if (hardState !== null) this.commit.setHardState(hardState);
+    if (hardState !== null) this.writer.setHardState(hardState);
     if (restart !== null) this.beginAnew(restart);
     if (entries.length > 0) this.appendEntries(entries);
-    else if (mustWrite) this.commit.requireRecord(this.lastIndex + 1, this.terms.lastTerm);
-    this.commit.endBatch(id);
+    else if (mustWrite) this.writer.requireFrame(this.lastIndex + 1, this.terms.lastTerm);
+    this.writer.endBatch(id);
   }
 
   /**
@@ -274,10 +277,10 @@ export class Log {
     const isVoteLeft = currentTerm === hardState.currentTerm && hardState.votedFor === 0;
     if (!isNews && !isVoteLeft) return;
     this.found = { ...this.found, hardState: { ...hardState, currentTerm, votedFor } };
-    this.commit.setHardState(this.found.hardState);
-    await this.commit.flush(this.lastIndex + 1, this.terms.lastTerm);
+    this.writer.setHardState(this.found.hardState);
+    await this.writer.flush(this.lastIndex + 1, this.terms.lastTerm);
     if (this.failure !== null) throw this.failure.error;
-    if (!this.commit.isTermDurable) throw new Error("the log was closed before the term was written");
+    if (!this.writer.isTermDurable) throw new Error("the log was closed before the term was written");
   }
 
   /** Removes the segments that hold only entries up to `index`, which must be durable elsewhere. */
@@ -289,7 +292,7 @@ export class Log {
   }
 
   /** Evicts entries up to `index`, which are unlikely to be read again, before V8 promotes them. */
-  release(index: LogIndex): void {
+  evictThrough(index: LogIndex): void {
     this.tail.discardBefore(Math.min(index, this.durable) + 1);
   }
 
@@ -303,29 +306,29 @@ export class Log {
   async close(): Promise<void> {
     this.closing = true;
     if (this.full) await this.spare.close();
-    if (this.failure === null) await this.commit.flush(this.lastIndex + 1, this.terms.lastTerm);
+    if (this.failure === null) await this.writer.flush(this.lastIndex + 1, this.terms.lastTerm);
     await this.spare.close();
     await this.discarding;
     for (const segment of this.segments.all()) await closeSegment(segment);
   }
 
   /**
-   * Writes a commit index now, instead of with the next record. Errors are reported through `onFailure`.
+   * Writes a commit index now, instead of with the next frame. Errors are reported through `onFailure`.
    * @param commitIndex  the index of an entry that has been appended
    */
   saveCommitIndex(commitIndex: LogIndex): void {
-    const { hardState } = this.commit;
+    const { hardState } = this.writer;
     if (this.failure !== null || this.full || this.closing || commitIndex < hardState.commitIndex) return;
     const { firstIndex, lastIndex } = this;
     if (commitIndex < firstIndex - 1 || commitIndex > lastIndex)
       violated("the log contains the commit index that it saves", { commitIndex, firstIndex, lastIndex });
-    this.commit.setHardState({ ...hardState, commitIndex });
-    void this.commit.flush(this.lastIndex + 1, this.terms.lastTerm);
+    this.writer.setHardState({ ...hardState, commitIndex });
+    void this.writer.flush(this.lastIndex + 1, this.terms.lastTerm);
   }
 
-  private commitEvents(): GroupCommitEvents {
+  private writerEvents(): GroupCommitEvents {
     return {
-      written: (record, offset) => this.recordWritten(record, offset),
+      written: (frame, offset) => this.frameWritten(frame, offset),
       durable: (batchId) => this.onDurable(batchId),
       failed: (error) => this.fail(error),
     };
@@ -333,7 +336,7 @@ export class Log {
 
   private appendEntries(entries: EntryRun): void {
     if (entries.firstIndex <= this.lastIndex) this.truncateFrom(entries.firstIndex);
-    this.commit.addEntries(entries, this.terms.lastTerm);
+    this.writer.addEntries(entries, this.terms.lastTerm);
     for (let index = entries.firstIndex; index <= entries.lastIndex; index++) {
       this.terms.append(index, entries.termAt(index));
       this.table.append(entries.sizeAt(index));
@@ -342,30 +345,31 @@ export class Log {
   }
 
   private beginAnew({ index, term }: LogPosition): void {
-    this.cuts += 1;
+    this.truncations += 1;
     this.terms.restart(index, term);
     this.table.restart(index + 1);
     this.tail.restart(index + 1);
-    // Set the durable index below the log's new start position, because not even that position is on disk yet.
+    // The log now begins after `index`, but the frame that stores this position is not written yet. Until it is,
+    // `index` must not count as durable.
     this.durable = index - 1;
-    this.commit.beginAnew(index + 1, term);
+    this.writer.beginAnew(index + 1, term);
   }
 
   private truncateFrom(index: LogIndex): void {
-    this.cuts += 1;
+    this.truncations += 1;
     this.terms.truncateFrom(index);
     this.table.truncateFrom(index);
     this.tail.truncateFrom(index);
     this.durable = Math.min(this.durable, index - 1);
   }
 
-  private recordWritten(record: RecordBuilder, offset: number): void {
-    // Ignore the written record if a reset of the log is queued, which makes the record's entries obsolete.
-    if (this.commit.willBeginAnew) return;
-    if (record.beginsAnew) void this.discardThrough(record.firstIndex - 1);
-    else if (record.isWithoutEntries) return;
-    this.table.place(record.firstIndex, record.endIndex - 1, offset);
-    this.durable = this.commit.stillValid(record.endIndex - 1);
+  private frameWritten(frame: FrameBuilder, offset: number): void {
+    // Ignore the written frame if a reset of the log is queued, which makes the frame's entries obsolete.
+    if (this.writer.willBeginAnew) return;
+    if (frame.beginsAnew) void this.discardThrough(frame.firstIndex - 1);
+    else if (frame.isWithoutEntries) return;
+    this.table.place(frame.firstIndex, frame.endIndex - 1, offset);
+    this.durable = this.writer.stillValid(frame.endIndex - 1);
     if (this.durable > this.lastIndex)
       violated("the log contains every entry that it reports as durable", {
         durableIndex: this.durable,
@@ -375,9 +379,9 @@ export class Log {
   }
 
   private async readEntries(from: LogIndex, to: LogIndex, limitBytes: number): Promise<EntryRun[]> {
-    const { cuts } = this;
+    const { truncations } = this;
     const entries = await this.reader.read(from, to, limitBytes);
-    if (cuts === this.cuts) return [entries];
+    if (truncations === this.truncations) return [entries];
     if (from < this.firstIndex || to > this.lastIndex) {
       throw new EntriesGoneError(`entries ${from} to ${to} were replaced while being read`);
     }
@@ -423,7 +427,7 @@ export class Log {
 
   private fail(error: unknown): void {
     if (this.failure !== null) return;
-    // During shutdown, stop preparing the next segment, because a record that waits for it would keep the log from
+    // During shutdown, stop preparing the next segment, because a frame that waits for it would keep the log from
     // closing.
     if (this.closing) void this.spare.close();
     // Do not report a lack of space while the log is closing. The write that was waiting for space
@@ -442,7 +446,7 @@ export class Log {
   }
 
   private assertKeepsCommitted({ restart = null, entries }: LogBatch): void {
-    const { commitIndex } = this.commit.hardState;
+    const { commitIndex } = this.writer.hardState;
     if (entries.length > 0 && entries.firstIndex <= commitIndex)
       violated("a committed entry is never replaced", { index: entries.firstIndex, commitIndex });
     if (restart !== null && restart.index < commitIndex)
@@ -459,5 +463,5 @@ export class Log {
 
 /** Returns the data size of the largest entry that fits into an empty segment. */
 function largestEntryIn(segmentBytes: number): number {
-  return segmentBytes - HEADER_BYTES - RECORD_OVERHEAD_BYTES - ENTRY_FIXED_BYTES - XDR_PADDING_MAX;
+  return segmentBytes - HEADER_BYTES - FRAME_OVERHEAD_BYTES - ENTRY_FIXED_BYTES - XDR_PADDING_MAX;
 }

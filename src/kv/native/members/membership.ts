@@ -5,17 +5,17 @@
 import { logFor } from "../../../base/debug-log.ts";
 import type { ConfigurationEntry } from "../../../raft/index.ts";
 import {
-  type RaftCluster,
+  type RaftCommittedConfiguration,
   type RaftConfiguration,
   type RaftHeader,
   type RaftHelloRes,
   type RaftMember,
-  type RaftSeat,
+  type RaftServer,
   RaftStatus,
   type RaftVersionOk,
 } from "../../gen/raft.ts";
 import { decodeConfiguration, hasLeft, memberOf } from "./cluster.ts";
-import type { Identity, PeerVersions } from "./identity.ts";
+import type { DirectoryIdentity, PeerVersions } from "./identity.ts";
 
 const debug = logFor("kv:membership");
 
@@ -38,15 +38,15 @@ export interface Refusal {
  * away for long finds the current leader. The committed configuration is kept on the disk, since the log is trimmed.
  */
 export class Membership {
-  readonly self: RaftMember;
+  readonly self: RaftServer;
   readonly clusterId: number;
   private readonly beganWith: Uint8Array;
   /** Called when the members or their addresses may have changed. */
   onChange: () => void = () => {};
-  private readonly write: (cluster: RaftCluster, versions: PeerVersions) => Promise<void>;
+  private readonly write: (cluster: RaftCommittedConfiguration, versions: PeerVersions) => Promise<void>;
   private versions: PeerVersions;
   /** The latest configuration that is known to be committed. */
-  private committed: RaftCluster;
+  private committed: RaftCommittedConfiguration;
   /** The latest configuration in the log, unless `committed` is later. */
   private current: RaftConfiguration;
   private seen: readonly ConfigurationEntry[] = [];
@@ -59,7 +59,7 @@ export class Membership {
   private hasFailed = false;
 
   /** @param write  durably saves the configuration and the members' versions */
-  constructor(identity: Identity, cluster: RaftCluster, write: Membership["write"]) {
+  constructor(identity: DirectoryIdentity, cluster: RaftCommittedConfiguration, write: Membership["write"]) {
     this.self = { server: identity.server, incarnation: identity.incarnation, address: identity.address };
     this.clusterId = cluster.id;
     this.beganWith = Buffer.from(identity.beganWith ?? "", "hex");
@@ -71,12 +71,12 @@ export class Membership {
   }
 
   /** The members of the latest configuration, whether or not it is committed. */
-  get members(): readonly RaftSeat[] {
+  get members(): readonly RaftMember[] {
     return this.current.members;
   }
 
   /** All other servers that this one accepts. */
-  get peers(): readonly RaftSeat[] {
+  get peers(): readonly RaftMember[] {
     const leaving = this.committed.members.filter(
       ({ server }) => memberOf(this.current, server) === undefined,
     );
@@ -84,7 +84,7 @@ export class Membership {
   }
 
   /** The latest configuration that is known to be committed. */
-  get cluster(): RaftCluster {
+  get cluster(): RaftCommittedConfiguration {
     return this.committed;
   }
 
@@ -94,7 +94,7 @@ export class Membership {
   }
 
   /** The log after this index must be kept: it holds configurations that are not yet saved elsewhere. */
-  get heldIndex(): number {
+  get retainedIndex(): number {
     return this.committed.index > this.savedIndex ? this.savedIndex : Number.POSITIVE_INFINITY;
   }
 
@@ -126,7 +126,7 @@ export class Membership {
   }
 
   /** Builds the RAFT_HELLO response, which has this server's identity and the committed configuration. */
-  hello(asker: RaftMember): RaftHelloRes {
+  hello(asker: RaftServer): RaftHelloRes {
     const { self, committed: cluster, beganWith } = this;
     return { self, cluster, called: this.addressOf(asker.server) ?? "", beganWith };
   }
@@ -143,7 +143,7 @@ export class Membership {
   }
 
   /** Adopts a committed configuration that another server has reported, if it is newer than the known one. */
-  hear(cluster: RaftCluster): void {
+  hear(cluster: RaftCommittedConfiguration): void {
     if (cluster.id !== this.clusterId || cluster.index <= this.committed.index) return;
     const isLatest = (this.seen[0]?.index ?? 0) <= cluster.index;
     this.adopt(cluster);
@@ -183,7 +183,7 @@ export class Membership {
    * directory it could vote twice, or lack entries that it has acknowledged. Returns null if the check passes.
    */
   async meet(
-    { server, address }: Pick<RaftMember, "server" | "address">,
+    { server, address }: Pick<RaftServer, "server" | "address">,
     { self, cluster }: RaftHelloRes,
   ): Promise<Refusal | null> {
     if (cluster.id === 0)
@@ -244,7 +244,7 @@ export class Membership {
   }
 
   /** Adopts and saves a newer committed configuration. Incarnations that it lacks are kept if they are known here. */
-  private adopt(cluster: RaftCluster): void {
+  private adopt(cluster: RaftCommittedConfiguration): void {
     if (cluster.index <= this.committed.index) return;
     const members = cluster.members.map((member) => ({
       ...member,
@@ -282,7 +282,10 @@ export class Membership {
   }
 }
 
-function withIncarnations(cluster: RaftCluster, learned: ReadonlyMap<number, number>): RaftCluster {
+function withIncarnations(
+  cluster: RaftCommittedConfiguration,
+  learned: ReadonlyMap<number, number>,
+): RaftCommittedConfiguration {
   const members = cluster.members.map((member) => ({
     ...member,
     incarnation: learned.get(member.server) ?? member.incarnation,

@@ -2,7 +2,7 @@ import type { LogPosition } from "../../../raft/index.ts";
 import { DAMAGE_ADVICE, KvServerError } from "../../platform/server-error.ts";
 import type { Log } from "../log/log.ts";
 import type { LogReach } from "../log/recovery.ts";
-import type { Identity } from "../members/identity.ts";
+import type { DirectoryIdentity } from "../members/identity.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 
 type ConsistentLog = Pick<
@@ -28,7 +28,7 @@ export interface NewBeginning {
  * Decides whether the log must be restarted after the store's last applied entry. Returns null except in two cases:
  *
  * - A snapshot was installed (`idl/store.x`, store_origin), and the log lacks its last entry. The log must not be an
- *   older copy, which the sequence number of its last record would reveal. Its commit index must also be below the
+ *   older copy, which the sequence number of its last frame would reveal. Its commit index must also be below the
  *   snapshot's index.
  * - The log is torn or truncated, and the store proves that entries were lost: it has applied an entry beyond the log's
  *   end, or an entry with a later term than the log has at that position.
@@ -42,12 +42,13 @@ export function newBeginning(log: ConsistentLog, machine: ConsistentMachine): Ne
   if (matchesLog && isAhead && !holds(log, { index, term }))
     return { reach: { index, term, inTerm: origin.term }, reason: "snapshot" };
   const isOutdated = index > log.lastIndex || log.termAt(Math.max(index, log.firstIndex - 1)) < term;
-  if (isCutShort(log) && isOutdated) return { reach: { index, term, inTerm: term }, reason: "lostTail" };
+  if (hasIncompleteEnd(log) && isOutdated)
+    return { reach: { index, term, inTerm: term }, reason: "lostTail" };
   return null;
 }
 
-/** Returns whether the log ends in an incomplete record, or its last file is truncated. */
-export function isCutShort({ recovered }: Pick<Log, "recovered">): boolean {
+/** Returns whether the log ends in an incomplete frame, or its last file is truncated. */
+export function hasIncompleteEnd({ recovered }: Pick<Log, "recovered">): boolean {
   return recovered.tornBytes > 0 || recovered.isShort;
 }
 
@@ -57,7 +58,7 @@ export function isCutShort({ recovered }: Pick<Log, "recovered">): boolean {
  * @throws KvServerError `DAMAGED`
  */
 export function requireConsistent(
-  { cluster, beganWith }: Identity,
+  { cluster, beganWith }: DirectoryIdentity,
   log: ConsistentLog,
   { appliedIndex, appliedTerm, store }: ConsistentMachine,
   dataDir: string,

@@ -4,7 +4,7 @@ import type { Raft, RaftStatus, ServerId } from "../../../raft/index.ts";
 import type { Reports } from "../../front/reports.ts";
 import type { KnownRights } from "../../front/rights-guard.ts";
 import type { KvHeader } from "../../gen/kv.ts";
-import type { RaftCluster, RaftMember } from "../../gen/raft.ts";
+import type { RaftCommittedConfiguration, RaftServer } from "../../gen/raft.ts";
 import type { Clock, Network, Random } from "../../platform/ports.ts";
 import { FEATURE_LEVEL } from "../../protocol/feature-level.ts";
 import type { KvHandlers } from "../../protocol/handlers.ts";
@@ -13,9 +13,9 @@ import type { KvLimits } from "../../protocol/procedures.ts";
 import { answerHeader } from "../handlers/answer-header.ts";
 import { kvHandlers } from "../handlers/kv-service.ts";
 import { raftHandlers } from "../handlers/raft-service.ts";
-import { answerByReplay } from "../handlers/replays.ts";
 import { Searches, type SearchPace } from "../handlers/searches.ts";
 import { MemberSecrets } from "../handlers/secrets.ts";
+import { answerFromHistory } from "../handlers/txn-results.ts";
 import type { Log } from "../log/log.ts";
 import { MemberChanges } from "../members/changes.ts";
 import type { Membership } from "../members/membership.ts";
@@ -51,7 +51,7 @@ import { SnapshotSource } from "../snapshots/source.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import { StoreDamagedError } from "../store/format/errors.ts";
 
-export interface MemberNodeOptions {
+export interface MemberOptions {
   readonly membership: Membership;
   readonly log: Log;
   readonly machine: StateMachine;
@@ -103,19 +103,19 @@ export interface MemberNodeOptions {
       /** Another server needs entries that the log no longer has, and gets the store up to this revision. */
       onSending(to: ServerId, revision: number): void;
       /** A membership change was committed. It may have removed this server. */
-      onMembersChange(cluster: RaftCluster): void;
+      onMembersChange(cluster: RaftCommittedConfiguration): void;
     };
 }
 const PIECE_BYTES = 1 << 20;
 const NO_RESERVE = { freeBytes: async (): Promise<undefined> => undefined, reserveBytes: 0 };
 
 /** Creates and connects all components of a cluster member. No other class depends on all of them. */
-export class MemberNode implements KnownRights {
+export class Member implements KnownRights {
   readonly kv: KvHandlers;
   readonly raft: RaftHandlers;
   readonly levels: FeatureLevels;
   readonly health: ServerHealth;
-  private readonly options: MemberNodeOptions;
+  private readonly options: MemberOptions;
   private readonly core: Raft;
   private readonly peers: Peers;
   private readonly detector: FailureDetector;
@@ -145,7 +145,7 @@ export class MemberNode implements KnownRights {
   /** The log index of the last configuration that was reported to `events.onMembersChange`. */
   private reportedIndex: number;
 
-  constructor(options: MemberNodeOptions) {
+  constructor(options: MemberOptions) {
     this.options = options;
     const { membership, machine, network, clock, random, events } = options;
     const { requestTimeoutMs, electionTimeoutMs } = options;
@@ -243,7 +243,7 @@ export class MemberNode implements KnownRights {
   }
 
   /** This server and all others that it accepts, including those whose removal is not committed yet. */
-  get acceptedMembers(): readonly RaftMember[] {
+  get acceptedMembers(): readonly RaftServer[] {
     const { self, peers } = this.options.membership;
     return [self, ...peers];
   }
@@ -325,7 +325,7 @@ export class MemberNode implements KnownRights {
     // Replays of newly applied transactions need no timeout: their cost is bounded, and they arrive one at a time.
     const firsts = new Searches(clock, Number.POSITIVE_INFINITY, this.options.searchPace);
     const replay: WriteQueueOptions["replay"] = (argBytes, repeated) =>
-      answerByReplay(machine, repeated.isFirst ? firsts : this.searches, argBytes, repeated).catch(
+      answerFromHistory(machine, repeated.isFirst ? firsts : this.searches, argBytes, repeated).catch(
         (error: unknown) => {
           if (error instanceof StoreDamagedError) this.failed(error);
           else machine.onFault(error, "txn");

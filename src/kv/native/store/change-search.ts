@@ -1,6 +1,6 @@
 import { KV_EVENTS_MAX } from "../../gen/kv.ts";
 import type { Change } from "../../record-format/change-codec.ts";
-import { isLast, revisionFor } from "./change.ts";
+import { isLast, modRevisionOf } from "./change.ts";
 import type { MvccStore } from "./mvcc-store.ts";
 import type { SpanRecords } from "./span-changes.ts";
 
@@ -100,8 +100,8 @@ export class ChangeSearch {
     let spent = 0;
     this.store.changes.scan(this.unscannedRevision, this.unscannedRevision, (change) => {
       spent = this.examine(change);
-      if (this.nextCandidate() > revisionFor(change)) {
-        this.unscannedRevision = revisionFor(change) + 1;
+      if (this.nextCandidate() > modRevisionOf(change)) {
+        this.unscannedRevision = modRevisionOf(change) + 1;
         this.endTransaction();
       }
       return false;
@@ -123,9 +123,9 @@ export class ChangeSearch {
   /** Keeps the change if it is sought, and returns its cost. */
   private examine(change: Change): number {
     const bytes = change.key.length + change.value.length;
-    this.unscannedRevision = change.revision + 1;
+    this.unscannedRevision = change.recordRevision + 1;
     if (this.sought.isSought(change)) {
-      this.foundInTransaction.push(change.revision);
+      this.foundInTransaction.push(change.recordRevision);
       this.bytes += bytes;
     }
     return COST + bytes / COST_BYTES;

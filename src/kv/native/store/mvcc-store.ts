@@ -23,7 +23,7 @@ import {
   type CheckpointPosition,
   CheckpointWriter,
   type DuePosition,
-  type SessionChange,
+  type StateItemChange,
 } from "./checkpoint-writer.ts";
 import { DeletionsLostError, StoreDamagedError } from "./format/errors.ts";
 import type { RecordStore } from "./format/record-store.ts";
@@ -50,8 +50,8 @@ export class MvccStore {
   readonly recoveredOrigin: StoreOrigin | null;
   /** The revision of the saved key index that was loaded at startup, or 0 if the index was rebuilt from the records. */
   readonly imageRevision: number;
-  /** The sessions in the checkpoint found at startup. The state machine reads them once. */
-  readonly recoveredSessions: RecoveredStore["sessions"];
+  /** The state items in the checkpoint found at startup. The state machine reads them once. */
+  readonly recoveredStateItems: RecoveredStore["stateItems"];
   readonly reclaimer: SpaceReclaimer;
   readonly hashes: RecentHashes = new RecentHashes();
   readonly changes: ChangeReader;
@@ -92,7 +92,7 @@ export class MvccStore {
     this.records = records;
     this.recovered = recovered.position;
     this.recoveredOrigin = recovered.origin;
-    this.recoveredSessions = recovered.sessions;
+    this.recoveredStateItems = recovered.stateItems;
     this.imageRevision = recovered.imageRevision;
     this.index = recovered.index;
     this.rollingHash = recovered.hash;
@@ -186,7 +186,7 @@ export class MvccStore {
   locate(key: Uint8Array): LocatedKey {
     const { index } = this;
     const ref = index.find(key);
-    return { key, ref, modRevision: index.exists(ref) ? index.entries.shownRevision(ref) : 0 };
+    return { key, ref, modRevision: index.exists(ref) ? index.entries.modRevision(ref) : 0 };
   }
 
   /**
@@ -233,7 +233,7 @@ export class MvccStore {
   putAt(at: LocatedKey, value: Uint8Array): { readonly revision: number; readonly keyVersion: number } {
     const change = changeTo(at, value, this.index.entries, this.currentRevision + 1);
     this.add(change, at.ref);
-    const { revision, keyVersion } = change;
+    const { recordRevision: revision, keyVersion } = change;
     return { revision, keyVersion };
   }
 
@@ -268,7 +268,7 @@ export class MvccStore {
   private assertMayChange(key: Uint8Array, isDeletion: boolean, baseRevision: number): void {
     const { index, currentRevision: revision } = this;
     const ref = index.find(key);
-    if (ref !== 0 && index.entries.modRevision(ref) > baseRevision)
+    if (ref !== 0 && index.entries.recordRevision(ref) > baseRevision)
       violated("the keys of a transaction are distinct", { baseRevision, revision });
     if (isDeletion && !index.exists(ref)) violated("only an existing key is deleted", { revision });
   }
@@ -346,16 +346,16 @@ export class MvccStore {
    * ended. A failure loses nothing, because the next checkpoint includes the same data.
    * Rejects with CheckpointError, whose code is `ENOSPC` if it can be retried later.
    * @param position the current applied position in the log
-   * @param sessions the sessions that have changed since the last call
+   * @param stateItems the state items that have changed since the last call
    */
-  async checkpoint(position: DuePosition, sessions: Iterable<SessionChange>): Promise<void> {
+  async checkpoint(position: DuePosition, stateItems: Iterable<StateItemChange>): Promise<void> {
     const { currentRevision: revision, recent, compacted, recordsBytes } = this;
     if (this.snapshotChain !== null)
       violated("no checkpoint is taken while a snapshot is being loaded", { revision });
     const hash = this.rollingHash.copy();
     const recentXor = recent.checksumsXor;
     const point = { revision, hash, compacted, recordBytes: recordsBytes, recentXor };
-    await this.checkpoints.save(position, point, recent, sessions);
+    await this.checkpoints.save(position, point, recent, stateItems);
     this.ownRevision = revision;
     recent.dropThrough(revision, recentXor);
   }
@@ -474,7 +474,7 @@ export class MvccStore {
 
   /** Appends a change to the store. `ref` is the key's address in the index, or 0 for a new key. */
   private add(change: Change, ref: number): void {
-    const { revision, key, value } = change;
+    const { recordRevision: revision, key, value } = change;
     if (isLeap(change) ? revision <= this.currentRevision : revision !== this.currentRevision + 1)
       violated("the revision rises by one, except for a leap", { revision, previous: this.currentRevision });
     const size = recordBytes(key.length, value.length, change.together !== undefined);

@@ -1,6 +1,6 @@
 import type { Steps } from "../../../base/steps.ts";
 import type { Codec } from "../../../xdr/index.ts";
-import { type StoreHistory, type StoreOrigin, storeSessionCodec } from "../../gen/store.ts";
+import { type StoreHistory, type StoreOrigin, storeStateItemCodec } from "../../gen/store.ts";
 import { type Change, changeCodec } from "../../record-format/change-codec.ts";
 import { RecordChain, WHOLE_HISTORY } from "../../record-format/record-chain.ts";
 import { checksumOf, SealError, unseal } from "../../record-format/record-codec.ts";
@@ -9,7 +9,7 @@ import { stateAfter } from "./change.ts";
 import { StoreDamagedError, StoreTooLargeError } from "./format/errors.ts";
 import { type MetaItem, metaItemCodec, StoreFormatError } from "./format/meta-item.ts";
 import type { RecordStore } from "./format/record-store.ts";
-import { SessionSum } from "./format/session-sum.ts";
+import { StateItemSum } from "./format/state-item-sum.ts";
 import type { HashKey } from "./index/key-hash.ts";
 import type { KeyImage } from "./index/key-image.ts";
 import { KeyIndex } from "./index/key-index.ts";
@@ -30,8 +30,8 @@ export interface RecoveredStore {
   };
   /** The checkpoint's origin if it was received as a snapshot, or null if this server wrote it. */
   readonly origin: StoreOrigin | null;
-  readonly sessions: readonly { readonly id: Uint8Array; readonly state: Uint8Array }[];
-  readonly sessionSum: SessionSum;
+  readonly stateItems: readonly { readonly id: Uint8Array; readonly state: Uint8Array }[];
+  readonly stateItemSum: StateItemSum;
   /** The checkpoint's metadata, with the record totals that recovery has computed. */
   readonly meta: MetaItem;
 }
@@ -50,7 +50,7 @@ const NOTHING: MetaItem = {
   revision: 0,
   logTimeMs: 0,
   storeHash: new StoreHash().value,
-  sessionsSum: 0,
+  stateItemsSum: 0,
   origin: null,
   history: WHOLE_HISTORY,
 };
@@ -99,7 +99,7 @@ export function* recoverStore(records: RecordStore, options: RecoveryOptions): S
     imageRevision: later === undefined ? 0 : image!.revision,
     position: { logId, appliedIndex, appliedTerm, logTimeMs },
     origin: meta.origin,
-    ...readSessions(records, meta),
+    ...readStateItems(records, meta),
     meta: { ...meta, history },
   };
 }
@@ -138,11 +138,11 @@ function* forgetRemoved(
   if (cleaned === 0) return;
   const deleted: number[] = [];
   index.walkDeleted(new Uint8Array(0), (ref) => {
-    if (index.entries.modRevision(ref) <= purgedUntil) deleted.push(ref);
+    if (index.entries.recordRevision(ref) <= purgedUntil) deleted.push(ref);
     return true;
   });
   for (const [at, ref] of deleted.entries()) {
-    const revision = index.entries.modRevision(ref);
+    const revision = index.entries.recordRevision(ref);
     if (records.record(revision) === undefined) index.remove(ref, revision);
     if (at % STEP_LOOKUPS === 0) yield;
   }
@@ -185,7 +185,7 @@ function* readInto(
     xor ^= checksumOf(item);
     const ref = index.find(change.key);
     // Skip a change that the key index already contains, which can happen if the index was loaded from disk.
-    if (ref === 0 || index.entries.modRevision(ref) < revision)
+    if (ref === 0 || index.entries.recordRevision(ref) < revision)
       index.change(change.key, ref, stateAfter(change, item.length));
     if (index.bytes > limitBytes) throw new StoreTooLargeError(records.path);
     return bytes < stepEnd;
@@ -201,8 +201,12 @@ function* readInto(
 /** @throws StoreDamagedError when the item is not the record of `revision` */
 export function recordOrDamaged(item: Uint8Array, path: string, revision: number): Change {
   const record = unsealOrDamaged(changeCodec, item, path, revision);
-  if (record.revision === revision) return record;
-  throw new StoreDamagedError(path, revision, `the record of revision ${record.revision} is in its place`);
+  if (record.recordRevision === revision) return record;
+  throw new StoreDamagedError(
+    path,
+    revision,
+    `the record of revision ${record.recordRevision} is in its place`,
+  );
 }
 
 /**
@@ -236,23 +240,23 @@ function readMeta(records: RecordStore): MetaItem {
   }
 }
 
-function readSessions(
+function readStateItems(
   records: RecordStore,
-  { sessionsSum }: MetaItem,
-): Pick<RecoveredStore, "sessions" | "sessionSum"> {
-  const items = records.sessions();
-  const sessions: { id: Uint8Array; state: Uint8Array }[] = [];
+  { stateItemsSum }: MetaItem,
+): Pick<RecoveredStore, "stateItems" | "stateItemSum"> {
+  const items = records.stateItems();
+  const stateItems: { id: Uint8Array; state: Uint8Array }[] = [];
   for (const [key, item] of items) {
     const id = Buffer.from(key, "latin1");
     const name = `the session ${id.toString("hex")}`;
-    const session = unsealOrDamaged(storeSessionCodec, item, records.path, name);
-    if (Buffer.compare(session.id, id) !== 0)
+    const stateItem = unsealOrDamaged(storeStateItemCodec, item, records.path, name);
+    if (Buffer.compare(stateItem.id, id) !== 0)
       throw new StoreDamagedError(records.path, null, `${name} is stored under the wrong id`);
-    sessions.push(session);
+    stateItems.push(stateItem);
   }
-  const sessionSum = new SessionSum();
-  sessionSum.change(items);
-  if (sessionSum.value === sessionsSum) return { sessions, sessionSum };
+  const stateItemSum = new StateItemSum();
+  stateItemSum.change(items);
+  if (stateItemSum.value === stateItemsSum) return { stateItems, stateItemSum };
   throw new StoreDamagedError(records.path, null, "the sessions do not match the checkpoint");
 }
 

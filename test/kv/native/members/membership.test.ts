@@ -2,7 +2,7 @@
 import { test } from "uvu";
 import * as assert from "uvu/assert";
 import {
-  type RaftCluster,
+  type RaftCommittedConfiguration,
   type RaftConfiguration,
   type RaftHeader,
   RaftStanding,
@@ -14,7 +14,11 @@ import {
   withNewMember,
   withoutMember,
 } from "../../../../src/kv/native/members/cluster.ts";
-import { type Identity, loadIdentity, saveIdentity } from "../../../../src/kv/native/members/identity.ts";
+import {
+  type DirectoryIdentity,
+  loadIdentity,
+  saveIdentity,
+} from "../../../../src/kv/native/members/identity.ts";
 import { Membership } from "../../../../src/kv/native/members/membership.ts";
 import { seededRandom } from "../../../support/seeded-random.ts";
 import { SimulatedClock } from "../../../support/simulated/clock.ts";
@@ -27,7 +31,7 @@ const CLUSTER = foundingCluster(555, [
   { server: 3, incarnation: 103, address: "c:9003" },
 ]);
 
-const SELF: Identity = { server: 1, incarnation: 101, address: "a:9001", cluster: CLUSTER };
+const SELF: DirectoryIdentity = { server: 1, incarnation: 101, address: "a:9001", cluster: CLUSTER };
 
 /** Members 2 and 3 are known by id and address alone. */
 const NAMED = foundingCluster(
@@ -103,7 +107,7 @@ class NamedBench {
     random: seededRandom(4),
     later: (callback) => this.clock.after(1, callback),
   });
-  readonly saved: RaftCluster[] = [];
+  readonly saved: RaftCommittedConfiguration[] = [];
   readonly membership: Membership;
 
   constructor() {
@@ -187,8 +191,12 @@ const BASE = entry(0, CLUSTER);
 const WITH_FOUR = withNewMember(CLUSTER, "d:9004", RaftStanding.RAFT_JOINING);
 
 /** Server 1, which can write down what it hears, and what it has written. */
-function listening(): { readonly membership: Membership; readonly saved: RaftCluster[]; changes: number } {
-  const saved: RaftCluster[] = [];
+function listening(): {
+  readonly membership: Membership;
+  readonly saved: RaftCommittedConfiguration[];
+  changes: number;
+} {
+  const saved: RaftCommittedConfiguration[] = [];
   const membership = new Membership(SELF, CLUSTER, async (cluster) => {
     saved.push(cluster);
   });
@@ -215,9 +223,9 @@ test("who is new takes part as soon as that is in the log, and is remembered whe
   assert.is(await membership.secure(), true);
   assert.equal(saved, []);
   membership.follow(added, added);
-  assert.is(membership.heldIndex, 0, "the log is not cut behind the entry");
+  assert.is(membership.retainedIndex, 0, "the log is not cut behind the entry");
   assert.is(await membership.secure(), true);
-  assert.is(membership.heldIndex, Number.POSITIVE_INFINITY);
+  assert.is(membership.retainedIndex, Number.POSITIVE_INFINITY);
   assert.is(status(), RaftStatus.RAFT_NOT_FORMED);
   await membership.secure();
   assert.is(status(), undefined);
@@ -246,7 +254,7 @@ test("who leaves may speak until that is committed, and is told then", () => {
 
 test("a server that was away hears from another one who the members are, and stays with the latest word", async () => {
   const { membership, saved } = listening();
-  const later: RaftCluster = { id: 555, index: 90, ...withoutMember(WITH_FOUR, 3) };
+  const later: RaftCommittedConfiguration = { id: 555, index: 90, ...withoutMember(WITH_FOUR, 3) };
   assert.is(membership.check(header({ from: 4, incarnation: 0 }))!.status, RaftStatus.RAFT_NOT_MEMBER);
   membership.hear({ ...later, id: 7 });
   membership.hear(later);
@@ -271,10 +279,10 @@ test("what could not be written is written later; until then the log must be kep
   });
   membership.hear({ id: 555, index: 90, ...WITH_FOUR });
   assert.is(await membership.secure(), false);
-  assert.is(membership.heldIndex, 0);
+  assert.is(membership.retainedIndex, 0);
   isFull = false;
   assert.is(await membership.secure(), true);
-  assert.is(membership.heldIndex, Number.POSITIVE_INFINITY);
+  assert.is(membership.retainedIndex, Number.POSITIVE_INFINITY);
 });
 
 test.run();

@@ -16,7 +16,7 @@ import {
   CHECKPOINT_RETRY_MS,
   CHECKPOINT_STEADY_BYTES,
   CHECKPOINT_STEADY_MS,
-  CUT_STEP_ENTRIES,
+  DISCARD_STEP_ENTRIES,
   LOG_GROWTH,
 } from "../../policy.ts";
 import type { DiskRoom } from "../space/disk-room.ts";
@@ -29,19 +29,19 @@ const debug = logFor("kv:checkpointer");
 export interface CheckpointerParts extends ReclaimScheduleParts {
   readonly raft: Pick<Raft, "discardThrough">;
   readonly log: Log;
-  readonly membership: Pick<Membership, "heldIndex">;
+  readonly membership: Pick<Membership, "retainedIndex">;
   /** Bytes of log that are kept, at most, for members that lack them. */
   readonly logRetainBytes: number;
   /** The limit for changes that no checkpoint has written yet. */
   readonly backlogLimitBytes: number;
   /** Reports the index after which members that are fetching a snapshot will need the log. */
-  readonly source: { heldIndex(): LogIndex };
+  readonly source: { retainedIndex(): LogIndex };
   /** Reports whether disk space will soon run out. By default, it never does. */
   readonly room?: Pick<DiskRoom, "isTight">;
   /** Called with the duration of each completed checkpoint. */
   readonly onDone?: ((ms: number) => void) | undefined;
   /** Keeps the key index on the disk, so that a start is quick. */
-  readonly images?: Pick<ImageKeeper, "consider" | "savedRevision"> | undefined;
+  readonly images?: Pick<ImageKeeper, "poll" | "savedRevision"> | undefined;
 }
 
 /** A caller that is waiting for a checkpoint that includes the entry at `index`. */
@@ -67,7 +67,7 @@ export class Checkpointer {
   private readonly parts: CheckpointerParts;
   private readonly logWait: LogWait;
   private checkpointIndex: LogIndex;
-  private cutIndex: LogIndex;
+  private discardedIndex: LogIndex;
   private lastMs: number;
   private running: Promise<void> | null = null;
   private lack: Shortage | null = null;
@@ -84,7 +84,7 @@ export class Checkpointer {
     this.reclaiming = new ReclaimSchedule(parts, mustStop, () => this.isDue());
     this.logWait = new LogWait(parts.log);
     this.checkpointIndex = parts.machine.appliedIndex;
-    this.cutIndex = parts.log.firstIndex - 1;
+    this.discardedIndex = parts.log.firstIndex - 1;
     this.lastMs = parts.clock.nowMs();
   }
 
@@ -99,18 +99,18 @@ export class Checkpointer {
   }
 
   /**
-   * Begins a checkpoint if one is due, cuts the log if there is enough to cut.
+   * Begins a checkpoint if one is due, and discards the start of the log if enough of it is unneeded.
    * @param discardIndex  every member has the log on disk up to here
    */
-  consider(discardIndex: LogIndex): void {
+  poll(discardIndex: LogIndex): void {
     if (this.isSuspended) return;
-    this.cut(discardIndex);
-    this.parts.images?.consider();
-    this.reclaiming.look();
-    this.logWait.look();
+    this.discard(discardIndex);
+    this.parts.images?.poll();
+    this.reclaiming.updatePace();
+    this.logWait.poll();
     if (this.running !== null || this.reclaiming.isCleaning) return;
     if (this.isDue()) this.begin();
-    else this.reclaiming.consider();
+    else this.reclaiming.poll();
   }
 
   /** Requests a checkpoint that includes the applied entry `index`, and waits for it for at most `timeoutMs`. */
@@ -143,7 +143,7 @@ export class Checkpointer {
   /** Records that an installed snapshot has replaced the last checkpoint. */
   restored(appliedIndex: LogIndex): void {
     this.checkpointIndex = appliedIndex;
-    this.cutIndex = Math.max(this.cutIndex, this.parts.log.firstIndex - 1);
+    this.discardedIndex = Math.max(this.discardedIndex, this.parts.log.firstIndex - 1);
     this.isFromSnapshot = true;
   }
 
@@ -228,19 +228,22 @@ export class Checkpointer {
       });
   }
 
-  private cut(discardIndex: LogIndex): void {
+  private discard(discardIndex: LogIndex): void {
     const { log, raft, machine, membership, room } = this.parts;
-    const limit = Math.min(this.checkpointIndex, membership.heldIndex);
+    const limit = Math.min(this.checkpointIndex, membership.retainedIndex);
     const unneeded = Math.min(discardIndex, limit);
     const excess = Math.min(this.excessIndex(), limit);
-    const stepEntries = log.full || this.lack !== null || room?.isTight ? 1 : CUT_STEP_ENTRIES;
-    if (unneeded < this.cutIndex + stepEntries && excess <= this.cutIndex) return;
-    this.cutIndex = Math.max(unneeded, excess);
+    const stepEntries = log.full || this.lack !== null || room?.isTight ? 1 : DISCARD_STEP_ENTRIES;
+    if (unneeded < this.discardedIndex + stepEntries && excess <= this.discardedIndex) return;
+    this.discardedIndex = Math.max(unneeded, excess);
     const { savedIndex } = machine.store;
-    if (this.cutIndex > savedIndex)
-      violated("a checkpoint covers every discarded entry", { discardIndex: this.cutIndex, savedIndex });
-    raft.discardThrough(this.cutIndex);
-    void log.discardThrough(this.cutIndex);
+    if (this.discardedIndex > savedIndex)
+      violated("a checkpoint covers every discarded entry", {
+        discardIndex: this.discardedIndex,
+        savedIndex,
+      });
+    raft.discardThrough(this.discardedIndex);
+    void log.discardThrough(this.discardedIndex);
   }
 
   /**
@@ -249,7 +252,7 @@ export class Checkpointer {
   private excessIndex(): LogIndex {
     const { log, logRetainBytes, source } = this.parts;
     if (log.sizeBytes <= logRetainBytes) return 0;
-    const unheld = Math.min(log.lastIndexBeyond(logRetainBytes), source.heldIndex());
-    return Math.max(unheld, log.lastIndexBeyond(LOG_GROWTH * logRetainBytes));
+    const unretained = Math.min(log.lastIndexBeyond(logRetainBytes), source.retainedIndex());
+    return Math.max(unretained, log.lastIndexBeyond(LOG_GROWTH * logRetainBytes));
   }
 }

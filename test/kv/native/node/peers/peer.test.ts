@@ -4,11 +4,11 @@ import { test } from "uvu";
 import * as assert from "uvu/assert";
 import {
   type RaftAppendRes,
-  type RaftCluster,
+  type RaftCommittedConfiguration,
   type RaftForwardRes,
   type RaftHelloRes,
-  type RaftMember,
   type RaftReadIndexRes,
+  type RaftServer,
   type RaftSnapshotOpenOk,
   RaftStanding,
   RaftStatus,
@@ -52,7 +52,7 @@ class Bench {
   readonly network = new SimulatedNetwork(this.clock, seededRandom(2));
   readonly events: string[] = [];
   readonly responses: Message[] = [];
-  readonly saved: RaftCluster[] = [];
+  readonly saved: RaftCommittedConfiguration[] = [];
   hello: RaftHelloRes = { self: MEMBERS[1]!, cluster: CLUSTER, called: "s1:9", beganWith: new Uint8Array(0) };
   /** How many have reached server 2. */
   appends = 0;
@@ -66,8 +66,8 @@ class Bench {
   readonly peer: Peer;
   private host: SimulatedHost;
 
-  constructor(cluster: RaftCluster = CLUSTER) {
-    const save = (changed: RaftCluster): Promise<void> => {
+  constructor(cluster: RaftCommittedConfiguration = CLUSTER) {
+    const save = (changed: RaftCommittedConfiguration): Promise<void> => {
       this.saved.push(changed);
       return Promise.resolve();
     };
@@ -95,11 +95,11 @@ class Bench {
       forward: () => this.forward,
       snapshotOpen: () =>
         this.snapshot === null ? NO_SNAPSHOT : { status: RaftStatus.RAFT_OK, ok: this.snapshot },
-      snapshotRead: ({ id, fromRevision, fromSession }) =>
+      snapshotRead: ({ id, fromRevision, fromStateItem }) =>
         id === this.snapshot?.id
           ? {
               status: RaftStatus.RAFT_OK,
-              ok: { records: [Uint8Array.of(id, fromRevision, fromSession)], sessions: [] },
+              ok: { records: [Uint8Array.of(id, fromRevision, fromStateItem)], stateItems: [] },
             }
           : NO_SNAPSHOT,
     };
@@ -176,7 +176,7 @@ test("a server that belongs to another cluster: the operator is told", async () 
 
 test("a server that knows this one with another data directory: this one has lost its own, and is told", async () => {
   const bench = new Bench();
-  const [self, other] = MEMBERS as [RaftMember, RaftMember];
+  const [self, other] = MEMBERS as [RaftServer, RaftServer];
   bench.hello = { ...bench.hello, cluster: foundingCluster(5, [{ ...self, incarnation: 999 }, other]) };
   await bench.heartbeat();
   assert.is(bench.appends, 0);
@@ -187,7 +187,7 @@ test("a server that knows this one with another data directory: this one has los
 });
 
 test("a member that is known by its id alone is taken for the first data directory that answers, once that is saved", async () => {
-  const [self, other] = MEMBERS as [RaftMember, RaftMember];
+  const [self, other] = MEMBERS as [RaftServer, RaftServer];
   const bench = new Bench(foundingCluster(5, [self, { ...other, incarnation: 0 }]));
   await bench.heartbeat();
   assert.is(bench.responses.length, 1);
@@ -339,10 +339,10 @@ test("a snapshot is opened and read; null when the peer has it not, or refuses",
   assert.is(await bench.complete(peer.snapshots.openSnapshot()), null);
   assert.is(await bench.complete(peer.snapshots.readSnapshot(1, 1, 0)), null);
   const offer = { id: 7, term: 2, appliedIndex: 9, appliedTerm: 2, logTimeMs: 3, revision: 8, storeHash: 5 };
-  bench.snapshot = { ...offer, sessions: 1, sessionsSum: 4, cluster: CLUSTER };
+  bench.snapshot = { ...offer, stateItems: 1, stateItemsSum: 4, cluster: CLUSTER };
   assert.equal(await bench.complete(peer.snapshots.openSnapshot()), bench.snapshot);
   const piece = await bench.complete(peer.snapshots.readSnapshot(7, 3, 1));
-  assert.equal(piece, { records: [Uint8Array.of(7, 3, 1)], sessions: [] });
+  assert.equal(piece, { records: [Uint8Array.of(7, 3, 1)], stateItems: [] });
   bench.stop();
   await bench.complete(
     peer.snapshots.openSnapshot().then(
