@@ -32,7 +32,7 @@ function recorderFor(marksFile: string): string {
   return `
 function markAsRun(number: number): void {
   const global = globalThis as any;
-  if (global.sundialMarks?.[number] === 1) return;
+  if (global.sundialMarks === null || global.sundialMarks?.[number] === 1) return;
   try {
     const fs = global.process.getBuiltinModule("node:fs");
     global.sundialMarks ??= fs.readFileSync(${path});
@@ -41,8 +41,9 @@ function markAsRun(number: number): void {
     fs.writeSync(descriptor, Uint8Array.of(1), 0, 1, number);
     fs.closeSync(descriptor);
     global.sundialMarks[number] = 1;
-  } catch {
-    // Some tests leave no descriptor free, or hide the file. The next call tries again.
+  } catch (error) {
+    // A virtual machine has no such file. After other errors, such as a lack of descriptors, the next call tries again.
+    if ((error as any).code === "ENOENT") global.sundialMarks = null;
   }
 }
 `;
