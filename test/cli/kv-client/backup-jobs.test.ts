@@ -1,8 +1,10 @@
 /** kv_client snapshot backup: one job does not delete or hide the backups of another. */
-import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { basename, join, relative } from "node:path";
+import { chmodSync, chownSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { basename, dirname, join, relative } from "node:path";
 import { test } from "uvu";
 import * as assert from "uvu/assert";
+import { readHeader } from "../../../src/cli/kv-client/backup/backup-file.ts";
+import { spaceAdvice } from "../../../src/cli/kv-client/backup/rotation.ts";
 import { decodeHeader, encodeHeader, HEADER_BYTES } from "../../../src/kv/snapshot-file/header.ts";
 import { type LocalServer, withLocalServer } from "../../support/local-server.ts";
 import { runKvClient } from "../../support/run-kv-client.ts";
@@ -24,13 +26,18 @@ class BackupDirectory {
     const names: string[] = [];
     for (let run = 0; run < runs; run++) {
       await this.server.kv.add("counter", 1);
-      const args = ["--timeout=60s", "--output=json", "snapshot", "backup", this.path, ...flags];
-      const { exitCode, stdout, stderr } = await runKvClient(this.server, args);
-      assert.is(exitCode, 0, stderr);
-      this.stderr = stderr;
-      names.push(basename(JSON.parse(stdout).file));
+      names.push(await this.backUpOnce(...flags));
     }
     return names;
+  }
+
+  /** Makes a backup without changing the store, and returns its name. */
+  async backUpOnce(...flags: readonly string[]): Promise<string> {
+    const args = ["--timeout=60s", "--output=json", "snapshot", "backup", this.path, ...flags];
+    const { exitCode, stdout, stderr } = await runKvClient(this.server, args);
+    assert.is(exitCode, 0, stderr);
+    this.stderr = stderr;
+    return basename(JSON.parse(stdout).file);
   }
 
   assertHas(names: readonly string[]): void {
@@ -59,6 +66,57 @@ test("a full backup of a partly compacted store has history", () =>
     const full = await directory.backUp(1, "--keep=1");
     directory.assertHas([...full, ...(await directory.backUp(1, "--keep=1", "--without-history"))]);
   }));
+
+test("an ordinary backup of a fully compacted store is rotated like any other", () =>
+  withLocalServer(async (server) => {
+    const directory = new BackupDirectory(server);
+    const earlier = await directory.backUp(2, "--keep=2");
+    await server.kv.compact((await server.kv.put("a", "b")).revision);
+    const compacted = await directory.backUpOnce("--keep=2");
+    directory.assertHas([earlier[1]!, compacted]);
+    assert.not.match(directory.stderr, "is kept");
+
+    const next = await directory.backUp(1, "--keep=2");
+    directory.assertHas([compacted, ...next]);
+    const small = await directory.backUp(2, "--keep=1", "--without-history");
+    directory.assertHas([compacted, ...next, small[1]!]);
+
+    // The record of the backup's kind is deleted with the backup.
+    const last = await directory.backUp(1, "--keep=1");
+    assert.equal(readdirSync(directory.path), last);
+  }));
+
+test("the advice for a full disk names the files that do not count towards --keep", () =>
+  withLocalServer(async (server) => {
+    const directory = new BackupDirectory(server);
+    const [counted, changed, denied, renamed] = await directory.backUp(4);
+    const [small] = await directory.backUp(1, "--without-history");
+    const pathOf = (name: string | undefined): string => join(directory.path, name!);
+    writeFileSync(pathOf(changed), "notes");
+    renameSync(pathOf(renamed), pathOf("upgrade.sundial"));
+    chmodSync(pathOf(denied), 0);
+    const about = (await readHeader(pathOf(small)))!;
+    const advice = await withoutRoot(directory.path, () => spaceAdvice(directory.path, { about }));
+    assert.match(advice, `${denied} is kept, because this user has no permission to read it; make this user`);
+    assert.match(advice, `${changed} is kept, because it is unreadable or has been changed`);
+    assert.match(advice, `backups without history do not count towards --keep: ${pathOf(small)};`);
+    assert.match(advice, `other names are kept: ${pathOf("upgrade.sundial")};`);
+    assert.not.match(advice, counted!);
+  }));
+
+/** Runs `action` as a user to whom file permissions apply, and who owns the directory. */
+async function withoutRoot<T>(directory: string, action: () => Promise<T>): Promise<T> {
+  if (process.geteuid!() !== 0) return action();
+  const nobody = 65_534;
+  for (const name of [".", ...readdirSync(directory)]) chownSync(join(directory, name), nobody, nobody);
+  chmodSync(dirname(directory), 0o711);
+  process.seteuid!(nobody);
+  try {
+    return await action();
+  } finally {
+    process.seteuid!(0);
+  }
+}
 
 test("a run without --keep keeps as many backups as the earlier runs", () =>
   withLocalServer(async (server) => {

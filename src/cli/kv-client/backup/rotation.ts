@@ -8,19 +8,32 @@ import { SnapshotPartError } from "../../../kv/snapshot-file/errors.ts";
 import type { SnapshotAbout } from "../../../kv/snapshot-file/header.ts";
 import { hashAtEndOf } from "../../../kv/snapshot-file/reader.ts";
 import { comparePositions, readHeader } from "./backup-file.ts";
+import { isOrdinary } from "./kind-record.ts";
 
 const HASH_DIGITS = 12;
 const DATED_NAME = new RegExp(`^backup-\\d{8}T\\d{6}Z-([0-9a-f]{${HASH_DIGITS}})\\.sundial$`);
 
-export interface Backup {
-  readonly path: string;
+export const FREE_SPACE =
+  "old backups are deleted only after a new backup is saved, so free space for one more backup";
+
+/** The data that a run saves. */
+export interface BackupContent {
   readonly about: SnapshotAbout;
+  /** Whether the run has `--without-history`. Default: false. */
+  readonly withoutHistory?: boolean;
 }
 
-interface DatedFile {
+export interface Backup extends BackupContent {
   readonly path: string;
-  /** Undefined if the file is unreadable or has been changed. */
-  readonly about: SnapshotAbout | undefined;
+}
+
+/** The dated files of a directory, as they compare with a new backup. */
+interface Comparison {
+  /** The backups of the same cluster whose data is not newer. */
+  readonly earlier: readonly Backup[];
+  readonly ofOtherClusters: readonly string[];
+  /** Why each of the remaining files is kept. */
+  readonly notes: readonly string[];
 }
 
 export interface Rotation {
@@ -57,36 +70,34 @@ export async function planRotation(
   keep: number,
   mayShrink: boolean = true,
 ): Promise<Rotation> {
-  const { superseded, notes } = await compareWithLatest(directory, latest);
+  const { superseded, notes } = await supersededBy(directory, latest);
   const kept = mayShrink ? keep : Math.max(keep, superseded.length);
   // The log position decides before the date, which depends on the machine's clock.
   superseded.sort((a, b) => comparePositions(b.about, a.about) || (a.path < b.path ? 1 : -1));
-  const withHistory = superseded.filter(hasHistory).slice(kept - 1);
-  const withoutHistory = superseded.slice(kept - 1).filter((backup) => !hasHistory(backup));
-  const outdated = superseded.filter((one) => withHistory.includes(one) || withoutHistory.includes(one));
+  const ordinary = superseded.filter((backup) => !backup.withoutHistory).slice(kept - 1);
+  const withoutHistory = superseded.slice(kept - 1).filter((backup) => backup.withoutHistory);
+  const outdated = superseded.filter((one) => ordinary.includes(one) || withoutHistory.includes(one));
   return { outdated: outdated.map(({ path }) => path).reverse(), kept, notes };
 }
 
 /** Returns the backups that `latest` supersedes, and notes about the others. */
-async function compareWithLatest(
+async function supersededBy(
   directory: string,
   latest: Backup,
 ): Promise<{ readonly superseded: Backup[]; readonly notes: readonly string[] }> {
+  const comparison = await compareWith(directory, latest.about);
+  const { earlier, ofOtherClusters } = comparison;
+  const notes = [...comparison.notes];
   const superseded: Backup[] = [];
-  const ofOtherClusters: string[] = [];
   const fuller: string[] = [];
-  const notes: string[] = [];
-  for (const { path, about } of await datedFiles(directory)) {
+  for (const backup of earlier) {
+    const { path, about } = backup;
     if (path === latest.path) continue;
-    if (about === undefined) notes.push(`${path} is kept, because it is unreadable or has been changed`);
-    else if (about.cluster !== latest.about.cluster) ofOtherClusters.push(path);
-    else if (comparePositions(about, latest.about) > 0)
-      notes.push(`${path} is kept, because it has newer data than the cluster`);
-    else if (hasHistory({ path, about }) && !hasHistory(latest)) fuller.push(path);
+    if (latest.withoutHistory && !backup.withoutHistory) fuller.push(path);
     // Two overlapping runs must not delete each other's backups of the same data.
     else if (comparePositions(about, latest.about) === 0 && path > latest.path)
       notes.push(`${path} is kept, because it has the same data and a later date`);
-    else superseded.push({ path, about });
+    else superseded.push(backup);
   }
   if (fuller.length > 0)
     notes.push(`the new backup has no history, so the backups with history are kept: ${fuller.join(", ")}`);
@@ -97,44 +108,66 @@ async function compareWithLatest(
   return { superseded, notes };
 }
 
-/** Whether a backup can be read at an earlier revision than its last. */
-function hasHistory({ about }: Backup): boolean {
-  return about.missing.compacted < about.revision;
+/** Returns how to make space for a backup, and names the files that are kept in addition to `--keep`. */
+export async function spaceAdvice(directory: string, wanted: BackupContent): Promise<string> {
+  const { earlier, ofOtherClusters, notes } = await compareWith(directory, wanted.about);
+  const advice = [...notes];
+  const ofOtherKind = earlier.filter((backup) => !backup.withoutHistory !== !wanted.withoutHistory);
+  if (ofOtherKind.length > 0) {
+    const kind = wanted.withoutHistory ? "ordinary backups" : "backups without history";
+    advice.push(`${kind} do not count towards --keep: ${ofOtherKind.map(({ path }) => path).join(", ")}`);
+  }
+  const renamed = (await readdir(directory)).filter(isRenamedBackup).map((name) => join(directory, name));
+  if (renamed.length > 0) advice.push(`files with other names are kept: ${renamed.join(", ")}`);
+  advice.push(ofOtherClusters.length === 0 ? FREE_SPACE : await otherClustersAdvice(ofOtherClusters));
+  return advice.join("; ");
 }
 
-/** Returns the paths and total size of the dated backups that belong to clusters other than `cluster`. */
-export async function otherClustersUsage(
-  directory: string,
-  cluster: SnapshotAbout["cluster"],
-): Promise<{ readonly paths: readonly string[]; readonly bytes: number }> {
-  const paths: string[] = [];
+function isRenamedBackup(name: string): boolean {
+  return /.\.sundial\b/.test(name) && !DATED_NAME.test(name);
+}
+
+async function otherClustersAdvice(paths: readonly string[]): Promise<string> {
   let bytes = 0;
-  for (const { path, about } of await datedFiles(directory)) {
-    if (about === undefined || about.cluster === cluster) continue;
-    paths.push(path);
-    bytes += (await stat(path)).size;
-  }
-  return { paths, bytes };
+  for (const path of paths) bytes += (await stat(path)).size;
+  return `the cluster has changed, and backups of other clusters take ${bytes} bytes; they may be the only copy of their data, so enlarge the volume or move them to another: ${paths.join(", ")}`;
 }
 
-/** Lists the files that have the name of a dated backup, in the order of their dates. */
-async function datedFiles(directory: string): Promise<DatedFile[]> {
-  const files: DatedFile[] = [];
-  for (const entry of await readdir(directory, { withFileTypes: true })) {
-    const path = join(directory, entry.name);
+/** Compares the files that have the name of a dated backup with a new backup, in the order of their dates. */
+async function compareWith(directory: string, latest: SnapshotAbout): Promise<Comparison> {
+  const earlier: Backup[] = [];
+  const ofOtherClusters: string[] = [];
+  const notes: string[] = [];
+  const entries = await readdir(directory, { withFileTypes: true });
+  for (const entry of entries.sort((a, b) => (a.name < b.name ? -1 : 1))) {
     const hash = DATED_NAME.exec(entry.name)?.[1];
-    if (hash !== undefined && entry.isFile())
-      files.push({ path, about: await headerIfNamedAfter(path, hash) });
+    if (hash === undefined || !entry.isFile()) continue;
+    const path = join(directory, entry.name);
+    const about = await headerIfNamedAfter(path, hash);
+    if (about === "denied")
+      notes.push(
+        `${path} is kept, because this user has no permission to read it; make this user its owner (chown), so that it counts towards --keep`,
+      );
+    else if (about === undefined) notes.push(`${path} is kept, because it is unreadable or has been changed`);
+    else if (about.cluster !== latest.cluster) ofOtherClusters.push(path);
+    else if (comparePositions(about, latest) > 0)
+      notes.push(`${path} is kept, because it has newer data than the cluster`);
+    else earlier.push({ path, about, withoutHistory: !isOrdinary(path, about) });
   }
-  return files.sort((a, b) => (a.path < b.path ? -1 : 1));
+  return { earlier, ofOtherClusters, notes };
 }
 
-/** Returns a backup's header, or undefined unless the file is readable and has the hash that its name gives. */
-async function headerIfNamedAfter(path: string, hash: string): Promise<SnapshotAbout | undefined> {
+/**
+ * Returns a backup's header, or "denied" if this user may not read the file. Returns undefined if the file is
+ * unreadable for another reason, or lacks the hash that its name gives.
+ */
+async function headerIfNamedAfter(path: string, hash: string): Promise<SnapshotAbout | "denied" | undefined> {
   try {
     return (await hashAtEndOf(snapshotFileAt(path))).startsWith(hash) ? await readHeader(path) : undefined;
   } catch (error) {
-    if (error instanceof SnapshotPartError || errnoOf(error) !== undefined) return undefined;
+    const errno = errnoOf(error);
+    if (errno === "EACCES" || errno === "EPERM") return "denied";
+    if (error instanceof SnapshotPartError || errno !== undefined) return undefined;
     throw error;
   }
 }

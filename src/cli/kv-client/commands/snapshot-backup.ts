@@ -5,11 +5,19 @@ import { makeDirectory } from "../../../base/make-directory.ts";
 import { describeSystemError, errnoOf } from "../../../base/system-error.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import { createFile } from "../../replace-file.ts";
-import { download, downloadLatest, readHeader, verified } from "../backup/backup-file.ts";
+import { download, downloadLatest, verified } from "../backup/backup-file.ts";
 import { writeMetric } from "../backup/backup-metric.ts";
 import { DEFAULT_KEEP } from "../backup/default-keep.ts";
 import { recordedKeep, recordKeep } from "../backup/keep-record.ts";
-import { otherClustersUsage, planRotation, unusedDatedPath } from "../backup/rotation.ts";
+import { recordOrdinary, removeUnusedMarkers } from "../backup/kind-record.ts";
+import {
+  type Backup,
+  type BackupContent,
+  FREE_SPACE,
+  planRotation,
+  spaceAdvice,
+  unusedDatedPath,
+} from "../backup/rotation.ts";
 import type { CommandContext } from "../command-context.ts";
 import { summaryText } from "../output/snapshot-summary.ts";
 
@@ -39,6 +47,7 @@ export async function snapshotBackup(
     throw new CommandFailure(ExitCode.USAGE, `snapshot backup needs a directory; got "${directory}"`);
   await orFail(`${directory} could not be created`, async () => makeDirectory(directory, DIRECTORY_MODE));
   const snapshot = await context.connect().snapshot();
+  const content = { about: snapshot.about, withoutHistory };
   const time = new Date();
   const prefix = join(directory, "backup");
   const { path, result: summary } = await createFile(
@@ -50,7 +59,7 @@ export async function snapshotBackup(
       return unusedDatedPath(directory, time, hash);
     },
   ).catch(async (error: unknown) => {
-    throw isDiskFull(error) ? await withSpaceAdvice(error, directory, snapshot.about.cluster) : error;
+    throw isDiskFull(error) ? await withSpaceAdvice(error, directory, content) : error;
   });
   try {
     await stdout.write(await summaryText(context.options.output, "saved and verified", path, summary));
@@ -59,7 +68,8 @@ export async function snapshotBackup(
     throw error;
   }
   const givenKeep = command.getOptionValueSource("keep") === "default" ? undefined : keep;
-  await orWarn(context, () => deleteOutdated(context, directory, path, givenKeep));
+  if (!withoutHistory) await orWarn(context, () => recordOrdinary(path, snapshot.about));
+  await orWarn(context, () => deleteOutdated(context, directory, { ...content, path }, givenKeep));
   if (givenKeep !== undefined)
     await orWarn(context, () =>
       recordKeep(directory, withoutHistory, keep > DEFAULT_KEEP ? keep : undefined),
@@ -79,31 +89,26 @@ function isDiskFull(error: unknown): error is CommandFailure {
 async function withSpaceAdvice(
   failure: CommandFailure,
   directory: string,
-  cluster: number,
+  wanted: BackupContent,
 ): Promise<CommandFailure> {
-  const others = await otherClustersUsage(directory, cluster).catch(() => undefined);
-  const advice =
-    others === undefined || others.paths.length === 0
-      ? "old backups are deleted only after a new backup is saved, so free space for one more backup"
-      : `the cluster has changed, and backups of other clusters take ${others.bytes} bytes; they may be the only copy of their data, so enlarge the volume or move them to another: ${others.paths.join(", ")}`;
+  const advice = await spaceAdvice(directory, wanted).catch(() => FREE_SPACE);
   return new CommandFailure(failure.exitCode, `${failure.message}; ${advice}`);
 }
 
 /**
- * Deletes the backups that the new backup at `latest` displaces.
+ * Deletes the backups that the new backup `latest` displaces.
  * @param givenKeep  the value of `--keep`. Without it, the run keeps as many backups as earlier runs did.
  */
 async function deleteOutdated(
   context: CommandContext,
   directory: string,
-  latest: string,
+  latest: Backup,
   givenKeep: number | undefined,
 ): Promise<void> {
   const keep = givenKeep ?? Math.max(DEFAULT_KEEP, await recordedKeep(directory));
-  const { outdated, kept, notes } = await orFail(`${directory} could not be listed`, async () => {
-    const about = (await readHeader(latest))!;
-    return planRotation(directory, { path: latest, about }, keep, givenKeep !== undefined);
-  });
+  const { outdated, kept, notes } = await orFail(`${directory} could not be listed`, () =>
+    planRotation(directory, latest, keep, givenKeep !== undefined),
+  );
   for (const note of notes) await context.note(note);
   if (givenKeep === undefined && kept > DEFAULT_KEEP)
     await context.note(`${directory} keeps ${kept} backups, as in earlier runs; pass --keep to change this`);
@@ -113,6 +118,7 @@ async function deleteOutdated(
       await context.note(`deleted ${path}`);
     });
   }
+  await removeUnusedMarkers(directory);
 }
 
 async function orWarn(context: CommandContext, action: () => Promise<void>): Promise<void> {
