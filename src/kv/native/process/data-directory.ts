@@ -8,6 +8,7 @@ import { KvServerError } from "../../platform/server-error.ts";
 import type { StoredSnapshotFile } from "../../snapshot-file/reader.ts";
 import { Log } from "../log/log.ts";
 import type { LogOpening } from "../log/log-options.ts";
+import { segmentBytesFor } from "../log/segment-size.ts";
 import {
   type Identity,
   loadAnyIdentity,
@@ -154,11 +155,13 @@ export async function openDataDirectory(
   }
 }
 
-function openLogIn(logDisk: RealDisk, options: DataDirectoryOptions, how?: LogOpening): Promise<Log> {
+async function openLogIn(logDisk: RealDisk, options: DataDirectoryOptions, how?: LogOpening): Promise<Log> {
   const { onLogSync = () => () => {}, watchdog } = options;
   const disk = timedDisk(watchdog?.watchDisk(logDisk) ?? logDisk, onLogSync);
   const freeBytes = async (): Promise<number | undefined> => (await logDisk.space())?.freeBytes;
-  return Log.open(disk, { random: realRandom, freeBytes, firstSegmentBytes: FIRST_SEGMENT_BYTES, ...how });
+  const segmentBytes = segmentBytesFor((await logDisk.space())?.totalBytes);
+  const sizes = { segmentBytes, firstSegmentBytes: FIRST_SEGMENT_BYTES };
+  return Log.open(disk, { random: realRandom, freeBytes, ...sizes, ...how });
 }
 
 function identityFor(options: DataDirectoryOptions, disk: Disk, logDisk: Disk): Promise<Identity> {
