@@ -192,8 +192,8 @@ groups:
         expr: min by (job, cluster, user) (sundial_client_certificate_expiry_seconds)
         labels: { severity: look }
         annotations:
-          summary: "The certificate of the user {{ $labels.user }} is valid only until {{ $value | humanizeTimestamp }}"
-          action: "Renew it with kv_client cert client, and restart the programs that are connected with the old certificate. Then run kv_client status with the new certificate, so that all servers see it."
+          summary: "The certificate of the user {{ $labels.user }}, or its CA, is valid only until {{ $value | humanizeTimestamp }}"
+          action: "If the CA expires then, first replace the CA as described in docs/operations/security.md. Renew the certificate with kv_client cert client, and restart the programs that are connected with the old certificate. Then run kv_client status with the new certificate, so that all servers see it."
       - alert: SundialAuditLinesDropped
         expr: increase(sundial_audit_lines_dropped_total[1h]) > 0
         labels: { severity: look }
@@ -226,10 +226,12 @@ groups:
       # - the same for a machine whose metric had no directory, as in release 0.5.0;
       # - the same for a CronJob;
       # - a CronJob that has not succeeded in its first 26 hours;
-      # - no backup metric at all.
+      # - no backup metric at all, unless all targets are gateways.
+      # Gateways make no backups. Only they count requests to etcd, and the week covers a gateway that is down.
       - alert: SundialBackupMissing
         expr: >-
           (count by (cluster) (up{job=~"sundial.*",cluster!=""}
+          unless on (job, cluster, instance) last_over_time(sundial_etcd_requests_total{method="Status"}[7d])
           unless on (namespace) kube_cronjob_status_last_successful_time{cronjob=~"sundial-backup.*",cluster="",namespace!=""})
           unless on (cluster) (sundial_backup_timestamp_seconds
           or kube_cronjob_status_last_successful_time{cronjob=~"sundial-backup.*"}))
@@ -244,8 +246,10 @@ groups:
           unless on (cluster, namespace, cronjob) kube_cronjob_status_last_successful_time)
           or (count by (cluster, namespace, cronjob) (time() - kube_cronjob_created{cronjob=~"sundial-backup.*"} > 26 * 3600)
           unless on (cluster, namespace, cronjob) kube_cronjob_status_last_successful_time)
-          or on () absent(sundial_backup_timestamp_seconds
+          or on () (absent(sundial_backup_timestamp_seconds
           or kube_cronjob_status_last_successful_time{cronjob=~"sundial-backup.*"})
+          unless on () (count(up{job=~"sundial.*"}) == count(up{job=~"sundial.*"}
+          and on (job, cluster, instance) last_over_time(sundial_etcd_requests_total{method="Status"}[7d]))))
         for: 2h
         labels: { severity: look }
         annotations:

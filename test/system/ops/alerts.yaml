@@ -181,8 +181,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: look, job: s, user: ann }
             exp_annotations:
-              summary: The certificate of the user ann is valid only until 1970-01-02 00:00:00 +0000 UTC
-              action: Renew it with kv_client cert client, and restart the programs that are connected with the old certificate. Then run kv_client status with the new certificate, so that all servers see it.
+              summary: The certificate of the user ann, or its CA, is valid only until 1970-01-02 00:00:00 +0000 UTC
+              action: If the CA expires then, first replace the CA as described in docs/operations/security.md. Renew the certificate with kv_client cert client, and restart the programs that are connected with the old certificate. Then run kv_client status with the new certificate, so that all servers see it.
   - name: a voter that lags for minutes raises an alert, and a short lag does not
     interval: 1m
     input_series:
@@ -500,3 +500,15 @@ tests:
           - { labels: '{cronjob="sundial-backup-gone"}', value: 1 }
           - { labels: '{cronjob="sundial-backup-never"}', value: 1 }
           - { labels: '{cluster="unsaved"}', value: 1 }
+  - name: gateways need no backup, even while they are down, but the servers beside them do
+    interval: 1m
+    input_series:
+      - { series: 'up{job="sundial",cluster="gateways",instance="a"}', values: "1 0x130" }
+      - { series: 'sundial_etcd_requests_total{job="sundial",cluster="gateways",instance="a",method="Status"}', values: "1 stale" }
+      - { series: 'up{job="sundial",cluster="servers",instance="b"}', values: "_x130 1x130" }
+    promql_expr_test:
+      - { expr: 'ALERTS{alertname="SundialBackupMissing"}', eval_time: 125m, exp_samples: [] }
+      - expr: count by (cluster) (ALERTS{alertname="SundialBackupMissing",alertstate="firing"})
+        eval_time: 255m
+        exp_samples:
+          - { labels: '{cluster="servers"}', value: 1 }
