@@ -67,7 +67,7 @@ export const ETCD_FULL =
   "etcd is full (alarm NOSPACE); reads still work; free space with etcdctl del, compact and defrag, then run etcdctl alarm disarm; kv_client du shows what uses the space";
 
 export const ETCD_CORRUPT =
-  "etcd rejects writes because its members have different data (alarm CORRUPT); replace the member that etcdctl alarm list shows, then run etcdctl alarm disarm; kv_client du shows what uses the space";
+  "etcd rejects writes because its members have different data (alarm CORRUPT); replace the member that etcdctl alarm list shows, then run etcdctl alarm disarm";
 
 export const PROXY_CANNOT_RENEW =
   "with password authentication, etcd grpc-proxy cannot renew leases or locks on this version of etcd; add etcd's members to the gateway's --etcd";
