@@ -5,11 +5,13 @@ import { type RevisionedRead, readPair } from "./keys/get-many.ts";
 import { KvClient } from "./kv-client.ts";
 import { type Held, isFresh, now } from "./locks/keep-alive.ts";
 import {
+  isTaken,
   joinQueue,
   type LockRequest,
   type LockWait,
   leaveQueue,
   renewPlace,
+  type Taken,
   waitForTurn,
 } from "./locks/lock-queue.ts";
 
@@ -47,10 +49,10 @@ export class FrontEndClient extends KvClient {
     return this.writeNothing(session, 2);
   }
 
-  async joinQueue(request: LockRequest, sessions?: SessionPool): Promise<QueueEntry | "taken" | "lost"> {
+  async joinQueue(request: LockRequest, sessions?: SessionPool): Promise<QueueEntry | Taken | "lost"> {
     const since = now(this.core.world);
     const entry = await joinQueue(this.core, request, {}, sessions);
-    return typeof entry === "string" ? entry : { ...entry, since };
+    return entry === "lost" || isTaken(entry) ? entry : { ...entry, since };
   }
 
   async waitForTurn(entry: QueueEntry, wait: LockWait): Promise<QueueEntry | undefined> {

@@ -5,7 +5,7 @@
  * `writer.ts` and watches through `watchers.ts`. `client.ts` sends the gRPC requests and fails over between members.
  */
 
-import type { MetricFamily } from "../front/monitor/metric-family.ts";
+import { gauge, type MetricFamily } from "../front/monitor/metric-family.ts";
 import { type Reports, reportAnswers } from "../front/reports.ts";
 import type { KnownRights } from "../front/rights-guard.ts";
 import { type KvHeader, KvStatus } from "../gen/kv.ts";
@@ -128,7 +128,14 @@ export class EtcdEngine implements KnownRights {
 
   /** The metrics that only a gateway has. */
   get families(): MetricFamily[] {
-    return this.parts.etcd.meter.families;
+    const { etcd, restores } = this.parts;
+    const leftMs = restores.graceLeftMs;
+    const pause = gauge(
+      "lock_pause_seconds",
+      "Time for which locks are still paused after a restore of etcd.",
+      leftMs === undefined ? [] : Math.ceil(leftMs / 1_000),
+    );
+    return [...etcd.meter.families, pause];
   }
 
   async catchUp(): Promise<boolean> {

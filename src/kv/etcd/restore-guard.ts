@@ -86,6 +86,13 @@ export class RestoreGuard {
     return (await this.recentFinding(call)).grace;
   }
 
+  /** The rest of the grace period according to the last check: 0 if there is none, or undefined if the check failed. */
+  get graceLeftMs(): number | undefined {
+    if (this.lastFinding === undefined) return undefined;
+    const { grace } = this.lastFinding;
+    return grace === undefined ? 0 : Math.max(0, grace.endsMs - this.parts.etcd.clock.nowMs());
+  }
+
   /** Creates the epoch record unless it exists. Only locks need it, so a gateway does not write it at startup. */
   async requireRecord(call: EtcdCall): Promise<void> {
     if ((await this.recentFinding(call)).hasRecord) return;

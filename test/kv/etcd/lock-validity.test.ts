@@ -98,6 +98,13 @@ testWithEtcd(
     await requireLongPause(etcd, restarted);
     const refused = await new Caller(restarted.stub).lock("other", { onlyIfFree: true });
     assertStatus(refused, "KV_CONFLICT", /try again in [4-6]\d\d s/);
+
+    const check = await restarted.kvClient("status", "--check");
+    assert.is(check.code, 0);
+    assert.match(check.stderr, /locks are paused for another \d+m.*etcd was restored/);
+    const lock = await restarted.kvClient("lock", "--wait=0", "other", "--", "true");
+    assert.is(lock.code, 1);
+    assert.match(lock.stderr, "the lock other is not available: etcd was restored");
   },
 );
 

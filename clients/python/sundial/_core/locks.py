@@ -26,6 +26,9 @@ _DELETION_POLL = 0.005
 # The time beyond `wait` in which a request can finish. It is enough to get past a hung server.
 _REQUEST_GRACE = 3
 
+# The servers' usual message for a lock that is not free.
+_LOCK_HELD = "somebody else holds the lock"
+
 
 class LockHold(Hold):
     is_lock = True
@@ -165,8 +168,10 @@ class LockWaiter:
                 self._join_error = error
             return
         self._entry = result.ok
-        if result.status not in (KvStatus.KV_OK, KvStatus.KV_GONE):
-            self._join_error = self._taken() if result.status == KvStatus.KV_CONFLICT else refusal(result)
+        if result.status == KvStatus.KV_CONFLICT:
+            self._join_error = self._taken(result.message)
+        elif result.status not in (KvStatus.KV_OK, KvStatus.KV_GONE):
+            self._join_error = refusal(result)
 
     async def _poll_once(self, operation: Operation, entry: kv.KvLockOk) -> None:
         began = time.monotonic()
@@ -198,8 +203,10 @@ class LockWaiter:
             cleanup.restart_timeout()
             await _unlock(cleanup, self._entry.place)
 
-    def _taken(self) -> TakenError:
-        return TakenError(f"somebody else holds the lock {self._args.name!r}")
+    def _taken(self, reason: str | None = None) -> TakenError:
+        if reason in (None, _LOCK_HELD):
+            return TakenError(f"{_LOCK_HELD} {self._args.name!r}")
+        return TakenError(f"the lock {self._args.name!r} is not available: {reason}")
 
 
 async def _poll(operation: Operation, place: bytes, wait: float, try_timeout: float) -> kv.KvLockOk | None:

@@ -10,6 +10,7 @@ import type { CommandContext } from "../command-context.ts";
 import { clusterJson, clusterTable } from "../output/cluster-table.ts";
 import { failureReport } from "../output/failure-report.ts";
 import { historyLine, historyWarning } from "../output/history-reach.ts";
+import { lockPauseWarning } from "../output/lock-pause.ts";
 import { render } from "../output/output-format.ts";
 import { reportJson, statusTable } from "../output/status-table.ts";
 
@@ -42,7 +43,7 @@ export async function status(
   const result = await survey.take();
   const { stdout, stderr } = context.io;
   if (options.check === true) {
-    await warnOfShortHistory(context, result);
+    await noteWarnings(context, result);
     const failure = checkFailure(result, isNamed);
     if (failure !== undefined) throw failure;
     return stdout.write(summaryText(context, "OK", result.sentence));
@@ -50,8 +51,8 @@ export async function status(
   await stdout.write(await (isNamed ? namedText : wholeText)(context, result));
   const isJson = context.options.output === "json";
   const summary = isNamed ? stderr : stdout;
-  if (isJson) await warnOfShortHistory(context, result);
-  else await summary.write(historyLine(result.members));
+  if (isJson) await noteWarnings(context, result);
+  else await summary.write(linesBelowTable(result));
   const failure = leaderFailure(result, isNamed);
   if (failure !== undefined) throw failure;
   if (!isJson) await summary.write(`${result.sentence}\n`);
@@ -76,10 +77,16 @@ function summaryText({ options }: CommandContext, status: string, message: strin
   return `${options.output === "json" ? JSON.stringify({ status, message }) : message}\n`;
 }
 
-/** Notes that the size limit cuts the history short, for the forms of output that have no line about the history. */
-async function warnOfShortHistory({ note }: CommandContext, { members }: Survey): Promise<void> {
-  const warning = historyWarning(members);
-  if (warning !== undefined) await note(warning);
+/** The lines between the table and the summary. They describe conditions that `--check` does not count as problems. */
+function linesBelowTable({ members }: Survey): string {
+  const pause = lockPauseWarning(members);
+  return `${historyLine(members)}${pause === undefined ? "" : `Warning: ${pause}.\n`}`;
+}
+
+/** Prints the warnings of `linesBelowTable` as notes, for the forms of output that have no table. */
+async function noteWarnings({ note }: CommandContext, { members }: Survey): Promise<void> {
+  for (const warning of [historyWarning(members), lockPauseWarning(members)])
+    if (warning !== undefined) await note(warning);
 }
 
 async function watch(context: CommandContext, refresh: () => Promise<string>): Promise<void> {
@@ -102,7 +109,7 @@ async function fullRefresh(context: CommandContext, survey: ClusterSurvey): Prom
     const text =
       typeof result === "string"
         ? result
-        : `${await wholeText(context, result)}${historyLine(result.members)}${result.sentence}`;
+        : `${await wholeText(context, result)}${linesBelowTable(result)}${result.sentence}`;
     return context.io.stdout.isTerminal ? `${text}\n` : `${text}\n\n`;
   }
   if (typeof result !== "string") return wholeText(context, result);

@@ -201,6 +201,7 @@ export function reportJson(report: ServerReport): Record<string, unknown> {
     role: roleOf(report),
     roundTrips: report.roundTrips,
     historyMs: report.historyMs ?? null,
+    lockPauseMs: report.lockPauseMs,
     syncedTerm: report.storage?.lastTerm,
     syncedIndex: report.storage?.lastIndex,
   };

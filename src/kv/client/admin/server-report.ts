@@ -1,5 +1,6 @@
 import { RpcTimeoutError, RpcTransportError } from "../../../oncrpc/errors.ts";
 import {
+  KV_METRICS,
   KV_ROUND_TRIPS,
   KV_SETTINGS,
   KV_STATUS,
@@ -10,6 +11,7 @@ import {
 } from "../../gen/kv.ts";
 import { Deadline } from "../../platform/deadline.ts";
 import { distantTimeout } from "../../platform/liveness/timeouts.ts";
+import type { StoreSizes } from "../../protocol/disk-advice.ts";
 import type { KvCallOptions } from "../arguments/call-options.ts";
 import { checkedTimeout, signalOf } from "../arguments/read-arguments.ts";
 import type { Endpoint } from "../calls/endpoint.ts";
@@ -18,7 +20,7 @@ import { failureOfError, LOOKUP_PENDING } from "../calls/try-failure.ts";
 import type { ClientCore } from "../client-core.ts";
 import { KvCancelledError, KvUnavailableError } from "../errors.ts";
 import type { KvServerReport } from "../keys/results.ts";
-import { historyReachOf } from "./settings.ts";
+import { historyReachOf, storeSizesOf } from "./settings.ts";
 
 /** The report of a server that responds. */
 export type UpReport = Extract<KvServerReport, { up: true }> & {
@@ -30,6 +32,9 @@ export type UpReport = Extract<KvServerReport, { up: true }> & {
   readonly roundTrips?: readonly KvRoundTrip[] | undefined;
   /** How far back in time the server's store can be read, or undefined if that is not known. */
   readonly historyMs?: number | undefined;
+  readonly storeSizes?: StoreSizes | undefined;
+  /** How much longer a gateway grants no locks after a restore of etcd, or undefined if that is not known. */
+  readonly lockPauseMs?: number | undefined;
 };
 
 export type ServerReport = UpReport | Extract<KvServerReport, { up: false }>;
@@ -158,7 +163,7 @@ async function awaitLookup(
   return false;
 }
 
-/** Like `reportOf`, and adds the data directory, the round-trip times and the history's reach if the server can report them. */
+/** Like `reportOf`, and adds the data directory, the round-trip times and facts about the store if the server can report them. */
 async function reportWithStorage(
   servers: Pick<ServerList, "isClosed" | "world" | "policy">,
   endpoint: Endpoint,
@@ -166,12 +171,27 @@ async function reportWithStorage(
   totalMs: number = timeoutMs,
 ): Promise<ServerReport> {
   const report = await reportOf(servers, endpoint, timeoutMs, undefined, totalMs);
-  if (!report.up || isGateway(report)) return report;
+  if (!report.up) return report;
+  if (isGateway(report)) return withLockPause(report, endpoint, timeoutMs);
   const consistency = KvConsistency.KV_SERIALIZABLE;
-  const [directory, network, historyMs] = await Promise.all([
+  const [directory, network, settings] = await Promise.all([
     endpoint.rpc.call(KV_STORAGE, undefined, { timeoutMs }).catch(() => undefined),
     endpoint.rpc.call(KV_ROUND_TRIPS, undefined, { timeoutMs }).catch(() => undefined),
-    endpoint.rpc.call(KV_SETTINGS, { consistency }, { timeoutMs }).then(historyReachOf, () => undefined),
+    endpoint.rpc.call(KV_SETTINGS, { consistency }, { timeoutMs }).catch(() => undefined),
   ]);
-  return { ...report, storage: directory?.storage, roundTrips: network?.roundTrips, historyMs };
+  return {
+    ...report,
+    storage: directory?.storage,
+    roundTrips: network?.roundTrips,
+    historyMs: settings && historyReachOf(settings),
+    storeSizes: settings && storeSizesOf(settings),
+  };
+}
+
+async function withLockPause(report: UpReport, endpoint: Endpoint, timeoutMs: number): Promise<UpReport> {
+  // Without a leader of etcd, the gateway cannot know about a restore, and its metrics can be slow to arrive.
+  if (report.status.leader === 0) return report;
+  const response = await endpoint.rpc.call(KV_METRICS, undefined, { timeoutMs }).catch(() => undefined);
+  const pause = response?.metrics.find(({ name }) => name === "sundial_lock_pause_seconds");
+  return { ...report, lockPauseMs: pause && pause.value * 1_000 };
 }

@@ -10,6 +10,7 @@ import {
   type KvSettingsRes,
   KvStatus,
 } from "../../gen/kv.ts";
+import type { StoreSizes } from "../../protocol/disk-advice.ts";
 import { ArgumentError } from "../arguments/argument-error.ts";
 import { SETTINGS_OPTIONS } from "../arguments/known-options.ts";
 import type { Delivery } from "../calls/delivery.ts";
@@ -65,6 +66,16 @@ export async function readSettings(delivery: Delivery, consistency: KvConsistenc
 export function historyReachOf({ result }: KvSettingsRes): number | undefined {
   if (result.status !== KvStatus.KV_OK) return undefined;
   return result.ok.settings.find(({ setting }) => setting.name === KV_HISTORY_REACH)?.used;
+}
+
+/** Returns the sizes of the keys and of the history, or undefined if the server does not report them. */
+export function storeSizesOf({ result }: KvSettingsRes): StoreSizes | undefined {
+  if (result.status !== KvStatus.KV_OK) return undefined;
+  const usedOf = (name: number): number | undefined =>
+    result.ok.settings.find(({ setting }) => setting.name === name)?.used;
+  const liveBytes = usedOf(KV_QUOTA_BYTES);
+  const historyBytes = usedOf(KV_HISTORY_BYTES);
+  return liveBytes === undefined || historyBytes === undefined ? undefined : { liveBytes, historyBytes };
 }
 
 /**

@@ -10,6 +10,7 @@ import {
 } from "../../gen/kv.ts";
 import { Deadline } from "../../platform/deadline.ts";
 import { lockOf } from "../../protocol/lease.ts";
+import { LOCK_HELD } from "../../protocol/refusal.ts";
 import type { KvCallOptions } from "../arguments/call-options.ts";
 import { Delivery } from "../calls/delivery.ts";
 import type { RetryOptions } from "../calls/outages.ts";
@@ -25,11 +26,18 @@ import { type Held, isFresh, now, renewalTryMs } from "./keep-alive.ts";
 
 export type LockRequest = Omit<KvLockArgs, "session" | "sequence">;
 
-/**
- * The result of joining a lock's queue. It is `taken` if the lock is held and the request had `onlyIfFree`, and `lost`
- * if the queue entry expired before the response.
- */
-export type Placing = KvLockOk | "taken" | "lost";
+/** The response to a request with `onlyIfFree` for a lock that is not free. */
+export interface Taken {
+  /** The server's message. */
+  readonly reason: string;
+}
+
+/** The result of joining a lock's queue. It is `lost` if the queue entry expired before the response. */
+export type Placing = KvLockOk | Taken | "lost";
+
+export function isTaken(placing: Pick<KvLockOk, "place"> | Taken | "lost"): placing is Taken {
+  return placing !== "lost" && "reason" in placing;
+}
 
 /** The limits of a wait for a lock. */
 export interface LockWait extends RetryOptions {
@@ -71,7 +79,7 @@ export async function joinQueue(
 function lockOutcome(result: KvLockRes["result"]): Placing | typeof REFUSED {
   if (result.status === KvStatus.KV_OK) return result.ok;
   if (result.status === KvStatus.KV_GONE) return "lost";
-  return result.status === KvStatus.KV_CONFLICT ? "taken" : REFUSED;
+  return result.status === KvStatus.KV_CONFLICT ? { reason: result.message } : REFUSED;
 }
 
 /**
@@ -120,8 +128,11 @@ export function outlast<Result>(
   return outages.outlast(wait, call, () => world.nowMs() >= wait.endMs);
 }
 
-export function taken(name: Uint8Array): KvTakenError {
-  return new KvTakenError(`somebody else holds the lock ${Buffer.from(name)}`);
+export function taken(name: Uint8Array, reason: string = LOCK_HELD): KvTakenError {
+  const lock = Buffer.from(name);
+  return new KvTakenError(
+    reason === LOCK_HELD ? `${reason} ${lock}` : `the lock ${lock} is not available: ${reason}`,
+  );
 }
 
 /**

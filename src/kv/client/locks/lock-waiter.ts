@@ -12,6 +12,7 @@ import type { KeyScope } from "../keys/scope.ts";
 import { CANCEL_GRACE_MS, DEFAULT_TTL_MS, RESPONSE_GRACE_MS } from "../policy.ts";
 import { type Held, isFresh, now } from "./keep-alive.ts";
 import {
+  isTaken,
   joinQueue,
   type LockRequest,
   type LockWait,
@@ -105,7 +106,7 @@ export class LockWaiter {
         return joinQueue(core, request, { timeoutMs: wait.timeoutMs }, session);
       }).finally(() => session.release());
       if (wait.job !== undefined) wait.job.hasSucceeded = true;
-      if (entry === "taken") throw taken(request.name);
+      if (isTaken(entry)) throw taken(request.name, entry.reason);
       const lock = entry === "lost" ? undefined : await this.holdOrLeave(entry, since);
       if (lock !== undefined) return lock;
       this.claim.place = undefined;

@@ -23,13 +23,14 @@ import {
   KV_ALARM_UNREACHABLE,
 } from "../../gen/kv.ts";
 import { REPLACE_AUTHORITY } from "../../platform/certs/validity.ts";
+import { diskAdvice } from "../../protocol/disk-advice.ts";
 import { alarmsOf } from "./cluster-view.ts";
 import type { Problem } from "./problems.ts";
 
 interface Alarm {
   readonly alarm: number;
   readonly text: string;
-  readonly advice: string;
+  readonly advice: string | ((report: UpReport) => string);
   readonly isSerious?: true;
   /** The alarm concerns the whole cluster, so every server raises it, but it is shown only once. */
   readonly isShared?: true;
@@ -63,8 +64,7 @@ const ALARMS: readonly Alarm[] = [
   {
     alarm: KV_ALARM_DISK_RESERVE,
     text: "has disk space only for deletes, so puts are rejected unless a quorum has more",
-    advice:
-      "delete keys (kv_client du shows what uses the space) and then compact the history (kv_client compact), or free some disk space",
+    advice: ({ storeSizes }) => diskAdvice(storeSizes),
     isSerious: true,
   },
   {
@@ -166,7 +166,8 @@ export function alarmProblems(up: readonly UpReport[]): Problem[] {
       if (one.isShared) told.add(one);
       const text = one.isShared ? one.text : `server ${server} ${one.text}`;
       const of = one.isShared ? 0 : server;
-      return { server: of, text, advice: one.advice, isSerious: one.isSerious === true };
+      const advice = typeof one.advice === "string" ? one.advice : one.advice(report);
+      return { server: of, text, advice, isSerious: one.isSerious === true };
     }),
   );
 }

@@ -2,12 +2,13 @@ import { jsonData } from "../../../base/json-data.ts";
 import { keyAfter, keyBytes, valueBytes } from "../../client/arguments/key-value-bytes.ts";
 import { KvTakenError } from "../../client/errors.ts";
 import type { QueueEntry } from "../../client/front-end-client.ts";
-import type { LockWait } from "../../client/locks/lock-queue.ts";
+import { isTaken, type LockWait } from "../../client/locks/lock-queue.ts";
 import { DEFAULT_TTL_MS } from "../../client/policy.ts";
 import { KV_WAIT_MAX_MS } from "../../gen/kv.ts";
 import { endOfPrefix } from "../../protocol/key-prefix.ts";
 import { lockOf, looksLikePlace, queueOf, startOfPlaces } from "../../protocol/lease.ts";
 import { toLatin1 } from "../../protocol/model/latin1.ts";
+import { LOCK_HELD } from "../../protocol/refusal.ts";
 import { JSON_BYTES } from "../policy.ts";
 import { realClock } from "../real-ports.ts";
 import { JsonFields } from "./json-fields.ts";
@@ -75,7 +76,7 @@ async function take(request: ApiRequest): Promise<Reply> {
       `an entry in the queue at ${queue} may remain until it expires: ${problem.message}`,
     );
   });
-  if (entry === "taken") throw taken(request);
+  if (isTaken(entry)) throw taken(request, entry.reason);
   // Give the wait an explicit timeout, so that its failure does not end the caller's other long polls.
   const wait = { ttlMs, signal, timeoutMs, endMs: startMs + waitMs };
   const held = entry === "lost" ? undefined : await holdOrLeave(request, entry, wait);
@@ -126,10 +127,10 @@ async function leaveUnlessFirst(kv: Store, place: Uint8Array): Promise<boolean> 
   return (await kv.txn().if(ahead).hasAtLeast(1).delete(place).else().commit()).branch === 0;
 }
 
-function taken({ idempotency }: ApiRequest): Problem {
+function taken({ idempotency }: ApiRequest, reason: string = LOCK_HELD): Problem {
   // Omit Retry-After if the request has an Idempotency-Key, because a retry with that key would get the same response.
   const headers = idempotency === undefined ? { "retry-after": "1" } : {};
-  return new Problem("CONFLICT", "somebody else holds the lock", { headers });
+  return new Problem("CONFLICT", reason, { headers });
 }
 
 function lost(): Problem {

@@ -3,7 +3,7 @@ import type { SessionPool } from "../../client/calls/session-pool.ts";
 import type { QueueEntry } from "../../client/front-end-client.ts";
 import type { RevisionedRead } from "../../client/keys/get-many.ts";
 import type { KvClient } from "../../client/kv-client.ts";
-import type { LockRequest, LockWait } from "../../client/locks/lock-queue.ts";
+import type { LockRequest, LockWait, Taken } from "../../client/locks/lock-queue.ts";
 
 /** Everything that the HTTP API needs from the client library. `FrontEndClient` implements it. */
 export type Store = KeyStore & HistoryStore & WatchStore & LeaseStore & LockStore & SessionStore;
@@ -27,7 +27,7 @@ interface LeaseStore {
 
 /** Operations on lock queues. A result of undefined or "lost" means that the entry has expired or was deleted. */
 interface LockStore {
-  joinQueue(request: LockRequest, sessions?: SessionPool): Promise<QueueEntry | "taken" | "lost">;
+  joinQueue(request: LockRequest, sessions?: SessionPool): Promise<QueueEntry | Taken | "lost">;
   /** Waits for the lock. Rejects with `KvTakenError` on timeout. After any error, the entry remains in the queue. */
   waitForTurn(entry: QueueEntry, wait: LockWait): Promise<QueueEntry | undefined>;
   renewPlace(place: Uint8Array): Promise<QueueEntry | undefined>;

@@ -171,7 +171,7 @@ export class MemberNode implements KnownRights {
     this.writes = this.makeWriteQueue();
     const { memory, health, room, writes } = this;
     const self = membership.self.server;
-    this.reserve = new DiskReserve({ self, raft, room, peers: peers.byServer, writes, clock });
+    this.reserve = new DiskReserve({ self, raft, room, peers: peers.byServer, writes, store, clock });
     this.housekeeper = this.makeHousekeeper();
     this.reads = new ReadBarriers({ raft, peers, clock, wake, machine, requestTimeoutMs });
     this.replicas = new ReplicaCounter(() => raft.status(), clock);

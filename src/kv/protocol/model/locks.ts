@@ -1,7 +1,7 @@
 import { type KvLockArgs, type KvLockWaitArgs, KvStatus } from "../../gen/kv.ts";
 import { lockOf, notAPlaceMessage, queueOf } from "../lease.ts";
 import { PROCEDURES } from "../procedures.ts";
-import { refusal } from "../refusal.ts";
+import { LOCK_HELD, refusal } from "../refusal.ts";
 
 // Sessions store this message, so it must never be reworded (see `refusal.ts`).
 export const PLACE_LOST =
@@ -23,7 +23,7 @@ export function refusalOfPlace(
   if (first === undefined) return undefined;
   if (!first.isPlace || Buffer.compare(lockOf(first.key), name) !== 0)
     return refusal(KvStatus.KV_INVALID, notAPlaceMessage(queueOf(name).start, first.key));
-  return onlyIfFree ? refusal(KvStatus.KV_CONFLICT, "somebody else holds the lock") : undefined;
+  return onlyIfFree ? refusal(KvStatus.KV_CONFLICT, LOCK_HELD) : undefined;
 }
 
 /** Returns how long a KV_LOCK_WAIT call may block, if the caller's queue entry expires in `validMs`. */

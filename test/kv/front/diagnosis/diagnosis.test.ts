@@ -9,6 +9,7 @@ import { diagnose } from "../../../../src/kv/front/diagnosis/diagnosis.ts";
 import {
   KV_ALARM_DISK_FULL,
   KV_ALARM_DISK_HUNG,
+  KV_ALARM_DISK_RESERVE,
   KV_ALARM_OUT_OF_FILES,
   KV_ALARM_STALLED,
   KvRole,
@@ -141,6 +142,14 @@ test("an empty replacement is not named by the id of the removed member", async 
   const empty = server(3, { id: 9, cluster: 0 });
   assert.match(await advice(2, ...members, empty), "The server at db3:9001 is not an active member");
   assert.match(await advice(3, ...members, empty), "Server 3 (db3:9001) is not an active member");
+});
+
+test("the advice for an almost full disk is to delete keys only if they are known to fill it", () => {
+  const adviceFor = (storeSizes: UpReport["storeSizes"]): string =>
+    alarmProblems([{ ...server(1, { alarms: KV_ALARM_DISK_RESERVE }), storeSizes }])[0]!.advice;
+  assert.match(adviceFor({ liveBytes: 9e6, historyBytes: 1e6 }), /^delete keys/);
+  assert.match(adviceFor({ liveBytes: 1e6, historyBytes: 9e6 }), /^the history takes most.*history-size/);
+  assert.match(adviceFor(undefined), /^run kv_client du/);
 });
 
 test.run();

@@ -1,6 +1,7 @@
 import type { Raft, ServerId, Term } from "../../../../raft/index.ts";
 import { majorityOf } from "../../../../raft/quorum.ts";
 import type { Clock } from "../../../platform/ports.ts";
+import { diskAdvice, type StoreSizes } from "../../../protocol/disk-advice.ts";
 import type { Peer } from "../peers/peer.ts";
 import type { WriteQueue } from "../write-queue.ts";
 import { type DiskRoom, WAY_OUT_BYTES } from "./disk-room.ts";
@@ -16,6 +17,7 @@ export interface DiskReserveParts {
   readonly room: Pick<DiskRoom, "hasReserve" | "lastBytes" | "measure">;
   readonly peers: ReadonlyMap<ServerId, Pick<Peer, "reachable" | "roomBytes">>;
   readonly writes: Pick<WriteQueue, "unappliedBytes">;
+  readonly store: StoreSizes;
   readonly clock: Pick<Clock, "nowMs">;
 }
 
@@ -56,7 +58,7 @@ export class DiskReserve {
     const [absent] = [...this.parts.peers].find(([, peer]) => !peer.reachable) ?? [];
     const trimLog =
       absent === undefined ? "" : `bring back or remove server ${absent}, for which the log is kept; `;
-    const advice = `${trimLog}delete keys (kv_client du shows what uses the space) and then discard history (kv_client compact), or free some disk space; the servers' --disk-reserve-mib sets how much space is kept for deletes`;
+    const advice = `${trimLog}${diskAdvice(this.parts.store)}; the servers' --disk-reserve-mib sets how much space is kept for deletes`;
     return `the disk of server ${server} is almost full; nothing was written, but reads and deletes still work; ${advice}`;
   }
 

@@ -32,6 +32,7 @@ async function leaderOf(roomsMib: (number | null | undefined)[]) {
     lastBytes: bytesOf(1) ?? undefined,
     measure: async () => bytesOf(1) ?? undefined,
   };
+  const store = { liveBytes: 0, historyBytes: 0 };
   const writes = { unappliedBytes: 0 };
   const peers = new Map(voters.slice(1).map((server) => [server, peerOf(server)]));
   const reserve = new DiskReserve({
@@ -40,6 +41,7 @@ async function leaderOf(roomsMib: (number | null | undefined)[]) {
     room,
     peers,
     writes,
+    store,
     clock: { nowMs: () => state.nowMs },
   });
   const nextSecond = async () => {
@@ -48,7 +50,7 @@ async function leaderOf(roomsMib: (number | null | undefined)[]) {
     await turns();
   };
   await nextSecond();
-  return { reserve, state, raft, room, writes, nextSecond };
+  return { reserve, state, raft, room, writes, store, nextSecond };
 }
 
 test("puts are refused only if no quorum has room", async () => {
@@ -128,6 +130,18 @@ test("a new leader goes by its own disk until the others have reported", async (
   assert.ok(reserve.isReached());
   await turns();
   assert.not(reserve.isReached());
+});
+
+test("the advice names what fills the disk: the keys, the history, or something else", async () => {
+  const { reserve, store } = await leaderOf([0]);
+  const advice = (liveMib: number, historyMib: number): string => {
+    Object.assign(store, { liveBytes: liveMib * MIB, historyBytes: historyMib * MIB });
+    return reserve.obstacleTo(false)!;
+  };
+  assert.match(advice(10, 1), /still work; delete keys/);
+  assert.match(advice(1, 10), /kv_client compact.*history-size/);
+  assert.match(advice(0.01, 0.1), /almost empty.*enlarge the volume/);
+  assert.not.match(advice(1, 10) + advice(0.01, 0.1), "delete keys");
 });
 
 test.run();
