@@ -4,11 +4,9 @@
  * This file has the engine's timeouts, budgets and thresholds. They belong to one server, and can differ between the
  * members of a cluster. Values that affect replicated state are in `state/limits.ts`.
  */
-
 import { assertPolicy } from "../../base/assert-policy.ts";
 import { DEFAULT_LIMITS as RAFT_LIMITS } from "../../raft/config.ts";
 import { KV_LEASE_MIN_MS } from "../gen/kv.ts";
-import { LOG_ENTRY_MAX } from "../gen/log.ts";
 import { DEAD_CONNECTION_MS } from "../platform/liveness/policy.ts";
 
 // The main loop
@@ -179,10 +177,6 @@ assertPolicy(
 export const DEFAULT_SEGMENT_BYTES: number = 16 << 20;
 /** The size of the first log segment. It is small, because a new server must wait until it is filled with zeros. */
 export const FIRST_SEGMENT_BYTES: number = 1 << 20;
-/** The most that a new segment takes of its volume. The log needs two segments, and briefly a third. */
-export const SEGMENT_SHARE_MAX: number = 1 / 4;
-/** The size of a segment on the smallest volumes. It holds the largest entry, with room to spare. */
-export const SEGMENT_BYTES_MIN: number = 2 * LOG_ENTRY_MAX;
 /**
  * The default size of the entry cache: twice what may be in flight to a follower. More would only burden the garbage
  * collector.

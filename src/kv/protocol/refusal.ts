@@ -3,7 +3,7 @@ import { KV_TEXT_MAX, KvStatus } from "../gen/kv.ts";
 /*
  * Two kinds of message must never be reworded. `test/kv/protocol/refusal.test.ts` pins both.
  *
- * 1. The six constants below. Released clients and servers recognize them by their text.
+ * 1. The five constants below. Released clients and servers recognize them by their text.
  * 2. Messages that `Write.decide` returns while a log entry is applied. The session stores the message, so its
  *    length determines when the session archive is full, and therefore whether a later write is applied. Servers
  *    with different wording could diverge.
@@ -24,9 +24,6 @@ export const OTHER_CALL =
 
 /** Begins a gateway's message for a request that etcd has denied. Its status is KV_INVALID, so clients match on this. */
 export const ETCD_DENIED = "etcd denied permission to the gateway's user";
-
-/** The usual message of KV_CONFLICT for a lock. Clients add the lock's name to it, and quote any other reason. */
-export const LOCK_HELD = "somebody else holds the lock";
 
 /** Returns the default one-line error message for a status. */
 export function statusText(status: KvStatus): string {

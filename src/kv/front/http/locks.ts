@@ -8,7 +8,7 @@ import { KV_WAIT_MAX_MS } from "../../gen/kv.ts";
 import { endOfPrefix } from "../../protocol/key-prefix.ts";
 import { lockOf, looksLikePlace, queueOf, startOfPlaces } from "../../protocol/lease.ts";
 import { toLatin1 } from "../../protocol/model/latin1.ts";
-import { LOCK_HELD } from "../../protocol/refusal.ts";
+import { LOCK_HELD } from "../../protocol/model/locks.ts";
 import { JSON_BYTES } from "../policy.ts";
 import { realClock } from "../real-ports.ts";
 import { JsonFields } from "./json-fields.ts";
