@@ -74,6 +74,9 @@ test("alerts and dashboard use metrics that docs/reference/metrics.md has, and a
   const known = new Set(
     [...read("docs/reference/metrics.md").matchAll(/^\| `(\w+)/gm)].map(([, name]) => name),
   );
+  // The gateway's metrics have their own page.
+  for (const [, name] of read("docs/reference/etcd-gateway.md").matchAll(/^\| `(sundial_\w+)/gm))
+    known.add(name);
   // The backup job writes this metric, not a server.
   known.add(/the gauge `(\w+)`/.exec(read("docs/operations/backup.md"))![1]!);
   for (const file of ["ops/prometheus-rules.yaml", "ops/grafana.json"]) {
