@@ -7,6 +7,9 @@ import { refusal } from "../refusal.ts";
 export const PLACE_LOST =
   "the place in the queue is lost: it was not renewed in time, or its key was deleted";
 
+/** The message for a lock that is held. Sessions store it and clients match on it, so it must never be reworded. */
+export const LOCK_HELD = "somebody else holds the lock";
+
 /** A wait for a lock lasts at most this fraction of the queue entry's TTL, so that the caller can renew in time. */
 const WAIT_PART = 1 / 2;
 
@@ -23,7 +26,7 @@ export function refusalOfPlace(
   if (first === undefined) return undefined;
   if (!first.isPlace || Buffer.compare(lockOf(first.key), name) !== 0)
     return refusal(KvStatus.KV_INVALID, notAPlaceMessage(queueOf(name).start, first.key));
-  return onlyIfFree ? refusal(KvStatus.KV_CONFLICT, "somebody else holds the lock") : undefined;
+  return onlyIfFree ? refusal(KvStatus.KV_CONFLICT, LOCK_HELD) : undefined;
 }
 
 /** Returns how long a KV_LOCK_WAIT call may block, if the caller's queue entry expires in `validMs`. */
