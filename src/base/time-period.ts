@@ -63,9 +63,13 @@ export function parsePeriod(text: string, nowMs: number, localOffset: LocalOffse
   const offsetAt = zone === undefined ? localOffset : (): number => parseOffset(zone);
   const date = fields.date ?? new Date(nowMs + offsetAt(nowMs)).toISOString().slice(0, 10);
   const wallMs = wallTimeOf(date, fields);
-  const startMs = fromWallTime(wallMs, offsetAt);
-  const endMs = fields.hour === undefined ? endOfDay(wallMs, offsetAt) : startMs + lengthOf(fields) - 1;
-  return { startMs, endMs, form: fields.date === undefined ? "time of day" : "dated" };
+  if (fields.hour === undefined) return dayFrom(wallMs, offsetAt);
+  const startMs = fromWallTime(wallMs, offsetAt, `${date}T${clockText(fields)}`);
+  return {
+    startMs,
+    endMs: startMs + lengthOf(fields) - 1,
+    form: fields.date === undefined ? "time of day" : "dated",
+  };
 }
 
 /** Formats an offset from UTC, as in `+05:30`. */
@@ -115,8 +119,18 @@ function lengthOf({ second, fraction = "" }: Fields): number {
   return second === "60" ? 1 : Math.max(1, SECOND_MS / 10 ** fraction.length);
 }
 
-/** Converts a wall time to UTC. `Date` would silently pick one of two readings when the clocks change. */
-function fromWallTime(wallMs: number, offsetAt: LocalOffset): number {
+/** Formats a time of day with the precision with which it was typed, so that it covers a period of the same length. */
+function clockText({ hour = "0", minute, second, fraction }: Fields): string {
+  const secondPart = second === undefined ? "" : `:${second}`;
+  const fractionPart = fraction === undefined ? "" : `.${fraction}`;
+  return `${hour.padStart(2, "0")}:${minute}${secondPart}${fractionPart}`;
+}
+
+/**
+ * Converts a wall time to UTC. `Date` would silently pick one of two readings when the clocks change.
+ * @param wallText  the wall time, as the advice in an error shows it
+ */
+function fromWallTime(wallMs: number, offsetAt: LocalOffset, wallText: string): number {
   const { nearby, valid } = offsetsAround(wallMs, offsetAt);
   if (valid.length === 1) return wallMs - valid[0]!;
   const problem =
@@ -124,8 +138,19 @@ function fromWallTime(wallMs: number, offsetAt: LocalOffset): number {
       ? "This local time does not exist, because the clocks were put forward."
       : "This local time is ambiguous, because the clocks were put back.";
   const wall = new Date(wallMs).toISOString().replace(/(\.000)?Z$/, "");
-  const choices = nearby.map((offsetMs) => wall + offsetText(offsetMs));
-  throw new TimeError(`${problem} Write ${choices.join(" or ")}.`);
+  const starts = nearby.map((offsetMs) => wall + offsetText(offsetMs)).join(" or ");
+  const example = wallText + offsetText(nearby[0]!);
+  throw new TimeError(`${problem} It could start at ${starts}. Add one of these offsets, as in ${example}.`);
+}
+
+/** Returns a day, from its first existing moment to its last. A change of the clocks can repeat or skip midnight. */
+function dayFrom(midnightWallMs: number, offsetAt: LocalOffset): TimePeriod {
+  const { nearby, valid } = offsetsAround(midnightWallMs, offsetAt);
+  const startMs = midnightWallMs - (valid[0] ?? nearby[0]!);
+  const endMs = endOfDay(midnightWallMs, offsetAt);
+  if (endMs < startMs)
+    throw new TimeError("This local date does not exist, because the clocks were put forward.");
+  return { startMs, endMs, form: "dated" };
 }
 
 /** Returns the last millisecond of a day, in UTC. A change of the clocks can repeat or skip the day's last hour. */

@@ -130,4 +130,15 @@ test("a local time is rejected if Node does not follow TZ, and a time with an of
     assert.is(utc("2026-12-28 09:00", zone), `2026-12-28T${hour}:00:00.000Z`, zone);
 });
 
+test("a day starts at its first existing moment, also if midnight is skipped or repeated", () => {
+  assert.is(utc("2026-09-06", "America/Santiago"), "2026-09-06T04:00:00.000Z");
+  assert.is(utc("2026-11-01", "America/Havana"), "2026-11-01T04:00:00.000Z");
+  assert.throws(() => utc("2011-12-30", "Pacific/Apia"), /does not exist/);
+});
+
+test("the advice at a change of the clocks keeps the typed precision", () => {
+  for (const clock of ["02:30", "02:30:00", "02:30:00.0", "02:30:00.000"])
+    assert.throws(() => utc(`2026-10-25 ${clock}`), new RegExp(`as in 2026-10-25T${clock}\\+02:00`));
+});
+
 test.run();
