@@ -33,6 +33,7 @@ export class LogSearch implements Search {
   private readonly limitBytes: number;
   /** The last record before the oldest transaction that may be reported. */
   private readonly after: number;
+  private readonly newest: number;
   private readonly history: SpanHistory;
   private readonly found: FoundRevision[] = [];
   private foundBytes = 0;
@@ -47,6 +48,7 @@ export class LogSearch implements Search {
     this.machine = machine;
     this.args = args;
     this.limitBytes = limitBytes;
+    this.newest = newest;
     this.after = after < newest ? Math.min(after, changes.lastUpTo(after)) : after;
     // One revision beyond the limit shows whether the log continues.
     const expected = logLimitOf(args) + 1;
@@ -59,6 +61,11 @@ export class LogSearch implements Search {
     return history.hasDoneEnough && history.at < this.transactionStart;
   }
 
+  /** Whether the search has passed a whole revision, so that the next call would start at an older one. */
+  get hasPartialResult(): boolean {
+    return this.unfinishedRevision() < this.newest;
+  }
+
   /** @throws StoreDamagedError */
   advance(cost: number): number {
     const { history } = this;
@@ -66,7 +73,8 @@ export class LogSearch implements Search {
     const spentMax = spentBefore + cost;
     while (history.spent < spentMax && !this.isDone) {
       if (history.needsLookup) history.lookUp(spentMax - history.spent);
-      else if (!this.skipOtherUser()) this.examine(history.take());
+      else if (this.skipOtherUser()) this.countUnwanted();
+      else this.examine(history.take());
     }
     return history.spent - spentBefore;
   }
@@ -104,12 +112,21 @@ export class LogSearch implements Search {
     return true;
   }
 
+  /** Lock entries and other users' changes end only the search of a full page, which goes on just to find `next`. */
+  private countUnwanted(): void {
+    if (this.found.length === logLimitOf(this.args)) this.history.count(0);
+  }
+
   /** Adds a change to the page if the call wants it. */
   private examine(change: Change | undefined): void {
     if (change === undefined) return;
     const { args, found } = this;
     this.transactionStart = change.revision - (change.together?.before ?? 0);
-    if ((args.flags & KV_LOG_LOCKS) === 0 && changesLockEntry(this.machine, change)) return;
+    if ((args.flags & KV_LOG_LOCKS) === 0 && changesLockEntry(this.machine, change)) {
+      this.countUnwanted();
+      return;
+    }
+    this.history.count(change.key.length + change.value.length);
     const revision = revisionFor(change);
     if (found.at(-1)?.revision !== revision) {
       if (found.length === logLimitOf(args) || this.foundBytes > this.limitBytes) {

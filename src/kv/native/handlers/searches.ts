@@ -3,6 +3,8 @@ import type { Clock } from "../../platform/ports.ts";
 /** Work that can be done in steps, with other work in between. */
 export interface Search {
   readonly isDone: boolean;
+  /** Whether the search can end early, with a result from which another call can continue. */
+  readonly hasPartialResult?: boolean;
   /** Continues the search over at most `keys` more keys. Returns the number of keys visited. */
   advance(keys: number): number;
 }
@@ -22,9 +24,16 @@ const KEYS_PER_TURN = 2_000;
 const SLICES = 10;
 /** The fixed cost of advancing a search, as a fraction of a slice. */
 const OVERHEAD_SHARE = 0.02;
+/**
+ * A search settles for a partial result after this time, or after this share of its timeout if that is shorter. The
+ * response must arrive before the client gives up its attempt.
+ */
+const PARTIAL_RESULT_MS = 1_000;
+const PARTIAL_RESULT_SHARE = 1 / 3;
 
 interface Waiting {
   readonly search: Search;
+  readonly partialResultAtMs: number;
   readonly deadlineMs: number;
   readonly settle: (isDone: boolean) => void;
   readonly fail: (error: unknown) => void;
@@ -56,7 +65,9 @@ export class Searches {
   /** Resolves with true when the search is done, with false when it takes too long; rejects if it throws. */
   complete(search: Search): Promise<boolean> {
     return new Promise((settle, fail) => {
-      this.waiting.push({ search, settle, fail, deadlineMs: this.clock.nowMs() + this.timeoutMs });
+      const nowMs = this.clock.nowMs();
+      const partialResultAtMs = nowMs + Math.min(PARTIAL_RESULT_MS, this.timeoutMs * PARTIAL_RESULT_SHARE);
+      this.waiting.push({ search, settle, fail, partialResultAtMs, deadlineMs: nowMs + this.timeoutMs });
       this.work();
     });
   }
@@ -64,12 +75,14 @@ export class Searches {
   private work(): void {
     const { keysPerTurn, nextTurn } = this.pace;
     const sliceKeys = Math.ceil(keysPerTurn / SLICES);
+    const nowMs = this.clock.nowMs();
     const isFresh = this.keysLeft === keysPerTurn;
     while (this.keysLeft > 0 && this.waiting.length > 0) {
       const first = this.waiting.shift()!;
       try {
         this.keysLeft -= OVERHEAD_SHARE * sliceKeys + first.search.advance(sliceKeys);
         if (first.search.isDone) first.settle(true);
+        else if (nowMs >= first.partialResultAtMs && first.search.hasPartialResult) first.settle(false);
         else this.waiting.push(first);
       } catch (error) {
         first.fail(error);

@@ -14,7 +14,7 @@ const COST_BYTES = 1024;
 const SKIP_COST = 2;
 /** The work that may go into other keys' records, as a share of the cost of a lookup in the key index. */
 const WASTE_SHARE = 1 / 4;
-/** One walk covers this many changes of the selected keys, or this many bytes of them. */
+/** One walk ends when its caller has counted this many changes, or this many bytes of them. */
 const EXAMINED_MAX = 2_000;
 const READ_BYTES_MAX = 4 << 20;
 /** Each lookup seeks this many times more records than the previous one, up to `EXAMINED_MAX`. */
@@ -56,7 +56,6 @@ export class SpanHistory {
   private lookup: NewestRecords | undefined;
   /** The number of records that the next lookup seeks. */
   private lookupCount: number;
-  private hasPassedLargestLookup = false;
   private examined = 0;
   private readBytes = 0;
 
@@ -73,7 +72,7 @@ export class SpanHistory {
 
   /** Whether the walk has covered as much as one call should. */
   get hasDoneEnough(): boolean {
-    return this.hasPassedLargestLookup || this.examined >= EXAMINED_MAX || this.readBytes >= READ_BYTES_MAX;
+    return this.examined >= EXAMINED_MAX || this.readBytes >= READ_BYTES_MAX;
   }
 
   /** Whether the next step must be `lookUp`. */
@@ -109,9 +108,13 @@ export class SpanHistory {
     const bytes = change === undefined ? 0 : change.key.length + change.value.length;
     const isSelected = change !== undefined && !isLeap(change) && this.isInSpans(change.key);
     this.charge(READ_COST + bytes / COST_BYTES, isSelected);
-    if (!isSelected) return undefined;
+    return isSelected ? change : undefined;
+  }
+
+  /** Counts a change of this size towards `hasDoneEnough`. */
+  count(bytes: number): void {
+    this.examined += 1;
     this.readBytes += bytes;
-    return change;
   }
 
   /** Passes all records after this one, without reading them. */
@@ -123,8 +126,7 @@ export class SpanHistory {
   /** @param isSelected whether the work went into a record that is known to be selected */
   private charge(cost: number, isSelected: boolean): void {
     this.spent += cost;
-    if (isSelected) this.examined += 1;
-    else if (this.wasteLeft !== undefined) this.wasteLeft -= cost;
+    if (!isSelected && this.wasteLeft !== undefined) this.wasteLeft -= cost;
   }
 
   /** Moves to the newest record up to `record` that may be selected. */
@@ -137,7 +139,6 @@ export class SpanHistory {
     if (records.length > 0) return;
     this.lookup = undefined;
     this.wasteLeft = undefined;
-    this.hasPassedLargestLookup = sought.count === EXAMINED_MAX;
     this.lookupCount = Math.min(sought.count * LOOKUP_GROWTH, EXAMINED_MAX);
   }
 }

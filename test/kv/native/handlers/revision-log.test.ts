@@ -90,6 +90,26 @@ test("a search that times out returns its whole revisions, or KV_BUSY if it has 
   assert.is((await bench.call({ spans: WIDE, revision: page.next })).result.status, KvStatus.KV_BUSY);
 });
 
+test("other users' changes do not end a search, unless its page is full or a third of its time is over", async () => {
+  const bench = new LogBench();
+  const revisions: number[] = [];
+  for (let round = 0; round < 2; round++) {
+    revisions.unshift(bench.write([["cfg/port", "v"]]));
+    for (let at = 0; at < 2_500; at++) bench.write([["cfg/beat", "v"]], "bob");
+  }
+  for (const spans of [CFG, [span("", "")]]) {
+    const page = await measure(bench, { spans, user: "ann" });
+    assert.equal([page.revisions, page.next], [revisions, 0]);
+  }
+  const full = await measure(bench, { user: "ann", limit: 1 });
+  assert.ok(full.next > revisions[1]! && full.next < revisions[0]!, `next is ${full.next}`);
+  bench.keysPerTurn = 200;
+  bench.turnsMax = 9;
+  const partial = await measure(bench, { user: "ann" });
+  assert.equal([partial.revisions, bench.turns], [[], 3]);
+  assert.ok(partial.next > revisions[0]! && partial.next < bench.machine.revision);
+});
+
 test("a compaction during a search cuts the log off, and fails a complete log", async () => {
   const bench = new LogBench();
   bench.keysPerTurn = 200;
