@@ -5,8 +5,9 @@ import { button, byId, element } from "./elements.js";
 /** @typedef {{ prefix: string, since: string, user: string }} Filter */
 
 const REVISIONS_SHOWN = 30;
-/** The server examines a limited number of changes per request. The search pauses after this many requests. */
+/** The server's work per request is limited. The search pauses after this many requests, or after this time. */
 const REQUESTS_MAX = 20;
+const SEARCH_MS = 5_000;
 
 /** The revisions that changed a prefix, newest first. New revisions appear on request, so that the list holds still. */
 export class Activity {
@@ -47,7 +48,11 @@ export class Activity {
   /** @param {Record<string, number | undefined>} range @param {AbortSignal} signal */
   fetchPage(range, signal) {
     const { prefix, since, user } = this.filter;
-    return ask("log", { prefix, since: since || undefined, user: user || undefined, ...range }, { signal });
+    return ask(
+      "log",
+      { prefix, since: since.trim() || undefined, user: user || undefined, ...range },
+      { signal },
+    );
   }
 
   async loadOlder() {
@@ -68,6 +73,7 @@ export class Activity {
 
   /** Returns whether older changes may be missing. @param {AbortSignal} signal @returns {Promise<boolean>} */
   async fetchOlder(signal) {
+    const pauseAtMs = performance.now() + SEARCH_MS;
     let limit = REVISIONS_SHOWN;
     for (let requests = 1; ; requests++) {
       const page = await this.fetchPage({ revision: this.next, limit }, signal);
@@ -77,7 +83,8 @@ export class Activity {
       for (const entry of page.entries)
         this.list.append(new ActivityEntry(entry, this.filter.prefix, this.rights, () => this.reload()).node);
       limit -= page.entries.length;
-      if (page.next === undefined || limit === 0 || requests === REQUESTS_MAX) return page.cutOff;
+      const pauses = requests === REQUESTS_MAX || performance.now() >= pauseAtMs;
+      if (page.next === undefined || limit === 0 || pauses) return page.cutOff;
     }
   }
 

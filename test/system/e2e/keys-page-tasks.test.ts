@@ -305,6 +305,11 @@ const MOUSE_TASKS: typeof TASKS = {
     );
     await user.fill("Or since", "2026-12-28T14:30:00.000+05:30");
     await pasted;
+    await user.fill("Or since", "09:00");
+    await user.sees("add Z or an offset.", "#log .failure");
+    assert.not.match((await page.locator("#log .failure").textContent())!, "..");
+    await user.fill("Or since", `${revision} `);
+    await user.sees("busy", "#revisions");
     await page.getByLabel("Period").selectOption("1h");
     await user.sees("etcd", "#log .failure");
   },
