@@ -699,7 +699,13 @@ components:
               time: { $ref: "#/components/schemas/ChangeTime" }
               author: { $ref: "#/components/schemas/Author" }
               isExpiry: { $ref: "#/components/schemas/IsExpiry" }
+              key: { type: string, description: One of the selected keys that this revision changed. }
+              keyHex: { $ref: "#/components/schemas/Hex" }
               url: { type: string, description: The URL that undoes this revision. }
+        moreCandidates:
+          type: boolean
+          description: Whether the period of an undo has older revisions than those in `candidates`.
+        logUrl: { type: string, description: The URL of the log that lists all candidates of an undo. }
     Timestamp:
       type: string
       description: >-

@@ -128,6 +128,47 @@ test("an undo of a period without a revision lists the nearest ones on both side
   assert.is(await text("near/a"), "4");
 });
 
+test("candidates show a key, and a cut list names the log that has them all", async () => {
+  const [minute, ...changes] = await inOneMinute(async () => {
+    const written: Change[] = [];
+    for (let at = 0; at < 11; at++) written.unshift(await put(`many/${at}`, "1"));
+    return written;
+  });
+  const { stderr } = await run(`rollback --prefix many/ --undo ${minute} -ojson --dry-run`, 1);
+  assert.match(stderr, /put \S+many\/10\S+ in revision.*only the 10 newest/s);
+  const [, logLine] = /list them all with: kv_client (--server=[^"]+)"/.exec(stderr)!;
+  const listed = JSON.parse((await run(logLine!)).stdout);
+  const { json: problem } = await http.ask(`POST undo?prefix=many/&revision=${minute}`);
+  assert.equal(
+    [problem.candidates.length, problem.candidates[0].key, problem.moreCandidates],
+    [10, "many/10", true],
+  );
+  const served = (await http.ask(`GET ${problem.logUrl.slice("/v1/".length)}`)).json;
+  for (const { entries } of [listed, served])
+    assert.equal(revisionsOf(entries).slice(0, 11), revisionsOf(changes));
+});
+
+test("a time that several versions of a key share causes a warning", async () => {
+  const [newer, older] = await eventually("two puts share a millisecond", async () => {
+    await Promise.all([kv.put("shared", "good"), kv.put("shared", "bad")]);
+    const { entries } = await json("log shared --limit 2");
+    return entries[0].time === entries[1].time ? entries : undefined;
+  });
+  const { stderr } = await run(`get shared --at ${newer.time}`);
+  assert.match(stderr, new RegExp(`warning: .*revision ${older.revision} to revision ${newer.revision}`));
+  const { time } = await put("alone", "1");
+  assert.not.match((await run(`get alone --at ${time}`)).stderr, "warning");
+});
+
+test("the first page of the log reaches behind lock traffic", async () => {
+  const { revision } = await put("locked/port", "1");
+  const cycle = async (name: string): Promise<void> => {
+    for (let count = 0; count < 11; count++) await (await kv.lock(name)).release();
+  };
+  await Promise.all(Array.from({ length: 100 }, (_, at) => cycle(`locked/job${at}`)));
+  assert.equal(revisionsOf((await http.ask("GET log?prefix=locked/")).json.entries), [revision]);
+});
+
 test("a retried undo returns its first result, although that undo has fallen into its period", async () => {
   const { time } = await put("retry/a", "1");
   const request = `POST undo?prefix=retry/&revision=${time.slice(0, 10)}Z`;
@@ -189,6 +230,24 @@ test("a version that history lists can be read, compared and restored after a co
     assert.is((await http.ask(`GET keys/old/a?metadata&revision=${name}`)).json.modRevision, good.revision);
   }
   assert.is(await http.outcome(`GET keys/old/a?revision=${good.revision - 1}`), "410 COMPACTED");
+});
+
+test("a key's only version can be listed, compared and used as a condition after a compaction", async () => {
+  const { revision, time } = await put("only", "80");
+  await kv.compact((await put("later", "1")).revision);
+  assert.match((await run("diff only")).stdout, "+80\n");
+  for (const name of [revision, time]) {
+    assert.is((await json(`history only --at ${name}`)).revision, revision);
+    assert.is((await http.ask(`GET history/only?revision=${name}`)).json.changes[0].modRevision, revision);
+    assert.equal(await json(`log --until ${name}`), {
+      revision: null,
+      entries: [],
+      more: false,
+      cutOff: true,
+    });
+  }
+  await run(`put only 81 --if-revision ${time}`);
+  await run(`del only --if-revision ${time}`, 1);
 });
 
 testThatNeeds(

@@ -5,6 +5,23 @@ export function typedWords(command: Command): readonly string[] {
   return ((command.parent ?? command) as Command & { readonly rawArgs: readonly string[] }).rawArgs;
 }
 
+/** The words of the command line that are options of the program, or their values. */
+export function typedGlobalWords(command: Command): string[] {
+  const { options } = command.parent ?? command;
+  const unread = [...typedWords(command)];
+  const words: string[] = [];
+  while (unread.length > 0 && unread[0] !== "--") {
+    const word = unread.shift()!;
+    // A value can be joined to its flag, as in `--output=json` and `-ojson`.
+    const flag = word.startsWith("--") ? word.split("=")[0] : word.slice(0, 2);
+    const option = options.find(({ short, long }) => flag === short || flag === long);
+    if (option === undefined) continue;
+    words.push(word);
+    if (option.required && word === flag) words.push(unread.shift()!);
+  }
+  return words;
+}
+
 /**
  * Rejects a word such as `-Vq9`, which commander would read as a group of flags, printing the version and succeeding.
  * @throws UsageError

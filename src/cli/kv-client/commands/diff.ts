@@ -65,9 +65,12 @@ function isUnchanged({ before, after }: Difference): boolean {
   return before !== undefined && after !== undefined && before.value.equals(after.value);
 }
 
+/** Returns a revision at which a key was as before its last change. For a new key it is 0, which is never compacted. */
 async function beforeLastChange(kv: KvClient, key: Uint8Array, isHex: boolean): Promise<number> {
-  for await (const { changes } of kv.history(key, { limit: 1 }))
-    if (changes[0] !== undefined) return changes[0].modRevision - 1;
+  for await (const { changes } of kv.history(key, { limit: 1 })) {
+    const [last] = changes;
+    if (last !== undefined) return last.keyVersion === 1 ? 0 : last.modRevision - 1;
+  }
   throw keyNotFound([key], isHex);
 }
 

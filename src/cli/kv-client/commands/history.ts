@@ -5,7 +5,7 @@ import type { CommandContext } from "../command-context.ts";
 import { formatData, keyNotFound, parseData } from "../data-text.ts";
 import { printList } from "../output/listing.ts";
 import type { Page } from "../output/page-json.ts";
-import { resolveOptions } from "../time/resolve.ts";
+import { readVersion } from "../time/key-version.ts";
 import { stampCells } from "../time/stamp-views.ts";
 import type { RevisionOrTime } from "../time/time-text.ts";
 
@@ -21,19 +21,19 @@ type StampedVersion = KvVersion & { readonly stamp: KvChangeStamp | undefined };
 export async function history(
   context: CommandContext,
   keyText: string,
-  { long = false, ...given }: HistoryOptions,
+  { long = false, limit, revision: given, serializable }: HistoryOptions,
 ): Promise<void> {
   const { hex, output } = context.options;
   const key = parseData(keyText, hex);
-  const options = await resolveOptions(context, given);
+  const revision = given === undefined ? undefined : await startOf(context, key, given, serializable);
   // Scripts rely on the three columns that a pipe gets by default.
   const showsStamps = long || output === "json" || context.io.stdout.isTerminal;
   const kv = context.connect();
   let isCutOff = false;
   async function* pages(): AsyncGenerator<Page<StampedVersion>> {
-    for await (const page of kv.history(key, options)) {
+    for await (const page of kv.history(key, { revision, limit, serializable })) {
       ({ isCutOff } = page);
-      const stamps = showsStamps ? await kv.stamps(page.changes, { serializable: options.serializable }) : [];
+      const stamps = showsStamps ? await kv.stamps(page.changes, { serializable }) : [];
       yield {
         items: page.changes.map((change, at) => ({ ...change, stamp: stamps[at] })),
         more: page.next !== undefined,
@@ -57,5 +57,18 @@ export async function history(
   });
   if (isCutOff)
     await context.note("older changes, if there were any, were compacted or are too far back to search");
-  if (count === 0) throw keyNotFound([key], hex, options.revision);
+  if (count === 0) throw keyNotFound([key], hex, revision);
+}
+
+/** Returns the revision at which the history starts. See `readVersion`. */
+function startOf(
+  context: CommandContext,
+  key: Uint8Array,
+  given: RevisionOrTime,
+  serializable: boolean | undefined,
+): Promise<number | undefined> {
+  return readVersion(context, key, { revision: given, serializable }, async (revision) => {
+    await context.connect().history(key, { revision, limit: 1, serializable }).next();
+    return revision;
+  });
 }

@@ -8,7 +8,7 @@ import { printList } from "../output/listing.ts";
 import { type Page, pageJson } from "../output/page-json.ts";
 import { paint } from "../output/paint.ts";
 import { type Difference, unifiedDiff } from "../output/unified-diff.ts";
-import { describeTime, type ReadingAt, resolveLastRevision, resolveRevision } from "../time/resolve.ts";
+import { describeTime, type ReadingAt, resolveLogEnd, resolveRevision } from "../time/resolve.ts";
 import { stampCells } from "../time/stamp-views.ts";
 import type { GivenTime, RevisionOrTime } from "../time/time-text.ts";
 
@@ -77,7 +77,7 @@ async function requestOf(
     ...(prefix !== undefined && { prefix: parseData(prefix, hex) }),
     ...(typeof since === "object" && { since: since.startMs }),
     ...(typeof since === "number" && { after: Math.max(0, since - 1) }),
-    ...(until !== undefined && { revision: await resolveLastRevision(context, until, { serializable }) }),
+    ...(until !== undefined && (await resolveLogEnd(context, until, { serializable }))),
     limit: limit ?? (context.io.stdout.isTerminal && output !== "json" ? TERMINAL_LIMIT : undefined),
     values: patch,
     user,

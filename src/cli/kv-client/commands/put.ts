@@ -14,7 +14,7 @@ import { commandAfterDashes } from "../arguments/dashes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { formatData, parseData } from "../data-text.ts";
 import { render } from "../output/output-format.ts";
-import { resolveCondition } from "../time/resolve.ts";
+import { resolveCondition } from "../time/key-version.ts";
 import type { RevisionOrTime } from "../time/time-text.ts";
 import { withCondition } from "../write-condition.ts";
 

@@ -168,15 +168,15 @@ async function namedRevision(
   context: CommandContext,
   command: Command,
   { keyText, ranges, exclusions }: Selection,
-  { to, undo }: RollbackOptions,
+  { to, undo, prefix }: RollbackOptions,
 ): Promise<number> {
   if (undo === undefined)
     return keyText === undefined
       ? resolveRevision(context, to!)
       : resolveVersion(context, parseData(keyText, context.options.hex), to!);
   if (typeof undo === "number") return undo;
-  const has = exclusions.isEmpty ? undefined : (key: Buffer): boolean => !exclusions.has(key);
-  return revisionToUndo(context, command, { spans: ranges, has }, undo);
+  const excludedAround = (key: Buffer): KeySpan | undefined => exclusions.rangeAround(key);
+  return revisionToUndo(context, command, { spans: ranges, excludedAround, keyText, prefix }, undo);
 }
 
 /** @param named  the revision that the user named with `--to` or `--undo` */

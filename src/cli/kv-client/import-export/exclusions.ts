@@ -1,10 +1,11 @@
 import { resolve } from "node:path";
+import { keyAfter } from "../../../kv/client/arguments/key-value-bytes.ts";
 import { boundsOf } from "../../../kv/client/arguments/read-arguments.ts";
 import type { KvSpanOptions } from "../../../kv/client/keys/transaction.ts";
 import type { KvClient } from "../../../kv/client/kv-client.ts";
 import type { KeySpan } from "../../../kv/protocol/arguments.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
-import { includedRanges } from "../bulk/included-ranges.ts";
+import { includedRanges, levelsOf } from "../bulk/included-ranges.ts";
 import type { SkipReason } from "../bulk/skipped-keys.ts";
 import type { EntryPage } from "../bulk/store-reader.ts";
 import type { CommandContext } from "../command-context.ts";
@@ -64,6 +65,13 @@ export class Exclusions {
   /** Whether every key that starts with `prefix` is excluded. */
   hasAll(prefix: Buffer): boolean {
     return this.matchesAll(this.patterns, prefix);
+  }
+
+  /** Returns the widest excluded level above a key, or else the key alone. Returns undefined if the key is not excluded. */
+  rangeAround(key: Buffer): KeySpan | undefined {
+    if (!this.has(key)) return undefined;
+    const prefix = levelsOf(key).find((level) => this.hasAll(level));
+    return prefix === undefined ? { start: key, end: keyAfter(key) } : boundsOf({ prefix });
   }
 
   /** Returns the parts of a key range that must be read. See `includedRanges`. */

@@ -1,4 +1,5 @@
 import { KvRefusedError } from "../../../kv/client/errors.ts";
+import type { KvLogOptions } from "../../../kv/client/keys/revision-log.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
 import type { CommandContext } from "../command-context.ts";
 import { quoteData } from "../data-text.ts";
@@ -48,38 +49,31 @@ export async function resolveFirstRevision(context: CommandContext, given: Revis
   return revision;
 }
 
-/** Returns the revision that was current at the end of a period, and prints both. Undefined means the present. */
-export async function resolveLastRevision(
+/**
+ * Returns the option that ends a log with a period, and prints the revision that was current then. A time outside the
+ * history is no error, because the log reports whether it is cut off.
+ */
+export async function resolveLogEnd(
   context: CommandContext,
   given: RevisionOrTime,
   reading: ReadingAt,
-): Promise<number | undefined> {
-  if (typeof given === "number") return given;
+): Promise<Pick<KvLogOptions, "revision" | "until">> {
+  if (typeof given === "number") return { revision: given };
   const end = `${nameOf(given)} ends at ${timeText(given.endMs)}`;
   try {
     const revision = await context.connect().revisionAt(given.endMs, { serializable: reading.serializable });
     await context.note(`${end}, when the store was at revision ${revision}`);
-    return revision;
+    return { revision };
   } catch (error) {
     if (!(error instanceof KvRefusedError)) throw error;
+    if (error.code === "COMPACTED") {
+      await context.note(`${end}, which is outside the recorded history`);
+      return { until: given.endMs };
+    }
     if (error.code !== "FUTURE_REVISION") throw refusalOf(end, error);
     await context.note(`${end}, so it includes the present`);
-    return undefined;
+    return {};
   }
-}
-
-/**
- * Resolves `--if-revision`. A time stands for the key's revision at that time, so the write succeeds only if the key has
- * not changed since.
- */
-export async function resolveCondition(
-  context: CommandContext,
-  key: Uint8Array,
-  given: RevisionOrTime | undefined,
-): Promise<number | undefined> {
-  if (typeof given !== "object") return given;
-  const pair = await context.connect().get(key, { revision: await resolveRevision(context, given) });
-  return pair?.modRevision ?? 0;
 }
 
 /** Returns the start of a sentence that gives the absolute form of a time. */

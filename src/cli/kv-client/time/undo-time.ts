@@ -1,12 +1,20 @@
 import type { Command } from "commander";
 import type { KvLogEntry } from "../../../kv/client/keys/revision-log.ts";
-import { findRevision, type KeySelection, MISMATCHES } from "../../../kv/client/keys/revision-search.ts";
+import { findRevision, MISMATCHES } from "../../../kv/client/keys/revision-search.ts";
+import type { KeySelection } from "../../../kv/client/keys/selected-log.ts";
 import { CommandFailure, ExitCode } from "../../exit-codes.ts";
-import { typedWords } from "../arguments/dashes.ts";
+import { typedGlobalWords, typedWords } from "../arguments/dashes.ts";
 import type { CommandContext } from "../command-context.ts";
+import { quoteData } from "../data-text.ts";
 import { explainRefusal } from "./resolve.ts";
 import { stampCells } from "./stamp-views.ts";
 import { type GivenTime, timeText } from "./time-text.ts";
+
+/** The selected keys, and the key or prefix that the user typed for them. */
+interface TypedSelection extends KeySelection {
+  readonly keyText: string | undefined;
+  readonly prefix: string | undefined;
+}
 
 /**
  * Returns the only revision of the selected keys in the period that `--undo` names.
@@ -15,7 +23,7 @@ import { type GivenTime, timeText } from "./time-text.ts";
 export async function revisionToUndo(
   context: CommandContext,
   command: Command,
-  selection: KeySelection,
+  selection: TypedSelection,
   given: GivenTime,
 ): Promise<number> {
   const found = await findRevision(context.connect(), selection, given).catch(explainRefusal(given));
@@ -23,13 +31,20 @@ export async function revisionToUndo(
     await context.note(`that time names ${describeEntry(found.entry)}`);
     return found.entry.revision;
   }
-  for (const entry of found.candidates)
-    await context.note(`${describeEntry(entry)}: ${commandToUndo(context, command, given, entry.revision)}`);
+  for (const entry of found.candidates) {
+    const undo = commandLine(context, wordsToUndo(command, given, entry.revision));
+    await context.note(`${describeChanges(entry, context.options.hex)} in ${describeEntry(entry)}: ${undo}`);
+  }
+  if (found.hasMore)
+    await context.note(`only the ${found.candidates.length} newest revisions of that period are listed`);
   const { startMs, endMs } = given;
   const period =
     startMs === endMs ? `at ${timeText(startMs)}` : `from ${timeText(startMs)} to ${timeText(endMs)}`;
+  const log = wordsToList(command, selection, found.mismatch === "CONFLICT" ? given : undefined);
   const advice =
-    found.candidates.length > 0 ? "; choose one of the revisions above, or see kv_client log" : "";
+    found.candidates.length > 0
+      ? `; choose one of the revisions above, or list them all with: ${commandLine(context, log)}`
+      : "";
   throw new CommandFailure(
     found.mismatch === "COMPACTED" ? ExitCode.REFUSED : ExitCode.NO,
     `nothing written: ${MISMATCHES[found.mismatch]} ${period}${advice}`,
@@ -42,17 +57,36 @@ function describeEntry(entry: KvLogEntry): string {
   return `revision ${entry.revision}, at ${time} by ${author}`;
 }
 
+function describeChanges({ changes }: KvLogEntry, isHex: boolean): string {
+  const { kind, key } = changes[0]!;
+  const others = changes.length > 1 ? ` and ${changes.length - 1} more` : "";
+  return `${kind} ${quoteData(key, isHex)}${others}`;
+}
+
 /** Returns the user's own command line with a revision in place of the time, so that it selects the same cluster and keys. */
-function commandToUndo(
-  { session }: CommandContext,
-  command: Command,
-  { text }: GivenTime,
-  revision: number,
-): string {
-  const words = typedWords(command).map((word, at, all) => {
+function wordsToUndo(command: Command, { text }: GivenTime, revision: number): string[] {
+  return typedWords(command).map((word, at, all) => {
     if (word === `--undo=${text}`) return `--undo=${revision}`;
     return word === text && all[at - 1] === "--undo" ? String(revision) : word;
   });
+}
+
+/** Returns the `log` command for the same cluster and the same key or prefix. */
+function wordsToList(
+  command: Command,
+  { keyText, prefix }: TypedSelection,
+  period: GivenTime | undefined,
+): string[] {
+  const words = [...typedGlobalWords(command), "log"];
+  if (prefix !== undefined) words.push(`--prefix=${prefix}`);
+  if (period !== undefined)
+    words.push(`--since=${timeText(period.startMs)}`, `--until=${timeText(period.endMs)}`);
+  if (keyText?.startsWith("-")) words.push("--");
+  if (keyText !== undefined) words.push(keyText);
+  return words;
+}
+
+function commandLine({ session }: CommandContext, words: readonly string[]): string {
   const line = words.map(shellWord).join(" ");
   // A line of `kv_client shell` does not name the cluster, so it must be entered there again.
   return session === undefined ? `kv_client ${line}` : line;

@@ -70,12 +70,16 @@ export interface KvLogPage<Value = Buffer> {
   readonly isCutOff: boolean;
 }
 
-/** @param deliver  creates the `Delivery` for one page, which has its own full timeout */
+/**
+ * @param deliver  creates the `Delivery` for one page, which has its own full timeout
+ * @param spans  the keys to list, in place of those that the options select
+ */
 export async function* listLog(
   deliver: () => Delivery,
   options: KvLogOptions,
+  spans?: readonly KvSpan[],
 ): AsyncGenerator<KvLogPage, void> {
-  let args = logArgsOf(LOG_OPTIONS.check(options));
+  let args = logArgsOf(LOG_OPTIONS.check(options), spans);
   let left = options.limit ?? Number.POSITIVE_INFINITY;
   for (;;) {
     const delivery = deliver();
@@ -94,10 +98,10 @@ export async function* listLog(
   }
 }
 
-function logArgsOf(options: KvLogOptions): KvLogArgs {
+function logArgsOf(options: KvLogOptions, spans: readonly KvSpan[] | undefined): KvLogArgs {
   const { after = 0, since, until, values, withLocks } = options;
   return {
-    spans: [spanOf(options)],
+    spans: spans ?? [spanOf(options)],
     flags: (values === true ? KV_LOG_VALUES : 0) | (withLocks === true ? KV_LOG_LOCKS : 0),
     limit: limitOf(options),
     revision: revisionOf(options),

@@ -254,8 +254,8 @@ async function history(request: ApiRequest): Promise<Reply> {
   const { kv, name, query } = request;
   const limit = query.integer("limit", 1, KV_RANGE_MAX) ?? KV_RANGE_MAX;
   const values = query.flag("values", true);
-  const reading = await readingOf(request);
-  const { changes, next, isCutOff } = (await kv.history(name, { ...reading, limit }).next()).value!;
+  const page = await readVersion(request, (reading) => kv.history(name, { ...reading, limit }).next());
+  const { changes, next, isCutOff } = page.value!;
   const stamps = await stampsOf(request, changes);
   return {
     buildJson: () => ({

@@ -1,6 +1,9 @@
+import { jsonData } from "../../../base/json-data.ts";
 import type { TimePeriod } from "../../../base/time-period.ts";
+import { boundsOf } from "../../client/arguments/read-arguments.ts";
 import { stampJson } from "../../client/keys/json-views.ts";
-import { findRevision, MISMATCHES, oldestIn } from "../../client/keys/revision-search.ts";
+import { findRevision, MISMATCHES } from "../../client/keys/revision-search.ts";
+import { oldestEntries } from "../../client/keys/selected-log.ts";
 import { Problem } from "./problem.ts";
 import { percentEncoded } from "./query.ts";
 import type { ApiRequest } from "./route.ts";
@@ -17,22 +20,28 @@ export async function revisionToUndo(
   period: TimePeriod,
   wasAccepted: ((revision: number) => Promise<boolean>) | undefined,
 ): Promise<number> {
-  const selection = { spans: [{ prefix }] };
+  const selection = { spans: [boundsOf({ prefix })] };
   const found = await findRevision(request.kv, selection, period);
   if (found.mismatch === undefined) return found.entry.revision;
   if (found.mismatch === "CONFLICT" && wasAccepted !== undefined) {
-    const [oldest] = await oldestIn(request.kv, selection, period, 1);
+    const times = { since: period.startMs, until: period.endMs };
+    const [oldest] = await oldestEntries(request.kv, selection, times, 1);
     if (oldest !== undefined && (await wasAccepted(oldest.revision))) return oldest.revision;
   }
   const candidates = found.candidates.map((entry) => ({
     revision: entry.revision,
     ...stampJson(entry),
+    ...jsonData("key", entry.changes[0]!.key),
     url: undoUrl(request, prefix, entry.revision),
   }));
   const start = new Date(period.startMs).toISOString();
   const end = new Date(period.endMs).toISOString();
   const detail = `${MISMATCHES[found.mismatch]} from ${start} to ${end}; name a revision instead`;
-  throw new Problem(found.mismatch, detail, { fields: { candidates } });
+  const times = found.mismatch === "CONFLICT" ? `&since=${start}&until=${end}` : "";
+  const logUrl = `/v1/log?prefix=${percentEncoded(prefix)}${times}`;
+  throw new Problem(found.mismatch, detail, {
+    fields: { candidates, moreCandidates: found.hasMore, logUrl },
+  });
 }
 
 /** Returns the request's own URL with a revision in place of the time. */
