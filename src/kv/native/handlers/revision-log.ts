@@ -119,7 +119,7 @@ function entryOf({ store, stamps }: StateMachine, args: KvLogArgs, found: FoundR
     args.flags & KV_LOG_VALUES
       ? eventsWithValues(store, changes)
       : changes.map((change) => eventOf(change, null, KV_WATCH_NO_VALUES));
-  return { revision: found.revision, stamp: stampOf(stamps.runOf(found.revision)), events };
+  return { revision: found.revision, stamp: stampOf(stamps.groupOf(found.revision)), events };
 }
 
 /** Converts the changes of one revision. It leaves out the previous pairs that would not fit into a response. */
@@ -129,7 +129,7 @@ function eventsWithValues(store: MvccStore, changes: readonly Change[]): KvEvent
     RESULT_BYTES_MAX - STAMP_BYTES,
   );
   return changes.map((change) => {
-    const previous = room > 0 ? (store.get(change.key, change.revision - 1) ?? null) : null;
+    const previous = room > 0 ? (store.get(change.key, change.recordRevision - 1) ?? null) : null;
     if (previous !== null) room -= PAIR_BYTES + bytesOf(previous);
     return eventOf(change, room >= 0 ? previous : null, 0);
   });

@@ -1,4 +1,5 @@
 import type { Clock } from "../../platform/ports.ts";
+import { PARTIAL_RESULT_MS, PARTIAL_RESULT_SHARE } from "../policy.ts";
 
 /** Work that can be done in steps, with other work in between. */
 export interface Search {
@@ -24,12 +25,6 @@ const KEYS_PER_TURN = 2_000;
 const SLICES = 10;
 /** The fixed cost of advancing a search, as a fraction of a slice. */
 const OVERHEAD_SHARE = 0.02;
-/**
- * A search settles for a partial result after this time, or after this share of its timeout if that is shorter. The
- * response must arrive before the client gives up its attempt.
- */
-const PARTIAL_RESULT_MS = 1_000;
-const PARTIAL_RESULT_SHARE = 1 / 3;
 
 interface Waiting {
   readonly search: Search;

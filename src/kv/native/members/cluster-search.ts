@@ -1,10 +1,10 @@
-import { type RaftCluster, type RaftMember, RaftV1Client } from "../../gen/raft.ts";
+import { type RaftCommittedConfiguration, type RaftServer, RaftV1Client } from "../../gen/raft.ts";
 import type { Clock, Link, Network } from "../../platform/ports.ts";
 import { HELLO_RETRY_MS, HELLO_TIMEOUT_MS } from "../policy.ts";
 import { admitToCluster } from "./admission.ts";
 import { agreeOnMembers } from "./agreement.ts";
 import { Formation, type FormationOptions, type OnWaiting } from "./formation.ts";
-import { findOwnSeat, type Seeking } from "./own-seat.ts";
+import { findOwnMember, type Seeking } from "./own-member.ts";
 import { withRestoreAdvice } from "./restore-advice.ts";
 
 /** The other servers, as listed in `--peers`. */
@@ -26,12 +26,12 @@ export type Approach =
       readonly members: readonly string[];
       readonly clusterId: number;
       /** The stored member list, which is used if none of `members` responds. Default: keep asking. */
-      readonly fallback?: RaftCluster;
+      readonly fallback?: RaftCommittedConfiguration;
     };
 
 export interface ClusterSearchOptions {
-  readonly self: RaftMember;
-  /** See `Identity.beganWith`. */
+  readonly self: RaftServer;
+  /** See `DirectoryIdentity.beganWith`. */
   readonly beganWith?: string | undefined;
   readonly approach: Approach;
   readonly network: Network;
@@ -59,7 +59,7 @@ export class ClusterSearch {
    * @returns the cluster, or null if `stop` was called before it was found
    * @throws KvServerError `DISAGREEMENT`
    */
-  async run(): Promise<RaftCluster | null> {
+  async run(): Promise<RaftCommittedConfiguration | null> {
     const { self, beganWith, approach, network, clock, onWaiting, onExcluded } = this.options;
     const { addresses: peerAddresses, ids: peerIds } =
       approach.kind === "join" ? { addresses: approach.members, ids: new Map() } : approach.peers;
@@ -79,8 +79,8 @@ export class ClusterSearch {
         onExcluded,
         decide(newcomer, answers) {
           if (approach.kind === "seek") {
-            const seat = findOwnSeat(newcomer, answers, approach);
-            return approach.formerCluster === 0 ? withRestoreAdvice(seat, newcomer, answers) : seat;
+            const member = findOwnMember(newcomer, answers, approach);
+            return approach.formerCluster === 0 ? withRestoreAdvice(member, newcomer, answers) : member;
           }
           if (approach.kind === "form")
             return withRestoreAdvice(agreeOnMembers(newcomer, answers), newcomer, answers);

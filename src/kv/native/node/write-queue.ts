@@ -7,6 +7,7 @@ import { STAMP_LEVEL, statusBelowLevel } from "../../protocol/feature-level.ts";
 import { type KvCall, renewsLease } from "../../protocol/procedures.ts";
 import { refusal } from "../../protocol/refusal.ts";
 import type { Log } from "../log/log.ts";
+import { DEFAULT_WAITING_BYTES, TRANSFER_WAIT_MS } from "../policy.ts";
 import { commandArgs, encodeCommand, isStamped, stampCommand } from "../state/command.ts";
 import type { UnreadResult } from "../state/transactions.ts";
 import type { WriteResult } from "../state/writes.ts";
@@ -60,10 +61,6 @@ export interface WriteQueueOptions {
   readonly waitingBytesLimit?: number;
 }
 
-const WAITING_BYTES = 64 << 20;
-/** How much longer than the request timeout a write may wait for a slow link or slow disks. */
-export const TRANSFER_WAIT_MS = 30_000;
-
 const unchanged = (answered: WriteAnswer): WriteAnswer => answered;
 
 /**
@@ -93,7 +90,7 @@ export class WriteQueue {
   private readonly window: ProposalWindow;
   /** Until this time, writes may exceed their deadlines by `TRANSFER_WAIT_MS`. */
   private transferEndsMs = Number.NEGATIVE_INFINITY;
-  private hasAppliedSinceSweep = false;
+  private hasAppliedSincePoll = false;
   /** Until this time, the log counts as advancing, and proposed writes may exceed their deadlines in the same way. */
   private progressEndsMs = Number.NEGATIVE_INFINITY;
   /** Writes are waiting for the next log segment. */
@@ -143,7 +140,7 @@ export class WriteQueue {
     rightsVersion: number,
     user: string = "",
   ): PromiseLike<Reply> {
-    const { clock, requestTimeoutMs, waitingBytesLimit = WAITING_BYTES, wake } = this.options;
+    const { clock, requestTimeoutMs, waitingBytesLimit = DEFAULT_WAITING_BYTES, wake } = this.options;
     if (this.stopped) return Promise.resolve(reply(refusal(KvStatus.KV_UNAVAILABLE)));
     if (this.waitingBytes + this.forwarded.bytes + this.heldBytes > waitingBytesLimit)
       return Promise.resolve(reply(refusal(KvStatus.KV_BUSY)));
@@ -185,7 +182,7 @@ export class WriteQueue {
 
   /** Completes the write whose entry at `index` was just applied. `result` is null if the entry was not a write. */
   applied(index: LogIndex, term: Term, result: WriteResult | null): void {
-    this.hasAppliedSinceSweep = true;
+    this.hasAppliedSincePoll = true;
     const write = this.proposed.take(index);
     if (write !== undefined) this.decide(write, term, result);
     if (this.window.applied(index) && this.waiting.length > 0) this.options.wake();
@@ -217,10 +214,10 @@ export class WriteQueue {
   }
 
   /** Fails the writes that have timed out. */
-  sweep(nowMs: number): void {
+  poll(nowMs: number): void {
     this.turn = null;
-    if (this.hasAppliedSinceSweep) this.progressEndsMs = nowMs + this.options.requestTimeoutMs;
-    this.hasAppliedSinceSweep = false;
+    if (this.hasAppliedSincePoll) this.progressEndsMs = nowMs + this.options.requestTimeoutMs;
+    this.hasAppliedSincePoll = false;
     const mayWait = nowMs < Math.max(this.transferEndsMs, this.progressEndsMs);
     this.expireOwn(nowMs < this.transferEndsMs ? nowMs - TRANSFER_WAIT_MS : nowMs);
     const expiredIndex = this.proposed.expire(nowMs, mayWait ? TRANSFER_WAIT_MS : 0);
@@ -248,7 +245,7 @@ export class WriteQueue {
   /** Fails all pending and future writes, because the server is stopping. */
   stop(): void {
     this.stopped = true;
-    this.sweep(Number.POSITIVE_INFINITY);
+    this.poll(Number.POSITIVE_INFINITY);
   }
 
   /**

@@ -2,16 +2,22 @@ import { allAtOnce, stepByStep } from "../../../base/steps.ts";
 import { LogGoneError } from "../log/errors.ts";
 import type { Log } from "../log/log.ts";
 import type { LogOpening } from "../log/log-options.ts";
-import type { Identity } from "../members/identity.ts";
+import type { DirectoryIdentity } from "../members/identity.ts";
 import { openingStateMachine, type StateLimits } from "../state/open-state-machine.ts";
 import type { StateMachine } from "../state/state-machine.ts";
 import type { RecordStore } from "../store/format/record-store.ts";
 import type { KeyImage } from "../store/index/key-image.ts";
-import { isCutShort, logMissing, type NewBeginning, newBeginning, requireConsistent } from "./consistency.ts";
+import {
+  hasIncompleteEnd,
+  logMissing,
+  type NewBeginning,
+  newBeginning,
+  requireConsistent,
+} from "./consistency.ts";
 
 /** The opened log, store and state machine of a data directory. */
 export interface OpenState {
-  readonly identity: Identity;
+  readonly identity: DirectoryIdentity;
   readonly log: Log;
   readonly records: RecordStore;
   readonly machine: StateMachine;
@@ -22,9 +28,9 @@ export interface OpenState {
 }
 
 export interface StateParts {
-  readonly identity: Identity;
+  readonly identity: DirectoryIdentity;
   /** Saves and returns the identity to use after the end of the log was lost. The log is repaired only afterwards. */
-  readonly renew: () => Promise<Identity>;
+  readonly renew: () => Promise<DirectoryIdentity>;
   readonly openLog: (how?: LogOpening) => Promise<Log>;
   readonly openRecords: () => Promise<RecordStore>;
   /** Loads the saved key index, if there is one. By default, the index is rebuilt from the records. */
@@ -59,7 +65,7 @@ export async function openState(parts: StateParts): Promise<OpenState> {
     const beginning = newBeginning(log, machine);
     const hasLostEnd = log.recovered.isShort || beginning?.reason === "lostTail";
     const identity = hasLostEnd ? await parts.renew() : parts.identity;
-    if (beginning !== null || isCutShort(log)) {
+    if (beginning !== null || hasIncompleteEnd(log)) {
       const before: Log = log;
       log = null;
       await before.close();

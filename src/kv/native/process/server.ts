@@ -13,7 +13,12 @@ import { ClientPort, type PortOptions } from "../../front/client-port.ts";
 import { following } from "../../front/guard.ts";
 import { realClock, realRandom } from "../../front/real-ports.ts";
 import type { KvStorage } from "../../gen/kv.ts";
-import { RAFT_MEMBERS_MAX, type RaftCluster, type RaftHelloArgs, type RaftHelloRes } from "../../gen/raft.ts";
+import {
+  RAFT_MEMBERS_MAX,
+  type RaftCommittedConfiguration,
+  type RaftHelloArgs,
+  type RaftHelloRes,
+} from "../../gen/raft.ts";
 import type { KvHandlers } from "../../protocol/handlers.ts";
 import type { Health } from "../../protocol/health.ts";
 import { forServers } from "../handlers/peer-guard.ts";
@@ -22,9 +27,9 @@ import { introduce, introduceAbsentee } from "../members/agreement.ts";
 import { hasLeft, memberOf } from "../members/cluster.ts";
 import { type Approach, ClusterSearch } from "../members/cluster-search.ts";
 import type { Awaited } from "../members/formation.ts";
-import { type Identity, saveIdentity } from "../members/identity.ts";
+import { type DirectoryIdentity, saveIdentity } from "../members/identity.ts";
 import { Membership } from "../members/membership.ts";
-import { seatAt } from "../members/own-seat.ts";
+import { memberAt } from "../members/own-member.ts";
 import { Readmission, settleReadmission } from "../members/readmission.ts";
 import { raftService } from "../node/peers/append-call.ts";
 import { DEFAULT_SEGMENT_BYTES, HUNG_AFTER_MS, LOG_GROWTH } from "../policy.ts";
@@ -44,7 +49,7 @@ import { watchForLackOfFiles } from "./lack-of-files.ts";
 import { LeaderNews } from "./leader-news.ts";
 import { leap } from "./leaping.ts";
 import { watchForLowSpace } from "./low-space.ts";
-import { MemberNode } from "./member.ts";
+import { Member } from "./member.ts";
 import { storageReport, wrongAddressText } from "./storage-report.ts";
 import { toServerError } from "./to-server-error.ts";
 
@@ -73,9 +78,9 @@ export class KvServer {
   private reportedShortage: Shortage | null = null;
   private opened!: DataDirectory;
   private isOpen = false;
-  private identity!: Identity;
+  private identity!: DirectoryIdentity;
   private search: Pick<ClusterSearch, "stop"> | null = null;
-  private member: MemberNode | null = null;
+  private member: Member | null = null;
   /** The service that handles calls from other servers. It is replaced when this server joins its cluster. */
   private raft: RpcService = raftService(unformedRaftHandlers((args) => this.hello(args)));
   /** The addresses of other servers that were started with this one's id. */
@@ -229,7 +234,7 @@ export class KvServer {
     this.join(cluster!);
   }
 
-  private async leapIfRestored(cluster: RaftCluster): Promise<void> {
+  private async leapIfRestored(cluster: RaftCommittedConfiguration): Promise<void> {
     const { mustLeap, ...identity } = this.identity;
     if (mustLeap === undefined) return;
     await leap(this.opened, cluster);
@@ -283,17 +288,17 @@ export class KvServer {
     this.search = search;
     const found = await search.run();
     if (found === null || this.stopping !== null) return;
-    const seat = approach.kind === "seek" ? seatAt(found, address)! : undefined;
-    if (seat?.incarnation === 0) {
-      this.saving = this.reopenAs(seat.server);
+    const own = approach.kind === "seek" ? memberAt(found, address)! : undefined;
+    if (own?.incarnation === 0) {
+      this.saving = this.reopenAs(own.server);
       await this.saving;
       const members = found.members.map((member) => member.address).filter((other) => other !== address);
       return this.stopping === null ? this.enter({ kind: "join", members, clusterId: found.id }) : undefined;
     }
-    if (seat !== undefined) onEvent({ kind: "identified", server: seat.server });
+    if (own !== undefined) onEvent({ kind: "identified", server: own.server });
     // Use the newer configuration. The responding server's may be older than this server's.
     const cluster = before.cluster !== null && before.cluster.index > found.index ? before.cluster : found;
-    this.identity = { ...before, server: seat?.server ?? server, address };
+    this.identity = { ...before, server: own?.server ?? server, address };
     this.saving = this.save(cluster).then(() => this.leapIfRestored(cluster));
     await this.saving;
     if (this.stopping !== null) return;
@@ -312,7 +317,7 @@ export class KvServer {
       onEvent({ kind: "finding", message: this.obstacle });
   }
 
-  private join(cluster: RaftCluster): void {
+  private join(cluster: RaftCommittedConfiguration): void {
     this.obstacle = "";
     const { options, opened, port } = this;
     const { onEvent } = options;
@@ -320,7 +325,7 @@ export class KvServer {
     const membership = new Membership(this.identity, cluster, (changed, versions) =>
       this.save(changed, versions),
     );
-    this.member = new MemberNode({
+    this.member = new Member({
       ...options,
       membership,
       log,
@@ -385,11 +390,11 @@ export class KvServer {
     onEvent({ kind: "health", ...health });
   }
 
-  private save(cluster: RaftCluster, versions = this.identity.versions ?? {}): Promise<void> {
+  private save(cluster: RaftCommittedConfiguration, versions = this.identity.versions ?? {}): Promise<void> {
     return saveIdentity(this.watchdog.watchDisk(this.opened.disk), { ...this.identity, cluster, versions });
   }
 
-  private membersChanged(cluster: RaftCluster): void {
+  private membersChanged(cluster: RaftCommittedConfiguration): void {
     const { onEvent, advertise } = this.options;
     const { server: id } = this.identity;
     if (hasLeft(cluster, id)) {
@@ -401,7 +406,7 @@ export class KvServer {
     if (address !== advertise) onEvent({ kind: "expectedAt", address });
   }
 
-  private comparePeers(cluster: RaftCluster): void {
+  private comparePeers(cluster: RaftCommittedConfiguration): void {
     const { peers, advertise } = this.options;
     const given = peers.addresses;
     const known = cluster.members.map((member) => member.address).filter((address) => address !== advertise);

@@ -1,6 +1,6 @@
 import type { PlantedBug } from "./planted-bug.ts";
 
-/** What can be got wrong with checkpoints, with the log that is cut behind them, and with snapshots. */
+/** What can be got wrong with checkpoints, with the log that is discarded up to them, and with snapshots. */
 export const STORE_BUGS: readonly PlantedBug[] = [
   {
     name: "checklist 5: the applied index follows its data in a transaction of its own",
@@ -19,7 +19,7 @@ export const STORE_BUGS: readonly PlantedBug[] = [
     replace: "await machine.store.checkpoint(position, []);",
   },
   {
-    name: "the log is cut before the checkpoint behind which it is cut is on disk",
+    name: "entries are discarded before the checkpoint that covers them is on disk",
     file: "src/kv/native/node/background/checkpointer.ts",
     find: "const { appliedIndex, appliedTerm, logTimeMs } = machine;",
     replace:
@@ -56,13 +56,13 @@ export const STORE_BUGS: readonly PlantedBug[] = [
   {
     name: "checklist 26: a snapshot has no sessions",
     file: "src/kv/native/snapshots/installer.ts",
-    find: "machine.restore(position, await this.sectionsOf(sessions));",
+    find: "machine.restore(position, await this.sectionsOf(stateItems));",
     replace: "machine.restore(position, machine.sections.successor());",
   },
   {
     name: "entries are applied while a snapshot is installed",
     file: "src/kv/native/node/node.ts",
-    find: "    this.isHeld = true;\n",
+    find: "    this.isApplyingPaused = true;\n",
     replace: "",
   },
   {

@@ -16,7 +16,7 @@ export const TRANSACTION_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "transactions: what one that comes again has read is as of now",
-    file: "src/kv/native/state/replay.ts",
+    file: "src/kv/native/state/txn-results.ts",
     find: "new StoreAsOf(store, unread.before,",
     replace: "new StoreAsOf(store, store.revision,",
   },
@@ -35,8 +35,8 @@ export const TRANSACTION_BUGS: readonly PlantedBug[] = [
   {
     name: "transactions: a condition compares the number of a change, not the revision that clients see",
     file: "src/kv/native/store/mvcc-store.ts",
-    find: "index.entries.shownRevision(ref) : 0 }",
-    replace: "index.entries.modRevision(ref) : 0 }",
+    find: "index.entries.modRevision(ref) : 0 }",
+    replace: "index.entries.recordRevision(ref) : 0 }",
   },
   {
     name: "transactions: each change has a revision of its own",

@@ -60,7 +60,7 @@ const MISUSES: Readonly<Record<string, (server: SimulatedServer) => unknown>> = 
   "a checkpoint covers every discarded entry": ({ node, log }) => {
     node["checkpointer"]["checkpointIndex"] = log.lastIndex;
     node["room"].isTight = true;
-    node["checkpointer"].consider(log.lastIndex);
+    node["checkpointer"].poll(log.lastIndex);
   },
   "a checkpoint is never older than the previous one": (server) => {
     server.machine.store["checkpoints"]["savedMeta"] = {
@@ -74,7 +74,7 @@ const MISUSES: Readonly<Record<string, (server: SimulatedServer) => unknown>> = 
     return checkpointAt(server, server.machine.appliedIndex);
   },
   "the revision rises by one, except for a leap": ({ machine: { store } }) =>
-    store["add"]({ ...store.changes.at(1)!, revision: 3 }, store.locate(KEY).ref),
+    store["add"]({ ...store.changes.at(1)!, recordRevision: 3 }, store.locate(KEY).ref),
   "every change is in a checkpoint before a leap": ({ machine }) => machine.store.leap(LEAP_MIN),
   "the keys of a transaction are distinct": ({ machine: { store } }) => {
     const change = { at: store.locate(NEW_KEY), value: VALUE };
@@ -106,7 +106,7 @@ const MISUSES: Readonly<Record<string, (server: SimulatedServer) => unknown>> = 
     node["installer"].install({
       from: 2,
       incoming: machine.store.receiveSnapshot(),
-      sessions: [],
+      stateItems: [],
       offer: {
         id: 1,
         term: 9,
@@ -115,8 +115,8 @@ const MISUSES: Readonly<Record<string, (server: SimulatedServer) => unknown>> = 
         logTimeMs: 0,
         revision: 5,
         storeHash: 0,
-        sessions: 0,
-        sessionsSum: 0,
+        stateItems: 0,
+        stateItemsSum: 0,
         cluster: membership.cluster,
       },
     }),

@@ -249,15 +249,15 @@ test("an answer that is full says where to go on, and the next one begins there"
 test("without a leader for an election time-out all are told to ask elsewhere", async () => {
   const bench = new Bench();
   const asked = ask(bench, { from: 1 });
-  const sweep = async (durationMs: number): Promise<void> => {
+  const poll = async (durationMs: number): Promise<void> => {
     await bench.clock.advance(durationMs);
-    bench.waiters.sweep(bench.clock.nowMs);
+    bench.waiters.poll(bench.clock.nowMs);
   };
-  await sweep(100);
+  await poll(100);
   bench.leader = 0;
-  await sweep(299);
+  await poll(299);
   assert.is(asked.answer, undefined);
-  await sweep(1);
+  await poll(1);
   await bench.clock.advance(0);
   assert.is(asked.answer!.result.status, KvStatus.KV_UNAVAILABLE);
 });
@@ -354,7 +354,7 @@ test("a watcher that is far behind reads only the changes of its keys, and misse
   const read: number[] = [];
   store.changes.scan = (first, last, visit) =>
     scan(first, last, (change) => {
-      read.push(change.revision);
+      read.push(change.recordRevision);
       return visit(change);
     });
   const missed = async (...spans: KeySpan[]) => told(await bench.watch({ from: 4, spans, waitMs: 0 }));
@@ -373,7 +373,7 @@ test("a search for one key of a large transaction reads only that key's record",
   const search = new ChangeSearch(store, {
     from: 1,
     candidates: store.spans.recordsFrom([keyOrSpan(spanOf("k50", "k50"))], 1, 1_000),
-    isSought: ({ revision }) => read.push(revision) > 0,
+    isSought: ({ recordRevision: revision }) => read.push(revision) > 0,
     limitBytes: 1_000,
   });
   search.advance(1_000);

@@ -7,7 +7,7 @@ import { Log } from "../../../../src/kv/native/log/log.ts";
 import type { LogOpening } from "../../../../src/kv/native/log/log-options.ts";
 import { foundingCluster } from "../../../../src/kv/native/members/cluster.ts";
 import {
-  type Identity,
+  type DirectoryIdentity,
   loadIdentity,
   renewIdentity,
   saveIdentity,
@@ -94,7 +94,7 @@ class Directory {
       onBegin: () => {},
       onRestoredBefore: () => {},
     });
-    const renew = (): Promise<Identity> => renewIdentity(disk, random, identity);
+    const renew = (): Promise<DirectoryIdentity> => renewIdentity(disk, random, identity);
     return openState({ identity, renew, openLog, openRecords, dataDir: disk.path });
   }
 
@@ -115,7 +115,7 @@ function requireWhole({ machine, log }: OpenState, { about }: SnapshotParts): vo
   assert.is(machine.store.hash, about.storeHash);
   assert.equal(
     [machine.appliedIndex, machine.appliedTerm, machine.logTimeMs, machine.sessions.size],
-    [about.appliedIndex, about.appliedTerm, about.logTimeMs, about.sessions],
+    [about.appliedIndex, about.appliedTerm, about.logTimeMs, about.stateItems],
   );
   assert.equal([log.firstIndex, log.lastIndex], [about.appliedIndex + 1, about.appliedIndex]);
 }

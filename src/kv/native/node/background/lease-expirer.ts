@@ -24,7 +24,7 @@ export interface ExpiredLeases {
   readonly revision: number;
 }
 
-export interface LeaseKeeperParts {
+export interface LeaseExpirerParts {
   readonly raft: Pick<Raft, "role">;
   readonly machine: Pick<StateMachine, "leases" | "access" | "revision">;
   readonly writes: Pick<WriteQueue, "submitFor">;
@@ -43,19 +43,19 @@ interface Batch {
  * On the leader, finds leases that were not renewed in time and proposes to revoke them. Whether they end is
  * decided when that entry is applied.
  */
-export class LeaseKeeper {
-  private readonly parts: LeaseKeeperParts;
+export class LeaseExpirer {
+  private readonly parts: LeaseExpirerParts;
   private left: Iterator<Lease> | undefined;
   /** An overdue lease that did not fit into the previous batch. */
   private carried: Lease | undefined;
   private isWriting = false;
 
-  constructor(parts: LeaseKeeperParts) {
+  constructor(parts: LeaseExpirerParts) {
     this.parts = parts;
   }
 
   /** Examines some leases, and proposes to revoke the overdue ones. Call ten times a second. */
-  look(): void {
+  poll(): void {
     const { raft, machine, logTime } = this.parts;
     const nowMs = logTime.nowMs();
     if (machine.leases.size === 0 || raft.role !== "leader" || nowMs === undefined || this.isWriting) return;
@@ -113,6 +113,6 @@ export class LeaseKeeper {
     );
     this.isWriting = false;
     // Many leases may expire at once, for example after a network outage. If the batch was full, continue at once.
-    if (this.carried !== undefined && "status" in answer && answer.status === KvStatus.KV_OK) this.look();
+    if (this.carried !== undefined && "status" in answer && answer.status === KvStatus.KV_OK) this.poll();
   }
 }
