@@ -345,12 +345,18 @@ assertPolicy(
 
 /** The work that may go into other keys' records, as a share of the cost of a lookup in the key index. */
 export const HISTORY_WASTE_SHARE: number = 1 / 4;
-/** One walk through the history ends after this many changes of the selected keys, which bounds the work of a call. */
+/** One walk through the history ends after this many changes that the call lists, which bounds the work of a response. */
 export const HISTORY_WALK_CHANGES_MAX = 2_000;
 /** A walk also ends after this many bytes of those changes. */
 export const HISTORY_WALK_BYTES_MAX: number = 4 << 20;
 /** Each lookup seeks this many times more records than the previous one, up to `HISTORY_WALK_CHANGES_MAX`. */
 export const HISTORY_LOOKUP_GROWTH = 8;
+/**
+ * A search settles for a partial result after this time, or after this share of its timeout if that is shorter. The
+ * response must arrive before the client gives up its attempt.
+ */
+export const PARTIAL_RESULT_MS = 1_000;
+export const PARTIAL_RESULT_SHARE: number = 1 / 3;
 
 assertPolicy(HISTORY_LOOKUP_GROWTH > 1, "the lookups of a walk reach their largest size");
 

@@ -55,7 +55,6 @@ export class SpanHistory {
   private lookup: NewestRecords | undefined;
   /** The number of records that the next lookup seeks. */
   private lookupCount: number;
-  private hasPassedLargestLookup = false;
   private examined = 0;
   private readBytes = 0;
 
@@ -72,11 +71,7 @@ export class SpanHistory {
 
   /** Whether the walk has covered as much as one call should. */
   get hasDoneEnough(): boolean {
-    return (
-      this.hasPassedLargestLookup ||
-      this.examined >= HISTORY_WALK_CHANGES_MAX ||
-      this.readBytes >= HISTORY_WALK_BYTES_MAX
-    );
+    return this.examined >= HISTORY_WALK_CHANGES_MAX || this.readBytes >= HISTORY_WALK_BYTES_MAX;
   }
 
   /** Whether the next step must be `lookUp`. */
@@ -112,9 +107,13 @@ export class SpanHistory {
     const bytes = change === undefined ? 0 : change.key.length + change.value.length;
     const isSelected = change !== undefined && !isLeap(change) && this.isInSpans(change.key);
     this.charge(READ_COST + bytes / COST_BYTES, isSelected);
-    if (!isSelected) return undefined;
+    return isSelected ? change : undefined;
+  }
+
+  /** Counts a change of this size towards `hasDoneEnough`. */
+  count(bytes: number): void {
+    this.examined += 1;
     this.readBytes += bytes;
-    return change;
   }
 
   /** Passes all records after this one, without reading them. */
@@ -126,8 +125,7 @@ export class SpanHistory {
   /** @param isSelected whether the work went into a record that is known to be selected */
   private charge(cost: number, isSelected: boolean): void {
     this.spent += cost;
-    if (isSelected) this.examined += 1;
-    else if (this.wasteLeft !== undefined) this.wasteLeft -= cost;
+    if (!isSelected && this.wasteLeft !== undefined) this.wasteLeft -= cost;
   }
 
   /** Moves to the newest record up to `record` that may be selected. */
@@ -140,7 +138,6 @@ export class SpanHistory {
     if (records.length > 0) return;
     this.lookup = undefined;
     this.wasteLeft = undefined;
-    this.hasPassedLargestLookup = sought.count === HISTORY_WALK_CHANGES_MAX;
     this.lookupCount = Math.min(sought.count * HISTORY_LOOKUP_GROWTH, HISTORY_WALK_CHANGES_MAX);
   }
 }
