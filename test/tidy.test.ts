@@ -123,7 +123,7 @@ const FOLDERS: Readonly<Record<string, Readonly<Record<string, readonly string[]
 /** The real implementations of the ports of `src/kv/platform/ports.ts`, and what composes a real server out of them. */
 const MAY_TOUCH_THE_WORLD: readonly string[] = [
   "src/kv/native/process/real-disk.ts",
-  "src/kv/native/process/file-on-disk.ts",
+  "src/kv/snapshot-file/file-on-disk.ts",
   "src/kv/native/process/salvage.ts",
   "src/kv/native/process/directory-copy.ts",
   "src/kv/front/real-ports.ts",

@@ -5,10 +5,10 @@
 
 import { cpSync, mkdirSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
-import { snapshotFileAt } from "../../../src/kv/native/process/file-on-disk.ts";
 import type { OpenState } from "../../../src/kv/native/process/open-state.ts";
 import { toServerError } from "../../../src/kv/native/process/to-server-error.ts";
 import { SnapshotFileError } from "../../../src/kv/snapshot-file/errors.ts";
+import { snapshotFileAt } from "../../../src/kv/snapshot-file/file-on-disk.ts";
 import { SnapshotFileReader } from "../../../src/kv/snapshot-file/reader.ts";
 import { applyEntry } from "../../support/entries.ts";
 import { serveParent } from "../fuzz/worker.ts";

@@ -4,9 +4,9 @@
  */
 import { describeSystemError, errnoOf } from "../../../base/system-error.ts";
 import type { KvSnapshot } from "../../../kv/client/admin/kv-snapshot.ts";
-import { snapshotFileAt } from "../../../kv/native/process/file-on-disk.ts";
 import { withoutHistory } from "../../../kv/native/store/without-history.ts";
 import { SnapshotFileError } from "../../../kv/snapshot-file/errors.ts";
+import { snapshotFileAt } from "../../../kv/snapshot-file/file-on-disk.ts";
 import {
   decodeHeader,
   decodeHistory,

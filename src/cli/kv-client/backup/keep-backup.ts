@@ -1,8 +1,8 @@
 import { existsSync } from "node:fs";
 import { realpath, rename } from "node:fs/promises";
 import { describeSystemError, errnoOf } from "../../../base/system-error.ts";
-import { snapshotFileAt } from "../../../kv/native/process/file-on-disk.ts";
 import { SnapshotPartError } from "../../../kv/snapshot-file/errors.ts";
+import { snapshotFileAt } from "../../../kv/snapshot-file/file-on-disk.ts";
 import type { SnapshotAbout } from "../../../kv/snapshot-file/header.ts";
 import { replaceFile } from "../../replace-file.ts";
 import { comparePositions, readHeader } from "./backup-file.ts";

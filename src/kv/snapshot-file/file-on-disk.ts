@@ -1,6 +1,6 @@
 import { createReadStream } from "node:fs";
 import { open } from "node:fs/promises";
-import type { StoredSnapshotFile } from "../../snapshot-file/reader.ts";
+import type { StoredSnapshotFile } from "./reader.ts";
 
 const CHUNK_BYTES = 1 << 20;
 
