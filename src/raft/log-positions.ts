@@ -92,7 +92,10 @@ export class LogPositions {
 
   /** Truncates the log: removes `index` and all after it. */
   truncateFrom(index: LogIndex): void {
-    invariant(index >= this.first, `cannot cut the log at ${index}, before its first entry ${this.first}`);
+    invariant(
+      index >= this.first,
+      `cannot truncate the log at ${index}, before its first entry ${this.first}`,
+    );
     this.sizes.length = index - this.sizesBase;
     while (this.starts.length > 1 && this.starts[this.starts.length - 1]!.firstIndex >= index)
       this.starts.pop();

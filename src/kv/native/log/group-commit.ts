@@ -171,7 +171,7 @@ export class GroupCommit {
 
   private async write(frame: FrameBuilder): Promise<void> {
     if (frame.sequence !== this.savedSequence + 1)
-      violated("log records are written one at a time, in order", {
+      violated("log frames are written one at a time, in order", {
         sequence: frame.sequence,
         durableSequence: this.savedSequence,
       });

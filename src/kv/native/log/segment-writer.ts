@@ -67,7 +67,7 @@ export class SegmentWriter {
   private async beginSegment(bytes: Uint8Array, frame: FrameBuilder, hardState: HardState): Promise<number> {
     const { capacityBytes } = this.spare;
     if (HEADER_BYTES + bytes.length > capacityBytes)
-      violated("a log record fits into one segment", { recordBytes: bytes.length, capacityBytes });
+      violated("a log frame fits into one segment", { frameBytes: bytes.length, capacityBytes });
     const file = this.spare.take();
     const number = this.segments.current.number + 1;
     const header: SegmentHeader = {

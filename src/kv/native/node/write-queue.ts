@@ -78,8 +78,8 @@ export class WriteQueue {
   private undecided: ProposedWrite[] = [];
   private readonly forwarded: ForwardedWrites;
   /** Writes that are waiting for the cluster to reach the feature level that they need. */
-  private readonly held = new Set<PendingWrite>();
-  private heldBytes = 0;
+  private readonly awaitingLevel = new Set<PendingWrite>();
+  private awaitingLevelBytes = 0;
   /**
    * The last entry whose write timed out, until it is applied, or 0 if there is none. Nothing is proposed meanwhile.
    * Retries could otherwise fill the log faster than slow disks take it, and no write would ever be in time again.
@@ -109,13 +109,13 @@ export class WriteQueue {
 
   /** The number of writes that have not been answered yet. */
   get size(): number {
-    const inHand = this.waiting.length + this.held.size + this.forwarded.size;
+    const inHand = this.waiting.length + this.awaitingLevel.size + this.forwarded.size;
     return inHand + this.proposed.size + this.undecided.length;
   }
 
   /** On the leader, the size of the writes that are queued or proposed, but not applied yet. */
   get unappliedBytes(): number {
-    return this.waitingBytes + this.heldBytes + this.window.unappliedBytes;
+    return this.waitingBytes + this.awaitingLevelBytes + this.window.unappliedBytes;
   }
 
   /**
@@ -142,7 +142,7 @@ export class WriteQueue {
   ): PromiseLike<Reply> {
     const { clock, requestTimeoutMs, waitingBytesLimit = DEFAULT_WAITING_BYTES, wake } = this.options;
     if (this.stopped) return Promise.resolve(reply(refusal(KvStatus.KV_UNAVAILABLE)));
-    if (this.waitingBytes + this.forwarded.bytes + this.heldBytes > waitingBytesLimit)
+    if (this.waitingBytes + this.forwarded.bytes + this.awaitingLevelBytes > waitingBytesLimit)
       return Promise.resolve(reply(refusal(KvStatus.KV_BUSY)));
     const command = encodeCommand(procedure, argBytes, rightsVersion, this.hasStamps ? user : undefined);
     if (command.length > LOG_ENTRY_MAX)
@@ -236,7 +236,8 @@ export class WriteQueue {
       this.waiting = kept;
       this.waitingBytes = kept.reduce((bytes, write) => bytes + write.command.length, 0);
     }
-    for (const write of this.held) if (write.deadlineMs <= nowMs && this.release(write)) giveUp(write);
+    for (const write of this.awaitingLevel)
+      if (write.deadlineMs <= nowMs && this.release(write)) giveUp(write);
     if (this.undecided.length === 0) return;
     for (const { write } of this.undecided) if (write.deadlineMs <= nowMs) giveUpUncertain(write);
     this.undecided = this.undecided.filter(({ write }) => write.deadlineMs > nowMs);
@@ -330,8 +331,8 @@ export class WriteQueue {
         answer(write, refusal(uncertainOr(write, statusBelowLevel(since)), obstacle));
       else if (!needsHigherLevel(write) || raft.role !== "leader") this.enqueue(write);
       else {
-        this.held.add(write);
-        this.heldBytes += write.command.length;
+        this.awaitingLevel.add(write);
+        this.awaitingLevelBytes += write.command.length;
         void levels.reach(since).then(() => {
           if (this.release(write)) this.tryAgain(write);
           wake();
@@ -342,8 +343,8 @@ export class WriteQueue {
 
   /** Ends a write's wait for a feature level. Returns false if the write has already been answered. */
   private release(write: PendingWrite): boolean {
-    if (!this.held.delete(write)) return false;
-    this.heldBytes -= write.command.length;
+    if (!this.awaitingLevel.delete(write)) return false;
+    this.awaitingLevelBytes -= write.command.length;
     return true;
   }
 
